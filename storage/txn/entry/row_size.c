@@ -1,3 +1,4 @@
+/* row_size.c: checks the size of a row against the limit. */
 #include "storage/txn/entry/row_size.h"
 
 #include "storage/tablet/group.h"

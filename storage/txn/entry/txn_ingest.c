@@ -1,3 +1,4 @@
+/* txn_ingest.c: encodes and decodes the metadata of ingest tablets. */
 #include "storage/txn/entry/txn_ingest.h"
 
 #include <assert.h>
@@ -21,7 +22,7 @@ struct txn_annex_version txn_annex_version_of(hlc_time ts)
         .mode = ts & ((1u << MODE_BITS) - 1)};
 }
 
-/* ---- the list ------------------------------------------------------------------------------- */
+/* ---- the list of ingest tablets ---- */
 
 struct txn_annex txn_annex_get(const struct txn_held *held, uint16_t n)
 {
@@ -69,7 +70,7 @@ bool txn_annexes_note(struct txn_held *held, struct txn_annexes *mem,
     return true;
 }
 
-/* ---- in entries ----------------------------------------------------------------------------- */
+/* ---- headers in log entries ---- */
 
 void txn_annex_head_put(struct buf *out, uint64_t side, const struct txn_annex_head *head,
                         const struct kv_schema *schema)
@@ -102,6 +103,8 @@ const struct kv_schema *txn_annex_schema(const struct txn_annex_head *head, uint
     struct kv_schema *schema;
     if (kv_schema_decode(head->schema, head->schema_len, arena, &schema, NULL))
         return NULL;
-    schema->id = schema->home = side; /* its files are written as a table's: to stay */
+    /* Make it look like a base table, so that its files are written in the form for long-lived
+     * data. */
+    schema->id = schema->home = side;
     return schema;
 }

@@ -1,27 +1,32 @@
-/* txn_ingest.h: the annexes of a side tablet: rows of a big transaction in the form of their table.
+/* txn_ingest.h: ingest tablets, which hold spilled rows of a large transaction in the format of
+ * their target table.
  *
- * A side tablet (txn_spill.h) can hold anything, in a form of its own, so its rows have to be
- * written again after the commit. But most rows of a big transaction are written once and then left
- * alone. Those go to an *annex*: a tablet with the columns and the key of the one they are meant
- * for, one for each. After the commit every replica makes its annexes' files those of their tablets
- * (storage/lsm/lsm_ingest.h). transactions.md, B9 to B12, has the rules.
+ * A spill tablet (txn_spill.h) can hold rows of any table in a generic format, so its rows must be
+ * rewritten after the commit. Most rows of a large transaction, however, are written only once.
+ * These go to an ingest tablet, which has the same columns and key as the target tablet. There is
+ * one ingest tablet per target tablet. After the commit, every replica moves the files of each
+ * ingest tablet into its target (storage/lsm/lsm_ingest.h). The rules are in transactions.md, B9 to
+ * B12.
  *
- * Annex n, counted from 1, is shard n of the side tablet's storage; 'H' lists them. What the side
- * tablet has in a row's columns is in the timestamp here:
+ * Ingest tablet n, counted from 1, is shard n of the spill tablet's physical table. The
+ * transaction's 'H' record in the state store lists them. The metadata that a spill tablet stores
+ * in extra columns is packed into the row's timestamp here:
  *
  *     version  1 << 63 | sequence number << 31 | statements since its lock << 3 | lock mode
  *
- * In a SPILL entry with TXN_ANNEXES, an item LOCK_OP_ANNEX says where the rows with storage 0 go
- * that follow it:
+ * In a SPILL entry with the flag TXN_ANNEXES, a LOCK_OP_ANNEX item is a header. It names the ingest
+ * tablet for the following rows whose `storage` is 0:
  *
- *     storage  the side tablet's    shard  n
- *     data     u64 version | u64 storage | u16 shard of the tablet it is for | its schema, where
- *              the annex begins with this item
+ *     storage  the ID of the spill tablet
+ *     shard    n
+ *     data     u64 version | u64 storage | u16 shard of the target tablet |
+ *              the target's schema, if this item creates the ingest tablet
  *
- * In the last SETTLE entry such an item, without data, names an annex that is adopted.
+ * In the last SETTLE entry, a LOCK_OP_ANNEX item without data names a tablet whose files are to be
+ * ingested.
  *
- * Invariant: a key is in an annex only with the first thing that its transaction spilled of it. So
- * it is there once, and what the side tablet has of it is newer.
+ * Invariant: an ingest tablet holds only the first version of a key that the transaction spilled.
+ * Each key therefore occurs in it at most once, and any version in the spill tablet is newer.
  */
 #ifndef CAIRN_STORAGE_TXN_ENTRY_TXN_INGEST_H
 #define CAIRN_STORAGE_TXN_ENTRY_TXN_INGEST_H
@@ -31,51 +36,59 @@
 
 enum { TXN_ANNEX_LOCK_AGE_MAX = (1 << 28) - 1 };
 
-/* What a version says. */
+/* The metadata that is packed into the timestamp of a row in an ingest tablet. */
 struct txn_annex_version {
-    uint32_t seq;   /* of the statement that wrote the row */
-    uint32_t since; /* ... that locked it; at most TXN_ANNEX_LOCK_AGE_MAX earlier */
-    uint8_t mode;   /* enum kv_lock_mode */
+    uint32_t seq; /* The sequence number of the statement that wrote the row. */
+    /* The sequence number of the statement that locked the row. It is at most
+     * TXN_ANNEX_LOCK_AGE_MAX below `seq`. */
+    uint32_t since;
+    uint8_t mode; /* An enum kv_lock_mode. */
 };
 hlc_time txn_annex_ts(struct txn_annex_version version);
 struct txn_annex_version txn_annex_version_of(hlc_time ts);
 
-/* As 'H' lists it: TXN_ANNEX_BYTES, in this order. */
+/* Describes one ingest tablet. The transaction's 'H' record stores these fields in this order, in
+ * TXN_ANNEX_BYTES bytes. */
 struct txn_annex {
     uint64_t storage;
     uint16_t shard;
-    uint32_t first_seq, last_seq; /* bounds of the statements that wrote its rows */
+    /* The smallest and largest sequence numbers of the statements that wrote its rows. */
+    uint32_t first_seq, last_seq;
 };
-/* 1 <= n <= held->n_annexes. */
+/* Returns the description of ingest tablet `n`, which must be between 1 and held->n_annexes. */
 struct txn_annex txn_annex_get(const struct txn_held *held, uint16_t n);
-/* 0: that tablet has none. */
+/* Returns the number of the ingest tablet for the given target tablet, or 0 if there is none. */
 uint16_t txn_annex_find(const struct txn_held *held, uint64_t storage, uint16_t shard);
 
-/* A copy of the list that can grow. */
+/* Memory for a copy of the list of ingest tablets, with room for the list to grow. */
 struct txn_annexes {
     uint8_t bytes[TXN_ANNEXES_MAX * TXN_ANNEX_BYTES];
 };
-/* held->annexes points into `mem` afterwards. */
+/* Copies the list of ingest tablets into `mem`, and makes held->annexes point to the copy. */
 void txn_annexes_copy(struct txn_held *held, struct txn_annexes *mem);
 
-/* An item LOCK_OP_ANNEX of a SPILL entry. */
+/* The header item (LOCK_OP_ANNEX) that precedes the rows for an ingest tablet in a SPILL entry. */
 struct txn_annex_head {
     uint16_t n;
     hlc_time ts;
     uint64_t storage;
     uint16_t shard;
-    const uint8_t *schema; /* decoded only; encoded as that of the tablet it is for */
+    /* The encoded schema of the target tablet. Only txn_annex_head_decode sets this field. */
+    const uint8_t *schema;
     size_t schema_len;
 };
-/* schema: NULL, unless the annex begins here. */
+/* Appends a header item to `out`. `side` is the ID of the spill tablet. `schema` must be NULL
+ * unless this header creates the ingest tablet. */
 void txn_annex_head_put(struct buf *out, uint64_t side, const struct txn_annex_head *head,
                         const struct kv_schema *schema);
 bool txn_annex_head_decode(const struct txn_item *item, struct txn_annex_head *out);
-/* Notes that rows follow the head, in a list that was copied to `mem`. A head whose number is the
- * next one adds an annex. False: it is neither that nor one of the list. */
+/* Updates the list of ingest tablets for the rows that follow `head`. The list must have been
+ * copied to `mem`. A header with the next unused number adds an ingest tablet. Returns false if the
+ * number is neither that one nor in the list. */
 bool txn_annexes_note(struct txn_held *held, struct txn_annexes *mem,
                       const struct txn_annex_head *head);
-/* That of the annex which begins with the head. NULL: malformed. */
+/* Returns the schema for the ingest tablet that `head` creates, or NULL if the header is malformed.
+ */
 const struct kv_schema *txn_annex_schema(const struct txn_annex_head *head, uint64_t side,
                                          struct arena *arena);
 

@@ -1,3 +1,5 @@
+/* kv_certify.c: enrollment, safe snapshots and commit-time certification of SERIALIZABLE
+ * transactions at the gateway. */
 #include "storage/txn/gateway/kv_certify.h"
 
 #include "storage/kv_cluster_version.h"
@@ -60,9 +62,10 @@ void kv_serial_end(struct task *task, struct kv_txn *txn, bool committed, hlc_ti
     txn->options.isolation = KV_REPEATABLE_READ;
 }
 
-/* The body goes behind ticket and snapshot. The answer begins with a verdict. */
-static int ask(struct task *task, struct kv_txn *txn, uint8_t op, uint32_t group, bool read_only,
-               struct txn_result *result, struct err *err)
+/* Sends a TXN_OP_CERTIFY or TXN_OP_DEFER request to the group's leader. The request starts with the
+ * enrollment ticket and the snapshot timestamp. The response starts with an enum serial_verdict. */
+static int send_serial_request(struct task *task, struct kv_txn *txn, uint8_t op, uint32_t group,
+                               bool read_only, struct txn_result *result, struct err *err)
 {
     struct txn_call call;
     uint8_t body[25];
@@ -79,7 +82,7 @@ static int ask(struct task *task, struct kv_txn *txn, uint8_t op, uint32_t group
     return code;
 }
 
-/* ---- a safe snapshot ------------------------------------------------------------------------ */
+/* ---- waiting for a safe snapshot ---- */
 
 static int wait_for_writers(struct kv_txn *txn, const struct buf *answer, struct err *err)
 {
@@ -95,13 +98,17 @@ static int wait_for_writers(struct kv_txn *txn, const struct buf *answer, struct
     return kv_txn_victim(txn, err);
 }
 
-/* Nobody has waited for a writer whose marks lie below a floor, nor has it heard whom it precedes.
- * So the snapshot must see it, whichever groups tell of the floor and of the writer (V9). */
-struct unheard {
+/* Detects writers whose conflicts are unknown. If a writer's stamp is at or below some leader's
+ * `floor`, its predicate locks there are gone, so later writers have not waited for it and its
+ * dependencies are incomplete. A safe snapshot must see such a writer. The floor and the writer may
+ * be reported by different groups, so this struct accumulates over all of them (transactions.md,
+ * V9). */
+struct untracked_writers {
     hlc_time floor, first_unseen;
 };
 
-static bool may_miss_unheard(struct unheard *u, const struct buf *answer, hlc_time snapshot)
+static bool may_miss_untracked_writer(struct untracked_writers *u, const struct buf *answer,
+                                      hlc_time snapshot)
 {
     struct buf_reader in = buf_reader_of(answer->data + 1, answer->len - 1);
     hlc_time floor = buf_take_le64(&in), first_unseen = buf_take_le64(&in);
@@ -115,20 +122,21 @@ static bool may_miss_unheard(struct unheard *u, const struct buf *answer, hlc_ti
 int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct err *err)
 {
     struct txn_result result = {0};
-    struct unheard unheard = {.first_unseen = SERIAL_NEVER};
+    struct untracked_writers untracked_writers = {.first_unseen = SERIAL_NEVER};
     int code = 0;
     *again = false;
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->serial->n_groups && !code && !*again;
          group++) {
         uint8_t verdict = txn->serial->groups[group].ticket ? SERIAL_WAIT : SERIAL_DONE;
         while (!code && verdict == SERIAL_WAIT) {
-            code = ask(task, txn, TXN_OP_DEFER, group, true, &result, err);
+            code = send_serial_request(task, txn, TXN_OP_DEFER, group, true, &result, err);
             verdict = code ? SERIAL_DONE : result.body.data[0];
             if (verdict == SERIAL_WAIT)
                 code = wait_for_writers(txn, &result.body, err);
         }
-        *again = verdict != SERIAL_DONE || (!code && txn->serial->groups[group].ticket &&
-                                            may_miss_unheard(&unheard, &result.body, txn->read_ts));
+        *again = verdict != SERIAL_DONE ||
+                 (!code && txn->serial->groups[group].ticket &&
+                  may_miss_untracked_writer(&untracked_writers, &result.body, txn->read_ts));
     }
     kv_txn_waits_for(txn, NULL, 0, NULL, KV_HOPE);
     buf_done(&result.body);
@@ -137,7 +145,7 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
     return code;
 }
 
-/* ---- before the commit ---------------------------------------------------------------------- */
+/* ---- certification before the commit ---- */
 
 struct round {
     struct kv_txn *txn;
@@ -146,7 +154,7 @@ struct round {
     struct task_group children;
 };
 
-struct question {
+struct certify_request {
     struct round *round;
     uint32_t group;
 };
@@ -154,7 +162,8 @@ struct question {
 static int certify_in(struct task *task, struct round *round, uint32_t group, struct err *err)
 {
     struct txn_result result = {0};
-    int code = ask(task, round->txn, TXN_OP_CERTIFY, group, round->read_only, &result, err);
+    int code = send_serial_request(task, round->txn, TXN_OP_CERTIFY, group, round->read_only,
+                                   &result, err);
     struct buf_reader in = buf_reader_of(result.body.data, result.body.len);
     struct serial_edges edges;
     uint8_t verdict = buf_take_u8(&in);
@@ -174,9 +183,9 @@ static int certify_in(struct task *task, struct round *round, uint32_t group, st
     return 0;
 }
 
-static void run_question(struct task *task, void *arg)
+static void run_certify_request(struct task *task, void *arg)
 {
-    struct question *q = arg;
+    struct certify_request *q = arg;
     struct err err;
     err_clear(&err);
     if (certify_in(task, q->round, q->group, &err))
@@ -186,17 +195,18 @@ static void run_question(struct task *task, void *arg)
 static int certify_in_all(struct task *task, struct round *round, struct err *err)
 {
     const struct kv_serial *serial = round->txn->serial;
-    struct question questions[serial->n_groups];
+    struct certify_request requests[serial->n_groups];
     uint32_t n = 0;
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
         if (serial->groups[group].used)
-            questions[n++] = (struct question){round, group};
+            requests[n++] = (struct certify_request){round, group};
     if (n <= 1)
-        return n ? certify_in(task, round, questions[0].group, err) : 0;
+        return n ? certify_in(task, round, requests[0].group, err) : 0;
     task_group_init(&round->children, task_core(task));
     for (uint32_t i = 1; i < n; i++)
-        task_group_spawn(&round->children, TASK_TXN, "kv_certify", run_question, &questions[i]);
-    int code = certify_in(task, round, questions[0].group, err);
+        task_group_spawn(&round->children, TASK_TXN, "kv_certify", run_certify_request,
+                         &requests[i]);
+    int code = certify_in(task, round, requests[0].group, err);
     int child_code = task_group_wait(task, &round->children, code ? NULL : err);
     return code ? code : child_code;
 }

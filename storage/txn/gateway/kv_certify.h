@@ -1,7 +1,8 @@
-/* kv_certify.h: the gateway's part of SERIALIZABLE (transactions.md, V1 to V9).
+/* kv_certify.h: the gateway's part of serializable snapshot isolation (transactions.md, V1 to V9).
  *
- * Such a transaction runs as REPEATABLE READ until it is enrolled, and again once its snapshot is
- * known to be safe. In between it has a struct kv_serial, and its requests say SERIALIZABLE.
+ * A SERIALIZABLE transaction runs as REPEATABLE READ until it has enrolled with the group leaders,
+ * and again once its snapshot is known to be safe. In between it has a struct kv_serial, and its
+ * requests carry the isolation level SERIALIZABLE.
  */
 #ifndef CAIRN_STORAGE_TXN_KV_CERTIFY_H
 #define CAIRN_STORAGE_TXN_KV_CERTIFY_H
@@ -10,23 +11,32 @@
 
 struct kv_serial {
     hlc_time stamp, out;
-    uint32_t n_groups; /* a later one refuses its reads and writes */
+    /* The number of Raft groups at enrollment. A group created later refuses the transaction's
+     * reads and writes. */
+    uint32_t n_groups;
     struct kv_enrolment {
-        hlc_time ticket; /* 0: not enrolled there */
-        bool used;       /* it may have left marks there */
-    } * groups;          /* by id */
+        /* The leader's timestamp of the enrollment, or 0 if not enrolled in this group. */
+        hlc_time ticket;
+        bool used; /* Whether the transaction may hold predicate locks in this group. */
+    } * groups;    /* Indexed by group ID. */
 };
 
-/* Before the groups are opened for its snapshot. */
+/* Sets up the transaction's SERIALIZABLE state for `n_groups` Raft groups. Must be called before
+ * the snapshot is acquired from these groups. */
 int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups,
                     struct err *err) MUST_CHECK;
-/* It is about to read the storage, here or in a fragment. */
+/* Records that the transaction is about to read the table or index, on this node or in a remote
+ * plan fragment, so that its groups take part in certification. */
 void kv_serial_use(struct kv_txn *txn, const struct kv_schema *schema);
-/* V9. *again: it needs another snapshot; else it has ended as far as the leaders know. */
+/* Waits until the snapshot of a READ ONLY DEFERRABLE transaction is known to be safe or unsafe
+ * (transactions.md, V9). Sets *again if the transaction needs a new snapshot. Otherwise the
+ * snapshot is safe, and the leaders stop tracking the transaction. */
 int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct err *err) MUST_CHECK;
-/* V3 to V5: may it commit? */
+/* Checks with the leaders whether the transaction may commit (transactions.md, V3 to V5). Fails
+ * with serialization_failure (40001) if it may not. */
 int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
-/* V6. commit_ts: 0 if it wrote nothing. Does not wait. */
+/* Notifies the leaders that the transaction has ended, without waiting for them (transactions.md,
+ * V6). `commit_ts` is 0 if the transaction wrote nothing. */
 void kv_serial_end(struct task *task, struct kv_txn *txn, bool committed, hlc_time commit_ts);
 
 #endif

@@ -1,7 +1,9 @@
-/* A snapshot goes from gateway to gateway. TXN_METHOD_EXPORT:
+/* kv_export.c: passes an exported snapshot from the exporter's gateway to the importer's. The
+ * messages of TXN_METHOD_EXPORT are:
  *
- *     request   transaction number (u64), boot epoch, number of the export (u32)
- *     answer    nothing: there is no such; else timestamp (u64), realm, groups opened (u32)
+ *     request   transaction number (u64), boot epoch (u32), export number (u32)
+ *     response  timestamp (u64), realm (u32), number of groups that the snapshot covers (u32),
+ *               or empty if the snapshot does not exist
  */
 #include <assert.h>
 
@@ -32,16 +34,16 @@ int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_e
     return 0;
 }
 
-struct lending {
+struct export_lookup {
     struct kv_core *core;
     uint64_t txn_number;
     uint32_t number;
     struct buf *answer;
 };
 
-static void lend(struct task *task, void *arg)
+static void look_up_export(struct task *task, void *arg)
 {
-    const struct lending *l = arg;
+    const struct export_lookup *l = arg;
     const struct kv_txn *txn = intmap_get(&l->core->txns, l->txn_number);
     const struct kv_exported *e = txn ? txn->exported : NULL;
     while (e && e->number != l->number)
@@ -60,12 +62,12 @@ static int serve_export(struct task *task, void *ctx, const struct rpc_in *in, s
     struct kv *kv = ctx;
     if (!out || in->msg_len != 16)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a snapshot is malformed");
-    struct lending l = {NULL, load_le64(in->msg), load_le32(in->msg + 12), &out->msg};
+    struct export_lookup l = {NULL, load_le64(in->msg), load_le32(in->msg + 12), &out->msg};
     uint64_t core = l.txn_number >> TXN_CORE_SHIFT;
     if (!atomic_load(&kv->ready) || load_le32(in->msg + 8) != kv->boot_epoch || core >= kv->n_cores)
         return 0;
     l.core = kv->cores[core];
-    core_call(task, l.core->core, TASK_TXN, lend, &l);
+    core_call(task, l.core->core, TASK_TXN, look_up_export, &l);
     return 0;
 }
 
@@ -74,7 +76,7 @@ void kv_export_register(struct kv *kv)
     rpc_handle(kv->rpc, TXN_METHOD_EXPORT, "txn_export", serve_export, kv);
 }
 
-static void adopt(struct kv_txn *txn, hlc_time ts, uint32_t n_groups)
+static void install_snapshot(struct kv_txn *txn, hlc_time ts, uint32_t n_groups)
 {
     uint32_t *opened = arena_array(&txn->arena, uint32_t, n_groups + 1);
     for (uint32_t i = 0; i < n_groups; i++)
@@ -85,7 +87,9 @@ static void adopt(struct kv_txn *txn, hlc_time ts, uint32_t n_groups)
     txn->opened = opened;
     txn->n_opened = (uint16_t)n_groups;
     txn->n_pending = 0;
-    txn->statements += 2; /* no statement is the first, which may take another snapshot */
+    /* Only a transaction's first statement may retry with a newer snapshot. Advance the count so
+     * that no statement replaces the imported one. */
+    txn->statements += 2;
 }
 
 int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exported,
@@ -110,7 +114,7 @@ int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exp
     if (reply.msg_len == 16 && load_le32(reply.msg + 12) <= TXN_GROUP_ID_MAX)
         *result = load_le32(reply.msg + 8) == realm ? KV_IMPORTED : KV_IMPORT_OTHER_REALM;
     if (*result == KV_IMPORTED)
-        adopt(txn, load_le64(reply.msg), load_le32(reply.msg + 12));
+        install_snapshot(txn, load_le64(reply.msg), load_le32(reply.msg + 12));
     rpc_reply_done(&reply);
     return 0;
 }

@@ -1,3 +1,4 @@
+/* kv_history.c: the gateway's requests for pages of row versions (storage/kv_history.h). */
 #include "storage/kv_history.h"
 
 #include "storage/txn/gateway/kv_txn.h"
@@ -25,7 +26,8 @@ int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schem
     int code = txn_send(task, txn->kv, &call, true, &result, err);
     buf_done(&body);
     *page = result.body;
-    if (code == ERR_PROTOCOL_VIOLATION) /* what every program says to a request it does not know */
+    /* Every release answers an unknown request with this error. */
+    if (code == ERR_PROTOCOL_VIOLATION)
         return err_hint(err, "The leader of group %u runs a version without backups: upgrade it.",
                         call.group);
     if (!code && (result.status != TXN_OK || !page->len))

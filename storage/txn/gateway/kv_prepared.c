@@ -1,15 +1,16 @@
-/* The gateway's side of parking; leader/txn_prepared.h has the requests. What the anchor keeps:
+/* kv_prepared.c: the gateway's side of PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED.
+ * The requests are described in leader/txn_prepared.h. The anchor group stores this record:
  *
  *     note := name (sized), n (varint), group (varint) x n, the caller's note (sized)
  */
 #include "storage/kv_prepared.h"
 #include "storage/txn/gateway/kv_txn.h"
 
-enum { UNPARK_TRIES = 10 };
+enum { FINISH_ATTEMPTS_MAX = 10 };
 
-/* ---- parking -------------------------------------------------------------------------------- */
+/* ---- PREPARE TRANSACTION ---- */
 
-static int check_parkable(const struct kv_txn *txn, struct err *err)
+static int check_can_prepare(const struct kv_txn *txn, struct err *err)
 {
     if (txn->serializable)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -44,9 +45,10 @@ static int lock_name(struct task *task, struct kv_txn *txn, const struct kv_sche
                    (int)name.len, (const char *)view_data(&name));
 }
 
-/* *unsure: a try may have been executed without an answer. */
-static int park_in(struct task *task, struct kv_txn *txn, uint32_t group, const struct buf *note,
-                   bool *unsure, struct err *err)
+/* Makes one Raft group log the transaction's locks and rows, and retries until the outcome is
+ * known. Sets *unsure if an attempt may have been executed although its response was lost. */
+static int prepare_in_group(struct task *task, struct kv_txn *txn, uint32_t group,
+                            const struct buf *note, bool *unsure, struct err *err)
 {
     struct txn_call call;
     struct txn_result result = {0};
@@ -68,9 +70,10 @@ static bool has_rows_elsewhere(const struct kv_txn *txn, const struct kv_part *p
     return part->incarnation && part->group != txn->anchor_group;
 }
 
-/* The anchor last: that is the moment (K2). */
-static int park_all(struct task *task, struct kv_txn *txn, struct bytes_view name,
-                    struct bytes_view own_note, bool *unsure, struct err *err)
+/* Prepares the transaction in all its groups. The anchor group comes last, because its log entry is
+ * the point at which the transaction becomes prepared (transactions.md, K2). */
+static int prepare_in_all_groups(struct task *task, struct kv_txn *txn, struct bytes_view name,
+                                 struct bytes_view own_note, bool *unsure, struct err *err)
 {
     struct buf note = {0};
     uint32_t n = 0;
@@ -79,7 +82,7 @@ static int park_all(struct task *task, struct kv_txn *txn, struct bytes_view nam
     for (uint32_t i = 0; i < txn->n_parts && !code; i++) {
         if (!has_rows_elsewhere(txn, &txn->parts[i]))
             continue;
-        code = park_in(task, txn, txn->parts[i].group, &note, &ignored, err);
+        code = prepare_in_group(task, txn, txn->parts[i].group, &note, &ignored, err);
         n++;
     }
     buf_put_sized(&note, view_data(&name), name.len);
@@ -90,7 +93,7 @@ static int park_all(struct task *task, struct kv_txn *txn, struct bytes_view nam
             buf_put_varint(&note, txn->parts[i].group);
     buf_put_sized(&note, view_data(&own_note), own_note.len);
     if (!code)
-        code = park_in(task, txn, txn->anchor_group, &note, unsure, err);
+        code = prepare_in_group(task, txn, txn->anchor_group, &note, unsure, err);
     buf_done(&note);
     return code;
 }
@@ -99,27 +102,29 @@ int kv_park(struct task *task, struct kv_txn *txn, const struct kv_schema *names
             struct bytes_view name, struct bytes_view note, struct err *err)
 {
     bool unsure = false;
-    int code = check_parkable(txn, err);
+    int code = check_can_prepare(txn, err);
     if (!code)
         code = lock_name(task, txn, names, name, err);
     if (!code) {
         txn->anchor_group = kv_group_of(txn->kv, names, 0);
-        txn->kept = true; /* an abort goes by entries from now on */
+        txn->kept = true; /* From here on, an abort must be written to the Raft logs. */
         task_mask(task);
-        code = park_all(task, txn, name, note, &unsure, err);
+        code = prepare_in_all_groups(task, txn, name, note, &unsure, err);
         task_unmask(task);
     }
     if (code && !unsure) {
         kv_abort(task, txn);
         return code;
     }
-    kv_txn_free(txn); /* what the anchor has not parked is found by upkeep */
+    /* If the anchor did not prepare the transaction, the leaders' background maintenance releases
+     * what remains. */
+    kv_txn_free(txn);
     return code ? err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
                           "whether the transaction was prepared could not be learnt")
                 : 0;
 }
 
-/* ---- looking -------------------------------------------------------------------------------- */
+/* ---- listing prepared transactions ---- */
 
 static struct bytes_view take_view(struct buf_reader *in)
 {
@@ -128,7 +133,7 @@ static struct bytes_view take_view(struct buf_reader *in)
     return view_of(bytes ? bytes : (const uint8_t *)"", bytes ? (uint32_t)len : 0);
 }
 
-static void take_parked(struct buf_reader *in, struct arena *arena, struct kv_parked *p)
+static void decode_prepared(struct buf_reader *in, struct arena *arena, struct kv_parked *p)
 {
     p->txn.gateway = buf_take_le32(in);
     p->txn.boot_epoch = buf_take_le32(in);
@@ -160,15 +165,16 @@ int kv_parked_list(struct task *task, struct kv *kv, const struct kv_schema *nam
         return code;
     *out = arena_array(arena, struct kv_parked, len / 16 + 1);
     for (*n = 0; buf_reader_left(&in) && !in.bad; ++*n)
-        take_parked(&in, arena, &(*out)[*n]);
+        decode_prepared(&in, arena, &(*out)[*n]);
     return in.bad ? err_set(err, ERR_PROTOCOL_VIOLATION, "list of parked transactions is malformed")
                   : 0;
 }
 
-/* ---- its end -------------------------------------------------------------------------------- */
+/* ---- COMMIT PREPARED and ROLLBACK PREPARED ---- */
 
-static int adopt_all(struct task *task, struct kv_txn *heir, const struct kv_parked *parked,
-                     bool commits, bool *found, struct err *err)
+static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
+                           const struct kv_parked *parked, bool commits, bool *found,
+                           struct err *err)
 {
     struct buf body = {0};
     struct txn_result result = {0};
@@ -179,12 +185,14 @@ static int adopt_all(struct task *task, struct kv_txn *heir, const struct kv_par
     buf_put_u8(&body, commits);
     *found = true;
     for (uint32_t i = 0; i < parked->n_groups && !code && *found; i++) {
-        struct kv_part *part = kv_txn_part(heir, parked->groups[i]);
+        struct kv_part *part = kv_txn_part(finisher_txn, parked->groups[i]);
         part->rows = true;
-        code = kv_txn_request(task, heir, part, TXN_OP_ADOPT, 0, &body, NULL, &result, err);
+        code = kv_txn_request(task, finisher_txn, part, TXN_OP_ADOPT, 0, &body, NULL, &result, err);
         if (code || part->incarnation)
             continue;
-        if (i) /* it has lost the anchor, and another has been here */
+        /* If a later group no longer has the prepared transaction, this attempt has lost its locks
+         * at the anchor and another session has taken over. */
+        if (i)
             code = err_set(err, ERR_SERIALIZATION_FAILURE, "the leader of a group changed");
         else
             *found = false;
@@ -198,14 +206,15 @@ int kv_unpark(struct task *task, struct kv *kv, const struct kv_txn_options *opt
               const struct kv_parked *parked, bool commits, bool *found, struct err *err)
 {
     int code = ERR_SERIALIZATION_FAILURE;
-    for (uint32_t tries = 0; code == ERR_SERIALIZATION_FAILURE && tries < UNPARK_TRIES; tries++) {
-        struct kv_txn *heir = kv_txn_begin(kv, options);
+    for (uint32_t tries = 0; code == ERR_SERIALIZATION_FAILURE && tries < FINISH_ATTEMPTS_MAX;
+         tries++) {
+        struct kv_txn *finisher_txn = kv_txn_begin(kv, options);
         err_clear(err);
-        code = adopt_all(task, heir, parked, commits, found, err);
+        code = take_over_locks(task, finisher_txn, parked, commits, found, err);
         if (code || !*found)
-            kv_abort(task, heir);
+            kv_abort(task, finisher_txn);
         else
-            code = kv_commit(task, heir, NULL, err);
+            code = kv_commit(task, finisher_txn, NULL, err);
     }
     return code;
 }

@@ -1,3 +1,4 @@
+/* kv_replica.c: comparison and repair of the replicas of a tablet (storage/kv_replica.h). */
 #include "storage/kv_replica.h"
 
 #include "base/config/optimization.h"
@@ -5,7 +6,8 @@
 #include "storage/tablet/group_digest.h"
 #include "storage/txn/gateway/kv_txn.h"
 
-/* A backup's read closes the timestamp. It starts behind nearly all keys, as no row is wanted. */
+/* Ensures that nothing more commits in the shard at or below `ts`, by issuing a backup read at that
+ * timestamp. The read starts after nearly all keys, because no rows are needed. */
 static int close_timestamp(struct task *task, struct kv_txn *keeper, const struct kv_schema *schema,
                            uint16_t shard, hlc_time ts, struct err *err)
 {
@@ -24,8 +26,8 @@ static void note_failure(struct kv_replica *replica, const struct err *why, stru
     replica->why = arena_strdup(arena, why->message);
 }
 
-static void sum_replicas(struct task *task, struct kv *kv, struct replica_address at, hlc_time ts,
-                         struct arena *arena, struct kv_replicas *all)
+static void checksum_replicas(struct task *task, struct kv *kv, struct replica_address at,
+                              hlc_time ts, struct arena *arena, struct kv_replicas *all)
 {
     uint64_t furthest = 0;
     struct err why;
@@ -52,8 +54,8 @@ static bool is_same(const struct kv_replica *a, const struct kv_replica *b)
     return !a->why && !b->why && a->row_count == b->row_count && a->checksum == b->checksum;
 }
 
-/* Chooses the reference, and returns whether any replica differs from it. */
-static bool judge_replicas(struct kv_replicas *all, node_id leader)
+/* Chooses the reference replica, and returns whether any replica differs from it. */
+static bool find_differences(struct kv_replicas *all, node_id leader)
 {
     uint32_t best = 0;
     bool differs = false;
@@ -99,13 +101,14 @@ static int compare_once(struct task *task, struct kv *kv, const struct kv_schema
         out->items[i].node = route.nodes[i];
     if (out->count < 2)
         return 0;
-    struct kv_txn *keeper = kv_txn_begin(kv, &options); /* holds the GC threshold */
+    /* This transaction holds back garbage collection during the comparison. */
+    struct kv_txn *keeper = kv_txn_begin(kv, &options);
     hlc_time ts = hlc_now(kv->hlc);
     int rc = close_timestamp(task, keeper, schema, shard, ts, err);
     if (!rc)
-        sum_replicas(task, kv, at, ts, arena, out);
+        checksum_replicas(task, kv, at, ts, arena, out);
     kv_abort(task, keeper);
-    *differs = !rc && judge_replicas(out, route.leader_node);
+    *differs = !rc && find_differences(out, route.leader_node);
     return rc ? rc : task_check(task, err);
 }
 

@@ -1,4 +1,5 @@
-/* Laying tablets out, and the rounds of a copy. See storage/kv_reshard.h. */
+/* kv_reshard.c: assigns shards to Raft groups and runs the copy rounds of resharding. See
+ * storage/kv_reshard.h. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -31,9 +32,10 @@ struct round {
     struct kv_txn *txn;
     const struct kv_copy *copy;
     struct kv_private *target;
-    struct kv_bulk *bulks; /* by group, counted from the first; rows on their way there */
+    /* The rows buffered for each target group, indexed by group ID minus KV_GROUP_FIRST. */
+    struct kv_bulk *bulks;
     uint32_t n_bulks;
-    struct buf page, after; /* `after`: the key of the last version seen */
+    struct buf page, after; /* `after` is the key of the last row version that was read. */
     struct history_range range;
 };
 
@@ -42,7 +44,7 @@ static int send_rows(struct round *r, struct kv_bulk *bulk, struct err *err)
     return kv_bulk_send(r->task, r->txn, TXN_OP_COPY, r->target, bulk, NULL, err);
 }
 
-static int pass_on(struct round *r, const struct history_version *v, struct err *err)
+static int buffer_row(struct round *r, const struct history_version *v, struct err *err)
 {
     uint32_t shard = kv_schema_shard_of(r->copy->to, v->key, (uint32_t)v->key_len);
     uint32_t group = r->copy->to->groups[shard];
@@ -58,8 +60,9 @@ static int pass_on(struct round *r, const struct history_version *v, struct err 
                                                                        : 0;
 }
 
-/* Of each key the first version, which is its newest; the others may follow on the next page. */
-static int take_page(struct round *r, struct buf_reader in, struct err *err)
+/* Copies the newest version of each key in a page. Versions arrive newest first, and older versions
+ * of a key may continue on the next page. */
+static int copy_page(struct round *r, struct buf_reader in, struct err *err)
 {
     struct history_version v;
     int code = 0;
@@ -70,7 +73,7 @@ static int take_page(struct round *r, struct buf_reader in, struct err *err)
             continue;
         buf_reset(&r->after);
         buf_put(&r->after, v.key, v.key_len);
-        code = pass_on(r, &v, err);
+        code = buffer_row(r, &v, err);
     }
     r->range.after = r->after.data;
     r->range.after_len = r->after.len;
@@ -81,7 +84,9 @@ static int take_page(struct round *r, struct buf_reader in, struct err *err)
 
 static int check_flags(const struct round *r, uint8_t flags, struct err *err)
 {
-    if (flags & HISTORY_COLLECTED) /* T4: this node was not heard of for long */
+    /* Garbage collection went ahead because this node was unreachable for a long time
+     * (resharding.md, T4). */
+    if (flags & HISTORY_COLLECTED)
         return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
     if (!(flags & (HISTORY_DROPPED | HISTORY_NARROWED)))
         return 0;
@@ -106,7 +111,7 @@ static int copy_shard(struct round *r, uint16_t shard, hlc_time ts, struct err *
         flags = buf_take_u8(&in);
         code = check_flags(r, flags, err);
         if (!code)
-            code = take_page(r, in, err);
+            code = copy_page(r, in, err);
         if (!code)
             code = task_check(r->task, err);
         if (!code && copy->pace)
@@ -134,8 +139,11 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
     txn->retry = KV_RETRY_NONE;
     ts = ts > copy->known ? ts : copy->known;
     r.bulks = mem_zalloc(r.n_bulks, sizeof *r.bulks);
-    r.target->bulk_seq = r.target->filling = txn->used_seq = ++txn->seq; /* T3 */
-    r.target->plain_rows = true; /* bulk rows of this filling would lie below its tombstones */
+    /* Each round gets a new sequence number (resharding.md, T3). */
+    r.target->bulk_seq = r.target->filling = txn->used_seq = ++txn->seq;
+    /* Forbid bulk loads into the target, because their rows would sort below this round's
+     * tombstones and be hidden. */
+    r.target->plain_rows = true;
     for (uint16_t shard = 0; shard < copy->from->n_shards && !code; shard++)
         code = copy_shard(&r, shard, ts, err);
     for (uint32_t i = 0; i < r.n_bulks; i++) {

@@ -1,5 +1,5 @@
-/* Savepoints: a rollback is a range of sequence numbers that travels with every request, until the
- * leaders have removed all writes of that range. */
+/* kv_savepoint.c: savepoints. A rollback is represented as a range of sequence numbers. The range
+ * is sent with every request until the leaders have removed all writes in it. */
 #include <assert.h>
 
 #include "base/config/optimization.h"
@@ -16,17 +16,21 @@ uint32_t kv_savepoint(struct kv_txn *txn)
     return txn->seq;
 }
 
-/* A program may roll back after every row: ranges with nothing between them are one. So a savepoint
- * may lie within a range when it is rolled back to again. Readings that go on keep their array and
- * its count: they began before the savepoint, and what changes behind them is above what they see.
+/* Adds a rolled-back range of sequence numbers. An application may roll back after every row, so
+ * ranges with no write or lock between them are merged. A savepoint that is rolled back to again
+ * may therefore be inside an existing range.
+ *
+ * Open reads keep their pointer to the array and their count. That is safe because they began
+ * before the savepoint, so the changes made here only affect sequence numbers above those they see.
  */
-static int add_void(struct kv_txn *txn, uint32_t from, uint32_t to, struct err *err)
+static int add_rolled_back_range(struct kv_txn *txn, uint32_t from, uint32_t to, struct err *err)
 {
     uint32_t n = txn->n_void;
     while (n && txn->voided[n - 1].from >= from)
-        n--; /* inside the new one */
+        n--; /* Drop ranges that the new range contains. */
     struct kv_seq_range *last = n ? &txn->voided[n - 1] : NULL;
-    assert(from < to && (!last || last->to < to)); /* apart and ascending: kv_read_is_void */
+    /* kv_read_is_void requires disjoint, ascending ranges. */
+    assert(from < to && (!last || last->to < to));
     if (last && (last->to >= from || txn->idle_savepoint == from)) {
         last->to = to;
         txn->n_void = (uint16_t)n;
@@ -85,7 +89,7 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
 {
     assert(savepoint && savepoint <= txn->seq);
     txn->retry = KV_RETRY_NONE;
-    int code = add_void(txn, savepoint, ++txn->seq, err);
+    int code = add_rolled_back_range(txn, savepoint, ++txn->seq, err);
     note_rolled_back(txn, savepoint, txn->seq);
     if (txn->temps)
         kv_temp_roll_back(txn, savepoint);
@@ -108,7 +112,8 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     return code;
 }
 
-/* Returns whether the group's leader is known to have no write from the savepoint on. */
+/* Asks one group's leader to release the locks taken since the savepoint. Returns whether the
+ * leader is known to have no write from the savepoint on. */
 static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *part,
                         uint32_t savepoint)
 {
@@ -116,16 +121,19 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     struct txn_result result = {0};
     struct err err;
     uint8_t body[12];
+    /* A write request that was abandoned may still have reached the leader. */
     if (!part->incarnation && !part->gated)
-        return !part->rows; /* A write that was given up may have arrived. */
+        return !part->rows;
     kv_txn_call_init(txn, part, TXN_OP_UNLOCK, part->group, &call);
-    call.deadline_ns = 0; /* that of the statement that failed, perhaps by passing it */
+    /* Ignore the statement's deadline. The statement may have failed because it expired. */
+    call.deadline_ns = 0;
     call.flags = TXN_CALL_ASKS_REMOVED;
     store_le32(body, savepoint);
     store_le64(body + 4, part->gate);
     call.body = body;
-    call.body_len = part->gate ? 12 : 4; /* programs of level 1 take four, and give no gates */
-    /* Who fails to hear it keeps the locks until the end of the transaction. */
+    /* Releases of version 1 accept only four bytes, and they never grant table locks. */
+    call.body_len = part->gate ? 12 : 4;
+    /* A leader that does not receive this request keeps the locks until the transaction ends. */
     int code = txn_send(task, txn->kv, &call, true, &result, &err);
     if (code)
         log_event(txn->kv->env->log, LOG_DEBUG, "locks_kept", LOG_ERR(&err));
@@ -143,9 +151,12 @@ void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
     kv_gates_forget(txn, savepoint);
     for (uint32_t i = 0; i < txn->n_parts && txn->used_seq >= savepoint; i++)
         removed &= unlock_part(task, txn, &txn->parts[i], savepoint);
-    /* Reads that go on began before the savepoint, so they do not include its range. */
+    /* If no leader has a write in the range, stop sending it. Open reads began before the
+     * savepoint, so they do not include the range. */
     if (removed && OPTIMIZATION(forget_rolled_back_ranges) && txn->n_void &&
         txn->voided[txn->n_void - 1].from == savepoint)
         txn->n_void--;
-    txn->seq++; /* the numbers up to here were given back: nothing more is taken with them */
+    /* The locks of all sequence numbers so far may have been released, so new locks must use a new
+     * number. */
+    txn->seq++;
 }

@@ -1,9 +1,10 @@
+/* kv_scan_split.c: splits a scan into parts for parallel workers (storage/kv_scan_split.h). */
 #include "storage/kv_scan_split.h"
 
 #include "base/mem.h"
 #include "storage/txn/gateway/kv_scan.h"
 
-struct cut_part {
+struct scan_part {
     const struct kv_stream *stream;
     const struct kv_span *spans;
     uint32_t n_spans;
@@ -11,13 +12,14 @@ struct cut_part {
 
 struct kv_cut {
     const struct kv_scan *whole;
-    struct cut_part *parts;
+    struct scan_part *parts;
     uint32_t n;
 };
 
-/* At the n keys that lie one after the other in `keys`. */
-static void cut_span(struct kv_scan *scan, struct kv_cut *cut, const struct kv_stream *s,
-                     const struct buf *keys, const uint32_t *ends, uint32_t n)
+/* Splits the stream's single key span into n + 1 parts. `keys` holds the `n` split keys back to
+ * back, and ends[i] is the end offset of key i. */
+static void split_span(struct kv_scan *scan, struct kv_cut *cut, const struct kv_stream *s,
+                       const struct buf *keys, const uint32_t *ends, uint32_t n)
 {
     const uint8_t *bytes = arena_memdup(&scan->arena, keys->data, keys->len);
     struct kv_span *spans = arena_array(&scan->arena, struct kv_span, n + 1);
@@ -31,17 +33,17 @@ static void cut_span(struct kv_scan *scan, struct kv_cut *cut, const struct kv_s
             spans[i].end = bytes + (i ? ends[i - 1] : 0);
             spans[i].end_len = ends[i] - (i ? ends[i - 1] : 0);
         }
-        cut->parts[cut->n++] = (struct cut_part){s, &spans[i], 1};
+        cut->parts[cut->n++] = (struct scan_part){s, &spans[i], 1};
     }
 }
 
-static int cut_stream(struct task *task, struct kv_scan *scan, struct kv_cut *cut,
-                      const struct kv_stream *s, uint32_t n_wanted, struct err *err)
+static int split_stream(struct task *task, struct kv_scan *scan, struct kv_cut *cut,
+                        const struct kv_stream *s, uint32_t n_wanted, struct err *err)
 {
     if (s->spec.n_spans > 1) {
         uint32_t each = (s->spec.n_spans + n_wanted - 1) / n_wanted;
         for (uint32_t at = 0, left; (left = s->spec.n_spans - at); at += left < each ? left : each)
-            cut->parts[cut->n++] = (struct cut_part){s, s->spans + at, left < each ? left : each};
+            cut->parts[cut->n++] = (struct scan_part){s, s->spans + at, left < each ? left : each};
         return 0;
     }
     struct buf keys = {0};
@@ -49,8 +51,10 @@ static int cut_stream(struct task *task, struct kv_scan *scan, struct kv_cut *cu
     int code = s->local ? txn_scan_split(task, s->local, n_wanted, &keys, ends, &n, err)
                         : lsm_snapshot_split(task, s->temp.snapshot, s->spans, n_wanted, &keys,
                                              ends, &n, err);
-    if (!code || lsm_is_unreadable(code)) { /* the part will find a whole copy */
-        cut_span(scan, cut, s, &keys, ends, code ? 0 : n);
+    /* If a file is unreadable, leave the span in one part. Reading that part falls back to a
+     * healthy replica. */
+    if (!code || lsm_is_unreadable(code)) {
+        split_span(scan, cut, s, &keys, ends, code ? 0 : n);
         code = 0;
     }
     buf_done(&keys);
@@ -73,9 +77,9 @@ int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
     uint32_t each = n_wanted / scan->n_streams + 1;
     struct kv_cut *cut = arena_new(&scan->arena, struct kv_cut);
     cut->whole = scan;
-    cut->parts = arena_array(&scan->arena, struct cut_part, (size_t)each * scan->n_streams);
+    cut->parts = arena_array(&scan->arena, struct scan_part, (size_t)each * scan->n_streams);
     for (uint32_t i = 0; i < scan->n_streams; i++) {
-        int code = cut_stream(task, scan, cut, &scan->streams[i], each, err);
+        int code = split_stream(task, scan, cut, &scan->streams[i], each, err);
         if (code)
             return code;
     }
@@ -88,7 +92,7 @@ int kv_cut_open(struct task *task, const struct kv_cut *cut, uint32_t part, stru
                 struct err *err)
 {
     const struct kv_scan *whole = cut->whole;
-    const struct cut_part *p = &cut->parts[part];
+    const struct scan_part *p = &cut->parts[part];
     struct kv_scan *scan = mem_zalloc(1, sizeof *scan);
     arena_init(&scan->arena, NULL);
     scan->kv = whole->kv;

@@ -1,4 +1,5 @@
-/* Locks that outlive their leader: the session's side (leader/txn_keep.c). */
+/* kv_session_lock.c: the gateway's side of session locks, which survive a change of leader. The
+ * leader's side is in leader/txn_keep.c. */
 #include <assert.h>
 
 #include "storage/txn/gateway/kv_txn.h"
@@ -9,13 +10,16 @@ int kv_keep(struct task *task, struct kv_txn *txn, struct err *err)
     int code = 0;
     assert(!txn->kept && !txn->committing);
     txn->kept = true;
-    txn->oldest_ts = 0; /* it reads no more: old versions may go */
+    /* The transaction will not read again, so it need not hold back garbage collection. */
+    txn->oldest_ts = 0;
     for (uint32_t i = 0; i < txn->n_parts && !code; i++) {
         struct txn_call call;
         kv_txn_call_init(txn, &txn->parts[i], TXN_OP_KEEP, txn->parts[i].group, &call);
         do {
             code = txn_send(task, txn->kv, &call, true, &result, err);
-        } while (!code && result.status == TXN_UNSURE); /* a repeat is answered from the log */
+            /* Retrying is safe, because the leader answers a duplicate from the replicated state.
+             */
+        } while (!code && result.status == TXN_UNSURE);
     }
     buf_done(&result.body);
     return code;

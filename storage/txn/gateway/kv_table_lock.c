@@ -1,4 +1,5 @@
-/* Table locks at the gateway: one request to the leader of each group that carries the storage. */
+/* kv_table_lock.c: the gateway's side of table locks. A lock takes one request to the leader of
+ * each Raft group that holds a part of the table. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -13,7 +14,8 @@ static int compare_groups(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* Each once, ascending: everybody closes them in the same order. */
+/* Stores the distinct Raft groups of the table in `groups` and returns their number. They are
+ * sorted in ascending order, so that all transactions lock the groups in the same order. */
 static uint32_t list_groups(struct kv_txn *txn, const struct kv_schema *schema, uint32_t *groups)
 {
     uint32_t n = 0;
@@ -26,7 +28,7 @@ static uint32_t list_groups(struct kv_txn *txn, const struct kv_schema *schema, 
     }
     qsort(groups, n, sizeof *groups, compare_groups);
     for (uint32_t i = 1; i < n; i++)
-        assert(groups[i - 1] < groups[i]); /* S5 */
+        assert(groups[i - 1] < groups[i]); /* See transactions.md, S5. */
     return n;
 }
 
@@ -53,9 +55,10 @@ static bool needs_gate(const struct kv_txn *txn, const struct kv_schema *schema,
            !kv_gate_held(txn, schema->home, mode);
 }
 
-/* `more` lists further tables and may be NULL. It is emptied if the leader has locked them too. */
-static int close_gate(struct task *task, struct kv_txn *txn, uint32_t group, const struct buf *what,
-                      struct buf *more, struct err *err)
+/* Acquires a strong table lock in one group. `what` is the encoded table, mode and wait policy.
+ * `more` lists further tables and may be NULL. It is emptied if the leader has locked those too. */
+static int lock_table_in_group(struct task *task, struct kv_txn *txn, uint32_t group,
+                               const struct buf *what, struct buf *more, struct err *err)
 {
     struct txn_result result = {0};
     struct buf body = {0};
@@ -74,16 +77,18 @@ static int close_gate(struct task *task, struct kv_txn *txn, uint32_t group, con
     if (!code)
         kv_txn_part(txn, group)->gate = load_le64(result.body.data);
     buf_done(&result.body);
-    if (!code && !kv_txn_part(txn, group)->gate) { /* it went while the answer was on its way */
+    /* The lock was lost while the response was in flight. */
+    if (!code && !kv_txn_part(txn, group)->gate) {
         code = err_set(err, ERR_SERIALIZATION_FAILURE, "table locks of the transaction were lost");
         kv_txn_fail(txn, KV_RETRY_TXN);
     }
     return code;
 }
 
-/* Nothing is kept for a weak lock: it only has to be let pass. */
-static int pass_gate(struct task *task, struct kv_txn *txn, uint32_t group, const struct buf *body,
-                     uint8_t wait, struct err *err)
+/* Checks that no strong lock in the group conflicts with a weak lock, and waits if `wait` is
+ * KV_WAIT. The leader stores nothing for a weak lock. */
+static int check_weak_lock(struct task *task, struct kv_txn *txn, uint32_t group,
+                           const struct buf *body, uint8_t wait, struct err *err)
 {
     struct txn_result result = {0};
     struct txn_call call;
@@ -119,23 +124,27 @@ int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema 
     buf_put_u8(&body, mode);
     if (strong)
         buf_put_u8(&body, wait);
+    /* Anything that the leader records during the wait belongs to this new sequence number. */
     else
-        txn->seq++; /* what is taken while it waits goes by this number */
+        txn->seq++;
     for (uint32_t i = 0; i < n && !code; i++)
-        code = strong ? close_gate(task, txn, groups[i], &body, NULL, err)
-                      : pass_gate(task, txn, groups[i], &body, wait, err);
+        code = strong ? lock_table_in_group(task, txn, groups[i], &body, NULL, err)
+                      : check_weak_lock(task, txn, groups[i], &body, wait, err);
     buf_done(&body);
     if (code || !strong)
         return code;
+    /* COMMIT must be able to identify the lock in every group (transactions.md, S16). */
     for (uint32_t i = 0; i < n; i++)
-        assert(kv_txn_part(txn, groups[i])->gate); /* S16: COMMIT can name them all */
+        assert(kv_txn_part(txn, groups[i])->gate);
     remember_gate(txn, schema->home, mode);
     return 0;
 }
 
-/* `tables` is a list of varints. Leaders of earlier releases lock one table per request. */
-static int close_gates(struct task *task, struct kv_txn *txn, uint32_t group,
-                       const struct buf *tables, uint8_t mode, struct err *err)
+/* Locks several tables in one group. `tables` is a list of table IDs encoded as varints. Leaders of
+ * earlier releases lock only one table per request, so the remaining tables are then sent one by
+ * one. */
+static int lock_tables_in_group(struct task *task, struct kv_txn *txn, uint32_t group,
+                                const struct buf *tables, uint8_t mode, struct err *err)
 {
     struct buf_reader in = buf_reader_of(tables->data, tables->len);
     struct buf what = {0}, more = {0};
@@ -147,7 +156,7 @@ static int close_gates(struct task *task, struct kv_txn *txn, uint32_t group,
         buf_put_u8(&what, KV_WAIT);
         if (first)
             buf_put(&more, in.at, buf_reader_left(&in));
-        code = close_gate(task, txn, group, &what, first ? &more : NULL, err);
+        code = lock_table_in_group(task, txn, group, &what, first ? &more : NULL, err);
     }
     buf_done(&what);
     buf_done(&more);
@@ -171,7 +180,7 @@ int kv_gates_close(struct task *task, struct kv_txn *txn, const struct kv_schema
     }
     for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++) {
         if (!code)
-            code = close_gates(task, txn, group, &tables[group], mode, err);
+            code = lock_tables_in_group(task, txn, group, &tables[group], mode, err);
         buf_done(&tables[group]);
     }
     free(tables);
@@ -188,7 +197,7 @@ int kv_gate_wait(struct task *task, struct kv_txn *txn, struct err *err)
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
     while (!code && buf_reader_left(&groups))
-        code = pass_gate(task, txn, buf_take_le32(&groups), &txn->named, KV_WAIT, err);
+        code = check_weak_lock(task, txn, buf_take_le32(&groups), &txn->named, KV_WAIT, err);
     return code;
 }
 

@@ -1,4 +1,5 @@
-/* Temporary storages within a transaction, which lists those that it has changed. */
+/* kv_temp.c: transactional access to temporary tables. Each transaction keeps a list of the
+ * temporary tables that it has changed. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -50,7 +51,7 @@ void kv_temp_empty(struct kv_temps *temps, storage_id id)
     temp_rows_empty(&t->rows);
 }
 
-/* ---- a transaction's calls ---- */
+/* ---- operations within a transaction ---- */
 
 static struct temp_storage *find_own(const struct kv_txn *txn, storage_id id)
 {
@@ -140,7 +141,7 @@ int kv_temp_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_req
     return 0;
 }
 
-/* ---- ends ---- */
+/* ---- commit and rollback ---- */
 
 static void destroy_listed(struct kv_txn *txn, struct temp_storage **at)
 {

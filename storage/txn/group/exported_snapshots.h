@@ -1,14 +1,17 @@
-/* exported_snapshots.h: snapshots that were imported lately count as read (transactions.md, R8).
+/* exported_snapshots.h: makes recently imported snapshots hold back garbage collection at the
+ * exporter's node (transactions.md, R8).
  *
- * Time is cut into periods, and a snapshot counts until the end of the period after its own. So it
- * is let go although others are lent all the time. Pure; begins as zeros.
+ * Time is divided into periods. A snapshot is held until the end of the period that follows the one
+ * in which it was imported. It therefore expires even if other snapshots are imported continuously.
+ * The module does no I/O, and a zeroed struct is the initial state.
  */
 #ifndef CAIRN_STORAGE_TXN_GROUP_EXPORTED_SNAPSHOTS_H
 #define CAIRN_STORAGE_TXN_GROUP_EXPORTED_SNAPSHOTS_H
 
 #include "storage/kv.h"
 
-/* By then the importer's node has told all that it reads there (txn_upkeep.c). */
+/* The length of a period. Within this time, the importer's node has reported the snapshot as one of
+ * its own active reads (txn_upkeep.c). */
 #define LENT_PERIOD_NS UINT64_C(5000000000)
 
 struct lent_snapshots {
@@ -26,7 +29,8 @@ static inline void lent_snapshots_add(struct lent_snapshots *lent, hlc_time ts, 
         *period = (struct lent_period){ts, until_ns};
 }
 
-/* UINT64_MAX: none counts any more. */
+/* Returns the timestamp of the oldest snapshot that is still held, or UINT64_MAX if there is none.
+ */
 static inline hlc_time lent_snapshots_oldest(const struct lent_snapshots *lent, uint64_t now_ns)
 {
     hlc_time oldest = UINT64_MAX;

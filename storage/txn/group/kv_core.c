@@ -1,3 +1,5 @@
+/* kv_core.c: lookups in a node's transaction state, background fibers and cluster version checks.
+ */
 #include "storage/txn/group/kv_core.h"
 
 #include <assert.h>
@@ -6,8 +8,9 @@
 
 struct txn_group *txn_local_group(struct kv *kv, uint32_t id)
 {
+    /* Requests can arrive as soon as the groups are open, which is before kv_node_start. */
     if (!atomic_load(&kv->ready) || id > PLACE_DATA_GROUPS_MAX + 1)
-        return NULL; /* requests come as soon as the groups are there, before kv_node_start */
+        return NULL;
     return atomic_load(&kv->groups[id]);
 }
 
@@ -33,10 +36,11 @@ void txn_background(struct kv *kv, struct core *core, const char *name, task_fn 
 void txn_background_done(struct kv *kv)
 {
     uint32_t running = atomic_fetch_sub(&kv->background, 1);
-    assert(running); /* kv_node_stop waits for the last */
+    /* kv_node_stop waits for this count to reach zero, so it must not underflow. */
+    assert(running);
 }
 
-static int check_programs(struct kv *kv, uint32_t level, const char *what, struct err *err)
+static int check_node_versions(struct kv *kv, uint32_t level, const char *what, struct err *err)
 {
     for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
         uint32_t known = rpc_version_of(kv->rpc, node).level;
@@ -56,7 +60,7 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
     bool is_alone = node_set_count(store_nodes(kv->store)) == 1;
     if (is_alone && store_level(kv->store) < level && store_level_raise_alone(task, kv->store, err))
         return err->code;
-    if (check_programs(kv, level, what, err))
+    if (check_node_versions(kv, level, what, err))
         return err->code;
     if (store_level(kv->store) >= level)
         return 0;
@@ -68,5 +72,5 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
 
 int kv_gates_known(struct kv *kv, struct err *err)
 {
-    return check_programs(kv, KV_LEVEL_GATES, "lock or change a table", err);
+    return check_node_versions(kv, KV_LEVEL_GATES, "lock or change a table", err);
 }

@@ -1,10 +1,11 @@
-/* kv_core.h: what a node has in memory of transactions: its struct kv, the part of it a core owns,
- * the transactions of its sessions.
+/* kv_core.h: the in-memory transaction state of a node (struct kv), of each core (struct kv_core)
+ * and of each transaction (struct kv_txn).
  *
- * struct kv is written while the node starts; afterwards only its atomics change. struct kv_core
- * belongs to its core: transactions begun there, the queues of what is still to be told to groups
- * (finishers), storage ids in reserve. A transaction's number carries its core in the upper byte,
- * so that whoever asks about it reaches the right core.
+ * struct kv is initialized at startup, and afterwards only its atomic fields change. Each struct
+ * kv_core is owned by one core. It holds the transactions that began there, the queues of outcomes
+ * that still have to be sent to Raft groups (`finishers`), and a reserve of physical table IDs. The
+ * top byte of a transaction number is the index of its core, so that a request about the
+ * transaction can be routed to that core.
  */
 #ifndef CAIRN_STORAGE_TXN_KV_CORE_H
 #define CAIRN_STORAGE_TXN_KV_CORE_H
@@ -29,36 +30,42 @@
 #include "storage/txn/group/temp_storage.h"
 
 enum txn_method {
-    TXN_METHOD_CALL = 32, /* txn_call.h */
-    TXN_METHOD_GATEWAY,   /* what is a transaction of yours doing? */
-    TXN_METHOD_EDGES,     /* one-way: a transaction of yours waits for these */
-    TXN_METHOD_PROBE,     /* one-way: a path of waits to be followed */
-    TXN_METHOD_KILL,      /* one-way: a transaction of yours is a deadlock's victim */
-    TXN_METHOD_ACTIVE,    /* one-way: oldest read in use at the sender */
-    TXN_METHOD_SIZES,     /* one-way: kv_size.h */
-    TXN_METHOD_EXPORT,    /* the snapshot that a transaction of yours has exported */
+    TXN_METHOD_CALL = 32, /* A request to a group's leader (txn_call.h). */
+    TXN_METHOD_GATEWAY,   /* Asks a gateway for the state of one of its transactions. */
+    TXN_METHOD_EDGES, /* One-way. Tells a gateway which transactions one of its own waits for. */
+    TXN_METHOD_PROBE, /* One-way. Asks a gateway to extend a path in the wait-for graph. */
+    /* One-way. Tells a gateway that one of its transactions is a deadlock victim. */
+    TXN_METHOD_KILL,
+    TXN_METHOD_ACTIVE, /* One-way. Reports the oldest read timestamp in use at the sender. */
+    TXN_METHOD_SIZES,  /* One-way. Reports table sizes (kv_size.h). */
+    TXN_METHOD_EXPORT, /* Asks a gateway for a snapshot that one of its transactions exported. */
 };
 
 enum {
-    /* A node that is behind with the roster may hear of a group before it has it. */
+    /* The highest possible group ID. IDs are checked against this constant because a node with an
+     * outdated membership record may see the ID of a group that it has not opened yet. */
     TXN_GROUP_ID_MAX = 1 + PLACE_DATA_GROUPS_MAX,
-    TXN_CORE_SHIFT = 56,      /* of the transaction number */
-    TXN_SLOT_CORE_SHIFT = 16, /* of the slot number */
+    TXN_CORE_SHIFT = 56,      /* The bit position of the core index in a transaction number. */
+    TXN_SLOT_CORE_SHIFT = 16, /* The bit position of the core index in a commit slot number. */
     TXN_NODES_MAX = NODE_SET_MAX,
     TXN_ID_BATCH = 32,
-    TXN_EDGES_MAX = 64, /* blockers of one wait that are told at a time */
+    TXN_EDGES_MAX = 64, /* The maximum number of blocking transactions reported for one wait. */
     TXN_LOOKS_KEPT = 8,
 };
 
 #define TXN_MS UINT64_C(1000000)
 #define TXN_CALL_NS                                                                                \
-    (UINT64_C(10000) * TXN_MS) /* how long a request looks for a leader without a deadline */
-#define TXN_COMMIT_NS (UINT64_C(30000) * TXN_MS) /* how long the fate of a commit is asked for */
+    (UINT64_C(10000) *                                                                             \
+     TXN_MS) /* How long a request without a deadline keeps looking for a leader. */
+/* How long the gateway keeps trying to learn the outcome of a commit. */
+#define TXN_COMMIT_NS (UINT64_C(30000) * TXN_MS)
 #define TXN_DEADLOCK_NS (UINT64_C(1000) * TXN_MS)
-#define TXN_EDGE_NS (UINT64_C(100) * TXN_MS)     /* a wait this long tells its gateway */
-#define TXN_RELEASE_NS (UINT64_C(1000) * TXN_MS) /* how long the end of a transaction is told */
-/* Kept locks of a node that is silent: so long, and a session that asks every KV_KEPT_MS is the
- * first to know that they go. */
+/* A lock wait is reported to the waiter's gateway after this time. */
+#define TXN_EDGE_NS (UINT64_C(100) * TXN_MS)
+/* How long the gateway keeps trying to notify a leader that a transaction has ended. */
+#define TXN_RELEASE_NS (UINT64_C(1000) * TXN_MS)
+/* How long the session locks of an unresponsive node are retained. A session checks its locks every
+ * KV_KEPT_MS, so it learns of their loss before another session can acquire them. */
 #define TXN_KEPT_NS (2 * KV_KEPT_MS * TXN_MS)
 
 struct kv_core;
@@ -75,77 +82,93 @@ struct kv {
     uint32_t boot_epoch;
     uint32_t faults;
     uint64_t lock_bytes_max;
-    uint64_t spill_bytes; /* of one transaction in one group: beyond it, txn_spill */
+    /* A transaction spills (txn_spill) when its writes in one group exceed this size. */
+    uint64_t spill_bytes;
     uint64_t retention_us;
-    uint64_t recover_ns; /* an open outcome this old is looked into */
+    /* Recovery starts for a transaction whose outcome has been undecided for this long. */
+    uint64_t recover_ns;
     bool recover_unasked;
     uint64_t offset_us;
     uint32_t n_cores;
     struct kv_core **cores;
-    /* Answers a request to a group led here, on the group's core: the leader's txn_serve, set
-     * before anything is sent. */
+    /* Executes a request for a group that this node leads, on the group's core. It points to
+     * txn_serve in the leader module and is set before any request is sent. */
     int (*serve)(struct task *task, struct txn_group *g, const struct txn_call *call,
                  struct txn_result *result, struct err *err);
-    /* By id; each is written by the group's core while the store opens. */
+    /* The local replicas, indexed by group ID. Each element is set by the group's core while the
+     * store opens. */
     _Atomic(struct txn_group *) groups[PLACE_DATA_GROUPS_MAX + 2];
-    _Atomic uint32_t generations[PLACE_DATA_GROUPS_MAX + 2]; /* of the groups' spans, as heard */
-    _Atomic bool ready; /* the store stands: requests are served */
+    /* The last known generation of each group's key range. */
+    _Atomic uint32_t generations[PLACE_DATA_GROUPS_MAX + 2];
+    _Atomic bool ready; /* Whether the store is open and requests are served. */
     _Atomic bool stopping;
-    _Atomic uint32_t background;                        /* fibers of ours that still run */
-    _Atomic uint64_t oldest_read[TXN_NODES_MAX + 1];    /* by node: its report */
-    _Atomic uint64_t oldest_read_at[TXN_NODES_MAX + 1]; /* local monotonic ns of it */
+    _Atomic uint32_t background; /* The number of running fibers that txn_background started. */
+    /* The oldest read timestamp that each node has reported, indexed by node ID. */
+    _Atomic uint64_t oldest_read[TXN_NODES_MAX + 1];
+    /* When each node's report arrived, in nanoseconds of the local monotonic clock. */
+    _Atomic uint64_t oldest_read_at[TXN_NODES_MAX + 1];
     struct lock sizes_lock;
-    struct kv_sizes *sizes[PLACE_DATA_GROUPS_MAX + 2]; /* kv_size.h; by group, under the lock */
+    /* The table sizes of each group (kv_size.h), protected by sizes_lock. */
+    struct kv_sizes *sizes[PLACE_DATA_GROUPS_MAX + 2];
     struct temp_map temps;
 };
 
-/* A transaction another waits for. */
+/* An edge of the wait-for graph, which identifies a blocking transaction. */
 struct txn_edge {
     struct kv_txn_id txn;
     uint64_t started;
 };
 
-/* A wait, as the waiter's gateway knows it. */
+/* A lock wait, as recorded at the gateway of the waiting transaction. */
 struct txn_wait {
-    hlc_time since;   /* when it began: tells it from the next */
-    uint64_t look_us; /* when to look for a deadlock again, and how long to pause then */
+    hlc_time since; /* When the wait began. This also distinguishes it from later waits. */
+    /* The time of the next deadlock check. `pause_us` is the delay before the check after that. */
+    uint64_t look_us;
     uint64_t pause_us;
-    uint32_t found; /* circles where another should have given way */
+    /* The number of cycles found in which another transaction should have been the victim. */
+    uint32_t found;
     uint32_t n, cap;
     struct txn_edge *edges;
-    const char *what; /* NULL: the end of a transaction */
-    uint8_t hope;     /* enum kv_hope */
+    /* Describes the wait for a deadlock report. NULL for a wait for the end of a transaction. */
+    const char *what;
+    uint8_t hope; /* An enum kv_hope. */
 };
 
-/* A group the transaction has something in. */
+/* The state of a transaction in one participating Raft group. */
 struct kv_part {
     uint32_t group;
-    bool rows;     /* wrote there (not only locks) */
-    bool gated;    /* table locks were asked for there */
-    uint64_t gate; /* number of those it has; 0 = none known */
+    bool rows;  /* Whether the transaction has written rows in the group, not just locked them. */
+    bool gated; /* Whether the transaction has requested table locks in the group. */
+    /* The number that identifies its table locks in the group, or 0 if none are known. */
+    uint64_t gate;
     uint64_t lock_epoch;
     uint64_t incarnation;
-    uint64_t request; /* last request number used */
-    bool asking;      /* a request that may wait is on its way */
+    uint64_t request; /* The last request number used for this group. */
+    bool asking;      /* Whether a request that may wait for a lock is in flight. */
     struct txn_wait wait;
 };
 
-/* A table lock that was given. */
+/* A strong table lock that was granted to the transaction. */
 struct kv_gate {
-    struct kv_gate *next;  /* the one that was given before */
-    struct kv_gate *other; /* the one that was given before on the same table */
+    struct kv_gate *next;  /* The previously granted lock on any table. */
+    struct kv_gate *other; /* The previously granted lock on the same table. */
     storage_id storage;
     uint32_t seq;
     uint8_t mode;
 };
 
+/* A physical table that the transaction has created, and that other transactions cannot see yet. */
 struct kv_private {
     struct kv_private *next;
     storage_id id;
     uint32_t created_seq;
-    uint32_t bulk_seq; /* of the bulk rows it holds; 0 = none */
-    uint32_t filling;  /* the last number of a filling, taken back or not; 0 = never filled */
-    bool plain_rows;   /* has rows in the lock table too */
+    /* The sequence number of the table's bulk-loaded rows, or 0 if it has none. */
+    uint32_t bulk_seq;
+    /* The sequence number of the last bulk load, even if it was rolled back, or 0 if there was
+     * none. */
+    uint32_t filling;
+    /* Whether the table also has ordinary writes, which go through the lock table. */
+    bool plain_rows;
     const struct kv_schema *schema;
 };
 
@@ -161,54 +184,70 @@ struct kv_txn {
     struct kv_core *core;
     struct arena arena;
     struct kv_txn_options options;
-    bool serializable;        /* as asked for; kv_certify.h says what `options` has */
-    bool only_reads, defers;  /* kv_txn_declare */
-    struct kv_serial *serial; /* while it is enrolled */
+    /* Whether the client requested SERIALIZABLE. The level in `options` may differ (kv_certify.h).
+     */
+    bool serializable;
+    bool only_reads, defers; /* READ ONLY and DEFERRABLE, as set by kv_txn_declare. */
+    /* The SERIALIZABLE state while the transaction is enrolled with the leaders, or NULL. */
+    struct kv_serial *serial;
     struct kv_txn *next_of_client, **link_of_client;
     struct kv_txn_id id;
     enum kv_retry retry;
     uint64_t started;
     uint32_t seq;
     uint32_t last_savepoint;
-    uint32_t used_seq;       /* the last number something was written or locked with */
-    uint32_t idle_savepoint; /* nothing was between it and the rollback before it */
-    hlc_time read_ts;        /* of the snapshot; 0 = none yet */
-    hlc_time read_ts_min;    /* a restart asks for at least that */
-    hlc_time oldest_ts;      /* of its first statement: open portals may still read there */
+    uint32_t used_seq; /* The last sequence number under which a row was written or locked. */
+    /* The last savepoint that followed a rollback with no write or lock in between. */
+    uint32_t idle_savepoint;
+    hlc_time read_ts;     /* The snapshot timestamp, or 0 if there is no snapshot yet. */
+    hlc_time read_ts_min; /* The minimum snapshot timestamp for a restarted statement. */
+    /* The snapshot timestamp of the first statement. Open portals may still read at it. */
+    hlc_time oldest_ts;
     bool committing;
-    bool kept;                      /* kv_keep was tried */
-    bool drops;                     /* storages of it go */
-    bool doomed;                    /* bulk rows of it may still arrive: it can only be aborted */
-    uint32_t statements;            /* begun so far */
-    struct txn_wait outside;        /* of storage: kv_txn_waits_for */
-    bool killed;                    /* as a deadlock's victim, during that */
-    bool passes;                    /* or let go first to end one */
-    const char *report;             /* of its deadlock */
-    uint64_t looks[TXN_LOOKS_KEPT]; /* for deadlocks, that came by last */
+    bool kept;  /* Whether its locks may be in a Raft log, because kv_keep or kv_park was called. */
+    bool drops; /* Whether the transaction drops physical tables. */
+    /* Set if bulk rows with an unknown outcome may still arrive. The transaction can only abort. */
+    bool doomed;
+    uint32_t statements; /* The number of statements begun so far. */
+    /* The wait outside the storage layer that kv_txn_waits_for has reported. */
+    struct txn_wait outside;
+    /* Whether the transaction was chosen as a deadlock victim during the `outside` wait. */
+    bool killed;
+    bool passes;        /* Whether the transaction may jump the lock queue to resolve a deadlock. */
+    const char *report; /* The text that describes the deadlock in which it is the victim. */
+    /* The most recent deadlock searches that have visited this transaction. */
+    uint64_t looks[TXN_LOOKS_KEPT];
     uint32_t look_next;
-    uint32_t anchor_group; /* 0 = nothing locked yet */
+    /* The first group in which it locked something, or 0 if it has no locks yet. */
+    uint32_t anchor_group;
     uint32_t n_parts, cap_parts;
     struct kv_part *parts;
     uint16_t n_void, cap_void;
-    struct kv_seq_range *voided; /* ascending; the rolled-back ranges that leaders must skip */
-    struct buf rolled_back;      /* struct kv_seq_range, ascending: all rolled-back ranges */
+    /* The rolled-back sequence number ranges that leaders must skip, in ascending order. */
+    struct kv_seq_range *voided;
+    /* All rolled-back ranges, as an ascending array of struct kv_seq_range. */
+    struct buf rolled_back;
     uint16_t n_opened;
     const uint32_t *opened;
     uint16_t n_pending;
     const struct kv_pending *pending;
-    uint16_t n_holds; /* of the last reading */
+    /* The number of `holds`, which list the locks that the last read relies on. */
+    uint16_t n_holds;
     const struct kv_hold *holds;
-    struct kv_exported *exported; /* kv_export.c; the last one */
+    struct kv_exported *exported; /* The most recently exported snapshot (kv_export.c). */
     struct kv_private *privates;
-    struct temp_storage *temps; /* that it has changed */
-    uint64_t written;           /* kv_txn_table_bit of each table that it has written rows to */
-    struct kv_growth growth[8]; /* of the tables that have grown most */
+    struct temp_storage *temps; /* The list of temporary tables that the transaction has changed. */
+    /* A bit mask with the kv_txn_table_bit of each table that it has written rows to. */
+    uint64_t written;
+    struct kv_growth growth[8]; /* The tables to which the transaction has added the most rows. */
     struct kv_gate *gates;
-    struct intmap gates_by_table; /* the last struct kv_gate of each */
+    /* Maps a table ID to the most recent struct kv_gate on that table. */
+    struct intmap gates_by_table;
     struct intmap privates_by_id;
-    struct buf named;        /* by the last kv_stmt_begin: as the body of TXN_OP_OPEN */
-    struct buf named_groups; /* u32 each */
-    struct list_node link;   /* of the core's */
+    /* The tables and lock modes of the last kv_stmt_begin, encoded as a TXN_OP_OPEN body. */
+    struct buf named;
+    struct buf named_groups; /* The Raft groups of the tables in `named`, as a u32 each. */
+    struct list_node link;   /* The node in the core's `active` list. */
 };
 
 struct kv_core {
@@ -216,16 +255,17 @@ struct kv_core {
     struct core *core;
     uint32_t index;
     uint64_t txn_next;
-    struct intmap txns; /* number -> kv_txn */
-    struct list active; /* of kv_txn */
+    struct intmap txns; /* Maps a transaction number to its struct kv_txn. */
+    struct list active; /* The list of the core's running transactions (struct kv_txn). */
     struct finisher *finishers;
-    uint32_t *free_slots; /* stack */
+    uint32_t *free_slots; /* A stack of unused commit slot numbers (transactions.md, O9). */
     uint32_t n_free_slots, cap_free_slots, slot_next;
     uint64_t order_next;
     struct mutex id_mutex;
     uint64_t id_next, id_end;
     struct lent_snapshots lent;
-    _Atomic uint64_t oldest_read; /* of the core's transactions; UINT64_MAX = none */
+    /* The oldest read timestamp of the core's transactions, or UINT64_MAX if there is none. */
+    _Atomic uint64_t oldest_read;
 };
 
 static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)
@@ -234,12 +274,13 @@ static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)
 }
 
 struct kv_core *kv_core_of(struct kv *kv, struct task *task);
-/* NULL: this node has no replica of it, or is not ready. */
+/* Returns this node's replica of the group, or NULL if it has none or is not ready yet. */
 struct txn_group *txn_local_group(struct kv *kv, uint32_t id);
-/* The group a shard lies in. */
+/* Returns the ID of the Raft group that stores the shard. */
 uint32_t kv_group_of(struct kv *kv, const struct kv_schema *schema, uint32_t shard);
 
-/* A fiber of our own, counted so that kv_node_stop waits for it. */
+/* Starts a background fiber that kv_node_stop will wait for. The fiber must call
+ * txn_background_done when it ends. */
 void txn_background(struct kv *kv, struct core *core, const char *name, task_fn *fn, void *arg);
 void txn_background_done(struct kv *kv);
 

@@ -1,3 +1,4 @@
+/* replaced_rows.c: tracks the keys that a transaction deleted and inserted again. */
 #include "storage/txn/group/replaced_rows.h"
 
 #include <stdlib.h>
@@ -12,7 +13,7 @@ enum { ROWS_BYTES_MAX = 8 << 20, LOG_BYTES_MAX = 16 << 20, MAP_ENTRY_BYTES = 48 
 
 struct replaced_rows {
     struct arena arena;
-    struct hashmap keys; /* From the storage and key to a struct replaced_row. */
+    struct hashmap keys; /* Maps a physical table ID and key to a struct replaced_row. */
     hlc_time ts;
     hlc_time ts_max; /* The largest timestamp of this commit and those before it in the log. */
     struct list_node link;

@@ -1,3 +1,4 @@
+/* serial_table.c: conflict detection for SERIALIZABLE transactions at a group's leader. */
 #include "storage/txn/group/serial_table.h"
 
 #include <assert.h>
@@ -6,11 +7,15 @@
 #include "base/mem.h"
 
 enum {
-    SEEN_KEPT = 32,  /* ended ones that everybody has seen stay, so that the floor is seldom felt */
-    EARLY_TXNS = 64, /* a look before the commit is left out where it would cost more */
+    /* This many ended transactions are kept although all snapshots see them, so that the table's
+     * `floor` rarely causes false conflicts. */
+    SEEN_KEPT = 32,
+    /* serial_is_doomed skips its early check beyond this many transactions or key ranges. */
+    EARLY_TXNS = 64,
     EARLY_RANGES = 64,
 };
-#define STILL_RUNNING (SERIAL_NEVER - 1) /* the place of a writer that has no stamp yet */
+/* The position in the serial order of a writer that has no stamp yet, which is after all others. */
+#define STILL_RUNNING (SERIAL_NEVER - 1)
 
 static hlc_time earlier(hlc_time a, hlc_time b)
 {
@@ -37,7 +42,7 @@ static struct serial_txn *ended_before(const struct serial_table *table, const s
     return txn_at(&table->ended, t->link.prev);
 }
 
-static size_t weigh(const struct serial_txn *txn)
+static size_t txn_size_bytes(const struct serial_txn *txn)
 {
     return sizeof *txn + span_set_bytes(&txn->reads) + span_set_bytes(&txn->writes);
 }
@@ -93,16 +98,16 @@ struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn
     return txn;
 }
 
-/* ---- judging -------------------------------------------------------------------------------- */
+/* ---- certification ---- */
 
-struct meeting {
-    bool reads_other; /* it read keys that the other wrote */
+struct overlap {
+    bool reads_other; /* Whether the transaction read keys that the other one wrote. */
     bool read_by_other, both_write, any;
 };
 
-static struct meeting meet(const struct serial_txn *txn, const struct serial_txn *other)
+static struct overlap find_overlap(const struct serial_txn *txn, const struct serial_txn *other)
 {
-    struct meeting m = {span_sets_meet(&txn->reads, &other->writes),
+    struct overlap m = {span_sets_meet(&txn->reads, &other->writes),
                         span_sets_meet(&txn->writes, &other->reads),
                         span_sets_meet(&txn->writes, &other->writes), false};
     m.any = m.reads_other || m.read_by_other || m.both_write;
@@ -116,14 +121,16 @@ static hlc_time place_of(const struct serial_txn *txn)
     return txn->phase == SERIAL_ENROLLED ? STILL_RUNNING : txn->stamp;
 }
 
-/* Of two that meet, the smaller stamp is judged and ends first (V4). */
-static enum serial_verdict meet_open(const struct serial_table *table, const struct serial_txn *txn,
-                                     struct serial_edges *edges)
+/* Adds the conflicts of `txn` with running transactions to *edges. Of two transactions with
+ * overlapping predicate locks, the one with the smaller stamp must be certified and end first
+ * (transactions.md, V4). Returns SERIAL_WAIT or SERIAL_AGAIN to enforce that order. */
+static enum serial_verdict check_open_txns(const struct serial_table *table,
+                                           const struct serial_txn *txn, struct serial_edges *edges)
 {
     enum serial_verdict verdict = SERIAL_DONE;
     list_each(struct serial_txn, other, &table->open, link)
     {
-        struct meeting m = other == txn ? (struct meeting){0} : meet(txn, other);
+        struct overlap m = other == txn ? (struct overlap){0} : find_overlap(txn, other);
         if (m.read_by_other)
             edges->in = later(edges->in, place_of(other));
         if (m.reads_other && txn->phase == SERIAL_ENROLLED && other->end > txn->snapshot)
@@ -138,12 +145,13 @@ static enum serial_verdict meet_open(const struct serial_table *table, const str
     return verdict;
 }
 
-static enum serial_verdict meet_ended(const struct serial_table *table,
-                                      const struct serial_txn *txn, struct serial_edges *edges)
+static enum serial_verdict check_ended_txns(const struct serial_table *table,
+                                            const struct serial_txn *txn,
+                                            struct serial_edges *edges)
 {
     const struct serial_txn *other = last_ended(table);
     for (; other && other->end > txn->snapshot; other = ended_before(table, other)) {
-        struct meeting m = meet(txn, other);
+        struct overlap m = find_overlap(txn, other);
         if (m.any && txn->phase == SERIAL_STAMPED && other->stamp >= txn->stamp)
             return SERIAL_AGAIN;
         if (m.read_by_other || m.both_write)
@@ -155,11 +163,12 @@ static enum serial_verdict meet_ended(const struct serial_table *table,
         if (other->vague)
             edges->in = later(edges->in, earlier(other->place, txn->snapshot));
     }
-    /* Those it has seen count where its snapshot fell between a stamp and its commit. */
+    /* Transactions that committed before the snapshot also come before `txn`. They matter if the
+     * snapshot was taken between some transaction's stamp and its commit. */
     for (uint32_t n = 0; other && other->end > edges->in; other = ended_before(table, other))
         if (++n > SEEN_KEPT)
             edges->in = other->end;
-        else if (meet(txn, other).any)
+        else if (find_overlap(txn, other).any)
             edges->in = later(edges->in, other->place);
     return SERIAL_DONE;
 }
@@ -169,8 +178,8 @@ static enum serial_verdict find_edges(const struct serial_table *table,
 {
     *edges = SERIAL_NO_EDGES;
     edges->in = table->floor;
-    enum serial_verdict verdict = meet_open(table, txn, edges);
-    return verdict == SERIAL_DONE ? meet_ended(table, txn, edges) : verdict;
+    enum serial_verdict verdict = check_open_txns(table, txn, edges);
+    return verdict == SERIAL_DONE ? check_ended_txns(table, txn, edges) : verdict;
 }
 
 void serial_edges_add(struct serial_edges *to, const struct serial_edges *edges)
@@ -284,12 +293,12 @@ hlc_time serial_first_unseen(const struct serial_table *table, hlc_time snapshot
     return first;
 }
 
-/* ---- ends ----------------------------------------------------------------------------------- */
+/* ---- ending transactions ---- */
 
 static void drop_ended(struct serial_table *table, struct serial_txn *txn)
 {
     table->n_ended--;
-    table->ended_bytes -= weigh(txn);
+    table->ended_bytes -= txn_size_bytes(txn);
     destroy(txn);
 }
 
@@ -297,10 +306,10 @@ static void absorb_next(struct serial_table *table, struct serial_txn *txn)
 {
     struct serial_txn *next = txn_at(&table->ended, txn->link.next);
     assert(next);
-    table->ended_bytes -= weigh(txn);
+    table->ended_bytes -= txn_size_bytes(txn);
     span_set_add_all(&txn->reads, &next->reads);
     span_set_add_all(&txn->writes, &next->writes);
-    table->ended_bytes += weigh(txn);
+    table->ended_bytes += txn_size_bytes(txn);
     txn->vague = true;
     txn->stamp = later(txn->stamp, next->stamp);
     txn->first_stamp = earlier(txn->first_stamp, next->first_stamp);
@@ -345,7 +354,9 @@ void serial_abort(struct serial_table *table, struct serial_txn *txn)
 void serial_commit(struct serial_table *table, struct serial_txn *txn, hlc_time end, hlc_time out)
 {
     if (txn->phase != SERIAL_STAMPED || (!txn->reads.n && !txn->writes.n)) {
-        serial_abort(table, txn); /* it had nothing to do with this group */
+        /* It was never stamped here or has no predicate locks here, so there is nothing to
+         * remember. */
+        serial_abort(table, txn);
         return;
     }
     close_txn(table, txn);
@@ -359,12 +370,13 @@ void serial_commit(struct serial_table *table, struct serial_txn *txn, hlc_time 
         before = ended_before(table, before);
     list_insert_before(before ? before->link.next : table->ended.head.next, &txn->link);
     table->n_ended++;
-    table->ended_bytes += weigh(txn);
+    table->ended_bytes += txn_size_bytes(txn);
     forget_some(table);
 }
 
 void serial_abandon(struct serial_table *table, struct serial_txn *txn, hlc_time now)
 {
     txn->vague = true;
-    serial_commit(table, txn, now, 1); /* it may precede anybody */
+    /* With the smallest possible `out`, it is assumed to precede every transaction. */
+    serial_commit(table, txn, now, 1);
 }

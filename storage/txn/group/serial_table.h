@@ -1,22 +1,28 @@
-/* serial_table.h: what a group's leader knows of SERIALIZABLE transactions. Pure.
+/* serial_table.h: the state that a group's leader keeps for serializable snapshot isolation
+ * (transactions.md, V1 to V9). The module does no I/O.
  *
- * transactions.md, V1 to V9. A transaction is enrolled with its snapshot, leaves marks on what
- * it reads and writes, is judged under a stamp before it commits, and is remembered afterwards for
- * as long as one runs that did not see it.
+ * A SERIALIZABLE transaction enrolls when it takes its snapshot, and the leader's clock at that
+ * time is its ticket. It then takes predicate locks on the keys that it reads and writes. Before it
+ * commits, it is certified under a timestamp called its stamp. After it ends, it is remembered for
+ * as long as a transaction runs that did not see it. When it is forgotten, its stamp raises the
+ * table's `floor`.
  *
- *     ENROLLED ── stamp ──> STAMPED ── committed ──> ENDED ── all snapshots are later ──> the floor
- *         └───────────────────┴── aborted ──> gone
+ *     ENROLLED ── stamp ──> STAMPED ── commit ──> ENDED ── all snapshots are later ──> forgotten
+ *         └───────────────────┴── abort ──> removed
  *
- * T precedes U when T read what U wrote and did not see it. Every anomaly has one transaction that
- * precedes another with a smaller stamp, and itself comes after a third whose place is not before
- * that stamp. A group reports both sides (struct serial_edges); they may lie in different groups.
+ * T precedes U if T read keys that U wrote and did not see U's writes (a rw-antidependency). The
+ * place of a transaction in the serial order is its stamp, or its snapshot if it only read. Every
+ * anomaly contains a transaction that precedes another one with a smaller stamp, and that itself
+ * follows a third whose place is not before that stamp. Each group reports both kinds of dependency
+ * (struct serial_edges), because they may arise in different groups.
  *
- * Invariants
- * 1. What is forgotten errs towards 40001: it raises the floor, or goes into a vague record.
- * 2. Who was enrolled has a snapshot at or above his ticket; `open` ascends by tickets.
- * 3. `ended` ascends by ends, and takes at most SERIAL_ENDED_BYTES.
+ * Invariants:
+ * 1. Forgetting can only cause extra serialization failures (40001). A forgotten transaction either
+ *    raises the floor or is merged into a summary record (`vague`).
+ * 2. The snapshot of an enrolled transaction is at or above its ticket. `open` is sorted by ticket.
+ * 3. `ended` is sorted by end timestamp and uses at most SERIAL_ENDED_BYTES.
  *
- * After Cahill, Röhm and Fekete, and Ports and Grittner (serializable snapshot isolation).
+ * The algorithm follows Cahill, Röhm and Fekete, and Ports and Grittner.
  */
 #ifndef CAIRN_STORAGE_TXN_SERIAL_TABLE_H
 #define CAIRN_STORAGE_TXN_SERIAL_TABLE_H
@@ -26,87 +32,114 @@
 #include "storage/txn/group/span_set.h"
 
 enum { SERIAL_ENDED_BYTES = 8 << 20 };
-#define SERIAL_NEVER HLC_MAX /* of a stamp: there is no such transaction */
+#define SERIAL_NEVER HLC_MAX /* A stamp value that means that there is no such transaction. */
 
 enum serial_phase { SERIAL_ENROLLED, SERIAL_STAMPED, SERIAL_ENDED };
 
 struct serial_txn {
     struct kv_txn_id id;
-    uint8_t phase;  /* enum serial_phase */
-    bool read_only; /* as declared; once stamped, as it turned out */
-    bool judged;    /* under this stamp: it does not look here again */
-    bool vague;     /* several in one, or of unknown fate: it may have ended before `end` */
+    uint8_t phase; /* An enum serial_phase. */
+    /* Whether it was declared READ ONLY. Once it is stamped, whether it actually only read. */
+    bool read_only;
+    /* Whether it was certified under its current stamp, and so will not check this group again. */
+    bool judged;
+    /* Set for a summary of several transactions, or if the outcome is unknown. `end` is then only
+     * an upper bound. */
+    bool vague;
     hlc_time ticket;
-    hlc_time snapshot; /* SERIAL_NEVER until it is heard */
+    hlc_time snapshot; /* The snapshot timestamp, or SERIAL_NEVER until this leader learns it. */
     hlc_time stamp, first_stamp;
-    hlc_time place;    /* once ended: its stamp; its snapshot if it only read */
-    hlc_time end;      /* its commit timestamp; 0: not known yet */
-    hlc_time out;      /* once ended: the smallest stamp of those it precedes, in any group */
-    uint64_t asked_ns; /* the driver's: when its gateway was last known to know it */
+    /* After the end, its position in the serial order: its stamp, or its snapshot if it only read.
+     */
+    hlc_time place;
+    hlc_time end; /* The commit timestamp, or 0 if it is not known yet. */
+    /* After the end, the smallest stamp of the transactions that it precedes in any group. */
+    hlc_time out;
+    /* When its gateway last confirmed that it is running. Only the caller uses this field. */
+    uint64_t asked_ns;
     struct span_set reads, writes;
     struct list_node link;
 };
 
 struct serial_table {
-    struct hashmap txns; /* kv_txn_id -> those of `open` */
+    struct hashmap txns; /* Maps a kv_txn_id to its transaction in the `open` list. */
     struct list open, ended;
-    uint32_t n_applied; /* of `open`: those with an `end` */
+    /* The number of transactions in `open` whose commit has been applied, so that `end` is set. */
+    uint32_t n_applied;
     uint32_t n_ended;
     size_t ended_bytes;
-    hlc_time floor; /* nobody who is not known here any more has a later stamp */
+    /* An upper bound on the stamps of all transactions that this table has forgotten. */
+    hlc_time floor;
 };
 
-/* What one group, or several together, know of a transaction's neighbours. */
+/* A summary of a transaction's dependencies, as seen by one group or combined over several. */
 struct serial_edges {
-    hlc_time in;    /* the latest place of those that come before it */
-    hlc_time out;   /* the smallest stamp of those it precedes */
-    hlc_time ahead; /* the smallest `out` of these */
+    hlc_time in; /* The latest `place` of the transactions that must be serialized before it. */
+    /* The smallest stamp of the transactions that it precedes (its rw-conflicts out). */
+    hlc_time out;
+    hlc_time ahead; /* The smallest `out` value of the transactions that it precedes. */
 };
 #define SERIAL_NO_EDGES ((struct serial_edges){0, SERIAL_NEVER, SERIAL_NEVER})
 
 enum serial_verdict {
     SERIAL_DONE,
-    SERIAL_WAIT,  /* for others to end */
-    SERIAL_AGAIN, /* with a later stamp, or a later snapshot */
-    SERIAL_LOST,  /* it is not enrolled here */
+    SERIAL_WAIT,  /* The transaction must wait for others to end. */
+    SERIAL_AGAIN, /* The transaction must retry with a later stamp or a later snapshot. */
+    SERIAL_LOST,  /* The transaction is not enrolled in this group. */
 };
 
 void serial_table_init(struct serial_table *table);
-/* Forgets everything; the table may be used again. */
+/* Removes all transactions. The table is empty and usable afterwards. */
 void serial_table_clear(struct serial_table *table);
+/* Raises the table's `floor` to at least the given timestamp. */
 void serial_table_raise(struct serial_table *table, hlc_time floor);
 
-/* NULL: not enrolled, or ended. */
+/* Returns the transaction with this ID, or NULL if it is not enrolled or has ended. */
 struct serial_txn *serial_find(const struct serial_table *table, const struct kv_txn_id *id);
-/* now: above every `end` so far. Who is enrolled already keeps ticket and marks. */
+/* Enrolls a transaction with the ticket `now`, which must be above the `end` of every transaction
+ * so far. A transaction that is already enrolled keeps its ticket and predicate locks. */
 struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn_id *id,
                                  bool read_only, hlc_time now);
-/* Would it fail if it asked now, by what this group knows? May miss that it would. */
+/* Returns true if the conflicts in this group alone would make the transaction fail certification
+ * now. This is a cheap early check that may miss such conflicts. */
 bool serial_is_doomed(const struct serial_table *table, const struct serial_txn *txn);
-/* Does it precede somebody who has committed a version of this key since its snapshot? */
+/* Returns whether `txn` has a rw-conflict out to a transaction that committed a version of `key`
+ * after the snapshot of `txn`. */
 bool serial_precedes_writer(const struct serial_table *table, const struct serial_txn *txn,
                             storage_id storage, const struct kv_span *key);
-/* The log tells of a commit before its gateway does: the two above go by that. */
+/* Records that the transaction's commit was applied at timestamp `end`. The Raft log reveals a
+ * commit before the gateway reports it, and serial_is_doomed and serial_precedes_writer use this
+ * early information. */
 void serial_note_applied(struct serial_table *table, const struct kv_txn_id *id, hlc_time end);
+/* Gives the transaction the stamp under which serial_judge certifies it. The stamp must not
+ * decrease. */
 void serial_stamp(struct serial_txn *txn, hlc_time snapshot, hlc_time stamp, bool read_only);
-/* Of one that is stamped. *edges counts with SERIAL_DONE. */
+/* Certifies a stamped transaction in this group. If the result is SERIAL_DONE, *edges holds its
+ * dependencies in this group. */
 enum serial_verdict serial_judge(const struct serial_table *table, struct serial_txn *txn,
                                  struct serial_edges *edges);
+/* Merges the dependencies of one group into the summary `to`. */
 void serial_edges_add(struct serial_edges *to, const struct serial_edges *edges);
-/* V5, over the edges of all its groups. */
+/* Returns whether the dependencies form a dangerous structure, so that the transaction must abort
+ * (transactions.md, V5). `edges` must be combined over all of its groups. */
 bool serial_edges_are_dangerous(const struct serial_edges *edges, hlc_time snapshot,
                                 bool read_only);
-/* These take txn. */
+/* serial_commit and serial_abort end the transaction. Both may free `txn`, so the caller must not
+ * use it afterwards. */
 void serial_commit(struct serial_table *table, struct serial_txn *txn, hlc_time end, hlc_time out);
 void serial_abort(struct serial_table *table, struct serial_txn *txn);
-/* Nobody can tell what became of it; if it has committed, then by now. */
+/* Ends a transaction whose outcome cannot be determined. It is conservatively treated as having
+ * committed no later than `now`. */
 void serial_abandon(struct serial_table *table, struct serial_txn *txn, hlc_time now);
 
-/* V9: can a reader at this snapshot take part in an anomaly? DONE: not by what is known here.
- * WAIT: *others is one at least of those it depends on, at most max. */
+/* Checks whether a read-only transaction at `snapshot` could be part of an anomaly
+ * (transactions.md, V9). Returns SERIAL_DONE if the snapshot is safe as far as this group knows,
+ * and SERIAL_AGAIN if it is unsafe. Returns SERIAL_WAIT if that depends on running transactions,
+ * and stores between 1 and `max` of them in `others`. */
 enum serial_verdict serial_check_snapshot(const struct serial_table *table, hlc_time snapshot,
                                           struct kv_txn_id *others, uint32_t max, uint32_t *n);
-/* The smallest stamp of an ended writer that the snapshot does not see; SERIAL_NEVER: none. */
+/* Returns the smallest stamp of an ended writer that `snapshot` does not see, or SERIAL_NEVER if
+ * there is none. */
 hlc_time serial_first_unseen(const struct serial_table *table, hlc_time snapshot);
 
 #endif

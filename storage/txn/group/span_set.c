@@ -1,3 +1,4 @@
+/* span_set.c: a bounded, sorted array of key ranges. */
 #include "storage/txn/group/span_set.h"
 
 #include <assert.h>
@@ -21,7 +22,7 @@ static void put_place(uint8_t *place, storage_id storage, const uint8_t *key, ui
     place[SPAN_PLACE_BYTES - 1] = (uint8_t)(len <= SPAN_KEY_BYTES ? len : SPAN_KEY_BYTES + 1);
 }
 
-/* False: the span is empty. */
+/* Converts a key span to a range with inclusive bounds. Returns false if the span is empty. */
 static bool make_range(storage_id storage, const struct kv_span *span, struct span_range *range)
 {
     put_place(range->first, storage, span->start, span->start_len);
@@ -32,14 +33,15 @@ static bool make_range(storage_id storage, const struct kv_span *span, struct sp
         store_be64(range->last, storage);
     } else {
         put_place(range->last, storage, span->end, span->end_len);
-        /* The end is left out, unless keys before it have the same place. */
+        /* The span's end is exclusive, so step back. A truncated end key stays inclusive, because
+         * smaller keys can have the same encoding. */
         if (span->end_len <= SPAN_KEY_BYTES && span->end_len)
             range->last[SPAN_PLACE_BYTES - 1]--;
     }
     return compare(range->first, range->last) <= 0;
 }
 
-/* The first range that does not end before the place. */
+/* Returns the index of the first range that ends at or after `place`. */
 static uint32_t seek(const struct span_set *set, const uint8_t *place)
 {
     uint32_t low = 0, high = set->n;

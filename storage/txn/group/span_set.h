@@ -1,11 +1,13 @@
-/* span_set.h: which keys a transaction has read or written in a group. Pure, bounded.
+/* span_set.h: a bounded set of the key ranges that a transaction has read or written in a Raft
+ * group. These are the predicate locks of SERIALIZABLE. The module does no I/O.
  *
- * A set may say that it holds a key that was never added, never the opposite. Keys count by their
- * first SPAN_KEY_BYTES, and a set that is full joins neighbouring spans with what lies between.
+ * The set may have false positives but never false negatives. Only the first SPAN_KEY_BYTES of a
+ * key are significant, and a full set merges neighboring ranges together with the gap between them.
+ * Each bound of a range is encoded as:
  *
- *     place := storage (8 bytes, big end first), key filled up with zeros, its length (1 byte)
+ *     place := physical table ID (8 bytes, big-endian), zero-padded key, key length (1 byte)
  *
- * Places compare as bytes in the order of their keys. All zeros is an empty set.
+ * Comparing two bounds with memcmp gives the order of their keys. A zeroed struct is an empty set.
  */
 #ifndef CAIRN_STORAGE_TXN_SPAN_SET_H
 #define CAIRN_STORAGE_TXN_SPAN_SET_H
@@ -19,15 +21,16 @@ struct span_range {
 };
 
 struct span_set {
-    struct span_range *ranges; /* ascending, disjoint */
+    struct span_range *ranges; /* Disjoint and in ascending order. */
     uint32_t n, cap;
 };
 
 void span_set_done(struct span_set *set);
 void span_set_add(struct span_set *set, storage_id storage, const struct kv_span *span);
 void span_set_add_all(struct span_set *set, const struct span_set *other);
+/* Returns whether any key of `span` is in the set. */
 bool span_set_has(const struct span_set *set, storage_id storage, const struct kv_span *span);
-/* Have they a key in common? */
+/* Returns whether the two sets have a key in common. */
 bool span_sets_meet(const struct span_set *a, const struct span_set *b);
 
 static inline size_t span_set_bytes(const struct span_set *set)

@@ -1,3 +1,4 @@
+/* temp_rows.c: reads, writes and rollbacks of the rows of a temporary table. */
 #include "storage/txn/group/temp_rows.h"
 
 #include <assert.h>
@@ -12,14 +13,16 @@
 
 enum { SEQ_SHIFT = 16, RECENT_TAIL = 12, TICK_ROW = 3 };
 
-/* ---- forms ---- */
+/* ---- schema versions ---- */
 
 struct temp_form {
     struct arena arena;
     struct temp_form *older;
-    uint32_t seq; /* at which the open transaction made it; 0: an earlier one did */
+    /* The sequence number at which the open transaction created this schema version, or 0 if an
+     * earlier transaction did. */
+    uint32_t seq;
     const struct kv_schema *schema;
-    struct lsm *lsm; /* from the first row on */
+    struct lsm *lsm; /* The tablet, or NULL until the first row is written. */
 };
 
 static void add_form(struct temp_rows *r, const struct kv_schema *schema, uint32_t seq,
@@ -101,11 +104,12 @@ int temp_rows_has(struct task *task, const struct temp_rows *r, const struct byt
     return code;
 }
 
-/* ---- covering what is void ---- */
+/* ---- overwriting rolled-back versions ---- */
 
-/* The key gets at `ts` what it had at `then`. */
-static int write_again(struct task *task, struct temp_rows *r, const uint8_t *key, uint32_t key_len,
-                       hlc_time then, hlc_time ts, struct err *err)
+/* Writes a version of the key at `ts` that restores the value, or the absence, that it had at
+ * `then`. */
+static int restore_version(struct task *task, struct temp_rows *r, const uint8_t *key,
+                           uint32_t key_len, hlc_time then, hlc_time ts, struct err *err)
 {
     struct lsm_version_info info;
     struct buf row = {.task = task};
@@ -128,7 +132,7 @@ static int cover(struct task *task, struct temp_rows *r, const uint8_t *key, uin
     task_tick(task, 2 * TICK_ROW);
     if (task_check(task, err) || lsm_temp_wait_for_room(task, r->form->lsm, err))
         return err->code;
-    return write_again(task, r, key, key_len, r->void_from - 1, r->cover_ts, err);
+    return restore_version(task, r, key, key_len, r->void_from - 1, r->cover_ts, err);
 }
 
 static int cover_recent(struct task *task, struct temp_rows *r, struct err *err)
@@ -176,7 +180,8 @@ static int cover_all(struct task *task, struct temp_rows *r, struct err *err)
     return code;
 }
 
-/* Before anything is changed. If it fails, the next try writes the same covers again. */
+/* Prepares for a change to the table by overwriting any rolled-back versions with their previous
+ * values. If this fails, the next call writes the same versions again. */
 static int begin_writing(struct task *task, struct temp_rows *r, struct err *err)
 {
     if (r->void_from && (r->void_from < r->recent_from ? cover_all : cover_recent)(task, r, err))
@@ -191,8 +196,9 @@ static int begin_writing(struct task *task, struct temp_rows *r, struct err *err
 
 /* ---- writing ---- */
 
-/* The timestamp of the key's next version. */
-static hlc_time stamp(struct temp_rows *r, const struct bytes_view *key, uint32_t *seq)
+/* Assigns and returns the timestamp for a new version of `key`, and records the key in the list of
+ * recent writes. */
+static hlc_time assign_timestamp(struct temp_rows *r, const struct bytes_view *key, uint32_t *seq)
 {
     hlc_time ts = first_ts_of(r, *seq) > r->last_ts ? first_ts_of(r, *seq) : r->last_ts + 1;
     if (ts >= first_ts_of(r, *seq + UINT64_C(1)))
@@ -215,7 +221,7 @@ static hlc_time stamp(struct temp_rows *r, const struct bytes_view *key, uint32_
     return ts;
 }
 
-struct writing {
+struct write_context {
     struct task *task;
     struct temp_rows *rows;
     const struct kv_write *write;
@@ -225,7 +231,7 @@ struct writing {
     struct buf row;
 };
 
-static int undo_row(struct writing *w, const struct bytes_view *key, struct err *err)
+static int undo_row(struct write_context *w, const struct bytes_view *key, struct err *err)
 {
     struct temp_rows *r = w->rows;
     struct lsm_version_info info;
@@ -233,11 +239,11 @@ static int undo_row(struct writing *w, const struct bytes_view *key, struct err 
         return err->code;
     if (bug_if(!info.found || info.ts < r->base, err))
         return err->code;
-    return write_again(w->task, r, view_data(key), key->len, info.ts - 1, stamp(r, key, w->seq),
-                       err);
+    return restore_version(w->task, r, view_data(key), key->len, info.ts - 1,
+                           assign_timestamp(r, key, w->seq), err);
 }
 
-static int write_row(struct writing *w, uint32_t i, uint8_t *result, struct err *err)
+static int write_row(struct write_context *w, uint32_t i, uint8_t *result, struct err *err)
 {
     struct temp_rows *r = w->rows;
     const struct bytes_view *key = &w->write->keys[i];
@@ -262,14 +268,14 @@ static int write_row(struct writing *w, uint32_t i, uint8_t *result, struct err 
         version.row = w->row.data;
         version.row_len = (uint32_t)w->row.len;
     }
-    version.ts = stamp(r, key, w->seq);
+    version.ts = assign_timestamp(r, key, w->seq);
     if (op == KV_DELETE)
         r->deleted_ts = version.ts;
     lsm_temp_write(w->task, r->form->lsm, &version);
     return 0;
 }
 
-static void need_tablet(struct task *task, struct temp_rows *r)
+static void ensure_tablet(struct task *task, struct temp_rows *r)
 {
     struct temp_form *form = r->form;
     if (!form->lsm)
@@ -280,22 +286,24 @@ static void need_tablet(struct task *task, struct temp_rows *r)
 int temp_rows_write(struct task *task, struct temp_rows *r, const struct kv_write *write,
                     bool only_live, uint32_t *seq, uint8_t *results, struct err *err)
 {
-    enum { LOOK_BYTES = 1 << 20 };
+    enum { CHECK_INTERVAL_BYTES = 1 << 20 };
     struct arena arena;
     if (begin_writing(task, r, err))
         return err->code;
-    need_tablet(task, r);
+    ensure_tablet(task, r);
     arena_init(&arena, NULL);
     bool has_values = write->op == KV_INSERT || write->op == KV_PUT;
-    /* A row that the statement has read is gone only if this transaction has deleted one. */
-    struct writing w = {task, r, write, only_live && (r->deleted_ts >= r->base || !has_values)};
+    /* A row that the statement has read can be missing only if this transaction has deleted a row,
+     * so an update otherwise skips the existence check. */
+    struct write_context w = {task, r, write,
+                              only_live && (r->deleted_ts >= r->base || !has_values)};
     w.seq = seq;
     w.values = kv_row_columns(write->schema, has_values ? write->columns : NULL, &arena);
     w.row.task = task;
     int code = 0;
-    size_t bytes = LOOK_BYTES;
+    size_t bytes = CHECK_INTERVAL_BYTES;
     for (uint32_t i = 0; i < write->n_rows && !code; i++) {
-        if (bytes >= LOOK_BYTES) {
+        if (bytes >= CHECK_INTERVAL_BYTES) {
             bytes = 0;
             if ((code = task_check(task, err)) ||
                 (code = lsm_temp_wait_for_room(task, r->form->lsm, err)))
@@ -323,7 +331,7 @@ int temp_rows_alter(struct task *task, struct temp_rows *r, const struct kv_sche
     return 0;
 }
 
-/* ---- ends ---- */
+/* ---- commit, rollback and truncation ---- */
 
 void temp_rows_empty(struct temp_rows *r)
 {

@@ -1,25 +1,29 @@
-/* temp_rows.h: the rows of one temporary storage (storage/kv_temp.h), and how they are taken back.
+/* temp_rows.h: stores the rows of one temporary table or index (storage/kv_temp.h) and implements
+ * their rollback.
  *
- * They have one writer, who puts versions straight into a tablet (lsm/lsm_temp.h). A timestamp
- * counts the storage's own writes:
+ * There is only one writer, and it puts row versions directly into a tablet (lsm/lsm_temp.h).
+ * Timestamps are not clock values. They count the table's own writes:
  *
  *     base of the writing transaction + (its sequence number << 16) + a count of rows
  *
- * so a reading and a savepoint each stand for one timestamp, and a commit has nothing to do.
+ * Each read snapshot and each savepoint therefore corresponds to one timestamp, and a commit needs
+ * no work.
  *
- * A rollback only notes from which timestamp on versions are void, so it neither waits nor fails.
- * Readers read below that. The next writer first covers the void versions: he writes what each of
- * their keys had before once more. The keys are in a list if they are few and recent, else the
- * tablet is asked for them.
+ * A rollback only records the timestamp from which versions are invalid (`void_from`), so it cannot
+ * wait or fail. Readers read below that timestamp. The next write first covers the invalid versions
+ * by writing the previous value of each of their keys again. The keys come from the `recent` list
+ * if they are few and recent, and otherwise from a scan of the tablet.
  *
- * Files are written with the tablet's columns. So other columns get a tablet of their own, a fork,
- * and the one before stays until nobody can roll back to it.
+ * Files are written with the columns of their tablet. A change of columns therefore forks a new
+ * tablet, and the old tablet is kept for as long as a rollback could return to it.
  *
- * Invariants
- * 1. While void_from is set nothing is written but covers, all at cover_ts, which is last_ts.
- * 2. `recent` has the key of each version from recent_from on that is neither covered nor a cover.
+ * Invariants:
+ * 1. While void_from is set, only covering versions are written. They all have the timestamp
+ *    cover_ts, which equals last_ts.
+ * 2. `recent` has the key of every version from recent_from on, except covered and covering
+ *    versions.
  *
- * All on the session's core.
+ * All functions must be called on the session's core.
  */
 #ifndef CAIRN_STORAGE_TXN_TEMP_ROWS_H
 #define CAIRN_STORAGE_TXN_TEMP_ROWS_H
@@ -32,42 +36,48 @@ struct temp_form;
 struct temp_rows {
     struct lsm_node *node;
     struct mem_account *account;
-    struct temp_form *form; /* the newest */
-    hlc_time base;          /* of the transaction that writes; 0: none does */
-    hlc_time first_ts;      /* of all versions; 0: there are none */
+    struct temp_form *form; /* The newest schema version and its tablet. */
+    hlc_time base; /* The base timestamp of the writing transaction, or 0 if there is none. */
+    /* The smallest timestamp of any row version, or 0 if there are no versions. */
+    hlc_time first_ts;
     hlc_time last_ts;
-    hlc_time deleted_ts; /* of the last tombstone */
+    hlc_time deleted_ts; /* The timestamp of the last tombstone. */
     hlc_time void_from, cover_ts;
-    struct buf recent; /* key, u32 its length, u64 timestamp; oldest first */
+    /* Recent writes, oldest first. Each is a key, its u32 length and a u64 timestamp. */
+    struct buf recent;
     hlc_time recent_from;
-    struct buf last_key; /* no version has a greater one */
+    struct buf last_key; /* An upper bound on the keys of all row versions. */
 };
 
 void temp_rows_init(struct temp_rows *r, struct lsm_node *node, const struct kv_schema *schema,
                     struct mem_account *account);
 void temp_rows_done(struct temp_rows *r);
 
-/* Returns the storage of the table that the rows belong to. For an index it is not their own. */
+/* Returns the ID of the base table that the rows belong to. For an index, this differs from its own
+ * ID. */
 storage_id temp_rows_home(const struct temp_rows *r);
-/* NULL: there are no rows. */
+/* Returns the tablet that holds the rows, or NULL if there are no rows. */
 struct lsm *temp_rows_tablet(const struct temp_rows *r);
-/* Where a reading with this sequence number reads; UINT32_MAX: everything. */
+/* Returns the timestamp at which a read with the sequence number `read_seq` must read the tablet.
+ * Pass UINT32_MAX to see all writes. */
 hlc_time temp_rows_read_ts(const struct temp_rows *r, uint32_t read_seq);
+/* Sets *has to whether a live row with this key exists. */
 int temp_rows_has(struct task *task, const struct temp_rows *r, const struct bytes_view *key,
                   bool *has, struct err *err) MUST_CHECK;
 
-/* kv_write; with only_live kv_write_unchanged. *seq: the transaction's, which rises when its
- * timestamps are used up. */
+/* Implements kv_write, or kv_write_unchanged if `only_live` is set. *seq is the transaction's
+ * sequence number. It is incremented when all timestamps for that number have been used. */
 int temp_rows_write(struct task *task, struct temp_rows *r, const struct kv_write *write,
                     bool only_live, uint32_t *seq, uint8_t *results, struct err *err) MUST_CHECK;
 int temp_rows_alter(struct task *task, struct temp_rows *r, const struct kv_schema *schema,
                     uint32_t seq, struct err *err) MUST_CHECK;
 
-/* Savepoint 0: all of the transaction. */
+/* Rolls back the changes made since `savepoint`, or the whole transaction if it is 0. */
 void temp_rows_roll_back(struct temp_rows *r, uint32_t savepoint);
-/* As kv_temp_forget_since. */
+/* Frees the old tablets that only a rollback to a savepoint newer than `savepoint` would need. See
+ * kv_temp_forget_since. */
 void temp_rows_forget_since(struct temp_rows *r, uint32_t savepoint);
-/* The transaction is over: what was not rolled back stays. */
+/* Ends the current transaction. All changes that were not rolled back become permanent. */
 void temp_rows_end(struct temp_rows *r);
 void temp_rows_empty(struct temp_rows *r);
 

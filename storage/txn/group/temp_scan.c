@@ -1,3 +1,4 @@
+/* temp_scan.c: scans of temporary tables. */
 #include "storage/txn/group/temp_scan.h"
 
 int temp_scan_open(struct task *task, struct temp_scan *scan, struct temp_pin take_pin,

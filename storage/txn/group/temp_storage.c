@@ -1,3 +1,4 @@
+/* temp_storage.c: the node-wide registry of temporary tables. */
 #include "storage/txn/group/temp_storage.h"
 
 #include <assert.h>
@@ -73,7 +74,8 @@ void temp_storage_note_size(struct temp_map *map, struct temp_storage *t)
 struct lsm_stats temp_storage_size(struct temp_map *map, storage_id id)
 {
     struct temp_storage *t = temp_storage_find(map, id);
-    if (t) /* it may have been flushed since */
+    /* On the owning core, refresh the size, because the tablet may have been flushed since. */
+    if (t)
         temp_storage_note_size(map, t);
     lock_take(&map->lock);
     t = intmap_get(&map->by_id, id);
@@ -82,7 +84,7 @@ struct lsm_stats temp_storage_size(struct temp_map *map, storage_id id)
     return size;
 }
 
-struct pinning {
+struct pin_request {
     struct temp_map *map;
     storage_id id;
     uint32_t read_seq;
@@ -91,7 +93,7 @@ struct pinning {
 
 static void pin_here(struct task *task, void *arg)
 {
-    struct pinning *p = arg;
+    struct pin_request *p = arg;
     const struct temp_storage *t = temp_storage_find(p->map, p->id);
     struct lsm *lsm = t ? temp_rows_tablet(&t->rows) : NULL;
     p->pin.exists = t != NULL;
@@ -104,7 +106,7 @@ static void pin_here(struct task *task, void *arg)
 struct temp_pin temp_storage_pin(struct task *task, struct temp_map *map, storage_id id,
                                  uint32_t read_seq)
 {
-    struct pinning p = {.map = map, .id = id, .read_seq = read_seq};
+    struct pin_request p = {.map = map, .id = id, .read_seq = read_seq};
     lock_take(&map->lock);
     const struct temp_storage *t = intmap_get(&map->by_id, id);
     struct core *core = t ? t->core : NULL;

@@ -1,7 +1,9 @@
-/* temp_storage.h: the temporary storages of a node (storage/kv_temp.h), found by their ids.
+/* temp_storage.h: the registry of a node's temporary tables and indexes (storage/kv_temp.h), keyed
+ * by ID.
  *
- * A storage belongs to its session's core. The map is everybody's, under its lock: lanes on other
- * cores learn there where to ask for rows, and planners how many there are.
+ * Each table is owned by its session's core. The map is shared by all cores and protected by a
+ * lock. Parallel workers on other cores use it to find the owning core, and the planner uses it to
+ * get table sizes.
  */
 #ifndef CAIRN_STORAGE_TXN_TEMP_STORAGE_H
 #define CAIRN_STORAGE_TXN_TEMP_STORAGE_H
@@ -14,21 +16,25 @@
 
 struct temp_map {
     struct lock lock;
-    struct intmap by_id;    /* struct temp_storage */
-    _Atomic uint64_t count; /* of ids given out */
+    struct intmap by_id;    /* Maps an ID to its struct temp_storage. */
+    _Atomic uint64_t count; /* The number of IDs allocated so far. */
 };
 
 struct temp_storage {
     storage_id id;
     struct core *core;
     uint64_t session;
-    struct list_node link; /* of its session's */
+    struct list_node link; /* The node in the session's list of temporary tables. */
     struct temp_rows rows;
-    struct lsm_stats size; /* as last noted; under the map's lock */
-    /* What the open transaction has done to it, if `next` and `changed` list it there. */
+    /* The size at the last temp_storage_note_size, protected by the map's lock. */
+    struct lsm_stats size;
+    /* The changes of the open transaction. If `changed` is set, the table is in the transaction's
+     * list of changed tables, which is linked through `next`. */
     bool changed;
     struct temp_storage *next;
-    uint32_t created_seq, dropped_seq; /* 0: it has not */
+    /* The sequence numbers at which the open transaction created and dropped the table, or 0 if it
+     * has not. */
+    uint32_t created_seq, dropped_seq;
 };
 
 void temp_map_init(struct temp_map *map);
@@ -38,23 +44,26 @@ struct temp_storage *temp_storage_create(struct temp_map *map, struct lsm_node *
                                          const struct kv_schema *schema, uint64_t session,
                                          struct mem_account *account);
 void temp_storage_destroy(struct temp_map *map, struct temp_storage *t);
-/* NULL: this core has none such. */
+/* Returns the table with this ID, or NULL if it does not exist or belongs to another core. */
 struct temp_storage *temp_storage_find(struct temp_map *map, storage_id id);
-/* What to tell who has not found one. Returns the code. */
+/* Sets the error for an access to another session's temporary table, and returns its code. Callers
+ * use it when a lookup has failed. */
 int temp_storage_refuse(struct err *err);
-/* After its rows have changed. */
+/* Updates the table's recorded size. Call it after the rows have changed. */
 void temp_storage_note_size(struct temp_map *map, struct temp_storage *t);
 
-/* ---- from any core ---- */
+/* ---- functions that may be called from any core ---- */
 
 struct lsm_stats temp_storage_size(struct temp_map *map, storage_id id);
 
 struct temp_pin {
     bool exists;
-    struct lsm_snapshot *snapshot; /* the caller's; NULL: no rows */
+    /* A snapshot that the caller must release, or NULL if the table has no rows. */
+    struct lsm_snapshot *snapshot;
     hlc_time ts;
 };
-/* Its rows for a reading with this sequence number; UINT32_MAX: all. */
+/* Pins the rows that a read with the sequence number `read_seq` sees. Pass UINT32_MAX to see all
+ * writes. */
 struct temp_pin temp_storage_pin(struct task *task, struct temp_map *map, storage_id id,
                                  uint32_t read_seq);
 

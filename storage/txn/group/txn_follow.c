@@ -1,5 +1,6 @@
-/* The lock table follows the log: what an entry that took effect means for it, and what it begins
- * with under a new leadership. */
+/* txn_follow.c: keeps the leader's lock table consistent with the Raft log. It updates the lock
+ * table after each applied entry, and rebuilds it from the state store when this replica becomes
+ * the leader. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -42,7 +43,7 @@ static void follow_finish(void *arg, const struct txn_finish *finish, bool taken
         end_txn(g, &finish->txn, 0, true);
 }
 
-/* The leader's lock table after an entry took effect. */
+/* Updates the leader's lock table after the command `c` was applied with the result `answer`. */
 static void follow_apply(struct txn_group *g, const struct txn_command *c,
                          const struct txn_answer *answer)
 {
@@ -52,15 +53,18 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     hlc_time ts = answer->verdict == TXN_COMMITTED ? answer->ts : 0;
     bool aborted = answer->verdict == TXN_ABORTED || answer->verdict == TXN_FORBIDDEN ||
                    answer->verdict == TXN_GONE;
+    /* Predicate locks on dropped tables and indexes can no longer conflict with writers, so raise
+     * the floor to account for them (transactions.md, V8). */
     if ((c->kind == TXN_COMMIT || c->kind == TXN_PREPARE) && c->flags & TXN_FREES)
-        serial_table_raise(&g->serial, c->ts); /* marks on what goes meet no writer any more (V8) */
+        serial_table_raise(&g->serial, c->ts);
     switch ((enum txn_kind)c->kind) {
     case TXN_COMMIT:
         if (ts || aborted)
             end_txn(g, &c->txn, ts, false);
         break;
     case TXN_PREPARE:
-        /* Refused, but rows of an earlier staging epoch stand: they hold until resolved. */
+        /* Even if this Prepare was refused, rows that were prepared in an earlier staging epoch
+         * stay locked until the transaction is resolved. */
         stands = answer->verdict == TXN_PREPARED || txn_state_prepared(g->group, &c->txn, &older);
         if (stands && (txn = lock_table_txn(&g->locks, &c->txn)))
             lock_txn_prepared(&g->locks, txn);
@@ -76,7 +80,9 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     case TXN_SETTLE:
         if (c->flags & TXN_LAST && answer->verdict == TXN_DONE &&
             (txn = lock_table_txn(&g->locks, &c->txn))) {
-            assert(txn->settling); /* nobody else reads it beside the tablets */
+            /* Readers find spilled rows outside their tablets only through a `settling`
+             * transaction. */
+            assert(txn->settling);
             lock_txn_end(&g->locks, txn, ERR_SERIALIZATION_FAILURE);
         }
         break;
@@ -120,26 +126,30 @@ void txn_group_apply(struct txn_group *g, struct group_apply *apply,
 
 static void load_spilled(struct txn_group *g, struct lock_txn *txn, const struct txn_held *held)
 {
-    assert(group_tablet(g->group, held->storage, 0)); /* or its rows are lost */
+    /* The spill tablet must exist, or the transaction's rows are lost. */
+    assert(group_tablet(g->group, held->storage, 0));
     lock_txn_spill(&g->locks, txn, held->storage);
     txn->spill_batches = held->batches;
     txn->spill_mask = UINT64_MAX;
 }
 
-/* Committed, and its rows not yet all where they belong. */
+/* Restores a committed transaction whose spilled rows have not all been moved to their tablets, and
+ * resumes moving them. */
 static void load_settling(struct txn_group *g, const struct kv_txn_id *id,
                           const struct txn_held *held)
 {
     struct lock_txn *txn = lock_table_txn_add(&g->locks, id);
     struct txn_command prepared;
-    assert(!txn_state_prepared(g->group, id, &prepared)); /* it has its outcome */
+    /* The transaction has committed, so it cannot still be prepared. */
+    assert(!txn_state_prepared(g->group, id, &prepared));
     load_spilled(g, txn, held);
     lock_txn_publish(&g->locks, txn, held->ts, 0);
     lock_txn_settle(&g->locks, txn, held->ts);
     txn_settle_start(g, id);
 }
 
-/* Nobody else can hold what stands in the state store. */
+/* Restores one lock from the state store. It is always granted, because no other transaction can
+ * hold a conflicting lock on what the state store records. */
 static struct lock_row *load_lock(struct txn_group *g, struct lock_txn *txn, uint64_t storage,
                                   const struct txn_item *item, uint8_t mode)
 {
@@ -150,8 +160,9 @@ static struct lock_row *load_lock(struct txn_group *g, struct lock_txn *txn, uin
     return granted ? row : NULL;
 }
 
-/* A storage that is to change with a prepared transaction: its table is locked from then on, if not
- * by one of those that are kept. */
+/* Restores the lock for a prepared transaction's change to a physical table. It also takes an
+ * ACCESS EXCLUSIVE lock on the base table, unless the transaction's replicated table locks already
+ * include that table. */
 static struct lock_row *load_change(struct txn_group *g, struct lock_txn *txn,
                                     const struct txn_item *item)
 {
@@ -176,16 +187,18 @@ static struct lock_row *load_row(struct txn_group *g, struct lock_txn *txn,
     return load_lock(g, txn, item->storage, item, item->mode);
 }
 
-/* A prepared transaction's locks, as its entry names them. */
+/* Restores the locks and uncommitted values of a prepared transaction from its Prepare entry. */
 static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_time from)
 {
-    struct lock_txn *txn = lock_table_txn(&g->locks, &c->txn); /* it may have kept locks */
+    /* The transaction already exists if it holds replicated table locks. */
+    struct lock_txn *txn = lock_table_txn(&g->locks, &c->txn);
     struct buf_reader in = c->items;
     struct txn_item item;
     struct kv_txn_id parked;
-    bool is_heir = txn_parked_item(c, &item) && txn_key_read(item.data, item.data_len, &parked) &&
-                   (txn = lock_table_txn(&g->locks, &parked));
-    if (is_heir) {
+    bool finishes_prepared = txn_parked_item(c, &item) &&
+                             txn_key_read(item.data, item.data_len, &parked) &&
+                             (txn = lock_table_txn(&g->locks, &parked));
+    if (finishes_prepared) {
         txn_parked_adopt(g, txn, &c->txn);
         txn->discards = c->n_items == 1;
     }
@@ -193,7 +206,7 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
         txn = lock_table_txn_add(&g->locks, &c->txn);
     txn->session = c->session;
     txn->anchor_group = c->anchor_group;
-    for (uint32_t i = 0; !is_heir && i < c->n_items && txn_item_take(&in, &item); i++) {
+    for (uint32_t i = 0; !finishes_prepared && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct txn_held held;
         if (item.op == LOCK_OP_GATES || item.op == LOCK_OP_PARKED)
             continue;
@@ -210,7 +223,8 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
         lock_value_put(&g->locks, txn, row, 0, item.op, item.data, item.data_len);
         row->value->rewritten = item.op == LOCK_OP_CREATE && item.mode == TXN_MADE_REWRITTEN;
     }
-    assert(from && from <= c->ts); /* C7 */
+    /* Readers wait from the timestamp of the first Prepare on (transactions.md, C7). */
+    assert(from && from <= c->ts);
     lock_txn_publish(&g->locks, txn, from, c->epoch);
     lock_txn_prepared(&g->locks, txn);
 }
@@ -222,7 +236,8 @@ static void load_kept(struct txn_group *g, const struct txn_command *c)
     struct txn_item item;
     txn->kept = true;
     txn->gated = c->flags & TXN_GATES;
-    assert(c->n_items && (!txn->gated || c->ts)); /* a record without locks is none */
+    /* The state store never holds a lock record without locks. */
+    assert(c->n_items && (!txn->gated || c->ts));
     txn->started = c->session;
     txn->parked = txn_parked_item(c, &item);
     txn->parked_anchor = c->anchor_group;

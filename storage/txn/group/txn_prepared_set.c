@@ -1,3 +1,4 @@
+/* txn_prepared_set.c: passes locks between a prepared transaction and the one that finishes it. */
 #include "storage/txn/group/txn_prepared_set.h"
 
 #include <assert.h>
@@ -16,13 +17,16 @@ bool txn_is_kept(const struct txn_group *g, const struct kv_txn_id *id)
     return group_state_get(g->group, key, txn_key_make(key, 'K', id), &value, &len);
 }
 
-void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn, const struct kv_txn_id *heir)
+void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn,
+                      const struct kv_txn_id *finisher_id)
 {
-    lock_txn_copy_values(txn); /* Its entry in the state store may go before the heir ends. */
+    /* The values may point into the state store record, which can be deleted before the adopting
+     * transaction ends. */
+    lock_txn_copy_values(txn);
     assert(txn->parked && !txn->dropping && txn->phase == LOCK_ACTIVE);
     txn->adopted = txn->id;
     txn->parked = txn->kept = false;
-    lock_txn_rename(&g->locks, txn, heir);
+    lock_txn_rename(&g->locks, txn, finisher_id);
 }
 
 void txn_group_end(struct txn_group *g, struct lock_txn *txn, int code)

@@ -1,11 +1,16 @@
-/* txn_prepared_set.h: parked transactions in a leader's memory (transactions.md, K1 to K5).
+/* txn_prepared_set.h: how a leader tracks transactions that were prepared with PREPARE TRANSACTION
+ * (transactions.md, K1 to K5). The code calls them `parked`, to distinguish them from the Prepare
+ * step of an ordinary commit.
  *
- * One is a KEEP entry whose first item is LOCK_OP_PARKED, with the note; the others are its locks
- * and values. Its *heir* is an ordinary transaction under whose name its lock_txn goes on, and
- * whose COMMIT or PREPARE begins with LOCK_OP_PARKED too: there with the key of the parked
- * one's 'K'. Applying that takes the 'K' away.
+ * Such a transaction is logged as a KEEP entry. The first item is LOCK_OP_PARKED and carries the
+ * gateway's note. The other items are its locks and values.
  *
- *     ACTIVE ── KEEP ──> parked ── adopt ──> the heir's ── its commit ──> gone
+ * COMMIT PREPARED and ROLLBACK PREPARED run as an ordinary transaction, the finishing transaction,
+ * which adopts the struct lock_txn under its own ID. Its COMMIT or PREPARE entry also starts with
+ * LOCK_OP_PARKED, which there holds the key of the prepared transaction's 'K' record in the state
+ * store. Applying the entry deletes that record.
+ *
+ *     ACTIVE ── KEEP ──> parked ── adopt ──> being finished ── commit ──> gone
  *                          ^──── any other end ────┘
  */
 #ifndef CAIRN_STORAGE_TXN_GROUP_TXN_PREPARED_SET_H
@@ -13,13 +18,17 @@
 
 #include "storage/txn/group/txn_group.h"
 
-/* Is the command's first item LOCK_OP_PARKED? */
+/* Returns whether the command's first item is LOCK_OP_PARKED, and decodes that item into *item. */
 bool txn_parked_item(const struct txn_command *command, struct txn_item *item);
-/* Has the state store a 'K' of it? */
+/* Returns whether the state store has a record of replicated locks (key 'K') for the transaction.
+ */
 bool txn_is_kept(const struct txn_group *g, const struct kv_txn_id *id);
-/* Of one that is parked and not being dropped. */
-void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn, const struct kv_txn_id *heir);
-/* lock_txn_end; but what an heir has not ended is parked again. */
+/* Transfers the locks and values of the prepared transaction `txn` to the transaction that runs
+ * COMMIT PREPARED or ROLLBACK PREPARED. `txn` must be parked and not being dropped. */
+void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn,
+                      const struct kv_txn_id *finisher_id);
+/* Ends the transaction as lock_txn_end does. However, if it adopted a prepared transaction and did
+ * not finish it, the locks return to that prepared transaction. */
 void txn_group_end(struct txn_group *g, struct lock_txn *txn, int code);
 
 #endif

@@ -1,3 +1,4 @@
+/* txn_spill_tablet.c: builds SPILL entries and chooses the tablet for each spilled row. */
 #include "storage/txn/group/txn_spill_tablet.h"
 
 #include <assert.h>
@@ -7,7 +8,8 @@
 #include "storage/tablet/store.h"
 #include "storage/txn/entry/txn_spill.h"
 
-/* What the state store has may be of an earlier incarnation, whose locks were lost. */
+/* Reads the transaction's spill record from the state store. Returns false if there is none, or if
+ * it belongs to an earlier incarnation of the transaction whose locks were lost. */
 static bool find_held(const struct txn_group *g, const struct lock_txn *txn, struct txn_held *held)
 {
     return txn_state_held(g->group, &txn->id, held) && held->storage == txn->spill;
@@ -45,8 +47,9 @@ void txn_side_entry_init(struct txn_side_entry *e, struct task *task, struct txn
                       NULL);
 }
 
-/* The schema in which the row was written, if the tablet has that one: it has not where a
- * transaction makes or changes the storage. */
+/* Returns the schema of the row's tablet, which is the schema that the row was written with.
+ * Returns NULL if a transaction is creating or altering the table, because the two may then differ.
+ */
 static const struct kv_schema *find_schema(const struct txn_group *g,
                                            const struct txn_side_row *row)
 {
@@ -56,15 +59,18 @@ static const struct kv_schema *find_schema(const struct txn_group *g,
                                     : group_tablet_schema(g->group, row->storage, row->shard);
 }
 
-/* ROLLBACK TO gives a table back and leaves its annex. Where somebody has changed the table since,
- * the annex's files would drop the new columns. One that begins in this entry is not there yet. */
+/* Returns whether ingest tablet `n` has an older major schema version than its table. ROLLBACK TO
+ * releases the table lock but keeps the ingest tablet, so another transaction can alter the table,
+ * and the ingest tablet's files would then omit the new columns. An ingest tablet that this entry
+ * creates does not exist yet and is never outdated. */
 static bool is_outdated(const struct txn_side_entry *e, uint16_t n, const struct kv_schema *schema)
 {
     const struct kv_schema *own = group_tablet_schema(e->g->group, e->held.storage, n);
     return own && kv_version_form(own->version) != kv_version_form(schema->version);
 }
 
-/* Sees to it that the last head written is the row's. False: the row is not for an annex. */
+/* Ensures that the last ingest tablet header in the entry applies to this row, and writes a new
+ * header if necessary. Returns false if the row cannot go to an ingest tablet. */
 static bool put_head(struct txn_side_entry *e, const struct txn_side_row *row)
 {
     if (!row->is_first || row->op == LOCK_OP_NONE ||
@@ -85,7 +91,8 @@ static bool put_head(struct txn_side_entry *e, const struct txn_side_row *row)
     if (!txn_annexes_note(&e->held, &e->annexes, &head))
         return false;
     struct task *task = e->command.task;
-    e->command.task = NULL; /* the schema is the tablet's until the next wait */
+    /* Do not yield here, because `schema` belongs to the tablet and is valid only until then. */
+    e->command.task = NULL;
     txn_annex_head_put(&e->command, e->held.storage, &head, known ? NULL : schema);
     e->command.task = task;
     e->head = head;
@@ -93,7 +100,7 @@ static bool put_head(struct txn_side_entry *e, const struct txn_side_row *row)
     return true;
 }
 
-static void put_beside(struct txn_side_entry *e, const struct txn_side_row *row)
+static void put_in_spill_tablet(struct txn_side_entry *e, const struct txn_side_row *row)
 {
     if (e->key_storage == row->storage && e->key_shard == row->shard) {
         txn_spill_key_anew(&e->side_key, row->key, row->key_len);
@@ -123,7 +130,7 @@ void txn_side_entry_put(struct txn_side_entry *e, const struct txn_side_row *row
                                                      .data = row->data,
                                                      .data_len = row->data_len});
     else
-        put_beside(e, row);
+        put_in_spill_tablet(e, row);
     e->n_items++;
 }
 

@@ -1,8 +1,9 @@
-/* txn_spill_tablet.h: where a leader finds what a big transaction has spilled, and how it adds to
- * it.
+/* txn_spill_tablet.h: lets a leader find the rows that a large transaction has spilled, and build
+ * the log entries that spill more.
  *
- * That is the side tablet (txn_spill.h) and its annexes (txn_ingest.h). Nothing here waits, but
- * that long rows are copied in turns where the entry's buffer has a task.
+ * Spilled rows are stored in the transaction's spill tablet (txn_spill.h) and its ingest tablets
+ * (txn_ingest.h). These functions never wait. They may yield while copying a long row, but only if
+ * the entry's buffer has a task.
  */
 #ifndef CAIRN_STORAGE_TXN_GROUP_TXN_SPILL_TABLET_H
 #define CAIRN_STORAGE_TXN_GROUP_TXN_SPILL_TABLET_H
@@ -10,42 +11,51 @@
 #include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/group/txn_group.h"
 
-/* The transaction's annex for a tablet; NULL: it has none. Valid until the next wait. */
+/* Returns the transaction's ingest tablet for the given shard, or NULL if it has none. The pointer
+ * is valid until the fiber next waits. */
 struct lsm *txn_side_annex(const struct txn_group *g, const struct lock_txn *txn, uint64_t storage,
                            uint16_t shard);
 
-/* An annex is worth files of its own; a small one costs less in the log. */
+/* Returns whether the tablet is large enough for its files to be worth ingesting. The rows of a
+ * small tablet are cheaper to send through the Raft log. */
 bool txn_side_is_large(const struct kv *kv, const struct lsm *lsm);
 
-/* What a transaction did to a row. */
+/* A write or lock of one row that is about to be spilled. */
 struct txn_side_row {
     uint64_t storage;
     uint16_t shard;
     const uint8_t *key, *data;
     uint32_t key_len, data_len;
-    uint8_t op; /* enum lock_op; NONE: it is only locked */
+    uint8_t op; /* An enum lock_op. LOCK_OP_NONE means that the row is only locked. */
     struct txn_annex_version version;
-    bool is_first; /* nothing of the row was spilled before, and nothing else is now */
+    /* Whether this is the only version of the row that the transaction has spilled, in earlier
+     * entries or in this one. */
+    bool is_first;
 };
 
-/* A SPILL entry in the making. */
+/* A builder for a SPILL log entry. */
 struct txn_side_entry {
     struct txn_group *g;
     struct buf command;
     uint32_t n_items;
-    struct txn_held held; /* as it will be once the entry is applied */
+    /* The transaction's spill state as it will be after the entry is applied. */
+    struct txn_held held;
     struct txn_annexes annexes;
-    struct txn_annex_head head; /* the last one written; n = 0: none */
-    struct buf side_key;        /* the last one written, of a row of: */
+    /* The last ingest tablet header written to the entry. Its `n` is 0 if there is none. */
+    struct txn_annex_head head;
+    /* The last spill tablet key written. It belongs to a row of `key_storage` and `key_shard`. */
+    struct buf side_key;
     uint64_t key_storage;
     uint16_t key_shard;
 };
-/* The transaction's next batch. task: NULL, or who gives way while the entry grows long. */
+/* Starts the entry for the transaction's next batch of spilled rows. If `task` is not NULL, that
+ * task yields while long rows are copied into the entry. */
 void txn_side_entry_init(struct txn_side_entry *e, struct task *task, struct txn_group *g,
                          const struct lock_txn *txn);
-/* Into an annex where that may be (B9), else into the side tablet. */
+/* Adds a row to the entry. The row goes to an ingest tablet if it qualifies (transactions.md, B9),
+ * and otherwise to the spill tablet. */
 void txn_side_entry_put(struct txn_side_entry *e, const struct txn_side_row *row);
-/* e->command is complete afterwards. */
+/* Finishes the entry. Afterwards e->command is ready to be proposed. */
 void txn_side_entry_end(struct txn_side_entry *e);
 void txn_side_entry_done(struct txn_side_entry *e);
 

@@ -1,4 +1,5 @@
-/* May a request be served? Leadership, lease, clock, and the locks its transaction had here. */
+/* txn_admit.c: decides whether a request may be served. It checks leadership, the lease, the
+ * sender's clock, and that the transaction still holds its locks in this group. */
 #include <assert.h>
 
 #include "storage/txn/group/txn_prepared_set.h"
@@ -72,23 +73,28 @@ struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *cal
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     bool lost = call->incarnation &&
                 (!txn || txn->incarnation != call->incarnation || call->lock_epoch != g->term);
-    /* A late copy of the first request of one that is parked, perhaps under an heir's name. */
+    /* Reject a delayed duplicate of the first request of a transaction that has since been
+     * prepared. Its locks may now be listed under the ID of the transaction that is finishing it.
+     */
     lost |= txn ? txn->parked : txn_is_kept(g, &call->txn);
-    /* One that was given up, behind the ROLLBACK TO: its locks would count as given back (L8). */
+    /* Reject an abandoned request that arrives after ROLLBACK TO. Its locks would be treated as
+     * already released (transactions.md, L8). */
     lost |= txn && call->seq < txn->seq;
     if (lost || (txn && (txn->phase != LOCK_ACTIVE || txn->dropping))) {
         txn_fail_locks_lost(result, err);
         return NULL;
     }
     if (!txn) {
-        assert(!call->incarnation); /* L3 */
+        /* Only a first request may create the transaction (transactions.md, L3). */
+        assert(!call->incarnation);
         txn = lock_table_txn_add(&g->locks, &call->txn);
         txn->started = call->started;
         txn->session = call->session;
         txn->isolation = call->isolation;
         txn->anchor_group = call->anchor_group;
     }
-    assert(!txn->running || txn->running == call->request); /* one at a time (L6) */
+    /* A transaction's requests are served one at a time (transactions.md, L6). */
+    assert(!txn->running || txn->running == call->request);
     txn->running = call->request;
     txn->seq = call->seq;
     result->lock_epoch = g->term;

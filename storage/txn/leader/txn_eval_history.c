@@ -1,9 +1,11 @@
-/* A page of a tablet's versions, at its leader. See storage/kv_history.h. */
+/* txn_eval_history.c: serves a page of a tablet's row versions at the leader. See
+ * storage/kv_history.h. */
 #include "storage/lsm/lsm_history.h"
 #include "storage/txn/leader/txn_leader.h"
 
-/* Whoever may still put something at or below ts into a tablet: rows, those of a side tablet (B4),
- * or the tablet itself. */
+/* Returns a transaction that may still change a tablet at or below `ts`, or NULL if there is none.
+ * It may add committed rows, move spilled rows into the tablet (transactions.md, B4), or create the
+ * tablet. */
 static struct lock_txn *find_unfinished(const struct txn_group *g, hlc_time ts)
 {
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
@@ -15,9 +17,11 @@ static struct lock_txn *find_unfinished(const struct txn_group *g, hlc_time ts)
     return NULL;
 }
 
-/* Afterwards, if result->status is OK, the tablets have all they will ever have up to ts. */
-static int close_past(struct task *task, struct txn_group *g, const struct txn_call *call,
-                      struct tablet_id id, hlc_time ts, struct txn_result *result, struct err *err)
+/* Closes the timestamp `ts` for the tablet. If result->status is TXN_OK afterwards, the tablet
+ * contains every version at or below `ts` that it will ever have. */
+static int close_timestamp(struct task *task, struct txn_group *g, const struct txn_call *call,
+                           struct tablet_id id, hlc_time ts, struct txn_result *result,
+                           struct err *err)
 {
     struct kv_read read = {.txn = call->txn, .read_ts = ts, .deadline_ns = call->deadline_ns};
     for (;;) {
@@ -54,7 +58,7 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     id.shard = buf_take_le16(&in);
     if (!history_range_take(&in, &range))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request for versions is malformed");
-    int code = close_past(task, g, call, id, range.ts, result, err);
+    int code = close_timestamp(task, g, call, id, range.ts, result, err);
     if (code || result->status != TXN_OK)
         return code;
     struct lsm *lsm = group_tablet(g->group, id.storage, id.shard);

@@ -1,20 +1,24 @@
-/* txn_leader.h: what the files of the leader share. Everything is called on the group's core.
+/* txn_leader.h: the internal interface between the files that serve transaction requests at a Raft
+ * group's leader. All functions must be called on the group's core.
  *
- * txn_serve takes a request, txn_eval hands it to the txn_eval_* of its kind. What they all need
- * lies in txn_admit.c (leadership, clock, the caller's own locks), txn_wait.c and txn_schema.c.
+ * txn_serve receives a request, and txn_eval dispatches it to the txn_eval_* function for its
+ * operation. Shared helpers are in txn_admit.c (checks of leadership, the clock and the caller's
+ * locks), txn_wait.c (waiting) and txn_schema.c (table locks and schema versions).
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_LEADER_H
 #define CAIRN_STORAGE_TXN_TXN_LEADER_H
 
 #include "storage/txn/group/txn_group.h"
 
-/* Answers one request, repeats from the first: struct kv's serve. */
+/* Serves one request. A duplicate gets the saved response of the original. This function is the
+ * `serve` callback of struct kv. */
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err) MUST_CHECK;
 void txn_serve_register(struct kv *kv);
 
-/* Serves one call (not SCAN) whose clock has been merged. Returns 0 or the error's code
- * (result->status FAILED, result->retry says what to do). */
+/* Executes one request other than a scan. The sender's clock must already be merged into the local
+ * one. Returns 0 or an error code. On an error, result->status is TXN_FAILED and result->retry
+ * tells the gateway how to retry. */
 int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call,
              struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -32,103 +36,126 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
 int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err) MUST_CHECK;
 
-/* A leader that took over writes nothing at or below what its predecessor may have served. */
+/* Waits until a new leader can write above the highest timestamp at which the previous leader may
+ * have served reads (transactions.md, R6). */
 int txn_wait_for_floor(struct task *task, struct txn_group *g, struct err *err) MUST_CHECK;
 
-/* txn_table_lock.c. Its answer is the number of the transaction's table locks here. */
+/* Acquires a strong table lock (txn_table_lock.c). The response is the number that identifies the
+ * transaction's table locks in this group. */
 int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;
+/* Waits until no table lock blocks the requested tables and modes. */
 int txn_eval_gate_wait(struct task *task, struct txn_group *g, const struct txn_call *call,
                        struct txn_result *result, struct err *err) MUST_CHECK;
+/* Waits for the transactions that wrote to a table under an older schema version. */
 int txn_eval_drain(struct task *task, struct txn_group *g, const struct txn_call *call,
                    struct txn_result *result, struct err *err) MUST_CHECK;
+/* Releases the locks that the transaction took since a savepoint. */
 int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err) MUST_CHECK;
-/* The transaction is aborted: an entry says so, and ends it here. */
+/* Releases the table locks of an aborted transaction by proposing a log entry. Applying that entry
+ * ends the transaction in this group. */
 int txn_drop_gates(struct task *task, struct txn_group *g, struct lock_txn *txn,
                    struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;
 void txn_eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_result *result);
 
-/* ---- big transactions (txn_spill.h) ---- */
+/* ---- large transactions (txn_spill.h) ---- */
 
-/* Everything the calling transaction holds here but storage changes goes to its side tablet.
- * result->status other than OK: it did not, or not all. */
+/* Moves all row locks and values that the calling transaction has in this group to its spill
+ * tablet. Changes to table definitions stay in memory. If result->status is not TXN_OK, some or all
+ * rows were not spilled. */
 int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err) MUST_CHECK;
-/* What a transaction's side tablet says about a row. */
+/* The state of one row in a transaction's spill tablet and ingest tablets. */
 struct txn_spill_lock {
-    bool met;  /* something of it is there, or in an annex */
-    bool held; /* ... and it is still locked */
+    bool met;  /* Whether any version of the row is in the spill tablet or an ingest tablet. */
+    bool held; /* Whether the spilled row is still locked by the transaction. */
     uint8_t mode;
-    uint8_t op;     /* of the newest version not rolled back; NONE: there is no such */
-    uint32_t since; /* sequence number of the statement that locked it */
-    bool waited;    /* perhaps */
+    /* The enum lock_op of the newest version that was not rolled back, or LOCK_OP_NONE. */
+    uint8_t op;
+    uint32_t since; /* The sequence number of the statement that locked the row. */
+    bool waited;    /* Whether the lookup may have waited, so that other state may have changed. */
 };
+/* Looks up what the transaction `id` has spilled for one row, ignoring the rolled-back ranges in
+ * `voided`. */
 int txn_spill_find(struct task *task, struct txn_group *g, const struct kv_txn_id *id,
                    const struct kv_seq_range *voided, uint16_t n_void, uint64_t storage,
                    uint16_t shard, const uint8_t *key, uint32_t key_len, struct txn_spill_lock *out,
                    struct err *err) MUST_CHECK;
-/* Puts locks back into the table that others than the caller have spilled for the row. */
+/* Restores to the lock table any locks on the row that other transactions have spilled. */
 int txn_spill_meet(struct task *task, struct txn_group *g, const struct txn_call *call,
                    uint64_t storage, uint16_t shard, const uint8_t *key, uint32_t key_len,
                    bool *waited, struct err *err) MUST_CHECK;
-/* Sets status ELSEWHERE with the best hint. */
+/* Sets result->status to TXN_ELSEWHERE, with the best available hint about the current leader. */
 void txn_result_elsewhere(const struct txn_group *g, struct txn_result *result);
-/* 40001 with KV_RETRY_STATEMENT: a row or storage came out above the timestamp. Returns the code.
- */
+/* Fails with serialization_failure (40001) and KV_RETRY_STATEMENT, and returns the code. It is used
+ * when a row or table turns out to have committed above the read timestamp. */
 int txn_fail_restart(struct txn_result *result, struct err *err);
-/* 40001 with KV_RETRY_TXN. Returns the code. */
+/* Reports that the transaction's locks were lost, as serialization_failure (40001) with
+ * KV_RETRY_TXN. Returns the code. */
 int txn_fail_locks_lost(struct txn_result *result, struct err *err);
-/* Are the locks still there that the leader gave under this epoch and incarnation? */
+/* Returns whether the transaction still holds the locks that were granted under this leader term
+ * (`lock_epoch`) and this incarnation of its lock table entry. */
 bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64_t lock_epoch,
                    uint64_t incarnation);
-/* Leadership that may serve a read now. Else fills result and says false. */
+/* Returns whether this replica is the leader and has a valid lease, so that it may serve a read. If
+ * not, it sets result->status accordingly. */
 bool txn_is_serving(const struct txn_group *g, struct txn_result *result);
-/* ... at this timestamp: leadership, lease, limit, threshold, clock (R5). */
+/* Checks that this replica may serve a read at read->read_ts. It checks leadership, the lease, the
+ * read limit, the garbage collection threshold and the clock (transactions.md, R5). */
 int txn_check_reading(struct task *task, struct txn_group *g, const struct kv_read *read,
                       struct txn_result *result, struct err *err) MUST_CHECK;
-/* Takes in the time a gateway asks at. One whose clock was wrong and is right again may be far
- * ahead: its next heartbeat takes this node there. */
+/* Merges a gateway's timestamp into the local hybrid logical clock. If the timestamp is too far
+ * ahead, it retries for up to 500 ms and then fails. A gateway whose wall clock was wrong and has
+ * been corrected may still be far ahead, and its next heartbeat advances this node's clock. */
 int txn_merge_clock(struct task *task, struct txn_group *g, node_id gateway, hlc_time ts,
                     struct err *err) MUST_CHECK;
-/* 55000 with KV_RETRY_SCHEMA. Returns the code. */
+/* Reports that the table's schema has changed or that it was dropped, as
+ * object_not_in_prerequisite_state (55000) with KV_RETRY_SCHEMA. Returns the code. */
 int txn_fail_schema(uint64_t storage, struct txn_result *result, struct err *err);
+/* Describes a request's access to a tablet, for the checks of table locks and schema versions. */
 struct txn_use {
     const struct kv_txn_id *txn;
     uint64_t deadline_ns;
-    uint64_t table; /* where its table locks stand: the storage's home */
+    uint64_t table; /* The base table of `storage`, on which table locks are taken. */
     uint64_t storage;
     uint32_t version;
     uint16_t shard;
-    uint8_t mode; /* enum kv_table_lock */
-    bool notes;   /* the transaction has the mode from now on: it is about to lock rows */
+    uint8_t mode; /* An enum kv_table_lock. */
+    /* Whether to record that the transaction holds `mode`, because it is about to lock rows. */
+    bool notes;
 };
-/* No table lock of others is in the way: else KV_RETRY_GATE. Who is at its end is waited for, then
- * `waited` says to look again. */
+/* Checks that no table lock of another transaction conflicts with the access, and fails with
+ * KV_RETRY_GATE if one does. If the conflicting holder is already committing or aborting, it waits
+ * for the holder instead and sets *waited. The caller must then repeat the check. */
 int txn_pass_gates(struct task *task, struct txn_group *g, const struct txn_use *use, bool *waited,
                    struct txn_result *result, struct err *err) MUST_CHECK;
-/* ... and the storage is there for this transaction at this schema version. Fills use->table. *lsm
- * is NULL when it will only appear with this transaction's commit. */
+/* Checks table locks as txn_pass_gates does, and then checks that the tablet exists for this
+ * transaction at the requested schema version. Sets use->table. *lsm is NULL if the tablet will
+ * only be created by this transaction's commit. */
 int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use, struct lsm **lsm,
                      struct txn_result *result, struct err *err) MUST_CHECK;
-/* Waits for the transaction's end or until_ns; looks into its fate when that takes long. *ended
- * says whether it ended (false: time is up, or the leadership ended). */
+/* Waits until the transaction `other` ends, and starts its recovery if its outcome stays undecided
+ * for long. Sets *ended to false if this replica lost leadership during the wait. Fails with a
+ * statement timeout at `deadline_ns`. */
 int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
                  uint64_t deadline_ns, bool *ended, hlc_time *outcome_ts,
                  struct err *err) MUST_CHECK;
-/* Before all of a tablet is read at ts. Where it is about to adopt an annex, waiting a moment for
- * that takes less than merging the two row by row. The reading is right either way. */
+/* An optimization to call before reading a whole tablet. If the tablet is about to ingest the files
+ * of a committed transaction, it waits briefly for that, which is faster than merging the two
+ * tablets row by row. The read is correct either way. */
 void txn_wait_adoption(struct task *task, struct txn_group *g, uint64_t storage, uint16_t shard,
                        const struct kv_read *read);
-/* Waits for a lock that lock_acquire did not give. 0: granted; else the error. result->status
- * ELSEWHERE when the leadership ended meanwhile (returns 0). */
+/* Waits for a lock that lock_acquire did not grant, and sets *granted if it gets the lock. Returns
+ * 0 or an error code. If leadership is lost during the wait, it returns 0 and sets result->status
+ * to TXN_ELSEWHERE. */
 int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct lock_txn *txn, struct lock_row *row, uint8_t mode, uint8_t wait,
                   bool *granted, struct txn_result *result, struct err *err) MUST_CHECK;
-/* The lock table's transaction of a call, made when it is its first contact; NULL: its locks are
- * gone (err is set). */
+/* Returns the lock table entry of the calling transaction, and creates it on the transaction's
+ * first request. Returns NULL and sets `err` if the transaction's locks have been lost. */
 struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *call,
                                  struct txn_result *result, struct err *err);
 

@@ -1,10 +1,12 @@
+/* txn_prepared.c: prepares, adopts and lists prepared transactions at a group's leader. */
 #include "storage/txn/leader/txn_prepared.h"
 
 #include "storage/kv_prepared.h"
 #include "storage/txn/leader/txn_leader.h"
 
-/* Those whose anchor this is. out may be NULL. */
-static uint32_t list_parked(const struct txn_group *g, struct buf *out)
+/* Returns the number of prepared transactions whose anchor is this group. If `out` is not NULL, it
+ * appends the ID and note of each. */
+static uint32_t list_prepared(const struct txn_group *g, struct buf *out)
 {
     struct group_state_iter it;
     struct group_state_item item;
@@ -27,7 +29,9 @@ static uint32_t list_parked(const struct txn_group *g, struct buf *out)
     return n;
 }
 
-/* Values that were rolled back go from memory too: the heir knows nothing of savepoints. */
+/* Builds the KEEP entry with the transaction's locks and values. Rolled-back values are also
+ * removed from memory, because the transaction that later commits them does not know the
+ * savepoints. */
 static void build_entry(const struct txn_call *call, struct lock_txn *txn, struct buf *out)
 {
     uint32_t n = 1;
@@ -41,8 +45,9 @@ static void build_entry(const struct txn_call *call, struct lock_txn *txn, struc
     list_each(struct lock_holder, h, &txn->holders, txn_link)
     {
         struct lock_row *row = h->row;
+        /* Weak table locks are not logged. They are restored together with the row locks. */
         if (row->space->shard == LOCK_SHARD_CHANGES)
-            continue; /* a weak table lock comes back with the rows */
+            continue;
         while (row->writer == txn && row->value &&
                kv_read_is_void(call->voided, call->n_void, row->value->seq))
             row->value = row->value->older;
@@ -78,7 +83,7 @@ static int check_room(const struct txn_group *g, const struct txn_call *call,
                 group_id(g->group));
         return err_hint(err, "Commit or roll back some of the transactions in pg_prepared_xacts.");
     }
-    if (!call->body_len || list_parked(g, NULL) < KV_PARKED_MAX)
+    if (!call->body_len || list_prepared(g, NULL) < KV_PARKED_MAX)
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "maximum number of prepared transactions reached");
     return err_hint(err, "End some of the %d in pg_prepared_xacts.", KV_PARKED_MAX);
@@ -92,18 +97,19 @@ int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call 
     struct txn_answer answer;
     raft_term term = g->term;
     if (txn_is_kept(g, &call->txn))
-        return 0; /* an earlier try, perhaps under another leader */
+        return 0; /* An earlier attempt succeeded, possibly under another leader. */
     if (!txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation) || txn->dropping)
         return txn_fail_locks_lost(result, err);
     if (txn->parked) {
-        result->status = TXN_BUSY; /* that try is on its way */
+        result->status = TXN_BUSY; /* The entry of an earlier attempt is still being replicated. */
         return 0;
     }
     size_t bytes = lock_txn_measure(txn);
     if (check_room(g, call, txn, bytes, err))
         return err->code;
     lock_txn_count_parked(&g->locks, txn, bytes);
-    txn->parked = txn->kept = true; /* upkeep does not look at its gateway any more */
+    /* From now on, background maintenance does not check whether the gateway is alive. */
+    txn->parked = txn->kept = true;
     txn->parked_anchor = call->anchor_group;
     replaced_rows_roll_back(txn->replaced, call->voided, call->n_void);
     build_entry(call, txn, &entry);
@@ -129,7 +135,8 @@ int txn_eval_adopt(struct txn_group *g, const struct txn_call *call, struct txn_
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION,
                        "request for a parked transaction is malformed");
-    struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn); /* a repeat finds it */
+    /* If this request is a duplicate, the calling transaction already exists. */
+    struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     if (!txn) {
         txn = lock_table_txn(&g->locks, &id);
         if (!txn_is_kept(g, &id) || (txn && (txn->dropping || !txn->parked)))
@@ -148,8 +155,9 @@ int txn_eval_adopt(struct txn_group *g, const struct txn_call *call, struct txn_
     return 0;
 }
 
-/* One whose commit may have been acknowledged, and that was published by `ts`. */
-static struct lock_txn *find_ending_heir(const struct txn_group *g, hlc_time ts)
+/* Returns a COMMIT PREPARED or ROLLBACK PREPARED transaction that is committing at or below `ts`,
+ * or NULL if there is none. Its client may already have been told that it succeeded. */
+static struct lock_txn *find_committing_finisher(const struct txn_group *g, hlc_time ts)
 {
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
         struct lock_txn *txn = g->locks.txns.entries[i].value;
@@ -163,17 +171,17 @@ int txn_eval_parked(struct task *task, struct txn_group *g, const struct txn_cal
                     struct txn_result *result, struct err *err)
 {
     hlc_time now = hlc_now(g->kv->hlc), outcome_ts;
-    struct lock_txn *heir;
+    struct lock_txn *finisher_txn;
     bool ended = true;
     if (call->body_len) {
         buf_put_u8(&result->body,
                    txn_is_kept(g, &call->txn) || lock_table_txn(&g->locks, &call->txn));
         return 0;
     }
-    while (ended && (heir = find_ending_heir(g, now)))
-        if (txn_wait_end(task, g, heir, call->deadline_ns, &ended, &outcome_ts, err))
+    while (ended && (finisher_txn = find_committing_finisher(g, now)))
+        if (txn_wait_end(task, g, finisher_txn, call->deadline_ns, &ended, &outcome_ts, err))
             return err->code;
     if (txn_is_serving(g, result))
-        list_parked(g, &result->body);
+        list_prepared(g, &result->body);
     return 0;
 }

@@ -1,10 +1,15 @@
-/* txn_prepared.h: the leader's answers about parked transactions (group/txn_prepared_set.h).
+/* txn_prepared.h: the leader's handlers for PREPARE TRANSACTION and related statements
+ * (group/txn_prepared_set.h).
  *
- *     PARK     the note; nothing but at the anchor, which the call names. Answer: nothing
- *     ADOPT    the parked one (u32 u32 u64), commits (u8). The answer has no incarnation if that is
- *              not here; BUSY while another heir has it
- *     PARKED   nothing. Answer: (transaction, note) x n, of those whose anchor this is.
- *              With a body: u8, whether the calling transaction is parked here or still may be
+ * - TXN_OP_PARK prepares the calling transaction in this group. The body is the gateway's note at
+ *   the anchor group, which the call names, and is empty in other groups. The response is empty.
+ * - TXN_OP_ADOPT transfers a prepared transaction's locks to the calling transaction. The body is
+ *   the prepared transaction's ID (u32, u32, u64) and whether to commit it (u8). The response has
+ *   no incarnation if that transaction is not in this group. The status is TXN_BUSY while another
+ *   transaction has adopted it.
+ * - TXN_OP_PARKED with an empty body lists the prepared transactions whose anchor is this group, as
+ *   pairs of an ID and a note. With a body, it returns a u8 that says whether the calling
+ *   transaction is prepared in this group or may still become so.
  */
 #ifndef CAIRN_STORAGE_TXN_LEADER_TXN_PREPARED_H
 #define CAIRN_STORAGE_TXN_LEADER_TXN_PREPARED_H

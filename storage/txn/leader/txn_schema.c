@@ -1,4 +1,5 @@
-/* Do table locks let this transaction pass, and is the storage there at the schema it goes by? */
+/* txn_schema.c: checks that no table lock blocks a request, and that the tablet has the schema
+ * version that the request was planned with. */
 #include <assert.h>
 
 #include "base/config/optimization.h"
@@ -11,8 +12,9 @@ int txn_fail_schema(uint64_t storage, struct txn_result *result, struct err *err
                    "storage %llu changed its schema or was dropped", (unsigned long long)storage);
 }
 
-/* Whoever reads or writes rows asks here, so nobody gets past a table lock, whatever his node
- * knows. Readings do not wait behind somebody who is still waiting himself. */
+/* Returns whether the table locks on `row` allow the access. Every read and write goes through this
+ * check, so a table lock is enforced even if the sender's node does not know about it. Reads are
+ * blocked only by granted locks, not by waiting ones. */
 static bool may_pass(struct txn_group *g, const struct txn_use *use, struct lock_txn *user,
                      struct lock_row *row)
 {
@@ -29,7 +31,8 @@ static bool may_pass(struct txn_group *g, const struct txn_use *use, struct lock
     return true;
 }
 
-/* Of those in the way, one that is at its end. NULL: somebody goes on. */
+/* Returns a holder of a conflicting table lock if all such holders are already committing or
+ * aborting. Returns NULL if one of them is still running. */
 static struct lock_txn *find_ending(const struct txn_use *use, const struct lock_txn *user,
                                     const struct lock_row *row)
 {
@@ -52,7 +55,7 @@ int txn_pass_gates(struct task *task, struct txn_group *g, const struct txn_use 
     struct lock_txn *user = row || use->notes ? lock_table_txn(&g->locks, use->txn) : NULL;
     *waited = false;
     if (use->notes && !user) {
-        txn_result_elsewhere(g, result); /* ended while it waited */
+        txn_result_elsewhere(g, result); /* The transaction ended while this request was waiting. */
         return 0;
     }
     if (may_pass(g, use, user, row)) {
@@ -60,7 +63,7 @@ int txn_pass_gates(struct task *task, struct txn_group *g, const struct txn_use 
             lock_uses_show(&g->locks, use->table);
         return 0;
     }
-    assert(row); /* whoever is in the way stands there */
+    assert(row); /* A conflict implies that the table has an entry in the lock table. */
     struct lock_txn *ending = find_ending(use, user, row);
     if (!ending) {
         result->retry = KV_RETRY_GATE;
@@ -78,7 +81,8 @@ int txn_pass_gates(struct task *task, struct txn_group *g, const struct txn_use 
     return 0;
 }
 
-/* By the transaction itself: then what its tablets say is not all. */
+/* Returns whether the requesting transaction is itself creating or altering the table, in which
+ * case the tablet does not have its schema yet. */
 static bool is_changing(const struct txn_group *g, const struct txn_use *use)
 {
     const struct lock_row *row =

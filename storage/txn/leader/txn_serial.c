@@ -1,3 +1,4 @@
+/* txn_serial.c: serves the requests of SERIALIZABLE transactions at a group's leader. */
 #include "storage/txn/leader/txn_serial.h"
 
 #include "storage/txn/leader/txn_leader.h"
@@ -36,7 +37,8 @@ static struct lock_txn *find_inherited(const struct txn_group *g)
     return NULL;
 }
 
-/* The marks of what an earlier leader prepared are gone, so every snapshot has to see it (V7). */
+/* Waits for the transactions that were prepared under an earlier leader. Their predicate locks were
+ * lost, so every new SERIALIZABLE snapshot must see their writes (transactions.md, V7). */
 int txn_serial_admit(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err)
 {
@@ -65,7 +67,7 @@ void txn_serial_enroll(struct txn_group *g, const struct txn_call *call, struct 
         serial_enroll(&g->serial, &call->txn, call->body[0], result->clock)->ticket;
 }
 
-/* ---- marks ---------------------------------------------------------------------------------- */
+/* ---- predicate locks ---- */
 
 int txn_serial_mark(struct txn_group *g, const struct txn_touch *touch, struct txn_result *result,
                     struct err *err)
@@ -79,7 +81,8 @@ int txn_serial_mark(struct txn_group *g, const struct txn_touch *touch, struct t
         result->retry = KV_RETRY_TXN;
         return txn_fail_marks_lost(err);
     }
-    if (touch->read_ts < txn->snapshot) /* foreign keys are looked up at later times */
+    /* Keep the smallest read timestamp, because foreign key checks read at later ones. */
+    if (touch->read_ts < txn->snapshot)
         txn->snapshot = touch->read_ts;
     for (uint32_t i = 0; i < touch->n_spans; i++)
         span_set_add(touch->writes ? &txn->writes : &txn->reads, touch->storage, &touch->spans[i]);
@@ -100,7 +103,7 @@ int txn_serial_meet_row(struct txn_group *g, const struct txn_touch *touch, hlc_
     return txn_fail_dependencies(err);
 }
 
-/* ---- the end -------------------------------------------------------------------------------- */
+/* ---- certification and the end of a transaction ---- */
 
 static struct serial_txn *find_by_ticket(const struct txn_group *g, const struct txn_call *call,
                                          hlc_time ticket)
@@ -109,9 +112,9 @@ static struct serial_txn *find_by_ticket(const struct txn_group *g, const struct
     return txn && txn->ticket == ticket ? txn : NULL;
 }
 
-/* Until a transaction ends here or takes another stamp, for TXN_EDGE_NS at most. */
-static int wait_for_news(struct task *task, struct txn_group *g, const struct txn_call *call,
-                         struct txn_result *result, struct err *err)
+/* Waits until some transaction in this group ends or takes a new stamp, for at most TXN_EDGE_NS. */
+static int wait_for_change(struct task *task, struct txn_group *g, const struct txn_call *call,
+                           struct txn_result *result, struct err *err)
 {
     raft_term term = g->term;
     uint64_t now = env_mono_ns(g->kv->env);
@@ -136,7 +139,8 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
     if (in.bad)
         return fail_malformed(err);
     int code = g->read_floor && !read_only ? txn_wait_for_floor(task, g, err) : 0;
-    if (!code) /* the floor of the next leader lies above the stamp */
+    /* Treat the stamp as a read, which ensures that the next leader's floor is above it. */
+    if (!code)
         code = txn_check_reading(task, g, &read, result, err);
     while (!code && result->status == TXN_OK && verdict == SERIAL_WAIT) {
         struct serial_txn *txn = find_by_ticket(g, call, ticket);
@@ -151,9 +155,11 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
         if (verdict == SERIAL_WAIT && g->kv->faults & TXN_FAULT_STAMPS_UNAWAITED)
             verdict = SERIAL_DONE;
         if (verdict == SERIAL_WAIT)
-            code = wait_for_news(task, g, call, result, err);
+            code = wait_for_change(task, g, call, result, err);
     }
-    result->clock = hlc_now(g->kv->hlc); /* the next stamp, and the commit, lie above all here */
+    /* The gateway merges this clock, so its next stamp and its commit timestamp are above all
+     * timestamps in this group. */
+    result->clock = hlc_now(g->kv->hlc);
     buf_put_u8(&result->body, (uint8_t)verdict);
     buf_put_le64(&result->body, edges.in);
     buf_put_le64(&result->body, edges.out);
@@ -172,7 +178,8 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
     uint32_t n = 0;
     if (in.bad)
         return fail_malformed(err);
-    /* Who is enrolled from now on, here or by a later leader, has a later snapshot. */
+    /* After this check, any transaction that enrolls with this leader or a later one has a later
+     * snapshot. */
     int code = txn_check_reading(task, g, &read, result, err);
     for (int turn = 0; !code && result->status == TXN_OK && verdict == SERIAL_WAIT && turn < 2;
          turn++) {
@@ -180,7 +187,7 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
                       ? serial_check_snapshot(&g->serial, snapshot, others, TXN_EDGES_MAX, &n)
                       : SERIAL_LOST;
         if (verdict == SERIAL_WAIT && !turn)
-            code = wait_for_news(task, g, call, result, err);
+            code = wait_for_change(task, g, call, result, err);
     }
     buf_put_u8(&result->body, (uint8_t)verdict);
     if (verdict == SERIAL_DONE) {
@@ -205,7 +212,9 @@ int txn_eval_end(struct txn_group *g, const struct txn_call *call, struct err *e
     if (!txn)
         return 0;
     if (end) {
-        hlc_merge_trusted(g->kv->hlc, end); /* who is enrolled from now on sees it */
+        /* Advance the clock, so that every transaction that enrolls from now on sees this commit.
+         */
+        hlc_merge_trusted(g->kv->hlc, end);
         serial_commit(&g->serial, txn, end, out);
     } else {
         serial_abort(&g->serial, txn);

@@ -1,22 +1,26 @@
-/* txn_serial.h: the leader's part of SERIALIZABLE (transactions.md, V1 to V9).
+/* txn_serial.h: the leader's part of serializable snapshot isolation (transactions.md, V1 to V9).
  *
- * Bodies of its requests; timestamps are u64:
+ * The requests have these bodies. Timestamps are u64.
  *
- *     ENROLL   read only (u8), then as OPEN. Answer: as OPEN; its incarnation is the ticket
- *     CERTIFY  ticket snapshot stamp, read only (u8). Answer: serial_verdict (u8), in out ahead
- *     DEFER    ticket snapshot. Answered within TXN_EDGE_NS: enum serial_verdict (u8), with DONE
- *              the floor and serial_first_unseen (not from nodes of level 8), with WAIT
- *              the transactions waited for (u32 u32 u64 each)
- *     END      end (0: aborted) out. No answer
+ *     ENROLL   request   read only (u8), then the body of an OPEN request
+ *              response  as for OPEN; the incarnation field holds the ticket
+ *     CERTIFY  request   ticket, snapshot, stamp, read only (u8)
+ *              response  enum serial_verdict (u8), then in, out and ahead of serial_edges
+ *     DEFER    request   ticket, snapshot
+ *              response  enum serial_verdict (u8), sent within TXN_EDGE_NS, followed by
+ *                        for DONE: the floor and serial_first_unseen (not from version 8)
+ *                        for WAIT: the transactions waited for (u32, u32, u64 each)
+ *     END      request   end (0 if aborted), out; there is no response
  *
- * All may be repeated, and none is logged.
+ * All requests are idempotent, and none is written to the Raft log.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_SERIAL_H
 #define CAIRN_STORAGE_TXN_TXN_SERIAL_H
 
 #include "storage/txn/group/txn_group.h"
 
-/* Before the OPEN that an ENROLL contains, and, without a yield, after it. */
+/* An ENROLL request contains an OPEN request. Call txn_serial_admit before serving the OPEN, and
+ * txn_serial_enroll directly after it, without yielding. */
 int txn_serial_admit(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err) MUST_CHECK;
 void txn_serial_enroll(struct txn_group *g, const struct txn_call *call, struct txn_result *result);
@@ -26,7 +30,8 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
                    struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_end(struct txn_group *g, const struct txn_call *call, struct err *err) MUST_CHECK;
 
-/* What a SERIALIZABLE transaction does to a storage; the catalog's leave no marks. */
+/* Describes a read or write of a SERIALIZABLE transaction. Accesses to the catalog take no
+ * predicate locks. */
 struct txn_touch {
     const struct kv_txn_id *txn;
     hlc_time read_ts;
@@ -35,17 +40,22 @@ struct txn_touch {
     uint32_t n_spans;
     bool writes;
 };
-/* 40001 when it is not enrolled here any more, or can be seen to have no future. */
+/* Takes predicate locks for the access. Fails with serialization_failure (40001) if the transaction
+ * is no longer enrolled in this group, or if it is already certain to fail certification. */
 int txn_serial_mark(struct txn_group *g, const struct txn_touch *touch, struct txn_result *result,
                     struct err *err) MUST_CHECK;
-/* An insert has met a row, committed at `version`. That is a read. 40001 if it had looked, and
- * missed the row's writer: no order of transactions gives that. */
+/* Handles an insert that found an existing row committed at `version`, which counts as a read of
+ * that row. Fails with serialization_failure (40001) if the transaction has earlier read keys of
+ * the row's writer without seeing its writes, because no serial order could produce both results.
+ */
 int txn_serial_meet_row(struct txn_group *g, const struct txn_touch *touch, hlc_time version,
                         struct txn_result *result, struct err *err) MUST_CHECK;
 
-/* The 40001 of V5. Returns the code. */
+/* Reports a dangerous structure of read/write dependencies (transactions.md, V5) as
+ * serialization_failure (40001). Returns the code. */
 int txn_fail_dependencies(struct err *err);
-/* The 40001 of V7. Returns the code. */
+/* Reports that the transaction's predicate locks were lost (transactions.md, V7) as
+ * serialization_failure (40001). Returns the code. */
 int txn_fail_marks_lost(struct err *err);
 
 #endif

@@ -1,20 +1,24 @@
-/* Requests that come in, from this node or another. A repeat is answered from the first. */
+/* txn_serve.c: the entry point for transaction requests from this node and others. It also detects
+ * duplicate requests. */
 #include <assert.h>
 
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan.h"
 #include "storage/txn/route/txn_route.h"
 
-/* A repeat of a request is answered from the first. */
-static bool answer_repeat(struct txn_group *g, const struct txn_call *call,
-                          struct txn_result *result, int *code, struct err *err)
+/* Returns true if the request is a duplicate. In that case `result` holds the saved response of the
+ * original, or the status TXN_BUSY if that is not available. */
+static bool answer_duplicate(struct txn_group *g, const struct txn_call *call,
+                             struct txn_result *result, int *code, struct err *err)
 {
     struct lock_txn *txn = call->request ? lock_table_txn(&g->locks, &call->txn) : NULL;
     if (!txn || (call->incarnation && call->incarnation != txn->incarnation))
         return false;
     if (txn->running == call->request || call->request < txn->request ||
         call->request < txn->running) {
-        result->status = TXN_BUSY; /* being served; or a copy so late that nobody waits for it */
+        /* The original is still being served, or this duplicate is so old that no sender waits for
+         * it. */
+        result->status = TXN_BUSY;
         return true;
     }
     if (txn->request != call->request)
@@ -23,12 +27,13 @@ static bool answer_repeat(struct txn_group *g, const struct txn_call *call,
     return true;
 }
 
-static void keep_answer(struct task *task, struct txn_group *g, const struct txn_call *call,
-                        const struct txn_result *result, const struct err *err)
+static void save_response(struct task *task, struct txn_group *g, const struct txn_call *call,
+                          const struct txn_result *result, const struct err *err)
 {
     struct buf reply = {.task = task};
+    /* Encoding a long response yields, so it is done before the transaction is looked up. */
     if (call->request && result->body.len > BUF_LONG)
-        txn_result_encode(result, err, &reply); /* others run meanwhile */
+        txn_result_encode(result, err, &reply);
     reply.task = NULL;
     struct lock_txn *txn = call->request ? lock_table_txn(&g->locks, &call->txn) : NULL;
     if (!txn || txn->running != call->request) {
@@ -36,7 +41,7 @@ static void keep_answer(struct task *task, struct txn_group *g, const struct txn
         return;
     }
     txn->running = 0;
-    assert(call->request >= txn->request); /* an older one was answered before */
+    assert(call->request >= txn->request); /* Requests complete in the order of their numbers. */
     if (result->status != TXN_OK && result->status != TXN_FAILED) {
         buf_done(&reply);
         return;
@@ -51,11 +56,12 @@ static void keep_answer(struct task *task, struct txn_group *g, const struct txn
     txn_result_encode(result, err, &txn->reply);
 }
 
-/* The fiber that serves a remote request was ended, not the statement: its connection broke. Nobody
- * hears of it unless the gateway is alive and asks again; then the rows done so far are unknown to
- * it, and the statement has to start over. */
-static int explain_broken(const struct task *task, const struct txn_call *call,
-                          struct txn_result *result, int code, struct err *err)
+/* Turns the cancellation of a remote request's fiber into a statement retry. The fiber is canceled
+ * when its connection breaks, which does not mean that the statement was canceled. The gateway sees
+ * this error only if it is alive and resends the request. It then does not know which rows were
+ * processed, so the statement must start over. */
+static int retry_if_disconnected(const struct task *task, const struct txn_call *call,
+                                 struct txn_result *result, int code, struct err *err)
 {
     if (!call->request || !task_is_cancelled(task))
         return code;
@@ -64,9 +70,10 @@ static int explain_broken(const struct task *task, const struct txn_call *call,
                    "could not serialize access: the node of the session was not heard of");
 }
 
-/* What cannot be read here is asked of the next leader, if somebody can take over. */
-static int look_elsewhere(struct task *task, struct txn_group *g, struct txn_result *result,
-                          int code)
+/* If the request failed on an unreadable file, tries to transfer leadership to another replica and
+ * redirects the request there. Otherwise returns `code` unchanged. */
+static int redirect_if_unreadable(struct task *task, struct txn_group *g, struct txn_result *result,
+                                  int code)
 {
     if (!lsm_is_unreadable(code) || !group_pass_on(task, g->group))
         return code;
@@ -82,18 +89,19 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
     buf_reset(&result->body);
     result->status = TXN_OK;
     if (call->op == TXN_OP_SCAN)
-        return look_elsewhere(task, g, result, txn_scan_serve(task, g, call, result, err));
-    /* It may wait, and another copy be served meanwhile: only then is this one known to be new. */
+        return redirect_if_unreadable(task, g, result, txn_scan_serve(task, g, call, result, err));
+    /* Merging the clock may wait, and a duplicate may be served in the meantime. The check for
+     * duplicates must therefore come afterwards. */
     if (call->clock && (code = txn_merge_clock(task, g, call->txn.gateway, call->clock, err))) {
         *result = (struct txn_result){.status = TXN_FAILED, .body = result->body};
-        return explain_broken(task, call, result, code, err);
+        return retry_if_disconnected(task, call, result, code, err);
     }
-    if (answer_repeat(g, call, result, &code, err))
+    if (answer_duplicate(g, call, result, &code, err))
         return code;
-    code = look_elsewhere(task, g, result, txn_eval(task, g, call, result, err));
+    code = redirect_if_unreadable(task, g, result, txn_eval(task, g, call, result, err));
     if (code)
-        code = explain_broken(task, call, result, code, err);
-    keep_answer(task, g, call, result, err);
+        code = retry_if_disconnected(task, call, result, code, err);
+    save_response(task, g, call, result, err);
     return code;
 }
 

@@ -1,3 +1,4 @@
+/* txn_spill_direct.c: claims runs of rows and spills them without using the lock table. */
 #include "storage/txn/leader/txn_spill_direct.h"
 
 #include <assert.h>
@@ -9,13 +10,14 @@
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/txn_spill_tablet.h"
 
-/* Bounds of what is done in one turn of the core, and of an entry. */
+/* Limits on the work done without yielding, and on the size of a log entry. */
 enum {
     CLAIM_BYTES = 512 * 1024,
     CLAIM_ROW_BYTES = 8 * 1024,
     CLAIM_UNORDERED_ROWS = BATCH_ROWS,
     CLAIM_LOOKUPS = 1024,
-    SPILL_BYTES_A_ROW = 32 * 1024, /* 64 rows where a transaction spills at 2 MiB */
+    /* Gives a minimum claim of about 64 rows at a spill threshold of 2 MiB. */
+    SPILL_BYTES_A_ROW = 32 * 1024,
 };
 
 uint32_t txn_claim_rows_min(const struct kv *kv)
@@ -55,9 +57,10 @@ uint8_t txn_claim_mode(const struct txn_claim *c, uint64_t storage, uint16_t sha
     return at < c->n && compare_rows(c->sorted[at], &row, NULL) == 0 ? c->mode : KV_LOCK_NONE;
 }
 
-/* ---- which rows ----------------------------------------------------------------------------- */
+/* ---- choosing the rows to claim ---- */
 
-/* Up to the first that is long, or in the lock table. */
+/* Decodes rows of the request into the claim, and stops before the first row that is too long or is
+ * in the lock table. */
 static void take_rows(struct txn_claim *c, struct buf_reader in, uint64_t left)
 {
     if (!c->rows) {
@@ -82,7 +85,7 @@ static void take_rows(struct txn_claim *c, struct buf_reader in, uint64_t left)
     }
 }
 
-static void cut_stretch(struct txn_claim *c, uint32_t n)
+static void truncate_claim(struct txn_claim *c, uint32_t n)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; n < c->n && i < c->n; i++)
@@ -91,7 +94,8 @@ static void cut_stretch(struct txn_claim *c, uint32_t n)
     c->n = n;
 }
 
-/* A key that comes again has to find what became of it the first time. */
+/* Sorts the claimed rows by key. The claim is cut before the second occurrence of any key, because
+ * that occurrence must see the result of the first. */
 static void sort_rows(struct txn_claim *c)
 {
     uint32_t n = c->n, ordered = 1;
@@ -105,10 +109,10 @@ static void sort_rows(struct txn_claim *c)
     for (uint32_t i = 1; i < c->n; i++)
         if (c->sorted[i] < c->rows + n && compare_rows(c->sorted[i - 1], c->sorted[i], NULL) == 0)
             n = (uint32_t)(c->sorted[i] - c->rows);
-    cut_stretch(c, n);
+    truncate_claim(c, n);
 }
 
-static bool may_be_annexed(const struct txn_claim *c, const struct lock_txn *txn)
+static bool may_be_in_ingest_tablet(const struct txn_claim *c, const struct lock_txn *txn)
 {
     for (uint32_t from = 0, to; from < c->n; from = to + 1) {
         const struct txn_claim_row *first = c->sorted[from];
@@ -134,7 +138,7 @@ static bool may_be_spilled(const struct txn_claim *c, const struct lock_txn *txn
         side && lsm_may_hold(side, from.data, (uint32_t)from.len, to.data, (uint32_t)to.len, 0);
     buf_done(&from);
     buf_done(&to);
-    return may || may_be_annexed(c, txn);
+    return may || may_be_in_ingest_tablet(c, txn);
 }
 
 static bool may_be_committed(const struct txn_claim *c)
@@ -145,15 +149,18 @@ static bool may_be_committed(const struct txn_claim *c)
            lsm_may_hold(lsm, first->key, first->key_len, last->key, last->key_len, c->after);
 }
 
-/* As far as memory tells. lsm may be NULL. */
+/* Returns true if the tablet is known not to contain the key, without reading from disk. `lsm` may
+ * be NULL. */
 static bool lacks_key(struct lsm *lsm, const uint8_t *key, size_t key_len)
 {
     struct lsm_version_info info;
     return !lsm || (lsm_newest_now(lsm, key, (uint32_t)key_len, &info) && !info.found);
 }
 
-/* Up to the first that the other one holds, or of which only its disk could tell. */
-static void leave_to(struct txn_claim *c, const struct lock_txn *other, uint32_t *lookups)
+/* Cuts the claim before the first row that the transaction `other` holds, or for which that cannot
+ * be ruled out without reading from disk. */
+static void exclude_rows_held_by(struct txn_claim *c, const struct lock_txn *other,
+                                 uint32_t *lookups)
 {
     struct lsm *side = may_be_spilled(c, other) ? group_tablet(c->g->group, other->spill, 0) : NULL;
     struct buf key = {0};
@@ -172,7 +179,7 @@ static void leave_to(struct txn_claim *c, const struct lock_txn *other, uint32_t
             break;
     }
     buf_done(&key);
-    cut_stretch(c, n);
+    truncate_claim(c, n);
 }
 
 bool txn_claim_begin(struct txn_claim *c, struct lock_txn *txn, struct buf_reader in, uint64_t left)
@@ -185,7 +192,7 @@ bool txn_claim_begin(struct txn_claim *c, struct lock_txn *txn, struct buf_reade
     list_each(struct lock_txn, other, &locks->spilled, spill_link)
     {
         if (other != txn && c->n)
-            leave_to(c, other, &lookups);
+            exclude_rows_held_by(c, other, &lookups);
     }
     if (c->n < txn_claim_rows_min(c->g->kv)) {
         c->n = 0;
@@ -204,7 +211,7 @@ bool txn_claim_begin(struct txn_claim *c, struct lock_txn *txn, struct buf_reade
     return true;
 }
 
-/* ---- into the side tablet ------------------------------------------------------------------- */
+/* ---- spilling the claimed rows ---- */
 
 static struct lock_txn *find_claimant(const struct txn_claim *c, const struct kv_txn_id *id)
 {
@@ -263,7 +270,8 @@ static int spill_rows(struct task *task, struct txn_claim *c, struct lock_txn *t
     return 0;
 }
 
-/* Somebody may have met the claim of a row that turned out not to be wanted. */
+/* Releases the claimed rows that do not stay locked. A transaction that ran into the claim may have
+ * copied their locks into the lock table. */
 static void release_others(const struct txn_claim *c, struct lock_txn *txn)
 {
     for (const struct txn_claim_row *r = c->rows; r < c->rows + c->n; r++) {
@@ -288,12 +296,14 @@ static bool has_kept_others_out(const struct txn_claim *c, const struct lock_txn
     return true;
 }
 
-static void lift_claim(const struct txn_claim *c, struct lock_txn *txn)
+static void remove_claim(const struct txn_claim *c, struct lock_txn *txn)
 {
     assert(has_kept_others_out(c, txn));
     txn->claim = NULL;
     txn->spilling = false;
-    c->g->locks.moves++; /* who has seen the claim may not find all of it held */
+    /* Make concurrent lookups start again, because rows that they saw in the claim may no longer be
+     * locked. */
+    c->g->locks.moves++;
 }
 
 int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_result *result,
@@ -304,7 +314,7 @@ int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_r
         code = spill_rows(task, c, txn, result, err);
     txn = find_txn(c);
     if (txn)
-        lift_claim(c, txn);
+        remove_claim(c, txn);
     if (txn && !code && result->status == TXN_OK)
         release_others(c, txn);
     else if (!txn && !code)
@@ -313,7 +323,7 @@ int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_r
     return code;
 }
 
-/* ---- behind its request --------------------------------------------------------------------- */
+/* ---- trailing claims ---- */
 
 struct trailing {
     struct txn_behind behind;
@@ -336,16 +346,19 @@ static void end_trailing(struct txn_behind *behind, bool is_done)
     struct txn_group *g = t->claim.g;
     struct lock_txn *txn = find_claimant(&t->claim, &t->id);
     if (txn)
-        lift_claim(&t->claim, txn);
+        remove_claim(&t->claim, txn);
     if (txn && is_done)
         txn->spill_batches++;
-    else if (txn) /* its gateway believes in rows that may not be there (L3) */
+    /* The gateway was told that these rows are written, but they may not be. A new incarnation
+     * makes it lose its locks (transactions.md, L3). */
+    else if (txn)
         txn->incarnation = g->locks.incarnation_next++;
     free_trailing(t);
     wait_queue_wake_all(&g->claim_news);
 }
 
-/* Takes the claim's rows over. Their keys are in the request, which ends. */
+/* Moves the claim into `t`. The keys are copied, because they point into the request, which is
+ * about to end. */
 static void take_claim(struct trailing *t, struct txn_claim *c)
 {
     size_t bytes = 1;
@@ -366,7 +379,9 @@ static void take_claim(struct trailing *t, struct txn_claim *c)
     c->n = 0;
 }
 
-/* Nothing is left to do for it but the entry; and its gateway would hear if the locks were lost. */
+/* Returns whether the response may be sent before the claim's entry is applied. All rows must be
+ * writes that stay locked, so that only the entry remains to be done. The gateway must also know
+ * its incarnation, so that it would detect lost locks. */
 static bool may_trail(const struct txn_claim *c)
 {
     for (uint32_t i = 0; i < c->n; i++)
@@ -397,8 +412,9 @@ int txn_claim_end_last(struct task *task, struct txn_claim *c, int code, struct 
         txn->claim = &t->claim;
     else
         txn_result_elsewhere(c->g, result);
-    /* Entries leave at the end of the core's turn, and the caller may have much to do. */
-    struct err ignored; /* his next look tells him */
+    /* Entries are sent at the end of the event loop iteration. Yield now, because the caller may
+     * run for a long time. */
+    struct err ignored; /* The caller notices a cancellation at its next check. */
     (void)!task_sleep(task, 1, &ignored);
     return 0;
 }

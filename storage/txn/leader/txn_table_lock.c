@@ -1,10 +1,13 @@
-/* Table locks at a group's leader (transactions.md, S5 to S7, S11, S16).
+/* txn_table_lock.c: table locks at a Raft group's leader (transactions.md, S5 to S7, S11, S16).
  *
- * A strong lock first gets its place on the storage's row of the lock table, where it queues behind
- * who holds another or has written (lock_table.h), and keeps who comes later out. Then it is
- * written to the group's log: from there on it stands whoever leads. All that a transaction has
- * here are one record with a number, which its commit names (txn_command.h). Memory follows the
- * log: a lock goes from the table when the entry that opens it is applied.
+ * A strong lock is first acquired on the table's entry in the in-memory lock table. There it queues
+ * behind holders of conflicting locks and behind transactions that have written to the table
+ * (lock_table.h), and it blocks later requests. It is then written to the Raft log, after which it
+ * survives a change of leader.
+ *
+ * All table locks of a transaction in the group form one record in the state store. The record has
+ * a number, which the transaction's commit must supply (txn_command.h). A lock is removed from
+ * memory only when the log entry that releases it is applied.
  */
 #include <assert.h>
 
@@ -17,8 +20,9 @@ static bool is_gate(const struct lock_holder *h)
            !(h->row->writer == h->txn && h->row->value && h->row->value->op == LOCK_OP_CREATE);
 }
 
-/* Statements since..to gave theirs back. */
-static bool is_given_back(const struct lock_holder *h, uint32_t since, uint32_t to)
+/* Returns whether the lock was taken in the rolled-back sequence number range from `since` to `to`,
+ * inclusive. */
+static bool is_in_rolled_back_range(const struct lock_holder *h, uint32_t since, uint32_t to)
 {
     return h->seq >= since && h->seq <= to;
 }
@@ -28,7 +32,7 @@ static bool has_gates_since(const struct lock_txn *txn, uint32_t since, uint32_t
     if (txn->table_lock_seq < since)
         return false;
     list_each(struct lock_holder, h, &txn->holders,
-              txn_link) if (is_gate(h) && is_given_back(h, since, to)) return true;
+              txn_link) if (is_gate(h) && is_in_rolled_back_range(h, since, to)) return true;
     return false;
 }
 
@@ -45,7 +49,8 @@ static bool is_recorded(const struct txn_group *g, const struct kv_txn_id *id, u
     return false;
 }
 
-/* The record as it is to be: all that the transaction has but what since..to gave back. */
+/* Proposes a new record of the transaction's table locks. It lists all of them except those taken
+ * in the sequence number range from `since` to `to`. */
 static int record_gates(struct task *task, struct txn_group *g, struct lock_txn *txn,
                         uint32_t since, uint32_t to, struct txn_result *result, struct err *err)
 {
@@ -63,7 +68,7 @@ static int record_gates(struct task *task, struct txn_group *g, struct lock_txn 
     list_each(struct lock_holder, h, &txn->holders, txn_link)
     {
         uint8_t seq[4];
-        if (!is_gate(h) || is_given_back(h, since, to))
+        if (!is_gate(h) || is_in_rolled_back_range(h, since, to))
             continue;
         store_le32(seq, h->seq);
         txn_item_put(&entry, &(struct txn_item){.storage = h->row->space->storage,
@@ -75,15 +80,18 @@ static int record_gates(struct task *task, struct txn_group *g, struct lock_txn 
     }
     txn_command_set_items(&entry, n);
     assert(txn->phase == LOCK_ACTIVE && !txn->dropping);
-    txn->kept = txn->gated = true; /* from now on it ends by an entry behind this one */
+    /* From now on, only a later log entry can end the transaction in this group. */
+    txn->kept = txn->gated = true;
     int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);
     buf_done(&entry);
     if (code || result->status != TXN_OK)
         return code;
+    /* A record exists exactly if locks remain, unless the transaction ended in the meantime. */
     assert(answer.verdict != TXN_DONE || !n == !txn_state_gates(g->group, &id, NULL) ||
-           !lock_table_txn(&g->locks, &id) || g->kv->faults); /* but for who ended meanwhile */
+           !lock_table_txn(&g->locks, &id) || g->kv->faults);
+    /* An earlier version of the record was still being replicated, so the gateway must retry. */
     if (answer.verdict == TXN_STALE)
-        result->status = TXN_BUSY; /* an earlier one was on its way */
+        result->status = TXN_BUSY;
     else if (answer.verdict != TXN_DONE)
         return txn_fail_locks_lost(result, err);
     return 0;
@@ -96,9 +104,10 @@ static void answer_number(const struct txn_group *g, const struct kv_txn_id *id,
         buf_put_le64(&result->body, txn_state_gates(g->group, id, NULL));
 }
 
-/* Nobody who still uses the storage in a conflicting mode was passed over. */
-static bool stands_alone(const struct txn_group *g, const struct lock_txn *owner, uint64_t storage,
-                         uint8_t mode)
+/* Returns whether no other transaction still uses the table in a mode that conflicts with `mode`.
+ * Used in assertions. */
+static bool has_no_conflicting_users(const struct txn_group *g, const struct lock_txn *owner,
+                                     uint64_t storage, uint8_t mode)
 {
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
@@ -115,7 +124,8 @@ static bool is_written_by_others(const struct txn_group *g, const struct lock_tx
     const struct lock_row *row = lock_table_seek(&g->locks, storage, shard, "", 0);
     for (; row; row = lock_row_next(row))
         if (row->writer && row->writer != owner && !row->writer->settling &&
-            !row->writer->spill) /* its last value may be void */
+            /* The last value of a transaction that has spilled may have been rolled back. */
+            !row->writer->spill)
             return true;
     return false;
 }
@@ -126,39 +136,43 @@ struct writers_search {
     bool found;
 };
 
-static void look_at_rows(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
+static void search_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
 {
     struct writers_search *search = arg;
     search->found |= is_written_by_others(search->g, search->owner, storage, shard);
 }
 
-/* The rows themselves, whatever was noted of their writers. */
+/* Returns whether no other transaction has an uncommitted write in the table. It inspects the row
+ * locks themselves instead of relying on the recorded weak table locks. */
 static bool has_no_writers(const struct txn_group *g, const struct lock_txn *owner,
                            uint64_t storage)
 {
     struct writers_search search = {.g = g, .owner = owner};
-    group_tablet_each(g->group, storage, look_at_rows, &search);
+    group_tablet_each(g->group, storage, search_tablet, &search);
     return !search.found;
 }
 
-/* Waits for the place in the lock table. *txn NULL: result says why. */
-static int take_place(struct task *task, struct txn_group *g, const struct txn_call *call,
-                      uint64_t storage, uint8_t mode, uint8_t wait, struct lock_txn **txn,
-                      struct txn_result *result, struct err *err)
+/* Acquires the table lock in the in-memory lock table, waiting if necessary. If the lock is not
+ * granted, *txn is NULL and the return code or `result` gives the reason. */
+static int acquire_in_memory(struct task *task, struct txn_group *g, const struct txn_call *call,
+                             uint64_t storage, uint8_t mode, uint8_t wait, struct lock_txn **txn,
+                             struct txn_result *result, struct err *err)
 {
     struct lock_row *row;
-    struct lock_txn *asker = txn_find_or_add(g, call, result, err);
+    struct lock_txn *requester = txn_find_or_add(g, call, result, err);
     *txn = NULL;
-    if (!asker)
+    if (!requester)
         return ERR_SERIALIZATION_FAILURE;
-    /* The gateway hears of no incarnation: what is in the log outlives it. */
+    /* Do not give the gateway an incarnation. A logged table lock survives the loss of the
+     * in-memory entry that the incarnation identifies. */
     if (!call->incarnation)
         result->lock_epoch = result->incarnation = 0;
     if (!(g->kv->faults & TXN_FAULT_WRITERS_PASSED))
         lock_uses_show(&g->locks, storage);
-    bool granted = lock_acquire(&g->locks, asker, storage, LOCK_SHARD_CHANGES, "", 0, mode, &row);
+    bool granted =
+        lock_acquire(&g->locks, requester, storage, LOCK_SHARD_CHANGES, "", 0, mode, &row);
     if (!granted) {
-        int code = txn_wait_lock(task, g, call, asker, row, mode, wait, &granted, result, err);
+        int code = txn_wait_lock(task, g, call, requester, row, mode, wait, &granted, result, err);
         if (code || !granted)
             return code;
     }
@@ -177,29 +191,33 @@ int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call 
     if (in.bad || mode < KV_SHARE_UPDATE_EXCLUSIVE || mode > KV_ACCESS_EXCLUSIVE)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a table lock is malformed");
     bool several = buf_reader_left(&in) > 0;
-    int code = take_place(task, g, call, storage, mode, wait, &txn, result, err);
+    int code = acquire_in_memory(task, g, call, storage, mode, wait, &txn, result, err);
     uint64_t incarnation = txn ? txn->incarnation : 0;
     while (!code && txn && buf_reader_left(&in)) {
         storage = buf_take_varint(&in);
         if (in.bad)
             return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a table lock is malformed");
-        code = take_place(task, g, call, storage, mode, wait, &txn, result, err);
+        code = acquire_in_memory(task, g, call, storage, mode, wait, &txn, result, err);
         assert(!txn || txn->incarnation == incarnation); /* A wait fails if the locks are lost. */
     }
     if (code || !txn)
         return code;
-    if (txn->dropping) /* since it began to wait */
+    if (txn->dropping) /* The transaction was aborted while it was waiting. */
         return txn_fail_locks_lost(result, err);
-    assert(stands_alone(g, txn, storage, mode) || g->kv->faults);
-    assert(mode < KV_SHARE || has_no_writers(g, txn, storage) || g->kv->faults); /* S6 */
+    assert(has_no_conflicting_users(g, txn, storage, mode) || g->kv->faults);
+    /* All writers have ended before a SHARE or stronger lock is granted (transactions.md, S6). */
+    assert(mode < KV_SHARE || has_no_writers(g, txn, storage) || g->kv->faults);
     if (!several && is_recorded(g, &txn->id, storage, mode))
         code = 0;
+    /* The earlier table locks were lost, and a new record must not hide that (transactions.md,
+     * S16). */
     else if (known && known != txn_state_gates(g->group, &txn->id, NULL))
-        code = txn_fail_locks_lost(result, err); /* the new one must not stand for them (S16) */
+        code = txn_fail_locks_lost(result, err);
     else
         code = record_gates(task, g, txn, 1, 0, result, err);
+    /* A granted lock is in the replicated state (transactions.md, S7). */
     assert(code || result->status != TXN_OK || is_recorded(g, &call->txn, storage, mode) ||
-           !lock_table_txn(&g->locks, &call->txn) || g->kv->faults); /* S7 */
+           !lock_table_txn(&g->locks, &call->txn) || g->kv->faults);
     if (!code)
         answer_number(g, &call->txn, result);
     if (!code && several && result->status == TXN_OK)
@@ -207,7 +225,8 @@ int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call 
     return code;
 }
 
-/* For who holds nothing meanwhile: until each storage lets the mode pass. */
+/* Waits until each listed table could be locked in the listed mode. Each lock is released as soon
+ * as it is granted, so the transaction holds none of them while it waits for the next. */
 int txn_eval_gate_wait(struct task *task, struct txn_group *g, const struct txn_call *call,
                        struct txn_result *result, struct err *err)
 {
@@ -221,15 +240,16 @@ int txn_eval_gate_wait(struct task *task, struct txn_group *g, const struct txn_
             return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a table lock is malformed");
         if (!lock_table_find(&g->locks, storage, LOCK_SHARD_CHANGES, "", 0))
             continue;
-        code = take_place(task, g, call, storage, mode, KV_WAIT, &txn, result, err);
+        code = acquire_in_memory(task, g, call, storage, mode, KV_WAIT, &txn, result, err);
         if (!code && txn)
             lock_release_since(&g->locks, txn, call->seq, call->seq);
     }
     return code;
 }
 
-/* Whoever changed the table may have been told so while the entry that changes the tablets is still
- * on its way: until then writers pass under the old version. */
+/* Waits until a committing change of the table has been applied in this group. The client may see
+ * its commit before the entry that alters the tablets is applied, and until then writers are still
+ * admitted under the old schema version. */
 static int wait_for_change(struct task *task, struct txn_group *g, const struct txn_call *call,
                            uint64_t table, struct txn_result *result, struct err *err)
 {
@@ -246,7 +266,9 @@ static int wait_for_change(struct task *task, struct txn_group *g, const struct 
     return code;
 }
 
-/* A row of its own, held by those who are waited for, gives this wait what every other has. */
+/* Waits for the transactions that wrote to the table under an older schema version. They are made
+ * holders of a synthetic lock, so that this wait gets the same timeouts and deadlock detection as
+ * any other lock wait. */
 int txn_eval_drain(struct task *task, struct txn_group *g, const struct txn_call *call,
                    struct txn_result *result, struct err *err)
 {
@@ -274,9 +296,10 @@ int txn_eval_drain(struct task *task, struct txn_group *g, const struct txn_call
     return code;
 }
 
-/* The request has no number, and a copy of it may come late. What the transaction has written since
- * would be taken for rolled back. */
-static bool has_gone_on(const struct lock_txn *txn, const struct txn_call *call)
+/* Returns whether the transaction has continued since this unlock request was sent. The request is
+ * not numbered, so a duplicate can arrive late. Executing it would treat the writes made since then
+ * as rolled back. */
+static bool is_stale_unlock(const struct lock_txn *txn, const struct txn_call *call)
 {
     return txn->seq > call->seq || txn->phase != LOCK_ACTIVE || txn->spilling || txn->parked;
 }
@@ -288,16 +311,16 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint32_t since = buf_take_le32(&in);
     uint64_t known = buf_reader_left(&in) ? buf_take_le64(&in) : 0;
-    if (!txn || has_gone_on(txn, call) || txn->dropping || in.bad ||
+    if (!txn || is_stale_unlock(txn, call) || txn->dropping || in.bad ||
         (call->incarnation && txn->incarnation != call->incarnation) ||
         (known && known != txn_state_gates(g->group, &call->txn, NULL)))
-        return 0; /* COMMIT will hear of it */
+        return 0; /* If locks were lost, COMMIT will detect that. */
     int code = 0;
-    txn->seq = call->seq; /* no request from before is served any more */
+    txn->seq = call->seq; /* From now on, requests with an earlier sequence number are refused. */
     if (txn_state_gates(g->group, &call->txn, NULL) && has_gates_since(txn, since, call->seq))
         code = record_gates(task, g, txn, since, call->seq, result, err);
     txn = lock_table_txn(&g->locks, &call->txn);
-    if (code || result->status != TXN_OK || !txn || has_gone_on(txn, call))
+    if (code || result->status != TXN_OK || !txn || is_stale_unlock(txn, call))
         return code;
     lock_release_since(&g->locks, txn, since, call->seq);
     answer_number(g, &call->txn, result);
@@ -306,13 +329,16 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     return 0;
 }
 
-/* Its other locks go with them, when the entry is applied. */
+/* Proposes the entry that releases the table locks of an aborted transaction. Its other locks are
+ * released too when the entry is applied. */
 int txn_drop_gates(struct task *task, struct txn_group *g, struct lock_txn *txn,
                    struct txn_result *result, struct err *err)
 {
     struct buf entry = {0};
     struct txn_answer answer;
-    assert(txn->gated && txn->phase == LOCK_ACTIVE); /* prepared ones wait for the outcome (S20) */
+    /* A prepared transaction keeps its table locks until its outcome is known (transactions.md,
+     * S20). */
+    assert(txn->gated && txn->phase == LOCK_ACTIVE);
     txn->dropping = true;
     txn_command_begin(&entry, &(struct txn_command){.kind = TXN_FINISH, .n_items = 1}, NULL);
     txn_finish_put(&entry, &(struct txn_finish){.what = TXN_DROP_KEPT, .txn = txn->id});

@@ -1,19 +1,20 @@
-/* Waiting for a lock or for the end of a transaction. Whoever waits looks after what it waits for:
- * an open outcome is found out, a running transaction is told to the waiter's gateway. */
+/* txn_wait.c: waits for a lock or for the end of a transaction. A waiter periodically checks the
+ * transactions that block it. It starts recovery for one whose outcome stays undecided, and reports
+ * running ones to its own gateway for deadlock detection. */
 #include <assert.h>
 
 #include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/recovery/txn_recovery.h"
 
-#define ADOPTION_NS (500 * TXN_MS)
+#define INGEST_WAIT_NS (500 * TXN_MS)
 
 static uint64_t wait_tick_ns(const struct kv *kv)
 {
     return kv->recover_ns < TXN_EDGE_NS ? kv->recover_ns : TXN_EDGE_NS;
 }
 
-static bool is_open_long(struct txn_group *g, struct lock_txn *other)
+static bool is_long_undecided(struct txn_group *g, struct lock_txn *other)
 {
     if (other->phase == LOCK_ACTIVE)
         return false;
@@ -32,24 +33,27 @@ static int fail_deadline(bool lock_timeout, struct err *err)
 
 static int fail_wait(int code, struct err *err)
 {
-    if (code == ERR_DEADLOCK_DETECTED) /* the gateway knows more */
+    /* The gateway adds the details of the deadlock to this error. */
+    if (code == ERR_DEADLOCK_DETECTED)
         return err_set(err, ERR_DEADLOCK_DETECTED, "deadlock detected");
     return err_set(err, code, "the transaction was ended while it waited for a lock");
 }
 
-/* Blockers whose outcome is open for long are looked into; the others are told to the gateway. */
-static void tend_wait(struct txn_group *g, const struct lock_waiter *waiter, hlc_time since)
+/* Starts recovery for blocking transactions whose outcome has been undecided for too long, and
+ * reports running blockers to the waiter's gateway for deadlock detection. */
+static void check_blockers(struct txn_group *g, const struct lock_waiter *waiter, hlc_time since)
 {
     struct lock_txn *blockers[TXN_EDGES_MAX];
     uint32_t n = lock_blockers(&g->locks, waiter, blockers, TXN_EDGES_MAX);
     bool waits_for_running = false;
     for (uint32_t i = 0; i < n; i++) {
-        if (is_open_long(g, blockers[i]))
+        if (is_long_undecided(g, blockers[i]))
             txn_recover_start(g, blockers[i]);
         if (blockers[i]->phase != LOCK_ACTIVE)
             continue;
         waits_for_running = true;
-        blockers[i]->in_the_way = true; /* does its gateway still know it? txn_upkeep.c asks */
+        /* Makes txn_upkeep.c ask the blocker's gateway whether the transaction still exists. */
+        blockers[i]->in_the_way = true;
     }
     if (waits_for_running)
         txn_edges_push(g, &waiter->txn->id, since, blockers, n);
@@ -60,7 +64,9 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
                   bool *granted, struct txn_result *result, struct err *err)
 {
     *granted = false;
-    bool settles = lock_only_settles(txn, row, mode); /* committed: to be had in a moment */
+    /* A holder that has committed and is only moving its spilled rows will release the lock
+     * shortly, so even NOWAIT and SKIP LOCKED wait for it. */
+    bool settles = lock_only_settles(txn, row, mode);
     if (wait == KV_SKIP_LOCKED && !settles)
         return 0;
     if (wait == KV_NOWAIT && !settles)
@@ -94,7 +100,7 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
             return task_cancel_error(task, err);
         }
         if (env_mono_ns(env) >= tick)
-            tend_wait(g, &waiter, since);
+            check_blockers(g, &waiter, since);
     }
     if (waiter.failed == TXN_WAIT_LOST || !txn_group_is_leading(g, term)) {
         txn_result_elsewhere(g, result);
@@ -136,18 +142,20 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
             lock_watch_remove(&watch);
             return task_cancel_error(task, err);
         }
-        if (is_open_long(g, other))
+        if (is_long_undecided(g, other))
             txn_recover_start(g, other);
     }
     *ended = txn_group_is_leading(g, term);
-    assert(!*ended || watch.outcome_ts <= hlc_last(g->kv->hlc)); /* whoever looks now sees it */
+    /* The clock has passed the commit timestamp, so a new snapshot sees the commit. */
+    assert(!*ended || watch.outcome_ts <= hlc_last(g->kv->hlc));
     *outcome_ts = watch.outcome_ts;
     return 0;
 }
 
-/* As far as sizes tell, little more than a flush is left to do for it (B10). */
-static bool is_about_to_adopt(const struct txn_group *g, const struct lock_txn *txn,
-                              uint64_t storage, uint16_t shard)
+/* Returns whether the tablet sizes suggest that the transaction's rows for this shard will be
+ * ingested as files, which takes little more than a flush (transactions.md, B10). */
+static bool is_about_to_ingest(const struct txn_group *g, const struct lock_txn *txn,
+                               uint64_t storage, uint16_t shard)
 {
     const struct lsm *annex = txn_side_annex(g, txn, storage, shard);
     const struct lsm *side = group_tablet(g->group, txn->spill, 0);
@@ -160,17 +168,19 @@ void txn_wait_adoption(struct task *task, struct txn_group *g, uint64_t storage,
     list_each(struct lock_txn, t, &g->locks.spilled, spill_link)
     {
         if (!t->settling || t->outcome_ts > read->read_ts ||
-            !is_about_to_adopt(g, t, storage, shard))
+            !is_about_to_ingest(g, t, storage, shard))
             continue;
-        /* From its commit on: one that takes long keeps nobody waiting again and again. */
+        /* The time limit counts from the commit, so that a slow ingestion does not delay one read
+         * after another. */
         uint64_t now_us = hlc_wall_us(g->kv->hlc), at_us = hlc_micros(t->outcome_ts);
         uint64_t age_ns = now_us > at_us ? (now_us - at_us) * 1000 : 0;
-        if (age_ns >= ADOPTION_NS)
+        if (age_ns >= INGEST_WAIT_NS)
             continue;
-        uint64_t until = env_mono_ns(g->kv->env) + ADOPTION_NS - age_ns;
+        uint64_t until = env_mono_ns(g->kv->env) + INGEST_WAIT_NS - age_ns;
         bool ended;
         hlc_time ts;
-        struct err ignored; /* the reading finds out */
+        /* A timeout is expected here, and the read detects any other error itself. */
+        struct err ignored;
         until = read->deadline_ns && read->deadline_ns < until ? read->deadline_ns : until;
         (void)!txn_wait_end(task, g, t, until, &ended, &ts, &ignored);
         return;

@@ -1,32 +1,35 @@
-/* txn_recovery.h: what goes on behind sessions: outcomes found out and told, deadlocks, upkeep. */
+/* txn_recovery.h: the background work for transactions. It determines and distributes the outcomes
+ * of commits, detects deadlocks and performs periodic maintenance. */
 #ifndef CAIRN_STORAGE_TXN_TXN_RECOVERY_H
 #define CAIRN_STORAGE_TXN_TXN_RECOVERY_H
 
 #include "storage/txn/group/txn_group.h"
 
-/* ---- recovery and upkeep ---- */
+/* ---- recovery and maintenance ---- */
 
-/* In the background, once a transaction at a time: finds out or decides what became of it, and
- * tells this group. */
+/* Starts a background task that finds out or decides the outcome of the transaction and resolves it
+ * in this group. At most one such task runs per transaction. */
 void txn_recover_start(struct txn_group *g, struct lock_txn *txn);
-/* A transaction whose outcome stands. */
+/* A transaction whose outcome is final. */
 struct txn_decided {
     struct kv_txn_id txn;
     uint64_t session;
     uint32_t anchor_group;
     uint32_t epoch;
-    uint8_t outcome; /* TXN_COMMITTED or TXN_ABORTED */
-    bool all;        /* the groups are all of its participants: record and markers may go then */
+    uint8_t outcome; /* Either TXN_COMMITTED or TXN_ABORTED. */
+    /* Whether the groups passed with it are all of its participants. Only then can the transaction
+     * record and the resolution records be deleted afterwards. */
+    bool all;
     uint32_t n_groups;
     hlc_time ts;
 };
-/* Tells the groups, in the background. */
+/* Sends the outcome of the transaction to `groups` in the background. */
 void txn_finish_start(struct kv_core *core, const struct txn_decided *decided,
                       const uint32_t *groups);
-/* Kept locks go, in the background. */
+/* Releases the transaction's replicated locks in `group` in the background. */
 void txn_drop_kept(struct kv_core *core, const struct kv_txn_id *txn, uint32_t group);
-/* Asks what became of the transaction until it is known: decides it if need be. verdict:
- * TXN_COMMITTED, TXN_ABORTED, TXN_GONE. */
+/* Queries the outcome of the transaction until it is known, and decides it if necessary.
+ * answer->verdict becomes TXN_COMMITTED, TXN_ABORTED or TXN_GONE. */
 int txn_resolve_fate(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
                      uint64_t session, uint32_t anchor_group, uint64_t deadline_ns,
                      struct txn_answer *answer, struct err *err) MUST_CHECK;
@@ -34,17 +37,21 @@ void txn_upkeep_register(struct kv *kv);
 void txn_upkeep_start(struct task *task, struct kv *kv);
 void txn_finishers_stop(struct kv_core *core);
 
-/* Is the transaction in the middle of its commit at its gateway, as far as that can be heard? */
+/* Returns whether the transaction's gateway can be reached and reports that it is committing the
+ * transaction. */
 bool txn_gateway_is_committing(struct task *task, struct kv *kv, const struct kv_txn_id *txn);
-/* Does its gateway know it at all? True when it cannot be asked. */
+/* Returns whether the transaction still exists at its gateway. Also returns true if the gateway
+ * cannot be reached. */
 bool txn_gateway_knows(struct task *task, struct kv *kv, const struct kv_txn_id *txn);
 
 /* ---- deadlocks ---- */
 
-/* Tells the waiter's gateway whom it waits for here since when (a stamp that names the wait). */
+/* Reports to the waiter's gateway that the transaction is waiting for `others` in this group.
+ * `since` is the start of the wait and also identifies it. */
 void txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_time since,
                     struct lock_txn *const *others, uint32_t n);
-/* 40P01 with what was found out about the deadlock. Returns the code. */
+/* Sets the error deadlock_detected (40P01) with the transaction's deadlock report, and returns the
+ * code. */
 int txn_fail_deadlock(const struct kv_txn *txn, struct err *err);
 void txn_deadlock_register(struct kv *kv);
 

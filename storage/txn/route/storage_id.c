@@ -1,4 +1,5 @@
-/* Numbers of storages: the system group gives them out in batches. */
+/* storage_id.c: allocates the IDs of physical tables. Each core reserves them from the system group
+ * in batches. */
 #include <assert.h>
 
 #include "storage/txn/route/txn_route.h"
@@ -22,7 +23,8 @@ int kv_storage_id_next(struct task *task, struct kv *kv, storage_id *out, struct
             core->id_end = answer.first + TXN_ID_BATCH;
         }
     }
-    assert(code || core->id_next < core->id_end); /* what was not lent is somebody else's */
+    /* IDs beyond the reserved batch belong to other cores or nodes. */
+    assert(code || core->id_next < core->id_end);
     if (!code)
         *out = core->id_next++;
     mutex_unlock(task, &core->id_mutex);

@@ -1,8 +1,9 @@
-/* txn_route.h: a request of a transaction finds the leader of a group, here or elsewhere.
+/* txn_route.h: routes a transaction's request to the leader of a Raft group, on this node or
+ * another.
  *
- * Who is asked next: the leader somebody named, else the replicas in turn, with growing pauses.
- * What this node knows of leaders is a hint (store_leader_hint). A local leader is asked through
- * struct kv's `serve`.
+ * If a replica names the leader, the request goes there next. Otherwise the replicas are tried in
+ * turn with increasing backoff. This node's knowledge of leaders is only a hint
+ * (store_leader_hint). A local leader is called directly through the `serve` callback of struct kv.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_ROUTE_H
 #define CAIRN_STORAGE_TXN_TXN_ROUTE_H
@@ -10,27 +11,32 @@
 #include "storage/txn/entry/txn_command.h"
 #include "storage/txn/group/kv_core.h"
 
-/* A request of the transaction; part: what it has in the group, may be NULL. */
+/* Initializes `call` as a request of `txn` to `group`. `part` is the transaction's state in that
+ * group and may be NULL. */
 void kv_txn_call_init(const struct kv_txn *txn, const struct kv_part *part, uint8_t op,
                       uint32_t group, struct txn_call *call);
 
-/* Finds the leader and asks it, again while that is safe: ELSEWHERE and BUSY never come out before
- * the deadline. What may have been executed is repeated only when `repeatable`; else UNSURE. */
+/* Sends the request to the group's leader, and retries as long as that is safe. The statuses
+ * TXN_ELSEWHERE and TXN_BUSY are retried until the deadline. A request that may already have been
+ * executed is retried only if `repeatable` is set. Otherwise the status is TXN_UNSURE. */
 int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repeatable,
              struct txn_result *result, struct err *err) MUST_CHECK;
-/* PROPOSE with an answer, repeated until it is known or the deadline passed (status UNSURE then).
- */
+/* Asks the group's leader to propose `command` as a Raft log entry, and returns the result of
+ * applying it in *answer. Retries until the result is known. If the deadline passes first, *status
+ * is TXN_UNSURE. */
 int txn_send_command(struct task *task, struct kv *kv, uint32_t group, const struct buf *command,
                      uint64_t deadline_ns, struct txn_answer *answer, uint8_t *status,
                      struct err *err) MUST_CHECK;
-/* Tells the leader and does not wait: directly when it is here, else one-way. */
+/* Sends a request to the leader without waiting for a response. A local leader is called directly,
+ * and a remote one gets a one-way message. */
 void txn_post(struct task *task, struct kv *kv, const struct kv_txn *txn,
               const struct kv_part *part, uint8_t op, const void *body, size_t body_len);
-/* Asks the group here, on its core. */
+/* Executes the request at this node's replica `g`, on the core that owns the group. */
 int txn_ask_local(struct task *task, struct kv *kv, struct txn_group *g,
                   const struct txn_call *call, struct txn_result *result,
                   struct err *err) MUST_CHECK;
-/* Long bodies travel beside the message, uncopied, between programs that know it. */
+/* Returns whether a body of this length is sent to `node` as a separate RPC payload, which avoids a
+ * copy. That is done for long bodies if both nodes support it. */
 bool txn_goes_aside(const struct kv *kv, node_id node, size_t body_len);
 
 #endif
