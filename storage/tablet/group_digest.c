@@ -1,3 +1,4 @@
+/* group_digest.c: the client and server sides of replica checksum requests. */
 #include "storage/tablet/group_digest.h"
 
 #include "base/config/optimization.h"
@@ -9,7 +10,7 @@
 enum { DIGEST_VERSION = 1, CATCH_UP_MS = 20000 };
 enum request_kind { REQUEST_APPLIED = 1, REQUEST_ROWS, REQUEST_REFETCH };
 
-/* ---- asking ---- */
+/* ---- client side ---- */
 
 static struct buf begin_request(const struct replica_address *at, enum request_kind kind)
 {
@@ -39,7 +40,7 @@ static int send_request(struct task *task, struct store *store, uint32_t node,
     return rc;
 }
 
-static int refuse_message(struct err *err)
+static int fail_malformed(struct err *err)
 {
     return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed message about a replica's checksum");
 }
@@ -54,7 +55,7 @@ int replica_applied_index(struct task *task, struct store *store, const struct r
     struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
     *index = buf_take_le64(&in);
     rpc_reply_done(&reply);
-    return in.bad ? refuse_message(err) : 0;
+    return in.bad ? fail_malformed(err) : 0;
 }
 
 int replica_digest(struct task *task, struct store *store, const struct replica_address *at,
@@ -79,7 +80,7 @@ int replica_digest(struct task *task, struct store *store, const struct replica_
         const uint8_t *key = buf_take_sized(&in, &key_len);
         buf_reset(&after);
         if (in.bad || (!is_last && !key_len))
-            rc = refuse_message(err);
+            rc = fail_malformed(err);
         else
             buf_put(&after, key, key_len);
         rpc_reply_done(&reply);
@@ -102,13 +103,13 @@ int replica_refetch(struct task *task, struct store *store, const struct replica
     return 0;
 }
 
-/* ---- answering ---- */
+/* ---- server side ---- */
 
-struct serving {
+struct digest_request {
     struct group *group;
     struct tablet_id id;
     uint8_t kind;
-    struct buf_reader in; /* the rest of the request */
+    struct buf_reader in; /* The part of the request that follows the common header. */
     struct buf *answer;
     struct err *err;
     int rc;
@@ -123,7 +124,8 @@ static uint64_t hash_value(const struct datum *value, uint64_t seed)
     return hash_bytes(&value->u, phys_width[value->kind], seed + 1);
 }
 
-/* Adds the rows of a page to `sum`, and leaves the last of them in `last`. */
+/* Adds the rows of a page to the row count and checksum in `sum`, and stores the last row in
+ * `last`. */
 static int add_page(struct task *task, const struct kv_schema *schema, const struct buf *page,
                     struct replica_digest *sum, struct history_version *last, struct err *err)
 {
@@ -149,7 +151,7 @@ static int add_page(struct task *task, const struct kv_schema *schema, const str
     return rc;
 }
 
-static int sum_rows(struct task *task, struct serving *s, struct lsm *lsm,
+static int sum_rows(struct task *task, struct digest_request *s, struct lsm *lsm,
                     const struct history_range *range, struct err *err)
 {
     struct arena arena;
@@ -175,7 +177,7 @@ static int sum_rows(struct task *task, struct serving *s, struct lsm *lsm,
     return rc;
 }
 
-static int serve_rows(struct task *task, struct serving *s, struct err *err)
+static int serve_rows(struct task *task, struct digest_request *s, struct err *err)
 {
     struct group *group = s->group;
     uint64_t index = buf_take_le64(&s->in);
@@ -183,7 +185,7 @@ static int serve_rows(struct task *task, struct serving *s, struct err *err)
     range.floor = range.ts;
     range.after = buf_take_sized(&s->in, &range.after_len);
     if (s->in.bad || !range.ts)
-        return refuse_message(err);
+        return fail_malformed(err);
     mono_ns until = env_mono_ns(group->store->env) + CATCH_UP_MS * UINT64_C(1000000);
     while ((group->complete < index || group->installing) && !group->stopped &&
            wait_queue_wait(task, &group->changed, until) == PARK_WOKEN)
@@ -200,10 +202,10 @@ static int serve_rows(struct task *task, struct serving *s, struct err *err)
     return rc;
 }
 
-/* Runs on the group's core. */
+/* Executes a decoded request. Runs on the core that owns the Raft group. */
 static void serve(struct task *task, void *arg)
 {
-    struct serving *s = arg;
+    struct digest_request *s = arg;
     s->group->busy++;
     if (s->kind == REQUEST_APPLIED) {
         buf_put_le64(s->answer, s->group->complete);
@@ -212,7 +214,7 @@ static void serve(struct task *task, void *arg)
     } else {
         uint32_t source = buf_take_le32(&s->in);
         s->rc = s->in.bad || s->kind != REQUEST_REFETCH
-                    ? refuse_message(s->err)
+                    ? fail_malformed(s->err)
                     : group_tablet_refetch(task, s->group, s->id, source, s->err);
     }
     group_spawned_end(s->group);
@@ -225,14 +227,15 @@ int group_on_digest(struct task *task, void *ctx, const struct rpc_in *in, struc
     struct store *store = atomic_load(&port->store);
     if (!store)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
-    struct serving s = {.in = buf_reader_of(in->msg, in->msg_len), .answer = &out->msg, .err = err};
+    struct digest_request s = {
+        .in = buf_reader_of(in->msg, in->msg_len), .answer = &out->msg, .err = err};
     uint8_t version = buf_take_u8(&s.in);
     s.kind = buf_take_u8(&s.in);
     uint32_t id = buf_take_le32(&s.in);
     s.id.storage = buf_take_le64(&s.in);
     s.id.shard = buf_take_le16(&s.in);
     if (s.in.bad || version != DIGEST_VERSION)
-        return refuse_message(err);
+        return fail_malformed(err);
     const struct store_route_entry *route = store_find(store, id);
     if (!route)
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica here", id);

@@ -29,19 +29,21 @@ struct replica_digest {
     uint64_t row_count, checksum;
 };
 
-/* Gives the Raft index up to which the replica has applied its log. */
+/* Stores in *index the Raft index up to which the replica has applied its log. */
 int replica_applied_index(struct task *task, struct store *store, const struct replica_address *at,
                           uint64_t *index, struct err *err) MUST_CHECK;
-/* Sums the rows that the replica has at `ts`, once it has applied `index`. Fails with 55000 if it
- * does not get there within some seconds, and with 72000 if it has collected versions of `ts`. */
+/* Computes the row count and checksum of the replica's rows as of `ts`, after the replica has
+ * applied `index`. Fails with object_not_in_prerequisite_state (55000) if the replica does not
+ * catch up in time, and with snapshot_too_old (72000) if `ts` is below its garbage collection
+ * threshold. */
 int replica_digest(struct task *task, struct store *store, const struct replica_address *at,
                    uint64_t index, hlc_time ts, struct replica_digest *out,
                    struct err *err) MUST_CHECK;
-/* Makes the replica replace its files of the tablet by those of the replica on node `source`. */
+/* Makes the replica replace its files of the tablet with those of the replica on node `source`. */
 int replica_refetch(struct task *task, struct store *store, const struct replica_address *at,
                     uint32_t source, struct err *err) MUST_CHECK;
 
-/* The handler. Its context is the store_port. */
+/* Handles a STORE_METHOD_DIGEST request. `ctx` is the struct store_port. */
 int group_on_digest(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
                     struct err *err) MUST_CHECK;
 

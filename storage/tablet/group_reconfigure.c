@@ -1,19 +1,21 @@
-/* group_reconfigure.c: a leader brings its group to the nodes that the roster names, and gives the
- * lead away where this node shall not have it.
+/* group_reconfigure.c: the leader moves its Raft group to the nodes that the cluster membership
+ * assigns to it, and transfers leadership if this node should not lead.
  *
- * Which step is safe is raft's business (raft_change_next); nothing is remembered here, so the next
- * leader goes on where this one was.
+ * The Raft module decides which configuration change is safe to make next (raft_change_next). This
+ * file keeps no progress state, so a new leader continues where the old one stopped.
  *
- * Locks live in the leader's memory and end with the leadership. So a planned move waits for a
- * lull: new transactions are kept out for a moment while those under way end.
+ * Locks exist only in the leader's memory and are lost when leadership changes. Before a planned
+ * transfer, the leader therefore pauses new transactions briefly so that running ones can finish.
  */
 #include <assert.h>
 
 #include "storage/tablet/group_int.h"
 
 enum {
-    LULL_APART_MS = 750, /* new transactions are served again before the next try */
-    LULL_TRIES = 30      /* then long transactions lose their locks */
+    /* The time between transfer attempts, during which new transactions are served. */
+    LULL_APART_MS = 750,
+    /* After this many attempts the transfer is forced, and long transactions lose their locks. */
+    LULL_TRIES = 30
 };
 #define MS UINT64_C(1000000)
 
@@ -23,20 +25,20 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
     const struct group_machine_ops *ops = group->store->config.machine;
     mono_ns until = env_mono_ns(group->store->env) + lull_ms * MS;
     struct err err;
-    bool calm = !ops->lull, moved = false;
-    while (!calm && group_is_leader(group) && env_mono_ns(group->store->env) < until) {
-        calm = ops->lull(group->machine, true, anyway);
-        if (!calm && task_sleep(task, MS, &err))
+    bool is_idle = !ops->lull, moved = false;
+    while (!is_idle && group_is_leader(group) && env_mono_ns(group->store->env) < until) {
+        is_idle = ops->lull(group->machine, true, anyway);
+        if (!is_idle && task_sleep(task, MS, &err))
             break;
     }
-    if ((calm || anyway) && group_transfer(task, group, to_node, &moved, &err))
+    if ((is_idle || anyway) && group_transfer(task, group, to_node, &moved, &err))
         moved = false;
     if (ops->lull)
         ops->lull(group->machine, false, anyway);
     return moved;
 }
 
-static void run_hand_over(struct task *task, void *arg)
+static void run_leadership_transfer(struct task *task, void *arg)
 {
     struct group *group = arg;
     if (!group_hand_over(task, group, group->heir, GROUP_LULL_MS, ++group->heir_tries > LULL_TRIES))
@@ -45,38 +47,40 @@ static void run_hand_over(struct task *task, void *arg)
     group_spawned_end(group);
 }
 
-static bool may_inherit(const struct group *group, uint32_t node)
+static bool may_take_leadership(const struct group *group, uint32_t node)
 {
     const struct store *store = group->store;
     return node != store->node && store_node_alive(store, node) &&
            !store_node_drains(store, node) && raft_conf_is_voter(raft_conf_of(group->raft), node);
 }
 
-void group_follow_advice(struct task *task, struct group *group, uint32_t heir, uint32_t lull_ms,
+void group_follow_advice(struct task *task, struct group *group, uint32_t target, uint32_t lull_ms,
                          bool anyway)
 {
-    if (group->heir || !group_is_leader(group) || !may_inherit(group, heir) ||
+    if (group->heir || !group_is_leader(group) || !may_take_leadership(group, target) ||
         atomic_load(&group->route->settled) != atomic_load(&group->route->holders))
         return;
-    group->heir = heir;
+    group->heir = target;
     group->busy++;
-    group_hand_over(task, group, heir, lull_ms < GROUP_LULL_MS ? lull_ms : GROUP_LULL_MS, anyway);
+    group_hand_over(task, group, target, lull_ms < GROUP_LULL_MS ? lull_ms : GROUP_LULL_MS, anyway);
     group->heir = 0;
     group_spawned_end(group);
 }
 
-/* A voter that stays; another one for each group and try, so that leaders spread and one that lags
- * is passed over. 0: there is none. */
-static uint32_t choose_heir(const struct group *group, node_set holders)
+/* Chooses the target of a leadership transfer among the voters that stay in the group. Returns 0 if
+ * there is none. The choice varies with the group and the attempt, which distributes leaders across
+ * nodes and gets past a replica that lags. */
+static uint32_t choose_transfer_target(const struct group *group, node_set holders)
 {
-    node_set fit = 0;
+    node_set candidates = 0;
     for (uint32_t node = 0; (node = node_set_next(holders, node));)
-        if (may_inherit(group, node))
-            fit |= node_set_of(node);
-    uint32_t heir = 0;
-    for (uint32_t i = 0; fit && i <= (group->id + group->heir_tries) % node_set_count(fit); i++)
-        heir = node_set_next(fit, heir);
-    return heir;
+        if (may_take_leadership(group, node))
+            candidates |= node_set_of(node);
+    uint32_t target = 0;
+    for (uint32_t i = 0;
+         candidates && i <= (group->id + group->heir_tries) % node_set_count(candidates); i++)
+        target = node_set_next(candidates, target);
+    return target;
 }
 
 void group_steer(struct group *group)
@@ -100,12 +104,12 @@ void group_steer(struct group *group)
         return;
     }
     if (step == RAFT_CHANGE_HAND_OVER || store_node_drains(store, store->node))
-        group->heir = choose_heir(group, holders);
+        group->heir = choose_transfer_target(group, holders);
     if (step == RAFT_CHANGE_HAND_OVER && !group->heir)
         group->heir = next.members[0].node_id;
     assert(group->heir != store->node);
     if (group->heir)
-        group_spawn(group, "hand_over", run_hand_over, group);
+        group_spawn(group, "hand_over", run_leadership_transfer, group);
     else
         group->heir_tries = 0;
 }

@@ -1,12 +1,14 @@
-/* group_remove.c: a replica that has moved to another node gives its disk back (resharding.md, P4).
+/* group_remove.c: deletes the data of a replica that has moved to another node (resharding.md, P4).
  *
- * What stays is its term and vote, and a quarantine: it is a replica that has lost its log, and
- * raft treats it so if it is ever called on again. So a wrong moment costs a copy, never a promise.
+ * The replica keeps its Raft term and vote and is quarantined. If the group ever needs it again,
+ * Raft treats it as a replica that has lost its log. Deleting too early therefore reduces
+ * redundancy but never violates Raft's safety guarantees.
  *
- * A stale member that needs the room for a snapshot is discarded in the same way (group_space.c).
+ * A stale member that needs the disk space for a snapshot is discarded in the same way
+ * (group_space.c).
  *
- * The log goes first. After a crash in between, the checkpoint and its tablets are whole, and it is
- * shed again.
+ * The Raft log is deleted first. If the node crashes before the rest is deleted, the checkpoint and
+ * its tablets are still intact, and the removal is repeated.
  */
 #include <assert.h>
 
@@ -19,7 +21,8 @@ static bool is_idle(const struct group *group)
            !group->reads && !group->refused && group_is_settled(group) && !group_is_dropping(group);
 }
 
-/* Whatever the roster says: a leader counts on it. */
+/* Returns whether the group has a leader and this replica is still a voter in the Raft
+ * configuration. The leader then relies on the replica, whatever the cluster membership says. */
 static bool is_needed(const struct group *group)
 {
     return group->leader_node &&
@@ -48,7 +51,8 @@ static int drop_all(struct task *task, struct group *group, const struct raft_co
     return manifest_commit(task, lsm_node_manifest(group->store->lsm), edit, err);
 }
 
-/* Leaves an empty, quarantined replica with this configuration. Returns whether it has. */
+/* Deletes the replica's log, state and tablets, leaving an empty, quarantined replica with the
+ * configuration `conf`. Returns whether it succeeded. */
 static bool empty_replica(struct task *task, struct group *group, const struct raft_conf *conf,
                           raft_index end_index, raft_term end_term)
 {
@@ -62,7 +66,7 @@ static bool empty_replica(struct task *task, struct group *group, const struct r
     kept.commit = 0;
     if (kept.quarantine == RAFT_HEALTHY && !store_has_bug(store, STORE_BUG_SHED_EARLY))
         kept.quarantine = RAFT_LOG_LOST;
-    group->stopped = true; /* raft hears nothing meanwhile */
+    group->stopped = true; /* No events are delivered to Raft while the group is stopped. */
     group->busy++;
     core_timer_stop(group->sc->core, &group->timer);
     group_proposals_fail(group, GROUP_UNKNOWN);
@@ -74,8 +78,11 @@ static bool empty_replica(struct task *task, struct group *group, const struct r
         rc = group_restart_raft(group, &kept, end_index, end_term, &err);
     task_unmask(task);
     group_spawned_end(group);
-    if (rc && (rc != ERR_DISK_FULL || !group->applied)) { /* else the log has taken nothing */
-        store_fail(store, &err); /* half way: only recovery knows where it stands */
+    /* If the disk was full and the state is untouched, the WAL has rejected the reset and nothing
+     * has changed. Any other error is fatal. */
+    if (rc && (rc != ERR_DISK_FULL || !group->applied)) {
+        /* The replica is partly deleted, and only crash recovery can determine its state. */
+        store_fail(store, &err);
         return false;
     }
     if (!group->closing) {
@@ -92,7 +99,8 @@ bool group_discard(struct task *task, struct group *group)
     struct raft_conf conf;
     raft_status(group->raft, &status);
     bool knows_end = status.quarantine == RAFT_HEALTHY;
-    group_conf_make(place_nodes_of(&group->route->config), &conf); /* As of an empty log. */
+    /* Use the group's initial configuration, which is the one that belongs to an empty log. */
+    group_conf_make(place_nodes_of(&group->route->config), &conf);
     bool is_empty = empty_replica(task, group, &conf, knows_end ? status.last : 0,
                                   knows_end ? status.last_term : 0);
     if (is_empty && store->log)
@@ -108,7 +116,9 @@ void group_shed(struct task *task, struct group *group, node_set holders)
     assert(!node_set_has(holders, store->node));
     if (is_needed(group) || store_disk_is_full(store))
         return;
-    group_conf_make(holders, &conf); /* a stranger there: it has no timer, asks nobody */
+    /* This node is not in the configuration, so the replica runs no election timer and sends no
+     * messages. */
+    group_conf_make(holders, &conf);
     if (empty_replica(task, group, &conf, 0, 0) && store->log)
         log_event(store->log, LOG_INFO, "copy_removed", LOG_U64("group", group->id));
 }

@@ -1,19 +1,20 @@
-/* group_repair.c: damage costs a replica, never a node or the group.
+/* group_repair.c: repairs a corrupt tablet from another replica, so that corruption never takes
+ * down the node or the Raft group.
  *
- * A file of a tablet that cannot be read (a bad sum, a bad sector, no file) is found by whoever
- * needs it: a reader, a compaction, the scrubber. Log, votes and state store are as good as ever,
- * so the replica goes on as a voter. But somebody else leads, if there is a whole copy, and the
- * tablet is made anew from the files of any replica that can read all of its own:
+ * A tablet file can be unreadable because of a checksum mismatch, a bad sector or a missing file. A
+ * reader, a compaction or the scrubber detects this. The Raft log, the votes and the state store
+ * are unaffected, so the replica remains a voter. It transfers leadership if a healthy replica
+ * exists, and rebuilds the tablet from any replica that can read all of its own files:
  *
- *     damaged replica                                        another one
- *     flushes, remembers that all up to i is in files
+ *     corrupt replica                                        healthy replica
+ *     flushes, and notes that all entries up to i are in files
  *        ── COPY  u8 version = 1 | u32 group | u64 storage | u16 shard | u64 i ──>
  *                                                            waits until it has applied i, flushes
- *        <── tablet_stream.h: TABLET, its files, END ──      checks each file, then sends it
- *     puts them in place of what it had up to i (lsm_repair.c)
+ *        <── tablet_stream.h: TABLET, its files, END ──      verifies each file, then sends it
+ *     replaces its data up to i with these files (lsm_repair.c)
  *
- * i is what makes the two fit: what the damaged replica holds in memory or flushed since is newer
- * than i, and the files hold at least everything up to it.
+ * The Raft index i ensures that there is no gap. The received files contain at least all entries up
+ * to i, and everything that the corrupt replica has in memory or has flushed since is newer than i.
  */
 #include <stdlib.h>
 
@@ -22,7 +23,8 @@
 
 enum {
     COPY_VERSION = 1,
-    COPY_WAIT_MS = 5000, /* for entries that the asked replica has not applied yet */
+    /* How long the source replica waits until it has applied the requested index. */
+    COPY_WAIT_MS = 5000,
     MEND_LAG_MS = 10,
     MEND_WAIT_MS = 500,
     MEND_WAIT_MS_MAX = 64000,
@@ -30,13 +32,14 @@ enum {
     PASS_WAIT_US_MAX = 64000000,
 };
 
-/* ---- who leads ---- */
+/* ---- transferring leadership away from a corrupt replica ---- */
 
-static bool pass_to_others(struct task *task, struct group *group)
+static bool transfer_to_any_replica(struct task *task, struct group *group)
 {
     const struct store *store = group->store;
     node_set left = group_others(group);
-    /* In turn, so that it gets past others with damage of their own. */
+    /* Try the other replicas in circular order, so that leadership moves on past replicas that are
+     * also corrupt. */
     for (uint32_t node = store->node; left && group->role == RAFT_LEADER;) {
         node = node_set_next_round(left, node);
         left &= ~node_set_of(node);
@@ -48,8 +51,9 @@ static bool pass_to_others(struct task *task, struct group *group)
     return group->role != RAFT_LEADER;
 }
 
-/* Each damage is told once, however long it lasts. */
-static void tell_damage(struct group *group)
+/* Writes a server log event for each corrupt tablet of the group. A tablet is reported only once,
+ * however long it stays corrupt. */
+static void log_corruption(struct group *group)
 {
     for (size_t i = 0; group->store->log && i < group->n_tablets; i++) {
         struct group_tablet *tablet = group->tablets[i];
@@ -66,7 +70,7 @@ static void tell_damage(struct group *group)
 bool group_pass_on(struct task *task, struct group *group)
 {
     group->busy++;
-    tell_damage(group);
+    log_corruption(group);
     while (group->passing && !group->stopped)
         if (wait_queue_wait(task, &group->changed, TASK_FOREVER) == PARK_CANCELED)
             break;
@@ -74,7 +78,7 @@ bool group_pass_on(struct task *task, struct group *group)
     uint64_t now_us = store_now_us(group->store);
     if (!elsewhere && !group->passing && !group->stopped && now_us >= group->pass_after_us) {
         group->passing = true;
-        elsewhere = pass_to_others(task, group);
+        elsewhere = transfer_to_any_replica(task, group);
         group->passing = false;
         group->pass_wait_us = !group->pass_wait_us                     ? PASS_WAIT_US
                               : group->pass_wait_us < PASS_WAIT_US_MAX ? 2 * group->pass_wait_us
@@ -86,7 +90,7 @@ bool group_pass_on(struct task *task, struct group *group)
     return elsewhere;
 }
 
-/* ---- asking ---- */
+/* ---- fetching a tablet ---- */
 
 static int open_copy(struct task *task, struct group *group, struct tablet_id id, uint64_t index,
                      uint32_t node, struct rpc_stream **stream, struct err *err)
@@ -134,19 +138,23 @@ static int mend_from(struct task *task, struct group *group, struct lsm *lsm, ui
         rc = tablets_in_receive(task, &in, stream, err);
     if (!rc)
         rc = check_copy(&in, id, index, err);
-    /* Entries up to there would pass the tablet by, and changes of its schema with them. */
+    /* Wait until this replica has applied every entry that the received files contain. If the files
+     * were installed earlier, the tablet would skip those entries, including their schema changes.
+     */
     while (!rc && group->complete < in.tablets->flushed && !group->stopped && !group->installing)
         group_pause(task, group, MEND_LAG_MS);
     if (!rc && group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    else if (!rc && group->installing) /* and waits for this to end */
+    /* The installation of the snapshot is waiting for this repair to end. */
+    else if (!rc && group->installing)
         rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "a snapshot replaces the tablet");
     if (!rc && in.tablets->n_files && store_has_bug(store, STORE_BUG_MEND_SHORT))
         in.tablets->n_files--;
     if (!rc)
         rc = lsm_mend_finish(task, lsm, in.tablets->files, in.tablets->n_files, in.tablets->flushed,
                              err);
-    /* After a failed commit only recovery knows whose the files are. */
+    /* Keep the files if the store has failed. After a failed manifest commit, only crash recovery
+     * can tell whether they belong to the tablet. */
     tablets_in_done(task, &in, !rc || atomic_load(&store->failed));
     if (stream)
         rpc_stream_close(task, stream);
@@ -162,8 +170,8 @@ static struct group_tablet *find_damaged(const struct group *group)
     return NULL;
 }
 
-static void note_mending(const struct group *group, struct tablet_id id, uint32_t node, int rc,
-                         const struct err *err)
+static void log_repair_result(const struct group *group, struct tablet_id id, uint32_t node, int rc,
+                              const struct err *err)
 {
     if (!group->store->log)
         return;
@@ -177,8 +185,9 @@ static void note_mending(const struct group *group, struct tablet_id id, uint32_
                   LOG_U64("from", node));
 }
 
-/* True: whole again, or gone. */
-static bool mend(struct task *task, struct group *group, struct group_tablet *tablet)
+/* Tries to repair the tablet from each other replica in turn. Returns true if the tablet was
+ * repaired or has been dropped. */
+static bool repair_tablet(struct task *task, struct group *group, struct group_tablet *tablet)
 {
     struct store *store = group->store;
     bool done = false;
@@ -192,22 +201,23 @@ static bool mend(struct task *task, struct group *group, struct group_tablet *ta
             continue;
         err_clear(&err);
         int rc = mend_from(task, group, tablet->lsm, node, &err);
-        note_mending(group, tablet->id, node, rc, &err);
+        log_repair_result(group, tablet->id, node, rc, &err);
         done = !rc || tablet->dropped;
     }
     group_tablet_unuse(tablet);
     return done;
 }
 
-static void run_mending(struct task *task, void *arg)
+static void run_repair(struct task *task, void *arg)
 {
     struct group *group = arg;
     struct group_tablet *tablet;
     uint64_t wait_ms = MEND_WAIT_MS;
     while (!group->stopped && (tablet = find_damaged(group))) {
         (void)group_pass_on(task, group);
-        tablet = find_damaged(group); /* it may have been dropped meanwhile */
-        if (!tablet || mend(task, group, tablet)) {
+        /* The tablet may have been dropped during the leadership transfer. */
+        tablet = find_damaged(group);
+        if (!tablet || repair_tablet(task, group, tablet)) {
             wait_ms = MEND_WAIT_MS;
             continue;
         }
@@ -221,10 +231,10 @@ static void run_mending(struct task *task, void *arg)
 
 void group_mend_start(struct group *group)
 {
-    tell_damage(group);
+    log_corruption(group);
     if (group->stopped || group->mender || !group_others(group) || !find_damaged(group))
         return;
-    group->mender = group_spawn(group, "mend", run_mending, group);
+    group->mender = group_spawn(group, "mend", run_repair, group);
 }
 
 int group_tablet_refetch(struct task *task, struct group *group, struct tablet_id id,
@@ -241,16 +251,16 @@ int group_tablet_refetch(struct task *task, struct group *group, struct tablet_i
     group->mender = task;
     group_tablet_use(tablet);
     int rc = mend_from(task, group, tablet->lsm, source, err);
-    note_mending(group, id, source, rc, err);
+    log_repair_result(group, id, source, rc, err);
     group_tablet_unuse(tablet);
     group->mender = NULL;
     group_mend_start(group);
     return rc;
 }
 
-/* ---- answering ---- */
+/* ---- serving a tablet to another replica ---- */
 
-struct copying {
+struct copy_request {
     struct group *group;
     struct tablet_id id;
     uint64_t index;
@@ -259,10 +269,11 @@ struct copying {
     int rc;
 };
 
-/* On the group's core: everything up to what is applied now into files, and these pinned. */
+/* Flushes all applied entries of the requested tablet to files and pins these files for sending.
+ * Runs on the core that owns the Raft group. */
 static void pin_copy(struct task *task, void *arg)
 {
-    struct copying *c = arg;
+    struct copy_request *c = arg;
     struct group *group = c->group;
     mono_ns until = env_mono_ns(group->store->env) + COPY_WAIT_MS * UINT64_C(1000000);
     group->busy++;
@@ -292,7 +303,7 @@ static int send_copy(struct task *task, struct store *store, const struct rpc_in
     struct buf_reader msg = buf_reader_of(in->msg, in->msg_len);
     uint8_t version = buf_take_u8(&msg);
     uint32_t id = buf_take_le32(&msg);
-    struct copying c = {.err = err};
+    struct copy_request c = {.err = err};
     c.id.storage = buf_take_le64(&msg);
     c.id.shard = buf_take_le16(&msg);
     c.index = buf_take_le64(&msg);

@@ -1,4 +1,4 @@
-/* group_space.c: a replica that cannot catch up for lack of disk space frees its own.
+/* group_space.c: frees disk space for a replica that cannot catch up because its disk is full.
  *
  * Before it accepts a snapshot, a replica checks that the snapshot fits. If it does not, the node
  * shrinks its WAL. If that is not enough but the replica's own files would make up the difference,
@@ -12,7 +12,7 @@
  *     request  u8 version = 1 | u32 group | u64 index that the leader must have applied
  *     answer   for each tablet, ascending: u64 storage | u16 shard
  *
- * An older program refuses the request, and the replica then waits for room.
+ * An older release refuses the request, and the replica then waits for free space.
  */
 #include "storage/tablet/group_int.h"
 
@@ -43,7 +43,9 @@ static uint64_t count_file_bytes(const struct group *group)
     return bytes;
 }
 
-/* A late copy of an offer, or one from a deposed leader, must not cost a replica its data. */
+/* Discards the replica if its files occupy at least the missing number of bytes. The snapshot offer
+ * is checked first, because a delayed duplicate or an offer from a deposed leader must not make a
+ * replica delete its data. */
 static void discard_if_enough(struct task *task, void *arg)
 {
     struct discard_call *call = arg;
@@ -58,8 +60,9 @@ static void discard_if_enough(struct task *task, void *arg)
         call->is_discarded = group_discard(task, group);
 }
 
-/* Has the WAL shrink until `needed` bytes are free beside the snapshots that are being received,
- * for SHRINK_WAIT_MS at most. */
+/* Asks the WAL to shrink until `needed` bytes are free in addition to the space reserved for
+ * incoming snapshots, and waits at most SHRINK_WAIT_MS. Stores the remaining shortfall in *missing.
+ */
 static int find_missing(struct task *task, struct store *store, uint64_t needed, uint64_t *missing,
                         struct err *err)
 {
@@ -145,7 +148,9 @@ int group_on_list_tablets(struct task *task, void *ctx, const struct rpc_in *in,
 
 enum { LIST_ITEM_BYTES = 10 };
 
-/* Both lists are sorted, and they are walked from their ends. */
+/* Drops the local tablets that are missing from the leader's list in `reply`, unless a pending
+ * ingestion may need them. Returns how many were dropped. Both lists are sorted and are traversed
+ * backward. */
 static uint32_t drop_unlisted(struct group_apply *apply, const struct rpc_reply *reply)
 {
     struct group *group = apply->group;

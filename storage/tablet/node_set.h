@@ -1,4 +1,5 @@
-/* node_set.h: some of the nodes of a cluster, a bit each. Ids are 1 to NODE_SET_MAX.
+/* node_set.h: a set of cluster nodes, stored as a bit mask. Node IDs range from 1 to NODE_SET_MAX.
+ * To iterate over a set:
  *
  *     for (uint32_t node = 0; (node = node_set_next(set, node));)
  */
@@ -12,13 +13,13 @@ enum { NODE_SET_MAX = 64 };
 
 typedef uint64_t node_set;
 
-/* Empty for what is no id. */
+/* Returns the set that contains only `node`, or the empty set if `node` is not a valid ID. */
 static inline node_set node_set_of(uint32_t node)
 {
     return node >= 1 && node <= NODE_SET_MAX ? UINT64_C(1) << (node - 1) : 0;
 }
 
-/* 1 to `last`. */
+/* Returns the set of the nodes 1 to `last`. */
 static inline node_set node_set_upto(uint32_t last)
 {
     return last < NODE_SET_MAX ? (UINT64_C(1) << last) - 1 : UINT64_MAX;
@@ -34,20 +35,21 @@ static inline uint32_t node_set_count(node_set set)
     return (uint32_t)__builtin_popcountll(set);
 }
 
-/* The lowest id above `after`; 0: none. */
+/* Returns the lowest ID in the set that is greater than `after`, or 0 if there is none. */
 static inline uint32_t node_set_next(node_set set, uint32_t after)
 {
     return (uint32_t)__builtin_ffsll((long long)(set & ~node_set_upto(after)));
 }
 
-/* The same, but after the highest comes the lowest. */
+/* Returns the next ID in the set after `after`, wrapping around from the highest to the lowest.
+ * Returns 0 if the set is empty. */
 static inline uint32_t node_set_next_round(node_set set, uint32_t after)
 {
     uint32_t next = node_set_next(set, after);
     return next ? next : node_set_next(set, 0);
 }
 
-/* Are more than half of `all` among `some`? */
+/* Returns whether `some` contains more than half of the nodes in `all`. */
 static inline bool node_set_is_majority(node_set some, node_set all)
 {
     return 2 * node_set_count(some & all) > node_set_count(all);

@@ -1,3 +1,4 @@
+/* starvation.c: detection of CPU starvation. */
 #include "storage/tablet/starvation.h"
 
 #include <stdbool.h>
@@ -6,7 +7,8 @@
 
 enum { WINDOW_US = 500000, PATIENCE_PER_WAIT = 8 };
 
-/* Returns whether a window has just ended in which the core mostly waited. */
+/* Returns whether a measurement window has just ended in which the core spent most of its time
+ * waiting for a CPU. Starts the next window if the current one is over. */
 static bool ends_starved_window(struct starvation *s, uint64_t now_us, uint64_t waited_us)
 {
     uint64_t length_us = now_us - s->window_start_us;

@@ -1,12 +1,13 @@
-/* starvation.h: decides from run queue waits whether a node is starved of CPU.
+/* starvation.h: decides from run queue wait times whether a node is starved of CPU.
  *
- * A starved node is slow to answer although it is alive, and a failover would only end its
- * transactions. Such a node asks for patience: extra time before it is taken for dead. A node that
- * is not starved asks for none, so its death is detected as quickly as ever.
+ * A starved node is slow to answer although it is alive, and a failover would only abort its
+ * transactions. Such a node asks the others for a grace period (`patience_ms`) before they declare
+ * it dead. A node that is not starved asks for none, so its failure is detected without delay.
  *
- * A node is starved if one of its cores waited for a CPU for most of half a second, or for long at
- * once (starved_cpu_wait_percent and starved_cpu_wait_ms in optimization.def). The patience grows
- * with the longest wait and is kept for STARVATION_MEMORY_MS. The functions are pure.
+ * A node is starved if one of its cores waited for a CPU for most of half a second, or had a single
+ * long wait (starved_cpu_wait_percent and starved_cpu_wait_ms in optimization.def). The grace
+ * period grows with the longest wait and stays in effect for STARVATION_MEMORY_MS. The functions do
+ * no I/O.
  */
 #ifndef CAIRN_STORAGE_TABLET_STARVATION_H
 #define CAIRN_STORAGE_TABLET_STARVATION_H
@@ -19,17 +20,19 @@ enum {
     STARVATION_MEMORY_MS = 15000,
 };
 
-/* The state for one core. All zero is the initial state. */
+/* The starvation detector of one core. A zeroed struct is the initial state. */
 struct starvation {
-    uint64_t waited_us;        /* The total at the last sample. */
-    uint64_t window_start_us;  /* 0 before the first sample. */
-    uint64_t window_waited_us; /* The total at the start of the window. */
+    uint64_t waited_us; /* The core's total CPU wait time at the last sample. */
+    /* The start of the current measurement window, or 0 before the first sample. */
+    uint64_t window_start_us;
+    uint64_t window_waited_us; /* The core's total CPU wait time at the start of the window. */
     uint64_t starved_until_us;
     uint64_t peak_until_us;
     uint32_t patience_ms;
 };
 
-/* Takes a sample of the core's total wait for a CPU and returns the patience to ask for, or 0. */
+/* Records a sample of the core's total CPU wait time. Returns the grace period in milliseconds that
+ * the node should ask for, or 0 if the core is not starved. */
 uint32_t starvation_sample(struct starvation *s, uint64_t now_us, uint64_t waited_us);
 
 #endif

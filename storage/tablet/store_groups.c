@@ -1,6 +1,6 @@
-/* store_groups.c: a store's replicas are opened, when it starts and when the roster has a new group
- * (resharding.md, P1); and what placement asks of those that lead.
- */
+/* store_groups.c: opens a store's replicas at startup and when the cluster membership adds a Raft
+ * group (resharding.md, P1). It also serves the placement controller's requests to the groups that
+ * this node leads. */
 #include <stdlib.h>
 
 #include "base/hash.h"
@@ -39,7 +39,8 @@ static void start_group(struct task *task, void *arg)
     struct group *group = arg;
     const struct store_route_entry *route = group->route;
     group_start(group);
-    /* The first named replica of a new cluster's group leads it, so that leaders begin spread. */
+    /* In a new cluster, the first replica listed for each group starts an election at once, so that
+     * the leaders are distributed across the nodes from the start. */
     if (group->store->first_boot && !route->is_new &&
         route->config.nodes[0] == group->store->node) {
         struct raft_event event = {.kind = RAFT_EV_CAMPAIGN};
@@ -77,18 +78,18 @@ int store_groups_add(struct task *task, struct store *store, struct err *err)
     return rc;
 }
 
-/* ---- for placement ---- */
+/* ---- requests of the placement controller ---- */
 
-struct lead_call {
+struct leader_call {
     struct group *group;
-    uint32_t heir, lull_ms;
+    uint32_t target, lull_ms;
     bool anyway, leads;
     uint64_t bytes;
     struct buf *requests;
 };
 
 static void call_leader(struct task *task, struct store *store, uint32_t group_id, task_fn *fn,
-                        struct lead_call *call)
+                        struct leader_call *call)
 {
     const struct store_route_entry *route = store_find(store, group_id);
     if (!route || !atomic_load(&route->leads) || atomic_load(&store->stopping))
@@ -97,9 +98,9 @@ static void call_leader(struct task *task, struct store *store, uint32_t group_i
     core_call(task, store->runtime->cores[route->core], TASK_TXN, fn, call);
 }
 
-static void weigh(struct task *task, void *arg)
+static void measure_group(struct task *task, void *arg)
 {
-    struct lead_call *call = arg;
+    struct leader_call *call = arg;
     call->leads = group_is_leader(call->group);
     for (size_t i = 0; i < call->group->n_tablets; i++) {
         struct group_tablet *tablet = call->group->tablets[i];
@@ -111,15 +112,16 @@ static void weigh(struct task *task, void *arg)
         }
         lsm_stats_get(tablet->lsm, &stats);
         call->bytes += stats.file_bytes;
-        task_tick(task, 1 + (uint32_t)stats.files); /* tablets may come and go: it is an estimate */
+        /* Tablets may be added or dropped while this yields. That is acceptable for an estimate. */
+        task_tick(task, 1 + (uint32_t)stats.files);
     }
 }
 
 bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes,
                      struct buf *requests)
 {
-    struct lead_call call = {.requests = requests};
-    call_leader(task, store, group_id, weigh, &call);
+    struct leader_call call = {.requests = requests};
+    call_leader(task, store, group_id, measure_group, &call);
     *bytes = call.bytes;
     return call.leads;
 }
@@ -134,15 +136,15 @@ void store_set_copy_rate(struct store *store, uint64_t bytes_per_second)
     atomic_store(&store->copy_rate, bytes_per_second);
 }
 
-static void give_lead(struct task *task, void *arg)
+static void transfer_leadership(struct task *task, void *arg)
 {
-    const struct lead_call *call = arg;
-    group_follow_advice(task, call->group, call->heir, call->lull_ms, call->anyway);
+    const struct leader_call *call = arg;
+    group_follow_advice(task, call->group, call->target, call->lull_ms, call->anyway);
 }
 
-void store_give_lead(struct task *task, struct store *store, uint32_t group_id, uint32_t heir,
+void store_give_lead(struct task *task, struct store *store, uint32_t group_id, uint32_t target,
                      uint32_t lull_ms, bool anyway)
 {
-    struct lead_call call = {.heir = heir, .lull_ms = lull_ms, .anyway = anyway};
-    call_leader(task, store, group_id, give_lead, &call);
+    struct leader_call call = {.target = target, .lull_ms = lull_ms, .anyway = anyway};
+    call_leader(task, store, group_id, transfer_leadership, &call);
 }

@@ -1,4 +1,5 @@
-/* store_lsm.h: for tablets that belong to no group (lsm/lsm_temp.h). */
+/* store_lsm.h: gives access to the store's LSM engine, for temporary tablets that belong to no Raft
+ * group (lsm/lsm_temp.h). */
 #ifndef CAIRN_STORAGE_TABLET_STORE_LSM_H
 #define CAIRN_STORAGE_TABLET_STORE_LSM_H
 

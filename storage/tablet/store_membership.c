@@ -1,12 +1,14 @@
-/* store_membership.c: a store follows the roster (store_dir.h; membership.md has the rules).
+/* store_membership.c: applies new cluster membership records to a store. The record is defined in
+ * store_dir.h, and membership.md has the rules.
  *
- *     the steward ── entry of group 1 ──> its state store ──┐
- *                                                           ├──> IDENTITY ──> peers, routes, lease
- *     a node that has a newer one ── with a heartbeat ──────┘
+ *     placement controller ── system group entry ──> state store ──┐
+ *                                                                  ├─> IDENTITY ─> peers, routes,
+ *     a node with a newer record ── heartbeat ─────────────────────┘               lease
  *
- * Whichever way it comes, a roster was committed in group 1, and is durable here before anything
- * goes by it. One fiber on core 0, the keeper, takes it over and has the groups that this node
- * leads steered to where it wants them (group_reconfigure.c).
+ * On either path, the record has been committed in the system group (group 1), and it is made
+ * durable in the local IDENTITY file before anything uses it. One fiber on core 0 installs new
+ * records. It also makes the Raft groups that this node leads move to their assigned nodes
+ * (group_reconfigure.c).
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -39,27 +41,32 @@ void store_roster_publish(struct store *store)
     store_live_recount(store);
 }
 
-/* Where clients and operators reach a node, it announces itself: that may be newer. */
+/* Merges the membership record in `arg` into the local identity if it is newer. The SQL and HTTP
+ * addresses of known nodes are preserved, because each node announces these itself and the local
+ * values may be more recent. */
 static void merge_roster(struct store_identity *id, void *arg)
 {
-    const struct store_identity *news = arg;
-    if (news->roster.version <= id->roster.version)
+    const struct store_identity *newer_identity = arg;
+    if (newer_identity->roster.version <= id->roster.version)
         return;
-    assert(news->n_data_groups >= id->n_data_groups);
-    assert(news->n_nodes >= id->n_nodes && !(id->roster.gone & ~news->roster.gone));
-    for (uint32_t i = 0; i < news->n_nodes; i++) {
-        struct store_node node = news->nodes[i];
+    assert(newer_identity->n_data_groups >= id->n_data_groups);
+    assert(newer_identity->n_nodes >= id->n_nodes &&
+           !(id->roster.gone & ~newer_identity->roster.gone));
+    for (uint32_t i = 0; i < newer_identity->n_nodes; i++) {
+        struct store_node node = newer_identity->nodes[i];
         if (i < id->n_nodes) {
             memcpy(node.sql, id->nodes[i].sql, sizeof node.sql);
             memcpy(node.http, id->nodes[i].http, sizeof node.http);
         }
         id->nodes[i] = node;
     }
-    id->n_nodes = news->n_nodes;
-    id->n_data_groups = news->n_data_groups;
-    id->roster = news->roster;
-    if (news->level > id->level) /* a node that was alone may have raised its own meanwhile */
-        id->level = news->level;
+    id->n_nodes = newer_identity->n_nodes;
+    id->n_data_groups = newer_identity->n_data_groups;
+    id->roster = newer_identity->roster;
+    /* A single-node cluster may have raised its version locally in the meantime, so never lower it.
+     */
+    if (newer_identity->level > id->level)
+        id->level = newer_identity->level;
 }
 
 static void follow_identity(struct store *store)
@@ -69,31 +76,33 @@ static void follow_identity(struct store *store)
     store_roster_publish(store);
 }
 
-static int keep_newer(struct task *task, struct store *store, const struct buf *bytes,
-                      struct err *err)
+static int persist_if_newer(struct task *task, struct store *store, const struct buf *bytes,
+                            struct err *err)
 {
     const struct store_identity *id = &store->dir->identity;
     if (store_identity_roster_version(bytes->data, bytes->len) <= id->roster.version)
         return 0;
-    struct store_identity *news = mem_alloc(sizeof *news);
-    int rc = store_identity_decode(bytes->data, bytes->len, news, err);
-    if (!rc && memcmp(news->cluster_id, id->cluster_id, sizeof id->cluster_id) != 0)
+    struct store_identity *newer_identity = mem_alloc(sizeof *newer_identity);
+    int rc = store_identity_decode(bytes->data, bytes->len, newer_identity, err);
+    if (!rc && memcmp(newer_identity->cluster_id, id->cluster_id, sizeof id->cluster_id) != 0)
         rc = err_set(err, ERR_PROTOCOL_VIOLATION, "the roster is that of another cluster");
     if (!rc)
-        rc = store_dir_update(task, store->dir, merge_roster, news, err);
-    free(news);
+        rc = store_dir_update(task, store->dir, merge_roster, newer_identity, err);
+    free(newer_identity);
     return rc;
 }
 
-/* Nothing goes by a roster before its groups are open here (resharding.md, P2). */
-static int adopt(struct task *task, struct store *store, const struct buf *bytes, struct err *err)
+/* Installs the encoded membership record if it is newer than the current one. The record is
+ * published only after all its Raft groups are open on this node (resharding.md, P2). */
+static int install_membership(struct task *task, struct store *store, const struct buf *bytes,
+                              struct err *err)
 {
     const struct store_identity *id = &store->dir->identity;
     if (store_identity_roster_version(bytes->data, bytes->len) <= store_roster_version(store) &&
         id->roster.version == store_roster_version(store))
         return 0;
     mutex_lock_always(task, &store->adopting);
-    int rc = keep_newer(task, store, bytes, err);
+    int rc = persist_if_newer(task, store, bytes, err);
     if (!rc)
         rc = store_groups_add(task, store, err);
     if (!rc)
@@ -102,9 +111,9 @@ static int adopt(struct task *task, struct store *store, const struct buf *bytes
     return rc;
 }
 
-/* ---- the level of a node that is alone ---- */
+/* ---- the cluster version of a single-node cluster ---- */
 
-struct raising {
+struct version_raise_call {
     struct store *store;
     struct err *err;
     int rc;
@@ -118,7 +127,7 @@ static void set_level_if_alone(struct store_identity *id, void *rpc)
 
 static void raise_level(struct task *task, void *arg)
 {
-    struct raising *r = arg;
+    struct version_raise_call *r = arg;
     uint32_t before = store_level(r->store);
     mutex_lock_always(task, &r->store->adopting);
     r->rc = store_dir_update(task, r->store->dir, set_level_if_alone, r->store->rpc, r->err);
@@ -132,18 +141,19 @@ static void raise_level(struct task *task, void *arg)
 
 int store_level_raise_alone(struct task *task, struct store *store, struct err *err)
 {
-    struct raising r = {.store = store, .err = err};
+    struct version_raise_call r = {.store = store, .err = err};
     core_call(task, store->runtime->cores[0], TASK_TXN, raise_level, &r);
     return r.rc;
 }
 
-/* ---- group 1 ---- */
+/* ---- reading and proposing the membership in the system group ---- */
 
-struct agreed {
+struct system_group_call {
     struct group *group;
-    uint32_t known;            /* the version of the one who asks */
-    const struct buf *propose; /* NULL: it only looks */
-    bool confirm;              /* that this replica leads and has applied all there is */
+    uint32_t known;            /* The membership version that the caller already has. */
+    const struct buf *propose; /* The encoded record to propose, or NULL to only read. */
+    /* Whether to confirm that this replica is the leader and has applied all committed entries. */
+    bool confirm;
     bool leads;
     raft_term term;
     struct buf newer;
@@ -151,9 +161,10 @@ struct agreed {
 
 static void ask_group(struct task *task, void *arg)
 {
-    struct agreed *a = arg;
+    struct system_group_call *a = arg;
     struct group *group = a->group;
-    struct err ignored; /* cancelled: it does not lead then */
+    /* If the read barrier is canceled, the replica is treated as not being the leader. */
+    struct err ignored;
     const uint8_t *bytes;
     size_t len;
     if (a->confirm && group_read_barrier(task, group, &a->leads, &ignored))
@@ -168,9 +179,11 @@ static void ask_group(struct task *task, void *arg)
         buf_put(&a->newer, bytes, len);
 }
 
-/* Takes over what group 1 has agreed on, if that is newer. *same: it is what was proposed. */
-static int follow_group(struct task *task, struct store *store, struct agreed *a, bool *same,
-                        struct err *err)
+/* Reads the membership record from the system group, after proposing a->propose if it is set, and
+ * installs the record if it is newer. If `same` is not NULL, sets it to whether the committed
+ * record is the proposed one. */
+static int follow_group(struct task *task, struct store *store, struct system_group_call *a,
+                        bool *same, struct err *err)
 {
     const struct store_route_entry *route = store_find(store, PLACE_SYSTEM_GROUP);
     a->group = route->group;
@@ -178,7 +191,7 @@ static int follow_group(struct task *task, struct store *store, struct agreed *a
     if (same)
         *same = a->newer.len && a->newer.len == a->propose->len &&
                 memcmp(a->newer.data, a->propose->data, a->newer.len) == 0;
-    int rc = adopt(task, store, &a->newer, err);
+    int rc = install_membership(task, store, &a->newer, err);
     buf_done(&a->newer);
     return rc;
 }
@@ -186,7 +199,7 @@ static int follow_group(struct task *task, struct store *store, struct agreed *a
 int store_roster_refresh(struct task *task, struct store *store, uint64_t *leading_term,
                          struct err *err)
 {
-    struct agreed a = {.known = store_roster_version(store), .confirm = true};
+    struct system_group_call a = {.known = store_roster_version(store), .confirm = true};
     int rc = follow_group(task, store, &a, NULL, err);
     *leading_term = a.leads ? a.term : 0;
     return rc;
@@ -198,28 +211,33 @@ int store_roster_propose(struct task *task, struct store *store, const struct st
     struct buf bytes = {0};
     assert(next->roster.version);
     store_identity_encode(next, &bytes);
-    struct agreed a = {.known = next->roster.version - 1, .propose = &bytes};
+    struct system_group_call a = {.known = next->roster.version - 1, .propose = &bytes};
     int rc = follow_group(task, store, &a, taken, err);
     buf_done(&bytes);
     return rc;
 }
 
-/* ---- the keeper ---- */
+/* ---- the fiber that follows the membership ---- */
 
-struct steering {
+struct reconfigure_call {
     struct group *group;
-    node_set gone_to; /* it has been moved away from here, and is whole on these */
+    /* If the replica has moved off this node, the nodes that now hold complete replicas. Otherwise
+     * empty. */
+    node_set moved_to;
 };
 
-static void steer_group(struct task *task, void *arg)
+static void reconfigure_group(struct task *task, void *arg)
 {
-    const struct steering *s = arg;
+    const struct reconfigure_call *s = arg;
     group_steer(s->group);
-    if (s->gone_to)
-        group_shed(task, s->group, s->gone_to);
+    if (s->moved_to)
+        group_shed(task, s->group, s->moved_to);
 }
 
-/* resharding.md, P4. Older programs would not know what is left of it. */
+/* Returns `holders` if the local replica may be deleted, and the empty set otherwise. It may be
+ * deleted once it is no longer assigned to this node and all its assigned nodes report that their
+ * replicas are in place (resharding.md, P4). The cluster version must allow it, because older
+ * releases cannot interpret what remains of a deleted replica. */
 static node_set find_successors(const struct store *store, node_set holders)
 {
     if (node_set_has(holders, store->node) || store_level(store) < STORE_SPREAD_LEVEL)
@@ -235,19 +253,20 @@ static node_set find_successors(const struct store *store, node_set holders)
     return holders;
 }
 
-static int keep(struct task *task, struct store *store, struct err *err)
+static int follow_membership(struct task *task, struct store *store, struct err *err)
 {
-    struct buf heard = store->roster_heard;
+    struct buf received = store->roster_heard;
     store->roster_heard = (struct buf){0};
-    int rc = adopt(task, store, &heard, err);
-    buf_done(&heard);
-    struct agreed a = {.known = store_roster_version(store)};
+    int rc = install_membership(task, store, &received, err);
+    buf_done(&received);
+    struct system_group_call a = {.known = store_roster_version(store)};
     if (!rc)
         rc = follow_group(task, store, &a, NULL, err);
     for (uint32_t i = 0; !rc && store_roster_version(store) && i < store->n_routes; i++) {
         const struct store_route_entry *route = &store->routes[i];
-        struct steering s = {route->group, find_successors(store, atomic_load(&route->holders))};
-        core_call(task, store->runtime->cores[route->core], TASK_TXN, steer_group, &s);
+        struct reconfigure_call s = {route->group,
+                                     find_successors(store, atomic_load(&route->holders))};
+        core_call(task, store->runtime->cores[route->core], TASK_TXN, reconfigure_group, &s);
     }
     return rc;
 }
@@ -258,7 +277,7 @@ void store_roster_keep(struct task *task, void *arg)
     bool failing = false;
     do {
         struct err err;
-        bool failed = keep(task, store, &err) != 0;
+        bool failed = follow_membership(task, store, &err) != 0;
         if (failed && !failing && store->log)
             log_event(store->log, LOG_ERROR, "roster_not_taken", LOG_ERR(&err));
         failing = failed;

@@ -1,10 +1,11 @@
-/* store_patience.c: how much longer than usual this node waits before it takes another for dead.
+/* store_patience.c: computes the grace period ("patience") that this node adds to its failure
+ * detection timeouts.
  *
- * Silence proves little while either node is starved of CPU (starvation.h), or when this node has
- * itself just been paused. Patience then delays elections, resignations, the loss of a node and the
- * revocation of its lease. It never extends a lease, so a wrong value costs time and nothing else.
- * A node that cannot be connected to gets no patience, because a slow process still accepts
- * connections and a dead one does not.
+ * A missing heartbeat proves little while either node is starved of CPU (starvation.h), or when
+ * this node has itself just been paused. The grace period then delays elections, leaders stepping
+ * down, declaring a node dead and revoking its lease. It never extends a lease, so a wrong value
+ * only costs time. A node that refuses connections gets no grace period, because a slow process
+ * still accepts connections and a dead one does not.
  */
 #include "storage/tablet/store_int.h"
 
@@ -15,14 +16,16 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* The length of a pause that the heartbeat timer has not seen the end of, or 0. */
+/* Returns the length of the current process pause, or 0 if there is none. A pause is detected from
+ * the heartbeat timer being overdue, and lasts until the timer fires. */
 static uint64_t open_pause_us(const struct store *store, uint64_t now_us)
 {
     uint64_t fired_us = atomic_load(&store->live_fired_us);
     return fired_us && now_us > fired_us + PAUSE_US_MIN ? now_us - fired_us : 0;
 }
 
-/* A pause counts until the other nodes have had one support interval to answer. */
+/* Returns the length of the current or most recent process pause, or 0. A finished pause is
+ * reported for STORE_SUPPORT_MS more, which gives the other nodes time to answer a heartbeat. */
 static uint64_t recent_pause_us(const struct store *store)
 {
     uint64_t now_us = store_now_us(store);
@@ -61,7 +64,8 @@ bool store_patience_update(struct store *store, uint64_t now_us)
         atomic_store(&store->pause_us, pause_us);
         atomic_store(&store->pause_counts_until_us, now_us + STORE_SUPPORT_MS * UINT64_C(1000));
     }
-    /* Another core may count this pause twice for a moment, but it never misses it. */
+    /* The total is updated before the timer's timestamp. Another core may therefore count this
+     * pause twice for a moment, but it never misses it. */
     atomic_fetch_add(&store->paused_us, pause_us ? pause_us - PAUSE_US_MIN : 0);
     atomic_store(&store->live_fired_us, now_us);
 

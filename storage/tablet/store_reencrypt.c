@@ -1,3 +1,4 @@
+/* store_reencrypt.c: re-encryption of a store after a key rotation. */
 #include "storage/tablet/store_reencrypt.h"
 
 #include <stdio.h>
@@ -8,7 +9,7 @@
 #include "storage/lsm/lsm_reencrypt.h"
 #include "storage/tablet/group_int.h"
 
-enum { PATH_BYTES = 600, LOOK_AGAIN_NS = 500000000, MEND_LOOKS = 60 };
+enum { PATH_BYTES = 600, POLL_INTERVAL_NS = 500000000, REPAIR_POLLS_MAX = 60 };
 
 static int count_folder(struct task *task, struct store *store, const char *name, uint32_t current,
                         struct store_file_keys *out, struct err *err)
@@ -20,10 +21,10 @@ static int count_folder(struct task *task, struct store *store, const char *name
     store_dir_path(store->dir, name, folder, sizeof folder);
     int rc = fs_list(task, folder, &result, &entries, &n, err);
     for (size_t i = 0; !rc && i < n; i++) {
-        struct err unread; /* whoever mends it tells */
+        struct err unread; /* The error is not reported here. The repair of the file reports it. */
         uint32_t number = 0;
         if (!entries[i].size_bytes)
-            continue; /* just begun */
+            continue; /* Skip a file that has just been created and is still empty. */
         snprintf(path, sizeof path, "%s/%s", folder, entries[i].name);
         bool is_unread = sealed_file_key(task, path, &result, &number, &unread) != 0;
         if (is_unread || result == FS_OK) {
@@ -52,22 +53,23 @@ int store_count_keys(struct task *task, struct store *store, struct store_file_k
     return count_below(task, store, keyring_current(keyring_of(store->env)), out, err);
 }
 
-struct renewal {
+struct reencryption {
     struct store *store;
     uint32_t key_number;
-    struct err failure; /* the first; other files are done all the same */
+    struct err failure; /* The first error. The remaining files are still processed. */
 };
 
-static void renew_tablet(struct task *task, struct lsm_snapshot *tablet, void *arg)
+static void reencrypt_tablet(struct task *task, struct lsm_snapshot *tablet, void *arg)
 {
-    struct renewal *r = arg;
+    struct reencryption *r = arg;
     struct err err;
     if (lsm_renew_files(task, r->store->lsm, tablet, r->key_number, &err) && !r->failure.code)
         r->failure = err;
 }
 
-/* No crash brings back a name that was replaced or removed. */
-static int sync_names(struct task *task, struct store *store, struct err *err)
+/* Syncs the store's directories, so that a crash cannot bring back a file that was replaced or
+ * removed. */
+static int sync_directories(struct task *task, struct store *store, struct err *err)
 {
     static const char *const names[] = {"sst", "state", "manifest", "log"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
@@ -81,22 +83,23 @@ static int sync_names(struct task *task, struct store *store, struct err *err)
 
 int store_renew(struct task *task, struct store *store, uint32_t key_number, struct err *err)
 {
-    struct renewal r = {.store = store, .key_number = key_number};
+    struct reencryption r = {.store = store, .key_number = key_number};
     if (wal_renew(task, store->wal, err) || lsm_renew_manifest(task, store->lsm, key_number, err))
         return err->code;
     for (uint32_t failures = 0;; err_clear(&r.failure)) {
         struct store_file_keys keys;
-        store_visit_tablets(task, store, renew_tablet, &r);
+        store_visit_tablets(task, store, reencrypt_tablet, &r);
         lsm_renew_finish(task, store->lsm);
-        if (r.failure.code && (!lsm_is_unreadable(r.failure.code) || ++failures > MEND_LOOKS)) {
+        if (r.failure.code &&
+            (!lsm_is_unreadable(r.failure.code) || ++failures > REPAIR_POLLS_MAX)) {
             *err = r.failure;
             return err->code;
         }
         if (count_below(task, store, key_number, &keys, err))
             return err->code;
         if (!r.failure.code && !keys.plain && !keys.older && wal_is_renewed(store->wal))
-            return sync_names(task, store, err);
-        if (task_sleep(task, LOOK_AGAIN_NS, err))
+            return sync_directories(task, store, err);
+        if (task_sleep(task, POLL_INTERVAL_NS, err))
             return err->code;
     }
 }

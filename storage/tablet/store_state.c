@@ -1,8 +1,9 @@
-/* store_state.c: what every part of a store may ask of it, from any core, and how one ends it. */
+/* store_state.c: accessors for the state of a store that may be called from any core, and the
+ * handling of fatal store errors. */
 #include "storage/tablet/store_int.h"
 #include "storage/tablet/store_lsm.h"
 
-/* ---- failing ---- */
+/* ---- fatal errors ---- */
 
 static void report_fatal(struct core *core, struct core_msg *msg)
 {
@@ -85,7 +86,8 @@ hlc_time store_read_limit_now(struct store *store)
 
 struct store_route_entry *store_find(const struct store *store, uint32_t group_id)
 {
-    /* Ids are dense from 1 in a fresh cluster; search where they are not. */
+    /* In a new cluster, group IDs are consecutive from 1 and index the array directly. Otherwise
+     * use a binary search. */
     if (group_id >= 1 && group_id <= store->n_routes &&
         store->routes[group_id - 1].config.group_id == group_id)
         return &store->routes[group_id - 1];
@@ -110,7 +112,8 @@ uint8_t store_route_list(const struct store_route_entry *entry, node_set set, ui
     return n;
 }
 
-/* What is left of a replica that was moved away is out of date. */
+/* Returns whether this node has a usable replica of the group. What remains of a replica that has
+ * moved to another node is stale and does not count. */
 static bool is_here(const struct store *store, const struct store_route_entry *entry)
 {
     return node_set_has(atomic_load(&entry->holders), store->node) || atomic_load(&entry->leads);
@@ -129,7 +132,8 @@ bool store_route(const struct store *store, uint32_t group_id, struct store_rout
 void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node)
 {
     struct store_route_entry *entry = store_find(store, group_id);
-    /* Every answer comes here: it is not written for nothing, since all cores read it. */
+    /* Every response from a leader calls this function and all cores read the hint, so write it
+     * only if it changes. */
     if (entry && node <= store->n_nodes &&
         atomic_load_explicit(&entry->leader_hint, memory_order_relaxed) != node)
         atomic_store_explicit(&entry->leader_hint, node, memory_order_relaxed);
@@ -157,7 +161,7 @@ struct group *store_group(const struct store *store, uint32_t group_id)
     return entry && is_here(store, entry) ? entry->group : NULL;
 }
 
-/* ---- the roster ---- */
+/* ---- cluster membership ---- */
 
 bool store_leads_roster(const struct store *store)
 {

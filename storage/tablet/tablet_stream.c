@@ -1,3 +1,4 @@
+/* tablet_stream.c: the sender and the receiver of tablet streams. */
 #include "storage/tablet/tablet_stream.h"
 
 #include <stdlib.h>
@@ -6,7 +7,7 @@
 #include "storage/kv_schema.h"
 #include "storage/tablet/store_int.h"
 
-enum { PIECE_BYTES = 256 << 10, NAP_NS = 100000000 };
+enum { PIECE_BYTES = 256 << 10, SLEEP_NS_MAX = 100000000 };
 enum { PART_STATE = 1, PART_TABLET, PART_FILE, PART_DATA, PART_CLOSE, PART_END };
 
 /* ---- sending ---- */
@@ -50,8 +51,9 @@ int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct
     return rc;
 }
 
-/* Books the time that so many bytes take, behind that of other streams, and waits for it. */
-static int await_turn(struct task *task, struct store *store, size_t bytes, struct err *err)
+/* Enforces the copy rate limit, which all streams of the store share. Reserves the next time slot
+ * for sending `bytes` bytes, and sleeps until that slot begins. */
+static int throttle(struct task *task, struct store *store, size_t bytes, struct err *err)
 {
     uint64_t rate = atomic_load(&store->copy_rate);
     mono_ns now = env_mono_ns(task->env), booked = atomic_load(&store->copies_sent_at), start;
@@ -63,7 +65,7 @@ static int await_turn(struct task *task, struct store *store, size_t bytes, stru
         now = env_mono_ns(task->env);
         if (now >= start)
             return 0;
-        if (task_sleep(task, start - now < NAP_NS ? start - now : NAP_NS, err))
+        if (task_sleep(task, start - now < SLEEP_NS_MAX ? start - now : SLEEP_NS_MAX, err))
             return err->code;
     }
     return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
@@ -86,7 +88,7 @@ static int send_file(struct task *task, struct rpc_stream *stream, struct store 
     for (uint64_t at = 0; !rc && got; at += got) {
         rc = lsm_file_read(task, files, file->number, at, piece, PIECE_BYTES, &got, err);
         if (!rc)
-            rc = await_turn(task, store, got, err);
+            rc = throttle(task, store, got, err);
         if (!rc && got)
             rc = send_part(task, stream, PART_DATA, NULL, piece, got, err);
     }
@@ -119,7 +121,7 @@ int tablet_send_end(struct task *task, struct rpc_stream *stream, struct err *er
 
 /* ---- receiving ---- */
 
-static int refuse(struct err *err)
+static int fail_malformed(struct err *err)
 {
     return err_set(err, ERR_DATA_CORRUPTED, "malformed snapshot");
 }
@@ -139,7 +141,7 @@ void tablets_in_expect(struct tablets_in *in, uint32_t n_tablets)
 static int read_tablet(struct tablets_in *in, struct buf_reader *msg, struct err *err)
 {
     if (in->n_tablets == in->cap_tablets)
-        return refuse(err);
+        return fail_malformed(err);
     struct got_tablet *tablet = &in->tablets[in->n_tablets];
     *tablet = (struct got_tablet){0};
     tablet->id.storage = buf_take_le64(msg);
@@ -149,7 +151,7 @@ static int read_tablet(struct tablets_in *in, struct buf_reader *msg, struct err
     size_t len;
     const uint8_t *schema = buf_take_sized(msg, &len);
     if (msg->bad || tablet->cap_files > 1u << 16)
-        return refuse(err);
+        return fail_malformed(err);
     tablet->files = arena_array(&in->arena, struct manifest_file, tablet->cap_files + 1);
     struct kv_schema *decoded;
     const uint8_t *copy = arena_memdup(&in->arena, schema, len);
@@ -165,7 +167,7 @@ static int close_file(struct task *task, struct tablets_in *in, struct err *err)
 {
     struct got_tablet *tablet = in->n_tablets ? &in->tablets[in->n_tablets - 1] : NULL;
     if (!in->incoming || !tablet || tablet->n_files == tablet->cap_files)
-        return refuse(err);
+        return fail_malformed(err);
     struct lsm_incoming *incoming = in->incoming;
     in->incoming = NULL;
     struct manifest_file *file = &tablet->files[tablet->n_files];
@@ -188,24 +190,24 @@ static int read_part(struct task *task, struct tablets_in *in, const struct rpc_
         buf_put(&in->state, part->payload, part->payload_len);
         return 0;
     case PART_TABLET:
-        return in->incoming ? refuse(err) : read_tablet(in, &msg, err);
+        return in->incoming ? fail_malformed(err) : read_tablet(in, &msg, err);
     case PART_FILE:
         in->run = buf_take_le64(&msg);
         in->stamp = buf_reader_left(&msg) ? buf_take_le64(&msg) : 0;
         if (in->incoming || msg.bad)
-            return refuse(err);
+            return fail_malformed(err);
         return lsm_incoming_open(task, in->node, &in->incoming, err);
     case PART_DATA:
         if (!in->incoming)
-            return refuse(err);
+            return fail_malformed(err);
         return lsm_incoming_write(task, in->incoming, part->payload, part->payload_len, err);
     case PART_CLOSE:
         return close_file(task, in, err);
     case PART_END:
         in->ended = !in->incoming && in->n_tablets == in->cap_tablets;
-        return in->ended ? 0 : refuse(err);
+        return in->ended ? 0 : fail_malformed(err);
     default:
-        return refuse(err);
+        return fail_malformed(err);
     }
 }
 
@@ -218,7 +220,7 @@ int tablets_in_receive(struct task *task, struct tablets_in *in, struct rpc_stre
         struct rpc_in part;
         rc = rpc_stream_recv(task, stream, &result, &part, err);
         if (!rc && result == RPC_END)
-            rc = refuse(err);
+            rc = fail_malformed(err);
         if (!rc)
             rc = read_part(task, in, &part, err);
         if (!rc && atomic_load(in->stopping))

@@ -1,16 +1,18 @@
-/* tablet_stream.h: whole tablets from one node to another, as elements of a stream. Snapshots of
- * groups (group_snapshot.c) and copies of single tablets (group_repair.c) are made of them.
+/* tablet_stream.h: sends whole tablets from one node to another over an RPC stream. Raft snapshots
+ * (group_snapshot.c) and tablet repair (group_repair.c) both use this format.
  *
- *     elements  u8 kind, then:
- *       STATE  -                     payload: checkpoint bytes, in pieces (snapshots alone)
+ *     Each stream element starts with a u8 kind, followed by:
+ *       STATE  -                     payload: a piece of the checkpoint (Raft snapshots only)
  *       TABLET u64 storage | u16 shard | u64 flushed | u32 files | sized schema (kv_schema_encode)
- *       FILE   u64 run [| u64 stamp] a file of the last tablet begins; stamp: lsm_ingest.h, level 9
- *       DATA   -                     payload: its next bytes
- *       CLOSE  -                     it is complete
- *       END    -
+ *       FILE   u64 run [| u64 stamp] starts a file of the last TABLET
+ *       DATA   -                     payload: the next bytes of the file
+ *       CLOSE  -                     ends the file
+ *       END    -                     ends the stream
  *
- * Who sends reads every file whole and checks its sums first: nobody gets what its owner could not
- * read himself. Who receives checks again what has reached his disk.
+ * `stamp` is the commit timestamp of an ingested file (lsm_ingest.h) and needs cluster version 9.
+ *
+ * The sender reads each file completely and verifies its checksums before sending it, so corruption
+ * does not propagate. The receiver verifies the file again after writing it to disk.
  */
 #ifndef CAIRN_STORAGE_TABLET_TABLET_STREAM_H
 #define CAIRN_STORAGE_TABLET_TABLET_STREAM_H
@@ -30,15 +32,18 @@ struct sent_tablet {
     struct lsm_snapshot *files;
 };
 
-/* Everything up to `flushed` must be in its files. Does not wait. */
+/* Pins the tablet's current files for sending. All log entries up to the index `flushed` must
+ * already be in these files. Does not yield. Release the files with tablet_unpin. */
 void tablet_pin(struct lsm *lsm, uint64_t flushed, struct sent_tablet *out);
 void tablet_unpin(struct sent_tablet *tablet);
+/* Sends the encoded checkpoint of a Raft snapshot as STATE elements. */
 int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct buf *state,
                       struct err *err) MUST_CHECK;
-/* At the store's rate for copies; ends when it closes. */
+/* Sends a pinned tablet and its files, throttled to the store's rate limit for replica copies.
+ * Fails if the store shuts down. */
 int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_tablet *tablet,
                 struct store *store, struct err *err) MUST_CHECK;
-/* This was all. */
+/* Sends the END element, which tells the receiver that the stream is complete. */
 int tablet_send_end(struct task *task, struct rpc_stream *stream, struct err *err) MUST_CHECK;
 
 struct got_tablet {
@@ -57,18 +62,19 @@ struct tablets_in {
     struct got_tablet *tablets;
     uint32_t n_tablets, cap_tablets;
     struct lsm_incoming *incoming;
-    uint64_t run;   /* of the file that is coming in */
-    hlc_time stamp; /* likewise; 0: none */
+    uint64_t run;   /* The sorted run that the file being received belongs to. */
+    hlc_time stamp; /* The ingestion timestamp of the file being received, or 0 if it has none. */
     bool ended;
 };
 
 void tablets_in_init(struct tablets_in *in, struct lsm_node *node, const _Atomic bool *stopping);
-/* How many will come. */
+/* Sets the number of tablets that the stream must contain. */
 void tablets_in_expect(struct tablets_in *in, uint32_t n_tablets);
-/* Until END; files are durable and verified then. */
+/* Receives stream elements up to END. On success, all received files are durable and verified. */
 int tablets_in_receive(struct task *task, struct tablets_in *in, struct rpc_stream *stream,
                        struct err *err) MUST_CHECK;
-/* taken: the files belong to tablets now; else they are removed. */
+/* Frees the receiver. Pass taken = true if tablets now own the received files. Otherwise the files
+ * are deleted. */
 void tablets_in_done(struct task *task, struct tablets_in *in, bool taken);
 
 #endif
