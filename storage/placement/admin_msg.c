@@ -1,3 +1,4 @@
+/* admin_msg.c: encodes and decodes administrative commands and their responses. */
 #include "storage/placement/admin_msg.h"
 
 enum { ORDER_VERSION = 1 };

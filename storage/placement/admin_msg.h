@@ -1,13 +1,14 @@
-/* admin_msg.h: an order on its way to the steward (STORE_METHOD_ORDER), and the answer.
+/* admin_msg.h: the wire format of an administrative command to the placement controller
+ * (STORE_METHOD_ORDER) and of its response.
  *
- *     order    u8 version = 1 | u8 verb | u8 dry run | u32 node | u64 nonce
- *              sized rpc, sql, http address | sized address dialled | [u64 sequence number]
- *     answer   u32 node | u8 changed | u8 done | sized text | [u64 expected sequence number]
- *              payload, to JOIN: the roster that has the node (store_dir.h); to EXPLAIN: JSON
+ *     command   u8 version = 1 | u8 verb | u8 dry run | u32 node | u64 nonce |
+ *               sized rpc, sql, http address | sized dialed address | [u64 sequence number]
+ *     response  u32 node | u8 changed | u8 done | sized text | [u64 expected sequence number]
+ *               payload for JOIN: the membership record that includes the node (store_dir.h)
+ *               payload for EXPLAIN: JSON
  *
- * Older programs neither send nor read the fields in brackets.
- *
- * Fails: PROTOCOL_VIOLATION for anything else.
+ * Older releases neither send nor read the fields in brackets. The decoders fail with
+ * protocol_violation (08P01) on malformed input.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_ADMIN_MSG_H
 #define CAIRN_STORAGE_PLACEMENT_ADMIN_MSG_H

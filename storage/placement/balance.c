@@ -1,3 +1,5 @@
+/* balance.c: the rebalancing rules for replicas and leaders. The rule numbers refer to balance.h.
+ */
 #include "storage/placement/balance.h"
 
 #include <assert.h>
@@ -5,9 +7,14 @@
 #include <string.h>
 
 #define SKEW_MAX 1.1
-enum { GAIN_PER_MEAN = 20, ROOM_PER_BYTE = 2, LEADS_PERCENT_MAX = 120 /* of the mean */ };
+enum {
+    GAIN_PER_MEAN = 20,
+    ROOM_PER_BYTE = 2,
+    LEADS_PERCENT_MAX =
+        120 /* The most leaderships that a node should need to have, as a percentage of the mean. */
+};
 
-struct scales {
+struct cluster_load {
     const struct balance_view *view;
     struct balance_share of[NODE_SET_MAX + 1];
 };
@@ -24,7 +31,7 @@ void balance_count(const struct balance_view *view, struct balance_share *shares
     }
 }
 
-static uint32_t find_heaviest(const struct scales *s, uint64_t *mean)
+static uint32_t find_heaviest(const struct cluster_load *s, uint64_t *mean)
 {
     uint32_t heaviest = node_set_next(s->view->nodes, 0), n = 0;
     uint64_t sum = 0;
@@ -38,15 +45,16 @@ static uint32_t find_heaviest(const struct scales *s, uint64_t *mean)
 
 double balance_skew(const struct balance_view *view)
 {
-    struct scales s = {.view = view};
+    struct cluster_load s = {.view = view};
     uint64_t mean;
     balance_count(view, s.of);
     uint32_t heaviest = find_heaviest(&s, &mean);
     return mean ? (double)s.of[heaviest].bytes / (double)mean : 1;
 }
 
-/* By copies, then by bytes. 0: there is none. */
-static uint32_t find_emptiest(const struct scales *s, node_set among)
+/* Returns the node in `among` with the fewest replicas, breaking ties by fewest bytes. Returns 0 if
+ * the set is empty. */
+static uint32_t find_emptiest(const struct cluster_load *s, node_set among)
 {
     uint32_t best = node_set_next(among, 0);
     for (uint32_t node = best; (node = node_set_next(among, node));)
@@ -56,17 +64,17 @@ static uint32_t find_emptiest(const struct scales *s, node_set among)
     return best;
 }
 
-static node_set find_takers(const struct balance_view *view)
+static node_set find_replica_targets(const struct balance_view *view)
 {
     return view->nodes & ~view->full;
 }
 
 static node_set find_leaders(const struct balance_view *view)
 {
-    return find_takers(view) & ~view->slow;
+    return find_replica_targets(view) & ~view->slow;
 }
 
-static bool may_go(const struct balance_group *g, uint32_t from, uint32_t to)
+static bool may_move(const struct balance_group *g, uint32_t from, uint32_t to)
 {
     return node_set_has(g->holders, from) && !node_set_has(g->holders, to);
 }
@@ -76,23 +84,24 @@ static bool has_room(const struct balance_view *view, const struct balance_group
     return !node_set_has(view->full, to) && view->free_bytes[to] / ROOM_PER_BYTE >= g->bytes;
 }
 
-/* ---- 1, 2 ---- */
+/* ---- rules 1 and 2: slow disks and new groups ---- */
 
-/* Who leads the fewest. 0: none of them may lead. */
-static uint32_t find_heir(const struct scales *s, node_set holders)
+/* Returns the node in `holders` that is eligible to lead and leads the fewest groups, or 0 if none
+ * is eligible. */
+static uint32_t find_transfer_target(const struct cluster_load *s, node_set holders)
 {
     node_set fit = holders & find_leaders(s->view);
-    uint32_t heir = node_set_next(fit, 0);
-    for (uint32_t node = heir; (node = node_set_next(fit, node));)
-        heir = s->of[node].leads < s->of[heir].leads ? node : heir;
-    return heir;
+    uint32_t target = node_set_next(fit, 0);
+    for (uint32_t node = target; (node = node_set_next(fit, node));)
+        target = s->of[node].leads < s->of[target].leads ? node : target;
+    return target;
 }
 
-static bool relieve(const struct scales *s, struct balance_step *step)
+static bool relieve_slow_disk(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
     for (uint32_t i = 0; i < v->n_groups; i++) {
-        uint32_t from = v->groups[i].leader, to = find_heir(s, v->groups[i].holders);
+        uint32_t from = v->groups[i].leader, to = find_transfer_target(s, v->groups[i].holders);
         if (!to || !node_set_has(v->slow, from))
             continue;
         *step = (struct balance_step){BALANCE_RELIEVE, i + 1, from, to};
@@ -104,22 +113,24 @@ static bool relieve(const struct scales *s, struct balance_step *step)
     return false;
 }
 
-/* Groups never become fewer. Where nodes have, five groups on four would make one lead two. */
+/* Returns whether the groups can be divided among the nodes with no node leading far more than the
+ * mean. Groups are never removed, so after nodes have left there can be, for example, five groups
+ * on four nodes. One node would then have to lead two. */
 static bool can_lead_evenly(uint32_t n_groups, uint32_t n_nodes)
 {
     uint32_t most = (n_groups + n_nodes - 1) / n_nodes;
     return n_groups >= n_nodes && 100 * most * n_nodes <= LEADS_PERCENT_MAX * n_groups;
 }
 
-static bool add_group(const struct scales *s, struct balance_step *step)
+static bool add_group(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
     node_set holders = 0;
-    if (node_set_count(find_takers(v)) < PLACE_REPLICAS ||
+    if (node_set_count(find_replica_targets(v)) < PLACE_REPLICAS ||
         can_lead_evenly(v->n_groups - 1, node_set_count(v->nodes)))
         return false;
     for (uint32_t i = 0; i < PLACE_REPLICAS; i++)
-        holders |= node_set_of(find_emptiest(s, find_takers(v) & ~holders));
+        holders |= node_set_of(find_emptiest(s, find_replica_targets(v) & ~holders));
     *step =
         (struct balance_step){.kind = BALANCE_ADD, .group = v->n_groups + 1, .holders = holders};
     snprintf(step->text, sizeof step->text, "a new group %u: %u nodes share %u data groups",
@@ -127,18 +138,22 @@ static bool add_group(const struct scales *s, struct balance_step *step)
     return true;
 }
 
-/* ---- 3, 4 ---- */
+/* ---- rules 3 and 4: moving replicas ---- */
 
-/* By how much the heavier of the two gets lighter when `from` gives so many bytes. */
-static int64_t gain_of(const struct scales *s, uint32_t from, uint32_t to, int64_t bytes)
+/* Returns how much the larger of the two nodes' data sizes shrinks if `bytes` bytes move from
+ * `from` to `to`. */
+static int64_t gain_of(const struct cluster_load *s, uint32_t from, uint32_t to, int64_t bytes)
 {
     int64_t giver = (int64_t)s->of[from].bytes, taker = (int64_t)s->of[to].bytes;
     return (giver > taker ? giver : taker) -
            (giver - bytes > taker + bytes ? giver - bytes : taker + bytes);
 }
 
-/* From who has the most. Rather not a copy that leads: that takes a step more. */
-static bool find_copy(const struct scales *s, uint32_t to, struct balance_step *step)
+/* Looks for a replica to move to the node `to`, and returns whether it found one. It prefers the
+ * source node with the most replicas, and then a replica that is not the leader, because moving a
+ * leader takes an extra step. */
+static bool find_replica_to_move(const struct cluster_load *s, uint32_t to,
+                                 struct balance_step *step)
 {
     const struct balance_view *v = s->view;
     uint32_t best_rank = 0;
@@ -148,7 +163,7 @@ static bool find_copy(const struct scales *s, uint32_t to, struct balance_step *
         for (uint32_t from = 0; (from = node_set_next(g->holders, from));) {
             uint32_t rank = 2 * s->of[from].copies + (g->leader != from);
             int64_t gain = gain_of(s, from, to, (int64_t)g->bytes);
-            if (!may_go(g, from, to) || !has_room(v, g, to) ||
+            if (!may_move(g, from, to) || !has_room(v, g, to) ||
                 s->of[from].copies < s->of[to].copies + 2 || rank < best_rank ||
                 (rank == best_rank && gain <= best_gain))
                 continue;
@@ -164,23 +179,25 @@ static bool find_copy(const struct scales *s, uint32_t to, struct balance_step *
     return best_rank != 0;
 }
 
-static bool even_copies(const struct scales *s, struct balance_step *step)
+static bool balance_replicas(const struct cluster_load *s, struct balance_step *step)
 {
-    node_set takers = find_takers(s->view);
+    node_set takers = find_replica_targets(s->view);
     for (uint32_t to; (to = find_emptiest(s, takers)); takers &= ~node_set_of(to))
-        if (find_copy(s, to, step))
+        if (find_replica_to_move(s, to, step))
             return true;
     return false;
 }
 
-/* Group i + 1 goes; alone if the numbers of copies stay as even, else for another. */
-static void weigh_exchanges(const struct scales *s, uint32_t i, uint32_t from, uint32_t to,
+/* Evaluates moving the replica of group i + 1 from `from` to `to`, and updates *step if that beats
+ * *best_gain. The replica may move alone if the replica counts stay equally even. Otherwise it is
+ * swapped with a replica of another group. */
+static void weigh_exchanges(const struct cluster_load *s, uint32_t i, uint32_t from, uint32_t to,
                             int64_t *best_gain, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
     for (uint32_t k = 0; k < v->n_groups; k++) {
         const struct balance_group *back = &v->groups[k];
-        if (k ? !may_go(back, to, from) || back->has_moved || !has_room(v, back, from)
+        if (k ? !may_move(back, to, from) || back->has_moved || !has_room(v, back, from)
               : s->of[from].copies <= s->of[to].copies)
             continue;
         int64_t gain =
@@ -192,7 +209,7 @@ static void weigh_exchanges(const struct scales *s, uint32_t i, uint32_t from, u
     }
 }
 
-static bool even_bytes(const struct scales *s, struct balance_step *step)
+static bool balance_bytes(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
     uint64_t mean;
@@ -203,8 +220,8 @@ static bool even_bytes(const struct scales *s, struct balance_step *step)
         return false;
     gain = gain > BALANCE_GAIN_BYTES_MIN ? gain : BALANCE_GAIN_BYTES_MIN;
     for (uint32_t i = 1; i < v->n_groups; i++)
-        for (uint32_t to = 0; (to = node_set_next(find_takers(v), to));)
-            if (may_go(&v->groups[i], from, to) && !v->groups[i].has_moved &&
+        for (uint32_t to = 0; (to = node_set_next(find_replica_targets(v), to));)
+            if (may_move(&v->groups[i], from, to) && !v->groups[i].has_moved &&
                 has_room(v, &v->groups[i], to))
                 weigh_exchanges(s, i, from, to, &gain, step);
     if (!step->kind)
@@ -217,12 +234,14 @@ static bool even_bytes(const struct scales *s, struct balance_step *step)
     return true;
 }
 
-/* A leader whose copy has to go would end the transactions there in the end; advice never does. */
-static bool lead_goes_first(const struct scales *s, uint32_t group, uint32_t from,
-                            struct balance_step *step)
+/* If the replica that is to move is the leader, replaces the step with a leadership transfer and
+ * returns true. Removing a leader's replica eventually forces a transfer that aborts transactions,
+ * whereas a transfer requested by the balancer never does. */
+static bool transfer_leadership_first(const struct cluster_load *s, uint32_t group, uint32_t from,
+                                      struct balance_step *step)
 {
     const struct balance_group *g = &s->view->groups[group - 1];
-    uint32_t to = find_heir(s, g->holders & ~node_set_of(from));
+    uint32_t to = find_transfer_target(s, g->holders & ~node_set_of(from));
     if (g->leader != from || !to)
         return false;
     *step = (struct balance_step){BALANCE_LEAD, group, from, to};
@@ -231,18 +250,20 @@ static bool lead_goes_first(const struct scales *s, uint32_t group, uint32_t fro
     return true;
 }
 
-/* ---- 5 ---- */
+/* ---- rule 5: moving leaderships ---- */
 
-/* Breadth first from the node along "could hand a lead to", to one that leads two fewer. Returns
- * the length of the way, and its last hand-over; 0: there is none. */
-static uint32_t find_way(const struct scales *s, const node_set *heirs, uint32_t start,
-                         uint32_t *from, uint32_t *to)
+/* Searches breadth-first for a chain of leadership transfers from the node `start` to a node that
+ * leads at least two fewer groups. successors[n] is the set of nodes to which node n could transfer
+ * a leadership. Returns the length of the chain and stores its last transfer in *from and *to.
+ * Returns 0 if there is no such chain. */
+static uint32_t find_transfer_chain(const struct cluster_load *s, const node_set *successors,
+                                    uint32_t start, uint32_t *from, uint32_t *to)
 {
     node_set seen = node_set_of(start), edge = seen;
     for (uint32_t length = 1; edge; length++) {
         node_set next = 0;
-        for (*from = 0; (*from = node_set_next(edge, *from)); next |= heirs[*from])
-            for (*to = 0; (*to = node_set_next(heirs[*from] & ~seen, *to));)
+        for (*from = 0; (*from = node_set_next(edge, *from)); next |= successors[*from])
+            for (*to = 0; (*to = node_set_next(successors[*from] & ~seen, *to));)
                 if (s->of[*to].leads + 2 <= s->of[start].leads)
                     return length;
         edge = next & ~seen;
@@ -251,16 +272,17 @@ static uint32_t find_way(const struct scales *s, const node_set *heirs, uint32_t
     return 0;
 }
 
-/* The last hand-over of the shortest way: nobody leads more meanwhile than he will in the end. */
-static bool even_leads(const struct scales *s, struct balance_step *step)
+/* Chooses the last transfer of the shortest chain that evens out the leaderships. Working from the
+ * end ensures that no node temporarily leads more groups than it will afterwards. */
+static bool balance_leaders(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
-    node_set heirs[NODE_SET_MAX + 1] = {0};
+    node_set successors[NODE_SET_MAX + 1] = {0};
     uint32_t shortest = UINT32_MAX, busiest = 0;
     for (uint32_t i = 1; i < v->n_groups; i++)
-        heirs[v->groups[i].leader] |= v->groups[i].holders & find_leaders(v);
+        successors[v->groups[i].leader] |= v->groups[i].holders & find_leaders(v);
     for (uint32_t node = 0; (node = node_set_next(v->nodes, node));) {
-        uint32_t from, to, length = find_way(s, heirs, node, &from, &to);
+        uint32_t from, to, length = find_transfer_chain(s, successors, node, &from, &to);
         if (!length || length >= shortest)
             continue;
         shortest = length;
@@ -282,9 +304,9 @@ static bool even_leads(const struct scales *s, struct balance_step *step)
     return busiest != 0;
 }
 
-/* ---- all ---- */
+/* ---- choosing and applying a step ---- */
 
-static void say_why_not(const struct scales *s, struct balance_step *step)
+static void explain_no_step(const struct cluster_load *s, struct balance_step *step)
 {
     double skew = balance_skew(s->view);
     uint64_t mean;
@@ -305,24 +327,24 @@ static void say_why_not(const struct scales *s, struct balance_step *step)
 
 void balance_next(const struct balance_view *view, struct balance_step *step)
 {
-    struct scales s = {.view = view};
+    struct cluster_load s = {.view = view};
     *step = (struct balance_step){0};
     balance_count(view, s.of);
-    if (relieve(&s, step) || !view->is_calm)
+    if (relieve_slow_disk(&s, step) || !view->is_calm)
         return;
     assert(!s.of[0].leads);
-    if (!add_group(&s, step) && !even_copies(&s, step) && !even_bytes(&s, step) &&
-        !even_leads(&s, step))
-        say_why_not(&s, step);
-    if (step->kind == BALANCE_COPY && !lead_goes_first(&s, step->group, step->from, step) &&
-        step->back)
-        lead_goes_first(&s, step->back, step->to, step);
+    if (!add_group(&s, step) && !balance_replicas(&s, step) && !balance_bytes(&s, step) &&
+        !balance_leaders(&s, step))
+        explain_no_step(&s, step);
+    if (step->kind == BALANCE_COPY &&
+        !transfer_leadership_first(&s, step->group, step->from, step) && step->back)
+        transfer_leadership_first(&s, step->back, step->to, step);
 }
 
-static void move_copy(struct balance_view *view, struct balance_group *g, uint32_t from,
-                      uint32_t to)
+static void move_replica(struct balance_view *view, struct balance_group *g, uint32_t from,
+                         uint32_t to)
 {
-    assert(may_go(g, from, to) && has_room(view, g, to));
+    assert(may_move(g, from, to) && has_room(view, g, to));
     view->free_bytes[from] += g->bytes;
     view->free_bytes[to] -= g->bytes;
     g->holders ^= node_set_of(from) | node_set_of(to);
@@ -338,9 +360,9 @@ void balance_apply(struct balance_view *view, const struct balance_step *step)
         *g = (struct balance_group){step->holders, node_set_next(step->holders, 0)};
         view->n_groups++;
     } else if (step->kind == BALANCE_COPY) {
-        move_copy(view, g, step->from, step->to);
+        move_replica(view, g, step->from, step->to);
         if (step->back)
-            move_copy(view, &view->groups[step->back - 1], step->to, step->from);
+            move_replica(view, &view->groups[step->back - 1], step->to, step->from);
     } else {
         g->leader = step->to;
     }

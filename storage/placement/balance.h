@@ -1,28 +1,34 @@
-/* balance.h: the next step towards even shares of copies and leaders. Pure: a view of the cluster
- * goes in, one step and its reason come out; or why there is none.
+/* balance.h: chooses the next step toward an even distribution of replicas and leaders. The
+ * functions do no I/O. They take a view of the cluster and return one step with its reason, or the
+ * reason why there is none.
  *
- * In this order, each only when those before it have nothing to do:
+ * The rules are tried in this order, and the first that applies is used:
  *
- *     1  the lead of any group away from a node whose disk is slow
- *     2  a new data group, until there are as many as nodes, and none need lead 1.2 times the mean
- *     3  a copy from a node to one that has two fewer
- *     4  a copy, or two in exchange, where a node holds over 1.1 times the mean of bytes
- *     5  the lead of a data group, until no node could lead two fewer than another
+ * 1. Move the leadership of any Raft group away from a node whose disk is slow.
+ * 2. Add a data group, until there are at least as many groups as nodes and no node has to lead
+ *    more than 1.2 times the mean.
+ * 3. Move a replica from a node to one that has at least two fewer replicas.
+ * 4. Move a replica, or swap two, if a node stores more than 1.1 times the mean number of bytes.
+ * 5. Move the leadership of a data group, until no transfer can reduce a difference of two
+ *    leaderships between nodes.
  *
- * A copy that leads gives that up first, as a step of its own.
+ * If the replica to be moved is the leader, its leadership is transferred first, as a separate
+ * step.
  *
- * With as many groups as nodes, 3 leaves each node with three copies; then there is a way to let
- * each lead one (Hall's theorem), and 5 finds it, through other nodes if need be. Group 1 is small
- * and stays where it is.
+ * With as many groups as nodes, rule 3 leaves three replicas on each node. By Hall's theorem, each
+ * node can then lead exactly one group. Rule 5 finds that assignment, if necessary by a chain of
+ * transfers through other nodes. The system group is small and is not moved.
  *
- * Invariants
- * 1. It never oscillates: by an unchanged view each step lowers the first of these that it changes,
- *    and none before: leads on slow nodes, groups missing, the sums of squares of copies, of bytes,
- *    of leads, the length of the shortest way that lowers the last.
- *    A lead given up for a copy is followed by a copy.
- * 2. Bytes move only for a twentieth of the mean and BALANCE_GAIN_BYTES_MIN, which noise is not.
- * 3. Every group keeps three copies, on nodes that share; none goes to a disk that has not twice
- *    its bytes free.
+ * Invariants:
+ * 1. Balancing never oscillates. If nothing else changes, each step lowers this tuple
+ *    lexicographically: the leaderships on slow nodes, the missing groups, the sums of squares of
+ *    the nodes' replicas, bytes and leaderships, and the length of the shortest chain of transfers
+ *    that lowers the last sum. A transfer that prepares a replica move is followed by a replica
+ *    move.
+ * 2. A replica is moved for its size only if the gain is at least one twentieth of the mean and at
+ *    least BALANCE_GAIN_BYTES_MIN, so that noise causes no moves.
+ * 3. Every group keeps three replicas on eligible nodes. A replica is moved only to a disk with
+ *    free space for twice its size.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_BALANCE_H
 #define CAIRN_STORAGE_PLACEMENT_BALANCE_H
@@ -33,18 +39,22 @@ enum { BALANCE_GAIN_BYTES_MIN = 32 << 20, BALANCE_TEXT_MAX = 200 };
 
 struct balance_group {
     node_set holders;
-    uint32_t leader; /* 0: not known */
+    uint32_t leader; /* The leader's node ID, or 0 if it is unknown. */
     uint64_t bytes;
-    bool has_moved; /* lately: not again for its bytes */
+    /* Whether a replica moved recently. The group is then not moved again because of its size. */
+    bool has_moved;
 };
 
 struct balance_view {
-    node_set nodes;      /* that share: up, and not going */
-    node_set slow, full; /* their disks */
-    bool is_calm;        /* all holders are among the nodes, and all is in place; else only 1 */
-    uint64_t free_bytes[NODE_SET_MAX + 1]; /* by node */
+    node_set nodes; /* The eligible nodes, which are up and are not being drained or removed. */
+    node_set slow, full; /* The nodes whose disk is slow, and those whose disk is full. */
+    /* Whether all replicas are on eligible nodes and no move is in progress. If not, the only
+     * possible step is to move leadership off a slow disk. */
+    bool is_calm;
+    uint64_t free_bytes[NODE_SET_MAX + 1]; /* The free disk space, indexed by node ID. */
     uint32_t n_groups;
-    struct balance_group groups[1 + PLACE_DATA_GROUPS_MAX]; /* of group i + 1 */
+    /* Element i describes the group with ID i + 1. */
+    struct balance_group groups[1 + PLACE_DATA_GROUPS_MAX];
 };
 
 enum balance_kind { BALANCE_NONE, BALANCE_RELIEVE, BALANCE_ADD, BALANCE_COPY, BALANCE_LEAD };
@@ -52,23 +62,26 @@ enum balance_kind { BALANCE_NONE, BALANCE_RELIEVE, BALANCE_ADD, BALANCE_COPY, BA
 struct balance_step {
     enum balance_kind kind;
     uint32_t group, from, to;
-    uint32_t back;    /* COPY: the group that goes the other way; 0: none */
-    node_set holders; /* ADD */
+    /* For BALANCE_COPY, the group whose replica moves in the opposite direction, or 0. */
+    uint32_t back;
+    node_set holders; /* For BALANCE_ADD, the nodes that get the replicas of the new group. */
     char text[BALANCE_TEXT_MAX];
 };
 
-/* Of the data groups. */
+/* A node's share of the data groups: its replicas, its leaderships and its bytes. */
 struct balance_share {
     uint32_t copies, leads;
     uint64_t bytes;
 };
 
+/* Chooses the next step. If there is none, step->kind is BALANCE_NONE and step->text says why. */
 void balance_next(const struct balance_view *view, struct balance_step *step);
-/* The view as it will be after the step. */
+/* Updates the view to what it will be after the step has completed. */
 void balance_apply(struct balance_view *view, const struct balance_step *step);
-/* shares: [NODE_SET_MAX + 1], by node. */
+/* Computes each node's share. `shares` is indexed by node ID and must have NODE_SET_MAX + 1
+ * elements. */
 void balance_count(const struct balance_view *view, struct balance_share *shares);
-/* The most bytes on a node, over the mean; 1 where there are none. */
+/* Returns the largest number of bytes on a node divided by the mean, or 1 if there is no data. */
 double balance_skew(const struct balance_view *view);
 
 #endif

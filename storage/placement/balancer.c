@@ -1,3 +1,4 @@
+/* balancer.c: collects node statistics and schedules rebalancing steps. */
 #include "storage/placement/balancer.h"
 
 #include <stdatomic.h>
@@ -10,45 +11,54 @@
 #include "storage/placement/node_stats.h"
 
 enum {
-    SURVEY_MS = 500,  /* for an answer */
-    ADVICE_MS = 2000, /* for one that comes after a lull and a transfer */
+    STATS_TIMEOUT_MS = 500, /* The timeout of a request for statistics. */
+    /* The timeout of a request that includes a pause and a leadership transfer. */
+    TRANSFER_TIMEOUT_MS = 2000,
     SLOW_SYNC_MS = 20,
     SLOW_PER_MEDIAN = 8,
-    SLOW_SURVEYS = 3,
+    SLOW_POLLS = 3,
     SLOW_DELAYS = 10,
     MOVED_DELAYS = 20,
-    ADVICE_PER_DELAY = 16, /* so often at first */
+    /* The base retry interval of a transfer is rebalance_delay divided by this. */
+    TRANSFERS_PER_DELAY = 16,
     DOUBLINGS_MAX = 8,
-    TRIES_IN_A_LULL = 2, /* then the lull is long; from a slow disk the lead goes anyway */
+    /* After this many attempts, a transfer uses the long pause, or is forced if the leader's disk
+     * is slow. */
+    GENTLE_ATTEMPTS = 2,
     SHORT_LULL_MS = 40,
     LONG_LULL_MS = 250,
-    SMOOTHING = 16, /* surveys: compactions come and go */
+    /* Group sizes are averaged over about this many polls, because compactions make them fluctuate.
+     */
+    SMOOTHING = 16,
     PLAN_STEPS_MAX = 200,
 };
 #define MS UINT64_C(1000000)
 
 struct node_watch {
-    uint64_t syncs, sync_ns; /* as told last */
-    uint64_t mean_sync_ns;   /* between the last two surveys with any; 0: not known */
+    uint64_t syncs, sync_ns; /* The node's last reported count and total duration of WAL syncs. */
+    /* The mean sync time in the last polling interval that had any syncs, or 0 if unknown. */
+    uint64_t mean_sync_ns;
     uint64_t free_bytes;
-    bool has_synced; /* since the survey before */
-    uint32_t slow_surveys;
+    bool has_synced; /* Whether the node has synced its WAL since the previous poll. */
+    uint32_t slow_polls;
     mono_ns slow_until;
 };
 
 struct group_watch {
-    uint32_t leader; /* 0: nobody said so in the last survey */
+    /* The node that reported being the leader in the last poll, or 0 if none did. */
+    uint32_t leader;
     uint64_t bytes;
-    mono_ns moved_at, advised_at; /* 0: never */
-    uint32_t advices;             /* in a row */
+    /* When a replica was last moved and a leadership transfer last requested, or 0 for never. */
+    mono_ns moved_at, advised_at;
+    uint32_t transfer_requests; /* The number of consecutive leadership transfer requests. */
 };
 
 struct watch {
-    node_set nodes;      /* that were to share, at the last look */
-    mono_ns nodes_since; /* 0: nothing was seen yet */
+    node_set nodes;      /* The nodes that were eligible for replicas at the last check. */
+    mono_ns nodes_since; /* When `nodes` last changed, or 0 before the first check. */
     bool is_at_rest;
     struct node_watch of_node[NODE_SET_MAX + 1];
-    struct group_watch of_group[2 + PLACE_DATA_GROUPS_MAX]; /* by id */
+    struct group_watch of_group[2 + PLACE_DATA_GROUPS_MAX]; /* Indexed by group ID. */
 };
 
 struct balancer {
@@ -105,7 +115,7 @@ static uint64_t delay_ns(const struct balancer *b)
     return ms < 0 ? 0 : (uint64_t)ms * MS;
 }
 
-/* ---- surveys ---- */
+/* ---- collecting statistics ---- */
 
 static void note_disk(struct node_watch *w, const struct survey_answer *answer)
 {
@@ -117,14 +127,16 @@ static void note_disk(struct node_watch *w, const struct survey_answer *answer)
     w->sync_ns = answer->sync_ns;
 }
 
-/* leaders: by group, who says that he leads it; may be NULL. */
-static void ask(struct task *task, struct balancer *b, uint32_t node,
-                const struct survey_advice *advice, uint8_t *leaders)
+/* Sends a statistics request, which may include a leadership transfer, to one node. If `leaders` is
+ * not NULL, the response is recorded, and leaders[g] is set to the node for each group g that it
+ * leads. */
+static void poll_node(struct task *task, struct balancer *b, uint32_t node,
+                      const struct survey_advice *advice, uint8_t *leaders)
 {
     struct buf msg = {0};
     struct rpc_reply reply;
     struct survey_answer answer;
-    struct err ignored; /* its groups have no known leader then */
+    struct err ignored; /* If the request fails, the node's groups simply have no known leader. */
     bool counts = leaders && rpc_version_of(b->rpc, node).level >= SURVEY_REQUESTS_LEVEL;
     uint32_t group;
     uint64_t bytes, table, requests;
@@ -134,7 +146,8 @@ static void ask(struct task *task, struct balancer *b, uint32_t node,
                             .cls = RPC_STATEMENT,
                             .msg = msg.data,
                             .msg_len = msg.len,
-                            .timeout_ns = (advice->group ? ADVICE_MS : SURVEY_MS) * MS};
+                            .timeout_ns =
+                                (advice->group ? TRANSFER_TIMEOUT_MS : STATS_TIMEOUT_MS) * MS};
     int rc = rpc_call(task, b->rpc, &call, &reply, &ignored);
     buf_done(&msg);
     if (rc)
@@ -153,7 +166,8 @@ static void ask(struct task *task, struct balancer *b, uint32_t node,
     rpc_reply_done(&reply);
 }
 
-/* Than the median of the others: than half of them at least. */
+/* Returns whether the node's syncs take more than SLOW_SYNC_MS and are SLOW_PER_MEDIAN times slower
+ * than the median of the other nodes, that is, than more than half of them. */
 static bool is_far_slower(const struct watch *seen, node_set nodes, uint32_t node)
 {
     uint64_t own_ns = seen->of_node[node].mean_sync_ns;
@@ -174,7 +188,7 @@ static node_set find_slow(const struct watch *seen, node_set nodes, mono_ns now)
     return slow;
 }
 
-static void judge_disks(struct task *task, struct balancer *b, node_set nodes)
+static void detect_slow_disks(struct task *task, struct balancer *b, node_set nodes)
 {
     mono_ns now = env_mono_ns(task->env);
     for (uint32_t node = 0; (node = node_set_next(nodes, node));) {
@@ -183,13 +197,13 @@ static void judge_disks(struct task *task, struct balancer *b, node_set nodes)
         if (!w->has_synced)
             continue;
         w->has_synced = false;
-        w->slow_surveys = is_far_slower(&b->seen, nodes, node) ? w->slow_surveys + 1 : 0;
-        if (w->slow_surveys < SLOW_SURVEYS || !node_set_is_majority(~slow, nodes))
+        w->slow_polls = is_far_slower(&b->seen, nodes, node) ? w->slow_polls + 1 : 0;
+        if (w->slow_polls < SLOW_POLLS || !node_set_is_majority(~slow, nodes))
             continue;
         if (now >= w->slow_until)
             log_event(task->env->log, LOG_WARN, "disk_slow", LOG_U64("peer", node),
                       LOG_U64("sync_ms", w->mean_sync_ns / MS));
-        w->slow_until = now + SLOW_DELAYS * delay_ns(b) + ADVICE_MS * MS;
+        w->slow_until = now + SLOW_DELAYS * delay_ns(b) + TRANSFER_TIMEOUT_MS * MS;
     }
 }
 
@@ -198,8 +212,9 @@ static uint64_t ns_or_never(int64_t ms)
     return ms < 0 ? HEAT_NEVER : (uint64_t)ms * MS;
 }
 
-/* Before the upgrade is finalised there may be nodes that do not count. */
-static void judge_tables(struct balancer *b, struct store *store)
+/* Ends a round of table load measurement. Until the upgrade is finalized, some nodes may not count
+ * requests, so the measurements are discarded. */
+static void classify_tables(struct balancer *b, struct store *store)
 {
     struct heat_limits limits = {atomic_load(&b->hot_per_second),
                                  ns_or_never(atomic_load(&b->delay_ms)),
@@ -219,16 +234,16 @@ void balancer_survey(struct task *task, struct balancer *b, struct store *store)
     for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
         if (!store_node_alive(store, node))
             continue;
-        ask(task, b, node, &(struct survey_advice){0}, leaders);
+        poll_node(task, b, node, &(struct survey_advice){0}, leaders);
         asked |= node_set_of(node);
     }
     for (uint32_t group = 1; group <= store_group_count(store); group++)
         b->seen.of_group[group].leader = leaders[group];
-    judge_disks(task, b, asked);
-    judge_tables(b, store);
+    detect_slow_disks(task, b, asked);
+    classify_tables(b, store);
 }
 
-/* ---- the view ---- */
+/* ---- building the view of the cluster ---- */
 
 static void fill_view(struct balancer *b, struct store *store, const struct roster_sight *sight)
 {
@@ -255,7 +270,8 @@ static void fill_view(struct balancer *b, struct store *store, const struct rost
     b->seen.nodes = v->nodes;
 }
 
-/* False, and why: the groups are not as the view has them, or more urgent things are due. */
+/* Returns whether every group has a known leader and all its replicas in place on eligible nodes.
+ * If not, rebalancing must wait, and `why` receives the reason. */
 static bool check_groups(const struct balance_view *v, const struct roster_sight *sight,
                          char why[BALANCE_TEXT_MAX])
 {
@@ -277,7 +293,8 @@ static bool check_groups(const struct balance_view *v, const struct roster_sight
     return true;
 }
 
-/* True: there is nothing to wait for either; `step` says why. */
+/* Returns whether rebalancing is disabled or not applicable to this cluster. If so, step->text
+ * gives the reason. */
 static bool is_off(const struct balancer *b, const struct store *store, struct balance_step *step)
 {
     const char *why = NULL;
@@ -293,7 +310,8 @@ static bool is_off(const struct balancer *b, const struct store *store, struct b
     return why != NULL;
 }
 
-static void look(struct balancer *b, const struct roster_sight *sight, struct balance_step *step)
+static void plan_step(struct balancer *b, const struct roster_sight *sight,
+                      struct balance_step *step)
 {
     char why[BALANCE_TEXT_MAX];
     b->view.is_calm = check_groups(&b->view, sight, why);
@@ -302,14 +320,15 @@ static void look(struct balancer *b, const struct roster_sight *sight, struct ba
         memcpy(step->text, why, sizeof why);
 }
 
-/* How long the step has yet to wait. */
+/* Returns how many nanoseconds remain until the step may be taken. */
 static uint64_t wait_ns(const struct balancer *b, const struct balance_step *step, mono_ns now)
 {
     const struct group_watch *w = &b->seen.of_group[step->group];
     mono_ns at = step->kind == BALANCE_RELIEVE ? 0 : b->seen.nodes_since + delay_ns(b);
-    if (w->advised_at && (step->kind == BALANCE_LEAD || w->advices > TRIES_IN_A_LULL)) {
-        uint32_t doublings = w->advices < DOUBLINGS_MAX ? w->advices : DOUBLINGS_MAX;
-        mono_ns again = w->advised_at + (delay_ns(b) << doublings) / ADVICE_PER_DELAY;
+    if (w->advised_at && (step->kind == BALANCE_LEAD || w->transfer_requests > GENTLE_ATTEMPTS)) {
+        uint32_t doublings =
+            w->transfer_requests < DOUBLINGS_MAX ? w->transfer_requests : DOUBLINGS_MAX;
+        mono_ns again = w->advised_at + (delay_ns(b) << doublings) / TRANSFERS_PER_DELAY;
         at = again > at ? again : at;
     }
     return at > now ? at - now : 0;
@@ -330,10 +349,11 @@ void balancer_choose(struct balancer *b, struct store *store, const struct roste
     b->seen.is_at_rest = is_off(b, store, step);
     if (b->seen.is_at_rest)
         return;
-    look(b, sight, step);
+    plan_step(b, sight, step);
     b->seen.is_at_rest =
         b->view.is_calm && !b->dir->identity.roster.n_closed && (!step->kind || moves_lead(step));
-    /* Between two rosters the steward has his turn: who counts comes first. */
+    /* Change the membership record only after the previous one has propagated. This gives the
+     * placement controller's changes to the voting nodes priority over rebalancing. */
     if (step->kind && (wait_ns(b, step, now) || (!moves_lead(step) && !sight->has_spread)))
         step->kind = BALANCE_NONE;
     if (step->kind == BALANCE_COPY)
@@ -341,20 +361,22 @@ void balancer_choose(struct balancer *b, struct store *store, const struct roste
     if (!moves_lead(step))
         return;
     struct group_watch *w = &b->seen.of_group[step->group];
-    w->advices =
-        now - w->advised_at > MOVED_DELAYS * delay_ns(b) + 2 * ADVICE_MS * MS ? 1 : w->advices + 1;
+    w->transfer_requests =
+        now - w->advised_at > MOVED_DELAYS * delay_ns(b) + 2 * TRANSFER_TIMEOUT_MS * MS
+            ? 1
+            : w->transfer_requests + 1;
     w->advised_at = now;
 }
 
 void balancer_advise(struct task *task, struct balancer *b, const struct balance_step *step)
 {
-    uint32_t tries = b->seen.of_group[step->group].advices;
-    struct survey_advice advice = {.group = step->group, .heir = step->to};
-    advice.anyway = step->kind == BALANCE_RELIEVE && tries > TRIES_IN_A_LULL;
+    uint32_t tries = b->seen.of_group[step->group].transfer_requests;
+    struct survey_advice advice = {.group = step->group, .target = step->to};
+    advice.anyway = step->kind == BALANCE_RELIEVE && tries > GENTLE_ATTEMPTS;
     advice.lull_ms =
-        step->kind == BALANCE_LEAD && tries <= TRIES_IN_A_LULL ? SHORT_LULL_MS : LONG_LULL_MS;
+        step->kind == BALANCE_LEAD && tries <= GENTLE_ATTEMPTS ? SHORT_LULL_MS : LONG_LULL_MS;
     log_event(task->env->log, LOG_INFO, "lead_advised", LOG_TEXT("reason", step->text));
-    ask(task, b, step->from, &advice, NULL);
+    poll_node(task, b, step->from, &advice, NULL);
 }
 
 bool balancer_is_at_rest(const struct balancer *b)
@@ -371,7 +393,7 @@ uint64_t balancer_room(const struct balancer *b)
     return n < PLACE_REPLICAS ? 0 : least / PLACE_REPLICAS * n;
 }
 
-/* ---- explaining; texts are of fixed words and numbers ---- */
+/* ---- JSON output (the texts contain only fixed words and numbers, so need no escaping) ---- */
 
 static void put_nodes(const struct balancer *b, node_set known, struct buf *out)
 {
@@ -389,7 +411,7 @@ static void put_nodes(const struct balancer *b, node_set known, struct buf *out)
     buf_put_text(out, "],");
 }
 
-/* Uses the view up. */
+/* Appends the planned steps as a JSON member. It simulates them on `view`, which it modifies. */
 static void put_steps(struct balance_view *view, struct balance_step step, struct buf *out)
 {
     buf_put_text(out, "\"steps\":[");
@@ -408,7 +430,7 @@ void balancer_explain(struct balancer *b, struct store *store, const struct rost
     fill_view(b, store, sight);
     bool off = is_off(b, store, &step);
     if (!off)
-        look(b, sight, &step);
+        plan_step(b, sight, &step);
     *out = (struct roster_outcome){.done = off || (b->view.is_calm && !step.kind)};
     uint64_t left_ms = step.kind ? wait_ns(b, &step, env_mono_ns(store_env(store))) / MS : 0;
     if (out->done && !off && b->dir->identity.roster.n_closed)

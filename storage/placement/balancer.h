@@ -1,13 +1,19 @@
-/* balancer.h: the steward's part that evens out: it surveys the nodes once a second, asks
- * balance.h for a step, and decides whether it is time for it.
+/* balancer.h: the rebalancing part of the placement controller. It collects statistics from the
+ * nodes once per second, asks balance.h for the next step, and decides when to take it.
  *
- * Time is counted in `rebalance_delay`, d. Nothing but relief for a slow disk begins before the
- * same nodes have been up for d. A group whose copy has moved stays for 20 d, as far as bytes go.
- * One that is advised again and again waits twice as long each time. A disk is slow when its syncs
- * take over 20 ms and 8 times the median of the others', three surveys in a row, and stays so for
- * 10 d; only a minority of the nodes can be. A table is hot (table_load.h) after d.
+ * All delays are multiples of the setting `rebalance_delay`, called d here:
  *
- * It keeps nothing beyond a leadership. On core 0, but for the settings.
+ * - No step starts until the set of available nodes has been stable for d, except for moving
+ *   leadership off a slow disk.
+ * - After a replica has moved, its group is not moved because of its size for 20 d.
+ * - Repeated attempts to transfer the leadership of one group back off exponentially.
+ * - A disk is slow if, in three consecutive polls, its syncs take more than 20 ms and more than 8
+ *   times the median of the other nodes. It then counts as slow for 10 d. Only a minority of the
+ *   nodes can be slow at a time.
+ * - A table is hot (table_load.h) once its load has been high for d.
+ *
+ * All state is discarded when the node stops leading the system group. Except for the setters, the
+ * functions must be called on core 0.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_BALANCER_H
 #define CAIRN_STORAGE_PLACEMENT_BALANCER_H
@@ -22,28 +28,33 @@ struct store;
 
 struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir);
 void balancer_destroy(struct balancer *b);
-/* Negative: nothing is evened out. */
+/* Sets `rebalance_delay`. A negative value disables rebalancing. */
 void balancer_set_delay(struct balancer *b, int64_t delay_ms);
-/* cold_ms negative: no table is ever cold. */
+/* Sets the request rate above which a table is hot, and how long its load must stay low before it
+ * is cold. If `cold_ms` is negative, no table becomes cold. */
 void balancer_set_heat(struct balancer *b, uint64_t per_second, int64_t cold_ms);
 enum heat balancer_heat_of(const struct balancer *b, uint64_t table);
-/* This node does not lead group 1: what it has seen is void. */
+/* Discards all collected statistics. Called when this node does not lead the system group. */
 void balancer_forget(struct balancer *b);
 
-/* Asks every node that is up. */
+/* Collects statistics from every live node. */
 void balancer_survey(struct task *task, struct balancer *b, struct store *store);
-/* The step that is due by the last survey, if any: it counts as taken. Never waits. */
+/* Stores in *step the rebalancing step that is due according to the latest statistics, or
+ * BALANCE_NONE. The balancer assumes that the caller carries the step out. Never waits. */
 void balancer_choose(struct balancer *b, struct store *store, const struct roster_sight *sight,
                      struct balance_step *step);
-/* Takes a step that moves a lead; says in the log whether it has moved. */
+/* Carries out a step that transfers leadership. It logs the reason and asks the current leader to
+ * make the transfer. */
 void balancer_advise(struct task *task, struct balancer *b, const struct balance_step *step);
-/* How it stands, in out->done and out->text; `members` gets more as members of a JSON object,
- * each with its comma: "nodes", and with `plans` all "steps" that would follow. */
+/* Describes the state of rebalancing in out->done and out->text. Appends details to `members` as
+ * members of a JSON object, each followed by a comma. They include "nodes" and, if `plans` is set,
+ * all the "steps" that would follow. */
 void balancer_explain(struct balancer *b, struct store *store, const struct roster_sight *sight,
                       bool plans, struct roster_outcome *out, struct buf *members);
-/* No groups or copies are about to come or move. */
+/* Returns whether no group is about to be added and no replica is about to move. */
 bool balancer_is_at_rest(const struct balancer *b);
-/* How many bytes of rows, spread evenly, would fill the first disk. */
+/* Returns how many more bytes of rows, if distributed evenly, would fill the disk with the least
+ * free space. */
 uint64_t balancer_room(const struct balancer *b);
 
 #endif

@@ -1,3 +1,4 @@
+/* controller.c: the fibers and RPC handlers of the placement controller. */
 #include "storage/placement/controller.h"
 
 #include <stdatomic.h>
@@ -12,15 +13,16 @@
 #include "storage/placement/placement.h"
 
 enum {
-    TEND_MS = 100,
+    STEP_INTERVAL_MS = 100,
     BALANCE_MS = 1000,
-    /* Support that was promised has run out, and the locks of who lost it with it
-     * (transactions.md, S13). */
-    SPREAD_MS = 1700,
+    /* The time after which lease support granted under the previous membership record has expired,
+     * along with the locks of nodes that lost their lease (transactions.md, S13). */
+    PROPAGATION_MS = 1700,
     JOINED_LATELY_MS = 600000,
     FIND_MS = 5000,
     FIND_AGAIN_MS = 50,
-    SEQUENCE_TRIES = 8, /* More than two are needed only when other orders come in between. */
+    /* More than two attempts are needed only when other commands arrive in between. */
+    SEQUENCE_TRIES = 8,
 };
 #define MS UINT64_C(1000000)
 
@@ -28,22 +30,27 @@ struct steward {
     struct rpc *rpc;
     struct placement *placement;
     const struct store_dir *dir;
-    struct store *_Atomic store; /* NULL: not started, or stopped */
+    /* NULL before the controller is started and after it is stopped. */
+    struct store *_Atomic store;
     _Atomic uint64_t patience_ms;
     struct task *fiber, *balancing;
     struct balancer *balancer;
-    /* Counted in its own turns, so that standing still itself makes nobody look dead. */
+    /* How long each node has been unresponsive. It is counted in iterations of the controller's
+     * loop, so that a pause of this process does not make other nodes look dead. */
     uint64_t silent_ms[STORE_NODES_MAX + 1];
-    mono_ns joined_at;        /* when it last let a node in; 0 = never */
-    uint32_t orders_taken;    /* The low half of the next sequence number. */
-    uint32_t ordered_version; /* The last roster that it proposed for an order. */
+    mono_ns joined_at; /* When this controller last admitted a new node, or 0 if it never has. */
+    /* The number of accepted commands, which is the low half of the next sequence number. */
+    uint32_t orders_taken;
+    /* The version of the last membership record that was proposed for a command. */
+    uint32_t ordered_version;
     uint32_t spread_version;
-    mono_ns spread_at; /* since then a majority has had that version; 0 = not seen yet */
+    /* When a majority was first seen to have `spread_version`, or 0 if not yet. */
+    mono_ns spread_at;
 };
 
 /* ---- deciding ---- */
 
-static void look(struct steward *s, struct store *store, struct roster_sight *sight)
+static void observe_nodes(struct steward *s, struct store *store, struct roster_sight *sight)
 {
     uint32_t version = s->dir->identity.roster.version;
     uint64_t patience_ms = atomic_load(&s->patience_ms);
@@ -72,13 +79,15 @@ static void look(struct steward *s, struct store *store, struct roster_sight *si
     s->spread_version = version;
     if (!s->spread_at && node_set_is_majority(current, store_identity_counted(&s->dir->identity)))
         s->spread_at = now;
-    sight->has_spread = s->spread_at && now - s->spread_at >= SPREAD_MS * MS;
+    sight->has_spread = s->spread_at && now - s->spread_at >= PROPAGATION_MS * MS;
 }
 
-/* One that is down cannot be asked: it is turned away when it comes back with such a program. */
+/* Fails if a node in `alive` runs a release that is too old for the command. A node that is down
+ * cannot be checked. It is rejected later if it returns with such a release. */
 static int check_versions(struct steward *s, node_set alive, uint8_t verb, struct err *err)
 {
-    bool finalizes = verb == ROSTER_FINALIZE; /* the steward of an older program does not know it */
+    /* The controller of an older release does not know this command. */
+    bool finalizes = verb == ROSTER_FINALIZE;
     uint32_t needed = finalizes                ? rpc_own_level(s->rpc)
                       : verb == ROSTER_EXPLAIN ? STORE_SPREAD_LEVEL
                                                : STORE_ROSTER_LEVEL;
@@ -95,7 +104,7 @@ static int check_versions(struct steward *s, node_set alive, uint8_t verb, struc
     return 0;
 }
 
-static int refuse_for_now(struct err *err)
+static int fail_no_leader(struct err *err)
 {
     err_set(err, ERR_CANNOT_CONNECT_NOW, "the cluster cannot decide now: group 1 has no leader");
     return err_hint(err, "A majority of its nodes must be up; cairnctl status names the others.");
@@ -108,7 +117,7 @@ static int propose(struct task *task, struct store *store, const struct store_id
     if (store_roster_propose(task, store, next, &taken, err))
         return err->code;
     if (!taken)
-        return refuse_for_now(err);
+        return fail_no_leader(err);
     log_event(task->env->log, LOG_INFO, "roster", LOG_U64("version", next->roster.version),
               LOG_TEXT("reason", reason));
     return 0;
@@ -119,14 +128,15 @@ static bool is_sequenced(const struct roster_order *order)
     return !order->dry_run && order->verb != ROSTER_EXPLAIN;
 }
 
-/* Obeys, or without an order takes the step that is due. */
+/* Executes `order`, or takes the next automatic step if `order` is NULL. Proposes the resulting
+ * membership record if there is a change. */
 static int decide(struct task *task, struct steward *s, struct store *store,
                   const struct roster_order *order, struct roster_outcome *out, struct err *err)
 {
     struct roster_sight sight;
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
-    look(s, store, &sight);
+    observe_nodes(s, store, &sight);
     int rc = check_versions(s, sight.alive, order ? order->verb : 0, err);
     if (order && order->verb == ROSTER_FINALIZE && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
         for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
@@ -138,8 +148,9 @@ static int decide(struct task *task, struct steward *s, struct store *store,
     else if (!rc)
         roster_tend(next, &sight, out);
     bool proposes = !rc && out->changed && !(order && order->dry_run);
-    /* The roster of an earlier order may still be on its way through the log. An order that changes
-     * nothing competes for the same version, so the earlier one cannot take effect after it. */
+    /* The membership record of an earlier command may still be uncommitted in the Raft log. Even a
+     * command that changes nothing therefore proposes a record with the same version, so that the
+     * earlier one cannot take effect after it. */
     if (!rc && order && is_sequenced(order) && !out->changed &&
         s->ordered_version > next->roster.version) {
         next->roster.version++;
@@ -159,28 +170,30 @@ static void run_steward(struct task *task, void *arg)
     struct store *store = atomic_load(&s->store);
     struct roster_outcome outcome;
     struct err err;
-    while (!task_sleep(task, TEND_MS * MS, &err)) {
+    while (!task_sleep(task, STEP_INTERVAL_MS * MS, &err)) {
         bool leads = store_leads_roster(store) && store_has_quorum(store);
         for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
             bool silent = leads && !store_node_alive(store, node);
-            s->silent_ms[node] = silent ? s->silent_ms[node] + TEND_MS : 0;
+            s->silent_ms[node] = silent ? s->silent_ms[node] + STEP_INTERVAL_MS : 0;
         }
         if (store_leads_roster(store) && decide(task, s, store, NULL, &outcome, &err))
             log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
     }
 }
 
-/* ---- evening out ---- */
+/* ---- rebalancing ---- */
 
-static int even_out(struct task *task, struct steward *s, struct store *store, struct err *err)
+static int rebalance_once(struct task *task, struct steward *s, struct store *store,
+                          struct err *err)
 {
     struct roster_sight sight;
     struct balance_step step;
     struct roster_outcome outcome;
     balancer_survey(task, s->balancer, store);
+    /* The newest membership record is not published yet, so the view would be stale. */
     if (s->dir->identity.roster.version != store_roster_version(store))
-        return 0; /* the view would be of the one before */
-    look(s, store, &sight);
+        return 0;
+    observe_nodes(s, store, &sight);
     balancer_choose(s->balancer, store, &sight, &step);
     if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE)
         balancer_advise(task, s->balancer, &step);
@@ -194,7 +207,8 @@ static int even_out(struct task *task, struct steward *s, struct store *store, s
     return rc;
 }
 
-/* Beside the other fiber, which must not wait for surveys. */
+/* The rebalancing loop. It has its own fiber, so that the controller's main loop never waits for
+ * node statistics. */
 static void run_balancing(struct task *task, void *arg)
 {
     struct steward *s = arg;
@@ -203,7 +217,7 @@ static void run_balancing(struct task *task, void *arg)
     while (!task_sleep(task, BALANCE_MS * MS, &err)) {
         if (!store_leads_roster(store))
             balancer_forget(s->balancer);
-        else if (even_out(task, s, store, &err))
+        else if (rebalance_once(task, s, store, &err))
             log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
     }
 }
@@ -218,9 +232,9 @@ static int on_survey(struct task *task, void *ctx, const struct rpc_in *in, stru
     return survey_serve(task, store, s->dir->path, in->msg, in->msg_len, out, err);
 }
 
-/* ---- orders ---- */
+/* ---- administrative commands ---- */
 
-struct obeying {
+struct command_call {
     struct steward *steward;
     struct roster_order order;
     node_id from;
@@ -229,9 +243,10 @@ struct obeying {
     int rc;
 };
 
-/* Each sequence number is good for one order (membership.md, M7). It contains the leader's term,
- * so no other leader, and no other boot of this one, expects it. Returns 0 if the order may be
- * carried out, and otherwise the number that is expected. */
+/* Checks and consumes the command's sequence number, which is valid for only one command
+ * (membership.md, M7). The number contains the leader's term, so no other leader accepts it, nor
+ * does this node after a restart. Returns 0 if the command may be executed, and otherwise the
+ * expected number. */
 static uint64_t take_sequence(struct steward *s, const struct roster_order *order, uint64_t term)
 {
     uint64_t expected = term << 32 | s->orders_taken;
@@ -243,9 +258,9 @@ static uint64_t take_sequence(struct steward *s, const struct roster_order *orde
     return 0;
 }
 
-static void obey(struct task *task, void *arg)
+static void execute_command(struct task *task, void *arg)
 {
-    struct obeying *o = arg;
+    struct command_call *o = arg;
     struct steward *s = o->steward;
     struct store *store = atomic_load(&s->store);
     struct roster_outcome outcome = {0};
@@ -254,9 +269,10 @@ static void obey(struct task *task, void *arg)
     bool leads = term != 0;
     if (!o->rc && leads && o->order.verb == ROSTER_JOIN)
         o->rc = placement_check_newcomer(task, s->placement, &o->order.node, o->err);
-    /* A newcomer that has dialled a node that is gone would take its address for ours. */
+    /* Refuse commands that a removed node has forwarded. If a joining node dialed the removed node,
+     * it would mistake that address for the controller's. */
     if (!o->rc && !(leads && node_set_has(store_nodes(store), o->from)))
-        o->rc = refuse_for_now(o->err);
+        o->rc = fail_no_leader(o->err);
     outcome.expected_sequence = o->rc ? 0 : take_sequence(s, &o->order, term);
     if (outcome.expected_sequence) {
         roster_outcome_put(&o->out->msg, &outcome);
@@ -268,7 +284,7 @@ static void obey(struct task *task, void *arg)
         return;
     if (o->order.verb == ROSTER_EXPLAIN) {
         struct roster_sight sight;
-        look(s, store, &sight);
+        observe_nodes(s, store, &sight);
         balancer_explain(s->balancer, store, &sight, o->order.dry_run, &outcome, &o->out->payload);
     }
     roster_outcome_put(&o->out->msg, &outcome);
@@ -278,8 +294,8 @@ static void obey(struct task *task, void *arg)
     store_identity_encode(&s->dir->identity, &o->out->payload);
 }
 
-/* Sends the order, and again with the number that the steward expects. A late copy of the message
- * has no sender that would do so. */
+/* Sends the command to one node, and resends it with the sequence number that the controller
+ * expects. A delayed duplicate has no sender that would resend it, so it is never executed. */
 static int call_steward(struct task *task, struct steward *s, node_id to,
                         struct roster_order *order, struct rpc_reply *reply, struct err *err)
 {
@@ -305,12 +321,14 @@ static int call_steward(struct task *task, struct steward *s, node_id to,
             return rc;
         order->sequence = outcome.expected_sequence;
     }
-    return refuse_for_now(err);
+    return fail_no_leader(err);
 }
 
-/* The nodes in turn, since group 1 may be on its way to others than those it belongs to. */
-static int pass_on(struct task *task, struct steward *s, const struct roster_order *given,
-                   struct rpc_reply *reply, struct err *err)
+/* Sends the command to each live node in turn until the active controller answers. All nodes are
+ * tried, because the system group's replicas may be moving and not be on their assigned nodes. */
+static int forward_to_controller(struct task *task, struct steward *s,
+                                 const struct roster_order *given, struct rpc_reply *reply,
+                                 struct err *err)
 {
     mono_ns until = env_mono_ns(task->env) + FIND_MS * MS;
     struct roster_order order = *given;
@@ -330,23 +348,26 @@ static int pass_on(struct task *task, struct steward *s, const struct roster_ord
         if (task_sleep(task, FIND_AGAIN_MS * MS, err))
             return err->code;
     }
-    return refuse_for_now(err);
+    return fail_no_leader(err);
 }
 
-/* A node has looked for the steward itself; an empty store, which has no id, cannot. */
-static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
-                    struct err *err)
+/* Handles an administrative command. A cluster member looks for the active controller itself, so
+ * its command is executed here. An empty store has no node ID and cannot do that, so its command is
+ * forwarded. */
+static int on_command(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                      struct err *err)
 {
-    struct obeying o = {.steward = ctx, .from = in->from, .out = out, .err = err};
+    struct command_call o = {.steward = ctx, .from = in->from, .out = out, .err = err};
     int rc = roster_order_take(in->msg, in->msg_len, &o.order, err);
     if (rc)
         return rc;
     if (in->from) {
-        core_call_cancelable(task, task_core(task)->runtime->cores[0], TASK_TXN, obey, &o);
+        core_call_cancelable(task, task_core(task)->runtime->cores[0], TASK_TXN, execute_command,
+                             &o);
         return o.rc;
     }
     struct rpc_reply reply = {0};
-    rc = pass_on(task, o.steward, &o.order, &reply, err);
+    rc = forward_to_controller(task, o.steward, &o.order, &reply, err);
     if (rc)
         return rc;
     buf_put(&out->msg, reply.msg, reply.msg_len);
@@ -355,12 +376,14 @@ static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struc
     return 0;
 }
 
-/* payload: may be NULL. */
-static int give_order(struct task *task, struct steward *steward, const struct roster_order *order,
-                      struct roster_outcome *out, struct buf *payload, struct err *err)
+/* Sends a command to the active controller and decodes the result. The response payload is appended
+ * to `payload` unless that is NULL. */
+static int send_command(struct task *task, struct steward *steward,
+                        const struct roster_order *order, struct roster_outcome *out,
+                        struct buf *payload, struct err *err)
 {
     struct rpc_reply reply = {0};
-    int rc = pass_on(task, steward, order, &reply, err);
+    int rc = forward_to_controller(task, steward, order, &reply, err);
     if (rc)
         return rc;
     rc = roster_outcome_take(reply.msg, reply.msg_len, out, err);
@@ -373,17 +396,17 @@ static int give_order(struct task *task, struct steward *steward, const struct r
 int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
                   struct roster_outcome *out, struct err *err)
 {
-    return give_order(task, steward, order, out, NULL, err);
+    return send_command(task, steward, order, out, NULL, err);
 }
 
 int steward_explain(struct task *task, struct steward *steward, bool plans,
                     struct roster_outcome *out, struct buf *members, struct err *err)
 {
     struct roster_order order = {.verb = ROSTER_EXPLAIN, .dry_run = plans};
-    return give_order(task, steward, &order, out, members, err);
+    return send_command(task, steward, &order, out, members, err);
 }
 
-/* ---- life ---- */
+/* ---- lifecycle and settings ---- */
 
 struct steward *steward_create(struct rpc *rpc, struct placement *placement,
                                const struct store_dir *dir)
@@ -393,7 +416,7 @@ struct steward *steward_create(struct rpc *rpc, struct placement *placement,
     s->placement = placement;
     s->dir = dir;
     s->balancer = balancer_create(rpc, dir);
-    rpc_handle(rpc, STORE_METHOD_ORDER, "order", on_order, s);
+    rpc_handle(rpc, STORE_METHOD_ORDER, "order", on_command, s);
     rpc_handle(rpc, STORE_METHOD_SURVEY, "survey", on_survey, s);
     return s;
 }

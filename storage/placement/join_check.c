@@ -1,3 +1,4 @@
+/* join_check.c: validates the --join list of an existing store. */
 #include "storage/placement/join_check.h"
 
 #include <stdio.h>

@@ -15,15 +15,16 @@ enum join_verdict {
     /* The list names only this node, or a present or former member, or an address that answers for
      * the same cluster, or this single node together with an empty node that will join it. */
     JOIN_OWN_CLUSTER,
-    /* None of that holds, and a listed node has another cluster id or an untrusted certificate. */
+    /* Nothing links the list to this cluster, and a listed node has another cluster ID or an
+     * untrusted certificate. */
     JOIN_OTHER_CLUSTER,
     /* The list names only unknown addresses, and their answers prove nothing. */
     JOIN_UNCONFIRMED,
 };
 
-/* Judges the list of a store with a complete identity. stands[i] is the answer of address i.
- * `own_address` and `own_nonce` identify this process. Unless the result is JOIN_OWN_CLUSTER, *at
- * receives the position of an address that caused it. */
+/* Checks the --join list of a store that has a complete identity. stands[i] is the answer from
+ * address i. `own_address` and `own_nonce` identify this process. Unless the result is
+ * JOIN_OWN_CLUSTER, *at receives the position of an address that caused it. */
 enum join_verdict join_check(const struct store_identity *id, const struct join_list *list,
                              const struct bootstrap_stand *stands, const char *own_address,
                              uint64_t own_nonce, uint32_t *at);

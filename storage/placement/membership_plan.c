@@ -1,3 +1,5 @@
+/* membership_plan.c: the automatic steps and administrative commands that change the cluster
+ * membership. */
 #include "storage/placement/membership_plan.h"
 
 #include <assert.h>
@@ -8,8 +10,8 @@
 #include "base/mem.h"
 #include "storage/tablet/store.h"
 
-__attribute__((format(printf, 2, 3))) static void say(struct roster_outcome *out,
-                                                      const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void append_text(struct roster_outcome *out,
+                                                              const char *format, ...)
 {
     size_t len = strlen(out->text);
     va_list args;
@@ -18,8 +20,9 @@ __attribute__((format(printf, 2, 3))) static void say(struct roster_outcome *out
     va_end(args);
 }
 
-/* The first roster stands nowhere: it follows from the number of nodes. */
-static void spell_out(struct store_identity *id)
+/* Fills in the initial membership record. Version 0 is never stored, because it can be derived from
+ * the number of nodes. */
+static void init_first_record(struct store_identity *id)
 {
     if (id->roster.version)
         return;
@@ -44,7 +47,9 @@ static uint32_t count_copies(const struct store_identity *id, uint32_t node)
     return n;
 }
 
-/* One holder's word is not enough: it may not have heard of a change that was taken back since. */
+/* Returns whether a majority of each group's assigned nodes report that their replicas are in
+ * place. One node's report is not enough, because that node may have missed a change that has since
+ * been reverted. */
 static bool is_settled(const struct store_identity *id, const struct roster_sight *sight)
 {
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
@@ -53,11 +58,12 @@ static bool is_settled(const struct store_identity *id, const struct roster_sigh
     return true;
 }
 
-/* ---- steps ---- */
+/* ---- automatic steps ---- */
 
-/* Of those that could take a copy of the group, the one with the fewest. 0: nobody. */
-static uint32_t choose_taker(const struct store_identity *id, const struct roster_sight *sight,
-                             node_set holders)
+/* Returns the node with the fewest replicas among those that could take a replica of a group that
+ * is now on `holders`. Returns 0 if there is none. */
+static uint32_t choose_replica_target(const struct store_identity *id,
+                                      const struct roster_sight *sight, node_set holders)
 {
     node_set fit = find_staying(id) & sight->alive & ~sight->full & ~holders;
     uint32_t best = 0;
@@ -67,8 +73,8 @@ static uint32_t choose_taker(const struct store_identity *id, const struct roste
     return best;
 }
 
-static void move_copies(struct store_identity *id, const struct roster_sight *sight,
-                        struct roster_outcome *out)
+static void reassign_replicas(struct store_identity *id, const struct roster_sight *sight,
+                              struct roster_outcome *out)
 {
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
         node_set *holders = &id->roster.holders[i];
@@ -77,54 +83,62 @@ static void move_copies(struct store_identity *id, const struct roster_sight *si
         uint32_t from = node_set_next(silent ? silent : unwanted, 0);
         if (!from && node_set_count(*holders) == PLACE_REPLICAS)
             continue;
-        uint32_t to = choose_taker(id, sight, *holders);
-        /* Two copies stop with either node: one becomes three at once. */
+        uint32_t to = choose_replica_target(id, sight, *holders);
+        /* Go from one replica directly to three, because a group of two stops when either node
+         * fails. */
         bool is_single = !from && node_set_count(*holders) == 1;
-        uint32_t also = is_single ? choose_taker(id, sight, *holders | node_set_of(to)) : 0;
+        uint32_t also =
+            is_single ? choose_replica_target(id, sight, *holders | node_set_of(to)) : 0;
         if (!to || (is_single && !also))
             continue;
         *holders = (*holders & ~node_set_of(from)) | node_set_of(to) | node_set_of(also);
-        say(out, "%sgroup %u to node %u", out->changed ? "; " : "", i + 1, to);
+        append_text(out, "%sgroup %u to node %u", out->changed ? "; " : "", i + 1, to);
         if (also)
-            say(out, " and %u", also);
+            append_text(out, " and %u", also);
         if (from)
-            say(out, ", %u %s", from,
-                node_set_has(id->roster.leaving, from) ? "leaves" : "is dead");
+            append_text(out, ", %u %s", from,
+                        node_set_has(id->roster.leaving, from) ? "leaves" : "is dead");
         out->changed = true;
     }
 }
 
-enum standing { ASIDE, SPARE, COUNTS, GONE };
+enum node_state { INACTIVE, SPARE, VOTING, GONE };
 
-/* For the first of the nodes. False: there is none. */
-static bool set_standing(struct store_roster *r, node_set nodes, enum standing to,
-                         struct roster_outcome *out)
+/* Moves the lowest-numbered node in `nodes` to the state `to`. Returns false if the set is empty.
+ */
+static bool set_node_state(struct store_roster *r, node_set nodes, enum node_state to,
+                           struct roster_outcome *out)
 {
-    static const char *const words[] = {[ASIDE] = "serves no more: its copies are elsewhere",
+    static const char *const words[] = {[INACTIVE] = "serves no more: its copies are elsewhere",
                                         [SPARE] = "is a spare: no copy belongs there",
-                                        [COUNTS] = "counts: it has its copies",
+                                        [VOTING] = "counts: it has its copies",
                                         [GONE] = "has left"};
     uint32_t node = node_set_next(nodes, 0);
     node_set it = node_set_of(node);
-    r->aside = (r->aside & ~it) | (to == ASIDE ? it : 0);
+    r->aside = (r->aside & ~it) | (to == INACTIVE ? it : 0);
     r->spare = (r->spare & ~it) | (to == SPARE ? it : 0);
     r->gone |= to == GONE ? it : 0;
     r->leaving &= ~r->gone;
     if (node)
-        say(out, "node %u %s", node, words[to]);
+        append_text(out, "node %u %s", node, words[to]);
     return node != 0;
 }
 
-static bool uncount(struct store_roster *r, node_set nodes, struct roster_outcome *out)
+static bool revoke_vote(struct store_roster *r, node_set nodes, struct roster_outcome *out)
 {
-    return set_standing(r, nodes & r->leaving, ASIDE, out) || set_standing(r, nodes, SPARE, out);
+    return set_node_state(r, nodes & r->leaving, INACTIVE, out) ||
+           set_node_state(r, nodes, SPARE, out);
 }
 
-/* Those count who hold copies, so that the nodes have a majority when the groups have. The silent
- * go before their successors come, the living after: neither way is a majority harder to get, and
- * when a successor says `ready`, the next disk may be lost. */
-static bool recount(struct store_identity *id, const struct roster_sight *sight,
-                    struct roster_outcome *out)
+/* Changes the state of at most one node, with the goal that exactly the nodes with replicas vote.
+ * The nodes then have a quorum whenever the Raft groups do.
+ *
+ * An unresponsive node stops voting before its replacement starts, and a live node stops
+ * afterwards. Neither order makes a quorum harder to reach, and once a replacement reports `ready`,
+ * the cluster tolerates the loss of another disk.
+ */
+static bool update_voting_nodes(struct store_identity *id, const struct roster_sight *sight,
+                                struct roster_outcome *out)
 {
     struct store_roster *r = &id->roster;
     node_set counted = store_identity_counted(id), holding = 0, needless = 0;
@@ -134,14 +148,14 @@ static bool recount(struct store_identity *id, const struct roster_sight *sight,
         if (node_set_is_majority(sight->alive, counted & ~node_set_of(node)))
             needless |= node_set_of(node);
     if (needless & ~sight->alive)
-        return is_settled(id, sight) && uncount(r, needless & ~sight->alive, out);
-    if (set_standing(r, sight->in_place & holding & ~counted, COUNTS, out) ||
-        set_standing(r, sight->in_place & r->aside & ~r->leaving, SPARE, out))
+        return is_settled(id, sight) && revoke_vote(r, needless & ~sight->alive, out);
+    if (set_node_state(r, sight->in_place & holding & ~counted, VOTING, out) ||
+        set_node_state(r, sight->in_place & r->aside & ~r->leaving, SPARE, out))
         return true;
     node_set going = r->leaving & ~holding;
     return is_settled(id, sight) &&
-           (uncount(r, needless, out) || set_standing(r, going & r->spare, ASIDE, out) ||
-            set_standing(r, going & r->aside, GONE, out));
+           (revoke_vote(r, needless, out) || set_node_state(r, going & r->spare, INACTIVE, out) ||
+            set_node_state(r, going & r->aside, GONE, out));
 }
 
 static bool open_groups(struct store_identity *id, const struct roster_sight *sight,
@@ -150,7 +164,7 @@ static bool open_groups(struct store_identity *id, const struct roster_sight *si
     if (!id->roster.n_closed || !is_settled(id, sight))
         return false;
     id->roster.n_closed = 0;
-    say(out, "%u data groups take tablets", id->n_data_groups);
+    append_text(out, "%u data groups take tablets", id->n_data_groups);
     return true;
 }
 
@@ -160,7 +174,7 @@ void roster_rebalance(struct store_identity *id, const struct balance_step *step
     struct store_roster *r = &id->roster;
     node_set ends = node_set_of(step->from) | node_set_of(step->to);
     assert(id->level >= STORE_SPREAD_LEVEL);
-    spell_out(id);
+    init_first_record(id);
     if (step->kind == BALANCE_ADD) {
         assert(step->group == id->n_data_groups + 2);
         r->holders[++id->n_data_groups] = r->born[r->n_added++] = step->holders;
@@ -174,7 +188,7 @@ void roster_rebalance(struct store_identity *id, const struct balance_step *step
     assert(!step->back || node_set_count(r->holders[step->back - 1]) == PLACE_REPLICAS);
     r->version++;
     *out = (struct roster_outcome){.changed = true};
-    say(out, "%s", step->text);
+    append_text(out, "%s", step->text);
 }
 
 void roster_tend(struct store_identity *id, const struct roster_sight *sight,
@@ -182,16 +196,17 @@ void roster_tend(struct store_identity *id, const struct roster_sight *sight,
 {
     assert(!(sight->dead & (sight->alive | id->roster.gone)) && !(sight->in_place & ~sight->alive));
     *out = (struct roster_outcome){0};
-    spell_out(id);
-    move_copies(id, sight, out);
+    init_first_record(id);
+    reassign_replicas(id, sight, out);
     if (!out->changed && sight->has_spread && id->roster.version)
-        out->changed = recount(id, sight, out) || open_groups(id, sight, out);
+        out->changed = update_voting_nodes(id, sight, out) || open_groups(id, sight, out);
     id->roster.version += out->changed;
 }
 
-/* ---- orders ---- */
+/* ---- administrative commands ---- */
 
-/* As a container without a volume does, which would use up all numbers within a minute. */
+/* Returns whether the last several new nodes all joined from this address. A container without a
+ * persistent volume behaves like this, and would use up all node IDs within a minute. */
 static bool keeps_joining(const struct store_identity *id, const char *address)
 {
     enum { IN_A_ROW = 5 };
@@ -202,8 +217,9 @@ static bool keeps_joining(const struct store_identity *id, const char *address)
     return n >= IN_A_ROW;
 }
 
-/* What forgot its votes never votes under its old name: an empty store at a known address is a new
- * node, and the old one leaves. */
+/* Adds a joining node to the membership. An empty store at a known address gets a new node ID, and
+ * the old node is marked as leaving. The store has lost its Raft votes, so it must never vote under
+ * the old ID. */
 static int admit(struct store_identity *id, const struct roster_sight *sight,
                  const struct roster_order *order, struct roster_outcome *out, struct err *err)
 {
@@ -227,13 +243,15 @@ static int admit(struct store_identity *id, const struct roster_sight *sight,
             err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "this node keeps coming back empty, and is let in once in ten minutes: is its "
             "directory on a disk that lasts?");
-    if (node_set_count(known) == 1) { /* alone, its address was nobody's business */
+    /* The address of a single node was unused until now, so record the one that the new node
+     * dialed. */
+    if (node_set_count(known) == 1) {
         memcpy(id->nodes[node_set_next(known, 0) - 1].rpc, order->dialled, STORE_ADDRESS_MAX);
         before = 0;
     }
-    say(out, "node %u joins at %s", id->n_nodes + 1, order->node.rpc);
+    append_text(out, "node %u joins at %s", id->n_nodes + 1, order->node.rpc);
     if (before)
-        say(out, ", in the place of node %u", out->node);
+        append_text(out, ", in the place of node %u", out->node);
     id->nodes[id->n_nodes] = order->node;
     out->node = id->nodes[id->n_nodes].id = id->n_nodes + 1;
     id->n_nodes++;
@@ -243,7 +261,8 @@ static int admit(struct store_identity *id, const struct roster_sight *sight,
     return 0;
 }
 
-/* Every group must go on without it: that is what a node is drained for. */
+/* Marks a node as drained, so that it gives up its leaderships and can be stopped. Fails unless the
+ * cluster and every Raft group keep a quorum without it. */
 static int drain(struct store_identity *id, const struct roster_sight *sight,
                  struct roster_outcome *out, struct err *err)
 {
@@ -254,10 +273,10 @@ static int drain(struct store_identity *id, const struct roster_sight *sight,
     for (uint32_t other = 0; (other = node_set_next(rest, other));)
         if (id->nodes[other - 1].drained_epoch == sight->epochs[other])
             rest &= ~node_set_of(other);
-    bool is_spare = node_set_is_majority(rest, store_identity_counted(id));
+    bool is_dispensable = node_set_is_majority(rest, store_identity_counted(id));
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        is_spare &= node_set_is_majority(rest, id->roster.holders[i]);
-    if (!is_spare) {
+        is_dispensable &= node_set_is_majority(rest, id->roster.holders[i]);
+    if (!is_dispensable) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "without node %u no majority would be left", node);
         return err_hint(err, "Bring back the nodes that are down or drained, or add some.");
@@ -266,19 +285,21 @@ static int drain(struct store_identity *id, const struct roster_sight *sight,
     id->nodes[node - 1].drained_epoch = sight->epochs[node];
     out->done = !out->changed && !node_set_has(sight->leading, node) && is_settled(id, sight);
     if (out->done)
-        say(out, "node %u leads nothing and may be stopped", node);
+        append_text(out, "node %u leads nothing and may be stopped", node);
     else
-        say(out, "node %u gives away what it leads, once no copies are being moved", node);
+        append_text(out, "node %u gives away what it leads, once no copies are being moved", node);
     return 0;
 }
 
-/* Below three nodes nobody takes its copies. */
-static int make_fewer(struct store_identity *id, uint32_t node, struct err *err)
+/* Handles a decommission that would leave fewer than three nodes, so that no node could take over
+ * the replicas. It either fails or reduces the number of replicas. */
+static int reduce_replication(struct store_identity *id, uint32_t node, struct err *err)
 {
     node_set rest = find_staying(id) & ~node_set_of(node), counted = store_identity_counted(id);
     if (node_set_count(rest) >= PLACE_REPLICAS)
         return 0;
-    /* Where one node is still becoming three, that may be given up. */
+    /* The number of replicas may be reduced only while a single-node cluster is still growing to
+     * three. */
     bool has_three = node_set_count(id->roster.holders[0]) == PLACE_REPLICAS &&
                      (node_set_count(counted) > 1 || !(counted & rest));
     if (has_three || !(rest & store_identity_serving(id))) {
@@ -298,32 +319,35 @@ static void describe_leaving(const struct store_identity *id, const struct roste
                              struct roster_outcome *out)
 {
     node_set awaited = 0;
-    say(out, "node %u leaves: ", out->node);
+    append_text(out, "node %u leaves: ", out->node);
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
         node_set holders = id->roster.holders[i];
         awaited |= holders & ~sight->alive & ~node_set_of(out->node);
-        if (!node_set_has(holders, out->node) || choose_taker(id, sight, holders))
+        if (!node_set_has(holders, out->node) || choose_replica_target(id, sight, holders))
             continue;
-        say(out, "no other node can take its copy of group %u; start one with --join", i + 1);
+        append_text(out, "no other node can take its copy of group %u; start one with --join",
+                    i + 1);
         return;
     }
     if (!count_copies(id, out->node) && !node_set_has(store_identity_counted(id), out->node))
-        say(out, "its copies are elsewhere, the other nodes are being told");
+        append_text(out, "its copies are elsewhere, the other nodes are being told");
     else if (awaited)
-        say(out, "its copies are made anew, but node %u is down", node_set_next(awaited, 0));
+        append_text(out, "its copies are made anew, but node %u is down",
+                    node_set_next(awaited, 0));
     else
-        say(out, "its copies, and what it leads, move to other nodes");
+        append_text(out, "its copies, and what it leads, move to other nodes");
 }
 
-static int dismiss(struct store_identity *id, const struct roster_sight *sight, uint8_t verb,
-                   struct roster_outcome *out, struct err *err)
+static int mark_leaving(struct store_identity *id, const struct roster_sight *sight, uint8_t verb,
+                        struct roster_outcome *out, struct err *err)
 {
     out->changed = !node_set_has(id->roster.leaving, out->node);
     if (out->changed && verb == ROSTER_REPLACE && node_set_has(sight->alive, out->node)) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is up", out->node);
         return err_hint(err, "Only a dead node is replaced. Decommission it instead.");
     }
-    int rc = out->changed && verb == ROSTER_DECOMMISSION ? make_fewer(id, out->node, err) : 0;
+    int rc =
+        out->changed && verb == ROSTER_DECOMMISSION ? reduce_replication(id, out->node, err) : 0;
     id->roster.leaving |= node_set_of(out->node);
     describe_leaving(id, sight, out);
     return rc;
@@ -334,7 +358,8 @@ static int recommission(struct store_identity *id, const struct roster_sight *si
 {
     struct store_node *node = &id->nodes[out->node - 1];
     for (uint32_t i = node->id; i < id->n_nodes; i++) {
-        /* For a moment both seem alive: support outlasts its node. */
+        /* The old node and the new one at its address can briefly both appear alive, because lease
+         * support outlasts a node. The old node is back only if the new one is down. */
         bool is_back = node_set_has(sight->alive, node->id) && !node_set_has(sight->alive, i + 1);
         if (is_back || strcmp(id->nodes[i].rpc, node->rpc) != 0)
             continue;
@@ -346,21 +371,23 @@ static int recommission(struct store_identity *id, const struct roster_sight *si
     out->done = true;
     node->drained_epoch = 0;
     id->roster.leaving &= ~node_set_of(node->id);
-    say(out, "node %u stays, and may lead", node->id);
+    append_text(out, "node %u stays, and may lead", node->id);
     return 0;
 }
 
-static int answer_for_gone(uint8_t verb, struct roster_outcome *out, struct err *err)
+static int answer_for_removed(uint8_t verb, struct roster_outcome *out, struct err *err)
 {
     out->done = true;
-    say(out, "node %u has left the cluster", out->node);
+    append_text(out, "node %u has left the cluster", out->node);
     if (verb == ROSTER_DECOMMISSION || verb == ROSTER_REPLACE)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s", out->text);
     return err_hint(err, "Started with an empty directory, its machine joins as a new node.");
 }
 
-/* One that is down may come back with any program; one that is also to go need not come back. */
+/* Raises the cluster version to the version that all nodes support. Every node must be up, because
+ * one that is down could return with an older release. A node that is both down and leaving is
+ * ignored. */
 static int finalize(struct store_identity *id, const struct roster_sight *sight,
                     struct roster_outcome *out, struct err *err)
 {
@@ -383,9 +410,10 @@ static int finalize(struct store_identity *id, const struct roster_sight *sight,
         id->level = level;
     out->done = !out->changed && !(sight->alive & ~sight->current);
     if (out->done)
-        say(out, "the cluster is finalised at level %u", level);
+        append_text(out, "the cluster is finalised at level %u", level);
     else
-        say(out, "the cluster goes to level %u: older versions will not open its stores", level);
+        append_text(out, "the cluster goes to level %u: older versions will not open its stores",
+                    level);
     return 0;
 }
 
@@ -394,7 +422,7 @@ int roster_obey(struct store_identity *id, const struct roster_sight *sight,
 {
     int rc = 0;
     *out = (struct roster_outcome){.node = order->node.id};
-    spell_out(id);
+    init_first_record(id);
     if (order->verb == ROSTER_JOIN)
         rc = admit(id, sight, order, out, err);
     else if (order->verb == ROSTER_EXPLAIN)
@@ -404,13 +432,13 @@ int roster_obey(struct store_identity *id, const struct roster_sight *sight,
     else if (!out->node || out->node > id->n_nodes)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
     else if (node_set_has(id->roster.gone, out->node))
-        rc = answer_for_gone(order->verb, out, err);
+        rc = answer_for_removed(order->verb, out, err);
     else if (order->verb == ROSTER_DRAIN)
         rc = drain(id, sight, out, err);
     else if (order->verb == ROSTER_RECOMMISSION)
         rc = recommission(id, sight, out, err);
     else
-        rc = dismiss(id, sight, order->verb, out, err);
+        rc = mark_leaving(id, sight, order->verb, out, err);
     id->roster.version += out->changed;
     return rc;
 }

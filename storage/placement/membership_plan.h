@@ -1,19 +1,29 @@
-/* membership_plan.h: what the next roster is. Pure: a roster and what is seen of the nodes go in.
+/* membership_plan.h: computes the next cluster membership record from the current record and the
+ * observed state of the nodes. The functions do no I/O.
  *
- *                       has its copies           leaves, its copies are elsewhere
- *     joins ──> aside ─────────────────> counts ─────────────────────────────────> aside ──> gone
- *                 │                       ^  │ has none any more                     ^
- *                 │          has got some │  v                                       │
- *                 └──── needs none ─────> spare ────────────── leaves ───────────────┘
+ * A node is in one of four states. An inactive node (`aside`) is joining or leaving, and neither
+ * votes nor serves. A voting node holds replicas. A `spare` node serves clients but holds no
+ * replicas and does not vote. A removed node (`gone`) has left for good.
  *
- * Orders only say what is wanted, and may be given twice. roster_tend takes the steps, one a call.
+ *                          has its replicas        is leaving, replicas have moved
+ *     joins ──> inactive ──────────────────> voting ──────────────────────> inactive ──> removed
+ *                  │                          ^  │ has none left               ^
+ *                  │        received replicas │  v                             │
+ *                  └───── needs none ──────> spare ──────── is leaving ────────┘
  *
- * Invariants (membership.md)
- * 1. One node a roster goes along one of these arrows, and only once the last has spread.
- * 2. A copy is given up only for one on a node that answers; only an order makes them fewer.
- * 3. No step leaves a majority of those that count silent.
- * 4. Nobody is gone without an order: an operator's, or an empty store's at the same address.
- * 5. A new group takes tablets only once a roster that has it has spread (resharding.md, P3).
+ * Administrative commands only record the desired state and are idempotent. roster_tend then moves
+ * toward that state, one step per call.
+ *
+ * Invariants (membership.md):
+ * 1. Each record changes the state of at most one node, and only after the previous record has
+ *    propagated.
+ * 2. A replica is given up only in exchange for one on a live node. Only a command reduces the
+ *    number of replicas.
+ * 3. No step leaves the voting nodes without a live majority.
+ * 4. A node is removed only by a command. It comes from an operator, or from an empty store that
+ *    joins at the same address.
+ * 5. A new group receives tablets only after a record that contains it has propagated
+ *    (resharding.md, P3).
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_MEMBERSHIP_PLAN_H
 #define CAIRN_STORAGE_PLACEMENT_MEMBERSHIP_PLAN_H
@@ -21,60 +31,81 @@
 #include "storage/placement/balance.h"
 #include "storage/tablet/store_dir.h"
 
+/* The state of the nodes as the placement controller observes it. */
 struct roster_sight {
     node_set alive;
-    node_set dead;     /* silent for so long that nobody waits for them */
-    node_set full;     /* their disks */
-    node_set in_place; /* alive, have this roster, and their groups are where it wants them */
-    node_set leading;  /* some group, or may: they have an older roster */
-    bool has_spread;   /* nobody holds a lease by an older roster (M4) */
+    /* Nodes that have been unresponsive for so long that their replicas are replaced. */
+    node_set dead;
+    node_set full; /* Nodes whose disk is full. */
+    /* Live nodes that have the current record and whose groups are on their assigned nodes. */
+    node_set in_place;
+    node_set leading; /* Nodes that lead some group, or might because they have an older record. */
+    /* Whether the record has propagated, so that no node holds a lease under an older one
+     * (membership.md, M4). */
+    bool has_spread;
     bool joined_lately;
-    node_set current;                     /* alive, and have this roster */
-    uint32_t levels[STORE_NODES_MAX + 1]; /* of the programs of those that are alive */
+    node_set current; /* Live nodes that have the current record. */
+    /* The supported version of each live node, indexed by node ID. */
+    uint32_t levels[STORE_NODES_MAX + 1];
     uint32_t epochs[STORE_NODES_MAX + 1];
 };
 
-/* They travel: append only. */
+/* The administrative commands. Their numbers are sent between nodes, so only append to this list.
+ */
 enum roster_verb {
     ROSTER_JOIN = 1,
     ROSTER_DRAIN,
     ROSTER_DECOMMISSION,
     ROSTER_REPLACE,
     ROSTER_RECOMMISSION,
-    /* the level of the nodes' programs becomes the cluster's (kv_cluster_version.h) */
+    /* Raises the cluster version to the version that the nodes support (kv_cluster_version.h). */
     ROSTER_FINALIZE,
-    ROSTER_EXPLAIN, /* changes nothing: how even it is (balancer.h); dry run: with the plan */
+    /* Reports the state of rebalancing (balancer.h) and changes nothing. As a dry run, it also
+     * lists the planned steps. */
+    ROSTER_EXPLAIN,
     ROSTER_VERBS_END
 };
 
 struct roster_order {
-    uint8_t verb; /* enum roster_verb */
+    uint8_t verb; /* An enum roster_verb. */
     bool dry_run;
-    struct store_node node;          /* its id; JOIN: its addresses and nonce */
-    char dialled[STORE_ADDRESS_MAX]; /* JOIN: where it has reached the cluster */
-    bool has_sequence;               /* Older programs, and stores that ask to join, send none. */
-    uint64_t sequence; /* What the steward expects next, as far as the sender knows. */
+    /* The ID of the target node. For ROSTER_JOIN, the new node's addresses and nonce. */
+    struct store_node node;
+    /* For ROSTER_JOIN, the address at which the new node reached the cluster. */
+    char dialled[STORE_ADDRESS_MAX];
+    /* False for commands from older releases and from stores that ask to join. */
+    bool has_sequence;
+    /* The sequence number that the sender believes the controller expects next. */
+    uint64_t sequence;
 };
 
 enum { ROSTER_TEXT_MAX = 300 };
 
 struct roster_outcome {
     uint32_t node;
-    bool changed;               /* the roster: its version is the next one */
-    bool done;                  /* nothing is left to wait for */
-    char text[ROSTER_TEXT_MAX]; /* how it stands, for the operator and the log */
-    /* If not 0, the order was not carried out, and has to be sent again with this number. */
+    bool changed; /* Whether the membership record was changed and its version incremented. */
+    bool done; /* Whether the command is complete, so that the caller need not wait any longer. */
+    char text[ROSTER_TEXT_MAX]; /* A status message for the operator and the server log. */
+    /* If not 0, the command was not executed and must be sent again with this sequence number. */
     uint64_t expected_sequence;
 };
 
-/* Refuses with 42704 (no such node), 55000 (not like this) or 54000 (no id left); `id` is of no use
- * then. */
+/* Applies an administrative command to the membership record in `id`.
+ *
+ * Fails with undefined_object (42704) if the node does not exist, with
+ * object_not_in_prerequisite_state (55000) if the cluster's state does not allow the command, and
+ * with program_limit_exceeded (54000) if all node IDs are used up. After a failure the caller must
+ * discard `id`.
+ */
 int roster_obey(struct store_identity *id, const struct roster_sight *sight,
                 const struct roster_order *order, struct roster_outcome *out,
                 struct err *err) MUST_CHECK;
+/* Applies the next automatic step to the membership record in `id`, if one is due. A step reassigns
+ * replicas, changes the state of one node or opens new groups for tablets. */
 void roster_tend(struct store_identity *id, const struct roster_sight *sight,
                  struct roster_outcome *out);
-/* A step of BALANCE_ADD or BALANCE_COPY, found for this roster. */
+/* Applies a BALANCE_ADD or BALANCE_COPY step to the membership record in `id`. The step must have
+ * been computed for this version of the record. */
 void roster_rebalance(struct store_identity *id, const struct balance_step *step,
                       struct roster_outcome *out);
 

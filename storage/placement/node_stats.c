@@ -1,3 +1,4 @@
+/* node_stats.c: encodes, serves and decodes node statistics requests. */
 #include "storage/placement/node_stats.h"
 
 #include "base/rpc/rpc.h"
@@ -11,7 +12,7 @@ void survey_question_put(struct buf *out, const struct survey_advice *advice, bo
 {
     buf_put_u8(out, with_requests ? SURVEY_VERSION_REQUESTS : SURVEY_VERSION);
     buf_put_le32(out, advice->group);
-    buf_put_le32(out, advice->heir);
+    buf_put_le32(out, advice->target);
     buf_put_le16(out, advice->lull_ms);
     buf_put_u8(out, advice->anyway);
 }
@@ -22,7 +23,7 @@ int survey_serve(struct task *task, struct store *store, const char *path, const
     struct buf *out = &answer->msg;
     struct buf_reader in = buf_reader_of(msg, len);
     uint8_t version = buf_take_u8(&in);
-    uint32_t advised = buf_take_le32(&in), heir = buf_take_le32(&in);
+    uint32_t advised = buf_take_le32(&in), target = buf_take_le32(&in);
     uint16_t lull_ms = buf_take_le16(&in);
     bool anyway = buf_take_u8(&in);
     struct wal_stats log;
@@ -31,7 +32,7 @@ int survey_serve(struct task *task, struct store *store, const char *path, const
     if (in.bad || (version != SURVEY_VERSION && !requests))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed survey");
     if (advised)
-        store_give_lead(task, store, advised, heir, lull_ms, anyway);
+        store_give_lead(task, store, advised, target, lull_ms, anyway);
     uint64_t free_bytes, total_bytes;
     struct err ignored;
     if (fs_free_space(task, path, &free_bytes, &total_bytes, &ignored))

@@ -1,15 +1,17 @@
-/* node_stats.h: what the steward asks the nodes about their groups and disks, and his advice to a
- * leader (STORE_METHOD_SURVEY).
+/* node_stats.h: the request with which the placement controller collects statistics about a node's
+ * Raft groups and disk (STORE_METHOD_SURVEY). The same request can ask a leader to transfer its
+ * leadership.
  *
- *     question   u8 version | u32 group, 0: no advice | u32 heir | u16 lull ms | u8 anyway
- *     answer     u64 syncs of its log | u64 their nanoseconds, both since its start | u64 free
- *                for each group that it leads: u32 group | u64 bytes in files
- *     payload    to version 2: u64 table | u64 requests from other nodes since the last such
- *                question, for each tablet led there that had any
+ *     request   u8 version | u32 group to transfer, or 0 | u32 target node | u16 pause in ms |
+ *               u8 force
+ *     response  u64 number of WAL syncs | u64 their total nanoseconds (both since startup) |
+ *               u64 free disk space
+ *               for each group that the node leads: u32 group | u64 bytes in files
+ *     payload   version 2 only; for each tablet that the node leads and that had requests:
+ *               u64 table | u64 requests from other nodes since the last version 2 request
  *
- * Advice changes nothing that is stored, and may be lost, late or given twice.
- *
- * Fails: PROTOCOL_VIOLATION for anything else.
+ * A transfer request changes no stored state, so it may safely be lost, delayed or duplicated.
+ * Malformed messages fail with protocol_violation (08P01).
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_NODE_STATS_H
 #define CAIRN_STORAGE_PLACEMENT_NODE_STATS_H
@@ -17,24 +19,28 @@
 #include "base/buf.h"
 #include "storage/tablet/store.h"
 
-enum { SURVEY_REQUESTS_LEVEL = 8 }; /* programs from this level on know version 2 */
+/* Nodes that support this cluster version understand version 2 of the request. */
+enum { SURVEY_REQUESTS_LEVEL = 8 };
 
 struct rpc_out;
 
+/* A request to transfer the leadership of `group` to another node. */
 struct survey_advice {
-    uint32_t group, heir;
-    uint16_t lull_ms; /* new transactions may be kept waiting so long */
-    bool anyway;      /* also if transactions lose their locks */
+    uint32_t group, target;
+    uint16_t lull_ms; /* How long new transactions may be paused before the transfer. */
+    bool anyway;      /* Whether to transfer even if running transactions lose their locks. */
 };
 
 struct survey_answer {
     uint64_t syncs, sync_ns;
-    uint64_t free_bytes;      /* of its disk; 0 where that is not known */
-    struct buf_reader groups; /* for survey_next_group; borrowed from the message */
+    uint64_t free_bytes; /* The free space on the node's disk, or 0 if it is unknown. */
+    /* The per-group part of the response, read by survey_next_group. It points into the message. */
+    struct buf_reader groups;
 };
 
 void survey_question_put(struct buf *out, const struct survey_advice *advice, bool with_requests);
-/* Follows the advice, then answers. path: the store's. Any core. */
+/* Serves a request. It first attempts the leadership transfer, if one is requested, and then writes
+ * the statistics to `answer`. `path` is the store's directory. May be called on any core. */
 int survey_serve(struct task *task, struct store *store, const char *path, const void *msg,
                  size_t len, struct rpc_out *answer, struct err *err) MUST_CHECK;
 int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer,

@@ -1,10 +1,12 @@
+/* quorum_recovery.c: the implementation of cairnd --recover. */
 #include "storage/placement/quorum_recovery.h"
 
 #include "base/arena.h"
 #include "base/runtime/env.h"
 #include "base/runtime/task.h"
 
-/* Above every roster that the log of group 1 may still hold unapplied. */
+/* The membership version is advanced by this much, so that it exceeds the version of any unapplied
+ * record in the system group's log. */
 enum { VERSION_LEAP = 1 << 20 };
 
 static bool is_voter(const struct store_group_status *group, uint32_t node)
@@ -39,7 +41,7 @@ static int report_groups(struct task *task, struct store *store, struct buf *rep
     return rc;
 }
 
-static void stay_alone(struct store_identity *id, void *env)
+static void make_single_node_cluster(struct store_identity *id, void *env)
 {
     node_set self = node_set_of(id->node_id);
     struct store_roster *r = &id->roster;
@@ -53,8 +55,8 @@ static void stay_alone(struct store_identity *id, void *env)
         r->holders[i] = self;
 }
 
-static int check_need(const struct survivor *s, node_set others, const char *cluster,
-                      struct err *err)
+static int check_preconditions(const struct survivor *s, node_set others, const char *cluster,
+                               struct err *err)
 {
     if (!others)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -80,7 +82,7 @@ int survivor_recover(struct task *task, const struct survivor *survivor, struct 
     char cluster[33];
     store_cluster_text(id->cluster_id, cluster);
     buf_printf(report, "Node %u goes on alone, as a new cluster, with\n", id->node_id);
-    if (check_need(survivor, others, cluster, err) ||
+    if (check_preconditions(survivor, others, cluster, err) ||
         report_groups(task, survivor->store, report, err))
         return err->code;
     buf_put_text(report, "Never let in again with their stores:\n");
@@ -95,5 +97,5 @@ int survivor_recover(struct task *task, const struct survivor *survivor, struct 
     }
     buf_put_text(report, "Done. Start it without --recover. Then dump the databases (pg_dump) and "
                          "load them into a\nnew cluster, which checks every constraint.\n");
-    return store_dir_update(task, survivor->dir, stay_alone, task->env, err);
+    return store_dir_update(task, survivor->dir, make_single_node_cluster, task->env, err);
 }

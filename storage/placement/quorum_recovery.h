@@ -1,10 +1,13 @@
-/* quorum_recovery.h: the majority is lost for good, and one node goes on with what it has.
+/* quorum_recovery.h: lets one node continue with its local data after the cluster has permanently
+ * lost its quorum.
  *
- * It becomes the only node of a new cluster: one write of its identity gives it another cluster id,
- * so that none of the others is ever heard again, and a roster in which they are gone. At the next
- * start each group takes its log as it is for committed (storage/tablet/group_checkpoint.c).
+ * The node becomes the only member of a new cluster. A single write of its identity file gives it a
+ * new cluster ID, so that messages from the other nodes are never accepted again, and a membership
+ * record in which those nodes are removed. At the next startup, each Raft group treats its whole
+ * local log as committed (storage/tablet/group_checkpoint.c).
  *
- * The logs of different groups may end at different moments. That is said, not mended.
+ * The logs of different groups may end at different points in time. The operator is warned about
+ * this, but it is not repaired.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_QUORUM_RECOVERY_H
 #define CAIRN_STORAGE_PLACEMENT_QUORUM_RECOVERY_H
@@ -13,14 +16,19 @@
 
 struct survivor {
     struct store *store;
-    struct store_dir *dir; /* the store's */
-    node_set answering;    /* other nodes of its cluster */
-    const char *word;      /* the operator's: "plan", or the cluster's id to carry it out */
+    struct store_dir *dir; /* The directory of `store`. */
+    node_set answering;    /* The other nodes of the cluster that are still reachable. */
+    /* The argument of --recover: "plan" for a dry run, or the cluster ID to confirm. */
+    const char *word;
 };
 
-/* Appends to `report` what is given up and what to do next; the store must be closed afterwards.
- * 55000 while another node answers, or where a group has no whole copy here; 22023 for another
- * word. On core 0. */
+/* Plans or performs the recovery, and appends to `report` what is lost and what the operator should
+ * do next. The store must be closed afterwards. Must be called on core 0.
+ *
+ * Fails with object_not_in_prerequisite_state (55000) if another node is reachable or this node
+ * lacks a complete replica of some group. Fails with invalid_parameter_value (22023) if `word` is
+ * neither "plan" nor the cluster ID.
+ */
 int survivor_recover(struct task *task, const struct survivor *survivor, struct buf *report,
                      struct err *err) MUST_CHECK;
 

@@ -1,15 +1,24 @@
+/* table_load.c: smoothed request rates of tables. */
 #include "storage/placement/table_load.h"
 
 #include <stdlib.h>
 
 #include "base/mem.h"
 
-enum { WARM_PER_HOT = 8, SMOOTHING = 4 /* rounds: one answer that is late breaks no streak */ };
+enum {
+    WARM_PER_HOT = 8,
+    SMOOTHING =
+        /* The rate is averaged over about this many rounds, so that one late response does not end
+         * a hot period. */
+    4
+};
 
-struct table_heat {
-    uint64_t requests; /* of this round */
+struct table_rate {
+    uint64_t requests; /* The number of requests in the current round. */
     double per_second;
-    mono_ns hot_since, warm_at; /* 0: it is not, was not */
+    /* When the table's rate rose above the limit (0 if it is not above it), and when it was last
+     * too high to be cold (0 if never). */
+    mono_ns hot_since, warm_at;
 };
 
 void heat_forget(struct heat_map *map)
@@ -22,7 +31,7 @@ void heat_forget(struct heat_map *map)
 
 void heat_count(struct heat_map *map, uint64_t table, uint64_t requests)
 {
-    struct table_heat *t = intmap_get(&map->tables, table);
+    struct table_rate *t = intmap_get(&map->tables, table);
     if (!t) {
         t = mem_zalloc(1, sizeof *t);
         intmap_put(&map->tables, table, t);
@@ -30,7 +39,7 @@ void heat_count(struct heat_map *map, uint64_t table, uint64_t requests)
     t->requests += requests;
 }
 
-static void judge(struct table_heat *t, double limit, double seconds, mono_ns now)
+static void update_rate(struct table_rate *t, double limit, double seconds, mono_ns now)
 {
     t->per_second += ((double)t->requests / seconds - t->per_second) / SMOOTHING;
     t->requests = 0;
@@ -42,7 +51,7 @@ static void judge(struct table_heat *t, double limit, double seconds, mono_ns no
         t->hot_since = now;
 }
 
-static bool is_remembered(const struct heat_map *map, const struct table_heat *t)
+static bool is_remembered(const struct heat_map *map, const struct table_rate *t)
 {
     bool may_cool = map->limits.cold_ns != HEAT_NEVER;
     return t->per_second >= 1 ||
@@ -51,7 +60,8 @@ static bool is_remembered(const struct heat_map *map, const struct table_heat *t
 
 void heat_end_round(struct heat_map *map, const struct heat_limits *limits, mono_ns now)
 {
-    bool is_first = !map->began_at; /* its counts are of nobody knows how long */
+    /* The counts of the first round cover an unknown interval, so they give no rate. */
+    bool is_first = !map->began_at;
     if (!is_first && now <= map->round_at)
         return;
     double seconds = (double)(now - map->round_at) / 1e9;
@@ -63,7 +73,7 @@ void heat_end_round(struct heat_map *map, const struct heat_limits *limits, mono
         if (!entry.value)
             continue;
         if (!is_first)
-            judge(entry.value, (double)limits->per_second, seconds, now);
+            update_rate(entry.value, (double)limits->per_second, seconds, now);
         if (!is_remembered(map, entry.value))
             free(intmap_remove(&map->tables, entry.key));
     }
@@ -71,7 +81,7 @@ void heat_end_round(struct heat_map *map, const struct heat_limits *limits, mono
 
 enum heat heat_of(const struct heat_map *map, uint64_t table)
 {
-    const struct table_heat *t = intmap_get(&map->tables, table);
+    const struct table_rate *t = intmap_get(&map->tables, table);
     if (t && t->hot_since && map->round_at - t->hot_since >= map->limits.hot_ns)
         return HEAT_HOT;
     mono_ns warm_at = t && t->warm_at ? t->warm_at : map->began_at;

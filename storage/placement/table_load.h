@@ -1,14 +1,16 @@
-/* table_load.h: which tables are asked for so often that more nodes should serve them, and which so
- * seldom that one tablet will do. Pure: surveys' counts and times go in.
+/* table_load.h: classifies tables by their request rate. A hot table gets so many requests that
+ * more nodes should serve it. A cold table gets so few that one tablet is enough. The module does
+ * no I/O. Its input is the request counts from the node statistics and the current time.
  *
- *     requests a second   0 ........ limit / 8 ................ limit ..........
- *                         cold, after cold_ns                   hot, after hot_ns
+ *     requests per second   0 ........ limit / 8 ................ limit ..........
+ *                           cold, after cold_ns                   hot, after hot_ns
  *
- * Only requests from other nodes than the leader's count. Clients that all sit at the leader would
- * pay a round trip for each row if the table were spread; the others pay it already. And the count
- * is about the same before and after, so that spreading does not make a table cold.
+ * Only requests from nodes other than the leader's are counted. If all clients are connected to the
+ * leader's node, resharding would add a round trip for each row, whereas remote clients already pay
+ * for one. Also, this count is about the same before and after resharding, so resharding does not
+ * make a table cold.
  *
- * Invariant: no table is cold before all were watched for cold_ns.
+ * Invariant: no table is cold until measurements have run for cold_ns.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_TABLE_LOAD_H
 #define CAIRN_STORAGE_PLACEMENT_TABLE_LOAD_H
@@ -21,23 +23,26 @@ enum heat { HEAT_MILD, HEAT_COLD, HEAT_HOT };
 #define HEAT_NEVER UINT64_MAX
 
 struct heat_limits {
-    uint64_t per_second; /* 0: requests do not matter */
+    /* The request rate above which a table is hot. If it is 0, requests are ignored. */
+    uint64_t per_second;
     uint64_t hot_ns, cold_ns;
 };
 
-/* Zeroed, it has watched nothing. */
+/* The load measurements of all tables. A zeroed struct is the initial state. */
 struct heat_map {
     struct intmap tables;
-    struct heat_limits limits; /* of the last round */
+    struct heat_limits limits; /* The limits that were passed for the last round. */
     mono_ns began_at, round_at;
 };
 
-/* It is as if zeroed. */
+/* Discards all measurements and returns the map to its initial state. */
 void heat_forget(struct heat_map *map);
-/* So many requests since the round before; any number of times a table. */
+/* Adds requests for a table to the current round. May be called several times for the same table.
+ */
 void heat_count(struct heat_map *map, uint64_t table, uint64_t requests);
+/* Ends the current round and updates the request rate of each table. */
 void heat_end_round(struct heat_map *map, const struct heat_limits *limits, mono_ns now);
-/* As of the last round. */
+/* Returns the load class of the table as of the last completed round. */
 enum heat heat_of(const struct heat_map *map, uint64_t table);
 
 #endif
