@@ -1,3 +1,5 @@
+/* lsm_history.c: merges the memtables and sorted runs of a snapshot into one stream of row
+ * versions. */
 #include "storage/lsm/lsm_history.h"
 
 #include <stdlib.h>
@@ -5,15 +7,16 @@
 #include "base/mem.h"
 #include "storage/lsm/lsm_read.h"
 
-enum { TICK_PASS = 2, TICK_ROW = 10, TICK_BLOCK = 500 }; /* units of task_tick */
+/* The costs that are reported to task_tick. */
+enum { TICK_PASS = 2, TICK_ROW = 10, TICK_BLOCK = 500 };
 
-/* A memtable or a run, standing on a version. */
+/* A cursor over one memtable or sorted run, positioned on a row version. */
 struct source {
-    const struct lsm_run *run; /* NULL: a memtable */
+    const struct lsm_run *run; /* The sorted run, or NULL if the source is a memtable. */
     size_t file_at;
     struct sst_index *index;
     uint32_t block_at;
-    struct lsm_found at; /* nothing: it has ended */
+    struct lsm_found at; /* The current position. It is empty once the source is exhausted. */
     struct history_version version;
     struct buf key;
 };
@@ -22,10 +25,10 @@ struct walk {
     struct task *task;
     const struct lsm_snapshot *snapshot;
     const struct history_range *range;
-    hlc_time above; /* versions at or below it are of no interest */
+    hlc_time above; /* Versions at or below this timestamp are skipped. */
     struct source *sources;
     size_t n_sources;
-    struct buf key, row; /* key and ts: of the version dealt with last */
+    struct buf key, row; /* `key` and `ts` identify the last version that was processed. */
     hlc_time ts;
 };
 
@@ -34,7 +37,7 @@ static bool is_wanted(const struct walk *w, hlc_time min_ts, hlc_time max_ts)
     return max_ts > w->above && min_ts <= w->range->ts;
 }
 
-static void stand_on_node(struct walk *w, struct source *s, const struct mem_node *n)
+static void seek_wanted_node(struct walk *w, struct source *s, const struct mem_node *n)
 {
     for (; n && !is_wanted(w, n->ts, n->ts); n = mem_node_next(n))
         task_tick(w->task, TICK_PASS);
@@ -51,7 +54,8 @@ static void drop_index(struct source *s)
     s->index = NULL;
 }
 
-/* The run's next block of interest, if there is one. */
+/* Loads the run's next block that can contain requested versions. Leaves s->at empty if there is
+ * none. */
 static int load_block(struct walk *w, struct source *s, struct err *err)
 {
     const struct history_range *r = w->range;
@@ -81,7 +85,7 @@ static int load_block(struct walk *w, struct source *s, struct err *err)
 static int advance(struct walk *w, struct source *s, struct err *err)
 {
     if (!s->run) {
-        stand_on_node(w, s, mem_node_next(s->at.node));
+        seek_wanted_node(w, s, mem_node_next(s->at.node));
         return 0;
     }
     do {
@@ -109,8 +113,8 @@ static int open_sources(struct walk *w, struct err *err)
     for (size_t i = 0; i < snapshot->n_mems; i++) {
         const struct memtable *m = snapshot->mems[i];
         if (atomic_load_explicit(&m->max_ts, memory_order_relaxed) > w->above)
-            stand_on_node(w, &w->sources[w->n_sources++],
-                          memtable_seek(m, r->after, (uint32_t)r->after_len, r->after_ts));
+            seek_wanted_node(w, &w->sources[w->n_sources++],
+                             memtable_seek(m, r->after, (uint32_t)r->after_len, r->after_ts));
     }
     for (size_t i = 0; i < snapshot->version->n_runs && !code; i++) {
         struct source *s = &w->sources[w->n_sources++];
@@ -134,8 +138,10 @@ static int put_version(struct walk *w, const struct source *s, struct buf *out, 
     const struct history_range *r = w->range;
     struct history_version v = s->version;
     int cmp = key_compare(v.key, v.key_len, w->key.data, w->key.len);
+    /* Skip a version that an earlier page returned, that duplicates one from another source, or
+     * that was already superseded at range->floor. */
     if (cmp < 0 || (cmp == 0 && (v.ts >= w->ts || w->ts <= r->floor)))
-        return 0; /* of the page before, the same in another source, or superseded at the floor */
+        return 0;
     buf_reset(&w->key);
     buf_put(&w->key, v.key, v.key_len);
     w->ts = v.ts;

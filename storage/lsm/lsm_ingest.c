@@ -1,3 +1,4 @@
+/* lsm_ingest.c: ingestion of one tablet's files into another. */
 #include "storage/lsm/lsm_ingest.h"
 
 #include <assert.h>
@@ -6,15 +7,17 @@
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
 
-/* Until an edit that is on its way is installed, a version names files that may be gone. */
+/* Waits for pending manifest edits of both tablets. Until an edit is installed, the current LSM
+ * version may refer to files that are already deleted. */
 static void wait_for_edits(struct task *task, struct lsm *lsm, struct lsm *from)
 {
     while (lsm->flushing || from->flushing || from->editing)
         wait_queue_wait_always(task, lsm->flushing ? &lsm->idle : &from->idle);
 }
 
-/* As with a flush (lsm_flush.c), a last run that lies behind all files stays one: what is loaded in
- * key order is never compacted. Other runs go on top. */
+/* Returns the ID that an ingested sorted run gets in `lsm`. As in a flush (lsm_flush.c), a last run
+ * (ID 0) whose keys come after all existing files joins the last run, so data loaded in key order
+ * is never compacted. Any other run becomes the newest run. */
 static uint64_t place_run(const struct lsm *lsm, const struct lsm_run *run, uint64_t *next)
 {
     const struct manifest_file *first = &run->files[0]->meta;
@@ -23,7 +26,8 @@ static uint64_t place_run(const struct lsm *lsm, const struct lsm_run *run, uint
     return is_last ? 0 : (*next)++;
 }
 
-/* Their keys are those of `v`. */
+/* Returns an allocated array of manifest entries for the files of `v`, with new run IDs and the
+ * timestamp `ts`. Their key bounds point into `v`. */
 static struct manifest_file *list_stamped(const struct lsm *lsm, const struct lsm_version *v,
                                           hlc_time ts, size_t *n)
 {
@@ -50,7 +54,8 @@ int lsm_adopt(struct task *task, struct lsm *lsm, struct lsm *from, hlc_time ts,
 {
     wait_for_edits(task, lsm, from);
     assert(!lsm_unflushed_from(lsm) && lsm->flushed < index);
-    lsm->flushing = true; /* edits and versions follow each other in one order */
+    /* Block flushes, so that manifest edits and LSM versions are installed in the same order. */
+    lsm->flushing = true;
     struct lsm_snapshot *pinned = lsm_snapshot_take(from);
     size_t n;
     struct manifest_file *files = list_stamped(lsm, pinned->version, ts, &n);

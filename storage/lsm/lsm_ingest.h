@@ -1,23 +1,27 @@
-/* lsm_ingest.h: the files of one tablet become those of another, as they are.
+/* lsm_ingest.h: adds the files of one tablet to another tablet without rewriting them.
  *
- * Nothing is read or written but one edit of the manifest. It names each file for its new tablet
- * with a *stamp*: the timestamp that all its rows have from now on, whatever the file says. Who
- * reads a block gets it with the stamp put in (sst_file_stamp), so neither scans nor compactions
- * know of it; what a compaction writes is an ordinary file.
+ * The only I/O is one manifest edit. It assigns each file to its new tablet together with a
+ * `stamp`, a timestamp that overrides the timestamps of all rows in the file. The stamp is applied
+ * whenever a block is read (sst_file_stamp), so scans and compactions need no special handling. The
+ * output of a compaction is an ordinary file.
  *
- * To the contract of the applied index (manifest.h) an adoption is a write that is flushed at once:
- * the same edit says that the tablet's files hold everything up to its entry. So replay, snapshots
- * and mending need no rule of their own for it.
+ * For the rules about the applied log index (manifest.h), an ingestion is a write that is flushed
+ * immediately. The same edit records that the tablet's files contain everything up to the ingesting
+ * log entry. Log replay, Raft snapshots and repair therefore need no special case for it.
  */
 #ifndef CAIRN_STORAGE_LSM_LSM_INGEST_H
 #define CAIRN_STORAGE_LSM_LSM_INGEST_H
 
 #include "storage/lsm/lsm.h"
 
-/* What `from` has in files is in `lsm` too afterwards, at ts, as written by the entry `index`;
- * `from` keeps it. Both belong to the calling core and are not written to or dropped meanwhile.
- * `lsm` has been flushed. `from` has the same key, one version of each, and that is newer than all
- * of the same key in `lsm`. Waits for the manifest; an error is fatal for the store. */
+/* Adds the files of `from` to `lsm`, as if the log entry `index` had written their rows at
+ * timestamp `ts`. `from` keeps its files too. Waits for the manifest write. An error is fatal for
+ * the store.
+ *
+ * Both tablets must belong to the calling core and must not be written to or dropped during the
+ * call. `lsm` must have been flushed. `from` must have the same key columns and at most one version
+ * of each key, and that version must be newer than all versions of the key in `lsm`.
+ */
 int lsm_adopt(struct task *task, struct lsm *lsm, struct lsm *from, hlc_time ts, uint64_t index,
               struct err *err) MUST_CHECK;
 

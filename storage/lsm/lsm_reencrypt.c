@@ -1,3 +1,4 @@
+/* lsm_reencrypt.c: re-encryption of SST files and the manifest. */
 #include "storage/lsm/lsm_reencrypt.h"
 
 #include "base/crypto/encrypted_file.h"
@@ -23,7 +24,9 @@ int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapsho
         manifest_file_path(lsm_node_manifest(node), files[i].number, path, sizeof path);
         int failed = sealed_file_renew(task, path, key_number, err);
         struct err again;
-        if (lsm_is_unreadable(failed)) /* the file's own reader notes damage, and has it mended */
+        /* Verify the file with its normal reader, which records the corruption and so triggers a
+         * repair. */
+        if (lsm_is_unreadable(failed))
             (void)!lsm_file_verify(task, snapshot, files[i].number, &again);
         code = failed ? failed : code;
     }

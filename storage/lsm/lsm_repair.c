@@ -5,15 +5,18 @@
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
 
-/* A tablet with an unreadable file is made whole by the files of another replica. What goes is
- * everything flushed until the mending began; what is flushed meanwhile stays above it:
+/* lsm_repair.c: repairs a tablet that has an unreadable file, using the files of another replica.
+ * They replace everything that was flushed before the repair began. Runs that are flushed during
+ * the repair are kept and stay newer than the received ones:
  *
  *     runs of this tablet    |  1 | 2 | 3 |          | flushed meanwhile: MEND_ROOM + 4 ...
- *                            '--- go -----'          '--- stay
- *     runs received          |  0 | 4 | 5 |          numbered into the room between
+ *                            '- replaced -'          '--- kept
+ *     runs received          |  0 | 4 | 5 |          renumbered into the gap in between
  *
- * No compaction joins the two while it lasts: what one of them dropped below the horizon the other
- * may still hold. */
+ * Compaction is suspended during the repair, so that the replaced and the kept runs are never
+ * merged. The two replicas collect garbage independently, and a version that one has dropped below
+ * its horizon may still exist in the other.
+ */
 
 enum { MEND_ROOM = 1 << 20 };
 
@@ -53,7 +56,8 @@ int lsm_mend_begin(struct task *task, struct lsm *lsm, uint64_t *index, struct e
         lsm_mend_end(lsm);
         return code;
     }
-    /* Nothing waited since the last flush ended: what memory holds is newer than `flushed`. */
+    /* This fiber has not waited since the flush ended, so everything in memory is newer than
+     * `flushed`. */
     lsm->mend_run = lsm->version->n_runs ? lsm->version->runs[0].id : 0;
     lsm->run_floor = lsm->mend_run + MEND_ROOM;
     *index = lsm->flushed_mending = lsm->flushed;
@@ -68,7 +72,8 @@ void lsm_mend_end(struct lsm *lsm)
     lsm_background_done(lsm);
 }
 
-/* Files of the runs that go. */
+/* Lists the file numbers of the runs that the repair replaces, in an array that the caller must
+ * free. Returns their count. */
 static size_t list_old(const struct lsm *lsm, uint64_t **out)
 {
     const struct lsm_version *v = lsm->version;
@@ -84,7 +89,8 @@ static size_t list_old(const struct lsm *lsm, uint64_t **out)
     return n;
 }
 
-/* Into the room, in their order, the newest first as they came; the last run stays the last. */
+/* Renumbers the received runs into the gap that lsm_mend_begin reserved, preserving their order.
+ * `files` lists the newest run first. The last run keeps the ID 0. */
 static int number_runs(const struct lsm *lsm, struct manifest_file *files, size_t n,
                        struct err *err)
 {
@@ -111,7 +117,8 @@ int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *fi
     if (code)
         return code;
     assert(lsm->compacting && index >= lsm->flushed_mending);
-    lsm->flushing = true; /* edits and versions follow each other in one order */
+    /* Block flushes, so that manifest edits and LSM versions are installed in the same order. */
+    lsm->flushing = true;
     uint64_t *old = NULL;
     size_t n_old = list_old(lsm, &old);
     struct manifest_edit *edit = manifest_edit_create();

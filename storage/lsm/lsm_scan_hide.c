@@ -1,9 +1,16 @@
-/* After an UPDATE or DELETE of many rows a newer run has the same keys as an older one, and a merge
- * would stop at each of them. Here the older source passes all that the newer one's block hides;
- * that block then stands alone, and is handed out in slices. */
+/* lsm_scan_hide.c: lets a scan skip superseded rows in bulk.
+ *
+ * After an UPDATE or DELETE of many rows, a newer sorted run has the same keys as an older one, and
+ * an ordinary merge would stop at each key. This optimization advances the older source past all
+ * rows that the newer source's block supersedes. That block then overlaps no other source and can
+ * be returned in whole slices.
+ */
 #include "storage/lsm/lsm_scan_int.h"
 
-enum { COMPARED_ROWS = 512, HIDDEN_UNITS = 64 /* rows a unit of task_tick */ };
+enum {
+    COMPARED_ROWS = 512,
+    HIDDEN_UNITS = 64 /* The number of skipped rows that cost one unit of task_tick. */
+};
 
 static bool is_word(const struct enc_chunk *c)
 {
@@ -18,7 +25,9 @@ static bool has_words(const struct sst_block *a, const struct sst_block *b)
     return true;
 }
 
-/* How many of n rows from each source's on have the same keys, column by column. */
+/* Compares `n` rows of the two sources, starting `skip` rows after their current positions. Returns
+ * the length of the prefix in which the integer keys are equal. The comparison goes column by
+ * column. */
 static uint32_t count_same_words(const struct scan_source *a, const struct scan_source *b,
                                  uint32_t skip, uint32_t n)
 {
@@ -68,7 +77,9 @@ static uint32_t count_same(const struct scan_source *a, const struct scan_source
     return n;
 }
 
-/* Each row of the one is seen, and is newer than any of the other's. */
+/* Returns whether any row in `newer` supersedes a row with the same key in `older`. This holds if
+ * both blocks have one version per key, and all rows of `newer` are visible to the scan and newer
+ * than all rows of `older`. */
 static bool hides(const struct lsm_scan *scan, const struct sst_block *newer,
                   const struct sst_block *older)
 {

@@ -1,3 +1,4 @@
+/* lsm_temp.c: writes, backpressure and forking for temporary tablets. */
 #include "storage/lsm/lsm_temp.h"
 
 #include <assert.h>
@@ -22,15 +23,17 @@ void lsm_temp_write(struct task *task, struct lsm *lsm, const struct lsm_write *
 int lsm_temp_wait_for_room(struct task *task, struct lsm *lsm, struct err *err)
 {
     struct lsm_node *node = lsm->node;
-    /* A writer of long rows gives way only while it holds the memtable: no message freezes that. */
+    /* Freeze an oversized memtable here. A writer of long rows yields only while it holds the
+     * memtable, so a background request to freeze it would never succeed. */
     if (memtable_bytes(lsm->mem) > node->config.memtable_bytes_one && lsm_freeze(lsm))
         lsm_schedule_flush(lsm);
     while (lsm->n_frozen > 1 || lsm_node_is_throttling(node)) {
         if (lsm_node_is_full(node))
             return err_set(err, ERR_DISK_FULL,
                            "could not write to temporary table: No space left on device");
+        /* No flush is in progress, so start one. Otherwise the wait would never end. */
         if (!atomic_load(&node->frozen_bytes) && lsm_freeze(lsm))
-            lsm_schedule_flush(lsm); /* else nothing is under way that would end the wait */
+            lsm_schedule_flush(lsm);
         else if (!atomic_load(&node->frozen_bytes))
             return 0;
         if (task_sleep(task, PAUSE_NS, err))
@@ -44,7 +47,8 @@ int lsm_temp_fork(struct task *task, struct lsm *lsm, const struct kv_schema *sc
 {
     if ((lsm->n_frozen || memtable_bytes(lsm->mem) > COPIED_BYTES_MAX) && lsm_flush(task, lsm, err))
         return err->code;
-    assert(!lsm->n_frozen); /* its one writer is here */
+    /* The caller is the only writer, so no memtable was frozen after the flush. */
+    assert(!lsm->n_frozen);
     struct lsm *fork = lsm_create(lsm->node, lsm->core, lsm->id, lsm->group, schema);
     lsm_install(fork, lsm_version_edit(lsm->version, NULL, 0, NULL, 0));
     lsm_horizon_set(fork, atomic_load(&lsm->horizon));

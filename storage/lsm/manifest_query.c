@@ -1,4 +1,4 @@
-/* manifest_query.c: what an open manifest says of groups, tablets and itself. */
+/* manifest_query.c: queries an open manifest for its Raft groups, tablets and statistics. */
 #include <stdlib.h>
 
 #include "base/crc32c.h"
@@ -25,7 +25,7 @@ size_t manifest_groups(struct manifest *m, struct manifest_group_info *out, size
             continue;
         struct manifest_group_info info = {g->group, g->index, g->state_len};
         size_t at = n < max ? n : max;
-        /* Few groups: insertion keeps them in order. */
+        /* There are few groups, so an insertion sort by group ID is enough. */
         while (at && at <= max && out[at - 1].group > info.group) {
             if (at < max)
                 out[at] = out[at - 1];
