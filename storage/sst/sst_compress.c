@@ -1,3 +1,4 @@
+/* sst_compress.c: LZ4 and Zstandard compression of SST blocks. */
 #include "storage/sst/sst_compress.h"
 
 #include <assert.h>
@@ -11,7 +12,8 @@
 enum {
     PIECE_HEADER_BYTES = 9,
     ZSTD_LEVEL = 1,
-    GAIN_SHARE = 8, /* what does not lose an eighth is not worth a reader's time */
+    /* Compression must save at least one eighth of the size to be worth the decompression time. */
+    GAIN_SHARE = 8,
 };
 
 void sst_compressor_done(struct sst_compressor *c)
@@ -35,7 +37,7 @@ static void put_plain(const uint8_t *data, size_t len, struct buf *out)
     buf_put(out, data, len);
 }
 
-/* Bytes written; 0: more than `room`. */
+/* Compresses `data` into `to`. Returns the compressed size, or 0 if it would exceed `room`. */
 static size_t run_codec(struct sst_compressor *c, const uint8_t *data, size_t len, uint8_t *to,
                         size_t room)
 {

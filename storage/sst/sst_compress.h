@@ -1,13 +1,13 @@
-/* sst_compress.h: the body of a block, smaller on the disk than in memory.
+/* sst_compress.h: compresses the body of an SST block on disk.
  *
- * Numbers are packed to their bits already (enc.h) and gain nothing; text does. So a body is cut
- * into pieces, and only those that its writer names are tried:
+ * Numbers are already bit-packed (enc.h) and gain nothing from compression, but text does. A body
+ * is therefore divided into pieces, and only the pieces that the writer selects are compressed:
  *
- *     compressed := u32 bytes of the body, piece ...
- *     piece      := u8 enum sst_codec, u32 bytes of the body in it, u32 stored bytes, those
+ *     compressed := u32 uncompressed size of the body, piece ...
+ *     piece      := u8 enum sst_codec, u32 uncompressed size, u32 stored size, stored bytes
  *
- * A reader expands all of it once, on the way into the cache. Pure; sst_expand refuses any bytes
- * that are no such thing, and is fuzzed.
+ * A reader decompresses the whole body once, when it loads the block into the cache. The module
+ * does no I/O. sst_expand rejects malformed input and is fuzz tested.
  */
 #ifndef CAIRN_STORAGE_SST_SST_COMPRESS_H
 #define CAIRN_STORAGE_SST_SST_COMPRESS_H
@@ -16,9 +16,10 @@
 
 enum sst_codec { SST_CODEC_NONE, SST_CODEC_LZ4, SST_CODEC_ZSTD };
 
-enum { SST_COMPRESSED_BODY_MAX = 16 << 20 }; /* a longer body is stored as it is */
+enum { SST_COMPRESSED_BODY_MAX = 16 << 20 }; /* A longer body is stored uncompressed. */
 
-/* Zero but for the codec at first; keeps the codec's tables from block to block. */
+/* Holds the codec's context, which is reused from block to block. Initialize it by setting `codec`
+ * and zeroing the rest. */
 struct sst_compressor {
     enum sst_codec codec;
     struct ZSTD_CCtx_s *zstd;
@@ -26,14 +27,15 @@ struct sst_compressor {
 void sst_compressor_done(struct sst_compressor *c);
 
 struct sst_piece {
-    uint32_t offset, size_bytes; /* in the body */
+    uint32_t offset, size_bytes; /* The position of the piece in the uncompressed body. */
 };
 
-/* Appends the compressed form of the body. pieces: ascending and disjoint. False: it does not pay,
- * and `out` is as it was. */
+/* Appends the compressed form of the body to `out`. `pieces` must be disjoint and in ascending
+ * order. Returns false and leaves `out` unchanged if compression does not save enough space. */
 bool sst_compress(struct sst_compressor *c, const uint8_t *body, size_t len,
                   const struct sst_piece *pieces, size_t n_pieces, struct buf *out);
-/* The body again, malloc'ed; NULL: malformed. */
+/* Decompresses a body and returns it in memory that the caller must free. Returns NULL if the input
+ * is malformed. */
 uint8_t *sst_expand(const uint8_t *compressed, size_t len, size_t *body_len);
 
 #endif

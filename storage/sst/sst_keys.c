@@ -1,3 +1,4 @@
+/* sst_keys.c: column-wise encoding of the keys in an SST block. */
 #include "storage/sst/sst_keys.h"
 
 #include <stdlib.h>
@@ -6,7 +7,10 @@
 #include "base/encoding/key_vec.h"
 #include "base/mem.h"
 
-enum { WINDOW_ROWS = 256, GAP_ROWS = 4 /* passed over by who still goes forward */ };
+enum {
+    WINDOW_ROWS = 256,
+    GAP_ROWS = 4 /* A reader that skips fewer rows than this still counts as sequential. */
+};
 
 void sst_keys_done(struct sst_keys *w)
 {
@@ -15,16 +19,18 @@ void sst_keys_done(struct sst_keys *w)
     *w = (struct sst_keys){0};
 }
 
-/* A first part of bytes that many rows share, as the item of an inverted index. */
-static bool has_head(const struct sst_block *b)
+/* Returns whether the first key column is a byte string that many rows share, such as the index key
+ * of an inverted index. */
+static bool has_shared_prefix(const struct sst_block *b)
 {
     const struct enc_chunk *c = b->keys->n_parts > 1 ? b->key[0] : NULL;
     return c && c->kind == PHYS_BYTES && !c->null_count && !c->blobs &&
            (c->enc == ENC_CONST || (c->enc == ENC_DICT && c->count <= c->n / 2));
 }
 
-/* Ends the window where that part changes, and begins its bytes with it. */
-static void take_head(struct sst_keys *w, const struct sst_block *b)
+/* Shrinks the window to the rows that share the value of the first key column, and writes that
+ * value to the window's buffer as the common key prefix. */
+static void encode_shared_prefix(struct sst_keys *w, const struct sst_block *b)
 {
     const struct enc_chunk *c = b->key[0];
     if (c->enc == ENC_DICT) {
@@ -40,7 +46,8 @@ static void take_head(struct sst_keys *w, const struct sst_block *b)
     key_append(&w->bytes, &b->keys->parts[0].part, &head);
 }
 
-/* Of the parts from `from` on. 0: they differ in length, or are not of integers. */
+/* Returns the encoded width of the key columns from `from` on. Returns 0 if the width varies
+ * between rows or the columns are not integers. */
 static uint32_t measure_keys(const struct sst_block *b, uint16_t from)
 {
     uint32_t width = 0;
@@ -66,7 +73,8 @@ static void store_nulls(const struct sst_keys *w, const struct key_part *part, u
     buf_done(&mark);
 }
 
-/* Its bytes have the head, if there is one. */
+/* Encodes the keys and decodes the timestamps of all rows in the window. w->bytes must already hold
+ * the common key prefix, if there is one. */
 static void fill_window(struct sst_keys *w, const struct sst_block *b)
 {
     int64_t values[WINDOW_ROWS];
@@ -96,12 +104,12 @@ void sst_keys_move(struct sst_keys *w, const struct sst_block *b, uint32_t row)
     n = n < WINDOW_ROWS ? n : WINDOW_ROWS;
     w->first = row;
     w->n = n < b->n_rows - row ? n : b->n_rows - row;
-    bool shares = w->n > 1 && has_head(b);
+    bool shares = w->n > 1 && has_shared_prefix(b);
     w->width = w->n > 1 ? measure_keys(b, shares) : 0;
     buf_reset(&w->bytes);
     if (w->width) {
         if (shares)
-            take_head(w, b);
+            encode_shared_prefix(w, b);
         w->width += (uint32_t)w->bytes.len;
         fill_window(w, b);
         return;

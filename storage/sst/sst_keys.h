@@ -1,32 +1,34 @@
-/* sst_keys.h: the key bytes of many rows of a block.
+/* sst_keys.h: builds the encoded keys of many consecutive rows of an SST block at once.
  *
- * A block stores key columns, not key bytes. Where all are integers, but perhaps a first one that
- * stays the same, the keys of a stretch of rows are made column by column, at a fraction of what
- * sst_block_key takes for each. A window holds such a stretch; it grows while its reader goes
- * forward, so a reader of one row pays for one.
+ * A block stores key columns, not encoded keys. If all key columns are integers, except perhaps for
+ * a first column that is constant over a run of rows, the keys of that run can be encoded column by
+ * column. This is much cheaper than calling sst_block_key for each row. A window caches the keys of
+ * one run. It grows while its reader moves forward, so a reader of a single row encodes only one
+ * key.
  */
 #ifndef CAIRN_STORAGE_SST_SST_KEYS_H
 #define CAIRN_STORAGE_SST_SST_KEYS_H
 
 #include "storage/sst/sst_block.h"
 
-/* Zero is an empty one. */
+/* A window of encoded keys. A zeroed struct is an empty window. */
 struct sst_keys {
-    uint32_t first, n; /* rows */
-    uint32_t width;    /* of each key */
+    uint32_t first, n; /* The first row in the window and the number of rows. */
+    uint32_t width;    /* The length of each key in bytes. */
     struct buf bytes;
-    hlc_time *ts; /* of the rows, where they are more than one */
+    hlc_time *ts; /* The timestamps of the rows. Valid only if the window has more than one row. */
 };
 
-/* Before it is used for another block. */
+/* Empties the window. Must be called before the window is used with another block. */
 static inline void sst_keys_forget(struct sst_keys *w)
 {
     w->first = w->n = 0;
 }
 void sst_keys_done(struct sst_keys *w);
+/* Refills the window so that it starts at `row`. */
 void sst_keys_move(struct sst_keys *w, const struct sst_block *b, uint32_t row);
 
-/* w->width bytes, which last until the next call. */
+/* Returns the encoded key of `row`. It is w->width bytes long and is valid until the next call. */
 static inline const uint8_t *sst_keys_get(struct sst_keys *w, const struct sst_block *b,
                                           uint32_t row)
 {
@@ -35,7 +37,8 @@ static inline const uint8_t *sst_keys_get(struct sst_keys *w, const struct sst_b
     return w->bytes.data + (size_t)(row - w->first) * w->width;
 }
 
-/* sst_block_ts; leaves the window where it is. */
+/* Returns the timestamp of `row`, as sst_block_ts does, but uses the window if it contains the row.
+ * Does not move the window. */
 static inline hlc_time sst_keys_ts(const struct sst_keys *w, const struct sst_block *b,
                                    uint32_t row)
 {
