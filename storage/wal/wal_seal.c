@@ -1,11 +1,17 @@
-/* wal_seal.c: entries under the store's key, and a log that holds nothing of former keys.
+/* wal_seal.c: encrypts WAL entries with the store's key, and removes data under older keys from the
+ * WAL after a key rotation.
  *
- * Only bodies are sealed, and checksums cover the sealed bytes: recovery tells torn tails from
- * damage without a key.
+ * Only record bodies are encrypted, and checksums cover the ciphertext. Recovery can therefore
+ * distinguish a torn write at the end of the WAL from corruption without having the key.
  */
 #include "storage/wal/wal_int.h"
 
-enum { PATH_BYTES = 512, CONTEXT_BYTES = 25, SEALED_KEEP_BYTES = 1 << 20, LOOK_NS = 10000000 };
+enum {
+    PATH_BYTES = 512,
+    CONTEXT_BYTES = 25,
+    SEALED_KEEP_BYTES = 1 << 20,
+    POLL_INTERVAL_NS = 10000000
+};
 
 static void put_context(const struct wal_rec *rec, uint8_t *context)
 {
@@ -61,9 +67,10 @@ int wal_record_entry(struct env *env, const struct wal_rec *rec, struct raft_ent
     return code;
 }
 
-/* ---- renewing ---- */
+/* ---- re-encryption ---- */
 
-/* One that a crash leaves too short is dropped by the next start. */
+/* Erases the old contents of a preallocated segment by truncating and reallocating it. If a crash
+ * leaves the file too short, the next startup deletes it. */
 static int wipe_spare(struct task *task, struct wal *wal, uint64_t number, struct err *err)
 {
     char path[PATH_BYTES];
@@ -92,7 +99,9 @@ int wal_wipe_spares(struct task *task, struct wal *wal, struct err *err)
     for (uint64_t i = 0; i < n && !code; i++)
         code = wipe_spare(task, wal, first + i, err);
     lock_take(&wal->lock);
-    wal->wipes_spares = code != 0; /* somebody took the room in between: again next time */
+    /* If another writer took the freed disk space before the reallocation, try again in the next
+     * pass. */
+    wal->wipes_spares = code != 0;
     lock_give(&wal->lock);
     return code == ERR_DISK_FULL ? 0 : code;
 }
@@ -101,7 +110,8 @@ int wal_renew(struct task *task, struct wal *wal, struct err *err)
 {
     int code = 0;
     lock_take(&wal->lock);
-    wal->renew_below = UINT64_MAX; /* no segment becomes a spare meanwhile */
+    /* Prevent old segments from being recycled until the new segment has started. */
+    wal->renew_below = UINT64_MAX;
     wal->wipes_spares = true;
     while (!code && (wal->wipes_spares || !wal_begin_segment(wal, wal->config.segment_bytes))) {
         if (wal->stopped)
@@ -111,7 +121,7 @@ int wal_renew(struct task *task, struct wal *wal, struct err *err)
         wal_start_lane_job(wal);
         lock_give(&wal->lock);
         if (!code)
-            code = task_sleep(task, LOOK_NS, err);
+            code = task_sleep(task, POLL_INTERVAL_NS, err);
         lock_take(&wal->lock);
     }
     wal->renew_below = code ? 0 : wal->tail_segment;
