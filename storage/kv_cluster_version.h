@@ -1,12 +1,14 @@
-/* kv_cluster_version.h: whether a new form may be written yet.
+/* kv_cluster_version.h: checks whether the cluster version allows a new format to be written.
  *
- * A log entry, stored record or message that an older program would misread has a level
- * (base/rpc/rpc.h). Whoever is about to write the first of its kind asks here.
+ * Every log entry, stored record or message that an older release would misread requires a minimum
+ * version, called a `level` in the code (base/rpc/rpc.h). Code that is about to write the first
+ * item in such a format checks the version here.
  *
- * The cluster has a level too, durable in every store's identity. It is born with that of its
- * program and keeps it when the nodes are upgraded, so each may go back; finalising raises it
- * (versioning.md). Programs up to level 5 keep none: their forms are used unless a node is
- * known to be older.
+ * The cluster version is stored durably in the identity file of every store. A new cluster starts
+ * at the version of the release that created it. Upgrading the nodes does not change the cluster
+ * version, so each node can still be downgraded. Finalizing the upgrade raises it (versioning.md).
+ * Releases up to version 5 do not store a cluster version. Their formats are used unless some node
+ * is known to run an older release.
  */
 #ifndef CAIRN_STORAGE_KV_CLUSTER_VERSION_H
 #define CAIRN_STORAGE_KV_CLUSTER_VERSION_H
@@ -14,15 +16,22 @@
 #include "storage/kv.h"
 
 enum {
-    KV_LEVEL_GATES = 2,   /* table locks are entries of the logs */
-    KV_LEVEL_OBJECTS = 6, /* the catalog holds types, routines, triggers, indexes on expressions */
-    KV_LEVEL_GRANTS = 8,  /* privileges, and all else that base/rpc/rpc.h lists for it */
-    KV_LEVEL_LARGE = 9,   /* large objects, and all else listed for it */
+    KV_LEVEL_GATES = 2, /* Table locks are replicated as Raft log entries. */
+    /* The catalog can hold types, routines, triggers and expression indexes. */
+    KV_LEVEL_OBJECTS = 6,
+    /* Privileges, and the other features that base/rpc/rpc.h lists for this version. */
+    KV_LEVEL_GRANTS = 8,
+    /* Large objects, and the other features that base/rpc/rpc.h lists for this version. */
+    KV_LEVEL_LARGE = 9,
 };
 
-/* May forms of this level be written? Else 55000: "cannot `what` before the upgrade is finalised".
- * A node that is alone is finalised by the question, so only ask for what a user has ordered; work
- * that nobody ordered looks at store_level. */
+/* Returns 0 if the formats of cluster version `level` may be written. Otherwise fails with
+ * object_not_in_prerequisite_state (55000) and an error that says that the action `what` needs a
+ * finalized upgrade.
+ *
+ * On a single-node cluster, this call finalizes the upgrade as a side effect. Call it only for
+ * actions that a user requested. Background work must check store_level instead.
+ */
 int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char *what,
                    struct err *err) MUST_CHECK;
 

@@ -1,9 +1,12 @@
-/* kv_history.h: the committed versions of a storage over a stretch of time, for backups.
+/* kv_history.h: reads the committed row versions of a table or index in a time range, for backups.
  *
- * A page is a reading like any other (transactions.md, R2, R3, R5): nothing commits in its
- * group at or below its timestamp afterwards. It leaves no state at the leader, so the next page
- * may be another leader's, and it passes table locks: it neither waits for DDL nor makes DDL wait,
- * but says what DDL has taken away (base/encoding/history.h).
+ * The versions are read page by page. Each page follows the rules of an ordinary read
+ * (transactions.md, R2, R3, R5), so no later commit in the Raft group gets a timestamp at or below
+ * that of the page. A page leaves no state at the leader, so a different leader may serve the next
+ * page.
+ *
+ * These reads ignore table locks. They neither wait for DDL nor block it. Instead, each page
+ * reports what DDL has removed (base/encoding/history.h).
  */
 #ifndef CAIRN_STORAGE_KV_HISTORY_H
 #define CAIRN_STORAGE_KV_HISTORY_H
@@ -11,10 +14,13 @@
 #include "base/encoding/history.h"
 #include "storage/kv.h"
 
-/* The collection threshold stays at or below `floor`, if it is there yet, until txn ends or this is
- * called again. For a transaction that has no readings of its own. */
+/* Prevents the garbage collection (GC) threshold from advancing past `floor` until `txn` ends or
+ * this function is called again. It does not help if the threshold is already higher. The
+ * transaction must not run ordinary reads. */
 void kv_history_keep(struct kv_txn *txn, hlc_time floor);
-/* `page` becomes flags and versions. schema: as of range->ts. 72000: even ts is too old. */
+/* Reads the next page of row versions of one shard into `page`, which receives a flags byte
+ * followed by the versions. `schema` must be the schema as of range->ts. Fails with
+ * snapshot_too_old (72000) if even range->ts is below the garbage collection threshold. */
 int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                     uint16_t shard, const struct history_range *range, struct buf *page,
                     struct err *err) MUST_CHECK;

@@ -1,11 +1,11 @@
-/* kv_lock.h: locks of storage/kv.h beyond those of rows: of whole tables, of sessions; and what the
- * search for deadlocks is told and says.
+/* kv_lock.h: the table locks, session locks and deadlock detection interface of the storage layer.
+ * Row locks are in storage/kv.h.
  *
- * PostgreSQL's table lock modes. ACCESS SHARE, ROW SHARE and ROW EXCLUSIVE are weak: whoever reads
- * or writes rows takes them, and nothing is stored for them. The others are strong: a gate in the
- * log of every group that carries the table. Rows are read and written only at the leaders of those
- * groups, so nobody gets past it, whatever his node knows and whoever leads (transactions.md,
- * S5 to S7).
+ * Table locks have PostgreSQL's modes. ACCESS SHARE, ROW SHARE and ROW EXCLUSIVE are weak. Every
+ * statement that reads or writes rows takes one of them, and nothing is stored for them. The other
+ * modes are strong. A strong lock is written to the Raft log of every group that holds a part of
+ * the table. Rows are read and written only at the leaders of those groups, so the lock is enforced
+ * even after a failover and against a node with outdated information (transactions.md, S5 to S7).
  */
 #ifndef CAIRN_STORAGE_KV_LOCK_H
 #define CAIRN_STORAGE_KV_LOCK_H
@@ -16,12 +16,12 @@
 #include "base/err.h"
 
 struct task;
-struct kv;     /* one a node; given to every floor above */
-struct kv_txn; /* one a transaction; belongs to the session's fiber */
+struct kv;     /* The storage layer of a node. All higher layers share this one instance. */
+struct kv_txn; /* A transaction. Only the fiber of its session uses it. */
 struct kv_txn_id;
 struct kv_schema;
 
-/* By PostgreSQL's numbers. */
+/* The table lock modes, numbered as in PostgreSQL. */
 enum kv_table_lock {
     KV_ACCESS_SHARE = 1,
     KV_ROW_SHARE,
@@ -34,83 +34,112 @@ enum kv_table_lock {
 };
 static inline bool kv_table_locks_conflict(uint8_t a, uint8_t b)
 {
-    /* Bit m of line h: mode m conflicts with h. */
+    /* Bit m of conflicts[h] is set if mode m conflicts with mode h. */
     static const uint16_t conflicts[] = {0, 0x100, 0x180, 0x1e0, 0x1f0, 0x1d8, 0x1f8, 0x1fc, 0x1fe};
     return conflicts[a] >> b & 1;
 }
 
-/* Does every node know these log entries? Else 55000, names one that is to be upgraded. */
+/* Returns 0 unless some node is known to run a release without replicated table locks. In that case
+ * it fails with object_not_in_prerequisite_state (55000) and names the node to upgrade. */
 int kv_gates_known(struct kv *kv, struct err *err) MUST_CHECK;
-/* Closes the gate of the storage's table, which stands for its indexes too, in each group. Waits
- * for transactions that wrote there in a conflicting mode, and for conflicting gates (wait:
- * KV_WAIT; KV_NOWAIT: 55P03); lock timeout, cancel and deadlock as for rows. Then no other
- * transaction's conflicting request passes until txn ends. What it holds already costs nothing, nor
- * does a table that it made. What is copied, indexed or checked afterwards is read by
- * kv_read_latest. */
+/* Locks the table that `schema` belongs to, including its indexes, in each of the table's Raft
+ * groups. Once the lock is held, conflicting requests of other transactions are blocked until `txn`
+ * ends.
+ *
+ * With KV_WAIT, the call waits for conflicting table locks and for transactions that wrote to the
+ * table in a conflicting mode. Lock timeouts, cancellation and deadlock detection work as for row
+ * locks. With KV_NOWAIT, it fails with lock_not_available (55P03) instead of waiting.
+ *
+ * No request is sent if the transaction already holds the lock or created the table. To copy, index
+ * or validate rows under the lock, the caller must read them with kv_read_latest.
+ */
 int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                   uint8_t mode, uint8_t wait, struct err *err) MUST_CHECK;
-/* After KV_RETRY_GATE: until what the last kv_stmt_begin named may pass. */
+/* Waits until no table lock blocks the tables and modes that were passed to the last kv_stmt_begin.
+ * Call it after a request has failed with KV_RETRY_GATE. */
 int kv_gate_wait(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
-/* Until every transaction has ended that wrote to the table under a version older than schema's.
- * Others go on: they know what the version obliges them to (S17). */
+/* Waits for the end of every transaction that wrote to the table under a schema version older than
+ * that of `schema`. Other transactions are not blocked, because they already follow the new version
+ * (transactions.md, S17). */
 int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                   struct err *err) MUST_CHECK;
 
-/* ---- sessions ------------------------------------------------------------------------------- */
+/* ---- session locks ---- */
 
-/* For a lock that is all a transaction is about (a session's advisory lock). The one lock of txn,
- * which has written nothing, goes to its group's log: whoever leads that next knows it.
- * Afterwards only kv_kept and kv_abort may be called, which gives it back a moment later. 40001:
- * the leader changed before it was safe; begin anew. */
+/* Turns the single lock of `txn` into a session lock, such as a session-level advisory lock. The
+ * transaction must not have written anything. The lock is written to the Raft log of its group, so
+ * it survives a change of leader.
+ *
+ * Afterwards the caller may only call kv_kept and kv_abort. kv_abort releases the lock
+ * asynchronously. Fails with serialization_failure (40001) if the leader changed before the lock
+ * was replicated. The caller must then start over.
+ */
 int kv_keep(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
-/* Do they still stand? Not when the others took this node for dead. Who asked within KV_KEPT_MS
- * may go on without asking. All of txns in one group; held: [n]. */
+/* kv_kept checks whether the session locks of the `n` transactions are still held, and stores the
+ * answers in held[0] to held[n - 1]. A lock is lost if the other nodes have declared this node
+ * dead. All the locks must be in the same Raft group. The caller may rely on an answer for
+ * KV_KEPT_MS milliseconds. */
 enum { KV_KEPT_MS = 1000 };
 int kv_kept(struct task *task, struct kv_txn *const *txns, uint32_t n, bool *held,
             struct err *err) MUST_CHECK;
 
-/* ---- waits ---------------------------------------------------------------------------------- */
+/* ---- lock waits and deadlocks ---- */
 
-/* Whose transactions they are, all on one core. While one waits, none of them goes on or ends. */
+/* A session that owns one or more transactions, all on the same core. While one of them waits, the
+ * others neither make progress nor end. */
 struct kv_client {
-    uint32_t process;     /* what the world knows it by: for a deadlock's report */
-    struct kv_txn *first; /* storage's */
+    uint32_t process; /* The process ID that users see. It appears in deadlock reports. */
+    /* The head of the session's list of transactions. The storage layer maintains it. */
+    struct kv_txn *first;
 };
 
-/* Does it wait for a lock somebody else holds? Known after a tenth of a second. On its core. */
+/* Returns whether the session is waiting for a lock that another transaction holds. A wait becomes
+ * visible here after 100 ms. Must be called on the session's core. */
 bool kv_client_waits(const struct kv_client *client);
-/* A wait for something that storage does not know (a table's users): the search for deadlocks takes
- * it with those for rows. From the call on txn waits for `others`, named anew when they change; n =
- * 0: it waits no more. `what`: "AccessExclusiveLock on relation 16384 of database 5", for a
- * deadlock's report; NULL: nothing to say. On the transaction's core, and nothing is sent for it
- * before kv_txn_victim is called. */
+/* kv_txn_waits_for reports a wait that happens outside the storage layer, such as a wait for the
+ * users of a table, so that deadlock detection considers it together with row lock waits.
+ *
+ * From the call on, `txn` waits for the transactions in `others`. The caller calls again when they
+ * change, and passes n = 0 when the wait ends. `what` describes the wait in a deadlock report, for
+ * example "AccessExclusiveLock on relation 16384 of database 5", and may be NULL. The function must
+ * be called on the transaction's core. No message is sent until kv_txn_victim is called.
+ */
 enum kv_hope {
-    KV_HOPE,      /* they will end */
-    KV_HOPE_TURN, /* they have nothing that it wants, but wait for it themselves and came first */
-    KV_HOPE_NONE, /* one of them waits for what it has: it looks for the deadlock at once */
+    KV_HOPE,      /* The blocking transactions are expected to end. */
+    KV_HOPE_TURN, /* The blockers do not hold the lock. They are only ahead in its wait queue. */
+    /* A blocker waits for a lock of this transaction, so deadlock detection runs at once. */
+    KV_HOPE_NONE,
 };
 void kv_txn_waits_for(struct kv_txn *txn, const struct kv_txn_id *others, uint32_t n,
                       const char *what, enum kv_hope hope);
-/* To be asked at least ten times a second during such a wait. 40P01: it was chosen to end a
- * deadlock; else 0. */
+/* Fails with deadlock_detected (40P01) if the transaction was chosen as a deadlock victim, and
+ * returns 0 otherwise. During a wait reported with kv_txn_waits_for, the caller must call this at
+ * least ten times per second. */
 int kv_txn_victim(struct kv_txn *txn, struct err *err) MUST_CHECK;
-/* After that: a deadlock ends if it goes ahead of those who came first. True once. */
+/* Returns true if the transaction should move ahead of earlier waiters in the lock queue, because
+ * that resolves a deadlock. Call it after kv_txn_victim. Each such decision is returned only once.
+ */
 bool kv_txn_passes(struct kv_txn *txn);
 
 /* ---- locking rows and writing them in one request ------------------------------------------- */
 
-/* UPDATE and DELETE lock the rows they have read, hear which of them have changed since, and then
- * write. Hardly any has; a statement over many rows so passes each through a leader twice, and
- * twice through its side tablet. Here the leader writes a row at once if it is as it was read. */
+/* UPDATE and DELETE normally lock the rows that they have read, learn which of them have changed
+ * since, and then write. Each row then passes through the leader twice, and twice through the spill
+ * tablet of a large transaction, although few rows have changed. With the functions below, the
+ * leader locks and writes a row in one step if the row is unchanged since it was read. */
 
 struct kv_read;
 struct kv_write;
 
-/* False: some leader may not know how (level 8), or the reading is not the transaction's own. */
+/* Returns whether kv_write_unchanged may be used for the rows of `read`. It may not if some leader
+ * might lack support for it (cluster version 8), or if `read` is not the transaction's own read
+ * snapshot. */
 bool kv_may_write_unchanged(const struct kv_txn *txn, const struct kv_read *read);
-/* kv_write with KV_PUT or KV_DELETE, of rows that a reading at write->read_ts has shown. results:
- * KV_ROW_OK, or KV_ROW_CHANGED: not written, kv_lock says what has become of it. Above READ
- * COMMITTED another's change is 40001 instead. */
+/* Acts as kv_write with KV_PUT or KV_DELETE, for rows that were read at write->read_ts. Each
+ * element of `results` becomes KV_ROW_OK, or KV_ROW_CHANGED if the row has changed and was
+ * therefore not written. The caller then uses kv_lock to find the current state of that row. At
+ * isolation levels above READ COMMITTED, a change by another transaction fails with
+ * serialization_failure (40001) instead. */
 int kv_write_unchanged(struct task *task, struct kv_txn *txn, const struct kv_write *write,
                        uint8_t *results, struct err *err) MUST_CHECK;
 

@@ -1,34 +1,44 @@
-/* kv_prepared.h: a transaction that waits for its end without a session (PREPARE TRANSACTION).
+/* kv_prepared.h: prepared transactions (PREPARE TRANSACTION), which wait for their commit or
+ * rollback without a session.
  *
- * Its rows and row locks are in the logs, so it outlives its node and all leaders. Nobody sees the
- * rows, and no reader waits for them. transactions.md, K1 to K5.
+ * The rows and row locks of a prepared transaction are stored in the Raft logs, so the transaction
+ * survives the loss of its gateway node and of any leader. Its rows are invisible, and readers do
+ * not wait for them. See transactions.md, K1 to K5.
  *
- * `names` is a storage of one shard, the same in all calls; its keys are locked, never written.
+ * The `names` argument is a physical table with one shard and must be the same in all calls. Its
+ * keys are transaction names. They are locked but never written.
  */
 #ifndef CAIRN_STORAGE_KV_PREPARED_H
 #define CAIRN_STORAGE_KV_PREPARED_H
 
 #include "storage/kv.h"
 
-enum { KV_PARKED_MAX = 1000 }; /* in a cluster */
+enum { KV_PARKED_MAX = 1000 }; /* The maximum number of prepared transactions in a cluster. */
 
 struct kv_parked {
     struct kv_txn_id txn;
-    struct bytes_view name, note; /* the note is the caller's */
+    struct bytes_view name, note; /* `note` is opaque data that the caller passed to kv_park. */
     uint32_t n_groups;
-    const uint32_t *groups; /* that of `names` first */
+    /* The participating Raft groups. The first is the group of the `names` table. */
+    const uint32_t *groups;
 };
 
-/* Frees txn, whatever it returns. 42710: the name is in use. 0A000: it is SERIALIZABLE, has table
- * locks or something in the catalog's group, or is too big for one entry a group. 40003: not known;
- * any other error: it is aborted. */
+/* Prepares the transaction under `name`. Frees `txn` whether or not it succeeds.
+ *
+ * Fails with duplicate_object (42710) if the name is in use. Fails with feature_not_supported
+ * (0A000) if the transaction is SERIALIZABLE, holds table locks, has locks or writes in the system
+ * group, or does not fit into one log entry per group. After statement_completion_unknown (40003)
+ * the transaction may or may not be prepared. After any other error it is aborted.
+ */
 int kv_park(struct task *task, struct kv_txn *txn, const struct kv_schema *names,
             struct bytes_view name, struct bytes_view note, struct err *err) MUST_CHECK;
+/* Lists the prepared transactions of the cluster. The array is allocated in `arena`. */
 int kv_parked_list(struct task *task, struct kv *kv, const struct kv_schema *names,
                    struct arena *arena, struct kv_parked **out, uint32_t *n,
                    struct err *err) MUST_CHECK;
-/* Commits it, or rolls it back. *found false: somebody else was first. After any error but 40003 it
- * is parked as before. */
+/* Commits a prepared transaction, or rolls it back if `commits` is false. Sets *found to false if
+ * another session has already ended it. After any error other than statement_completion_unknown
+ * (40003), the transaction remains prepared. */
 int kv_unpark(struct task *task, struct kv *kv, const struct kv_txn_options *options,
               const struct kv_parked *parked, bool commits, bool *found,
               struct err *err) MUST_CHECK;

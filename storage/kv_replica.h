@@ -1,8 +1,9 @@
 /* kv_replica.h: compares the replicas of a tablet, and repairs one that differs.
  *
- * The leader first closes a timestamp, as it does for a backup: afterwards it has applied every
- * write at or below that timestamp. Each replica then applies its log as far as the most advanced
- * one has, and sums its rows as of the timestamp (tablet/group_digest.h). Writers do not wait.
+ * The leader first closes a timestamp, as it does for a backup, which means that it has applied
+ * every write at or below that timestamp. Each replica then applies its Raft log as far as the most
+ * advanced replica has, and computes a checksum of its rows as of the timestamp
+ * (tablet/group_digest.h). Writers are not blocked.
  */
 #ifndef CAIRN_STORAGE_KV_REPLICA_H
 #define CAIRN_STORAGE_KV_REPLICA_H
@@ -11,32 +12,35 @@
 
 enum kv_replica_state {
     KV_REPLICA_AGREES,
-    KV_REPLICA_DIFFERS,   /* from the reference */
-    KV_REPLICA_CORRUPT,   /* its files cannot be read */
-    KV_REPLICA_UNCHECKED, /* it is down or behind, or runs an older version */
+    KV_REPLICA_DIFFERS,   /* Its rows differ from those of the reference replica. */
+    KV_REPLICA_CORRUPT,   /* Its files cannot be read. */
+    KV_REPLICA_UNCHECKED, /* It is down, lags behind, or runs an older release. */
 };
 
 struct kv_replica {
     node_id node;
     enum kv_replica_state state;
     uint64_t row_count, checksum;
-    const char *why; /* it is corrupt or unchecked */
+    const char *why; /* The reason why the replica is corrupt or unchecked, or NULL. */
 };
 
 struct kv_replicas {
     uint32_t group;
     uint32_t count;
     struct kv_replica *items;
-    /* A replica with the most common checksum, the leader among equals. NULL if none answered. */
+    /* A replica that has the most common checksum. Ties are broken in favor of the leader. NULL if
+     * no replica answered. */
     const struct kv_replica *reference;
 };
 
-/* The caller keeps the storage from being altered or dropped. Fails if the group has no leader. */
+/* Compares the replicas of one shard and stores the result in *out. The caller must prevent the
+ * table from being altered or dropped during the call. Fails if the Raft group has no leader. */
 int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema *schema,
                         uint16_t shard, struct arena *arena, struct kv_replicas *out,
                         struct err *err) MUST_CHECK;
-/* Replaces the tablet on `node` by a copy of the one on `source`, while both go on serving. Fails
- * with 22023 unless these are two different nodes with replicas of the tablet. */
+/* Replaces the tablet on `node` with a copy of the one on `source`, while both nodes keep serving.
+ * Fails with invalid_parameter_value (22023) unless these are two different nodes with replicas of
+ * the tablet. */
 int kv_replica_repair(struct task *task, struct kv *kv, const struct kv_schema *schema,
                       uint16_t shard, node_id node, node_id source, struct err *err) MUST_CHECK;
 

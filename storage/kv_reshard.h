@@ -1,42 +1,54 @@
-/* kv_reshard.h: in which groups a storage's tablets lie, and its rows into other tablets while
- * they are read and written (resharding.md).
+/* kv_reshard.h: assigns the tablets of a physical table to Raft groups, and copies its rows to new
+ * tablets while the table stays readable and writable (resharding.md).
  *
- * A copy is made in rounds by one transaction, into a storage that it has created. The first round
- * takes the rows as of its timestamp, each later one what was committed since the one before. It
- * locks nothing and passes table locks: whoever wants the copy to be complete closes the table's
- * gate and makes one more round.
+ * One transaction copies the rows in rounds, into a physical table that it has created. The first
+ * round copies the rows as of its timestamp. Each later round copies what was committed since the
+ * previous round. A round takes no locks and ignores table locks. To complete the copy, the caller
+ * locks the table and runs one more round.
  *
- * Invariants
- * 1. After a round at ts, `to` has exactly the rows that `from` had at ts.
- * 2. A rollback to a savepoint before a round goes back before the storage was created.
+ * Invariants:
+ * 1. After a round at timestamp ts, `to` has exactly the rows that `from` had at ts.
+ * 2. A rollback to a savepoint that precedes a round must also undo the creation of `to`.
  */
 #ifndef CAIRN_STORAGE_KV_RESHARD_H
 #define CAIRN_STORAGE_KV_RESHARD_H
 
 #include "storage/kv.h"
 
-enum { KV_LEVEL_SPREAD = 7 }; /* kv_cluster_version.h: copies, and tables that begin in any group */
+/* The cluster version needed for resharding and for tables whose first shard is in an arbitrary
+ * group (kv_cluster_version.h). */
+enum { KV_LEVEL_SPREAD = 7 };
 
-/* The groups that new tablets may lie in are KV_GROUP_FIRST and those after it, so many. */
+/* New tablets may be placed in kv_spread_groups() consecutive Raft groups, starting with
+ * KV_GROUP_FIRST. */
 enum { KV_GROUP_FIRST = 2 };
 uint32_t kv_spread_groups(struct kv *kv);
-/* Fills schema->groups, for kv_storage_create: round the groups, from `first` on. A number that is
- * no group here stands for some group. */
+/* Fills schema->groups for kv_storage_create by assigning the shards to the data groups
+ * round-robin, starting with group `first`. If `first` is beyond the last group, it wraps around.
+ */
 void kv_spread_lay_out(struct kv *kv, struct kv_schema *schema, uint32_t first,
                        struct arena *arena);
 
 struct kv_copy {
-    const struct kv_schema *from, *to; /* the same columns and key */
-    /* Between pages: may sleep, or end the round with an error. May be NULL. */
+    /* The source and the target. They have the same columns and key. */
+    const struct kv_schema *from, *to;
+    /* An optional callback that runs between pages. It may sleep to throttle the copy, or return an
+     * error to end the round. */
     int (*pace)(struct task *task, void *arg, struct err *err);
     void *arg;
-    hlc_time known; /* of the last round; 0 before the first */
+    hlc_time known; /* The timestamp of the last round, or 0 before the first round. */
 };
 
-/* False: txn may have written to the storage's table, and a copy would lack that. */
+/* Returns false if `txn` may have written to the table of `from`. A copy would miss those
+ * uncommitted writes. */
 bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from);
-/* ts: of a reading of txn that opened `from`. 72000: the versions since the last round are gone;
- * 55000: `from` has no tablets; 40001: a leader changed. */
+/* Runs one round of the copy. `ts` must be the timestamp of a snapshot that `txn` acquired for
+ * `from`.
+ *
+ * Fails with snapshot_too_old (72000) if the versions since the last round were garbage collected,
+ * with object_not_in_prerequisite_state (55000) if `from` has no tablets, and with
+ * serialization_failure (40001) if a leader changed.
+ */
 int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, hlc_time ts,
                   struct err *err) MUST_CHECK;
 

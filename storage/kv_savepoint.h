@@ -7,7 +7,8 @@
 /* Returns the sequence number that a write would have now. */
 uint32_t kv_txn_seq(const struct kv_txn *txn);
 /* Returns whether kv_rollback_to has undone the statement or savepoint with this sequence number.
- * The ranges of a struct kv_read do not tell, because they omit ranges without remaining writes. */
+ * The rolled-back ranges in a struct kv_read cannot answer this, because they omit ranges whose
+ * writes have all been removed. */
 bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq);
 /* Returns whether the transaction has ever waited for a lock for a tenth of a second or longer. */
 bool kv_txn_has_waited(const struct kv_txn *txn);

@@ -1,11 +1,12 @@
-/* kv_scan_split.h: one scan (kv.h) read in parts, by several cores at once.
+/* kv_scan_split.h: splits a scan (kv.h) into parts that several cores read in parallel.
  *
- * The scan is opened once, by the rules of transactions.md, where its shards are led; that
- * pins its rows. A part is a scan of its own over a range of them: opening it asks nobody.
+ * The whole scan is opened once at the leaders of its shards, following the rules of
+ * transactions.md. That fixes the set of rows it returns. Each part is a separate scan over a range
+ * of those rows, and opening a part sends no request to a leader.
  *
- * Invariants
- * 1. The parts' rows, part after part, are the scan's in its order.
- * 2. A scan that was cut is not read itself, and is closed after its parts.
+ * Invariants:
+ * 1. Reading the parts one after another returns the rows of the whole scan in the same order.
+ * 2. A scan that has been split is not read directly, and is closed after its parts.
  */
 #ifndef CAIRN_STORAGE_KV_SCAN_SPLIT_H
 #define CAIRN_STORAGE_KV_SCAN_SPLIT_H
@@ -18,12 +19,17 @@ struct kv_cut;
 struct kv_scan;
 struct task;
 
-/* Cuts a scan that was not read yet into about n_wanted parts. *n_parts 0: it cannot be (a shard is
- * led elsewhere or has rows of the own transaction; the scan merges, locks or runs backward), and
- * is read as ever. *out is the scan's memory. */
+/* Splits a scan that has not been read yet into about `n_wanted` parts. *out is valid until the
+ * scan is closed.
+ *
+ * Sets *n_parts to 0 if the scan cannot be split, and the caller then reads it normally. That
+ * happens if a shard has its leader on another node or holds uncommitted rows of this transaction,
+ * or if the scan merges shards, locks rows or runs backward.
+ */
 MUST_CHECK int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
                            const struct kv_cut **out, uint32_t *n_parts, struct err *err);
-/* From any core. Errors of the part do not reach the transaction: kv_txn_note_error. */
+/* Opens one part of a split scan. May be called from any core. Errors of the part are not recorded
+ * in the transaction, so the caller must pass them to kv_txn_note_error. */
 MUST_CHECK int kv_cut_open(struct task *task, const struct kv_cut *cut, uint32_t part,
                            struct kv_scan **out, struct err *err);
 

@@ -1,11 +1,13 @@
-/* kv_serial.h: what a SERIALIZABLE transaction promises (transactions.md, V1 to V9). */
+/* kv_serial.h: declares a SERIALIZABLE transaction READ ONLY or DEFERRABLE (transactions.md, V1 to
+ * V9). */
 #ifndef CAIRN_STORAGE_KV_SERIAL_H
 #define CAIRN_STORAGE_KV_SERIAL_H
 
 #include "storage/kv.h"
 
-/* Counts when the snapshot is taken. read_only: it will write nothing that others read. With
- * deferrable too, kv_stmt_begin waits for a snapshot that can take part in no anomaly. */
+/* Sets the transaction's modes, which take effect when it acquires its snapshot. `read_only`
+ * promises that it writes nothing that other transactions can read. If `deferrable` is also set,
+ * kv_stmt_begin waits for a safe snapshot, which cannot be part of a serialization anomaly. */
 void kv_txn_declare(struct kv_txn *txn, bool read_only, bool deferrable);
 
 #endif

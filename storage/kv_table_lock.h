@@ -1,12 +1,13 @@
-/* kv_table_lock.h: strong locks on many tables at once. */
+/* kv_table_lock.h: acquires strong locks on many tables at once. */
 #ifndef CAIRN_STORAGE_KV_TABLE_LOCK_H
 #define CAIRN_STORAGE_KV_TABLE_LOCK_H
 
 #include "storage/kv.h"
 
-/* Acts as kv_gate_close with KV_WAIT for each of the tables, but takes one request and one log
- * entry in each group. `mode` is SHARE UPDATE EXCLUSIVE or stronger. An entry lists all table locks
- * that the transaction has in the group, so locking n tables one by one writes n * n / 2 items. */
+/* Acts as kv_gate_close with KV_WAIT for each of the tables, but needs only one request and one log
+ * entry in each Raft group. `mode` must be SHARE UPDATE EXCLUSIVE or stronger. A log entry lists
+ * all table locks that the transaction holds in the group, so locking n tables one by one would
+ * write n * n / 2 items. */
 int kv_gates_close(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
                    uint32_t n_schemas, uint8_t mode, struct err *err) MUST_CHECK;
 

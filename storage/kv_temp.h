@@ -1,13 +1,15 @@
-/* kv_temp.h: storages of one session alone, for temporary tables.
+/* kv_temp.h: session-private storage for temporary tables and their indexes.
  *
- * They are read, written, altered and dropped through kv.h, and commit or roll back with their
- * transaction. But they lie on the session's core: in memory and, beyond the node's budget for
- * memtables, in files that no start finds again. Nothing about them is sent, logged or synced, and
- * nothing locked, for nobody else has them.
+ * Temporary tables are read, written, altered and dropped through kv.h, and their changes commit or
+ * roll back with the transaction. Their data belongs to the session's core. It stays in memory, and
+ * spills to files when the node exceeds its memtable budget. These files are not recovered after a
+ * restart. Because no other session can access the data, it is never sent, logged, synced or
+ * locked.
  *
- * Invariants
- * 1. Of a session's transactions one at a time uses them.
- * 2. A commit whose outcome is unknown (40003) has rolled them back.
+ * Invariants:
+ * 1. Only one transaction of a session uses its temporary tables at a time.
+ * 2. If a commit ends with statement_completion_unknown (40003), its changes to temporary tables
+ *    have been rolled back.
  */
 #ifndef CAIRN_STORAGE_KV_TEMP_H
 #define CAIRN_STORAGE_KV_TEMP_H
@@ -21,21 +23,27 @@ static inline bool kv_is_temp(storage_id id)
     return id & KV_TEMP_BIT;
 }
 
-struct kv_temps; /* those of a session */
+struct kv_temps; /* The temporary tables and indexes of one session. */
 
-/* On the session's core. account: for what they need beside their rows. */
+/* Creates an empty set of temporary tables. Must be called on the session's core. Memory other than
+ * row data is charged to `account`. */
 struct kv_temps *kv_temps_create(struct kv *kv, struct mem_account *account);
-/* With all its storages; no transaction is open. NULL is fine. */
+/* Frees the set and all its tables. No transaction of the session may be open. `temps` may be NULL.
+ */
 void kv_temps_destroy(struct kv_temps *temps);
 
+/* Returns an unused ID for a temporary table or index. */
 storage_id kv_temp_id_next(struct kv_temps *temps);
-/* kv_storage_create for such an id and one shard. 53200: the account is used up. */
+/* Acts as kv_storage_create for a schema with one shard and an ID from kv_temp_id_next. Fails with
+ * out_of_memory (53200) if the memory account is exhausted. */
 int kv_temp_create(struct kv_txn *txn, struct kv_temps *temps, const struct kv_schema *schema,
                    struct err *err) MUST_CHECK;
-/* No rollback will go to a savepoint after this one that exists by now (0: to none at all). What
- * was made and dropped again since need not wait for the transaction's end. */
+/* Declares that the transaction will never roll back to any existing savepoint newer than
+ * `savepoint`, or to any existing savepoint if it is 0. Temporary tables that were both created and
+ * dropped since then are freed now instead of at the end of the transaction. */
 void kv_temp_forget_since(struct kv_txn *txn, uint32_t savepoint);
-/* Between transactions: all its rows go, for good. */
+/* Removes all rows of a temporary table. This cannot be rolled back, and is only allowed between
+ * transactions. */
 void kv_temp_empty(struct kv_temps *temps, storage_id id);
 
 #endif

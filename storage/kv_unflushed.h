@@ -1,11 +1,12 @@
-/* kv_unflushed.h: how much of a storage is still in memtables, for the planner: such rows are read
- * one by one, those of files a block at a time. */
+/* kv_unflushed.h: estimates for the planner how much of a table is not yet in SST files. Such rows
+ * cost more to scan, because they are read one by one, whereas files are read a block at a time. */
 #ifndef CAIRN_STORAGE_KV_UNFLUSHED_H
 #define CAIRN_STORAGE_KV_UNFLUSHED_H
 
 #include "storage/kv.h"
 
-/* Part of what kv_size_est says, by the replicas of this node; some seconds old at most. */
+/* Estimates how many of the rows and bytes that kv_size_est reports are still in memtables. The
+ * estimate is based on this node's replicas and is at most a few seconds old. */
 void kv_unflushed_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows,
                       uint64_t *bytes);
 
