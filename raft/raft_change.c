@@ -1,15 +1,18 @@
-/* Who belongs to the group: the configuration in force, the steps a leader may take from it, and
- * the way to a goal (raft.h, invariants 8 to 10).
+/* raft_change.c: Raft membership changes by joint consensus. This file maintains the active
+ * configuration, validates the changes that a leader proposes, and computes the next step toward a
+ * target configuration (raft.h, invariants 8 to 10). For example, to replace replica 3 with 4:
  *
  *     1 2 3  ->  1 2 3, learner 4  ->  joint: 1 2 3 and 1 2 4  ->  1 2 4, learner 3  ->  1 2 4
  *
- * A voter that goes is a learner for one step, so that it hears of it and never campaigns again.
- * The reasons are in docs/decisions/0025-members-change-by-joint-steps.md. */
+ * A voter that is being removed becomes a learner for one step, so that it learns of the change and
+ * never starts an election again. The reasons are in
+ * docs/decisions/0025-members-change-by-joint-steps.md.
+ */
 #include "raft/raft_int.h"
 
 #define ALIVE_HEARTBEATS 4
 
-/* ---- the configuration in force ---- */
+/* ---- the active configuration ---- */
 
 const struct raft_conf *raft_conf_of(const struct raft *r)
 {
@@ -35,12 +38,13 @@ bool raft_change_is_readable(const struct raft_message *msg)
     return true;
 }
 
-static void put_in_force(struct raft *r, const struct raft_conf *conf)
+static void activate_conf(struct raft *r, const struct raft_conf *conf)
 {
     if (r->role == RAFT_LEADER)
         raft_progress_lay_out(r, conf);
     r->conf = *conf;
-    r->refill_heard = 0; /* its bits are places in the configuration: everybody is asked again */
+    /* The bits of this mask are positions in the old configuration, so ask all members again. */
+    r->refill_heard = 0;
 }
 
 bool raft_change_take(struct raft *r, const struct raft_entry *entry)
@@ -49,11 +53,13 @@ bool raft_change_take(struct raft *r, const struct raft_entry *entry)
 
     if (!decode_entry(entry, &conf))
         return false;
+    /* Log truncation never removes a committed configuration, so older ones are no longer needed.
+     */
     if (r->conf.index <= r->hs.commit)
-        r->earlier_count = 0; /* no cut goes back behind a committed one */
+        r->earlier_count = 0;
     r->earlier = raft_grow(r->earlier, &r->earlier_cap, r->earlier_count, sizeof(*r->earlier));
     r->earlier[r->earlier_count++] = r->conf;
-    put_in_force(r, &conf);
+    activate_conf(r, &conf);
     return true;
 }
 
@@ -62,17 +68,17 @@ void raft_change_cut(struct raft *r, raft_index from)
     if (has_bug(r, RAFT_BUG_CONF_SURVIVES_CUT))
         return;
     while (r->conf.index >= from && r->earlier_count > 0)
-        put_in_force(r, &r->earlier[--r->earlier_count]);
+        activate_conf(r, &r->earlier[--r->earlier_count]);
 }
 
 void raft_change_restart(struct raft *r, const struct raft_conf *conf)
 {
     r->earlier_count = 0;
     if (!has_bug(r, RAFT_BUG_SNAPSHOT_CONF_IGNORED))
-        put_in_force(r, conf);
+        activate_conf(r, conf);
 }
 
-/* ---- legal steps ---- */
+/* ---- validating configuration changes ---- */
 
 static bool has_role(const struct raft_conf *conf, raft_replica_id id, uint8_t role)
 {
@@ -91,14 +97,15 @@ static bool is_subset(const struct raft_conf *a, uint8_t role_a, const struct ra
     return true;
 }
 
-/* Are those with role_a in a the same replicas as those with role_b in b? */
+/* Returns whether the replicas with `role_a` in `a` are exactly those with `role_b` in `b`. */
 static bool is_same_set(const struct raft_conf *a, uint8_t role_a, const struct raft_conf *b,
                         uint8_t role_b)
 {
     return is_subset(a, role_a, b, role_b) && is_subset(b, role_b, a, role_a);
 }
 
-/* A newcomer is a learner; a member stays who and where it is. */
+/* Returns whether `member` may appear in the configuration that follows `conf`. A new member must
+ * be a learner, and an existing member must keep its node and generation. */
 static bool is_legal_member(const struct raft_conf *conf, const struct raft_member *member)
 {
     int at = raft_conf_find(conf, member->replica_id);
@@ -129,7 +136,8 @@ static bool is_legal_step(const struct raft *r, const struct raft_conf *next)
            is_same_set(conf, RAFT_VOTER_OUTGOING, next, RAFT_VOTER);
 }
 
-/* Those on `side` go on voting, the others learn. */
+/* Leaves the joint configuration. Members with the role `side` remain voters, and all others become
+ * learners. */
 static void leave_joint(struct raft_conf *conf, uint8_t side)
 {
     for (int i = 0; i < conf->count; i++)
@@ -165,16 +173,19 @@ void raft_on_propose_conf(struct raft *r, struct raft_effects *out, const struct
     raft_append_own(r, out, entry);
     raft_entry_unref(entry);
     raft_replicate_all(r, out);
-    /* Other majorities decide from here on, and may have said enough already. */
+    /* The new configuration takes effect now, and the acknowledgments already received may form a
+     * quorum in it. */
     raft_update_lease(r);
     raft_try_commit(r, out);
     raft_reads_advance(r, out);
 }
 
-/* ---- who is fit to vote ---- */
+/* ---- deciding whether a replica is ready to vote ---- */
 
-/* Under load a replica may never hold what is committed now. So it is given a mark to reach, and
- * reaching it shows how old its log is at most. */
+/* Updates the estimate of a follower's lag when it responds. Under load, a follower may never reach
+ * the current commit index. The leader therefore records the commit index at some time as a target
+ * (`mark_index`). Reaching that target proves that the follower's log is at least as recent as that
+ * time. */
 void raft_change_note_answer(struct raft *r, struct raft_progress *pr)
 {
     pr->answered_us = r->now_us;
@@ -185,8 +196,9 @@ void raft_change_note_answer(struct raft *r, struct raft_progress *pr)
     pr->mark_us = r->now_us;
 }
 
-/* Alive and caught up. Marks set before our first entry committed may be far too low. */
-static bool keeps_up(const struct raft *r, raft_replica_id id, uint64_t now_us)
+/* Returns whether the replica is alive and caught up. It must have the first entry of this leader's
+ * term, because targets recorded before that entry committed may be far too low. */
+static bool is_caught_up(const struct raft *r, raft_replica_id id, uint64_t now_us)
 {
     const struct raft_progress *pr = raft_progress_of(r, id);
 
@@ -198,14 +210,14 @@ static bool keeps_up(const struct raft *r, raft_replica_id id, uint64_t now_us)
            now_us <= pr->level_us + ms_to_us(r->config.support_ms);
 }
 
-static bool is_fit(const struct raft *r, raft_replica_id id, uint64_t now_us)
+static bool is_healthy(const struct raft *r, raft_replica_id id, uint64_t now_us)
 {
-    return keeps_up(r, id, now_us) && !raft_progress_of(r, id)->quarantined;
+    return is_caught_up(r, id, now_us) && !raft_progress_of(r, id)->quarantined;
 }
 
-/* ---- the way to a goal ---- */
+/* ---- steps toward a target configuration ---- */
 
-static bool is_named(const struct raft_conf *conf, raft_replica_id id)
+static bool is_member(const struct raft_conf *conf, raft_replica_id id)
 {
     return raft_conf_find(conf, id) >= 0;
 }
@@ -213,13 +225,14 @@ static bool is_named(const struct raft_conf *conf, raft_replica_id id)
 static bool is_reached(const struct raft_conf *conf, const struct raft_conf *goal)
 {
     for (int i = 0; i < conf->count; i++) {
-        if (conf->members[i].roles != RAFT_VOTER || !is_named(goal, conf->members[i].replica_id))
+        if (conf->members[i].roles != RAFT_VOTER || !is_member(goal, conf->members[i].replica_id))
             return false;
     }
     return conf->count == goal->count;
 }
 
-/* The most advanced fit voter that the goal names, as the only member of `next`. */
+/* Chooses the target of a leadership transfer and stores it as the only member of `next`. It is the
+ * healthy voter in `goal` with the longest matching log. Returns false if there is none. */
 static bool find_successor(const struct raft *r, const struct raft_conf *goal, uint64_t now_us,
                            struct raft_conf *next)
 {
@@ -228,7 +241,7 @@ static bool find_successor(const struct raft *r, const struct raft_conf *goal, u
     for (int i = 0; i < r->conf.count; i++) {
         raft_replica_id id = r->conf.members[i].replica_id;
 
-        if (is_named(goal, id) && raft_conf_is_voter(&r->conf, id) && is_fit(r, id, now_us) &&
+        if (is_member(goal, id) && raft_conf_is_voter(&r->conf, id) && is_healthy(r, id, now_us) &&
             (best < 0 || r->progress[i].match > r->progress[best].match))
             best = i;
     }
@@ -238,30 +251,34 @@ static bool find_successor(const struct raft *r, const struct raft_conf *goal, u
     return true;
 }
 
-/* Today's voters, and the rest of the goal as learners. False when they are too many. */
+/* Builds in `next` a configuration with the current voters, and with the other members of `goal` as
+ * learners. Returns false if that would be too many members. */
 static bool choose_learners(const struct raft_conf *conf, const struct raft_conf *goal,
                             struct raft_conf *next)
 {
     *next = (struct raft_conf){.index = conf->index};
     for (int i = 0; i < conf->count; i++) {
-        if (conf->members[i].roles != RAFT_LEARNER || is_named(goal, conf->members[i].replica_id))
+        if (conf->members[i].roles != RAFT_LEARNER || is_member(goal, conf->members[i].replica_id))
             next->members[next->count++] = conf->members[i];
     }
     for (int i = 0; i < goal->count; i++) {
         struct raft_member member = goal->members[i];
 
         member.roles = RAFT_LEARNER;
-        if (!is_named(conf, member.replica_id) && !raft_conf_put(next, member))
+        if (!is_member(conf, member.replica_id) && !raft_conf_put(next, member))
             return false;
     }
     return true;
 }
 
-/* Incoming are the goal and, until it can hand over, the leader. False when that changes nothing,
- * or when a learner among them does not keep up or their majority is not fit.
+/* Turns `conf` into a joint configuration. The incoming voters are the members of `goal`, plus the
+ * leader until it can transfer leadership. Returns false if this would change nothing, if an
+ * incoming learner is not caught up, or if the incoming voters lack a healthy majority.
  *
- * A learner that lost its hard state stays quarantined until every member has answered, which the
- * dead voter that it replaces never does. So it comes in as it is, if that costs no fit voter. */
+ * A learner that lost its hard state stays quarantined until every member has answered it, which
+ * the dead voter that it replaces never does. It is therefore promoted while still quarantined,
+ * provided that the number of healthy voters does not decrease.
+ */
 static bool enter_joint(const struct raft *r, const struct raft_conf *goal, uint64_t now_us,
                         struct raft_conf *conf)
 {
@@ -273,14 +290,14 @@ static bool enter_joint(const struct raft *r, const struct raft_conf *goal, uint
         bool is_learner = member->roles == RAFT_LEARNER;
 
         member->roles = is_learner ? 0 : RAFT_VOTER_OUTGOING;
-        fit_before += !is_learner && is_fit(r, member->replica_id, now_us);
-        if (!is_named(goal, member->replica_id) && member->replica_id != r->config.replica_id)
+        fit_before += !is_learner && is_healthy(r, member->replica_id, now_us);
+        if (!is_member(goal, member->replica_id) && member->replica_id != r->config.replica_id)
             continue;
         member->roles |= RAFT_VOTER;
         incoming++;
-        if (is_fit(r, member->replica_id, now_us))
+        if (is_healthy(r, member->replica_id, now_us))
             fit++;
-        else if (is_learner && keeps_up(r, member->replica_id, now_us))
+        else if (is_learner && is_caught_up(r, member->replica_id, now_us))
             takes_quarantined = true;
         else if (is_learner && !has_bug(r, RAFT_BUG_EARLY_VOTER))
             return false;
@@ -305,9 +322,11 @@ enum raft_change raft_change_next(const struct raft *r, const struct raft_conf *
         return RAFT_CHANGE_WAIT;
     if (is_joint && has_role(&r->conf, self, RAFT_VOTER))
         leave_joint(&step, RAFT_VOTER);
-    else if (!is_named(goal, self) && find_successor(r, goal, now_us, next))
+    else if (!is_member(goal, self) && find_successor(r, goal, now_us, next))
         return RAFT_CHANGE_HAND_OVER;
-    else if (is_joint) /* elected midway, on the side that was to go */
+    /* This leader was elected during the change and is only an outgoing voter, so revert the
+     * change. */
+    else if (is_joint)
         leave_joint(&step, RAFT_VOTER_OUTGOING);
     else if (!choose_learners(&r->conf, goal, &step) ||
              (raft_conf_equal(&step, &r->conf) && !enter_joint(r, goal, now_us, &step)))
