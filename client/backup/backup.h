@@ -1,7 +1,8 @@
-/* backup.h: the verbs of `cairnctl backup` and `cairnctl restore` (backup-restore.md).
+/* backup.h: the subcommands of `cairnctl backup` and `cairnctl restore` (backup-restore.md).
  *
- * Each prints its result to the standard output and leaves its error to the caller. 40001 and 72000
- * mean that nothing is wrong but the moment: the same command may do it.
+ * Each function prints its result to standard output and returns errors to the caller. The errors
+ * serialization_failure (40001) and snapshot_too_old (72000) are transient, so the same command may
+ * succeed when it is run again.
  */
 #ifndef CAIRN_CLIENT_BACKUP_H
 #define CAIRN_CLIENT_BACKUP_H
@@ -14,18 +15,19 @@ struct backup_name {
 };
 
 struct backup_job {
-    struct backup_chain chain; /* open */
-    struct backup_link link;   /* connected, for verbs that need a cluster */
+    struct backup_chain chain; /* The backup's chain of files, already opened. */
+    struct backup_link link;   /* The connection to the cluster, if the subcommand needs one. */
     bool json, dry_run;
     uint32_t pace_percent;
     uint64_t every_us, lock_wait_us;
-    hlc_time as_of;               /* 0: the last moment */
-    struct backup_name table, as; /* empty: the whole cluster */
+    hlc_time as_of; /* The point in time to restore, or 0 for the latest. */
+    /* The table to restore and its new name. Both are empty to restore the whole cluster. */
+    struct backup_name table, as;
 };
 
 int backup_create(struct backup_job *job, struct err *err) MUST_CHECK;
 int backup_archive(struct backup_job *job, struct err *err) MUST_CHECK;
-/* For these the chain has a file at least. */
+/* The following three functions require a chain with at least one file. */
 int backup_list(struct backup_job *job, struct err *err) MUST_CHECK;
 int backup_verify(struct backup_job *job, struct err *err) MUST_CHECK;
 int backup_restore(struct backup_job *job, struct err *err) MUST_CHECK;

@@ -1,8 +1,10 @@
-/* A backup in a bucket of an S3-compatible store: a file is an object, the lock a lease.
+/* backup_bucket.c: a backup store in an S3-compatible bucket. Each file is an object, and the lock
+ * is a lease.
  *
- * An archive has many small files, and a request takes long. So while the chain is opened, the two
- * ends of many files are fetched at once: they hold head and index, and all of a small file. Small
- * files are kept as far as there is room, since a restore reads each once for every table.
+ * An archive has many small files, and each request is slow. While the chain is being opened, the
+ * start and the end of many files are therefore fetched in parallel. They contain the header and
+ * the index, and all of a small file. Small files stay cached as far as there is room, because a
+ * restore reads each of them once for every table.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,14 +22,15 @@ enum {
     BATCH_FILES = 4 * S3_PARALLEL_MAX,
     KEPT_BYTES_MAX = 256 << 20,
     READ_AHEAD_BYTES = 4 << 20,
-    MARK_BYTES = 32, /* a file ends with its sum */
+    MARK_BYTES = 32, /* The size of the checksum at the end of a file, which identifies the file. */
     PREFIX_BYTES_MAX = 900,
 };
 
-/* A file as it was listed. */
+/* A backup file that was found in the bucket listing. */
 struct object {
     uint64_t size_bytes;
-    struct buf front, back; /* empty: not here */
+    /* The cached first and last bytes of the file. Empty if they are not cached. */
+    struct buf front, back;
 };
 
 struct bucket {
@@ -35,16 +38,16 @@ struct bucket {
     struct arena arena;
     struct s3_config config;
     struct s3 *s3;
-    const char *prefix; /* "", or ends with a slash */
+    const char *prefix; /* The key prefix, which is empty or ends with a slash. */
     struct intmap objects;
-    uint64_t batch_first, batch_end; /* the numbers fetched last */
+    uint64_t batch_first, batch_end; /* The range of file numbers that was prefetched last. */
     size_t kept_bytes;
 
     struct s3_lease *lease;
     struct s3_upload upload;
-    char key[PREFIX_BYTES_MAX + 64]; /* of the file being written */
+    char key[PREFIX_BYTES_MAX + 64]; /* The object key of the file that is being written. */
     uint64_t number, written_bytes;
-    struct buf mark; /* its last bytes */
+    struct buf mark; /* The last bytes written, used to recognize the file after its upload. */
 };
 
 struct key {
@@ -84,7 +87,8 @@ static void take_page(struct bucket *b, struct buf_reader in, uint64_t *highest)
     }
 }
 
-/* token: "" for the first page, and after the last. */
+/* Lists one page of objects. `token` is the continuation token, which is "" for the first page and
+ * is set to "" after the last page. */
 static int list_page(struct bucket *b, char *token, size_t size, uint64_t *highest, struct err *err)
 {
     struct buf query = {0};
@@ -151,7 +155,8 @@ static void forget_batch(struct bucket *b)
     }
 }
 
-/* What does not arrive is asked for again, with patience, when it is needed. */
+/* Prefetches the start and the end of BATCH_FILES files, beginning with file `first`. Failed
+ * requests are ignored, because a later read requests the data again with retries. */
 static void fetch_batch(struct bucket *b, uint64_t first)
 {
     struct s3_request *requests = mem_zalloc(2 * (size_t)BATCH_FILES, sizeof *requests);
@@ -243,7 +248,7 @@ static int begin_file(struct backup_store *s, uint64_t number, struct err *err)
     struct bucket *b = bucket_of(s);
     struct err why;
     memcpy(b->key, key_of(b, number).s, sizeof b->key);
-    /* A writer that was killed was at this very file. */
+    /* Abort any upload that a killed writer left behind, which can only be for this file. */
     if (!b->number && s3_upload_tidy(b->s3, b->key, &why))
         fprintf(stderr, "cairnctl: parts of interrupted uploads may stay: %s\n", why.message);
     b->upload.key = b->key;
@@ -270,7 +275,8 @@ static int fail_overtaken(const struct bucket *b, struct err *err)
     return err_hint(err, "The backup is whole. Let only one write to it.");
 }
 
-/* Looks before, for stores that replace an object whatever they are told, and afterwards. */
+/* Completes the upload of the new file. Some stores ignore the condition against overwriting, so
+ * this checks that the object is absent before the upload, and that it is this file afterward. */
 static int commit_file(struct backup_store *s, struct err *err)
 {
     struct bucket *b = bucket_of(s);
@@ -299,7 +305,7 @@ static void end_file(struct backup_store *s)
     s3_upload_done(&bucket_of(s)->upload);
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void persist(struct backup_store *s, const volatile sig_atomic_t *stop)
 {

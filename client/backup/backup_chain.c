@@ -1,3 +1,4 @@
+/* backup_chain.c: loads a backup's chain of files and appends to it. */
 #include "client/backup/backup_chain.h"
 
 #include <stdlib.h>
@@ -37,7 +38,8 @@ int backup_chain_open(struct backup_chain *c, struct backup_store *take_store, s
         return err->code;
     while (c->n_files < highest && !load_next(c, &c->broken))
         ;
-    /* That says nothing about the files. */
+    /* Connection, key and credential errors do not mean that the chain is broken, so they fail the
+     * whole operation. */
     if (c->broken.code != ERR_CONNECTION_FAILURE && c->broken.code != ERR_CONFIG_FILE_ERROR &&
         c->broken.code != ERR_INVALID_AUTHORIZATION_SPECIFICATION)
         return 0;
@@ -68,7 +70,9 @@ const struct backup_run *backup_chain_run(const struct backup_chain *c,
     return run && run->kind != BACKUP_CUT ? run : NULL;
 }
 
-/* Invariant 2. Who tidies up takes the oldest files or all; verify looks at those between. */
+/* Checks that the writer still holds the lock and that the first and last files are unchanged
+ * (invariant 2 in backup_chain.h). A cleanup job removes either the oldest files or all of them, so
+ * this is enough to detect one. `backup verify` checks the files in between. */
 static int check_in_place(const struct backup_chain *c, struct err *err)
 {
     struct backup_store *store = c->store;

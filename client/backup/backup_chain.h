@@ -1,9 +1,10 @@
-/* backup_chain.h: a backup: the files of a store, numbered from 1, each with the sum of the one
- * before.
+/* backup_chain.h: a backup is a chain of files in a store. The files are numbered from 1, and each
+ * contains the checksum of the previous one.
  *
- * Invariants
- * 1. `files` ends before the first that is missing, damaged in its index, or another backup's.
- * 2. A writer stops once its lock, its first file or its last is no longer in the store.
+ * Invariants:
+ * 1. `files` ends before the first file that is missing, has a corrupt index, or belongs to another
+ *    backup.
+ * 2. A writer stops as soon as its lock, the first file or the last file is no longer in the store.
  */
 #ifndef CAIRN_CLIENT_BACKUP_CHAIN_H
 #define CAIRN_CLIENT_BACKUP_CHAIN_H
@@ -16,22 +17,27 @@ struct backup_chain {
     struct arena arena;
     struct backup_file **files;
     size_t n_files;
-    struct intmap shards; /* the newest run of each */
-    struct err broken;    /* why `files` ends early; code 0: it does not */
+    struct intmap shards; /* Maps each shard to its newest run. */
+    /* The reason why `files` ends early. Its code is 0 if the chain is complete. */
+    struct err broken;
 };
 
-/* To be closed whatever it returns. A writer has locked the store. */
+/* Loads the indexes of the store's files and takes ownership of the store. A writer must lock the
+ * store first. The caller must close the chain even if this function fails. */
 int backup_chain_open(struct backup_chain *c, struct backup_store *take_store,
                       struct err *err) MUST_CHECK;
 void backup_chain_close(struct backup_chain *c);
 
-const struct backup_file *backup_chain_last(const struct backup_chain *c); /* NULL: none */
-/* A shard's newest run in the files up to `last`. NULL: the backup does not have its rows. */
+/* Returns NULL if the chain is empty. */
+const struct backup_file *backup_chain_last(const struct backup_chain *c);
+/* Returns the shard's newest run in the files up to and including `last`, or NULL if the backup
+ * does not have the shard's rows. */
 const struct backup_run *backup_chain_run(const struct backup_chain *c,
                                           const struct backup_file *last, uint64_t storage,
                                           uint16_t shard);
 
-/* The next file: begin opens it for a writer, commit makes it count, end follows in any case. */
+/* These functions add a file. backup_chain_begin opens it for writing, and backup_chain_commit
+ * makes it part of the chain. backup_chain_end must be called afterward, even after a failure. */
 int backup_chain_begin(struct backup_chain *c, struct backup_file *file,
                        struct err *err) MUST_CHECK;
 int backup_chain_commit(struct backup_chain *c, struct err *err) MUST_CHECK;

@@ -1,13 +1,15 @@
-/* Backing up: a round reads every shard at one timestamp and adds one file to the chain.
+/* backup_create.c: creates and extends backups. Each round reads every shard at one timestamp and
+ * adds one file to the chain.
  *
- * A shard that the backup has is brought up to date in one of two ways, which may change from page
- * to page. By its *history*: the leader still has every version since the last file, and sends just
- * those. Or by *comparing*: tombstones may have been collected, so it sends the rows that are newer
- * and the keys of the others; a key that only the backup has was deleted.
+ * A shard that is already in the backup is updated in one of two ways, which may change from page
+ * to page:
+ * - By history. The leader still has every row version since the last file, and sends only those.
+ * - By comparison. Tombstones may have been garbage collected, so the leader sends the newer rows
+ *   and the keys of all other rows. A key that exists only in the backup has been deleted.
  *
- * History does not tell of writes that the cluster has lost (--recover, --accept-loss, stores put
- * back from a snapshot). No node runs through such a loss, so history is trusted only through one
- * that has run since the last file.
+ * History does not reveal writes that the cluster has lost through --recover, --accept-loss or
+ * stores restored from a snapshot. Such a loss always involves a restart of every node, so history
+ * is trusted only if it comes through a node that has been running since the last file.
  */
 #include <stdio.h>
 
@@ -18,7 +20,8 @@
 #include "client/backup/backup_text.h"
 
 enum { ROUNDS_MAX = 20, PAUSE_US = 200000, REST_US_MAX = 500000, PATIENCE_US = 60000000 };
-/* Less than the cluster keeps versions for a silent node (storage/txn/recovery/txn_upkeep.c). */
+/* How long to wait for a silent node before trying another. This is shorter than the time for which
+ * the cluster retains row versions for a silent node (storage/txn/recovery/txn_upkeep.c). */
 enum { SILENCE_MS = 4000 };
 
 static volatile sig_atomic_t is_stopping;
@@ -26,26 +29,30 @@ static volatile sig_atomic_t is_stopping;
 struct round {
     struct backup_job *job;
     bool is_archive;
-    hlc_time floor; /* history is wanted above it */
+    hlc_time floor; /* The round reads all row versions newer than this timestamp. */
     struct backup_file file;
     struct backup_writer writer;
-    struct buf tables; /* as OPEN lists them */
+    struct buf tables; /* The list of tables from the OPEN response. */
     uint32_t n_tables;
-    char lost[200]; /* a table that DDL or a restart was quicker at */
+    /* The name of a table whose data was lost to DDL or a node restart before it was read, or "".
+     */
+    char lost[200];
     uint64_t shown_us;
 };
 
 struct shard {
     const struct backup_table *table;
     uint16_t number;
-    const struct backup_run *had; /* NULL: new to the backup */
+    /* The shard's newest run in the backup, or NULL if the shard is new. */
+    const struct backup_run *had;
     struct history_range range;
     struct buf after;
-    struct backup_merge *merge; /* of `had`, once there is something to compare */
+    /* Reads the backup's existing rows for the comparison. It is opened on first use. */
+    struct backup_merge *merge;
     const struct history_version *old;
 };
 
-/* ---- asking, of whichever node is there ---- */
+/* ---- requests that fail over between nodes ---- */
 
 static void note_lost(struct round *r, const struct shard *s)
 {
@@ -59,7 +66,8 @@ static int ask_open(struct round *r, struct err *err)
     buf_put_le64(request, r->file.ts);
     if (backup_link_ask(&r->job->link, err))
         return err->code;
-    /* Afterwards: an upgrade may have been finalised since, and the moment hold its forms. */
+    /* Read the cluster version again after OPEN. An upgrade may have been finalized since the
+     * handshake, and the snapshot may then contain the new formats. */
     struct buf opened = r->job->link.answer;
     r->job->link.answer = (struct buf){0};
     int rc = backup_link_greet(&r->job->link, err);
@@ -75,12 +83,13 @@ static int ask_page(struct round *r, const struct shard *s, struct err *err)
     buf_put_le16(request, s->number);
     history_range_put(request, &s->range);
     int rc = backup_link_ask(&r->job->link, err);
-    /* An answer is empty where an error came in its place. */
+    /* An empty response means that the node failed, so fetch its error. */
     return rc || r->job->link.answer.len ? rc : backup_link_finish(&r->job->link, err);
 }
 
-/* The shard's next page, or with none the round's opening. */
-static int ask_patiently(struct round *r, const struct shard *s, struct err *err)
+/* Requests the next page of shard `s`, or opens the round if `s` is NULL. After a transient error,
+ * tries the nodes in turn for PATIENCE_US, or until it is stopped when archiving. */
+static int request_with_retries(struct round *r, const struct shard *s, struct err *err)
 {
     r->job->link.silence_ms_max = SILENCE_MS;
     int rc = s ? ask_page(r, s, err) : ask_open(r, err);
@@ -103,14 +112,16 @@ static int ask_patiently(struct round *r, const struct shard *s, struct err *err
     return rc;
 }
 
-/* ---- a shard ---- */
+/* ---- copying one shard ---- */
 
 static int compare_keys(const struct history_version *a, const uint8_t *key, size_t key_len)
 {
     return key_compare(a->key, a->key_len, key, key_len);
 }
 
-/* Rows of the backup between the page before and v (NULL: the end) are gone. */
+/* Advances through the backup's rows up to the key of `v`, or to the end if `v` is NULL. The
+ * cluster no longer has the rows between the previous key and that one, so they are written as
+ * deletions. Fails if `v` refers to a row that the backup should have but lacks. */
 static int compare_up_to(struct round *r, struct shard *s, const struct history_version *v,
                          struct err *err)
 {
@@ -159,9 +170,10 @@ static int take_page(struct round *r, struct shard *s, uint8_t flags, struct buf
     return 0;
 }
 
-/* A page takes longer where the cluster is busy, and so does the rest after it. History is not
- * paced: it has to keep up with the writers. */
-static void rest(const struct round *r, const struct shard *s, uint64_t worked_us)
+/* Sleeps after a page in proportion to the time that it took, to keep to --pace. A busy cluster
+ * therefore gets longer pauses. Reading history is not paced, because it must keep up with writers.
+ */
+static void pause_after_page(const struct round *r, const struct shard *s, uint64_t worked_us)
 {
     uint64_t us = worked_us * (100 - r->job->pace_percent) / r->job->pace_percent;
     if (s->range.floor != s->range.known)
@@ -175,7 +187,7 @@ static int copy_pages(struct round *r, struct shard *s, struct err *err)
     backup_writer_begin_run(&r->writer, s->table->storage, s->number);
     while (!(flags & HISTORY_LAST)) {
         uint64_t began = backup_clock_us();
-        if (ask_patiently(r, s, err))
+        if (request_with_retries(r, s, err))
             return err->code;
         struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
         flags = buf_take_u8(&in);
@@ -189,7 +201,7 @@ static int copy_pages(struct round *r, struct shard *s, struct err *err)
                         (unsigned long long)r->file.n_versions,
                         backup_text_size(r->file.size_bytes).s, s->table->name);
         if (!(flags & HISTORY_LAST))
-            rest(r, s, backup_clock_us() - began);
+            pause_after_page(r, s, backup_clock_us() - began);
     }
     enum backup_run_kind kind = s->had ? BACKUP_CHANGES : BACKUP_BASE;
     return backup_writer_end_run(&r->writer, flags & HISTORY_DROPPED ? BACKUP_CUT : kind, err);
@@ -226,7 +238,7 @@ static int open_round(struct round *r, struct err *err)
                 r->job->chain.store->place, last->cluster, link->cluster);
         return err_hint(err, "Each cluster, a restored one too, needs a directory of its own.");
     }
-    if (ask_patiently(r, NULL, err))
+    if (request_with_retries(r, NULL, err))
         return err->code;
     struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
     r->file.ts = buf_take_le64(&in);
@@ -274,9 +286,9 @@ static int run_round(struct round *r, struct err *err)
     return rc;
 }
 
-/* ---- the verbs ---- */
+/* ---- the subcommands ---- */
 
-/* What the files from `first` on have brought. */
+/* Prints a summary of the files that were added, starting at position `first` in the chain. */
 static void report(const struct round *r, size_t first)
 {
     const struct backup_job *job = r->job;
@@ -301,7 +313,8 @@ static void report(const struct round *r, size_t first)
     fflush(stdout);
 }
 
-/* Rounds until one is whole: each has only what happened during the one before, so they shrink. */
+/* Runs rounds until one completes without losing a table. Each round copies only the changes made
+ * during the previous one, so the rounds get shorter. */
 static int run_rounds(struct round *r, struct err *err)
 {
     for (int n = 1;; n++) {

@@ -1,6 +1,9 @@
-/* A backup in a directory. A file is written as "partial", synced, and renamed. The lock is that of
- * the system on the file "lock". Files are opened for each read: there may be more than a process
- * can have open. */
+/* backup_dir.c: a backup store in a local directory.
+ *
+ * A new file is written under the name "partial", synced and then renamed. The writer's lock is an
+ * flock on the file "lock". A file is opened for each read, because a backup may have more files
+ * than a process can keep open.
+ */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,8 +19,9 @@
 
 struct dir {
     struct backup_store store;
-    int lock_fd, fd; /* -1: none */
-    uint64_t number; /* of the file being written */
+    /* The descriptors of the lock file and of the file being written, or -1 if not open. */
+    int lock_fd, fd;
+    uint64_t number; /* The number of the file being written. */
     char partial[PATH_MAX];
 };
 
@@ -169,7 +173,7 @@ static void end_file(struct backup_store *s)
     if (d->fd >= 0)
         close(d->fd);
     d->fd = -1;
-    if (has_lock(s)) /* else it may be another writer's */
+    if (has_lock(s)) /* Without the lock, the partial file may belong to another writer. */
         unlink(d->partial);
 }
 
@@ -201,7 +205,7 @@ struct backup_store *backup_dir_open(const char *path)
     return &d->store;
 }
 
-/* ---- scratch ---- */
+/* ---- the scratch file ---- */
 
 static int read_scratch(struct backup_store *s, uint64_t number, uint64_t at, size_t len,
                         struct buf *out, struct err *err)

@@ -1,3 +1,4 @@
+/* backup_encrypted.c: encrypts and decrypts the files of a backup store. */
 #include "client/backup/backup_encrypted.h"
 
 #include <openssl/rand.h>
@@ -10,9 +11,10 @@ struct sealed_store {
     struct backup_store base;
     struct backup_store *below;
     struct operator_keys keys;
-    struct intmap file_keys; /* number -> struct seal_key, once its head was read */
+    /* Maps a file's number to its struct seal_key, once its header has been read. */
+    struct intmap file_keys;
     bool is_scratch;
-    struct seal_key written_key; /* of the file that is begun */
+    struct seal_key written_key; /* The key of the file that is being written. */
     struct seal_writer writer;
     struct buf bytes;
 };
@@ -22,10 +24,10 @@ static struct sealed_store *sealed_of(struct backup_store *store)
     return (struct sealed_store *)store;
 }
 
-static void draw(void *out, int len)
+static void fill_random(void *out, int len)
 {
     if (RAND_bytes(out, len) != 1)
-        abort(); /* the system has no randomness */
+        abort(); /* The system cannot provide random bytes. */
 }
 
 /* ---- reading ---- */
@@ -88,8 +90,9 @@ static int read_text(struct backup_store *store, uint64_t number, uint64_t at, s
     if (!key ||
         s->below->ops->read(s->below, number, seal_frame_offset(at), span_len, &s->bytes, err))
         return err->code;
+    /* The last, incomplete frame of a scratch file is still in memory. */
     if (s->is_scratch && s->bytes.len < span_len)
-        seal_writer_flush(&s->writer, &s->bytes); /* its tail is not written yet */
+        seal_writer_flush(&s->writer, &s->bytes);
     bool good =
         seal_span_open(key, s->bytes.data, s->bytes.len, at, buf_extend(out, len), len, &got);
     out->len -= len - got;
@@ -121,7 +124,7 @@ static int append_text(struct backup_store *store, const void *data, size_t len,
     buf_reset(&s->bytes);
     if (!s->writer.sealer) {
         uint8_t salt[SEAL_SALT_BYTES];
-        draw(salt, sizeof salt);
+        fill_random(salt, sizeof salt);
         s->written_key =
             seal_head_write(s->keys.keys, 0, salt, buf_extend(&s->bytes, SEAL_HEAD_BYTES));
         s->writer.sealer = sealer_create(&s->written_key);
@@ -152,7 +155,7 @@ static int commit_file(struct backup_store *store, struct err *err)
     return append_bytes(s, err) ? err->code : s->below->ops->commit(s->below, err);
 }
 
-/* ---- as below ---- */
+/* ---- operations forwarded to the underlying store ---- */
 
 static int list_files(struct backup_store *store, uint64_t *highest, struct err *err)
 {
@@ -222,6 +225,6 @@ struct backup_store *backup_sealed_open(struct backup_store *take_store,
     if (keys)
         s->keys = *keys;
     else
-        draw(s->keys.keys, SEAL_KEY_BYTES);
+        fill_random(s->keys.keys, SEAL_KEY_BYTES);
     return &s->base;
 }

@@ -1,3 +1,4 @@
+/* backup_env.c: implements backup_env.h with libpq and the operating system. */
 #include "client/backup/backup_env.h"
 
 #include <libpq-fe.h>
@@ -12,7 +13,8 @@ static volatile sig_atomic_t *stop_flag;
 static int fail_connection(const struct backup_link *l, struct err *err)
 {
     const char *why = PQerrorMessage(l->conn);
-    /* libpq keeps no SQLSTATE of a refusal to connect. */
+    /* libpq provides no SQLSTATE for a rejected connection, so recognize a missing role or database
+     * by the message. */
     int code = strstr(why, "\" does not exist") ? ERR_UNDEFINED_OBJECT : ERR_CONNECTION_FAILURE;
     return err_set(err, code, "%.*s", (int)strcspn(why, "\n"), why);
 }

@@ -1,8 +1,10 @@
-/* backup_env.h: all that backing up and restoring need of the machine, but for files: a node to
- * talk to, time, and being told to stop. backup_env.c has it from libpq and the system; the
- * cluster simulator has another, and so runs the same code among nodes that fail.
+/* backup_env.h: the system facilities that backup and restore need, apart from files. These are a
+ * connection to a node, a clock and stop signals.
  *
- * Errors are those of backup_link.h.
+ * backup_env.c implements them with libpq and the operating system. The cluster simulator has its
+ * own implementation, so it can run the same backup code against failing nodes.
+ *
+ * The functions report the errors described in backup_link.h.
  */
 #ifndef CAIRN_CLIENT_BACKUP_BACKUP_ENV_H
 #define CAIRN_CLIENT_BACKUP_BACKUP_ENV_H
@@ -11,20 +13,22 @@
 
 #include "client/backup/backup_link.h"
 
-/* Begins the conversation (base/encoding/backup_wire.h) on l->conn, which has just been made. */
+/* Starts the backup protocol (base/encoding/backup_wire.h) on the new connection l->conn. */
 int backup_world_call(struct backup_link *l, struct err *err) MUST_CHECK;
-int backup_world_send(struct backup_link *l, struct err *err) MUST_CHECK;    /* l->request */
-int backup_world_receive(struct backup_link *l, struct err *err) MUST_CHECK; /* to l->answer */
-/* How the statement ends. */
+int backup_world_send(struct backup_link *l, struct err *err) MUST_CHECK; /* Sends l->request. */
+/* Receives a response into l->answer. */
+int backup_world_receive(struct backup_link *l, struct err *err) MUST_CHECK;
+/* Waits for the CALL statement to end and returns its error, if any. */
 int backup_world_finish(struct backup_link *l, struct err *err) MUST_CHECK;
-/* Whether there is a connection or not. */
+/* Closes the connection, if there is one. */
 void backup_world_hang_up(struct backup_link *l);
-/* host:port */
+/* Writes the connected node's address to `out` as host:port. */
 void backup_world_peer(const struct backup_link *l, char *out, size_t size);
 
-uint64_t backup_clock_us(void); /* monotonic */
+uint64_t backup_clock_us(void); /* Returns the monotonic time. */
 void backup_sleep_us(uint64_t us);
-/* From now on the first SIGINT or SIGTERM sets the flag, which may end a sleep early. */
+/* Installs a handler through which the next SIGINT or SIGTERM sets *flag. The signal may also end a
+ * sleep early. */
 void backup_catch_stop(volatile sig_atomic_t *flag);
 
 #endif

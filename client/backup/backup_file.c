@@ -1,3 +1,4 @@
+/* backup_file.c: reads and writes the backup file format. */
 #include "client/backup/backup_file.h"
 
 #include <openssl/sha.h>
@@ -33,7 +34,8 @@ static bool has_sum(const uint8_t *data, size_t len, const uint8_t *sum)
 
 /* ---- reading ---- */
 
-/* In place of what `out` holds. */
+/* Replaces the contents of `out` with `len` bytes from offset `at`. A short read means that the
+ * file is corrupt. */
 static int read_at(const struct backup_file *f, struct buf *out, size_t len, uint64_t at,
                    struct err *err)
 {
@@ -138,7 +140,7 @@ int backup_file_load(struct backup_store *store, uint64_t number, struct arena *
     return rc;
 }
 
-/* The next block, and as many behind it as the store likes to give at once. */
+/* Reads the run's next block, along with following blocks up to the store's read-ahead size. */
 static int read_ahead(struct backup_cursor *c, struct err *err)
 {
     const struct backup_run *run = c->run;

@@ -1,25 +1,29 @@
-/* backup_file.h: one file of a backup: what the cluster's tablets got since the file before.
+/* backup_file.h: one file of a backup, which holds the changes to the cluster's tablets since the
+ * previous file.
  *
  *      0  "CAIRNBAK"      8  u32 format (1)
- *     12  block x n       zstd frames of versions (base/encoding/history.h), in the order of
- *         the index
+ *     12  block x n       zstd frames of versions (base/encoding/history.h), in index order
  *         index
- *    -40  u64 bytes of the index          -32  SHA-256 of the index and that number: the file's sum
+ *    -40  u64 size of the index     -32  the file's checksum: SHA-256 of the index and its size
  *
- *     index   0  cluster (32 hex digits)   32  sum of the file before; zeros in the first
+ *     index   0  cluster ID (32 hex digits)    32  previous file's checksum, or zeros
  *            64  u64 ts     72  u64 from   80  u32 level (base/rpc/rpc.h)     84  run x n
  *     run     0  u64 storage    8  u16 shard    10  u8 enum backup_run_kind    11  u64 versions
- *            19  u32 n         23  (u32 stored bytes, u32 bytes, SHA-256 of the stored ones) x n
+ *            19  u32 n         23  (u32 stored bytes, u32 bytes, SHA-256 of the stored bytes) x n
  *
- * Integers are little endian. Nothing names a group or a node: a row's place is (storage, shard,
- * key), however tablets are cut or moved.
+ * Integers are little endian. `storage` is the ID of a physical table, and `level` is the cluster
+ * version. The file does not refer to Raft groups or nodes. A row is identified by (storage, shard,
+ * key), regardless of how tablets are split or moved.
  *
- * Invariants
- * 1. Every byte is under a sum or compared with a constant; blocks leave no room between them.
- * 2. With the files before it, it restores every moment in [from, ts]. from 0: none, for something
- *    was dropped before it was read; later files build on it all the same.
+ * Invariants:
+ * 1. Every byte is covered by a checksum or compared with a constant. There are no gaps between
+ *    blocks.
+ * 2. Together with the earlier files, a file can restore any point in time in [from, ts]. If `from`
+ *    is 0, it can restore none, because some data was dropped before it was read. Later files still
+ *    build on such a file.
  *
- * Fails: XX001 damage, 0A000 a later format, and as the store does.
+ * Corruption causes data_corrupted (XX001), and a newer format causes feature_not_supported
+ * (0A000). Errors of the store are passed on.
  */
 #ifndef CAIRN_CLIENT_BACKUP_FILE_H
 #define CAIRN_CLIENT_BACKUP_FILE_H
@@ -30,12 +34,13 @@
 enum { BACKUP_SUM_BYTES = 32, BACKUP_CLUSTER_BYTES = 32 };
 
 enum backup_run_kind {
-    BACKUP_BASE = 1, /* all rows: earlier runs do not count */
-    BACKUP_CHANGES,  /* left out where there are none */
-    BACKUP_CUT,      /* the tablet went while it was read: counts for nothing */
+    BACKUP_BASE = 1, /* The run has all rows of the shard and supersedes earlier runs. */
+    /* The run has the changes since the previous file. It is omitted if there are none. */
+    BACKUP_CHANGES,
+    BACKUP_CUT, /* The tablet was dropped while it was being read, so the run is unusable. */
 };
 
-/* The versions of one shard in one file. */
+/* The row versions of one shard in one backup file. */
 struct backup_run {
     const struct backup_file *file;
     uint64_t storage;
@@ -43,15 +48,16 @@ struct backup_run {
     uint8_t kind;
     uint32_t n_blocks;
     uint64_t offset, n_versions;
-    const uint8_t *blocks;          /* as in the index */
-    struct backup_run *next;        /* in the file */
-    const struct backup_run *older; /* of the shard; set by the chain */
+    const uint8_t *blocks;   /* The run's block entries, encoded as in the file's index. */
+    struct backup_run *next; /* The next run in the same file. */
+    /* The previous run of the same shard. It is set when the chain is loaded. */
+    const struct backup_run *older;
 };
 
 struct backup_file {
     struct backup_store *store;
     uint64_t number;
-    const char *path; /* for messages */
+    const char *path; /* The file's location, for use in messages. */
     char cluster[BACKUP_CLUSTER_BYTES + 1];
     uint8_t sum[BACKUP_SUM_BYTES], sum_before[BACKUP_SUM_BYTES];
     hlc_time ts, from;
@@ -60,29 +66,36 @@ struct backup_file {
     struct backup_run *runs;
 };
 
-/* Reads and checks the index. */
+/* Reads and verifies the header and the index of file `number`. */
 int backup_file_load(struct backup_store *store, uint64_t number, struct arena *arena,
                      struct backup_file *out, struct err *err) MUST_CHECK;
-/* Runs borrow the bytes. Returns where the blocks end; 0: it is no index. */
+/* Decodes a file's index into *out, whose runs then point into `index`. Returns the file offset at
+ * which the blocks end, or 0 if the index is malformed. */
 uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,
                              struct backup_file *out);
 
-/* Reads a run, checking sums, order and number. Begins as {.run = run}. */
+/* Reads the versions of a run, and verifies their checksums, order and count. Initialize it as
+ * {.run = run}. */
 struct backup_cursor {
     const struct backup_run *run;
-    struct history_version version; /* good until the next call; kind 0: the end */
+    /* The current version, valid until the next call. Its kind is 0 at the end of the run. */
+    struct history_version version;
     uint32_t block_at;
     uint64_t passed_bytes, passed_versions;
     struct buf stored, block, key;
-    struct buf_reader ahead, in; /* what is left of the first two */
+    struct buf_reader ahead, in; /* The unread parts of `stored` and of `block`. */
 };
 int backup_cursor_next(struct backup_cursor *c, struct err *err) MUST_CHECK;
 void backup_cursor_done(struct backup_cursor *c);
 
-/* Appends to file->store, where a file is begun. Begins as {.file = file}. */
+/* Writes a backup file by appending to file->store, in which the caller has begun a file.
+ * Initialize it as {.file = file}. */
 struct backup_writer {
-    struct backup_file *file; /* its size_bytes and n_versions grow */
-    struct backup_run run;    /* the one being written; whole from end_run to the next begin_run */
+    /* The file being written. The writer updates its size_bytes and n_versions. */
+    struct backup_file *file;
+    /* The current run. It is complete between backup_writer_end_run and the next
+     * backup_writer_begin_run. */
+    struct backup_run run;
     struct buf block, stored, blocks, runs;
 };
 void backup_writer_begin_run(struct backup_writer *w, uint64_t storage, uint16_t shard);
@@ -90,7 +103,7 @@ int backup_writer_add(struct backup_writer *w, const struct history_version *v,
                       struct err *err) MUST_CHECK;
 int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind,
                           struct err *err) MUST_CHECK;
-/* Index and sum. */
+/* Appends the index and the checksum that end the file. */
 int backup_writer_finish(struct backup_writer *w, struct err *err) MUST_CHECK;
 void backup_writer_done(struct backup_writer *w);
 

@@ -1,4 +1,5 @@
-/* Looking at a backup without a cluster: which moments it has, and whether every byte is right. */
+/* backup_inspect.c: lists the points in time that a backup can restore, and verifies its contents.
+ * Neither needs a cluster. */
 #include <stdio.h>
 
 #include "client/backup/backup.h"
@@ -12,15 +13,16 @@ static unsigned long long count_bytes(const struct backup_chain *c)
     return bytes;
 }
 
-/* Moments without a gap, and the files that brought them. */
-struct stretch {
+/* A contiguous range of restorable points in time, with totals for the files that cover it. */
+struct restorable_range {
     hlc_time from, to;
     unsigned long long files, rows, bytes;
 };
 
-static bool take_stretch(const struct backup_chain *c, size_t *at, struct stretch *s)
+static bool next_restorable_range(const struct backup_chain *c, size_t *at,
+                                  struct restorable_range *s)
 {
-    *s = (struct stretch){0};
+    *s = (struct restorable_range){0};
     for (; *at < c->n_files && (!s->from || c->files[*at]->from == s->to); ++*at) {
         const struct backup_file *f = c->files[*at];
         s->from = s->from ? s->from : f->from;
@@ -35,7 +37,7 @@ static bool take_stretch(const struct backup_chain *c, size_t *at, struct stretc
 int backup_list(struct backup_job *job, struct err *err)
 {
     const struct backup_chain *c = &job->chain;
-    struct stretch s;
+    struct restorable_range s;
     if (job->json)
         printf("{\"cluster\":\"%s\",\"files\":%zu,\"bytes\":%llu,\"moments\":[",
                c->files[0]->cluster, c->n_files, count_bytes(c));
@@ -43,7 +45,7 @@ int backup_list(struct backup_job *job, struct err *err)
         printf("backup of cluster %.8s, %s\n%-29s  %-29s  %6s  %12s  %9s\n", c->files[0]->cluster,
                backup_text_size(count_bytes(c)).s, "restorable as of", "and every moment up to",
                "files", "rows", "size");
-    for (size_t at = 0, n = 0; take_stretch(c, &at, &s); n++) {
+    for (size_t at = 0, n = 0; next_restorable_range(c, &at, &s); n++) {
         if (job->json)
             printf("%s{\"from\":\"%s\",\"to\":\"%s\",\"files\":%llu,\"rows\":%llu,\"bytes\":%llu}",
                    n ? "," : "", backup_text_moment(s.from).s, backup_text_moment(s.to).s, s.files,

@@ -1,3 +1,4 @@
+/* backup_link.c: sends backup requests to a node, and chooses the node to connect to. */
 #include "client/backup/backup_link.h"
 
 #include <stdio.h>

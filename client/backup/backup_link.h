@@ -1,7 +1,8 @@
-/* backup_link.h: cairnctl's side of base/encoding/backup_wire.h: a conversation with any one node.
+/* backup_link.h: cairnctl's side of the backup protocol (base/encoding/backup_wire.h), over a
+ * connection to any one node.
  *
- * Errors are the node's, with its SQLSTATE, or 08006 where it is not heard. After one the link is
- * to be connected again.
+ * The functions return the node's errors with their SQLSTATE, or connection_failure (08006) if the
+ * node does not respond. After any error, the caller must reconnect the link.
  */
 #ifndef CAIRN_CLIENT_BACKUP_LINK_H
 #define CAIRN_CLIENT_BACKUP_LINK_H
@@ -11,44 +12,50 @@
 #include "base/runtime/hlc.h"
 
 struct backup_link {
-    /* Whom to call. Nodes are taken in turn; one of another cluster is passed over. */
+    /* The ID of the cluster to connect to. Nodes are tried in turn, and a node of another cluster
+     * is skipped. */
     const char *cluster;
-    struct pg_conn *(*connect)(const void *ctx, size_t at); /* at < n_nodes */
+    /* Connects to node number `at`, which is less than n_nodes. */
+    struct pg_conn *(*connect)(const void *ctx, size_t at);
     const void *ctx;
     size_t n_nodes, turn;
-    /* A node that says nothing for so long is given up; 0: never. Doubles each time, in case it is
-     * the request that takes long. */
+    /* How long to wait for a silent node, or 0 to wait forever. It doubles after each timeout, in
+     * case the request itself is slow. */
     int silence_ms_max;
 
     struct pg_conn *conn;
-    uint32_t level;   /* of the cluster, at the last greeting */
-    hlc_time boot_ts; /* when it started */
-    bool awaits;      /* an answer */
+    uint32_t level;   /* The cluster version reported in the last handshake. */
+    hlc_time boot_ts; /* The time at which the connected node started. */
+    bool awaits;      /* A request has been sent whose response has not been read yet. */
     struct buf request, answer;
 };
 
 int backup_link_connect(struct backup_link *l, struct err *err) MUST_CHECK;
-/* Asks again what connecting has asked. */
+/* Repeats the HELLO handshake, which checks the cluster ID and refreshes `level` and `boot_ts`. */
 int backup_link_greet(struct backup_link *l, struct err *err) MUST_CHECK;
 void backup_link_done(struct backup_link *l);
 
-/* Begins a request; the caller appends the rest. */
+/* Starts a new request of the given type. The caller appends the arguments to the returned buffer.
+ */
 struct buf *backup_link_request(struct backup_link *l, enum backup_request request);
-/* Sends it and waits for l->answer. */
+/* Sends l->request and waits for the response, which is stored in l->answer. */
 int backup_link_ask(struct backup_link *l, struct err *err) MUST_CHECK;
-/* Sends it and goes on while the node works; its error comes with the next request. */
+/* Sends l->request without waiting for the response. If the request fails, the next request reports
+ * the error. */
 int backup_link_tell(struct backup_link *l, struct err *err) MUST_CHECK;
-/* After COMMIT: how the statement ended. */
+/* Waits for the CALL statement to end, as it does after COMMIT, and returns its error, if any. */
 int backup_link_finish(struct backup_link *l, struct err *err) MUST_CHECK;
-/* May another node, or the same a moment later, do better? */
+/* Returns true if the error is transient, so that a retry on the same or another node may succeed.
+ */
 bool backup_link_may_retry(int code);
 
 struct backup_table {
     uint64_t storage;
     uint16_t n_shards;
-    char name[200]; /* "": a part of the catalog */
+    char name[200]; /* The table's name, or "" for a part of the catalog. */
 };
-/* The next of an answer; false: no more, or in->bad. */
+/* Decodes the next table from a response. Returns false at the end, or for malformed input, in
+ * which case in->bad is set. */
 bool backup_table_take(struct buf_reader *in, struct backup_table *out);
 int backup_link_fail_answer(struct err *err);
 

@@ -1,3 +1,4 @@
+/* backup_merge.c: a multiway merge of the runs of one shard. */
 #include "client/backup/backup_merge.h"
 
 #include <stdlib.h>
@@ -9,15 +10,16 @@
 struct backup_merge {
     hlc_time moment;
     struct backup_cursor cursors[BACKUP_MERGE_WAYS];
-    struct backup_cursor *order[BACKUP_MERGE_WAYS]; /* those not at their end; the first is last */
+    /* The cursors that have not ended, sorted so that the one to read next is last. */
+    struct backup_cursor *order[BACKUP_MERGE_WAYS];
     size_t n_order;
-    struct buf key; /* given last */
+    struct buf key; /* The key that was returned last. */
     struct arena arena;
     struct backup_file scratch;
 };
 
-/* Moves a cursor that is not in the order on, and puts it in. The one of the base mostly stays
- * first, at the price of one comparison. */
+/* Advances a cursor that is not in m->order and inserts it there. The cursor of the base run is
+ * usually the next to read again, which takes only one comparison. */
 static int advance(struct backup_merge *m, struct backup_cursor *c, struct err *err)
 {
     int rc = backup_cursor_next(c, err);
@@ -42,7 +44,8 @@ static int start(struct backup_merge *m, const struct backup_run *runs, size_t n
     return rc;
 }
 
-/* The version that counts of the next key, a tombstone too. */
+/* Finds the newest version of the next key at or before m->moment, which may be a tombstone. Sets
+ * *out to NULL at the end. */
 static int find_next(struct backup_merge *m, const struct history_version **out, struct err *err)
 {
     int rc = 0;
@@ -64,7 +67,8 @@ static int open_scratch(struct backup_merge *m, struct err *err)
 {
     if (backup_scratch_open(&m->scratch.store, err))
         return err->code;
-    m->scratch.store = backup_sealed_open(m->scratch.store, NULL); /* it holds rows */
+    /* Encrypt the scratch file, because it holds table data. */
+    m->scratch.store = backup_sealed_open(m->scratch.store, NULL);
     m->scratch.path = m->scratch.store->place;
     m->scratch.ts = m->moment;
     return 0;

@@ -1,8 +1,10 @@
-/* backup_merge.h: a shard's rows at a moment, in key order, out of its runs in a backup.
+/* backup_merge.h: merges a shard's runs in a backup to produce its rows at a point in time, in key
+ * order.
  *
- * Of each key the newest version at or below the moment counts. Memory is a block for each of at
- * most BACKUP_MERGE_WAYS runs: where there are more, as after days of archiving, the changes are
- * first merged into longer runs in a nameless file in $TMPDIR.
+ * For each key, the merge uses the newest version at or before that time. It needs memory for one
+ * block of each run, and reads at most BACKUP_MERGE_WAYS runs at once. If there are more, as after
+ * days of archiving, the runs of changes are first merged into longer runs in an unnamed file in
+ * $TMPDIR.
  */
 #ifndef CAIRN_CLIENT_BACKUP_MERGE_H
 #define CAIRN_CLIENT_BACKUP_MERGE_H
@@ -13,12 +15,13 @@ enum { BACKUP_MERGE_WAYS = 64 };
 
 struct backup_merge;
 
-/* newest: backup_chain_run's. */
+/* Opens a merge of a shard's rows as of `moment`. `newest` is the result of backup_chain_run. */
 int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct backup_merge **out,
                       struct err *err) MUST_CHECK;
-/* *row: a PUT, good until the next call; NULL at the end. */
+/* Sets *row to the next row, which is always a PUT, or to NULL at the end. The row is valid until
+ * the next call. */
 int backup_merge_next(struct backup_merge *m, const struct history_version **row,
                       struct err *err) MUST_CHECK;
-void backup_merge_close(struct backup_merge *m); /* NULL is fine */
+void backup_merge_close(struct backup_merge *m); /* Accepts NULL. */
 
 #endif

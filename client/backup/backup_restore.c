@@ -1,5 +1,9 @@
-/* Restoring: the catalog's objects at the moment go to a node, which says whose rows it wants; they
- * follow, and one commit makes all of it appear (server/sql/ddl/ddl_restore.h). */
+/* backup_restore.c: restores a backup.
+ *
+ * The client sends a node the catalog objects as of the chosen point in time, and the node replies
+ * with the tables whose rows it needs. The client sends those rows, and a single commit makes
+ * everything visible (server/sql/ddl/ddl_restore.h).
+ */
 #include <stdio.h>
 
 #include "client/backup/backup.h"
@@ -10,15 +14,15 @@ enum { REQUEST_BYTES = 1024 * 1024 };
 
 struct restoring {
     struct backup_job *job;
-    const struct backup_file *file; /* that has the moment */
+    const struct backup_file *file; /* The backup file that covers `moment`. */
     hlc_time moment;
     uint32_t n_tables;
     unsigned long long n_rows;
     uint64_t shown_us;
 };
 
-/* NULL: no file has it. Moments are named in microseconds, so one that ends within the microsecond
- * named is meant. */
+/* Returns the file that covers the requested point in time, or sets `err` and returns NULL. Users
+ * give times in microseconds, so a file that ends within the requested microsecond also matches. */
 static const struct backup_file *find_moment(const struct backup_job *job, struct err *err)
 {
     const struct backup_file *before = NULL, *after = NULL;

@@ -1,3 +1,4 @@
+/* backup_store.c: the file names and error reporting that all backup stores share. */
 #include "client/backup/backup_store.h"
 
 #include <errno.h>

@@ -1,13 +1,16 @@
-/* backup_store.h: where the numbered files of a backup lie: a directory (backup_dir.c) or a bucket
- * of an S3-compatible store (backup_bucket.c). Both hold the same names and bytes, so a backup may
- * be copied from one to the other.
+/* backup_store.h: the storage for a backup's numbered files, which is either a directory
+ * (backup_dir.c) or an S3-compatible bucket (backup_bucket.c). Both use the same names and
+ * contents, so a backup can be copied from one to the other.
  *
- * Invariants
- * 1. A file that has a number is whole and never changes. So readers need no lock, and an
- *    interrupted writer leaves nothing that counts.
- * 2. One writer at a time, by a lock that ends with its process or soon after.
+ * Invariants:
+ * 1. A numbered file is complete and never changes. Readers therefore need no lock, and an
+ *    interrupted writer leaves no numbered file behind.
+ * 2. A lock admits one writer at a time. It is released when the writer's process ends, or soon
+ *    after.
  *
- * Fails: 55006 another writer, 58030 what the system or the store refuses, and as client/s3/s3.h.
+ * The operations fail with object_in_use (55006) if another writer holds the lock, with io_error
+ * (58030) if the system or the object store reports an error, and with the errors of
+ * client/s3/s3.h.
  */
 #ifndef CAIRN_CLIENT_BACKUP_STORE_H
 #define CAIRN_CLIENT_BACKUP_STORE_H
@@ -18,53 +21,65 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-#define BACKUP_MISSING UINT64_MAX /* the size of a file that is not there */
+#define BACKUP_MISSING UINT64_MAX /* The size reported for a file that does not exist. */
 
 struct backup_store {
     const struct backup_store_ops *ops;
-    const char *place;       /* as it was typed */
-    size_t read_ahead_bytes; /* so much is better read at once */
+    const char *place;       /* The directory or URL as the user typed it. */
+    size_t read_ahead_bytes; /* The preferred number of bytes to read at once. */
 };
 
 struct backup_store_ops {
-    /* The highest number; 0: none. A directory that is not there has no files. */
+    /* Sets *highest to the highest file number, or to 0 if there are no files. A directory that
+     * does not exist counts as empty. */
     int (*list)(struct backup_store *s, uint64_t *highest, struct err *err);
-    /* fresh: not as `list` has seen it. */
+    /* Gets a file's size, or BACKUP_MISSING. If `fresh` is true, does not use the size cached by
+     * `list`. */
     int (*size)(struct backup_store *s, uint64_t number, bool fresh, uint64_t *bytes,
                 struct err *err);
-    /* Appends to `out`; fewer bytes where the file ends. */
+    /* Appends `len` bytes from offset `at` of a file to `out`, or fewer if the file ends earlier.
+     */
     int (*read)(struct backup_store *s, uint64_t number, uint64_t at, size_t len, struct buf *out,
                 struct err *err);
 
-    /* For a writer, before `list`. Makes a directory. */
+    /* Takes the writer's lock, and creates the directory if necessary. A writer calls this before
+     * `list`. */
     int (*lock)(struct backup_store *s, struct err *err);
     int (*check_lock)(struct backup_store *s, bool *is_held, struct err *err);
-    /* A new file: begin, append..., commit makes it durable and count; end follows in any case. */
+    /* To write a file, call `begin`, then `append` repeatedly, then `commit`, which makes the file
+     * durable and visible. Always call `end` afterward, even after a failure. */
     int (*begin)(struct backup_store *s, uint64_t number, struct err *err);
     int (*append)(struct backup_store *s, const void *data, size_t len, struct err *err);
     int (*commit)(struct backup_store *s, struct err *err);
     void (*end)(struct backup_store *s);
 
-    /* From now on a store that is out is waited for while *stop is 0. NULL: it never is. */
+    /* Makes later operations wait for an unavailable store for as long as *stop is 0. NULL for a
+     * store that is always available. */
     void (*persist)(struct backup_store *s, const volatile sig_atomic_t *stop);
     void (*close)(struct backup_store *s);
 };
 
-/* Texts are borrowed. */
+/* Opens a store in a directory. The functions that open a store do not copy their string arguments,
+ * which must outlive the store. */
 struct backup_store *backup_dir_open(const char *path);
-/* place: s3://BUCKET[/PREFIX]. `config` has everything but the bucket (client/s3/s3.h). */
 struct s3_config;
+/* Opens a store in a bucket. `place` is s3://BUCKET[/PREFIX], and `config` supplies all other
+ * settings (client/s3/s3.h). */
 int backup_bucket_open(const char *place, const struct s3_config *config, struct backup_store **out,
                        struct err *err) MUST_CHECK;
-/* One file without a name in $TMPDIR, which is appended to and read, whatever the number. */
+/* Opens a store that consists of one unnamed file in $TMPDIR. It supports `append` and `read`, and
+ * ignores file numbers. */
 int backup_scratch_open(struct backup_store **out, struct err *err) MUST_CHECK;
 
 struct backup_store_name {
     char s[32];
 };
-struct backup_store_name backup_store_name_of(uint64_t number); /* 0000000001.backup */
-uint64_t backup_store_number_of(const char *name);              /* 0: it is no such name */
-/* 58030 "could not <verb> <path>" with errno's text. */
+/* Returns a name such as "0000000001.backup". */
+struct backup_store_name backup_store_name_of(uint64_t number);
+/* Returns 0 if `name` is not the name of a backup file. */
+uint64_t backup_store_number_of(const char *name);
+/* Sets and returns an io_error (58030) with the message "could not <verb> <path>" and errno's text.
+ */
 int backup_fail_system(const char *verb, const char *path, struct err *err);
 
 #endif

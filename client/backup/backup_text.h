@@ -1,25 +1,28 @@
-/* backup_text.h: moments, sizes and progress, as people type and read them. */
+/* backup_text.h: formats and parses timestamps, sizes and progress messages for users. */
 #ifndef CAIRN_CLIENT_BACKUP_TEXT_H
 #define CAIRN_CLIENT_BACKUP_TEXT_H
 
 #include "base/err.h"
 #include "base/runtime/hlc.h"
 
-/* Returned by value: good until the end of the expression. */
+/* A string that is returned by value. A temporary result is valid until the end of the expression.
+ */
 struct backup_text {
     char s[48];
 };
 
-struct backup_text backup_text_moment(hlc_time ts); /* 2026-12-19 19:30:04.000000+00 */
+/* Formats a timestamp like "2026-12-19 19:30:04.000000+00". */
+struct backup_text backup_text_moment(hlc_time ts);
 struct backup_text backup_text_size(uint64_t bytes);
-/* The last timestamp of the microsecond named, as PostgreSQL or RFC 3339 write it, with its zone.
- * 0: it is none. */
+/* Parses a time with a time zone in PostgreSQL's or RFC 3339 format. Returns the last HLC timestamp
+ * within that microsecond, or 0 if the text is invalid. */
 hlc_time backup_text_parse_moment(const char *text);
-/* A JSON string to the standard output. */
+/* Prints `text` to standard output as a quoted JSON string. */
 void backup_text_print_json(const char *text);
 
-/* To the standard error: one line again and again at a terminal, else a line every ten seconds.
- * *shown_us is the caller's, 0 at first. */
+/* Prints a progress message to standard error. On a terminal it overwrites a single line, and
+ * otherwise it prints a line every ten seconds. The caller keeps *shown_us between calls and
+ * initializes it to 0. */
 void backup_progress(uint64_t *shown_us, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void backup_progress_clear(void);
 

@@ -1,3 +1,4 @@
+/* admin_command.c: calls the SQL function of an administrative command and prints its result. */
 #include "client/cairnctl/admin_command.h"
 
 #include <libpq-fe.h>
@@ -13,7 +14,7 @@
 
 enum { ANSWER_MAX = 40000, ASK_AGAIN_MS = 250, MISSES_MAX = 8 };
 
-/* The function's, or why there is none. */
+/* The SQL function's JSON result, or the message, hint and SQLSTATE of an error. */
 struct answer {
     char text[ANSWER_MAX], hint[300], sqlstate[6];
 };
@@ -82,7 +83,8 @@ static bool is_answer(enum ctl_exit status)
     return status == CTL_DONE || status == CTL_NOT_YET;
 }
 
-/* A dry run first: from here an address like 127.0.0.1 may be that of another cluster. */
+/* Runs the command on one node. A dry run comes first to check the cluster ID, because an address
+ * such as 127.0.0.1 may lead to a different cluster from this machine. */
 static enum ctl_exit ask_node(const struct ctl_cluster *c, const struct ctl_node *node,
                               const struct ctl_order *order, bool dry_run, struct answer *a)
 {
@@ -104,7 +106,8 @@ static bool lacks_function(enum ctl_exit status, const struct answer *a)
     return status == CTL_REFUSED && strcmp(a->sqlstate, "42883") == 0;
 }
 
-/* The node it is about last: that one may be going. */
+/* Tries the live nodes until one answers. The node that the command targets is tried last, because
+ * it may be leaving the cluster. */
 static enum ctl_exit ask_any(const struct ctl_cluster *c, const struct ctl_order *order,
                              bool dry_run, struct answer *a)
 {
@@ -149,7 +152,7 @@ static void print_keys(const char *nodes)
     }
 }
 
-/* Each state once. */
+/* Prints the result as text, unless its status text equals `last`, the one printed before. */
 static void print_text(const struct ctl_order *order, const char *answer, char last[ANSWER_MAX])
 {
     char text[ANSWER_MAX];
@@ -166,7 +169,8 @@ static void print_text(const struct ctl_order *order, const char *answer, char l
     memcpy(last, text, ANSWER_MAX);
 }
 
-/* By dry runs, so that it does not order again what somebody has taken back. */
+/* Polls until the command is complete or the deadline passes. It polls with dry runs, so that it
+ * does not reissue a command that an operator has canceled meanwhile. */
 static enum ctl_exit wait_until_done(const struct ctl_cluster *c, const struct ctl_order *order,
                                      struct answer *a, char last[ANSWER_MAX])
 {

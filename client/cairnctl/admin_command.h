@@ -1,8 +1,8 @@
-/* admin_command.h: the verbs that are SQL functions: `cairnctl node drain 2` calls
- * cairn_node_drain(2) at a node that is up, and prints its answer.
+/* admin_command.h: the cairnctl subcommands that are implemented as SQL functions.
  *
- * Each answers with a JSON object that has "changed", "done", "text" and "cluster". All but those
- * that only look take a last argument that makes them a dry run.
+ * For example, `cairnctl node drain 2` calls cairn_node_drain(2) on a live node and prints the
+ * result. Each function returns a JSON object with the keys "changed", "done", "text" and
+ * "cluster". Except for the read-only functions, each has a last argument that requests a dry run.
  */
 #ifndef CAIRN_CLIENT_CAIRNCTL_ADMIN_COMMAND_H
 #define CAIRN_CLIENT_CAIRNCTL_ADMIN_COMMAND_H
@@ -15,13 +15,16 @@ struct ctl_order {
     bool has_node, only_looks;
     uint32_t node;
     bool dry_run, wait, json;
-    uint64_t until_ms; /* of ctl_clock_ms: `wait` ends then */
+    uint64_t until_ms; /* The deadline for `wait`, in the time of ctl_clock_ms. */
 };
 
 uint64_t ctl_clock_ms(void);
 void ctl_sleep_ms(uint32_t ms);
+/* Runs the command on a live node, waits for its completion if requested, and prints the result or
+ * the error. Returns the exit status. */
 enum ctl_exit ctl_order_give(const struct ctl_cluster *c, const struct ctl_order *order);
-/* To the standard error; with `json` also as an object to the standard output. */
+/* Prints an error to standard error. If `json` is true, also prints it as a JSON object to standard
+ * output. */
 void ctl_print_error(const char *message, const char *hint, const char *sqlstate, bool json);
 
 #endif

@@ -1,3 +1,4 @@
+/* cairnctl_advise.c: collects index advice for a workload, and measures the advised indexes. */
 #include "client/cairnctl/cairnctl_advise.h"
 
 #include <libpq-fe.h>
@@ -23,7 +24,8 @@ struct advised {
     const char *create;
     struct helped *statements;
     unsigned n_statements;
-    double predicted_ms[2], measured_ms[2]; /* without it, with it */
+    /* The total times without the index ([0]) and with it ([1]). */
+    double predicted_ms[2], measured_ms[2];
 };
 
 struct advisor {
@@ -34,7 +36,8 @@ struct advisor {
     struct advised *indexes;
 };
 
-/* One statement, whatever the text holds. NULL: this or an earlier one has failed. */
+/* Runs `head` followed by `sql`, using the extended protocol so that at most one statement runs.
+ * Returns NULL if this statement or an earlier one failed. */
 static PGresult *ask(struct advisor *a, const char *head, const char *sql)
 {
     if (a->status != CTL_DONE)
@@ -78,7 +81,8 @@ static void advise(struct advisor *a, struct buf *text)
     buf_reset(text);
 }
 
-/* Statements end where they do in the shell. A backslash is left to the server to refuse. */
+/* Splits standard input into statements as cairnsql does, and gets advice for each. Backslash
+ * commands are passed to the server, which rejects them. */
 static void read_statements(struct advisor *a)
 {
     const struct cairnsql_vars no_vars = {0};
@@ -102,7 +106,8 @@ static void read_statements(struct advisor *a)
     buf_done(&text);
 }
 
-/* What a statement writes is taken back after each run. */
+/* Returns the total time of the statements that the index helps, taking the fastest of RUNS runs
+ * for each. Any writes are rolled back after each run. */
 static double measure_ms(struct advisor *a, const struct advised *x)
 {
     double sum = 0;

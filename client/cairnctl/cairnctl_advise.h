@@ -1,6 +1,9 @@
-/* cairnctl_advise.h: `cairnctl index advise` and `index try`: the indexes that would help the
- * statements on the standard input, by EXPLAIN (ADVISE), with what each should save. `try` also
- * builds each in a transaction that is rolled back, and times the statements before and after. */
+/* cairnctl_advise.h: the commands `cairnctl index advise` and `cairnctl index try`.
+ *
+ * Both run EXPLAIN (ADVISE) on the statements from standard input, and print the indexes that would
+ * help with their predicted savings. `try` also builds each index in a transaction that is rolled
+ * back, and times the statements without and with the index.
+ */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_ADVISE_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_ADVISE_H
 

@@ -1,3 +1,5 @@
+/* cairnctl_backup.c: parses the arguments of backup and restore, and opens the store and cluster.
+ */
 #include "client/cairnctl/cairnctl_backup.h"
 
 #include <signal.h>
@@ -70,7 +72,7 @@ static const struct verb {
     {"restore", RESTORE, backup_restore},
 };
 
-/* Those before JSON take a value. */
+/* The command-line options. Those listed before JSON take a value. */
 enum option {
     URL,
     DATABASE,
@@ -120,7 +122,7 @@ struct line {
     const char *words[4], *values[OPTION_COUNT];
     int n_words;
     bool is_replaced[OPTION_COUNT]; /* The option was given with two different values. */
-    const char *wrong;              /* an option that is unknown or lacks its value */
+    const char *wrong;              /* An option that is unknown or lacks its value, or NULL. */
 };
 
 static struct line read_line(int argc, char **argv)
@@ -213,11 +215,11 @@ static int read_values(const char *const *values, const struct verb *verb, struc
     return 0;
 }
 
-/* ---- the cluster ---- */
+/* ---- connecting to the cluster ---- */
 
 struct contacts {
     struct ctl_cluster cluster;
-    const struct ctl_node *nodes[CTL_NODES_MAX]; /* those that have told their SQL address */
+    const struct ctl_node *nodes[CTL_NODES_MAX]; /* The nodes whose SQL address is known. */
     const char *database;
 };
 
@@ -227,7 +229,8 @@ static struct pg_conn *connect_node(const void *ctx, size_t at)
     return ctl_sql_connect(&c->cluster, c->nodes[at], c->database);
 }
 
-/* The node that has answered comes first. */
+/* Initializes `link` with the nodes whose SQL address is known. The node that answered the status
+ * request will be tried first. */
 static void list_nodes(struct contacts *c, struct backup_link *link)
 {
     *link = (struct backup_link){.cluster = c->cluster.id, .connect = connect_node, .ctx = c};
@@ -390,6 +393,7 @@ int ctl_backup_main(int argc, char **argv)
         return complain("--addressing and --part-size are for s3://BUCKET, not for", words[1]);
     if (read_values(line.values, verb, &job))
         return CTL_WRONG_ARGUMENTS;
-    signal(SIGXFSZ, SIG_IGN); /* the write fails instead, as on a full disk */
+    /* Exceeding the file size limit then fails the write instead of killing the process. */
+    signal(SIGXFSZ, SIG_IGN);
     return run(verb, words[1], line.values, &job, &err) ? report_error(&err, job.json) : 0;
 }

@@ -1,12 +1,13 @@
-/* cairnctl_backup.h: the command lines of `cairnctl backup` and `cairnctl restore`; the work is
- * done in client/backup. */
+/* cairnctl_backup.h: the command-line handling of `cairnctl backup` and `cairnctl restore`. The
+ * commands themselves are implemented in client/backup. */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_BACKUP_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_BACKUP_H
 
 #include <stdbool.h>
 
+/* Returns true if the arguments name the `backup` or `restore` command. */
 bool ctl_backup_is_meant(int argc, char **argv);
-/* Returns the exit status. */
+/* Runs the backup or restore command in `argv` and returns the exit status. */
 int ctl_backup_main(int argc, char **argv);
 
 #endif

@@ -1,3 +1,4 @@
+/* cairnctl_check.c: checks the tables of a cluster and prints the findings. */
 #include "client/cairnctl/cairnctl_check.h"
 
 #include <libpq-fe.h>
@@ -65,7 +66,8 @@ struct checking {
     PGconn *conn;
     uint64_t counters[COUNTER_COUNT];
     uint64_t finding_count, skipped_count;
-    struct buf findings, skipped; /* for --json: the elements of its arrays */
+    /* For --json, the elements of the "findings" and "skipped" arrays collected so far. */
+    struct buf findings, skipped;
     uint64_t shown_us;
 };
 
@@ -77,7 +79,8 @@ static size_t control_length(const char *at)
     return *p < 0x20 || *p == 0x7f ? 1 : *p == 0xc2 && p[1] >= 0x80 && p[1] < 0xa0 ? 2 : 0;
 }
 
-/* Names are chosen by the owners of tables, so none may send control characters to a terminal. */
+/* Replaces control characters with '?'. Table owners choose the names that are printed, and must
+ * not be able to send control sequences to the administrator's terminal. */
 static void make_printable(char *text)
 {
     for (; *text; text++)
@@ -105,7 +108,8 @@ static void print_member(const char *before, const char *entry, const char *name
     char *text = mem_alloc(size);
     json_text(entry, name, text, size);
     make_printable(text);
-    if (has_control && strcmp(name, "repair") == 0) /* altered, it could name another object */
+    /* Do not print an altered repair command, because it could refer to a different object. */
+    if (has_control && strcmp(name, "repair") == 0)
         printf("%s-- the command contains control characters: take it from --json", before);
     else
         printf("%s%s", before, text);
@@ -190,7 +194,7 @@ static void take_notice(void *c, const PGresult *notice)
         show_progress(c, text);
 }
 
-/* ---- asking ---- */
+/* ---- running the checks ---- */
 
 static enum ctl_exit report_failure(struct checking *c, PGresult *take_result)
 {
@@ -206,7 +210,7 @@ static enum ctl_exit report_failure(struct checking *c, PGresult *take_result)
     return status;
 }
 
-/* Runs a query with at most one parameter. A serialization failure or deadlock is repeated. */
+/* Runs a query with at most one parameter. Retries after a serialization failure or a deadlock. */
 static enum ctl_exit ask(struct checking *c, const char *sql, const char *value, PGresult **out)
 {
     enum { ATTEMPTS = 5 };
@@ -251,7 +255,8 @@ static enum ctl_exit connect_database(struct checking *c, const char *database)
     return CTL_DONE;
 }
 
-/* The owner of a database chooses its default settings, so the queries here rely on none. */
+/* Resets the settings on which the check's queries depend, because a database's owner can change
+ * their defaults. */
 static enum ctl_exit reset_session(struct checking *c)
 {
     PGresult *r = PQexec(c->conn, "SET search_path = ''; SET role = none; SET lock_timeout = 0; "
@@ -268,7 +273,7 @@ static enum ctl_exit check_database(struct checking *c, const char *database)
         "SELECT c.oid, c.oid::regclass::text FROM pg_class c "
         "WHERE relkind IN ('r', 'm') AND relpersistence <> 't' AND c.oid >= 16384 "
         "AND pg_has_role(relowner, 'USAGE') ORDER BY 2";
-    /* It gives no row for a table that was dropped after it was listed. */
+    /* This query returns no row if the table was dropped after it was listed. */
     static const char one[] = "SELECT cairn_check(oid::regclass) FROM pg_class WHERE oid = $1";
     PGresult *tables = NULL;
     enum ctl_exit status = connect_database(c, database);
@@ -341,7 +346,8 @@ static enum ctl_exit check_named_tables(struct checking *c)
     return status;
 }
 
-/* Takes the first node that answers and has joined its cluster. */
+/* Sets c->node to the first node among the given addresses that answers and has joined its cluster.
+ */
 static enum ctl_exit find_node(struct checking *c)
 {
     struct ctl_cluster *cluster = &c->cluster;

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 bool ctl_check_is_meant(int argc, char **argv);
-/* Returns the exit status. */
+/* Runs `cairnctl check` with the arguments in `argv` and returns the exit status. */
 int ctl_check_main(int argc, char **argv);
 
 #endif

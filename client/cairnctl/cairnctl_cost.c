@@ -1,3 +1,4 @@
+/* cairnctl_cost.c: shows, trains, promotes and rolls back a node's cost model. */
 #include "client/cairnctl/cairnctl_cost.h"
 
 #include <libpq-fe.h>
@@ -34,7 +35,7 @@ static void print_json(const PGresult *r, const char *done)
     printf("]}\n");
 }
 
-/* The state is long: it comes last. */
+/* Prints the result as a table. Column 1, the model's state, is printed last because it is long. */
 static void print_table(const PGresult *r)
 {
     for (int row = -1; row < PQntuples(r); row++) {

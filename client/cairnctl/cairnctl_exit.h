@@ -1,4 +1,5 @@
-/* cairnctl_exit.h: how cairnctl ends, whatever the command. Scripts rely on the numbers. */
+/* cairnctl_exit.h: the exit statuses of all cairnctl commands. Scripts rely on these numbers, so
+ * they must not change. */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_EXIT_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_EXIT_H
 

@@ -1,3 +1,4 @@
+/* cairnctl_output.c: output streams that escape control characters. */
 #include "client/cairnctl/cairnctl_output.h"
 
 #include <stdio.h>
@@ -7,7 +8,8 @@
 
 struct output {
     FILE *file;
-    bool has_lead_byte; /* The last write ended with the first byte of U+0080 to U+00BF. */
+    /* The last write ended with 0xC2, the first byte of U+0080 to U+00BF, which is held back. */
+    bool has_lead_byte;
 };
 
 static ssize_t write_escaped(void *cookie, const char *data, size_t len)

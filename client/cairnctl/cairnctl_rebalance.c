@@ -1,3 +1,4 @@
+/* cairnctl_rebalance.c: prints the status and the plan of rebalancing. */
 #include "client/cairnctl/cairnctl_rebalance.h"
 
 #include <stdio.h>

@@ -1,8 +1,10 @@
-/* cairnctl_rebalance.h: the answers of cairn_rebalance_status() and _plan(), for people. */
+/* cairnctl_rebalance.h: prints the results of cairn_rebalance_status() and cairn_rebalance_plan()
+ * as readable text. */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_REBALANCE_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_REBALANCE_H
 
-/* Each node's share of the data groups, and the steps if there are any. */
+/* Prints each node's replicas and leaderships of data groups from the JSON result `answer`,
+ * followed by the planned steps if there are any. */
 void ctl_rebalance_print(const char *answer);
 
 #endif

@@ -1,3 +1,4 @@
+/* cairnctl_security.c: manages users, join tokens, certificates and login rules. */
 #include "client/cairnctl/cairnctl_security.h"
 
 #include <ctype.h>
@@ -61,7 +62,7 @@ enum { WORDS_MAX = 3, PASSWORD_BYTES = 16, DAYS_MAX = 36500, NAME_BYTES_MAX = 63
 struct command {
     const char *words[WORDS_MAX], *argument;
     const char *url, *certs, *out, *days;
-    const char *wrong;    /* the first argument that makes no sense */
+    const char *wrong;    /* The first invalid argument, or NULL. */
     const char *replaced; /* A flag that was given with two different values. */
     bool wants_help;
     struct ctl_cluster cluster;
@@ -96,7 +97,8 @@ static bool holds(const char *path, const char *text)
     return same;
 }
 
-/* A file that is there stays as it is: it may hold the only copy of a key. */
+/* Creates a file in `dir` with the given text. Never overwrites an existing file, because it may
+ * hold the only copy of a key. An existing file is accepted only if it has the same contents. */
 static int write_file(const char *dir, const char *name, const char *suffix, const char *text)
 {
     char path[PATH_MAX];
@@ -135,9 +137,10 @@ static int read_in(const char *dir, const char *name, struct buf *out)
     return read_file(path, out);
 }
 
-/* ---- asking a node ---- */
+/* ---- requests to a node ---- */
 
-/* The first that answers decides; later questions go to the same. */
+/* Sends an HTTP request to the first configured address that responds, and stores the body in `in`.
+ * Later requests go to the same node. Returns 0, or prints an error and returns an exit status. */
 static int ask(struct command *c, const char *path, bool is_order, struct buf *in)
 {
     struct ctl_question q = {
@@ -195,7 +198,8 @@ static int run_sql(PGconn *conn, const char *sql, struct buf *value)
     return rc;
 }
 
-/* The caller calls PQfinish, however it went. */
+/* Opens a SQL connection and checks that it reaches the expected cluster. The caller must call
+ * PQfinish on *conn whatever the result. */
 static int connect_sql(struct command *c, PGconn **conn)
 {
     struct buf in = {0}, id = {0};
@@ -215,7 +219,7 @@ static int connect_sql(struct command *c, PGconn **conn)
     return rc;
 }
 
-/* For an address: all but letters, digits and a few signs as %41. */
+/* Appends `text` percent-encoded for use in a URL. */
 static void put_coded(struct buf *out, const char *text)
 {
     for (const unsigned char *at = (const unsigned char *)text; *at; at++)
@@ -233,8 +237,9 @@ static int run_on(PGconn *conn, const char *command, const char *quoted_name, co
     return rc;
 }
 
-/* The server receives only the password's verifier. No other role may connect to the new database.
- * If a step fails, the earlier steps are undone. */
+/* Creates a role and a database that it owns. The server receives only the password's SCRAM
+ * verifier. No other role may connect to the new database. If a step fails, the earlier steps are
+ * undone. */
 static int create_user(PGconn *conn, const char *name, const char *password)
 {
     char *role = PQescapeIdentifier(conn, name, strlen(name));
@@ -260,7 +265,8 @@ static int create_user(PGconn *conn, const char *name, const char *password)
     return rc;
 }
 
-/* By name where there is one: older clients do not compare addresses with a certificate. */
+/* Appends the new user's connection string. It uses "localhost" instead of 127.0.0.1, because older
+ * clients do not match IP addresses against a certificate. */
 static void put_address(const struct command *c, const char *password, struct buf *out)
 {
     char address[CTL_ADDRESS_BYTES], dir[PATH_MAX];
@@ -355,7 +361,8 @@ static int show_rules(struct command *c)
     return rc;
 }
 
-/* Without a file: back to the default. */
+/* Sets the login rules from the file given as the argument. Without an argument, restores the
+ * default rules. */
 static int set_rules(struct command *c)
 {
     struct buf text = {0}, sql = {0};
@@ -495,7 +502,8 @@ static int find_serial(const char *argument, char out[CERT_SERIAL_BYTES])
     return rc;
 }
 
-/* The lock, which ends with the session, keeps two from adding to the same list. */
+/* Adds a certificate to the revoked_certificates setting. An advisory lock, which is released when
+ * the session ends, keeps two commands from updating the list at once. */
 static int revoke_certificate(struct command *c)
 {
     char serial[CERT_SERIAL_BYTES];
@@ -554,7 +562,7 @@ static const struct verb {
     const char *noun, *verb;
     int (*run)(struct command *c);
     bool has_argument;
-    enum use_of_files files; /* --certs */
+    enum use_of_files files; /* Whether the subcommand rejects, accepts or requires --certs. */
 } verbs[] = {
     {"user", "add", add_user, true},
     {"token", "new", make_token},

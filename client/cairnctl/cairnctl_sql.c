@@ -1,3 +1,4 @@
+/* cairnctl_sql.c: opens libpq connections to nodes. */
 #include "client/cairnctl/cairnctl_sql.h"
 
 #include <libpq-fe.h>
@@ -17,7 +18,7 @@ struct pg_conn *ctl_sql_connect(const struct ctl_cluster *c, const struct ctl_no
     char address[CTL_ADDRESS_BYTES], uri[2 * CTL_ADDRESS_BYTES];
     snprintf(uri, sizeof uri, "postgresql://%s?%s%s", cluster_sql_address(c, node, address), rest,
              c->has_tls ? "&sslmode=verify-full" : "");
-    /* libpq takes the first dbname apart, and the second as it is. */
+    /* libpq expands the first dbname as a connection URI, and takes the second literally. */
     const char *keys[] = {"dbname", "dbname", "user", NULL};
     const char *values[] = {uri, choose_name(database ? database : getenv("PGDATABASE")),
                             choose_name(getenv("PGUSER")), NULL};

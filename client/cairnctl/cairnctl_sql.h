@@ -1,15 +1,15 @@
-/* cairnctl_sql.h: a SQL connection to a node, for the commands that change or copy something.
+/* cairnctl_sql.h: opens a SQL connection to a node, for the commands that change or copy data.
  *
- * From here an address like 127.0.0.1 may be another cluster's: the caller compares the cluster's
- * id in the first answer.
+ * An address such as 127.0.0.1 may lead to a different cluster from this machine. The caller must
+ * therefore check the cluster ID in the first response.
  */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SQL_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SQL_H
 
 #include "client/cairnctl/cairnctl_cluster.h"
 
-/* As $PGUSER to `database` (NULL: $PGDATABASE), both else "cairn". The node has told its SQL
- * address. PQstatus says how it went; the caller calls PQfinish. */
+/* Connects as $PGUSER to `database`, or to $PGDATABASE if `database` is NULL. Both default to
+ * "cairn". The node's SQL address must be known. The caller checks PQstatus and calls PQfinish. */
 struct pg_conn *ctl_sql_connect(const struct ctl_cluster *c, const struct ctl_node *node,
                                 const char *database);
 

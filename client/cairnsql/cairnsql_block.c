@@ -1,12 +1,12 @@
-/* cairnsql_block.c: what the shell itself says to the server around a statement: the BEGIN of
- * AUTOCOMMIT off, the savepoint of ON_ERROR_ROLLBACK. */
+/* cairnsql_block.c: the commands that the shell sends around a user's statement. These are BEGIN
+ * when AUTOCOMMIT is off, and the savepoint commands for ON_ERROR_ROLLBACK. */
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
 #include "client/cairnsql/cairnsql.h"
 
-/* Behind white space and comments. */
+/* Returns the position after any leading white space and SQL comments. */
 static const char *skip_blanks(const char *c)
 {
     while (isspace((unsigned char)*c) || strncmp(c, "--", 2) == 0 || strncmp(c, "/*", 2) == 0) {
@@ -26,10 +26,11 @@ static const char *skip_blanks(const char *c)
     return c;
 }
 
-/* Does the statement control transactions, or is it one that refuses to run inside of one? */
+/* Returns true if the statement controls transactions or cannot run in a transaction block, so that
+ * the shell must not send BEGIN before it. */
 static bool needs_no_begin(const char *sql)
 {
-    /* first words, each with a space behind it */
+    /* The leading keywords of such statements, each followed by a space. */
     static const char *const known[] = {"abort ",
                                         "begin ",
                                         "start ",
@@ -67,10 +68,11 @@ static bool needs_no_begin(const char *sql)
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (strncmp(words, known[i], strlen(known[i])) == 0)
             return true;
-    return strcmp(words, "cluster    ") == 0; /* of a named table it may */
+    /* CLUSTER with a table name can run in a transaction block. */
+    return strcmp(words, "cluster    ") == 0;
 }
 
-static bool say(struct cairnsql *shell, const char *command)
+static bool run_command(struct cairnsql *shell, const char *command)
 {
     PGresult *result = PQexec(shell->conn, command);
     bool good = PQresultStatus(result) == PGRES_COMMAND_OK;
@@ -93,10 +95,10 @@ bool cairnsql_block_enter(struct cairnsql *shell, const char *sql)
     shell->savepoint = SAVEPOINT_NONE;
     if (PQtransactionStatus(shell->conn) == PQTRANS_IDLE &&
         !cairnsql_var_bool(&shell->vars, "AUTOCOMMIT") && !needs_no_begin(sql) &&
-        !say(shell, "BEGIN"))
+        !run_command(shell, "BEGIN"))
         return false;
     if (PQtransactionStatus(shell->conn) == PQTRANS_INTRANS && wants_savepoint(shell)) {
-        if (!say(shell, "SAVEPOINT pg_psql_temporary_savepoint"))
+        if (!run_command(shell, "SAVEPOINT pg_psql_temporary_savepoint"))
             return false;
         shell->savepoint = SAVEPOINT_SET;
     }
@@ -117,8 +119,8 @@ bool cairnsql_block_leave(struct cairnsql *shell)
     enum cairnsql_savepoint savepoint = shell->savepoint;
     shell->savepoint = SAVEPOINT_NONE;
     if (savepoint != SAVEPOINT_NONE && state == PQTRANS_INERROR)
-        return say(shell, "ROLLBACK TO pg_psql_temporary_savepoint");
+        return run_command(shell, "ROLLBACK TO pg_psql_temporary_savepoint");
     if (savepoint == SAVEPOINT_SET && state == PQTRANS_INTRANS)
-        return say(shell, "RELEASE pg_psql_temporary_savepoint");
+        return run_command(shell, "RELEASE pg_psql_temporary_savepoint");
     return true;
 }

@@ -1,4 +1,4 @@
-/* cairnsql_conn.c: the connection, what Ctrl-C does to it, and where messages go. */
+/* cairnsql_conn.c: the shell's connection, its handling of Ctrl-C, and its message output. */
 #include <editline/readline.h>
 #include <errno.h>
 #include <setjmp.h>
@@ -27,7 +27,7 @@ void cairnsql_say(struct cairnsql *shell, const char *message)
     buf_done(&escaped);
 }
 
-static void tell(struct cairnsql *shell, const char *level, const char *fmt, va_list args)
+static void print_message(struct cairnsql *shell, const char *level, const char *fmt, va_list args)
 {
     char text[1024];
     vsnprintf(text, sizeof text, fmt, args);
@@ -37,7 +37,7 @@ static void tell(struct cairnsql *shell, const char *level, const char *fmt, va_
     fflush(stdout);
     fflush(shell->out);
     const struct cairnsql_source *s = shell->source;
-    if (s && !s->name) /* typed or piped: as short as psql is then */
+    if (s && !s->name) /* For typed or piped input, omit the prefix, as psql does. */
         fprintf(stderr, "%s\n", text);
     else if (s)
         fprintf(stderr, "%s:%s:%lu: %s: %s\n", shell->progname, s->name, s->line, level, text);
@@ -49,7 +49,7 @@ void cairnsql_error(struct cairnsql *shell, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    tell(shell, "error", fmt, args);
+    print_message(shell, "error", fmt, args);
     va_end(args);
 }
 
@@ -57,17 +57,18 @@ void cairnsql_warn(struct cairnsql *shell, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    tell(shell, "warning", fmt, args);
+    print_message(shell, "warning", fmt, args);
     va_end(args);
 }
 
 /* ---- interrupts ---- */
 
-/* What the interrupt handler may touch: the only globals of the program. */
+/* The state that the SIGINT handler uses. These are the program's only global variables. */
 static PGcancel *volatile cancel_handle;
 static volatile sig_atomic_t interrupted;
-static volatile sig_atomic_t busy;   /* a statement runs: there is something to cancel */
-static volatile sig_atomic_t typing; /* inside readline: leave it by the jump */
+static volatile sig_atomic_t busy; /* A statement is running, so Ctrl-C cancels it. */
+/* The shell is inside readline, so Ctrl-C leaves it through typing_jump. */
+static volatile sig_atomic_t typing;
 static sigjmp_buf typing_jump;
 
 static void handle_interrupt(int signal_number)
@@ -124,7 +125,7 @@ void cairnsql_catch_interrupts(void)
     signal(SIGPIPE, SIG_IGN);
 }
 
-/* ---- variables the shell obeys ---- */
+/* ---- variables that control the shell ---- */
 
 bool cairnsql_refuse_value(struct cairnsql *shell, const char *name, const char *value,
                            const char *choices)
@@ -144,7 +145,7 @@ static int read_choice(const struct cairnsql *shell, const char *name)
     return cairnsql_choice(choices, cairnsql_var_get(&shell->vars, name));
 }
 
-/* How much of an error libpq makes a message of. */
+/* Applies the VERBOSITY and SHOW_CONTEXT variables to libpq's formatting of error messages. */
 static void set_detail(struct cairnsql *shell)
 {
     static const PGVerbosity verbosity[] = {PQERRORS_DEFAULT, PQERRORS_VERBOSE, PQERRORS_TERSE,
@@ -185,9 +186,10 @@ static void print_notice(void *context, const char *message)
     cairnsql_say(context, message);
 }
 
-/* At the terminal, if there is one. */
-static PGconn *connect_asking(const struct cairnsql *shell, const char *const *keywords,
-                              const char *const *values)
+/* Connects to the server. If a password is required and standard input is a terminal, prompts for
+ * it and connects again. */
+static PGconn *connect_with_password_prompt(const struct cairnsql *shell,
+                                            const char *const *keywords, const char *const *values)
 {
     enum { PARAMETERS_MAX = 16 };
     PGconn *conn = PQconnectdbParams(keywords, values, 1);
@@ -211,7 +213,7 @@ static PGconn *connect_asking(const struct cairnsql *shell, const char *const *k
 bool cairnsql_connect(struct cairnsql *shell, const char *const *keywords,
                       const char *const *values)
 {
-    PGconn *conn = connect_asking(shell, keywords, values);
+    PGconn *conn = connect_with_password_prompt(shell, keywords, values);
     if (PQstatus(conn) != CONNECTION_OK) {
         cairnsql_error(shell, "%s", PQerrorMessage(conn));
         PQfinish(conn);

@@ -1,3 +1,4 @@
+/* s3.c: sends signed S3 requests with libcurl, retries them and translates their errors. */
 #include "client/s3/s3.h"
 
 #include <curl/curl.h>
@@ -17,13 +18,14 @@ enum {
     PAUSE_MS_MIN = 50,
     PAUSE_MS_MAX = 4000,
     PATIENCE_S = 60,
-    FIRST_TRIES = 4,            /* until it has answered once: more likely the endpoint is wrong */
-    ANSWER_BYTES_MAX = 8 << 20, /* beyond the bytes that were asked for */
+    /* The number of attempts if the store has never responded, which suggests a wrong endpoint. */
+    FIRST_TRIES = 4,
+    ANSWER_BYTES_MAX = 8 << 20, /* The most by which a response may exceed the requested range. */
     FILE_BYTES_MAX = 1 << 20,
     EQUAL_PART_BYTES = 64 << 20,
 };
 
-/* A request under way. */
+/* The state of a request that is in progress. */
 struct transfer {
     CURL *curl;
     struct curl_slist *headers;
@@ -38,7 +40,7 @@ struct s3 {
     struct s3_credentials credentials;
     const volatile sig_atomic_t *stop;
     bool has_answered;
-    CURLM *multi; /* keeps the connections */
+    CURLM *multi; /* Keeps the connections open between requests. */
     struct transfer transfers[S3_PARALLEL_MAX];
 };
 
@@ -96,7 +98,8 @@ static int find_credentials(struct s3_credentials *out, struct err *err)
                     path);
 }
 
-/* Those in a file may be exchanged while an archive runs. */
+/* Reloads the credentials and returns true if they have changed. A credentials file may be updated
+ * while an archive is running. */
 static bool has_new_credentials(struct s3 *s3)
 {
     struct s3_credentials now;
@@ -184,7 +187,7 @@ size_t s3_part_bytes(const struct s3 *s3)
     return s3->config.part_bytes;
 }
 
-/* ---- one try ---- */
+/* ---- one attempt at a request ---- */
 
 static size_t take_bytes(char *data, size_t size, size_t n, void *arg)
 {
@@ -226,8 +229,9 @@ static void sign_request(const struct s3 *s3, struct transfer *t, const char *ho
     buf_done(&lines);
 }
 
-/* A bucket with Object Lock requires a checksum, and this is the one that all stores know. OpenSSL
- * has no MD5 in FIPS mode. Such a bucket then refuses the request and says why. */
+/* Adds a Content-MD5 header. A bucket with Object Lock requires a checksum, and all stores support
+ * this one. OpenSSL has no MD5 in FIPS mode, so the header is then omitted, and such a bucket
+ * rejects the request with an explanation. */
 static void add_checksum(struct transfer *t)
 {
     const struct s3_request *r = t->request;
@@ -249,7 +253,7 @@ static void set_headers(struct transfer *t)
                    (unsigned long long)(r->at + r->len - 1));
     if (r->only_if_new)
         add_header(t, "If-None-Match: *");
-    if (*r->method == 'P') { /* PUT, POST */
+    if (*r->method == 'P') { /* The method is PUT or POST, so the request has a body. */
         add_header(t, "Content-Type: application/octet-stream");
         curl_easy_setopt(t->curl, CURLOPT_POSTFIELDS, r->body_len ? r->body : "");
         curl_easy_setopt(t->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body_len);
@@ -257,7 +261,7 @@ static void set_headers(struct transfer *t)
     curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
 }
 
-/* Sets the URL, and adds the headers that sign it. */
+/* Sets the request's URL and adds the signature headers. */
 static void set_url(const struct s3 *s3, struct transfer *t)
 {
     const struct s3_request *r = t->request;
@@ -285,8 +289,9 @@ static void set_url(const struct s3 *s3, struct transfer *t)
     buf_done(&url);
 }
 
-/* Aborts a transfer in which no byte has moved for too long. A low rate is no reason: while a store
- * completes an upload, which may take minutes, it sends only a blank now and then, or nothing. */
+/* Aborts a transfer in which no byte has moved for too long. A low transfer rate is not enough,
+ * because a store may take minutes to complete an upload and meanwhile sends only occasional
+ * spaces, or nothing. */
 static int watch_silence(void *arg, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
                          curl_off_t sent)
 {
@@ -352,7 +357,8 @@ static void take_answer(const struct transfer *t)
     time_t now = curl_getdate(find_header(t, "Date"), NULL);
     curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &r->status);
     r->status = r->status / 100 == 2 ? S3_OK : r->status;
-    /* The end of a long upload says 200 at once, and only then how it went. */
+    /* Completing a multipart upload returns status 200 at once, and reports any error in the body.
+     */
     if (r->status == S3_OK && strcmp(r->method, "POST") == 0 && s3_xml_next(&in, "Error", &error))
         r->status = 500;
     snprintf(r->etag, sizeof r->etag, "%s", find_header(t, "ETag"));
@@ -360,7 +366,7 @@ static void take_answer(const struct transfer *t)
     r->age_s = written < 0 || now < 0 ? -1 : now > written ? now - written : 0;
 }
 
-/* Returns how the last of them went. */
+/* Runs `n` requests in parallel and returns libcurl's result for the last one to finish. */
 static CURLcode run_transfers(struct s3 *s3, struct s3_request *requests, size_t n)
 {
     CURLcode result = CURLE_FAILED_INIT;
@@ -390,7 +396,7 @@ void s3_try_all(struct s3 *s3, struct s3_request *requests, size_t n)
         run_transfers(s3, requests + at, n - at < S3_PARALLEL_MAX ? n - at : S3_PARALLEL_MAX);
 }
 
-/* ---- what an answer means ---- */
+/* ---- interpreting responses ---- */
 
 static const char renew_hint[] =
     "Credentials in a file are read again when this happens: renew them there.";
@@ -425,7 +431,7 @@ static const struct refusal {
     {"XAmzContentSHA256Mismatch", ERR_CONNECTION_FAILURE, NULL},
 };
 
-static int judge_answer(const struct s3 *s3, const struct s3_request *r, struct err *err)
+static int check_response(const struct s3 *s3, const struct s3_request *r, struct err *err)
 {
     char name[80], words[300];
     if (r->status == S3_OK)
@@ -435,9 +441,9 @@ static int judge_answer(const struct s3 *s3, const struct s3_request *r, struct 
     if ((r->may_be_missing && r->status == S3_NOT_FOUND && strcmp(name, "NoSuchBucket") != 0) ||
         (r->only_if_new && (r->status == S3_CONDITION_FAILED || r->status == S3_NOT_IMPLEMENTED)))
         return 0;
-    bool may_pass = r->status == 408 || r->status == 429 ||
-                    (r->status >= 500 && r->status != S3_NOT_IMPLEMENTED);
-    struct refusal refusal = {.code = may_pass           ? ERR_CONNECTION_FAILURE
+    bool is_transient = r->status == 408 || r->status == 429 ||
+                        (r->status >= 500 && r->status != S3_NOT_IMPLEMENTED);
+    struct refusal refusal = {.code = is_transient       ? ERR_CONNECTION_FAILURE
                                       : r->status == 403 ? ERR_INVALID_AUTHORIZATION_SPECIFICATION
                                                          : ERR_IO_ERROR};
     for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
@@ -454,7 +460,7 @@ static int try_once(struct s3 *s3, struct s3_request *r, struct err *err)
     CURLcode result = run_transfers(s3, r, 1);
     s3->has_answered |= !result;
     if (!result)
-        return judge_answer(s3, r, err);
+        return check_response(s3, r, err);
     const char *why = *s3->transfers->why ? s3->transfers->why : curl_easy_strerror(result);
     if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
         err_set(err, ERR_IO_ERROR, "%s is not trusted: %s", s3->config.endpoint, why);
@@ -467,8 +473,9 @@ static int try_once(struct s3 *s3, struct s3_request *r, struct err *err)
     return err_set(err, ERR_CONNECTION_FAILURE, "%s does not answer: %s", s3->config.endpoint, why);
 }
 
-/* The answer to HEAD has no body, so it does not say why it is a refusal. A GET of one byte is
- * refused for the same reason and names it. If the GET succeeds, the refusal was transient. */
+/* Finds the reason for a failed HEAD request, whose response has no body, by sending a GET for one
+ * byte. The GET fails for the same reason and reports it. If the GET succeeds, the failure was
+ * transient. */
 static int explain_head(struct s3 *s3, const struct s3_request *head, struct err *err)
 {
     struct s3_request get = {
@@ -480,7 +487,8 @@ static int explain_head(struct s3 *s3, const struct s3_request *head, struct err
                         s3->config.endpoint, s3->config.bucket, head->key, head->status);
 }
 
-/* Whether the token has expired, and comes from a file in which it may yet be renewed. */
+/* Returns true if the error is an expired token that comes from a credentials file, where it may
+ * still be renewed. */
 static bool awaits_renewal(const struct err *why)
 {
     return strcmp(why->hint, renew_hint) == 0 &&
@@ -502,8 +510,8 @@ int s3_ask(struct s3 *s3, struct s3_request *r, struct err *err)
             continue;
         until = until ? until : clock_s() + PATIENCE_S;
         bool persists = s3->stop && !*s3->stop;
-        bool may_pass = rc == ERR_CONNECTION_FAILURE || (persists && awaits_renewal(&why));
-        if (!may_pass || s3->config.is_quiet ||
+        bool is_transient = rc == ERR_CONNECTION_FAILURE || (persists && awaits_renewal(&why));
+        if (!is_transient || s3->config.is_quiet ||
             (s3->has_answered ? !persists && clock_s() > until : tries == FIRST_TRIES)) {
             *err = why;
             return rc;

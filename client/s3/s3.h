@@ -1,14 +1,17 @@
-/* s3.h: requests to one bucket of an S3-compatible store, signed with SigV4.
+/* s3.h: a client for one bucket of an S3-compatible object store. Requests are signed with SigV4.
  *
- * Invariants
- * 1. Only the endpoint that was given is spoken to: there is no default, no redirection is
- *    followed, and credentials come from the environment or a file.
- * 2. The signature covers the body, so the store refuses one that was damaged on the way.
- * 3. What may pass (no answer, 5xx, 429) is tried again, ever more slowly. So a request may be
- *    carried out twice, and must be one that can be.
+ * Invariants:
+ * 1. The client contacts only the configured endpoint. There is no default endpoint, redirects are
+ *    not followed, and credentials come only from the environment or a file.
+ * 2. The signature covers the body, so the store rejects a body that was corrupted in transit.
+ * 3. Transient failures (no response, 5xx, 429) are retried with exponential backoff. A request may
+ *    therefore be executed twice, and must be idempotent.
  *
- * A client belongs to one thread. Fails: 08006 the store does not answer or is busy for too long,
- * 28000 credentials, 22023 endpoint or bucket, 58030 anything else that it refuses.
+ * A client belongs to one thread. Its functions report these errors:
+ * - connection_failure (08006) if the store does not respond or stays busy for too long.
+ * - invalid_authorization_specification (28000) for missing or rejected credentials.
+ * - invalid_parameter_value (22023) for a wrong endpoint or bucket.
+ * - io_error (58030) for any other error from the store.
  */
 #ifndef CAIRN_CLIENT_S3_S3_H
 #define CAIRN_CLIENT_S3_S3_H
@@ -19,47 +22,55 @@
 #include "base/err.h"
 
 struct s3_config {
-    const char *endpoint, *region; /* NULL: from the environment */
+    const char *endpoint, *region; /* If NULL, the value is taken from the environment. */
     const char *bucket;
-    bool is_virtual_host; /* the bucket is named in the host, not in the path */
-    size_t part_bytes;    /* of every part of an upload; 0: chosen automatically */
-    bool is_quiet;        /* one try, and no word: for what is done again soon anyway */
+    bool is_virtual_host; /* The bucket name goes in the host name instead of the path. */
+    /* The size of every part of an upload, or 0 to choose sizes automatically. */
+    size_t part_bytes;
+    /* Try each request once and print nothing. This suits requests that are repeated soon anyway.
+     */
+    bool is_quiet;
 };
 
 enum { S3_OK = 200, S3_NOT_FOUND = 404, S3_CONDITION_FAILED = 412, S3_NOT_IMPLEMENTED = 501 };
 enum { S3_PARALLEL_MAX = 32 };
 
 struct s3_request {
-    const char *method, *key; /* the key as it is; "": the bucket */
-    const char *query;        /* escaped, sorted by name, each with "=" */
+    /* The HTTP method and the unescaped object key. An empty key addresses the bucket. */
+    const char *method, *key;
+    const char *query; /* The escaped query string, sorted by name, with "=" after every name. */
     const void *body;
     size_t body_len;
-    uint64_t at, len;    /* len > 0: these bytes of the object */
-    bool only_if_new;    /* may end with S3_CONDITION_FAILED or S3_NOT_IMPLEMENTED */
-    bool may_be_missing; /* may end with S3_NOT_FOUND */
+    uint64_t at, len; /* If `len` is not 0, request only this byte range of the object. */
+    /* Do not overwrite an object. S3_CONDITION_FAILED and S3_NOT_IMPLEMENTED are then not errors.
+     */
+    bool only_if_new;
+    bool may_be_missing; /* Do not treat the status S3_NOT_FOUND as an error. */
 
-    /* The answer. */
-    long status;       /* S3_OK for any success */
-    struct buf answer; /* the caller frees it */
+    /* The remaining fields hold the response. */
+    long status;       /* The HTTP status. All 2xx statuses are reported as S3_OK. */
+    struct buf answer; /* The response body, which the caller frees. */
     char etag[200];
-    uint64_t size_bytes; /* of HEAD */
-    int64_t age_s;       /* of the object, by the store's own clock; -1: it does not say */
+    uint64_t size_bytes; /* The object's size, in the response to HEAD. */
+    int64_t age_s;       /* The object's age by the store's own clock, or -1 if unknown. */
 };
 
 struct s3;
 
-/* The configuration's texts are borrowed. Nothing is sent yet. */
+/* Creates a client without sending a request. The strings in `config` must outlive the client. */
 int s3_open(const struct s3_config *config, struct s3 **out, struct err *err) MUST_CHECK;
 void s3_close(struct s3 *s3);
-/* From now on it never gives up while *stop is 0. It also waits for an expired token to be renewed
- * in the credentials file. */
+/* Makes the client retry transient failures for as long as *stop is 0. It then also waits for an
+ * expired token to be renewed in the credentials file. */
 void s3_persist(struct s3 *s3, const volatile sig_atomic_t *stop);
 
-/* The size that all parts of an upload must have, or 0 if they may differ. */
+/* Returns the size that all parts of an upload must have, or 0 if their sizes may differ. */
 size_t s3_part_bytes(const struct s3 *s3);
 
+/* Sends a request, retries it after transient failures, and stores the response in *request. */
 int s3_ask(struct s3 *s3, struct s3_request *request, struct err *err) MUST_CHECK;
-/* Up to S3_PARALLEL_MAX at once, each tried once: its status says how it went. */
+/* Sends `n` requests, up to S3_PARALLEL_MAX at a time, without retries. The caller checks the
+ * status of each. */
 void s3_try_all(struct s3 *s3, struct s3_request *requests, size_t n);
 
 #endif

@@ -1,3 +1,4 @@
+/* s3_lease.c: takes a lease in an object store and renews it in a background thread. */
 #include "client/s3/s3_lease.h"
 
 #include <ctype.h>
@@ -16,14 +17,14 @@ enum { RENEW_S = S3_LEASE_S / 4 };
 struct s3_lease {
     struct s3 *s3, *renewer;
     const char *key;
-    char name[S3_HOLDER_MAX]; /* the object's content */
+    char name[S3_HOLDER_MAX]; /* The unique name of this holder, stored as the object's content. */
     pthread_t thread;
     sem_t given;
 };
 
-/* holder "": there is no such object. */
-static int look(struct s3 *s3, const char *key, char holder[S3_HOLDER_MAX], int64_t *age_s,
-                struct err *err)
+/* Reads the lease object to get its holder and age. `holder` is "" if the object does not exist. */
+static int read_holder(struct s3 *s3, const char *key, char holder[S3_HOLDER_MAX], int64_t *age_s,
+                       struct err *err)
 {
     struct s3_request r = {.method = "GET", .key = key, .may_be_missing = true};
     int rc = s3_ask(s3, &r, err);
@@ -43,7 +44,7 @@ static int check(const struct s3_lease *lease, struct s3 *s3, bool *is_held, str
 {
     char holder[S3_HOLDER_MAX];
     int64_t age_s;
-    int rc = look(s3, lease->key, holder, &age_s, err);
+    int rc = read_holder(s3, lease->key, holder, &age_s, err);
     *is_held = !rc && strcmp(holder, lease->name) == 0;
     return rc;
 }
@@ -57,7 +58,8 @@ static int write_name(const struct s3_lease *lease, struct s3 *s3, struct err *e
     return rc;
 }
 
-/* A renewal that fails is made up for by the next. */
+/* The thread that renews the lease until it is released. A failed renewal is ignored, because the
+ * next one makes up for it. */
 static void *renew(void *arg)
 {
     struct s3_lease *lease = arg;
@@ -74,7 +76,7 @@ static void *renew(void *arg)
     }
 }
 
-static void draw_name(struct s3_lease *lease)
+static void generate_name(struct s3_lease *lease)
 {
     char host[65] = "";
     unsigned long long nonce = 0;
@@ -89,7 +91,7 @@ int s3_lease_take(struct s3 *s3, const struct s3_config *config, const char *key
     struct s3_config quiet = *config;
     int64_t age_s;
     *out = NULL;
-    if (look(s3, key, holder, &age_s, err))
+    if (read_holder(s3, key, holder, &age_s, err))
         return err->code;
     if (*holder && age_s < S3_LEASE_S)
         return 0;
@@ -97,7 +99,7 @@ int s3_lease_take(struct s3 *s3, const struct s3_config *config, const char *key
     lease->s3 = s3;
     lease->key = key;
     quiet.is_quiet = true;
-    draw_name(lease);
+    generate_name(lease);
     sem_init(&lease->given, 0, 0);
     int rc = s3_open(&quiet, &lease->renewer, err);
     if (!rc)
@@ -118,7 +120,7 @@ int s3_lease_check(struct s3_lease *lease, bool *is_held, struct err *err)
     return check(lease, lease->s3, is_held, err);
 }
 
-/* A few tries without patience: at worst it runs out. */
+/* Makes only a few quick attempts to delete the object. If they all fail, the lease expires. */
 void s3_lease_give(struct s3_lease *lease)
 {
     enum { TRIES = 4 };

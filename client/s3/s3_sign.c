@@ -1,3 +1,4 @@
+/* s3_sign.c: builds the canonical request and the signature of AWS Signature Version 4. */
 #include "client/s3/s3_sign.h"
 
 #include <openssl/hmac.h>
@@ -24,7 +25,8 @@ static struct hex hash_hex(const void *data, size_t len)
     return to_hex(SHA256(len ? data : "", len, digest));
 }
 
-/* Each step's result is the key of the next. The last step is the text to sign. */
+/* Computes a chain of HMACs in which each result is the key for the next step. The last step is the
+ * string to sign, so the result is the signature. */
 static struct hex chain_hmac(const char *secret, const char *const *steps, size_t count)
 {
     uint8_t key[sizeof "AWS4" + sizeof(struct s3_credentials){0}.secret], next[EVP_MAX_MD_SIZE];
@@ -32,7 +34,7 @@ static struct hex chain_hmac(const char *secret, const char *const *steps, size_
     for (size_t i = 0; i < count; i++) {
         if (!HMAC(EVP_sha256(), key, (int)len, (const uint8_t *)steps[i], strlen(steps[i]), next,
                   &len))
-            abort(); /* out of memory */
+            abort(); /* HMAC fails only if memory is exhausted. */
         memcpy(key, next, len);
     }
     return to_hex(key);

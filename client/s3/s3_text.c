@@ -1,3 +1,4 @@
+/* s3_text.c: escapes URLs, and parses XML responses and credentials files. */
 #include "client/s3/s3_text.h"
 
 #include <ctype.h>
@@ -14,10 +15,11 @@ void s3_put_escaped(struct buf *out, const char *text, bool is_path)
     }
 }
 
-/* ---- answers ---- */
+/* ---- XML responses ---- */
 
-/* Moves behind the text; *before: what was passed on the way. */
-static bool pass(struct buf_reader *in, const char *text, struct buf_reader *before)
+/* Advances `in` past the next occurrence of `text`, and sets *before to the bytes that preceded it.
+ * Returns false if `text` does not occur. */
+static bool skip_past(struct buf_reader *in, const char *text, struct buf_reader *before)
 {
     size_t left = buf_reader_left(in), len = strlen(text);
     const uint8_t *found = left ? memmem(in->at, left, text, len) : NULL;
@@ -33,7 +35,7 @@ bool s3_xml_next(struct buf_reader *in, const char *name, struct buf_reader *con
     char start[64], end[64];
     snprintf(start, sizeof start, "<%s>", name);
     snprintf(end, sizeof end, "</%s>", name);
-    return pass(in, start, content) && pass(in, end, content);
+    return skip_past(in, start, content) && skip_past(in, end, content);
 }
 
 static char take_character(struct buf_reader *in)
@@ -51,7 +53,8 @@ static char take_character(struct buf_reader *in)
         }
     }
     uint8_t byte = buf_take_u8(in);
-    return (char)(byte < ' ' ? ' ' : byte); /* it may be printed */
+    /* Replace control characters, because the text may be printed. */
+    return (char)(byte < ' ' ? ' ' : byte);
 }
 
 bool s3_xml_text(struct buf_reader in, const char *name, char *out, size_t size)
@@ -85,15 +88,15 @@ bool s3_credentials_parse(struct buf_reader in, const char *profile, struct s3_c
     while (buf_reader_left(&in)) {
         struct buf_reader line, part;
         char name[128];
-        if (!pass(&in, "\n", &line)) {
+        if (!skip_past(&in, "\n", &line)) {
             line = in;
             in.at += buf_reader_left(&in);
         }
-        if (buf_reader_left(&line) && *line.at == '[' && pass(&line, "]", &part)) {
+        if (buf_reader_left(&line) && *line.at == '[' && skip_past(&line, "]", &part)) {
             part.at++;
             copy_trimmed(part, name, sizeof name);
             is_meant = strcmp(name, profile) == 0;
-        } else if (is_meant && pass(&line, "=", &part)) {
+        } else if (is_meant && skip_past(&line, "=", &part)) {
             copy_trimmed(part, name, sizeof name);
             if (strcmp(name, "aws_access_key_id") == 0)
                 copy_trimmed(line, out->key_id, sizeof out->key_id);

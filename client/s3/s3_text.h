@@ -1,7 +1,8 @@
-/* s3_text.h: the texts of the S3 protocol: names in URLs, elements of answers, files of
- * credentials.
+/* s3_text.h: the text formats of the S3 protocol: URL escaping, XML responses and credentials
+ * files.
  *
- * Pure. An answer is anybody's bytes: what is cut short or too long counts as not there.
+ * The module does no I/O. Responses are untrusted, so an element that is truncated or too long is
+ * treated as absent.
  */
 #ifndef CAIRN_CLIENT_S3_S3_TEXT_H
 #define CAIRN_CLIENT_S3_S3_TEXT_H
@@ -11,18 +12,22 @@
 #include "base/buf.h"
 
 struct s3_credentials {
-    char key_id[256], secret[256], token[8192]; /* the token may be empty */
+    char key_id[256], secret[256], token[8192]; /* The session token may be empty. */
 };
 
-/* Percent-encoded as signatures want it; in a path, slashes stay. */
+/* Appends `text` percent-encoded as SigV4 requires. If `is_path` is true, slashes are not encoded.
+ */
 void s3_put_escaped(struct buf *out, const char *text, bool is_path);
 
-/* The content of the next element of that name, which has no attributes; `in` goes on behind it. */
+/* Finds the next XML element called `name`, which must have no attributes. Sets *content to its
+ * content and advances `in` past it. Returns false if there is none. */
 bool s3_xml_next(struct buf_reader *in, const char *name, struct buf_reader *content);
-/* That of the first such element as text, its entities resolved. False: `out` is empty. */
+/* Copies the text of the first XML element called `name` to `out`, and decodes its entities.
+ * Returns false and leaves `out` empty if the element is absent or too long. */
 bool s3_xml_text(struct buf_reader in, const char *name, char *out, size_t size);
 
-/* From the section [profile] of a file like ~/.aws/credentials. False: it has no key and secret. */
+/* Reads the credentials in section [profile] of a file in the format of ~/.aws/credentials. Returns
+ * false if the key ID or the secret is missing. */
 bool s3_credentials_parse(struct buf_reader in, const char *profile, struct s3_credentials *out);
 
 #endif

@@ -1,3 +1,4 @@
+/* s3_upload.c: single-request and multipart uploads. */
 #include "client/s3/s3_upload.h"
 
 #include <stdio.h>
@@ -5,7 +6,7 @@
 #include "client/s3/s3_text.h"
 
 enum {
-    PARTS_MAX = 10000, /* what S3 accepts */
+    PARTS_MAX = 10000, /* The maximum number of parts that S3 accepts. */
     PART_BYTES_MIN = 8 << 20,
     EQUAL_PARTS = 5000,
     PARTS_A_DOUBLING = 150,
@@ -21,7 +22,8 @@ size_t s3_upload_part_bytes(size_t fixed_bytes, uint32_t part_index)
     return (size_t)PART_BYTES_MIN << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
 }
 
-/* With the query `before`, then the escaped value, then `after`. */
+/* Sends the request with a query string that consists of `before`, the escaped `value` and `after`.
+ */
 static int ask_about(struct s3 *s3, struct s3_request *r, const char *before, const char *value,
                      const char *after, struct err *err)
 {
@@ -83,12 +85,13 @@ int s3_upload_add(struct s3_upload *u, const void *data, size_t len, struct err 
 static int ask_to_finish(struct s3_upload *u, long *status, struct err *err)
 {
     const struct buf *body = u->n_parts ? &u->parts : &u->part;
+    /* The upload is missing if an earlier attempt has already completed it. */
     struct s3_request r = {.method = u->n_parts ? "POST" : "PUT",
                            .key = u->key,
                            .body = body->data,
                            .body_len = body->len,
                            .only_if_new = !u->is_unconditional,
-                           .may_be_missing = u->n_parts != 0}; /* finished by an earlier try */
+                           .may_be_missing = u->n_parts != 0};
     int rc =
         u->n_parts ? ask_about(u->s3, &r, "uploadId=", u->id, "", err) : s3_ask(u->s3, &r, err);
     *status = r.status;
@@ -112,8 +115,9 @@ int s3_upload_finish(struct s3_upload *u, struct err *err)
     return rc;
 }
 
-/* Once: what stays is found by s3_upload_tidy. */
-static void give_up(struct s3 *s3, const char *key, const char *id)
+/* Makes one attempt to abort a multipart upload. If it fails, s3_upload_tidy removes the parts
+ * later. */
+static void abort_upload(struct s3 *s3, const char *key, const char *id)
 {
     struct buf query = {0};
     buf_put_text(&query, "uploadId=");
@@ -128,7 +132,7 @@ static void give_up(struct s3 *s3, const char *key, const char *id)
 void s3_upload_done(struct s3_upload *u)
 {
     if (*u->id)
-        give_up(u->s3, u->key, u->id);
+        abort_upload(u->s3, u->key, u->id);
     buf_done(&u->part);
     buf_done(&u->parts);
     *u = (struct s3_upload){.s3 = u->s3, .is_unconditional = u->is_unconditional};
@@ -143,7 +147,7 @@ int s3_upload_tidy(struct s3 *s3, const char *key, struct err *err)
         char found[KEY_BYTES_MAX + 1], id[S3_UPLOAD_ID_MAX];
         if (s3_xml_text(upload, "Key", found, sizeof found) && strcmp(found, key) == 0 &&
             s3_xml_text(upload, "UploadId", id, sizeof id))
-            give_up(s3, key, id);
+            abort_upload(s3, key, id);
     }
     buf_done(&r.answer);
     return rc;

@@ -1,8 +1,9 @@
-/* s3_upload.h: an object of any size, written from front to back, that appears whole or not at all.
+/* s3_upload.h: uploads an object of any size sequentially. The object appears completely or not at
+ * all.
  *
- * A small one is one request. A larger one goes in parts, of which one is in memory. Unless the
- * client has a fixed part size, the second half of the 10,000 parts that a store accepts are larger
- * than the first, so that an object can have some terabytes.
+ * A small object takes one request. A larger one is sent as a multipart upload, with one part in
+ * memory at a time. A store accepts at most 10,000 parts. Unless the client has a fixed part size,
+ * the parts after the first 5,000 grow, so that an object can reach several terabytes.
  */
 #ifndef CAIRN_CLIENT_S3_S3_UPLOAD_H
 #define CAIRN_CLIENT_S3_S3_UPLOAD_H
@@ -11,26 +12,29 @@
 
 enum { S3_UPLOAD_ID_MAX = 1024 };
 
-/* Begins as {.s3 = s3, .key = key}. */
+/* The state of one upload. Initialize it as {.s3 = s3, .key = key}. */
 struct s3_upload {
     struct s3 *s3;
     const char *key;
-    bool is_unconditional;     /* the store does not know only_if_new; may be kept for the next */
-    char id[S3_UPLOAD_ID_MAX]; /* "": no parts lie in the store */
+    /* The store does not support only_if_new. This may be kept for the next upload. */
+    bool is_unconditional;
+    char id[S3_UPLOAD_ID_MAX]; /* The ID of the multipart upload, or "" if none is in progress. */
     uint32_t n_parts;
     struct buf part, parts;
 };
 
-/* The size of the part with this index, counted from 0. fixed_bytes is that of s3_part_bytes. */
+/* Returns the size of the part with the given index, counted from 0. `fixed_bytes` is the result of
+ * s3_part_bytes. */
 size_t s3_upload_part_bytes(size_t fixed_bytes, uint32_t part_index);
 int s3_upload_add(struct s3_upload *u, const void *data, size_t len, struct err *err) MUST_CHECK;
-/* Where the store can tell, an object of that key is not replaced. That is no error, since it may
- * be this one, of a try whose answer was lost: the caller looks at what is there. */
+/* Completes the upload. If the store supports conditional writes, an existing object with the same
+ * key is not replaced. That is not an error, because the object may come from an earlier attempt
+ * whose response was lost. The caller must check which object is there. */
 int s3_upload_finish(struct s3_upload *u, struct err *err) MUST_CHECK;
-/* In any case. Parts of an unfinished one are given up. */
+/* Frees the upload's memory and aborts it if it is unfinished. Call this after every upload. */
 void s3_upload_done(struct s3_upload *u);
-/* Gives up the parts that uploads to this key have left: nobody sees them, but they are paid
- * for. */
+/* Aborts all unfinished multipart uploads to `key`. Their parts are invisible, but are still
+ * billed. */
 int s3_upload_tidy(struct s3 *s3, const char *key, struct err *err) MUST_CHECK;
 
 #endif
