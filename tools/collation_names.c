@@ -1,7 +1,8 @@
-/* collation_names.c: prints the built-in ICU collations, {oid, "language tag"} in OID order.
+/* collation_names.c: prints the built-in ICU collations as {oid, "language tag"}, in OID order.
  *
- * Stores hold these OIDs and the library's list of locales changes with its version, so an OID is
- * a hash of the tag. Two tags with one hash stop the build. */
+ * Stores contain these OIDs, and ICU's list of locales changes between versions. Each OID is
+ * therefore derived from a hash of the tag. The build fails if two tags have the same hash.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unicode/uloc.h>
@@ -15,7 +16,7 @@ struct line {
 
 static uint32_t hash_tag(const char *tag)
 {
-    uint32_t h = 2166136261u; /* FNV-1a */
+    uint32_t h = 2166136261u; /* The hash function is 32-bit FNV-1a. */
     for (; *tag; tag++)
         h = (h ^ (uint8_t)*tag) * 16777619u;
     return h >> (32 - HASH_BITS);
@@ -29,7 +30,8 @@ static int compare_lines(const void *a, const void *b)
 
 int main(void)
 {
-    int32_t n = uloc_countAvailable() + 1; /* the root is not listed */
+    /* Add one for the root locale, which ICU does not list. */
+    int32_t n = uloc_countAvailable() + 1;
     struct line *lines = calloc((size_t)n, sizeof *lines);
     UErrorCode status = U_ZERO_ERROR;
     if (!lines)
