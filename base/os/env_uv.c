@@ -7,15 +7,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/sysinfo.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "base/os/cpu_clock.h"
-
 #include "base/mem.h"
+#include "base/os/cpu_clock.h"
 #include "base/os/env_uv_int.h"
 #include "base/runtime/stack_int.h"
 
@@ -294,9 +294,33 @@ static void close_lane(struct task *task, struct lane *lane)
 
 /* ---- cores ---- */
 
-static void on_wake(uv_async_t *async)
+/* Resets the wake-up descriptor. The loop looks for messages after each iteration anyway. */
+static void on_wake(uv_poll_t *poll, int status, int events)
 {
-    (void)async; /* the loop returning is all that is wanted */
+    eventfd_t count;
+    eventfd_read(container_of(poll, struct uv_core, wake)->wake_fd, &count);
+}
+
+/* Creates the event loop and the descriptor through which other threads wake it. Returns 0 or a
+ * libuv error.
+ *
+ * uv_async_t is not used, because before libuv 1.45 the woken thread spins until uv_async_send has
+ * returned. If that thread has preempted the sender on one CPU, it spins in vain, which triples the
+ * cost of a message between cores on a busy machine. */
+static int open_loop(struct uv_core *uc)
+{
+    uc->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (uc->wake_fd < 0)
+        return uv_translate_sys_error(errno);
+    int rc = uv_loop_init(&uc->loop);
+    if (!rc && (rc = uv_poll_init(&uc->loop, &uc->wake, uc->wake_fd)))
+        uv_loop_close(&uc->loop);
+    if (rc) {
+        close(uc->wake_fd);
+        return rc;
+    }
+    uv_poll_start(&uc->wake, UV_READABLE, on_wake);
+    return 0;
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -399,13 +423,12 @@ static int start_core(struct env *env, struct core *core, struct err *err)
     uint32_t cores = core->runtime->serving_count;
     /* Under a quota, time spent polling would be missing for work. */
     uc->may_poll = core->index < cores && cores < of(env)->cpu_count && !of(env)->limits.cpus;
-    int rc = uv_loop_init(&uc->loop);
+    int rc = open_loop(uc);
     if (rc) {
         free(uc);
         return err_set(err, ERR_INSUFFICIENT_RESOURCES, "could not start an event loop: %s",
                        uv_strerror(rc));
     }
-    uv_async_init(&uc->loop, &uc->wake, on_wake);
     uv_timer_init(&uc->loop, &uc->timer);
     uc->timer.data = uc;
     sigset_t all, before;
@@ -418,6 +441,7 @@ static int start_core(struct env *env, struct core *core, struct err *err)
         uv_close((uv_handle_t *)&uc->timer, NULL);
         uv_run(&uc->loop, UV_RUN_DEFAULT);
         uv_loop_close(&uc->loop);
+        close(uc->wake_fd);
         free(uc);
         core->env_core = NULL;
         return err_set(err, ERR_INSUFFICIENT_RESOURCES, "could not start a thread: %s",
@@ -432,7 +456,7 @@ static int start_core(struct env *env, struct core *core, struct err *err)
 static void wake_core(struct env *env, struct core *core)
 {
     struct uv_core *uc = core->env_core;
-    uv_async_send(&uc->wake);
+    eventfd_write(uc->wake_fd, 1);
 }
 
 static void join_core(struct env *env, struct core *core)
@@ -449,6 +473,7 @@ static void free_core(struct env *env, struct core *core)
     uv_walk(&uc->loop, close_handle, NULL);
     uv_run(&uc->loop, UV_RUN_DEFAULT);
     uv_loop_close(&uc->loop);
+    close(uc->wake_fd);
     if (uc->schedstat_fd >= 0)
         close(uc->schedstat_fd);
     free(uc);

@@ -70,7 +70,8 @@ struct env_uv {
 struct uv_core {
     struct core *core;
     uv_loop_t loop;
-    uv_async_t wake;
+    int wake_fd; /* An eventfd, to which other threads write to wake the loop. */
+    uv_poll_t wake;
     uv_timer_t timer;
     mono_ns armed_at; /* 0 = not */
     pthread_t thread;
