@@ -1,3 +1,4 @@
+/* ddl_access.c: permission checks, default privileges and audit records for DDL statements. */
 #include "server/sql/ddl/common/ddl_access.h"
 
 #include <string.h>
@@ -9,7 +10,7 @@
 #include "server/sql/session/audit.h"
 #include "storage/kv_cluster_version.h"
 
-/* ---- objects by their names ---- */
+/* ---- checks on named objects ---- */
 
 bool ddl_may_create_roles(const struct ddl *d)
 {
@@ -48,9 +49,10 @@ static int need_owner(struct ddl *d, const struct cat_object *obj, struct err *e
     struct acl_subject subject;
     if (obj->role)
         return ddl_need_role(d, obj, false, err);
+    /* A trigger, rule or policy is owned by the owner of its table. */
     if (obj->class_oid != CLASS_RELATION && obj->parent_oid &&
         obj->parent_oid == obj->namespace_oid)
-        obj = catalog_view_object(d->view, obj->parent_oid); /* a trigger, rule or policy */
+        obj = catalog_view_object(d->view, obj->parent_oid);
     if (!obj || role_acts_as(d->view, d->s->role_oid, obj->owner))
         return 0;
     const char *noun = acl_subject_of(d->view, obj, &subject) ? subject.noun : "object";
@@ -63,7 +65,7 @@ int ddl_need(struct ddl *d, const struct cat_object *obj, uint32_t needs, struct
         return 0;
     if (needs != DDL_NEEDS_OWNER)
         return session_need(d->s, ACL_OF_TABLE, obj->oid, needs, err);
-    /* A schema's owner may drop what others have put there. */
+    /* The owner of a schema may drop any object in it. */
     const struct cat_object *schema =
         d->drops ? catalog_view_object(d->view, obj->namespace_oid) : NULL;
     if (schema && schema->class_oid == CLASS_NAMESPACE &&
@@ -104,7 +106,8 @@ int ddl_need_locks_below(struct ddl *d, const struct cat_object *view, struct er
     uint32_t role = bind_view_is_invokers(view) ? d->s->role_oid : view->owner;
     struct acl_subject below;
     for (uint32_t i = 0; d->needs && r->kind == 'v' && i < r->n_depends; i++) {
-        /* What an inner view reads is asked of that one's owner. */
+        /* Skip relations that are read only through an inner view. They are checked against the
+         * owner of that view. */
         if (!strstr(r->view_query, arena_printf(d->arena, "\"\x01%u\"", r->depends[i])))
             continue;
         if (!acl_subject_find(d->view, ACL_OF_TABLE, r->depends[i], &below) || below.is_built_in ||
@@ -125,7 +128,7 @@ int ddl_act_as_owner(struct ddl *d, const struct cat_object *table, struct err *
     return session_view_refresh(d->task, d->s, err);
 }
 
-/* ---- statements ---- */
+/* ---- checks on statements ---- */
 
 int ddl_need_member(struct ddl *d, uint32_t role, struct err *err)
 {
@@ -140,7 +143,8 @@ int ddl_need_create_db(struct ddl *d, const char *what, struct err *err)
     return session_require(d->s, may, err, "permission denied to %s database", what);
 }
 
-/* To put something into a schema takes CREATE, not USAGE. */
+/* Returns the name of the relation that `stmt` creates, or NULL. That name is exempt from the USAGE
+ * check, because creating an object in a schema requires CREATE instead. */
 static const struct ast_range_var *find_created(const struct ast_node *stmt)
 {
     switch (ast_tag_of(stmt)) {
@@ -157,7 +161,8 @@ static const struct ast_range_var *find_created(const struct ast_node *stmt)
     }
 }
 
-/* parts: how many a name has that begins with its schema. */
+/* Requires USAGE on the schema in the qualified name `names`, if it has one. `parts` is the number
+ * of parts in such a name, counting the schema. */
 static int need_schema_of(struct ddl *d, const struct ast_list *names, uint32_t parts,
                           struct err *err)
 {
@@ -168,7 +173,8 @@ static int need_schema_of(struct ddl *d, const struct ast_list *names, uint32_t 
     return session_need(d->s, ACL_OF_SCHEMA, schema, ACL_USAGE, err);
 }
 
-/* What DROP and COMMENT ON name by lists of strings. */
+/* Requires USAGE on the schema of an object that is named by a list of strings, as in DROP and
+ * COMMENT ON. */
 static int need_listed_schema(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                               struct err *err)
 {
@@ -279,7 +285,7 @@ void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const st
                                         .failure = rc ? err : NULL});
 }
 
-/* ---- objects as they are stored ---- */
+/* ---- checks on objects being stored ---- */
 
 int ddl_use_role(struct ddl *d, uint32_t oid, struct err *err)
 {
@@ -296,7 +302,8 @@ int ddl_need_level(struct ddl *d, const char *what, struct err *err)
     return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, what, err);
 }
 
-/* What ALTER DEFAULT PRIVILEGES has said for the owner, in all schemas and in this one. */
+/* Gives the new object the ACL that results from ALTER DEFAULT PRIVILEGES for its owner, combining
+ * the global defaults with those for its schema. */
 static int give_defaults(struct ddl *d, struct cat_object *new, struct err *err)
 {
     struct acl_subject subject;
@@ -317,7 +324,8 @@ static int give_defaults(struct ddl *d, struct cat_object *new, struct err *err)
         for (uint32_t i = 0; parts[k] && i < parts[k]->n; i++)
             acl_add(&acl, &parts[k]->items[i], d->arena);
     acl_sort(&acl);
-    /* A schema of that name without a list would be taken for a database's first one. */
+    /* A schema named "public" always gets an explicit ACL. Without one, it would be mistaken for a
+     * database's initial schema. */
     bool is_public = subject.kind == ACL_OF_SCHEMA && strcmp(new->name, "public") == 0;
     if (acl_equal(&acl, &plain) && !is_public)
         return 0;

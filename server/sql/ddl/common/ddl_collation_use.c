@@ -1,4 +1,5 @@
-/* ddl_collation_use.c: what collations mean for the tables and indexes that name them. */
+/* ddl_collation_use.c: validates the use of collations in tables and indexes, and maintains sort
+ * key stamps. */
 #include "server/sql/ddl/common/ddl_collation_use.h"
 
 #include <string.h>
@@ -72,8 +73,9 @@ static bool has_recent(const struct cat_relation *r)
     return any;
 }
 
-/* Only sort keys find equal what a nondeterministic collation does. */
-static int check_loose_keys(struct ddl *d, const struct cat_index *x, struct err *err)
+/* Rejects a nondeterministic collation in an index that does not store sort keys for it. Only sort
+ * keys reproduce the equality of such a collation. */
+static int check_nondeterministic_keys(struct ddl *d, const struct cat_index *x, struct err *err)
 {
     for (const struct cat_key_part *key = x->keys; key < x->keys + x->n_keys; key++)
         if (collation_is_loose(d->view, key->collation) &&
@@ -114,7 +116,7 @@ int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err
         (obj->type && has_recent_column(&obj->type->base)))
         rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store a collation", err);
     for (uint32_t i = 0; !rc && r && i < r->n_indexes; i++)
-        rc = check_loose_keys(d, &r->indexes[i], err);
+        rc = check_nondeterministic_keys(d, &r->indexes[i], err);
     for (uint32_t i = 0; !rc && r && i < r->n_constraints; i++)
         if (r->constraints[i].kind == 'f')
             rc = check_foreign_key(d, obj, &r->constraints[i], err);

@@ -1,5 +1,5 @@
-/* ddl_partition_validate.c: what a partitioned table cannot have or lose, whichever statement asks.
- */
+/* ddl_partition_validate.c: enforces the restrictions on partitioned tables whenever one is stored,
+ * regardless of the statement that changed it. */
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/routine.h"
@@ -59,7 +59,9 @@ static int check_key_columns(const struct cat_object *old, const struct cat_obje
     return 0;
 }
 
-/* Keys are checked anew when a column changes its type: before the partitions have followed. */
+/* Checks a partitioned table that foreign keys reference. The type of a unique key column cannot be
+ * changed, because the foreign keys would be revalidated before the partitions have been altered.
+ */
 static int check_referenced(struct ddl *d, const struct cat_object *old,
                             const struct cat_object *new, struct err *err)
 {
@@ -98,7 +100,8 @@ static int check_trigger(struct ddl *d, const struct cat_object *table, const st
                                          : "partitioned tables");
 }
 
-/* Of a table that comes to stand below another. */
+/* Prevents a table from becoming a partition or an inheritance child if it has a row trigger with
+ * transition tables. */
 static int check_row_triggers(struct ddl *d, const struct cat_object *old,
                               const struct cat_object *new, struct err *err)
 {

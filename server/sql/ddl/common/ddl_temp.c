@@ -1,4 +1,5 @@
-/* What DDL asks while it makes or changes an object. What the session asks: ddl_temp_end.c. */
+/* ddl_temp.c: the handling of temporary objects while DDL creates or alters an object. The
+ * functions for the end of a transaction and for DISCARD are in ../ddl_temp_end.c. */
 #include "server/sql/ddl/common/ddl_temp.h"
 
 #include <string.h>
@@ -96,7 +97,7 @@ int ddl_temp_view(struct ddl *d, const struct ast_view_stmt **stmt, struct err *
     return 0;
 }
 
-static int check_ties(const struct ddl *d, const struct cat_object *obj, struct err *err)
+static int check_temp_references(const struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     const struct cat_relation *r = obj->relation;
     bool temporary = temp_is_schema(d->view, obj->namespace_oid);
@@ -127,10 +128,10 @@ int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat
         (temp_is_schema(v, old->namespace_oid) || temp_is_schema(v, new->namespace_oid)))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "cannot move objects into or out of temporary schemas");
-    return new &&new->relation && v->temp_oid ? check_ties(d, new, err) : 0;
+    return new &&new->relation && v->temp_oid ? check_temp_references(d, new, err) : 0;
 }
 
-/* ---- kept by the session ---- */
+/* ---- objects in the session's private catalog ---- */
 
 static const struct cat_object *find_own(const struct ddl *d, uint32_t oid)
 {
@@ -144,7 +145,7 @@ struct own_search {
     const struct cat_object *found;
 };
 
-static void find_drawn_from(void *ctx, const struct cat_use *use)
+static void find_used_sequence(void *ctx, const struct cat_use *use)
 {
     struct own_search *search = ctx;
     const struct cat_object *own = find_own(search->d, use->oid);
@@ -152,7 +153,8 @@ static void find_drawn_from(void *ctx, const struct cat_use *use)
         search->found = own;
 }
 
-/* One of the session's own objects that it cannot be without; NULL: none. */
+/* Returns one of the session's temporary objects that `obj` depends on, or NULL if there is none.
+ */
 static const struct cat_object *find_own_used(const struct ddl *d, const struct cat_object *obj)
 {
     struct cat_use *uses;
@@ -162,17 +164,18 @@ static const struct cat_object *find_own_used(const struct ddl *d, const struct 
     for (uint32_t i = cat_uses_list(obj, d->arena, &uses); !own && i-- > 0;)
         own = find_own(d, uses[i].oid);
     struct own_search search = {d, own};
-    own_drawn_visit(obj, find_drawn_from, &search);
+    own_drawn_visit(obj, find_used_sequence, &search);
     return search.found;
 }
 
-/* Its own, then those of its indexes. */
+/* Returns the name of `obj` if `i` is 0, and otherwise the name of its index number i - 1. */
 static const char *name_at(const struct cat_object *obj, uint32_t i)
 {
     return i ? obj->relation->indexes[i - 1].name : obj->name;
 }
 
-/* For shared objects the catalog's rows of names see to this. */
+/* Fails if the name of the temporary object `obj`, or of one of its indexes, is already taken. For
+ * shared objects, the catalog's table of names enforces this instead. */
 static int check_names(const struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     const struct cat_object *other;
@@ -192,7 +195,8 @@ static int check_names(const struct ddl *d, const struct cat_object *obj, struct
     return 0;
 }
 
-/* Until the commit it is not looked at for what others do: so they wait. */
+/* Locks the objects that the temporary object `obj` depends on. The session does not check `obj`
+ * against concurrent changes again before the commit, so other sessions must wait. */
 static int lock_used(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     struct cat_use *uses;
@@ -246,7 +250,7 @@ int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err)
     return 0;
 }
 
-/* ---- rows that are of no use any more ---- */
+/* ---- freeing unreachable rows ---- */
 
 static bool may_read_own(const struct session *s, const struct portal *p)
 {

@@ -1,12 +1,18 @@
-/* ddl_temp.h: a session's temporary schema (planner/catalog/catalog_temp.h): made with its first
- * object, emptied by DISCARD, and what ON COMMIT asks for. Objects lie in
- * catalog/session_catalog.h, rows in storage/kv_temp.h: all goes with the session's memory.
+/* ddl_temp.h: DDL for a session's temporary schema (planner/catalog/catalog_temp.h), including
+ * DISCARD TEMP and ON COMMIT.
  *
- * Invariants
- * 1. Nothing that lasts is a view of, or has a foreign key to or from, a temporary relation.
- * 2. Nor does it, once committed, use a temporary object in any other way. A new object that does,
- *    a function of a temporary table's row say, is the session's own too, in whichever schema. A
- *    table, or an object that others know already, may until the commit, which is then refused.
+ * The schema is created with its first object. Temporary objects are kept in
+ * catalog/session_catalog.h and their rows in storage/kv_temp.h, so all of them disappear with the
+ * session's memory.
+ *
+ * Invariants:
+ * 1. A permanent relation is never a view of a temporary relation, and has no foreign key to or
+ *    from one.
+ * 2. A committed permanent object does not depend on a temporary object in any other way either. A
+ *    new object with such a dependency, for example a function that takes a temporary table's row
+ *    type, becomes private to the session, whatever its schema. A permanent table or an existing
+ *    shared object may have such a dependency within a transaction, but the commit fails if it
+ *    remains.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_COMMON_DDL_TEMP_H
 #define CAIRN_SERVER_SQL_DDL_COMMON_DDL_TEMP_H
@@ -15,40 +21,51 @@
 
 struct ddl;
 
-/* ---- for statements ---- */
+/* ---- for statement execution ---- */
 
-/* DISCARD TEMP. */
+/* Implements DISCARD TEMP by dropping all objects in the session's temporary schema. */
 int ddl_temp_discard(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-/* The transaction's last work: ON COMMIT DROP and DELETE ROWS, and invariant 2. */
+/* Runs just before a commit. It handles ON COMMIT DROP, schedules ON COMMIT DELETE ROWS, and fails
+ * if a permanent object still depends on a temporary one (invariant 2). */
 int ddl_temp_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-/* It has ended, either way; what it has committed is in the catalogs. */
+/* Cleans up after a transaction has committed or aborted, and empties ON COMMIT DELETE ROWS tables.
+ * Committed changes must already be in the catalogs. */
 void ddl_temp_end(struct session *s);
-/* session_above.follow_shared: ddl_temp_propagate.c. */
+/* Updates the session's temporary objects after other sessions changed their dependencies. This
+ * implements session_above.follow_shared in ddl_temp_propagate.c. */
 int ddl_temp_follow(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
-/* ---- for this folder ---- */
+/* ---- for other DDL code ---- */
 
-/* The session's schema, made if need be. */
+/* Sets *oid to the session's temporary schema, creating it if necessary. Requires the TEMPORARY
+ * privilege on the database. */
 int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err) MUST_CHECK;
-/* May a relation that is written so be made in that schema? */
+/* Fails if a relation with the persistence given in `rv` cannot be created in the schema
+ * `namespace_oid`. */
 int ddl_temp_check_place(struct ddl *d, const struct ast_range_var *rv, uint32_t namespace_oid,
                          struct err *err) MUST_CHECK;
-/* ON COMMIT of a new table. */
+/* Validates and registers the ON COMMIT action of a new table. */
 int ddl_temp_on_commit(struct ddl *d, const struct cat_object *table, enum ast_on_commit action,
                        struct err *err) MUST_CHECK;
-/* A view of temporary relations is temporary: *stmt becomes one that says so. */
+/* If the view reads temporary relations, replaces *stmt by a copy that creates a temporary view,
+ * and sends a notice. */
 int ddl_temp_view(struct ddl *d, const struct ast_view_stmt **stmt, struct err *err) MUST_CHECK;
-/* Of every change, before it is stored; either object may be NULL. */
+/* Checks a catalog change against the rules for temporary objects before it is stored. `old` is
+ * NULL for a creation, and `new` is NULL for a drop. */
 int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                    struct err *err) MUST_CHECK;
-/* Then. *is_kept: by the session, instead of being stored. */
+/* Called after ddl_temp_admit. Sets *is_kept to true if the object lives in the session's private
+ * catalog, so that the caller must not write it to the shared one. */
 int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                   bool *is_kept, struct err *err) MUST_CHECK;
-/* For ddl_temp_run: 0A000 if the transaction leaves a shared object that uses an own one. */
+/* A callback for ddl_temp_run. Fails with feature_not_supported (0A000) if the transaction leaves a
+ * shared object that depends on one of the session's temporary objects. */
 int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err) MUST_CHECK;
-/* After a statement: frees the rows that no rollback and no cursor can come back to. */
+/* Called after a statement. Frees the temporary rows that neither a rollback nor an open cursor can
+ * reach any more. */
 void ddl_temp_forget(struct ddl *d);
-/* DDL that no statement asked for, and that tells of no CASCADE. */
+/* Runs `work` as internal DDL in the session's transaction. It sends no notices about cascaded
+ * drops. */
 int ddl_temp_run(struct task *task, struct session *s,
                  int (*work)(struct ddl *d, const void *arg, struct err *err), const void *arg,
                  struct err *err) MUST_CHECK;

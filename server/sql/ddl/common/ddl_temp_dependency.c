@@ -1,3 +1,5 @@
+/* ddl_temp_dependency.c: compares the dependencies of a temporary object between two catalog
+ * versions. */
 #include "server/sql/ddl/common/ddl_temp_dependency.h"
 
 #include "planner/catalog/catalog_extension.h"
@@ -97,7 +99,8 @@ int ddl_temp_check_followed(struct ddl *d, const struct cat_object *obj, struct 
     for (uint32_t i = 0; c && i < c->n_altered; i++) {
         const struct cat_object *was = c->altered[i],
                                 *now = catalog_find(d->view->catalog, was->oid);
-        if (now && !ddl_has_same_row(was->relation, now->relation)) /* not by this transaction */
+        /* The change is in the committed catalog, so another transaction made it. */
+        if (now && !ddl_has_same_row(was->relation, now->relation))
             return ddl_again(d, now->name, err);
     }
     return 0;

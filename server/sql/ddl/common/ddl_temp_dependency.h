@@ -1,5 +1,5 @@
-/* ddl_temp_dependency.h: what others have done to the things that one of a session's own objects
- * uses. ddl_temp_propagate.c draws the consequences. */
+/* ddl_temp_dependency.h: detects changes by other sessions to the objects that a temporary object
+ * depends on. The result is a struct concern, on which ddl_temp_propagate.c acts. */
 #ifndef CAIRN_SERVER_SQL_DDL_COMMON_DDL_TEMP_DEPENDENCY_H
 #define CAIRN_SERVER_SQL_DDL_COMMON_DDL_TEMP_DEPENDENCY_H
 
@@ -11,21 +11,25 @@ struct concern {
     struct concern *next;
     uint32_t oid;
     uint32_t n_altered;
-    const struct cat_object **altered; /* relations with other columns now, as they were */
+    /* The old versions of the relations whose columns have changed. */
+    const struct cat_object **altered;
     uint32_t n_defaults;
-    const struct cat_use *defaults; /* whose sequence is gone */
+    const struct cat_use *defaults; /* The column defaults whose sequence has been dropped. */
 };
 
-/* Since `fitted`: among what it uses or belongs to, and the types that those are made of. NULL: all
- * is as it was. */
+/* Returns what has changed for `obj` between the older catalog `fitted` and the view `v`, or NULL
+ * if nothing has. It examines the objects that `obj` uses or belongs to, and the types that those
+ * are composed of. */
 struct concern *concern_find(const struct catalog_view *v, const struct cat_object *obj,
                              const struct catalog *fitted, struct arena *arena);
+/* Returns whether `oid` no longer identifies any object, extension or constraint. */
 bool concern_is_gone(const struct catalog_view *v, uint32_t oid);
-/* Its schema is gone, or the object that it belongs to. */
+/* Returns whether the schema of `obj`, or the object that it belongs to, has been dropped. */
 bool concern_has_lost_place(const struct catalog_view *v, const struct cat_object *obj);
 
-/* With what an own object uses locked: ddl_again if a row type among that has got other fields
- * since the statement began, which the session has to follow first. */
+/* Restarts the statement with ddl_again if another transaction has changed the fields of a row type
+ * that the temporary object `obj` uses since the statement began. The session must update its
+ * temporary objects first. The caller must have locked the dependencies of `obj`. */
 int ddl_temp_check_followed(struct ddl *d, const struct cat_object *obj,
                             struct err *err) MUST_CHECK;
 

@@ -1,4 +1,4 @@
-/* ddl_validate.c: what is asked of every object before it is stored. */
+/* ddl_validate.c: the checks that every catalog object must pass before it is stored. */
 #include <string.h>
 
 #include "planner/catalog/catalog_extension.h"
@@ -37,7 +37,7 @@ static int use_object(struct ddl *d, const struct cat_object *user, const struct
     return rc;
 }
 
-/* ---- a relation brings a type ---- */
+/* ---- the row type of a relation ---- */
 
 static int check_type_name(struct ddl *d, const struct cat_object *new, struct err *err)
 {
@@ -68,7 +68,8 @@ static const struct cat_column *find_holding(const struct cat_relation *r,
     return NULL;
 }
 
-/* Can the fields of stored rows stay as they are, and new ones be null? */
+/* Returns whether stored values of the row type `old` can be converted to `new` by keeping the
+ * existing fields and setting the added ones to NULL. */
 static bool keeps_values(const struct cat_relation *old, const struct cat_relation *new)
 {
     for (uint32_t i = 0; i < new->n_columns; i++) {
@@ -91,7 +92,7 @@ static void note_reshaped(struct ddl *d, const struct cat_object *old)
     (*at)->old = old;
 }
 
-/* Does a function take or give its rows? */
+/* Returns whether a function takes or returns the row type of `relation`. */
 static bool is_in_signature(const struct ddl *d, const struct cat_object *relation)
 {
     const struct cat_object *user;

@@ -1,3 +1,4 @@
+/* ddl_version_check.c: determines the cluster version that a catalog object requires. */
 #include "server/sql/ddl/common/ddl_version_check.h"
 
 #include "parser/parser.h"
@@ -41,7 +42,9 @@ static bool came_with_level_9(uint32_t oid)
     return is_among(oid, ranges, sizeof ranges / sizeof *ranges);
 }
 
-/* By name: a new overload of an old one has arguments of new types, which are named somewhere. */
+/* Returns the cluster version that introduced the built-in function `name`, or 0 if version 5 has
+ * it or it is not built in. The name is sufficient, because a new overload of an old function takes
+ * new types, which are detected where they are named. */
 static uint32_t level_of_function(const char *name)
 {
     uint32_t first, n = func_find(name, strlen(name), &first), level = n ? KV_LEVEL_LARGE : 0;
@@ -63,10 +66,10 @@ static uint32_t level_of_type(const char *name)
     return type && type_is_recent(type->oid) ? KV_LEVEL_OBJECTS : 0;
 }
 
-/* The newest thing in some texts. */
+/* The feature that requires the highest cluster version among the expressions examined so far. */
 struct newest {
     struct ddl *d;
-    uint32_t level; /* 0: level 5 knows all */
+    uint32_t level; /* The required cluster version, or 0 if version 5 supports everything. */
     const char *name;
 };
 
@@ -136,7 +139,8 @@ static int read_relation(struct newest *newest, const struct cat_relation *r, st
     return rc ? rc : read_checks(newest, r->constraints, r->n_constraints, err);
 }
 
-/* A routine's body is not looked at: what it names need not exist before it runs. */
+/* Examines all stored expressions of `obj`. The body of a routine is skipped, because the names in
+ * it need not exist until it runs. */
 static int read_object(struct newest *newest, const struct cat_object *obj, struct err *err)
 {
     if (obj->relation)
