@@ -1,6 +1,6 @@
-/* ddl_exclusion.c: exclusion constraints and deferrable keys. Both are an index that lets equal
- * entries stand, with an operator for each key by which rows conflict (executor/write/exclusion.h).
- */
+/* ddl_exclusion.c: exclusion constraints and deferrable unique keys. Both are implemented as an
+ * index that allows duplicate entries, plus an operator for each key column that defines when two
+ * rows conflict (executor/write/exclusion.h). */
 #include <string.h>
 
 #include "planner/bind/bind_index.h"

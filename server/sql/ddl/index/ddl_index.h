@@ -1,4 +1,5 @@
-/* ddl_index.h: the shape of an index, for the statements that make one. */
+/* ddl_index.h: builds and changes the catalog definition of an index. It is shared by all
+ * statements that create or alter one. */
 #ifndef CAIRN_SERVER_SQL_DDL_INDEX_DDL_INDEX_H
 #define CAIRN_SERVER_SQL_DDL_INDEX_DDL_INDEX_H
 
@@ -7,53 +8,63 @@
 
 /* ---- ddl_index.c ---- */
 
-/* Appends the index that stmt describes to the table being built or changed, without a storage. If
- * stmt has no name, the one that is chosen ends in `label`. */
+/* Appends the index that `stmt` describes to `table`, which must be a modifiable copy. It does not
+ * create the physical table. If `stmt` has no index name, the generated name ends in `label`. */
 int ddl_shape_index(struct ddl *d, struct cat_object *table, const struct ast_index_stmt *stmt,
                     const char *label, struct cat_index **out, struct err *err) MUST_CHECK;
+/* Returns an unused name for the index `x` of `table` that ends in `label`. */
 const char *ddl_name_index(struct ddl *d, const struct cat_object *table, const struct cat_index *x,
                            const char *label);
-/* Gives the table an index like x of `from`, over the columns of the same names. */
+/* Adds to `table` a copy of the index `x` of the table `from`. Columns are matched by name. */
 int ddl_copy_index(struct ddl *d, const struct cat_object *from, const struct cat_index *x,
                    struct cat_object *table, struct err *err) MUST_CHECK;
 
 /* ---- ddl_index_key.c ---- */
 
-/* Appends a key to x, whose method is set and whose keys have room. */
+/* Appends the key column `elem` to `x`. The access method of `x` must be set, and x->keys must have
+ * room for the key. */
 int ddl_index_add_key(struct ddl *d, struct cat_object *table, struct cat_index *x,
                       const struct ast_index_elem *elem, struct err *err) MUST_CHECK;
+/* Binds `where`, which may be NULL, and stores it as the predicate of `x`. */
 int ddl_index_set_predicate(struct ddl *d, struct cat_object *table, struct cat_index *x,
                             const struct ast_node *where, struct err *err) MUST_CHECK;
-/* Fails unless x may have a key of this type under its method and class. */
+/* Fails unless the type of `key` is supported by the access method of `x` and by the key's operator
+ * class. */
 int ddl_index_check_key(struct ddl *d, const struct cat_index *x, const struct cat_key_part *key,
                         struct err *err) MUST_CHECK;
-/* When all keys are there. */
+/* Sets x->form (ordered, inverted or empty) from the access method and the keys. Call it after all
+ * keys have been added. */
 void ddl_index_set_form(struct cat_index *x);
-/* The column has another type now: indexes that use it are bound anew, or it is refused. */
+/* Rebinds the indexes that use column `attnum` after its type has changed. Fails if an index does
+ * not support the new type. */
 int ddl_index_retype(struct ddl *d, struct cat_object *table, int32_t attnum,
                      struct err *err) MUST_CHECK;
 
 /* ---- ddl_constraint.c ---- */
 
-/* NULL = none. A deferrable one is not what the table is stored by. */
+/* Returns the primary key constraint of `r`, or NULL if there is none. A deferrable primary key is
+ * not the key by which the table is stored. */
 const struct cat_constraint *ddl_primary_key(const struct cat_relation *r);
 
 /* ---- ddl_exclusion.c ---- */
 
-/* Appends the index of an EXCLUDE constraint. */
+/* Appends the index for the EXCLUDE constraint `c` to `table`, and returns it in *out. */
 int ddl_shape_exclusion(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
                         struct cat_index **out, struct err *err) MUST_CHECK;
-/* Makes the index of a key that of a deferrable one. */
+/* Converts the index of a unique or primary key into that of a deferrable one, which allows
+ * duplicate entries and detects conflicts with "=". */
 int ddl_defer_key(struct ddl *d, struct cat_index *x, struct err *err) MUST_CHECK;
-/* Its keys have other types now. */
+/* Resolves the exclusion operators of `x` again after the types of its keys have changed. */
 int ddl_retype_operators(struct ddl *d, struct cat_index *x, struct err *err) MUST_CHECK;
 
 /* ---- ddl_index_option.c ---- */
 
-/* WITH (...), SET (...) and RESET (...). */
+/* Applies the storage parameters of a WITH (...) or SET (...) clause to the index `x`, or removes
+ * them if `reset` is set. */
 int ddl_index_set_options(struct ddl *d, struct cat_object *table, struct cat_index *x,
                           const struct ast_list *options, bool reset, struct err *err) MUST_CHECK;
-/* Those in brackets behind an operator class. */
+/* Validates and stores the operator class parameters, such as siglen, of the most recently added
+ * key of `x`. */
 int ddl_index_set_class_options(struct ddl *d, struct cat_object *table, struct cat_index *x,
                                 const struct ast_list *options, struct err *err) MUST_CHECK;
 

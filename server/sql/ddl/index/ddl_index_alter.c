@@ -1,9 +1,11 @@
-/* ddl_index_alter.c: ALTER INDEX and ALTER TABLE ... ALTER CONSTRAINT: what changes no row. */
+/* ddl_index_alter.c: ALTER INDEX and ALTER TABLE ... ALTER CONSTRAINT. These commands change only
+ * the catalog. */
 #include <string.h>
 
 #include "server/sql/ddl/index/ddl_index.h"
 
-/* No statistics are kept of expressions, so the size of their sample is only checked. */
+/* Validates ALTER INDEX ... SET STATISTICS. The target is not stored, because Cairn keeps no
+ * statistics on expressions. */
 static int check_statistics(struct ddl *d, const struct cat_object *table,
                             const struct cat_index *x, const struct ast_alter_table_cmd *cmd,
                             struct err *err)

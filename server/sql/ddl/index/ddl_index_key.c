@@ -1,4 +1,5 @@
-/* ddl_index_key.c: the keys of an index and its predicate: expressions, operator classes. */
+/* ddl_index_key.c: binds the key columns, expressions, operator classes and predicate of an index.
+ */
 #include <string.h>
 
 #include "parser/parser.h"
@@ -10,7 +11,8 @@
 
 /* ---- operator classes ---- */
 
-/* The class by which a value that is not taken apart is ordered. */
+/* Returns the default operator class for indexing whole values of `type` with `method`, or NULL if
+ * there is none. */
 static const struct opclass_info *find_scalar_class(uint32_t method, uint32_t type)
 {
     const struct type_info *t = type_info(type);
@@ -54,7 +56,8 @@ int ddl_index_check_key(struct ddl *d, const struct cat_index *x, const struct c
                          "operator class for the data type.");
 }
 
-/* int4_ops, gist_int4_ops, int4_minmax_ops: the default classes of scalars. */
+/* Returns whether `name` is PostgreSQL's default operator class for a scalar `type` with this
+ * access method, such as int4_ops, gist_int4_ops or int4_minmax_ops. */
 static bool is_scalar_class(struct ddl *d, uint32_t method, uint32_t type, const char *name)
 {
     const struct opclass_info *class = find_scalar_class(method, type);
@@ -66,8 +69,9 @@ static bool is_scalar_class(struct ddl *d, uint32_t method, uint32_t type, const
            0;
 }
 
-/* Texts lie in the order of their bytes, so a class that orders by something else than the default
- * one has nothing to change: its name is kept. */
+/* Looks up the operator class `names` and stores it in `key`, or stores 0 if it is the default
+ * class. Text is already stored in bytewise order, so a class such as text_pattern_ops changes
+ * nothing and is only recorded. */
 static int find_class(struct ddl *d, uint32_t method, const struct ast_list *names,
                       struct cat_key_part *key, struct err *err)
 {
@@ -110,7 +114,8 @@ void ddl_index_set_form(struct cat_index *x)
 
 /* ---- expressions ---- */
 
-/* What binding has not marked as a column of the table: a system column, the whole row. */
+/* A callback for ast_walk. It sets the flag *arg if it finds a reference that binding did not
+ * resolve to an ordinary column, which means a system column or the whole row. */
 static int find_other_name(struct ast_node *node, void *arg)
 {
     const struct ast_list *fields =
@@ -163,7 +168,8 @@ static int take_expression(struct ddl *d, struct cat_object *table, struct cat_k
     for (uint32_t i = 0; tree->op == EXPR_COLUMN && i < table->relation->n_columns; i++) {
         if (!bound_uses(key->expr, table->relation->columns[i].attnum))
             continue;
-        take_column(key, &table->relation->columns[i]); /* it was only in brackets */
+        /* The expression is just a column in parentheses. */
+        take_column(key, &table->relation->columns[i]);
         key->expr = NULL;
     }
     return ddl_check_type(d, "expr", key->type_oid, err);
@@ -211,7 +217,7 @@ int ddl_index_add_key(struct ddl *d, struct cat_object *table, struct cat_index 
     return rc ? rc : take_order(x, key, e, err);
 }
 
-/* ---- other types ---- */
+/* ---- column type changes ---- */
 
 static int read_again(struct ddl *d, const struct cat_object *table, const char *bound,
                       struct ast_node **out, struct err *err)
@@ -251,6 +257,6 @@ int ddl_index_retype(struct ddl *d, struct cat_object *table, int32_t attnum, st
         if (index_uses(&r->indexes[i], attnum))
             rc = retype_index(d, table, &r->indexes[i], attnum, err);
     if (rc)
-        err->position = 0; /* in a text that the client has not seen */
+        err->position = 0; /* The position refers to generated text that the client has not seen. */
     return rc;
 }

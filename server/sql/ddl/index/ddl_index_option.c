@@ -1,5 +1,5 @@
-/* ddl_index_option.c: storage parameters of indexes. They are about PostgreSQL's pages and change
- * nothing here; they are checked and kept, so that a dump has them again. */
+/* ddl_index_option.c: storage parameters of indexes. They tune PostgreSQL's page layout and have no
+ * effect in Cairn. They are validated and stored so that a dump reproduces them. */
 #include <string.h>
 
 #include "server/sql/ddl/index/ddl_index.h"
@@ -7,8 +7,10 @@
 struct option {
     uint32_t method;
     const char *name;
-    int64_t min, max;  /* of a number */
-    const char *words; /* or these, each between blanks */
+    int64_t min, max; /* The allowed range of a numeric option. */
+    /* The allowed values of a non-numeric option, each surrounded by spaces. NULL for a numeric
+     * option. */
+    const char *words;
 };
 
 #define TRUTHS " on off true false yes no 1 0 "
