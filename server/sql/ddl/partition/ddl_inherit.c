@@ -1,4 +1,4 @@
-/* ddl_inherit.c: tying an heir to a parent, and keeping it one. */
+/* ddl_inherit.c: links child tables to their parents and keeps them compatible. */
 #include "server/sql/ddl/partition/ddl_inherit.h"
 
 #include <assert.h>
@@ -20,7 +20,7 @@ static struct cat_constraint *constraint_named(const struct cat_object *table, c
     return NULL;
 }
 
-/* ---- may it be one? ---- */
+/* ---- checks for becoming a child ---- */
 
 int ddl_inherit_check_type(const struct cat_column *above, const struct cat_object *table,
                            struct err *err)
@@ -113,7 +113,8 @@ static struct level *add_once(struct ddl *d, struct level *all, const struct cat
     return one;
 }
 
-/* The longest chain that begins with the table, upwards or downwards. */
+/* Returns the number of tables in the longest inheritance chain that starts at `table`, toward its
+ * ancestors if `up` is set and otherwise toward its descendants. */
 static uint32_t count_levels(struct ddl *d, const struct cat_object *table, bool up)
 {
     const struct cat_object *other;
@@ -157,7 +158,7 @@ static int check_place(struct ddl *d, const struct cat_object *parent,
     return 0;
 }
 
-/* ---- what is its own ---- */
+/* ---- inherited and local definitions ---- */
 
 static int put_if(struct ddl *d, bool changed, const struct cat_object *table,
                   struct cat_object *take_copy, struct err *err)
@@ -187,7 +188,7 @@ int ddl_inherit_mark_new(struct ddl *d, const struct cat_object *before, struct 
     return put_if(d, changed, table, copy, err);
 }
 
-static int own_orphans(struct ddl *d, const struct cat_object *table, struct err *err)
+static int mark_orphans_local(struct ddl *d, const struct cat_object *table, struct err *err)
 {
     struct cat_object *copy = cat_object_copy(table);
     struct cat_relation *r = copy->relation;
@@ -247,7 +248,7 @@ static int unlink_heir(struct ddl *d, const struct cat_object *parent,
             r->parents[r->n_parents++] = table->relation->parents[i];
     if (ddl_put(d, table, copy, err) || ddl_put(d, parent, cat_object_copy(parent), err))
         return err->code;
-    return own_orphans(d, now(d, table->oid), err);
+    return mark_orphans_local(d, now(d, table->oid), err);
 }
 
 int ddl_inherit_alter(struct ddl *d, const struct cat_object *table,
@@ -266,9 +267,10 @@ int ddl_inherit_alter(struct ddl *d, const struct cat_object *table,
                                        : unlink_heir(d, parent, now(d, oid), err);
 }
 
-/* ---- what an heir must keep ---- */
+/* ---- what a child table must keep ---- */
 
-/* `old`: the table before the statement, where that was about it. */
+/* Fails if the child `table` lacks or has changed a column or check that it inherits from `parent`.
+ * `old` is the child before the statement if the statement targeted it, and otherwise NULL. */
 static int check_kept(const struct cat_object *parent, const struct cat_object *old,
                       const struct cat_object *table, struct err *err)
 {
@@ -316,17 +318,18 @@ int ddl_inherit_settle(struct ddl *d, const struct cat_object *old, bool only, s
         for (uint32_t k = 0; (parent = inherit_parent(d->view, family[i], k)); k++)
             if (check_kept(parent, i ? NULL : old, family[i], err))
                 return i && only ? refuse_only(old, err) : err->code;
-        if (task_check(d->task, err) || own_orphans(d, family[i], err))
+        if (task_check(d->task, err) || mark_orphans_local(d, family[i], err))
             return err->code;
     }
     return 0;
 }
 
-/* ---- a check that is said again ---- */
+/* ---- redeclaring an inherited check ---- */
 
-/* The table's check of that name is the same as `said`, and from now on its own. */
-static int take_as_own(struct ddl *d, const struct cat_object *table,
-                       const struct ast_constraint *said, struct err *err)
+/* Verifies that the inherited check with the name of `said` has the same definition, and marks it
+ * as locally defined. */
+static int mark_check_local(struct ddl *d, const struct cat_object *table,
+                            const struct ast_constraint *said, struct err *err)
 {
     const struct cat_constraint *had = constraint_named(table, said->name);
     const char *bound;
@@ -357,5 +360,5 @@ int ddl_inherit_add_check(struct ddl *d, const struct cat_object *table,
 {
     const struct cat_constraint *had = constraint_named(table, said->name);
     *merged = said->kind == AST_CONSTR_CHECK && had && had->inherited;
-    return *merged ? take_as_own(d, table, said, err) : 0;
+    return *merged ? mark_check_local(d, table, said, err) : 0;
 }

@@ -1,10 +1,11 @@
-/* ddl_inherit.h: DDL of tables that inherit (planner/catalog/deparse/inherit.h, whose invariants it
- * keeps).
+/* ddl_inherit.h: DDL for table inheritance. It maintains the invariants of
+ * planner/catalog/deparse/inherit.h.
  *
- * Heirs follow their parents the way partitions do (ddl_partition.h). This is what differs:
+ * Changes to a parent are propagated to its child tables in the same way as to partitions
+ * (ddl_partition.h). These files contain what is specific to inheritance:
  *
- *     ddl_inherit_create.c  CREATE TABLE ... INHERITS: the parents' columns and checks, merged
- *     ddl_inherit.c         INHERIT and NO INHERIT; what an heir keeps, and what is its own
+ *     ddl_inherit_create.c  CREATE TABLE ... INHERITS: merges the parents' columns and checks
+ *     ddl_inherit.c         INHERIT and NO INHERIT; inherited and local definitions
  */
 #ifndef CAIRN_SERVER_SQL_DDL_PARTITION_DDL_INHERIT_H
 #define CAIRN_SERVER_SQL_DDL_PARTITION_DDL_INHERIT_H
@@ -12,31 +13,38 @@
 #include "planner/catalog/deparse/inherit.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 
+/* Executes CREATE TABLE ... INHERITS. `command` runs the resulting plain CREATE TABLE. */
 int ddl_inherit_create(struct ddl *d, ddl_command *command, const struct ast_create_stmt *stmt,
                        struct err *err) MUST_CHECK;
-/* ALTER TABLE ... INHERIT and NO INHERIT. */
+/* Executes ALTER TABLE ... INHERIT or NO INHERIT on `table`. */
 int ddl_inherit_alter(struct ddl *d, const struct cat_object *table,
                       const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;
-/* Both are locked. is_new: the table was made from this parent's definition. */
+/* Makes the table `oid` a child of `parent_oid`, after checking that they are compatible. Both must
+ * be locked. `is_new` means that the child was just created from this parent's definition. */
 int ddl_inherit_link(struct ddl *d, uint32_t parent_oid, uint32_t oid, bool is_new,
                      struct err *err) MUST_CHECK;
 
-/* An heir was `before` and has followed a parent: what it got by that is not its own. */
+/* Marks as inherited the columns and checks that a child table has gained since its version
+ * `before`. Call it after propagating a parent's change to the child. */
 int ddl_inherit_mark_new(struct ddl *d, const struct cat_object *before,
                          struct err *err) MUST_CHECK;
-/* After a statement about a table that was `old`, and all following: invariant 1 holds for it and
- * below it, and what no parent has any more is the heir's own. */
+/* Called after a statement has altered the table `old` and the change has been propagated. Checks
+ * that the table and its descendants still have everything that they inherit (invariant 1 of
+ * inherit.h). Columns and checks that no parent has any more become local. */
 int ddl_inherit_settle(struct ddl *d, const struct cat_object *old, bool only,
                        struct err *err) MUST_CHECK;
-/* ADD CONSTRAINT. *merged: it says what the table has inherited already, and all is done. */
+/* Handles ADD CONSTRAINT on a child table. Sets *merged if `said` repeats an inherited check. That
+ * check is then marked as local, and the caller has nothing left to do. */
 int ddl_inherit_add_check(struct ddl *d, const struct cat_object *table,
                           const struct ast_constraint *said, bool *merged,
                           struct err *err) MUST_CHECK;
 
-/* Can `table`'s column of that name stand for a parent's? */
+/* Fails unless `table` has a column with the same name, type and collation as the parent's column
+ * `above`. */
 int ddl_inherit_check_type(const struct cat_column *above, const struct cat_object *table,
                            struct err *err) MUST_CHECK;
-/* The same, and it asks no less of its values. */
+/* Does the checks of ddl_inherit_check_type, and also requires the column of `table` to be NOT NULL
+ * or generated if the parent's column `above` is. */
 int ddl_inherit_check_column(const struct cat_column *above, const struct cat_object *table,
                              struct err *err) MUST_CHECK;
 

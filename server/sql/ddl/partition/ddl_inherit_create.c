@@ -1,6 +1,9 @@
-/* ddl_inherit_create.c: CREATE TABLE ... INHERITS becomes a plain CREATE TABLE with the parents'
- * columns and checks before its own, those of one name made one. Whether they agree is seen when
- * the table is tied to each parent. */
+/* ddl_inherit_create.c: turns CREATE TABLE ... INHERITS into a plain CREATE TABLE.
+ *
+ * The parents' columns and checks come before the table's own, and definitions with the same name
+ * are merged. Their compatibility is fully checked later, when the new table is linked to each
+ * parent.
+ */
 #include <string.h>
 
 #include "parser/ast_print.h"
@@ -9,8 +12,9 @@
 struct merging {
     struct ddl *d;
     struct ast_list *columns, *rest;
-    struct ast_list *own;      /* names of the columns and checks that the statement spells out */
-    struct ast_list *disputed; /* columns for which parents have different defaults */
+    struct ast_list *own; /* The names of the columns that the statement itself defines. */
+    /* The names of the columns for which the parents have different defaults. */
+    struct ast_list *conflicting;
 };
 
 static bool has_name(const struct ast_list *names, const char *name)
@@ -39,7 +43,8 @@ static struct ast_constraint *find_clause(const struct ast_column_def *def,
     return NULL;
 }
 
-/* Among elements, or the clauses of their columns. */
+/* Returns whether a CHECK constraint called `name` is among the table elements or their column
+ * constraints. */
 static bool has_check(const struct ast_list *elements, const char *name)
 {
     for (uint32_t i = 0; i < ast_count(elements); i++) {
@@ -58,7 +63,8 @@ static void take_clause(struct ddl *d, struct ast_column_def *def, struct ast_co
         def->constraints = ast_list_add(d->arena, def->constraints, clause);
 }
 
-/* Before a check or a default meets the wrong type. */
+/* Fails if two definitions of a column have different types. This is checked early, before a check
+ * or a default is bound against the wrong type. */
 static int check_types(struct ddl *d, const struct ast_column_def *a,
                        const struct ast_column_def *b, struct err *err)
 {
@@ -90,7 +96,7 @@ static int merge_inherited(struct merging *m, struct ast_column_def *def,
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "inherited column \"%s\" has a generation conflict", def->name);
     if (had && other && strcmp(ast_print(arena, had->expr), ast_print(arena, other->expr)) != 0)
-        m->disputed = ast_list_add(arena, m->disputed, ast_new_string(arena, def->name));
+        m->conflicting = ast_list_add(arena, m->conflicting, ast_new_string(arena, def->name));
     take_clause(m->d, def, other);
     take_clause(m->d, def, find_clause(more, AST_CONSTR_NOT_NULL));
     return 0;
@@ -126,8 +132,9 @@ static int add_parent(struct merging *m, struct ast_range_var *name, const struc
     return 0;
 }
 
-/* The statement's own definition takes the place of the inherited one, and from it what it does
- * not say itself. */
+/* Merges the statement's definition `own` into the inherited column `def`. It replaces the
+ * inherited definition, but keeps the generation expression, NOT NULL and default that it does not
+ * specify itself. */
 static int merge_own(struct merging *m, struct ast_column_def *def,
                      const struct ast_column_def *own, struct err *err)
 {
@@ -175,12 +182,13 @@ static int add_own(struct merging *m, const struct ast_list *own, struct err *er
         else if (merge_own(m, def, ast_to(column_def, e), err))
             return err->code;
     }
-    for (uint32_t i = 0; i < ast_count(m->disputed); i++) {
-        const struct ast_column_def *def = find_column(own, ast_string_at(m->disputed, i));
+    for (uint32_t i = 0; i < ast_count(m->conflicting); i++) {
+        const struct ast_column_def *def = find_column(own, ast_string_at(m->conflicting, i));
         if (def && find_clause(def, AST_CONSTR_DEFAULT))
             continue;
         err_set(err, ERR_INVALID_COLUMN_DEFINITION,
-                "column \"%s\" inherits conflicting default values", ast_string_at(m->disputed, i));
+                "column \"%s\" inherits conflicting default values",
+                ast_string_at(m->conflicting, i));
         return err_hint(err, "To resolve the conflict, specify a default explicitly.");
     }
     return 0;
@@ -213,7 +221,7 @@ int ddl_inherit_create(struct ddl *d, ddl_command *command, const struct ast_cre
     if (ddl_namespace_for(d, stmt->relation, &ns, err))
         return err->code;
     if (ddl_name_taken(d, ns, stmt->relation->name))
-        return command(d, &plain.node, err); /* which says so */
+        return command(d, &plain.node, err); /* The plain command reports that the name is taken. */
     if (ddl_like_spell_out(d, stmt->elements, &own, err))
         return err->code;
     for (uint32_t i = 0; i < n; i++) {

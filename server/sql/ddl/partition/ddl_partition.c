@@ -1,3 +1,5 @@
+/* ddl_partition.c: wraps DDL commands for partitioned and inherited tables, and creates partitioned
+ * tables and partitions. */
 #include "server/sql/ddl/partition/ddl_partition.h"
 
 #include <string.h>
@@ -17,7 +19,8 @@ static struct ast_def_elem *make_option(struct ddl *d, const char *name)
     return e;
 }
 
-/* `column WITH OPTIONS ...` adds its constraints to the parent's column, its default instead. */
+/* Applies `column WITH OPTIONS ...` to the column copied from the parent. Its constraints are added
+ * to the parent's, and its default replaces the parent's. */
 static int add_options(struct ddl *d, struct ast_list *columns,
                        const struct ast_column_def *options, struct err *err)
 {
@@ -46,7 +49,8 @@ static int add_options(struct ddl *d, struct ast_list *columns,
     return 0;
 }
 
-/* A check that is said again. Whether it is the same is seen when the table is attached. */
+/* Removes the copied check constraint that the statement redeclares as `own`. The two definitions
+ * are compared later, when the table is attached. */
 static void forget_check(struct ast_list *elements, const struct ast_constraint *own)
 {
     for (uint32_t i = 0; own->kind == AST_CONSTR_CHECK && own->name && i < ast_count(elements);
@@ -80,7 +84,8 @@ int ddl_partition_add_own(struct ddl *d, struct ast_list **elements, const struc
     return 0;
 }
 
-/* A partition has as many tablets as its parent says, unless it says so itself. */
+/* Copies the parent's `tablets` option into the CREATE TABLE statement of a partition, unless the
+ * statement sets that option itself. */
 static void take_tablets(struct ddl *d, const struct cat_object *parent,
                          struct ast_create_stmt *stmt)
 {
@@ -100,9 +105,11 @@ static void take_tablets(struct ddl *d, const struct cat_object *parent,
     }
 }
 
-/* PARTITION OF becomes the parent's columns, checks and keys. */
-static int spell_out(struct ddl *d, struct ast_range_var *of, struct ast_create_stmt *stmt,
-                     const struct cat_object **parent, struct err *err)
+/* Expands PARTITION OF into the parent's columns, checks and keys. Locks the parent and returns it
+ * in *parent. */
+static int expand_partition_of(struct ddl *d, struct ast_range_var *of,
+                               struct ast_create_stmt *stmt, const struct cat_object **parent,
+                               struct err *err)
 {
     struct ast_list *elements;
     if (ddl_find(d, of, "r", KV_ACCESS_EXCLUSIVE, false, parent, err))
@@ -140,8 +147,9 @@ static int create_table(struct ddl *d, ddl_command *command, const struct ast_cr
     if (ddl_namespace_for(d, stmt->relation, &ns, err))
         return err->code;
     if (ddl_name_taken(d, ns, stmt->relation->name))
-        return command(d, &plain.node, err); /* which says so */
-    int rc = stmt->partition_of ? spell_out(d, stmt->partition_of, &plain, &parent, err) : 0;
+        return command(d, &plain.node, err); /* The plain command reports that the name is taken. */
+    int rc =
+        stmt->partition_of ? expand_partition_of(d, stmt->partition_of, &plain, &parent, err) : 0;
     if (rc || (rc = command(d, &plain.node, err)))
         return rc;
     const struct cat_object *table =
@@ -190,8 +198,10 @@ static bool drops_constraint(const struct cat_object *table, const struct ast_no
     return false;
 }
 
-/* What a table may have without its partitions: defaults, and indexes that they get one by one. */
-static bool may_go_alone(const struct cat_object *table, const struct ast_node *stmt)
+/* Returns whether `stmt` may change a partitioned table without changing its partitions, as with
+ * ONLY. This holds for defaults, for example, and for indexes that are later attached one partition
+ * at a time. */
+static bool is_allowed_with_only(const struct cat_object *table, const struct ast_node *stmt)
 {
     if (!ast_is(alter_table_stmt, stmt))
         return !ast_is(rename_stmt, stmt) || !ast_to(rename_stmt, stmt)->sub_name;
@@ -210,7 +220,8 @@ static bool may_go_alone(const struct cat_object *table, const struct ast_node *
     return true;
 }
 
-/* A primary key makes its columns NOT NULL, which must hold below already. */
+/* Returns whether every NOT NULL column of `table` is also NOT NULL in its partitions. Adding a
+ * primary key with ONLY requires this. */
 static bool is_not_null_below(const struct ddl *d, const struct cat_object *table)
 {
     const struct cat_object *below;
@@ -225,9 +236,10 @@ static bool is_not_null_below(const struct ddl *d, const struct cat_object *tabl
     return true;
 }
 
-/* After `stmt`, of a table that was `old`. Was that still so when the statement had its lock? */
-static int settle(struct ddl *d, ddl_command *command, const struct cat_object *old, bool only,
-                  const struct ast_node *stmt, struct err *err)
+/* Validates and propagates the change that `stmt` made to the table `old`. Restarts the statement
+ * if `old` was already outdated when the statement got its lock. */
+static int finish_alter(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                        bool only, const struct ast_node *stmt, struct err *err)
 {
     const struct cat_object *locked = catalog_find(d->view->catalog, old->oid);
     uint64_t at = 0;
@@ -238,7 +250,7 @@ static int settle(struct ddl *d, ddl_command *command, const struct cat_object *
         return rc ? rc : ddl_inherit_settle(d, old, only, err);
     }
     if (only && partition_next(d->view, old, &at) &&
-        (!may_go_alone(old, stmt) ||
+        (!is_allowed_with_only(old, stmt) ||
          !is_not_null_below(d, catalog_view_object(d->view, old->oid)))) {
         err_set(err, ERR_INVALID_TABLE_DEFINITION, "the partitions of \"%s\" must be changed too",
                 old->name);
@@ -263,7 +275,8 @@ static int change_table(struct ddl *d, ddl_command *command, const struct ast_no
     const struct cat_object *old = catalog_view_relation(d->view, rv->schema, rv->name);
     if (!is_in_tree(old)) {
         int rc = command(d, stmt, err);
-        /* It may have been attached while the statement waited for it. */
+        /* Restart if the table became part of a hierarchy while the statement waited for its lock.
+         */
         if (rc || !old || !is_in_tree(catalog_find(d->view->catalog, old->oid)) ||
             catalog_find(d->view->catalog, old->oid)->version <= old->version)
             return rc;
@@ -273,7 +286,7 @@ static int change_table(struct ddl *d, ddl_command *command, const struct ast_no
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "cannot create index on partitioned table \"%s\" concurrently", old->name);
     int rc = command(d, ast_copy(d->arena, stmt), err);
-    return rc ? rc : settle(d, command, old, rv->only, stmt, err);
+    return rc ? rc : finish_alter(d, command, old, rv->only, stmt, err);
 }
 
 static int drop_indexes(struct ddl *d, ddl_command *command, const struct ast_drop_stmt *stmt,
@@ -296,14 +309,14 @@ static int drop_indexes(struct ddl *d, ddl_command *command, const struct ast_dr
     int rc = command(d, &stmt->node, err);
     for (uint32_t i = 0; !rc && i < n; i++)
         if (is_in_tree(tables[i]))
-            rc = settle(d, command, tables[i], false, &stmt->node, err);
+            rc = finish_alter(d, command, tables[i], false, &stmt->node, err);
     return rc;
 }
 
-/* ---- statements about many tables ---- */
+/* ---- statements on lists of tables ---- */
 
-/* Adds the names of all tables below. The table is locked first, so that none comes
- * meanwhile. */
+/* Locks all partitions or descendants of the table `rv` and adds their names to *names. The table
+ * is locked first, so that none can be added meanwhile. */
 static int add_below(struct ddl *d, const struct ast_range_var *rv, enum kv_table_lock mode,
                      struct ast_list **names, struct err *err)
 {

@@ -1,17 +1,18 @@
-/* ddl_partition.h: DDL of partitioned tables (planner/catalog/deparse/partition.h, whose invariants
- * it keeps).
+/* ddl_partition.h: DDL for partitioned tables. It maintains the invariants of
+ * planner/catalog/deparse/partition.h.
  *
- * Every command knows single tables only. This stands around them: a statement about a partitioned
- * table runs for that table, and what it has changed is then done to each partition by further
- * statements; one about a partition must leave it what its parent asks for.
+ * The individual DDL commands handle only single tables, and this module wraps them. A statement on
+ * a partitioned table first runs on that table. Its changes are then applied to each partition by
+ * generated statements. A statement on a partition must leave it with everything that its parent
+ * requires.
  *
- *     ddl_partition.c         which statements are concerned; CREATE TABLE
- *     ddl_partition_attach.c  ATTACH and DETACH
- *     ddl_partition_bound.c   keys and bounds as they are written; overlaps
- *     ddl_partition_propagate.c  a partition follows its parent's columns, indexes and constraints
- *     ddl_partition_foreign.c foreign keys that point at a partitioned table
- *     ddl_partition_trigger.c ... and its triggers
- *     ddl_partition_validate.c   what no statement may make of such a table
+ *     ddl_partition.c                      selects the affected statements; CREATE TABLE
+ *     ddl_partition_attach.c               ATTACH and DETACH
+ *     ddl_partition_bound.c                reads partition keys and bounds; detects overlaps
+ *     ddl_partition_propagate.c            propagates columns, indexes and constraints
+ *     ddl_partition_trigger.c              propagates triggers
+ *     ../table/ddl_partition_foreign.c     foreign keys that reference a partitioned table
+ *     ../common/ddl_partition_validate.c   restrictions on partitioned tables
  */
 #ifndef CAIRN_SERVER_SQL_DDL_PARTITION_DDL_PARTITION_H
 #define CAIRN_SERVER_SQL_DDL_PARTITION_DDL_PARTITION_H
@@ -19,57 +20,65 @@
 #include "planner/catalog/deparse/partition.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
-/* Runs a statement by `command`, with all that it means for partitions. */
+/* Runs `stmt` through `command`, and applies its consequences to partitions, child tables and typed
+ * tables. */
 int ddl_partition_run(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
                       struct err *err) MUST_CHECK;
-/* ---- among these files ---- */
+/* ---- internal to the partitioning files ---- */
 
+/* Returns a name that refers to `table` in a generated statement. */
 struct ast_range_var *ddl_partition_name(struct ddl *d, const struct cat_object *table);
 
-/* Adds what a statement says itself to the elements that it has from elsewhere: constraints, and
- * `column WITH OPTIONS`. */
+/* Merges the elements `own` of a CREATE TABLE into *elements, which were copied from a parent table
+ * or a type. `own` may contain constraints and `column WITH OPTIONS` clauses. */
 int ddl_partition_add_own(struct ddl *d, struct ast_list **elements, const struct ast_list *own,
                           struct err *err) MUST_CHECK;
-/* Into `table`, which is being changed. */
+/* Validates the PARTITION BY clause `spec` and stores it as the partition key of `table`, which
+ * must be a modifiable copy. */
 int ddl_partition_set_key(struct ddl *d, struct cat_object *table,
                           const struct ast_partition_spec *spec, struct err *err) MUST_CHECK;
-/* A bound for a new partition `name` of `parent`, that overlaps no other; in the arena. */
+/* Converts `spec` to the stored bound of a new partition `name` of `parent`, allocated in `arena`.
+ * Fails if the bound is invalid or overlaps that of another partition. */
 int ddl_partition_read_bound(struct ddl *d, const struct cat_object *parent, const char *name,
                              const struct ast_partition_bound *spec, struct arena *arena,
                              struct cat_texts *out, struct err *err) MUST_CHECK;
 
-/* Both tables are locked. is_new: this statement has made it, without rows. */
+/* Attaches the table `oid` to `parent_oid` with the bound `spec`. Both tables must be locked.
+ * `is_new` means that this statement created the table, so that it has no rows to check. */
 int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oid, uint32_t oid,
                          const struct ast_partition_bound *spec, bool is_new,
                          struct err *err) MUST_CHECK;
-/* ALTER TABLE and ALTER INDEX with ATTACH or DETACH. */
+/* Executes ALTER TABLE or ALTER INDEX with ATTACH PARTITION or DETACH PARTITION. */
 int ddl_partition_alter(struct ddl *d, ddl_command *command,
                         const struct ast_alter_table_stmt *stmt, struct err *err) MUST_CHECK;
 
-/* `stmt`, a copy that nobody has bound, has made `old` what the catalog has now: its partitions
- * follow, and theirs. */
+/* Propagates a change of a table to its partitions or children, recursively. `old` is the table
+ * before the change. `stmt` is the statement that changed it, as a copy that has not been bound. */
 int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_object *old,
                          const struct ast_node *stmt, struct err *err) MUST_CHECK;
-/* Drops the partitions' copies of the keys and foreign keys that the table has lost since it was
- * `old`. As in PostgreSQL, they go with their parent's even under ALTER TABLE ONLY. */
+/* Drops the partitions' copies of the keys and foreign keys that their parent has lost since its
+ * version `old`. As in PostgreSQL, this happens even with ALTER TABLE ONLY. */
 int ddl_partition_follow_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
                                struct err *err) MUST_CHECK;
-/* A new partition gets the indexes and constraints that it lacks. */
+/* Adds the parent's indexes and constraints that the new partition `oid` lacks. */
 int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid,
                            struct err *err) MUST_CHECK;
-/* A statement about a partition alone has made `old` what the catalog has now. */
+/* Fails if a statement that altered a partition directly has removed or changed something that its
+ * parent requires. `old` is the partition before the statement. */
 int ddl_partition_check_kept(struct ddl *d, const struct cat_object *old,
                              struct err *err) MUST_CHECK;
 
-/* Is the statement about triggers? Then of which table. */
+/* Returns whether `stmt` changes triggers. If so, sets *table to the name of their table. */
 bool ddl_partition_trigger_table(const struct ast_node *stmt, struct ast_range_var *table);
 typedef int ddl_partition_runner(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
                                  struct err *err);
-/* Such a statement, by `run`, of a table that has partitions or is one. */
+/* Executes the trigger statement `stmt` through `run` on the table `rv`, which is a partition or
+ * has partitions. */
 int ddl_partition_change_triggers(struct ddl *d, ddl_command *command, ddl_partition_runner *run,
                                   const struct ast_range_var *rv, const struct ast_node *stmt,
                                   struct err *err) MUST_CHECK;
-/* A table that has been attached gets its parent's triggers; one that is detached loses them. */
+/* Copies the parent's row triggers to a newly attached partition if `gives` is set, and otherwise
+ * removes them from a detached one. */
 int ddl_partition_pass_triggers(struct ddl *d, uint32_t parent_oid, uint32_t oid, bool gives,
                                 struct err *err) MUST_CHECK;
 

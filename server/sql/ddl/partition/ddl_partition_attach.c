@@ -1,9 +1,10 @@
-/* ddl_partition_attach.c: ATTACH and DETACH. No row moves. */
+/* ddl_partition_attach.c: ATTACH PARTITION and DETACH PARTITION. They change only the catalog and
+ * move no rows. */
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 
-/* ---- may it be one? ---- */
+/* ---- checks for becoming a partition ---- */
 
 static uint32_t count_levels_below(const struct ddl *d, const struct cat_object *table)
 {
@@ -84,7 +85,7 @@ static int check_checks(const struct cat_object *parent, const struct cat_object
     return 0;
 }
 
-/* ---- its rows, and the default partition's ---- */
+/* ---- checking the rows of the table and of the default partition ---- */
 
 static int note_row(void *found, struct batch *batch, struct err *err)
 {
@@ -92,7 +93,8 @@ static int note_row(void *found, struct batch *batch, struct err *err)
     return 0;
 }
 
-/* Has `rows`, with its partitions, a row that is or is not within this bound of `parent`? */
+/* Sets *found if the table `rows`, including its partitions, has a row inside `bound`, or a row
+ * outside it if `within` is false. `bound` is a partition bound of `parent`. */
 static int find_row(struct ddl *d, const struct cat_object *rows, const struct cat_object *parent,
                     const struct cat_texts *bound, bool within, bool *found, struct err *err)
 {
@@ -126,9 +128,9 @@ static int check_rows(struct ddl *d, const struct cat_object *table,
                    "partition constraint of relation \"%s\" is violated by some row", table->name);
 }
 
-/* Locks a table and all below it. Their rows are to fulfil more than before: who does not know that
- * yet may write none. */
-static int narrow(struct ddl *d, uint32_t oid, struct err *err)
+/* Locks the table `oid` and all its partitions before their partition constraint becomes stricter.
+ * It also blocks writes by sessions that still use the old definition. */
+static int lock_for_stricter_bound(struct ddl *d, uint32_t oid, struct err *err)
 {
     int rc = ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err);
     const struct cat_object *table = rc ? NULL : catalog_view_object(d->view, oid), *below;
@@ -143,16 +145,16 @@ static int narrow(struct ddl *d, uint32_t oid, struct err *err)
     else
         rc = ddl_put(d, table, copy, err);
     for (uint64_t at = 0; !rc && (below = partition_next(d->view, table, &at));)
-        rc = narrow(d, below->oid, err);
+        rc = lock_for_stricter_bound(d, below->oid, err);
     return rc;
 }
 
-static int take_from_default(struct ddl *d, const struct cat_object *parent,
-                             const struct cat_texts *bound, struct err *err)
+static int check_default_partition(struct ddl *d, const struct cat_object *parent,
+                                   const struct cat_texts *bound, struct err *err)
 {
     const struct cat_object *rest = partition_default(d->view, parent);
     bool found = false;
-    int rc = rest ? narrow(d, rest->oid, err) : 0;
+    int rc = rest ? lock_for_stricter_bound(d, rest->oid, err) : 0;
     if (!rc && (rest = partition_default(d->view, parent)))
         rc = find_row(d, rest, parent, bound, true, &found, err);
     if (rc || !found)
@@ -165,7 +167,8 @@ static int take_from_default(struct ddl *d, const struct cat_object *parent,
 
 /* ---- ATTACH and DETACH ---- */
 
-/* A new version of the parent: plans that list its partitions are made again. */
+/* Stores the partition and a new version of its parent. The new version invalidates cached plans
+ * that list the parent's partitions. */
 static int put_both(struct ddl *d, const struct cat_object *parent, struct cat_object *take_table,
                     struct err *err)
 {
@@ -183,9 +186,10 @@ int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oi
     if (check_place(d, parent, table, err) || check_shape(parent, table, err) ||
         (!is_new && check_checks(parent, table, err)) ||
         ddl_partition_read_bound(d, parent, table->name, spec, d->arena, &bound, err) ||
-        take_from_default(d, parent, &bound, err))
+        check_default_partition(d, parent, &bound, err))
         return err->code;
-    if (!is_new && (narrow(d, oid, err) || check_rows(d, table, parent, &bound, err)))
+    if (!is_new &&
+        (lock_for_stricter_bound(d, oid, err) || check_rows(d, table, parent, &bound, err)))
         return err->code;
     struct cat_object *copy = cat_object_copy(catalog_view_object(d->view, oid));
     for (uint32_t i = 0; i < bound.n; i++)
@@ -215,7 +219,8 @@ static int detach(struct ddl *d, const struct cat_object *parent, const struct c
     return put_both(d, parent, copy, err);
 }
 
-/* An index stands for its parent's by being defined alike: there is nothing to store. */
+/* Handles ALTER INDEX ... ATTACH PARTITION. A partition's index corresponds to its parent's index
+ * whenever their definitions match, so this only validates and stores nothing. */
 static int attach_index(struct ddl *d, const struct ast_range_var *above,
                         const struct ast_range_var *own, struct err *err)
 {

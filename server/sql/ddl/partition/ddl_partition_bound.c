@@ -1,4 +1,5 @@
-/* ddl_partition_bound.c: PARTITION BY and FOR VALUES, from what is written to what is stored. */
+/* ddl_partition_bound.c: converts PARTITION BY and FOR VALUES clauses to their stored form, and
+ * checks bounds for overlaps. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,7 +26,7 @@ static enum partition_kind kind_of(enum ast_partition_strategy strategy)
                                             : PARTITION_HASH;
 }
 
-/* ---- the key ---- */
+/* ---- the partition key ---- */
 
 static int check_part(struct ddl *d, const struct cat_object *table, enum partition_kind kind,
                       const char *bound, const struct expr *e, struct err *err)
@@ -50,7 +51,8 @@ static int check_part(struct ddl *d, const struct cat_object *table, enum partit
     return 0;
 }
 
-/* text_ops or varchar_ops for a varchar: they say what holds without them. */
+/* Returns whether `names` is an operator class that behaves like the default one for `type`, such
+ * as text_ops or varchar_ops for a varchar. */
 static bool is_own_class(struct ddl *d, enum partition_kind kind, uint32_t type,
                          const struct ast_list *names)
 {
@@ -124,14 +126,16 @@ int ddl_partition_set_key(struct ddl *d, struct cat_object *table,
     return 0;
 }
 
-/* ---- values ---- */
+/* ---- bound values ---- */
 
 struct bounding {
     struct ddl *d;
     const struct cat_object *parent;
     struct expr *key[PARTITION_KEYS_MAX];
     uint32_t n_parts;
-    struct type_env env; /* as every session reads values, with this one's names */
+    /* The default input and output settings, so that every session reads the values alike, combined
+     * with this session's name lookup. */
+    struct type_env env;
     struct arena *arena;
     struct cat_texts *out;
 };
@@ -188,7 +192,8 @@ static int rank_of(const char *value)
     return *value == PARTITION_MIN ? -1 : *value == PARTITION_MAX || *value == PARTITION_NULL;
 }
 
-/* Under a collation of ICU, texts compare as their keys do. */
+/* Replaces the string *value by its ICU sort key under the collation of the key column `part`.
+ * Comparing sort keys gives the collation's order. */
 static int make_key(const struct bounding *b, const struct expr *part, struct datum *value,
                     struct err *err)
 {
@@ -200,7 +205,8 @@ static int make_key(const struct bounding *b, const struct expr *part, struct da
     return form_finish(rc, &key, b->d->arena, value, err);
 }
 
-/* Values that were written by read_value. */
+/* Compares two stored bound values of key column `part`, in the format that read_value produces.
+ * Returns a negative number, zero or a positive number. */
 static int compare_values(const struct bounding *b, uint32_t part, const char *x, const char *y)
 {
     uint32_t type = b->key[part]->type;
@@ -305,8 +311,8 @@ static long number_at(const struct cat_texts *bound, uint32_t i)
     return strtol(partition_item(bound, i) + 1, NULL, 10);
 }
 
-static int check_apart(const struct bounding *b, const char *name, const struct cat_object *other,
-                       struct err *err)
+static int check_no_overlap(const struct bounding *b, const char *name,
+                            const struct cat_object *other, struct err *err)
 {
     const struct cat_texts *own = b->out, *theirs = &other->relation->partition_bound;
     bool overlaps = false;
@@ -365,6 +371,6 @@ int ddl_partition_read_bound(struct ddl *d, const struct cat_object *parent, con
                                       : read_hash(&b, spec, err);
     const struct cat_object *other;
     for (uint64_t at = 0; !rc && (other = partition_next(d->view, parent, &at));)
-        rc = check_apart(&b, name, other, err);
+        rc = check_no_overlap(&b, name, other, err);
     return rc;
 }

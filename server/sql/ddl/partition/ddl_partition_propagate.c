@@ -1,27 +1,34 @@
-/* ddl_partition_propagate.c: a partition or an heir follows its parent. What the parent has lost or
- * got is found by comparing its two forms, and is done to the partition by the statement that a
- * user would write. */
+/* ddl_partition_propagate.c: propagates changes of a parent table to its partitions or inheritance
+ * children.
+ *
+ * The changes are found by comparing the parent's old and new versions. Each is applied to the
+ * child by running the statement that a user would write for it.
+ */
 #include <string.h>
 
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 
-/* Heirs that several ways lead to, and that the statement has reached by one. */
+/* A list of the child tables with several parents that the statement has already reached through
+ * one of them. */
 struct reached {
     struct reached *next;
     uint32_t oid;
 };
 
-struct following {
+struct propagation {
     struct ddl *d;
     ddl_command *command;
-    const struct cat_object *old, *new; /* the parent; old NULL: all that it has is new */
-    uint32_t oid;                       /* the partition */
+    /* The parent before and after the change. If `old` is NULL, everything in `new` counts as
+     * added. */
+    const struct cat_object *old, *new;
+    uint32_t oid; /* The partition or child table that is being updated. */
     struct reached **reached;
     bool is_heir, was_reached;
 };
 
-static int follow_below(struct following f, const struct ast_node *stmt, struct err *err);
+static int propagate_to_children(struct propagation f, const struct ast_node *stmt,
+                                 struct err *err);
 
 struct ast_range_var *ddl_partition_name(struct ddl *d, const struct cat_object *table)
 {
@@ -31,31 +38,33 @@ struct ast_range_var *ddl_partition_name(struct ddl *d, const struct cat_object 
     return rv;
 }
 
-static const struct cat_object *partition_now(const struct following *f)
+static const struct cat_object *partition_now(const struct propagation *f)
 {
     return catalog_view_object(f->d->view, f->oid);
 }
 
-/* The partition's own partitions follow in turn. */
-static int run(const struct following *f, const struct ast_node *stmt, struct err *err)
+/* Runs `stmt` on the partition, and then propagates the change to that partition's own partitions.
+ */
+static int run(const struct propagation *f, const struct ast_node *stmt, struct err *err)
 {
     struct ddl *d = f->d;
     const struct cat_object *before = partition_now(f);
     const char *text = d->text;
     struct command_result said = *d->result;
-    d->text = d->po.text = NULL; /* positions in it mean nothing here */
+    /* Error positions of a generated statement do not refer to the client's text. */
+    d->text = d->po.text = NULL;
     int rc = f->command(d, ast_copy(d->arena, stmt), err);
     if (!rc && f->is_heir)
         rc = ddl_inherit_mark_new(d, before, err);
     if (!rc)
-        rc = follow_below((struct following){d, f->command, before, .reached = f->reached}, stmt,
-                          err);
+        rc = propagate_to_children(
+            (struct propagation){d, f->command, before, .reached = f->reached}, stmt, err);
     d->text = d->po.text = text;
     *d->result = said;
     return rc;
 }
 
-/* Frees the text. */
+/* Parses the single statement in `sql`, and frees that buffer. */
 static int parse_one(struct ddl *d, struct buf *sql, struct ast_node **out, struct err *err)
 {
     struct parse_result parsed;
@@ -67,14 +76,14 @@ static int parse_one(struct ddl *d, struct buf *sql, struct ast_node **out, stru
     return rc;
 }
 
-static int run_text(const struct following *f, struct buf *sql, struct err *err)
+static int run_text(const struct propagation *f, struct buf *sql, struct err *err)
 {
     struct ast_node *stmt;
     int rc = parse_one(f->d, sql, &stmt, err);
     return rc ? rc : run(f, stmt, err);
 }
 
-static void begin_alter(const struct following *f, const char *what, struct buf *sql)
+static void begin_alter(const struct propagation *f, const char *what, struct buf *sql)
 {
     buf_put_text(sql, "ALTER TABLE ");
     system_def_relation(f->d->view, partition_now(f), true, sql);
@@ -107,8 +116,10 @@ static bool has_constraint_named(const struct cat_object *table, const char *nam
     return false;
 }
 
-/* Checks are called as their parent's; a foreign key is valid when its parent's becomes so. */
-static int keep_constraint(const struct following *f, const struct cat_constraint *was,
+/* Updates the partition's constraint `own` after its parent's constraint `was` has been dropped,
+ * renamed, validated or given another deferrability. Only check constraints are renamed, because
+ * they must have the same name as in the parent. */
+static int keep_constraint(const struct propagation *f, const struct cat_constraint *was,
                            const struct cat_constraint *own, struct err *err)
 {
     const struct cat_constraint *is = constraint_of(f->new, was->oid);
@@ -140,9 +151,10 @@ static int keep_constraint(const struct following *f, const struct cat_constrain
     return run_text(f, &sql, err);
 }
 
-static int follow_old_parts(const struct following *f, struct err *err)
+static int propagate_existing_parts(const struct propagation *f, struct err *err)
 {
-    const struct cat_object *table = partition_now(f); /* as it matches the old parent */
+    /* Take the partition before any change, while it still matches the old parent. */
+    const struct cat_object *table = partition_now(f);
     const struct cat_relation *r = f->old->relation;
     int rc = 0;
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
@@ -166,7 +178,7 @@ static int follow_old_parts(const struct following *f, struct err *err)
     return rc;
 }
 
-static int add_constraint(const struct following *f, const struct cat_constraint *c,
+static int add_constraint(const struct propagation *f, const struct cat_constraint *c,
                           struct err *err)
 {
     struct buf sql = {0};
@@ -182,7 +194,7 @@ static int add_constraint(const struct following *f, const struct cat_constraint
     return err->code;
 }
 
-static int add_index(const struct following *f, const struct cat_index *x, struct err *err)
+static int add_index(const struct propagation *f, const struct cat_index *x, struct err *err)
 {
     struct buf sql = {0};
     struct ast_node *stmt;
@@ -197,7 +209,7 @@ static int add_index(const struct following *f, const struct cat_index *x, struc
     return run(f, stmt, err);
 }
 
-static int add_new_parts(const struct following *f, struct err *err)
+static int add_new_parts(const struct propagation *f, struct err *err)
 {
     const struct cat_relation *r = f->new->relation;
     int rc = 0;
@@ -214,8 +226,9 @@ static int add_new_parts(const struct following *f, struct err *err)
     return rc;
 }
 
-/* An heir does not get its parent's primary key, but what that has made NOT NULL. */
-static int add_not_null(const struct following *f, struct err *err)
+/* Sets NOT NULL on the child's columns that have become NOT NULL in the parent. A child table does
+ * not inherit a primary key, but it does inherit the NOT NULL that the key implies. */
+static int add_not_null(const struct propagation *f, struct err *err)
 {
     const struct cat_relation *r = f->new->relation;
     for (const struct cat_column *c = r->columns; c && c < r->columns + r->n_columns; c++) {
@@ -237,13 +250,14 @@ int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid, st
 {
     const struct cat_object *parent = partition_parent(d->view, catalog_view_object(d->view, oid));
     struct reached *reached = NULL;
-    return add_new_parts(&(struct following){d, command, NULL, parent, oid, &reached}, err);
+    return add_new_parts(&(struct propagation){d, command, NULL, parent, oid, &reached}, err);
 }
 
 /* ---- columns ---- */
 
-/* As the parent has it now: a serial draws from the parent's sequence, constraints come later. */
-static int define_column(const struct following *f, struct ast_alter_table_cmd **cmd,
+/* Replaces the column definition in the ADD COLUMN command *cmd by the one that the parent now has.
+ * A serial column thus uses the parent's sequence. Constraints are propagated separately. */
+static int define_column(const struct propagation *f, struct ast_alter_table_cmd **cmd,
                          struct err *err)
 {
     struct ddl *d = f->d;
@@ -280,8 +294,9 @@ static bool is_about_column(const struct ast_alter_table_cmd *cmd)
     }
 }
 
-/* A column stays with an heir that has it for its own sake, or another parent's. */
-static bool loses_column(const struct following *f, const char *name)
+/* Returns whether the child table must drop the column `name` along with its parent. It keeps a
+ * column that it defines locally or also inherits from another parent. */
+static bool loses_column(const struct propagation *f, const char *name)
 {
     const struct cat_object *heir = partition_now(f);
     const struct cat_column *was = cat_column_named(f->old->relation, name),
@@ -291,7 +306,7 @@ static bool loses_column(const struct following *f, const char *name)
            inherit_count_column(f->d->view, heir, name) == comes_again;
 }
 
-static int concerns_heir(const struct following *f, const struct ast_alter_table_cmd *cmd,
+static int concerns_heir(const struct propagation *f, const struct ast_alter_table_cmd *cmd,
                          bool *concerns, struct err *err)
 {
     *concerns = cmd->kind == AST_AT_DROP_COLUMN ? loses_column(f, cmd->name) : !f->was_reached;
@@ -311,7 +326,8 @@ static int concerns_heir(const struct following *f, const struct ast_alter_table
     return 0;
 }
 
-static int follow_columns(const struct following *f, const struct ast_node *stmt, struct err *err)
+static int propagate_columns(const struct propagation *f, const struct ast_node *stmt,
+                             struct err *err)
 {
     struct arena *arena = f->d->arena;
     struct ast_range_var *name = ddl_partition_name(f->d, partition_now(f));
@@ -339,7 +355,8 @@ static int follow_columns(const struct following *f, const struct ast_node *stmt
     return own.cmds ? run(f, &own.node, err) : 0;
 }
 
-/* What an heir has decides what is done to it: so it is locked before it is looked at. */
+/* Returns whether the effect of `stmt` on a child table depends on that child's current definition.
+ * The child must then be locked before it is examined. */
 static bool looks_at_heirs(const struct ast_node *stmt)
 {
     const struct ast_list *cmds =
@@ -354,7 +371,7 @@ static bool looks_at_heirs(const struct ast_node *stmt)
     return ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->sub_name;
 }
 
-static void reach(struct following *f, const struct cat_object *table)
+static void reach(struct propagation *f, const struct cat_object *table)
 {
     f->oid = table->oid;
     f->is_heir = is_heir(table);
@@ -368,7 +385,7 @@ static void reach(struct following *f, const struct cat_object *table)
     *f->reached = one;
 }
 
-static int follow_below(struct following f, const struct ast_node *stmt, struct err *err)
+static int propagate_to_children(struct propagation f, const struct ast_node *stmt, struct err *err)
 {
     struct ddl *d = f.d;
     const struct cat_object *old = f.old;
@@ -383,9 +400,9 @@ static int follow_below(struct following f, const struct ast_node *stmt, struct 
         if (!rc && !partition_now(&f))
             continue;
         if (!rc)
-            rc = follow_old_parts(&f, err);
+            rc = propagate_existing_parts(&f, err);
         if (!rc)
-            rc = follow_columns(&f, stmt, err);
+            rc = propagate_columns(&f, stmt, err);
         if (!rc)
             rc = add_new_parts(&f, err);
         if (!rc && f.is_heir)
@@ -398,19 +415,20 @@ int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_o
                          const struct ast_node *stmt, struct err *err)
 {
     struct reached *reached = NULL;
-    return follow_below((struct following){d, command, old, .reached = &reached}, stmt, err);
+    return propagate_to_children((struct propagation){d, command, old, .reached = &reached}, stmt,
+                                 err);
 }
 
 int ddl_partition_follow_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
                                struct err *err)
 {
     struct reached *reached = NULL;
-    struct following f = {d, command, old, .reached = &reached};
+    struct propagation f = {d, command, old, .reached = &reached};
     const struct cat_object *partition;
     f.new = catalog_view_object(d->view, old->oid);
     for (uint64_t at = 0; (partition = inherit_next(d->view, f.new, &at));) {
         reach(&f, partition);
-        if (task_check(d->task, err) || (partition_now(&f) && follow_old_parts(&f, err)))
+        if (task_check(d->task, err) || (partition_now(&f) && propagate_existing_parts(&f, err)))
             return err->code;
     }
     return 0;

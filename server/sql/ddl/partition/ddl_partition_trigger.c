@@ -1,5 +1,5 @@
-/* ddl_partition_trigger.c: each partition has a copy of its parent's row triggers, under their
- * names. Only the copies fire. */
+/* ddl_partition_trigger.c: maintains the triggers of partitions. Each partition has a copy of every
+ * row trigger of its parent, with the same name. Only the copies fire. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@ struct triggers {
     const struct cat_object **all;
 };
 
-/* Those for each row. */
+/* Returns the row-level triggers of the table. */
 static struct triggers triggers_of(struct ddl *d, uint32_t table_oid)
 {
     struct triggers t;
@@ -57,7 +57,8 @@ static const char *with_same_columns(const struct cat_object *from, const char *
     return bound;
 }
 
-/* `was`: the parent's trigger before the statement, or NULL. */
+/* Creates or updates the copy of the parent's `trigger` on the partition `table`. `was` is the
+ * parent's trigger before the statement, or NULL if it is new. */
 static int put_copy(struct ddl *d, const struct cat_object *was, const struct cat_object *trigger,
                     const struct cat_object *table, struct err *err)
 {
@@ -84,15 +85,17 @@ static int put_copy(struct ddl *d, const struct cat_object *was, const struct ca
     return ddl_put(d, own, copy, err);
 }
 
-/* The triggers `before` of a partition's parent have become `now`. */
-static int follow(struct ddl *d, uint32_t oid, struct triggers before, struct triggers now,
-                  struct err *err)
+/* Updates the trigger copies of the partition `oid`, and of its own partitions, after its parent's
+ * row triggers have changed from `before` to `now`. */
+static int propagate_triggers(struct ddl *d, uint32_t oid, struct triggers before,
+                              struct triggers now, struct err *err)
 {
     if (task_check(d->task, err) || ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err))
         return err->code;
     const struct cat_object *table = catalog_view_object(d->view, oid), *below;
     struct triggers had = triggers_of(d, oid);
-    int rc = table ? ddl_put(d, table, cat_object_copy(table), err) : 0; /* plans are made anew */
+    /* A new version of the table invalidates its cached plans. */
+    int rc = table ? ddl_put(d, table, cat_object_copy(table), err) : 0;
     for (uint32_t i = 0; table && !rc && i < before.n; i++) {
         const struct cat_object *own = named(d, table, before.all[i]->name);
         for (uint32_t k = 0; k < now.n; k++)
@@ -106,7 +109,7 @@ static int follow(struct ddl *d, uint32_t oid, struct triggers before, struct tr
         rc = was == now.all[k] ? 0 : put_copy(d, was, now.all[k], table, err);
     }
     for (uint64_t at = 0; table && !rc && (below = partition_next(d->view, table, &at));)
-        rc = follow(d, below->oid, had, triggers_of(d, oid), err);
+        rc = propagate_triggers(d, below->oid, had, triggers_of(d, oid), err);
     return rc;
 }
 
@@ -114,7 +117,7 @@ int ddl_partition_pass_triggers(struct ddl *d, uint32_t parent_oid, uint32_t oid
                                 struct err *err)
 {
     struct triggers none = {0}, all = triggers_of(d, parent_oid);
-    return all.n ? follow(d, oid, gives ? none : all, gives ? all : none, err) : 0;
+    return all.n ? propagate_triggers(d, oid, gives ? none : all, gives ? all : none, err) : 0;
 }
 
 /* ---- statements ---- */
@@ -144,7 +147,8 @@ bool ddl_partition_trigger_table(const struct ast_node *stmt, struct ast_range_v
     return true;
 }
 
-/* A copy may be switched on and off, no more. */
+/* Fails if the statement dropped, renamed or replaced a trigger that is a copy of the parent's.
+ * Such a copy may only be enabled or disabled. */
 static int check_copies_kept(struct ddl *d, const struct cat_object *table, struct triggers before,
                              bool replaces, struct err *err)
 {
@@ -176,6 +180,6 @@ int ddl_partition_change_triggers(struct ddl *d, ddl_command *command, ddl_parti
     if (!rc)
         rc = check_copies_kept(d, table, before, ast_is(create_trigger_stmt, stmt), err);
     for (uint64_t at = 0; !rc && !alone && (below = partition_next(d->view, table, &at));)
-        rc = follow(d, below->oid, before, triggers_of(d, table->oid), err);
+        rc = propagate_triggers(d, below->oid, before, triggers_of(d, table->oid), err);
     return rc;
 }

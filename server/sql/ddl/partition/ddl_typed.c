@@ -1,3 +1,4 @@
+/* ddl_typed.c: creates typed tables and keeps them consistent with their composite type. */
 #include "server/sql/ddl/partition/ddl_typed.h"
 
 #include <string.h>
@@ -7,7 +8,8 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "storage/kv_cluster_version.h"
 
-/* Nobody alters it until the transaction ends. */
+/* Finds the composite type `name` and locks it, so that it cannot be altered until the transaction
+ * ends. */
 static int find_type(struct ddl *d, const struct ast_type_name *name, const struct cat_object **out,
                      struct err *err)
 {
@@ -41,7 +43,7 @@ static int create_table(struct ddl *d, ddl_command *command, ddl_partition_runne
     if (find_type(d, stmt->of_type, &type, err) || ddl_namespace_for(d, stmt->relation, &ns, err))
         return err->code;
     if (ddl_name_taken(d, ns, stmt->relation->name))
-        return command(d, &plain.node, err); /* which says so */
+        return command(d, &plain.node, err); /* The plain command reports that the name is taken. */
     if (ddl_like_all(d, ddl_partition_name(d, type), false, &plain.elements, err) ||
         ddl_partition_add_own(d, &plain.elements, stmt->elements, err) ||
         run(d, command, &plain.node, err))
@@ -98,11 +100,12 @@ int ddl_typed_alter(struct ddl *d, const struct cat_object *table,
     return put_type(d, table, type->oid, err);
 }
 
-/* ---- changes of columns ---- */
+/* ---- column changes ---- */
 
 struct change {
     const struct ast_range_var *of;
-    const char *verb; /* NULL: no column changes */
+    /* The action for error messages, or NULL if the statement changes no column. */
+    const char *verb;
     bool cascades;
 };
 
@@ -129,8 +132,8 @@ static struct change change_of(const struct ast_node *stmt)
     return c;
 }
 
-static struct ast_node *say_of_table(struct ddl *d, const struct ast_node *stmt,
-                                     const struct cat_object *table)
+static struct ast_node *retarget_to_table(struct ddl *d, const struct ast_node *stmt,
+                                          const struct cat_object *table)
 {
     struct ast_node *own = ast_copy(d->arena, stmt);
     if (ast_is(rename_stmt, own)) {
@@ -157,7 +160,7 @@ static int change_type(struct ddl *d, ddl_command *command, ddl_partition_runner
                     "cannot alter type \"%s\" because it is the type of a typed table", type->name);
             return err_hint(err, "Use ALTER ... CASCADE to alter the typed tables too.");
         }
-        if (task_check(d->task, err) || run(d, command, say_of_table(d, stmt, table), err))
+        if (task_check(d->task, err) || run(d, command, retarget_to_table(d, stmt, table), err))
             return err->code;
     }
     return run(d, command, stmt, err);
@@ -176,7 +179,8 @@ int ddl_typed_run(struct ddl *d, ddl_command *command, ddl_partition_runner *run
     if (!obj || !obj->relation->of_type) {
         if (run(d, command, stmt, err))
             return err->code;
-        obj = obj ? catalog_view_object(d->view, obj->oid) : NULL; /* it may have become one */
+        /* The table may have become typed while the statement waited for its lock. */
+        obj = obj ? catalog_view_object(d->view, obj->oid) : NULL;
     }
     if (obj && obj->relation->of_type)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot %s typed table", c.verb);
