@@ -1,7 +1,9 @@
-/* ddl_grant.c: GRANT and REVOKE of privileges; ALTER DEFAULT PRIVILEGES.
+/* ddl_grant.c: GRANT and REVOKE of privileges, and ALTER DEFAULT PRIVILEGES.
  *
- * As in PostgreSQL they keep nobody from using the object: who changes a list locks its row in the
- * catalog alone, and a statement that has begun runs to its end. */
+ * As in PostgreSQL, these commands do not block users of the object. Changing an access control
+ * list (ACL) locks only the object's catalog row, and statements that have already started run to
+ * completion.
+ */
 #include <string.h>
 
 #include "planner/catalog/catalog_type.h"
@@ -13,11 +15,11 @@ struct grant {
     struct ddl *d;
     const struct ast_grant_stmt *stmt;
     enum acl_kind kind;
-    uint32_t privileges; /* of whole objects */
+    uint32_t privileges; /* The privileges requested on whole objects, as opposed to columns. */
     uint32_t n_grantees, *grantees;
 };
 
-/* ---- the statement's words ---- */
+/* ---- reading the statement ---- */
 
 static enum acl_kind kind_of(enum ast_object_kind kind)
 {
@@ -46,7 +48,7 @@ static enum acl_kind kind_of(enum ast_object_kind kind)
     case AST_OBJ_ROUTINE:
         return ACL_OF_FUNCTION;
     default:
-        return ACL_OF_COLUMN; /* none */
+        return ACL_OF_COLUMN; /* The caller takes this value to mean an unsupported kind. */
     }
 }
 
@@ -60,7 +62,8 @@ static int read_privilege(const struct ast_access_priv *named, uint32_t *privile
 {
     *privilege = named->name ? acl_privilege_named(named->name, strlen(named->name))
                              : acl_all(ACL_OF_COLUMN);
-    if (!*privilege && strcmp(named->name, "rule") != 0) /* which old dumps have */
+    /* The obsolete RULE privilege, which old dumps contain, is accepted and ignored. */
+    if (!*privilege && strcmp(named->name, "rule") != 0)
         return err_set(err, ERR_SYNTAX_ERROR, "unrecognized privilege type \"%s\"", named->name);
     return 0;
 }
@@ -115,17 +118,18 @@ static int read_statement(struct ddl *d, const struct ast_grant_stmt *stmt, stru
     return read_privileges(g, err);
 }
 
-/* ---- one list ---- */
+/* ---- changing one ACL ---- */
 
-/* Would the grantor's own options go with those of the grantee? As in PostgreSQL, a column's list
- * is judged without its table's. */
+/* Returns whether `item` would grant options back to the grantor's own source. That is so if
+ * removing the grantee's grant options would also remove the grantor's. As in PostgreSQL, a
+ * column's ACL is checked without the ACL of its table. */
 static bool grants_back(struct ddl *d, const struct acl *acl, const struct acl_item *item,
                         uint32_t owner)
 {
     struct acl without = {.n = acl->n,
                           .items = arena_memdup(d->arena, acl->items, acl->n * sizeof *acl->items)};
     struct role_set roles;
-    struct err never; /* for it cascades */
+    struct err never; /* A cascading acl_remove does not fail. */
     for (uint32_t i = 0; i < acl->n; i++)
         if (acl->items[i].grantee == item->grantee && acl->items[i].grantable &&
             acl_remove(d->view, &without, &acl->items[i], owner, true, &never))
@@ -168,8 +172,9 @@ static uint32_t own_options(const struct acl *acl, uint32_t role)
     return options;
 }
 
-/* Of the roles that the current user acts as, the one that may grant most of the privileges; they
- * are cut to that. */
+/* Returns the role that is recorded as the grantor. Among the roles whose privileges the current
+ * user has, it is the one that can grant the most of *privileges. Reduces *privileges to what that
+ * role can grant. */
 static uint32_t choose_grantor(const struct ddl *d, const struct acl_subject *subject,
                                int32_t attnum, uint32_t *privileges)
 {
@@ -194,7 +199,8 @@ static uint32_t choose_grantor(const struct ddl *d, const struct acl_subject *su
     return best;
 }
 
-/* On the whole object, or on a column, into `copy`. */
+/* Grants or revokes the privileges `asked` on column `attnum`, or on the whole object if `attnum`
+ * is 0. The new ACL is stored in `copy`. */
 static int change_part(const struct grant *g, const struct acl_subject *subject, int32_t attnum,
                        uint32_t asked, struct cat_object *copy, struct err *err)
 {
@@ -222,7 +228,7 @@ static int change_part(const struct grant *g, const struct acl_subject *subject,
     return 0;
 }
 
-/* ---- one object ---- */
+/* ---- changing one object ---- */
 
 static int change_columns(const struct grant *g, const struct acl_subject *table,
                           struct cat_object *copy, struct err *err)
@@ -246,7 +252,7 @@ static int change_columns(const struct grant *g, const struct acl_subject *table
     }
     for (uint32_t i = 0; i < r->n_columns; i++) {
         int32_t attnum = r->columns[i].attnum;
-        /* What is revoked from a table is revoked from its columns. */
+        /* Revoking a privilege on a table also revokes it on the table's columns. */
         if (!g->stmt->is_grant && !r->columns[i].dropped &&
             (!is_owner || acl_stored(table->lists, attnum)))
             asked[i] |= g->privileges & acl_all(ACL_OF_COLUMN);
@@ -267,8 +273,8 @@ static int change_lists(const struct grant *g, const struct acl_subject *subject
                        "sequence \"%s\" only supports USAGE, SELECT, and UPDATE privileges",
                        subject->name);
     }
-    /* PostgreSQL revokes from system columns too, on which only the relation's own list gives
-     * anything. A view has none. */
+    /* PostgreSQL also revokes from system columns, and fails if the user has no privilege on them.
+     * Only the relation's own ACL can give such a privilege. Views have no system columns. */
     uint32_t of_columns = acl_all(ACL_OF_COLUMN);
     bool has_system_columns =
         subject->kind != ACL_OF_TYPE && subject->relation && subject->relation->kind != 'v';
@@ -283,7 +289,8 @@ static int change_lists(const struct grant *g, const struct acl_subject *subject
     return rc || subject->kind != ACL_OF_TABLE ? rc : change_columns(g, subject, copy, err);
 }
 
-/* What released versions took, and what changes no verdict: a grant to superusers. */
+/* Returns whether the statement cannot affect any access decision, because privileges are not
+ * enforced and all grantees are PUBLIC or superusers. Earlier releases accepted such statements. */
 static bool changes_nothing(const struct grant *g)
 {
     bool nothing = true;
@@ -309,8 +316,9 @@ static int change_subject(const struct grant *g, struct acl_subject *subject, st
         old ? cat_object_copy(old)
             : cat_object_create(CLASS_ACL_HOLDER, 0,
                                 subject->kind == ACL_OF_PARAMETER ? 0 : d->s->db_oid, name);
+    /* The ACL of a table's row type belongs to that table. */
     if (!old && subject->kind == ACL_OF_TYPE && subject->oid >= CATALOG_OID_FIRST)
-        copy->parent_oid = user_type_object(subject->oid); /* a table's row type */
+        copy->parent_oid = user_type_object(subject->oid);
     if ((!old && ddl_oid(d, &copy->oid, err)) || change_lists(g, subject, copy, err)) {
         cat_object_unref(copy);
         return err->code;
@@ -330,7 +338,7 @@ static int change_by_oid(const struct grant *g, uint32_t oid, struct err *err)
     return change_subject(g, &subject, err);
 }
 
-/* ---- objects by their names ---- */
+/* ---- finding objects by name ---- */
 
 static int find_relation(const struct grant *g, const struct ast_range_var *rv, uint32_t *oid,
                          struct err *err)
@@ -405,7 +413,7 @@ static int find_function(const struct grant *g, const struct ast_node *name, uin
     }
     const struct ddl_class *class = ddl_class_of_kind(g->stmt->kind);
     int rc = class->find(g->d, g->stmt->kind, name, false, &obj, err);
-    if (rc && g->stmt->kind == AST_OBJ_FUNCTION) { /* which takes aggregates too */
+    if (rc && g->stmt->kind == AST_OBJ_FUNCTION) { /* GRANT ON FUNCTION also accepts aggregates. */
         struct err ignored;
         rc = class->find(g->d, AST_OBJ_AGGREGATE, name, false, &obj, &ignored) ? rc : 0;
     }
@@ -413,7 +421,7 @@ static int find_function(const struct grant *g, const struct ast_node *name, uin
     return rc;
 }
 
-/* A language or a tablespace. */
+/* Looks up a language or a tablespace by name. Fails for an untrusted language. */
 static int find_built_in(const struct grant *g, const char *name, uint32_t *oid, struct err *err)
 {
     int rc = acl_built_in_named(g->d->view, g->kind, name, oid, err);
@@ -519,13 +527,16 @@ int ddl_grant_on(struct ddl *d, const struct ast_grant_stmt *stmt, struct acl_su
 
 /* ---- default privileges ---- */
 
-/* Those of a schema add to those of all, which stand in place of the built-in ones. */
+/* Returns the default ACL that applies without any ALTER DEFAULT PRIVILEGES. It is empty for a
+ * schema, because per-schema defaults are added to the global ones. Global defaults replace the
+ * built-in ACL and so start from it. */
 static struct acl plain_defaults(struct ddl *d, enum acl_kind kind, uint32_t role, uint32_t schema)
 {
     return schema ? (struct acl){0} : acl_default(kind, role, d->arena);
 }
 
-/* What says nothing new is not kept. */
+/* Stores `acl` as the default privileges `take_new`. If it equals the result of plain_defaults,
+ * nothing is stored and any old entry is dropped. */
 static int put_defaults(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
                         struct acl *acl, struct err *err)
 {

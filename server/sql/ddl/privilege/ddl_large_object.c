@@ -1,3 +1,5 @@
+/* ddl_large_object.c: maintains the catalog objects (holders) that store the ACLs and comments of
+ * large objects. */
 #include "server/sql/ddl/privilege/ddl_large_object.h"
 
 #include <stdlib.h>
@@ -11,7 +13,7 @@
 #define OBJECTS " pg_catalog.pg_largeobject_metadata "
 #define THIS_ONE " WHERE oid OPERATOR(pg_catalog.=) $1"
 
-/* ---- the object's row ---- */
+/* ---- the row in pg_largeobject_metadata ---- */
 
 static int take_owner(void *ctx, struct batch *batch, struct err *err)
 {
@@ -21,7 +23,8 @@ static int take_owner(void *ctx, struct batch *batch, struct err *err)
     return 0;
 }
 
-/* Its row and its holder. The subject's owner is 0 if there is no such object. */
+/* Locks the metadata row and the catalog holder of the large object `oid`, and describes the object
+ * in *out. out->owner is 0 if the object does not exist. */
 static int lock_object(struct ddl *d, uint32_t oid, struct acl_subject *out, struct err *err)
 {
     const uint32_t type = TYPE_OID;
@@ -58,9 +61,10 @@ static int copy_list(struct ddl *d, uint32_t oid, const struct acl *acl, struct 
                               types, values, 2, NULL, NULL, err);
 }
 
-/* ---- its holder ---- */
+/* ---- the holder in the catalog ---- */
 
-/* A holder remembers whose object it was when its list was written. */
+/* Updates the holder's ACL if the large object has a new owner. The holder records who the owner
+ * was when the ACL was written. */
 static int follow_owner(struct ddl *d, const struct acl_subject *object, struct err *err)
 {
     const char *noted = cat_attribute(object->lists, "owner");
@@ -77,7 +81,8 @@ static int follow_owner(struct ddl *d, const struct acl_subject *object, struct 
     return ddl_put(d, object->lists, copy, err);
 }
 
-/* Brings holder and row into line; the holder of an object that is gone goes. */
+/* Synchronizes the holder of the large object `oid` with its metadata row. Drops the holder if the
+ * object no longer exists. */
 static int follow_object(struct ddl *d, uint32_t oid, struct err *err)
 {
     struct acl_subject object;
@@ -158,7 +163,8 @@ int ddl_large_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
     return 0;
 }
 
-/* role: only those whose lists name it; 0: all. */
+/* Synchronizes the holders of all large objects whose ACL names `role`, or of all large objects if
+ * `role` is 0. */
 static int follow_all(struct ddl *d, uint32_t role, struct err *err)
 {
     const struct cat_object *obj;
@@ -172,7 +178,9 @@ static int follow_all(struct ddl *d, uint32_t role, struct err *err)
     return 0;
 }
 
-/* A transaction writes rows of its own database only. */
+/* Updates the lomacl copies after a role was renamed to `name`. Fails if the role has privileges on
+ * a large object in another database, because a transaction can write only rows of its own
+ * database. */
 static int follow_name(struct ddl *d, const char *name, struct err *err)
 {
     const struct cat_object *obj, *role = catalog_view_named(d->view, CLASS_ROLE, 0, name);

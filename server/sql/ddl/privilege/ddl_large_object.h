@@ -1,20 +1,23 @@
-/* ddl_large_object.h: GRANT and COMMENT on large objects.
+/* ddl_large_object.h: GRANT, REVOKE and COMMENT on large objects.
  *
- * A large object is rows (statement/large_store.h). The few that have a list or a comment get a
- * holder in the catalog (acl.h), by which sessions are let in and roles kept from being dropped.
- * The column lomacl is a copy of its list, for pg_dump.
+ * A large object is stored as table rows (statement/large_store.h). One that has an ACL or a
+ * comment also gets a holder object in the catalog (acl.h). The holder is used for permission
+ * checks, and keeps the roles that it names from being dropped. The column lomacl contains a copy
+ * of the ACL for pg_dump.
  *
- * Invariant: who changes a holder has locked its object's row.
+ * Invariant: a transaction that changes a holder has locked the row of its large object.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_PRIVILEGE_DDL_LARGE_OBJECT_H
 #define CAIRN_SERVER_SQL_DDL_PRIVILEGE_DDL_LARGE_OBJECT_H
 
 #include "server/sql/ddl/common/ddl_int.h"
 
-/* GRANT, REVOKE and COMMENT on one; and a DROP, which no user can write: lo_unlink's. */
+/* Returns whether `stmt` is a GRANT, REVOKE or COMMENT on a large object, or the internal DROP that
+ * lo_unlink issues. ddl_large_run executes these statements. */
 bool ddl_large_handles(const struct ast_node *stmt);
 int ddl_large_run(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
-/* After any other statement: holders and copies follow new owners, and roles' new names. */
+/* Called after every DDL statement. If the statement changed the owner of large objects or renamed
+ * a role, updates the affected holders and their lomacl copies. */
 int ddl_large_follow(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
 
 #endif

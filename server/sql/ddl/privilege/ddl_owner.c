@@ -1,8 +1,9 @@
-/* ddl_owner.c: OWNER TO, for objects of every kind. */
+/* ddl_owner.c: ALTER ... OWNER TO for all kinds of objects. */
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/ddl/common/ddl_access.h"
 
-static int check_gift(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+static int check_new_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner,
+                           struct err *err)
 {
     struct acl_subject schema;
     if (d->s->who.is_superuser)
@@ -61,7 +62,7 @@ int ddl_hand_over(struct ddl *d, const struct cat_object *obj, uint32_t owner, s
 
 int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
 {
-    int rc = owner == obj->owner ? 0 : check_gift(d, obj, owner, err);
+    int rc = owner == obj->owner ? 0 : check_new_owner(d, obj, owner, err);
     return rc ? rc : ddl_hand_over(d, obj, owner, err);
 }
 
