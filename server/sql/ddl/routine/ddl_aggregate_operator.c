@@ -1,5 +1,5 @@
-/* ddl_aggregate_operator.c: what CREATE AGGREGATE and CREATE OPERATOR say in their list of
- * attributes. */
+/* ddl_aggregate_operator.c: interprets the attribute lists of CREATE AGGREGATE and CREATE OPERATOR.
+ */
 #include <string.h>
 #include <strings.h>
 
@@ -8,7 +8,8 @@
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 
-/* Old texts say sfunc1, stype1 and initcond1. */
+/* Returns the value of the attribute `name`, or NULL. It also accepts the obsolete spellings that
+ * end in 1, such as sfunc1, stype1 and initcond1. */
 static struct ast_node *attribute(const struct ast_create_function_stmt *stmt, const char *name)
 {
     size_t len = strlen(name);
@@ -25,7 +26,8 @@ static int refuse(struct err *err, const char *message)
     return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "%s", message);
 }
 
-/* The grammar reads the name of a function as that of a type. */
+/* Extracts a type or function name from an attribute's value. The grammar parses function names as
+ * type names here. */
 static int name_in(struct ddl *d, struct ast_node *arg, struct ast_type_name **out, struct err *err)
 {
     if (ast_is(type_name, arg)) {
@@ -96,7 +98,8 @@ static int check_state(const struct cat_function *f, uint32_t state, struct err 
     return follows ? 0 : refuse(err, "cannot determine transition data type");
 }
 
-/* types: room for that of the state, then those of the arguments. */
+/* Defines the aggregate `obj` from its attributes. types[0] receives the state type, and the caller
+ * has put the argument types after it. */
 static int define_aggregate(struct ddl *d, const struct ast_create_function_stmt *stmt,
                             uint32_t *types, struct cat_object *obj, struct err *err)
 {

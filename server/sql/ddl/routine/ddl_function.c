@@ -1,4 +1,5 @@
-/* ddl_function.c: CREATE FUNCTION and CREATE PROCEDURE, and how other commands name one. */
+/* ddl_function.c: CREATE FUNCTION and CREATE PROCEDURE, and the lookup of routines for other
+ * commands. */
 #include <string.h>
 
 #include "parser/ast_print.h"
@@ -39,7 +40,8 @@ static int read_column_type(struct ddl *d, const struct ast_list *names, uint32_
     return 0;
 }
 
-/* Lengths and precisions are dropped, as in PostgreSQL. */
+/* Resolves the type of a parameter or result. As in PostgreSQL, a length or precision is discarded.
+ */
 static int read_type(struct ddl *d, const struct ast_type_name *name, uint32_t *type,
                      struct err *err)
 {
@@ -78,7 +80,8 @@ static bool is_range_kind(uint32_t type)
            type == TYPE_ANYCOMPATIBLEMULTIRANGE;
 }
 
-/* A result that is polymorphic follows from an input of its family; a range only from a range. */
+/* Fails if the polymorphic result type `type` cannot be deduced from the inputs. It needs a
+ * polymorphic input of the same family, and a range result needs a range input. */
 static int check_deducible(struct ddl *d, const struct cat_function *f, uint32_t type,
                            struct err *err)
 {
@@ -102,7 +105,8 @@ static int refuse(struct err *err, const char *message)
     return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "%s", message);
 }
 
-/* The last of f's parameters, against those before it. */
+/* Validates the most recently added parameter of `f`, by itself and against the earlier parameters.
+ */
 static int check_param(const struct cat_function *f, bool has_default, struct err *err)
 {
     const struct cat_param *p = &f->params[f->n_params - 1];
@@ -129,7 +133,8 @@ static int check_param(const struct cat_function *f, bool has_default, struct er
     return 0;
 }
 
-/* A constant is kept with its type, as PostgreSQL shows it. */
+/* Binds and stores the default value of parameter `p`. A string or NULL literal is stored with an
+ * explicit cast, which is how PostgreSQL displays it. */
 static int read_default(struct ddl *d, struct cat_object *routine, struct cat_param *p,
                         struct ast_node *value, struct err *err)
 {
@@ -252,7 +257,8 @@ static int read_language(struct ddl *d, const struct ast_create_function_stmt *s
     return 0;
 }
 
-/* In the form that routine_def_sql_body takes back. */
+/* Prints a RETURN or BEGIN ATOMIC body as SQL text, in the format that routine_def_sql_body
+ * converts back. */
 static int print_sql_body(struct ddl *d, const struct ast_node *body, struct buf *out,
                           struct err *err)
 {
@@ -305,7 +311,8 @@ static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
 
 /* ---- OR REPLACE ---- */
 
-/* The next input, or output, from *at on; NULL: there is none. */
+/* Returns the next input parameter, or output parameter if `output` is set, starting at position
+ * *at, and advances *at. Returns NULL if there is none. */
 static const struct cat_param *next_param(const struct cat_function *f, bool output, uint32_t *at)
 {
     for (; *at < f->n_params; ++*at)
@@ -319,7 +326,8 @@ static bool is_same_name(const char *a, const char *b)
     return strcmp(a ? a : "", b ? b : "") == 0;
 }
 
-/* Why calls that are bound would not fit it any more; NULL: they do. */
+/* Returns the error message if replacing `old` by `new` would break existing calls, or NULL if the
+ * two are compatible. */
 static const char *find_change(struct ddl *d, const struct cat_function *old,
                                const struct cat_function *new)
 {
@@ -363,7 +371,8 @@ static int check_replaces(struct ddl *d, const struct cat_object *old, const str
                     routine_identity(d->view, old, d->arena));
 }
 
-/* The one that it takes the place of, locked; *old NULL: it is new. */
+/* Finds and locks the routine that `new` replaces, and checks that the replacement is allowed. Sets
+ * *old to NULL if there is no such routine. */
 static int find_replaced(struct ddl *d, const struct cat_object *new, bool replace,
                          const struct cat_object **old, struct err *err)
 {
@@ -455,7 +464,7 @@ static int create_function(struct ddl *d, const struct ast_create_function_stmt 
     if (session_settings_plain(d->s->settings, "check_function_bodies", checks, sizeof checks) &&
         strcmp(checks, "off") == 0)
         return 0;
-    /* Now that it is there: it may call itself. */
+    /* Check the body only after the routine is stored, because it may call itself. */
     return d->s->above->check_routine(d->task, d->s, catalog_view_object(d->view, oid),
                                       d->text ? d->text : "", err);
 }
@@ -469,7 +478,7 @@ int ddl_routine_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
     return ddl_create_trigger(d, ast_to(create_trigger_stmt, stmt), err);
 }
 
-/* ---- as other commands name it ---- */
+/* ---- lookup for other commands ---- */
 
 static const char *describe(struct ddl *d, const struct cat_object *obj)
 {
@@ -477,7 +486,8 @@ static const char *describe(struct ddl *d, const struct cat_object *obj)
                         routine_identity(d->view, obj, d->arena));
 }
 
-/* Of a procedure all arguments may be listed without their modes, outputs too. */
+/* Finds a procedure by the types of all its parameters, including OUT parameters, which may be
+ * listed without their modes. Returns NULL if there is none. */
 static const struct cat_object *find_by_all(struct ddl *d, uint32_t schema, const char *name,
                                             const uint32_t *types, uint32_t n)
 {
@@ -485,7 +495,8 @@ static const struct cat_object *find_by_all(struct ddl *d, uint32_t schema, cons
     const struct cat_object *obj;
     for (uint32_t i = 0; i < (schema ? 1 : d->view->n_search_path); i++) {
         uint64_t at = 0;
-        if (!schema && path[i] == d->view->temp_oid) /* see routine_find */
+        /* As in routine_find, the temporary schema is searched only if it is named explicitly. */
+        if (!schema && path[i] == d->view->temp_oid)
             continue;
         while ((obj = catalog_view_next_named(d->view, CLASS_PROC, path[i], name, &at))) {
             bool same = obj->function->kind == 'p' && obj->function->n_params == n;
@@ -499,7 +510,8 @@ static const struct cat_object *find_by_all(struct ddl *d, uint32_t schema, cons
 }
 
 struct wanted {
-    const char *kind, *shown; /* "function", "s.f(integer)" */
+    /* Text for error messages, for example "function" and "s.f(integer)". */
+    const char *kind, *shown;
     uint32_t n_found;
 };
 

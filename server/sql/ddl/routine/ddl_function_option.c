@@ -1,4 +1,5 @@
-/* ddl_function_option.c: the options of CREATE and ALTER FUNCTION, and the latter itself. */
+/* ddl_function_option.c: the options of CREATE FUNCTION and ALTER FUNCTION, and the ALTER FUNCTION
+ * command. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -6,7 +7,7 @@
 #include "parser/ast_print.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 
-/* value NULL: it is set no more. */
+/* Sets the routine's SET clause for the setting `name`, or removes it if `value` is NULL. */
 static void put_setting(struct cat_object *routine, const char *name, const char *value)
 {
     struct cat_function *f = routine->function;

@@ -1,5 +1,5 @@
-/* ddl_routine.h: commands about functions and procedures (ddl_function.c, ddl_function_option.c)
- * and about triggers (ddl_trigger.c). */
+/* ddl_routine.h: the commands that create and alter functions, procedures, aggregates and
+ * operators, and the dispatch of CREATE TRIGGER (table/ddl_trigger.c). */
 #ifndef CAIRN_SERVER_SQL_DDL_ROUTINE_DDL_ROUTINE_H
 #define CAIRN_SERVER_SQL_DDL_ROUTINE_DDL_ROUTINE_H
 
@@ -13,24 +13,30 @@ static inline bool ddl_routine_handles(const struct ast_node *stmt)
            ast_is(create_trigger_stmt, stmt);
 }
 
+/* Executes a statement for which ddl_routine_handles returns true. */
 int ddl_routine_run(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
 
 int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt,
                        struct err *err) MUST_CHECK;
-/* What CREATE and ALTER both may say, into the routine that is being built. AS and LANGUAGE are
- * left to the caller. */
+/* Applies the options that CREATE FUNCTION and ALTER FUNCTION share to `routine`, which is being
+ * built. The caller handles AS and LANGUAGE. */
 int ddl_function_options(struct ddl *d, const struct ast_list *options, struct cat_object *routine,
                          struct err *err) MUST_CHECK;
-/* PostgreSQL binds a RETURN or BEGIN ATOMIC body at once, so its author names no search path. Here
- * it is text: one that runs as its owner gets today's path, lest a caller choose what it calls. */
+/* Pins the current search path on a SECURITY DEFINER routine with a RETURN or BEGIN ATOMIC body,
+ * unless it sets its own. PostgreSQL binds such a body at creation, so authors do not specify a
+ * search path. Cairn stores the body as text, and without a fixed path a caller could choose which
+ * functions it calls. */
 void ddl_function_keep_path(struct ddl *d, struct cat_object *routine);
 
-/* Of an aggregate or operator (ddl_aggregate_operator.c): its parameters, and when those are read
- * the rest. */
+/* Sets *out to the parameter list of a CREATE AGGREGATE or CREATE OPERATOR, including argument
+ * types that are given as attributes. */
 int ddl_defined_params(struct ddl *d, const struct ast_create_function_stmt *stmt,
                        struct ast_list **out, struct err *err) MUST_CHECK;
+/* Applies the remaining attributes of a CREATE AGGREGATE or CREATE OPERATOR to `obj`, whose
+ * parameters must already be set. */
 int ddl_defined_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
                      struct cat_object *obj, struct err *err) MUST_CHECK;
+/* Returns the command tag, such as "CREATE FUNCTION". */
 const char *ddl_function_tag(const struct ast_create_function_stmt *stmt);
 
 #endif
