@@ -1,3 +1,4 @@
+/* ddl_alter_pass.c: assigns each ALTER TABLE subcommand to a pass. */
 #include "server/sql/ddl/rows/ddl_alter_pass.h"
 
 #include <string.h>
@@ -42,7 +43,8 @@ static int find_name(struct ast_node *node, void *name)
     return 0;
 }
 
-/* USING reads the old row: a column that it names goes only afterwards. */
+/* A USING clause reads the old row, so a column that it names is dropped only after the type
+ * changes. */
 enum pass ddl_alter_pass(const struct ast_alter_table_stmt *stmt,
                          const struct ast_alter_table_cmd *cmd, struct arena *scratch)
 {

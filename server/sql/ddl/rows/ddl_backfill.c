@@ -1,8 +1,9 @@
-/* ddl_backfill.c: giving new storages the rows that a table has.
+/* ddl_backfill.c: fills new physical tables, such as a new index, from the existing rows of a
+ * table.
  *
- * Rows are read by a plain scan and handed to the executor, which makes their entries as it does
- * for an INSERT. A storage that is this transaction's alone is written in bulk, and no row is
- * locked.
+ * The rows are read by a plain scan and passed to the executor, which builds their index entries as
+ * it does for an INSERT. A physical table that only this transaction can see is written in bulk,
+ * without row locks.
  */
 #include "server/sql/ddl/rows/ddl_backfill.h"
 
@@ -15,20 +16,26 @@
 #include "server/sql/session/run_as_owner.h"
 #include "server/sql/session/session_role.h"
 
-/* Full rows, out of a scan or one batch. */
+/* Supplies full table rows to the backfill plan, either from a scan or from a single batch. */
 struct row_source {
     struct ddl *d;
     struct kv_scan *scan;
     const struct batch *rows;
     uint32_t n_columns;
-    int32_t *places;              /* of each column in what the scan gives; -1: nobody needs it */
-    const struct intmap *numbers; /* of a copy under other OIDs, with its columns' types: */
-    uint32_t *types;              /* 0: the values stay as they are */
-    const struct err *refusal;    /* the owner may not call what the index computes */
+    /* The position of each column in the scan's output, or -1 if the column is not needed. */
+    int32_t *places;
+    /* The map from old to new OIDs if the rows are copied to a renumbered table, otherwise NULL. */
+    const struct intmap *numbers;
+    /* The type of each column whose values contain OIDs to translate, or 0 for other columns. */
+    uint32_t *types;
+    /* The pending permission error if the owner may not execute a function that the index uses,
+     * otherwise NULL. */
+    const struct err *refusal;
 };
 
-/* As in PostgreSQL, an index of no rows needs no EXECUTE. */
-static int admit_rows(struct row_source *source, struct err *err)
+/* Raises the pending permission error, if any, when the first rows arrive. As in PostgreSQL,
+ * building an index on an empty table does not require EXECUTE. */
+static int raise_pending_denial(struct row_source *source, struct err *err)
 {
     if (!source->refusal)
         return 0;
@@ -76,7 +83,7 @@ static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     }
     b->cols = columns;
     b->n_cols = source->n_columns;
-    return admit_rows(source, err);
+    return raise_pending_denial(source, err);
 }
 
 static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
@@ -85,7 +92,7 @@ static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     struct row_source *source = ctx;
     *out = source->rows ? batch_compact(source->rows, &source->d->s->account) : NULL;
     source->rows = NULL;
-    return *out ? admit_rows(source, err) : 0;
+    return *out ? raise_pending_denial(source, err) : 0;
 }
 
 static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv_read *read,
@@ -165,7 +172,8 @@ int ddl_look_from(struct ddl *d, uint32_t db_oid, struct err *err)
     if (d->s->db_oid == db_oid)
         return 0;
     d->s->db_oid = db_oid;
-    d->s->view_number = UINT64_MAX; /* of no catalog: the view is made anew */
+    /* No catalog has this number, which forces the view to be rebuilt. */
+    d->s->view_number = UINT64_MAX;
     return session_view_refresh(d->task, d->s, err);
 }
 
@@ -181,7 +189,8 @@ int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct c
     const struct cat_object *committed = catalog_find(d->view->catalog, table->oid);
     if (index->form == INDEX_EMPTY)
         return 0;
-    /* It gets the latest rows: it is younger than its maker's snapshot too (S18). */
+    /* The index is built from the latest rows, so it is newer than this transaction's own snapshot.
+     * The transaction must stop reading through secondary indexes (transactions.md, S18). */
     if (d->s->txn.isolation != KV_READ_COMMITTED && committed &&
         committed->relation->storage == table->relation->storage)
         d->s->txn.tables_only = true;

@@ -1,10 +1,13 @@
-/* ddl_reshard.c: a table gets other tablets while it is read and written (resharding.md).
+/* ddl_reshard.c: online resharding, which moves a table to new tablets while it is being read and
+ * written (see resharding.md).
  *
- *     SHARE UPDATE EXCLUSIVE   new storages; all rows; then what was committed meanwhile, in rounds
- *     ACCESS EXCLUSIVE         asked for with little patience, so that few queue up behind it
- *                              the last round; the old storages go with the commit
+ * 1. Under SHARE UPDATE EXCLUSIVE, it creates new physical tables and copies all rows. It then
+ *    copies the changes committed meanwhile, in rounds.
+ * 2. It requests ACCESS EXCLUSIVE with a short timeout, so that few statements queue behind the
+ *    request.
+ * 3. With that lock, it copies the last round. The old physical tables are dropped at commit.
  *
- * Indexes are copied entry by entry like the table, whatever their kind.
+ * Indexes of every kind are copied entry by entry, like the table.
  */
 #include "server/sql/ddl/rows/ddl_reshard.h"
 
@@ -22,19 +25,25 @@
 #include "storage/tablet/store.h"
 
 enum {
-    GROWTH = 4,             /* a table is copied once for each such factor of its size */
-    WORTH_MOVING = 8,       /* from this part of a tablet's limit on it follows new groups */
-    SHORT_ROUND_MS = 100,   /* the next would be as short: time to ask for the table */
-    ROUNDS_MAX = 8,         /* or writers are as fast as the copy, and have to wait for it */
-    PATIENCE_MS = 100,      /* for the table's users, at the first try */
-    PATIENCE_OWN_MS = 400,  /* at most, where no client has asked for it */
-    PAUSE_PER_PATIENCE = 4, /* between tries */
-    TRIES_OWN = 20,
-    REST_MS_MAX = 500, /* after a page: who waits for the table waits so much longer */
+    /* A growing table is resharded about once each time its size grows by this factor. */
+    GROWTH = 4,
+    /* A table larger than tablet_size_max / WORTH_MOVING is redistributed onto new Raft groups. */
+    WORTH_MOVING = 8,
+    /* After a round this short, the next one will be short too, so it is time to lock the table. */
+    SHORT_ROUND_MS = 100,
+    /* After this many rounds, the writers are evidently as fast as the copy and must be blocked. */
+    ROUNDS_MAX = 8,
+    LOCK_TIMEOUT_MS = 100, /* The lock timeout of the first attempt. It doubles with each retry. */
+    BACKGROUND_LOCK_TIMEOUT_MS = 400, /* The largest lock timeout for background resharding. */
+    PAUSE_FACTOR = 4, /* The pause between attempts, as a multiple of the lock timeout. */
+    BACKGROUND_TRIES = 20,
+    /* The longest pause after copying a page. It adds to the wait of a session that needs the
+     * table. */
+    REST_MS_MAX = 500,
 };
 #define MS UINT64_C(1000000)
 
-/* ---- how many, and where ---- */
+/* ---- number and placement of tablets ---- */
 
 static uint64_t size_limit(const struct sql_node *node)
 {
@@ -61,7 +70,8 @@ uint16_t ddl_tablets_ordered(const struct cat_relation *r)
     return 0;
 }
 
-/* Tablets go round the groups: do they come back to the first before they have been to all? */
+/* Returns whether the table has tablets in fewer than `n_groups` Raft groups. Tablets are assigned
+ * round robin, so it is enough to see whether the first group repeats too early. */
 static bool leaves_groups_out(const struct kv_schema *schema, uint32_t n_groups)
 {
     for (uint32_t shard = 1; shard < schema->n_shards && shard < n_groups; shard++)
@@ -70,7 +80,8 @@ static bool leaves_groups_out(const struct kv_schema *schema, uint32_t n_groups)
     return schema->n_shards < n_groups;
 }
 
-/* A multiple of the groups, with room to grow in each tablet. */
+/* Returns the number of tablets for a table of `bytes` bytes. It is a multiple of the number of
+ * groups and leaves each tablet room to grow. */
 static uint16_t count_for(uint64_t bytes, uint64_t limit, uint32_t n_groups)
 {
     uint64_t wanted = bytes * GROWTH / limit / n_groups * n_groups + n_groups;
@@ -90,7 +101,8 @@ uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, en
         return 0;
     kv_size_est(node->kv, r->schema, &rows, &bytes);
     uint16_t wanted = count_for(bytes, limit, n_groups);
-    /* Beyond three nodes one tablet leaves some of them without any of its bytes. */
+    /* With more than three nodes, a single tablet leaves some nodes without any of the table's
+     * data. */
     bool is_narrow =
         ddl_is_worth_moving(node, bytes) &&
         (now == 1 ? n_groups > PLACE_REPLICAS : leaves_groups_out(r->schema, n_groups));
@@ -100,14 +112,16 @@ uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, en
         return wanted > now ? wanted : 0;
     if (heat != HEAT_COLD)
         return 0;
-    /* Only far below the sizes at which it would get more, so that none goes to and fro. */
+    /* Merge tablets only far below the size at which the table would be split again, to avoid
+     * oscillation. */
     if (!ddl_is_worth_moving(node, 2 * bytes))
         return now > 1 ? 1 : 0;
     return wanted * GROWTH <= now ? wanted : 0;
 }
 
-/* Beside the other tables of its database, so that a transaction over small ones is one entry;
- * a database's first table where the fewest tables begin. */
+/* Returns the Raft group for the first tablet of a new table. It is the group of the other tables
+ * in the same database, so that a transaction on small tables commits with one Raft entry. A
+ * database's first table goes to the group in which the fewest tables start. */
 static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
 {
     uint32_t n = kv_spread_groups(d->s->node->kv), best = 0;
@@ -129,7 +143,8 @@ static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
 void ddl_lay_out(struct ddl *d, const struct cat_object *table, struct kv_schema *schema)
 {
     struct sql_node *node = d->s->node;
-    if (schema->home != schema->id) { /* the table's gates stand for its indexes */
+    /* An index uses the groups of its table, so that the table's replicated locks also cover it. */
+    if (schema->home != schema->id) {
         schema->groups = arena_memdup(table->arena, table->relation->schema->groups,
                                       schema->n_shards * sizeof *schema->groups);
         return;
@@ -139,9 +154,9 @@ void ddl_lay_out(struct ddl *d, const struct cat_object *table, struct kv_schema
                       table->arena);
 }
 
-/* ---- may the rows be taken as they are stored? ---- */
+/* ---- whether the stored rows can be copied unchanged ---- */
 
-static bool is_same_form(const struct kv_schema *a, const struct kv_schema *b)
+static bool is_same_layout(const struct kv_schema *a, const struct kv_schema *b)
 {
     bool same = a->n_columns == b->n_columns && a->n_key == b->n_key;
     for (uint32_t c = 0; same && c < a->n_columns; c++)
@@ -153,7 +168,8 @@ static bool is_same_form(const struct kv_schema *a, const struct kv_schema *b)
     return same;
 }
 
-/* A copy sees what is committed: this transaction must not have changed or written the table. */
+/* Returns whether the table can be copied online in its stored format. The copy sees only committed
+ * data, so this transaction must not have altered or written the table. */
 static bool may_copy(struct ddl *d, const struct cat_object *table)
 {
     const uint32_t harmless =
@@ -162,32 +178,35 @@ static bool may_copy(struct ddl *d, const struct cat_object *table)
     bool may = catalog_find(d->view->catalog, table->oid) == table &&
                !(object_modes_held(d->s->txn.locks, table->oid) & ~harmless) &&
                kv_copy_is_possible(d->txn, r->schema) &&
-               is_same_form(r->schema, phys_schema(r, phys_primary(r), 0, 0, 1, 1, d->arena));
+               is_same_layout(r->schema, phys_schema(r, phys_primary(r), 0, 0, 1, 1, d->arena));
     for (uint32_t i = 0; may && i < r->n_indexes; i++)
         may = r->indexes[i].schema &&
-              is_same_form(r->indexes[i].schema,
-                           phys_schema(r, &r->indexes[i], 0, 0, 1, 1, d->arena));
+              is_same_layout(r->indexes[i].schema,
+                             phys_schema(r, &r->indexes[i], 0, 0, 1, 1, d->arena));
     return may;
 }
 
 /* ---- copying ---- */
 
-struct spreading {
+struct resharding {
     struct ddl *d;
     const struct cat_object *table;
-    struct kv_copy *copies; /* the table's, then its indexes' */
+    struct kv_copy *copies; /* The copy of the table, followed by those of its secondary indexes. */
     uint32_t n_copies;
     bool is_locked;
-    mono_ns rested_at; /* in the first round of work that nobody has ordered; else 0 */
+    /* The end of the last pause, used to throttle the first round of background resharding. It is 0
+     * in later rounds. */
+    mono_ns rested_at;
 };
 
-static int give_way(const struct spreading *p, struct err *err)
+static int fail_table_needed(const struct resharding *p, struct err *err)
 {
     return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is needed by others", p->table->name);
 }
 
-/* The lead of its groups would not move before this transaction has ended. */
-static int mind_leaders(const struct store *store, struct err *err)
+/* Fails if a live node is being drained. That node could not transfer the leadership of the table's
+ * groups until this transaction ends. */
+static int check_no_draining_node(const struct store *store, struct err *err)
 {
     for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
         if (store_node_drains(store, node) && store_node_alive(store, node))
@@ -196,11 +215,12 @@ static int mind_leaders(const struct store *store, struct err *err)
     return 0;
 }
 
-/* Whoever waits for a strong lock has all statements on the table queue up behind him: work that
- * nobody has ordered ends then. And it leaves half of the time to others. */
-static int pace_own_work(struct task *task, void *arg, struct err *err)
+/* Throttles background resharding to half of the elapsed time in its first round. It also aborts
+ * the resharding if another transaction waits for a conflicting table lock, because all statements
+ * on the table would queue behind that waiter. */
+static int pace_background_work(struct task *task, void *arg, struct err *err)
 {
-    struct spreading *p = arg;
+    struct resharding *p = arg;
     struct object_marks *marks = &p->d->s->node->locks->marks;
     struct kv_txn_id self = kv_txn_id_of(p->d->txn);
     struct object_mark met;
@@ -208,8 +228,8 @@ static int pace_own_work(struct task *task, void *arg, struct err *err)
     if (p->is_locked)
         return 0;
     if (object_marks_meet(marks, &self, p->table->oid, KV_SHARE_UPDATE_EXCLUSIVE, 0, now, &met))
-        return give_way(p, err);
-    if (mind_leaders(p->d->s->node->store, err))
+        return fail_table_needed(p, err);
+    if (check_no_draining_node(p->d->s->node->store, err))
         return err->code;
     if (!p->rested_at)
         return 0;
@@ -219,7 +239,7 @@ static int pace_own_work(struct task *task, void *arg, struct err *err)
     return rc;
 }
 
-static int copy_round(struct spreading *p, struct err *err)
+static int copy_round(struct resharding *p, struct err *err)
 {
     struct ddl *d = p->d;
     struct kv_read read;
@@ -230,7 +250,7 @@ static int copy_round(struct spreading *p, struct err *err)
     return rc;
 }
 
-static int catch_up(struct spreading *p, struct err *err)
+static int catch_up(struct resharding *p, struct err *err)
 {
     struct env *env = p->d->task->env;
     for (uint32_t round = 0; round < ROUNDS_MAX; round++) {
@@ -242,8 +262,10 @@ static int catch_up(struct spreading *p, struct err *err)
     return 0;
 }
 
-/* A client's own lock_timeout counts instead of the patience, and ends the statement. */
-static int try_lock(struct spreading *p, uint64_t patience_ms, struct err *err)
+/* Tries once to get ACCESS EXCLUSIVE within `patience_ms`. On a timeout, it releases the partial
+ * locks, pauses, and returns 0 with p->is_locked false. If the session has set lock_timeout, that
+ * applies instead, and a timeout fails the statement. */
+static int try_lock(struct resharding *p, uint64_t patience_ms, struct err *err)
 {
     struct ddl *d = p->d;
     struct object_locks *locks = object_locks_need(d->s);
@@ -260,38 +282,41 @@ static int try_lock(struct spreading *p, uint64_t patience_ms, struct err *err)
         return err->code;
     kv_unlock_since(d->task, d->txn, seq);
     object_unlock_to(d->task, d->s, n_locks);
-    return task_sleep(d->task, PAUSE_PER_PATIENCE * patience_ms * MS, err);
+    return task_sleep(d->task, PAUSE_FACTOR * patience_ms * MS, err);
 }
 
-static int copy_all(struct spreading *p, struct err *err)
+static int copy_all(struct resharding *p, struct err *err)
 {
     bool is_own = p->d->s->is_background;
-    uint64_t patience_ms = PATIENCE_MS;
+    uint64_t patience_ms = LOCK_TIMEOUT_MS;
     int rc = 0;
     for (uint32_t tries = 0; !rc && !p->is_locked; tries++) {
-        rc = is_own && tries == TRIES_OWN ? give_way(p, err) : catch_up(p, err);
+        rc = is_own && tries == BACKGROUND_TRIES ? fail_table_needed(p, err) : catch_up(p, err);
         if (!rc)
             rc = try_lock(p, patience_ms, err);
-        if (!is_own || patience_ms < PATIENCE_OWN_MS)
+        if (!is_own || patience_ms < BACKGROUND_LOCK_TIMEOUT_MS)
             patience_ms *= 2;
     }
     return rc ? rc : copy_round(p, err);
 }
 
-static void add_copy(struct spreading *p, const struct kv_schema *from, const struct kv_schema *to)
+static void add_copy(struct resharding *p, const struct kv_schema *from, const struct kv_schema *to)
 {
-    p->copies[p->n_copies++] = (struct kv_copy){
-        .from = from, .to = to, .pace = p->d->s->is_background ? pace_own_work : NULL, .arg = p};
+    p->copies[p->n_copies++] =
+        (struct kv_copy){.from = from,
+                         .to = to,
+                         .pace = p->d->s->is_background ? pace_background_work : NULL,
+                         .arg = p};
 }
 
 static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                      struct err *err)
 {
     const struct cat_relation *from = old->relation, *to = new->relation;
-    struct spreading p = {.d = d,
-                          .table = old,
-                          .copies = arena_array(d->arena, struct kv_copy, from->n_indexes + 1),
-                          .rested_at = env_mono_ns(d->task->env)};
+    struct resharding p = {.d = d,
+                           .table = old,
+                           .copies = arena_array(d->arena, struct kv_copy, from->n_indexes + 1),
+                           .rested_at = env_mono_ns(d->task->env)};
     if (ddl_create_storages(d, new, true, err))
         return err->code;
     ddl_keep_stamps(from, new->relation);
@@ -314,7 +339,8 @@ static bool names_tablets(const struct ast_list *options)
 int ddl_spread(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                const struct ast_list *options, struct err *err)
 {
-    if (!names_tablets(options) || kv_is_temp(old->relation->storage)) /* which has one, here */
+    /* A temporary table always has one tablet, on this node. */
+    if (!names_tablets(options) || kv_is_temp(old->relation->storage))
         return 0;
     struct cat_relation *r = new->relation;
     enum heat heat = d->s->is_background
@@ -330,7 +356,8 @@ int ddl_spread(struct ddl *d, const struct cat_object *old, struct cat_object *n
         return 0;
     if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_SPREAD, "change a table's tablets", err))
         return err->code;
-    r->schema->n_shards = n; /* all that ddl_create_storages takes from it */
+    /* The shard count is all that ddl_create_storages reads from this schema. */
+    r->schema->n_shards = n;
     if (is_copied)
         return move_rows(d, old, new, err);
     int rc = ddl_lock_object(d, old->oid, KV_ACCESS_EXCLUSIVE, err);

@@ -1,4 +1,5 @@
-/* ddl_reshard.h: how many tablets a table has and where they lie (resharding.md). */
+/* ddl_reshard.h: decides how many tablets a table has and in which Raft groups they are placed, and
+ * reshards tables (see resharding.md). */
 #ifndef CAIRN_SERVER_SQL_DDL_ROWS_DDL_RESHARD_H
 #define CAIRN_SERVER_SQL_DDL_ROWS_DDL_RESHARD_H
 
@@ -11,21 +12,24 @@ struct sql_node;
 
 enum { DDL_TABLETS_MAX = 1024 };
 
-/* Has it rows of its own, which ALTER TABLE may move? */
+/* Returns whether `obj` is an ordinary table with its own rows, which ALTER TABLE can reshard. */
 bool ddl_may_spread(const struct cat_object *obj);
-/* Is a table of that size moved without an order? */
+/* Returns whether a table of `bytes` bytes is large enough to be redistributed over the Raft groups
+ * automatically. */
 bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes);
-/* The number in the table's option `tablets`; 0: it has none, the cluster chooses. */
+/* Returns the value of the table's `tablets` option, or 0 if it is not set and the cluster chooses
+ * the number. */
 uint16_t ddl_tablets_ordered(const struct cat_relation *r);
-/* How many tablets the table should be given now, by that option, or by its size and load. 0: it
- * stays as it is. */
+/* Returns the number of tablets that the table should be resharded to now, based on its `tablets`
+ * option or else on its size and load. Returns 0 if it should stay as it is. */
 uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, enum heat heat);
-/* After ALTER TABLE ... SET or RESET: `new` is `old` with those options, and gets the tablets that
- * are due if they name `tablets`. Under SHARE UPDATE EXCLUSIVE; it ends with ACCESS EXCLUSIVE if
- * rows move. */
+/* Reshards a table after ALTER TABLE ... SET or RESET, if `options` includes `tablets`. `new` is
+ * `old` with those options applied. The caller holds SHARE UPDATE EXCLUSIVE, and the lock is
+ * upgraded to ACCESS EXCLUSIVE if rows are moved. */
 int ddl_spread(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                const struct ast_list *options, struct err *err) MUST_CHECK;
-/* Fills the groups of a storage that is about to be created for the table or one of its indexes. */
+/* Assigns a Raft group to each shard of `schema`, a physical table that is about to be created for
+ * `table` or for one of its indexes. */
 void ddl_lay_out(struct ddl *d, const struct cat_object *table, struct kv_schema *schema);
 
 #endif

@@ -1,3 +1,4 @@
+/* ddl_verify.c: runs the verification of a table's indexes. */
 #include "server/sql/ddl/rows/ddl_verify.h"
 
 #include "base/config/optimization.h"
@@ -65,8 +66,9 @@ static int run_once(struct ddl *d, const struct cat_object *table, const struct 
     return rc;
 }
 
-/* A concurrent commit can make a snapshot unusable. The caller may have sent notices, so that its
- * statement cannot be retried as a whole. */
+/* Runs the verification, and retries it if a concurrent commit makes the snapshot unusable. The
+ * retry happens here because the caller may have sent notices, so its statement cannot be retried
+ * as a whole. */
 static int run_retrying(struct ddl *d, const struct cat_object *table, const struct plan *plan,
                         struct table_verification *result, struct err *err)
 {
@@ -90,7 +92,7 @@ int ddl_verify_indexes(struct ddl *d, const struct cat_object *table, const bool
     struct plan plan;
     if (plan_fill(&wish, &d->po, d->arena, &plan, err))
         return err->code;
-    if (plan.refusal) { /* the owner may no longer call a function that an index uses */
+    if (plan.refusal) { /* The owner may no longer execute a function that an index uses. */
         *err = *plan.refusal;
         if (session_refuse(d->s, err))
             return err->code;

@@ -5,13 +5,15 @@
 #include "executor/write/verify.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
-/* Verifies the table's own key and the secondary indexes for which wanted[i] is true, against the
- * latest committed rows and the transaction's own. These indexes must be valid, and this node must
- * accept their collation stamps and those of the primary key. Expressions run as the table's owner.
+/* Verifies the table's own key, and the secondary indexes for which wanted[i] is true, against the
+ * latest committed rows and the transaction's own writes. These indexes must be valid, and this
+ * node must accept their collation stamps and those of the primary key. Index expressions run as
+ * the table's owner.
  *
- * The caller has locked the table, and has set the progress callback of `result`, if any. The
- * arrays of `result` are allocated in the statement's arena. Unlike in executor/write/verify.h,
- * result->indexes[i] stands for indexes[i] of the relation. */
+ * The caller must have locked the table and set the progress callback of `result`, if it wants one.
+ * The arrays of `result` are allocated in the statement's arena. Unlike in executor/write/verify.h,
+ * result->indexes[i] corresponds to indexes[i] of the relation.
+ */
 int ddl_verify_indexes(struct ddl *d, const struct cat_object *table, const bool *wanted,
                        struct table_verification *result, struct err *err) MUST_CHECK;
 

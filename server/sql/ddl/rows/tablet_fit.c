@@ -1,3 +1,4 @@
+/* tablet_fit.c: compares local tablets with the catalog. */
 #include "server/sql/ddl/rows/tablet_fit.h"
 
 #include "planner/catalog/physical.h"
@@ -13,7 +14,7 @@ int tablet_list_read(struct task *task, struct sql_node *node, struct arena *are
 static const struct store_tablet_status *find_tablet(const struct store_group_status *g,
                                                      uint64_t storage, uint32_t shard)
 {
-    uint32_t lo = 0, hi = g->n_tablets; /* in order of storage and shard */
+    uint32_t lo = 0, hi = g->n_tablets; /* The tablets are sorted by physical table ID and shard. */
     while (lo < hi) {
         uint32_t mid = (lo + hi) / 2;
         const struct store_tablet_status *t = &g->tablets[mid];
