@@ -1,3 +1,4 @@
+/* ddl_column_group.c: creates, finds and drops extended statistics objects. */
 #include "server/sql/ddl/table/ddl_column_group.h"
 
 #include <string.h>

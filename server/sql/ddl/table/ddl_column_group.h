@@ -1,4 +1,5 @@
-/* ddl_column_group.h: CREATE STATISTICS (planner/catalog/deparse/extended_statistics.h). */
+/* ddl_column_group.h: CREATE STATISTICS. An extended statistics object is called a column group in
+ * the code (planner/catalog/deparse/extended_statistics.h). */
 #ifndef CAIRN_SERVER_SQL_DDL_TABLE_DDL_COLUMN_GROUP_H
 #define CAIRN_SERVER_SQL_DDL_TABLE_DDL_COLUMN_GROUP_H
 
@@ -6,7 +7,8 @@
 
 int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *stmt,
                             struct err *err) MUST_CHECK;
-/* Those that name a column go with it. */
+/* Drops the statistics objects that include column `attnum` of the table. Call it when that column
+ * is dropped. */
 int ddl_drop_groups_of_column(struct ddl *d, uint32_t table_oid, int32_t attnum,
                               struct err *err) MUST_CHECK;
 

@@ -1,3 +1,4 @@
+/* ddl_matview.c: creates materialized views and computes their rows. */
 #include "server/sql/ddl/table/ddl_matview.h"
 
 #include <string.h>
@@ -6,7 +7,8 @@
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/session/run_as_owner.h"
 
-/* It is empty. */
+/* Inserts the result of the view's query into the materialized view `oid`, which must be empty.
+ * Sets *n_rows to the number of rows. */
 static int fill(struct ddl *d, uint32_t oid, uint64_t *n_rows, struct err *err)
 {
     const struct cat_object *obj = catalog_view_object(d->view, oid);
@@ -74,7 +76,8 @@ int ddl_create_matview(struct ddl *d, const struct ast_create_table_as *stmt, st
         catalog_view_named(d->view, CLASS_RELATION, namespace_oid, empty.relation->name);
     if (bug_if(!table, err))
         return err->code;
-    if (table->relation->view_query) /* another session's, made meanwhile */
+    /* IF NOT EXISTS skipped the creation, because another session has just created this view. */
+    if (table->relation->view_query)
         return 0;
     struct cat_object *obj = cat_object_copy(table);
     uint64_t n_rows;
@@ -121,9 +124,10 @@ static int check_concurrent(struct ddl *d, const struct cat_object *obj, bool no
                          "materialized view.");
 }
 
-/* A row stays if its binary form is once among the old rows and once among the new: that tells 1.0
- * from 1.00, and needs no equality of the columns' types. Inserting waits for the deletions, whose
- * keys it may want. */
+/* Refreshes the materialized view `obj` in place. A row is kept if its binary representation occurs
+ * exactly once among the old rows and once among the new ones. This distinguishes 1.0 from 1.00 and
+ * needs no equality operator for the column types. The inserts run after the deletes, because they
+ * may reuse the same unique keys. */
 static int change_rows(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     struct buf columns = {0}, sql = {0};

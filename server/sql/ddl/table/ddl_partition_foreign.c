@@ -1,11 +1,13 @@
-/* ddl_partition_foreign.c: foreign keys that point at a partitioned table. Only that table lists
- * them; who writes a partition looks above it. */
+/* ddl_partition_foreign.c: foreign keys that reference a partitioned table. Only the partitioned
+ * table lists them, so a statement that writes a partition looks them up in the partition's
+ * ancestors. */
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
-/* By this transaction, so that those who do not know it are kept out already. */
-static bool has_new_form(const struct ddl *d, const struct cat_object *table)
+/* Returns whether this transaction has created `table` or raised its schema version. In that case,
+ * writers that use the old definition are already blocked. */
+static bool has_new_schema_version(const struct ddl *d, const struct cat_object *table)
 {
     const struct cat_object *committed = catalog_find(d->view->catalog, table->oid);
     return !committed || committed->relation->schema->version != table->relation->schema->version;
@@ -22,7 +24,7 @@ int ddl_partition_referenced(struct ddl *d, uint32_t oid, struct err *err)
         if (!below)
             continue;
         struct cat_object *copy = cat_object_copy(below);
-        if (!has_new_form(d, below) && ddl_oblige_writers(d, below, copy, err)) {
+        if (!has_new_schema_version(d, below) && ddl_oblige_writers(d, below, copy, err)) {
             cat_object_unref(copy);
             return err->code;
         }

@@ -1,4 +1,4 @@
-/* ddl_policy.h: CREATE and ALTER POLICY, and a table's switches for row security. */
+/* ddl_policy.h: CREATE POLICY and ALTER POLICY, and the row-level security flags of a table. */
 #ifndef CAIRN_SERVER_SQL_DDL_TABLE_DDL_POLICY_H
 #define CAIRN_SERVER_SQL_DDL_TABLE_DDL_POLICY_H
 
@@ -6,11 +6,11 @@
 
 int ddl_define_policy(struct ddl *d, const struct ast_policy_stmt *stmt,
                       struct err *err) MUST_CHECK;
-/* ENABLE, DISABLE, FORCE and NO FORCE ROW LEVEL SECURITY. */
+/* Executes ALTER TABLE ... ENABLE, DISABLE, FORCE or NO FORCE ROW LEVEL SECURITY. */
 int ddl_switch_row_security(struct ddl *d, const struct cat_object *table,
                             const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;
-/* Before a column is dropped or gets another type: the table's policies that read it go, or are in
- * the way. */
+/* Handles the policies that read `column` before it is dropped (`drops`) or changes its type. A
+ * drop with `cascade` removes these policies. In any other case, such a policy causes an error. */
 int ddl_free_column_of_policies(struct ddl *d, const struct cat_object *table,
                                 const struct cat_column *column, bool drops, bool cascade,
                                 struct err *err) MUST_CHECK;

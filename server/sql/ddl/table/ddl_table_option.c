@@ -1,3 +1,5 @@
+/* ddl_table_option.c: validates table storage parameters, and records the clustered index and the
+ * replica identity. */
 #include "server/sql/ddl/table/ddl_table_option.h"
 
 #include <stdlib.h>
@@ -12,8 +14,10 @@
 
 struct option {
     const char *name;
-    double min, max;   /* of a number */
-    const char *words; /* or these, each between blanks */
+    double min, max; /* The allowed range of a numeric option. */
+    /* The allowed values of a non-numeric option, each surrounded by spaces. NULL for a numeric
+     * option. */
+    const char *words;
 };
 
 #define TRUTHS " on off true false t f yes no y n 1 0 "
@@ -96,9 +100,10 @@ int ddl_table_option_check(struct ddl *d, const struct ast_list *options, bool r
     return 0;
 }
 
-/* ---- marks on indexes ---- */
+/* ---- CLUSTER and REPLICA IDENTITY ---- */
 
-/* Older programs take these commands and keep nothing of them. */
+/* Returns whether the cluster version can store the clustered index and the replica identity. Older
+ * versions accept these commands but store nothing. */
 static bool can_keep(const struct ddl *d)
 {
     const struct store *store = d->s->node->store;
@@ -217,7 +222,8 @@ int ddl_table_replica_identity(struct ddl *d, const struct cat_object *table,
     if (!can_keep(d))
         return 0;
     struct cat_object *copy = cat_object_copy(table);
-    copy->relation->replica_identity = x ? 'i' : cmd->name[0]; /* default, full, nothing */
+    /* Without an index, the code is the first letter of "default", "full" or "nothing". */
+    copy->relation->replica_identity = x ? 'i' : cmd->name[0];
     for (uint32_t i = 0; i < copy->relation->n_indexes; i++)
         copy->relation->indexes[i].identifies = x == &table->relation->indexes[i];
     return ddl_put(d, table, copy, err);

@@ -1,19 +1,22 @@
-/* ddl_table_option.h: what a table says about PostgreSQL's way of storing it: storage parameters,
- * CLUSTER ON, REPLICA IDENTITY. But for `tablets` they change nothing here; they are checked and
- * kept, so that a dump has them again. */
+/* ddl_table_option.h: table storage parameters, CLUSTER and REPLICA IDENTITY.
+ *
+ * Except for the parameter `tablets`, these settings describe PostgreSQL's storage and have no
+ * effect in Cairn. They are validated and stored so that a dump reproduces them.
+ */
 #ifndef CAIRN_SERVER_SQL_DDL_TABLE_DDL_TABLE_OPTION_H
 #define CAIRN_SERVER_SQL_DDL_TABLE_DDL_TABLE_OPTION_H
 
 #include "server/sql/ddl/common/ddl_int.h"
 
-/* Of a list as it is written, but `tablets` and `oids`. */
+/* Validates the storage parameters of a WITH, SET or RESET clause. The values of `tablets` and
+ * `oids` are left to the caller. */
 int ddl_table_option_check(struct ddl *d, const struct ast_list *options, bool reset,
                            struct err *err) MUST_CHECK;
-/* CLUSTER ON and SET WITHOUT CLUSTER. */
+/* Executes ALTER TABLE ... CLUSTER ON `index`, or SET WITHOUT CLUSTER if `index` is NULL. */
 int ddl_table_cluster_on(struct ddl *d, const struct cat_object *table, const char *index,
                          struct err *err) MUST_CHECK;
-/* Rows always lie in the order of the primary key: by that index there is nothing to do, and no
- * other is possible. */
+/* Executes CLUSTER. Rows are always stored in primary key order, so clustering on the primary key
+ * moves no rows. Any other index fails with feature_not_supported (0A000). */
 int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt,
                       struct err *err) MUST_CHECK;
 int ddl_table_replica_identity(struct ddl *d, const struct cat_object *table,

@@ -1,3 +1,4 @@
+/* ddl_view_option.c: validates and stores view options. */
 #include "server/sql/ddl/table/ddl_view_option.h"
 
 #include <string.h>
@@ -13,7 +14,7 @@ static bool is_called(const char *option, const char *name)
     return strncmp(option, name, len) == 0 && option[len] == '=';
 }
 
-/* value NULL: it goes. */
+/* Sets the option `name` of `view`, or removes it if `value` is NULL. */
 static void set_option(struct cat_object *view, const char *name, const char *value)
 {
     struct cat_relation *r = view->relation;
@@ -28,7 +29,8 @@ static void set_option(struct cat_object *view, const char *name, const char *va
     r->n_options = n;
 }
 
-/* The word of the list that `text` is; NULL: none. */
+/* Returns the entry of the NULL-terminated list `words` that equals `text`, ignoring case, or NULL
+ * if there is none. */
 static const char *find_word(const char *const *words, const char *text)
 {
     while (*words && strcasecmp(*words, text) != 0)
@@ -78,7 +80,8 @@ static int set_options(struct ddl *d, struct cat_object *view, const struct ast_
     return 0;
 }
 
-/* The view is examined where the catalog has it. */
+/* Stores the view, and then fails if it has a check option but is not automatically updatable. The
+ * view is stored first because that test looks it up in the catalog. */
 static int put_checked(struct ddl *d, const struct cat_object *old, struct cat_object *take_view,
                        struct err *err)
 {

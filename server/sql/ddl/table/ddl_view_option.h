@@ -1,14 +1,15 @@
-/* ddl_view_option.h: WITH (...) and WITH CHECK OPTION of a view, kept in its options as
- * pg_class.reloptions shows them. */
+/* ddl_view_option.h: the WITH (...) options and WITH CHECK OPTION of a view. They are stored in the
+ * format that pg_class.reloptions shows. */
 #ifndef CAIRN_SERVER_SQL_DDL_TABLE_DDL_VIEW_OPTION_H
 #define CAIRN_SERVER_SQL_DDL_TABLE_DDL_VIEW_OPTION_H
 
 #include "server/sql/ddl/common/ddl_int.h"
 
-/* CREATE VIEW: stores it with the options of the statement and no others. */
+/* Stores `take_view` for CREATE [OR REPLACE] VIEW, with exactly the options given in `stmt`. It
+ * takes ownership of `take_view`. */
 int ddl_view_put(struct ddl *d, const struct cat_object *old, struct cat_object *take_view,
                  const struct ast_view_stmt *stmt, struct err *err) MUST_CHECK;
-/* ALTER VIEW ... SET and RESET. */
+/* Executes ALTER VIEW ... SET (...), or RESET (...) if `reset` is set. */
 int ddl_view_set_options(struct ddl *d, const struct cat_object *old,
                          const struct ast_list *options, bool reset, struct err *err) MUST_CHECK;
 
