@@ -1,4 +1,4 @@
-/* ddl_cast.c: CREATE CAST, and casts as a class of objects. */
+/* ddl_cast.c: CREATE CAST, and the lookup of casts for generic commands such as DROP. */
 #include <string.h>
 
 #include "planner/bind/variable.h"
@@ -110,7 +110,8 @@ static int check_types(struct ddl *d, const struct cast_info *c, struct err *err
                        "source data type and target data type are the same");
     if (cast_find(c->from, c->to) || catalog_cast(d->view, c->from, c->to))
         return err_set(err, ERR_DUPLICATE_OBJECT, "%s already exists", describe_pair(d, c));
-    /* The bytes of one type are not to be trusted as those of another. */
+    /* Binary-coercible casts are not supported, because the bytes of one type may not be a valid
+     * value of another. */
     return c->method == 'b' ? session_unsupported(err, "CREATE CAST ... WITHOUT FUNCTION") : 0;
 }
 

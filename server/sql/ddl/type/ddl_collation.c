@@ -1,3 +1,4 @@
+/* ddl_collation.c: creates, alters and finds collations. */
 #include "server/sql/ddl/type/ddl_collation.h"
 
 #include <string.h>
@@ -54,7 +55,7 @@ int ddl_read_truth(const char *name, const char *text, bool *out, struct err *er
     return err_set(err, ERR_SYNTAX_ERROR, "%s requires a Boolean value", name);
 }
 
-/* ---- the class ---- */
+/* ---- lookup for generic commands (struct ddl_class) ---- */
 
 static int find_collation(struct ddl *d, enum ast_object_kind kind, const struct ast_node *node,
                           bool missing_ok, const struct cat_object **out, struct err *err)
@@ -122,7 +123,8 @@ static int copy_definition(struct ddl *d, const struct ast_def_elem *from, struc
     return 0;
 }
 
-/* The C library's own locales differ from machine to machine, and have no version to check. */
+/* Reads the definition of a libc collation. Only C, POSIX and C.UTF-8 are accepted, because other
+ * libc locales differ between machines and have no version that could be checked. */
 static int read_libc(struct ddl *d, const struct ast_def_elem *const *said, struct definition *out,
                      struct err *err)
 {
@@ -216,7 +218,8 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     return ddl_put(d, NULL, obj, err);
 }
 
-/* A built-in one always has the library's version. Indexes have their own (ddl_stamp_keys). */
+/* Executes ALTER COLLATION ... REFRESH VERSION. A built-in collation always has the version of the
+ * ICU library. Indexes are not affected, because they record their own version (ddl_stamp_keys). */
 static int refresh_version(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
 {
     struct ast_node_list name = {.node.tag = AST_node_list, .items = stmt->name};

@@ -1,4 +1,5 @@
-/* ddl_collation.h: CREATE and ALTER COLLATION, and what collations mean for tables and indexes. */
+/* ddl_collation.h: CREATE COLLATION and ALTER COLLATION, and helpers that read the attribute lists
+ * of similar statements. */
 #ifndef CAIRN_SERVER_SQL_DDL_TYPE_DDL_COLLATION_H
 #define CAIRN_SERVER_SQL_DDL_TYPE_DDL_COLLATION_H
 
@@ -7,16 +8,19 @@
 
 int ddl_define_collation(struct ddl *d, const struct ast_define_stmt *stmt,
                          struct err *err) MUST_CHECK;
-/* ---- for all statements with a list of attributes ---- */
+/* ---- attribute lists ---- */
 
-/* The values of the attributes called names[i], NULL where one is left out. 42601 for one that is
- * there twice, or unknown to `what` ("collation"). */
+/* Sets out[i] to the attribute called names[i] in `list`, or to NULL if it is absent. Fails with
+ * syntax_error (42601) if an attribute is repeated or unknown. `what` names the kind of object in
+ * that error, for example "collation". */
 int ddl_read_attributes(struct ddl *d, const struct ast_list *list, const char *what,
                         const char *const *names, uint32_t n, const struct ast_def_elem **out,
                         struct err *err) MUST_CHECK;
-/* A value as a name and its schema, which may be NULL. Without a value "true". */
+/* Returns the value of the attribute `e` as text, or "true" if it has no value. If `schema` is not
+ * NULL, *schema receives the schema of a qualified name, or NULL. */
 const char *ddl_attribute_text(struct ddl *d, const struct ast_def_elem *e, const char **schema);
-/* Of the attribute `name`. */
+/* Parses `text` as the Boolean value of the attribute `name`. Fails with syntax_error (42601) if it
+ * is not one. */
 int ddl_read_truth(const char *name, const char *text, bool *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,4 +1,5 @@
-/* ddl_composite.c: CREATE TYPE ... AS (...) and its attributes: a relation without rows. */
+/* ddl_composite.c: CREATE TYPE ... AS (...), and ALTER TYPE on its attributes. A composite type is
+ * stored as a relation without rows. */
 #include "server/sql/ddl/type/ddl_type.h"
 
 static int add_attribute(struct ddl *d, struct cat_object *obj, const struct ast_column_def *def,
@@ -7,7 +8,7 @@ static int add_attribute(struct ddl *d, struct cat_object *obj, const struct ast
     struct ast_list *later = NULL;
     uint32_t declared;
     int32_t typmod;
-    /* serial is no type */
+    /* Resolve the type first in order to reject serial, which ddl_add_column would accept. */
     int rc = bind_declared_type(&d->po, def->type, d->arena, &declared, &typmod, err);
     return rc ? rc : ddl_add_column(d, obj, def, &later, err);
 }

@@ -72,7 +72,8 @@ static int refuse_constraint(const struct ast_constraint *con, struct err *err)
                    "specifying constraint deferrability not supported for domains");
 }
 
-/* *added is a copy: the list is sorted. */
+/* Adds the check constraint `con` to `domain`. *added receives a copy instead of a pointer, because
+ * the constraint list is then sorted by name. */
 static int add_check(struct ddl *d, struct cat_object *domain, const struct ast_constraint *con,
                      struct cat_constraint *added, struct err *err)
 {
@@ -103,7 +104,9 @@ static int add_check(struct ddl *d, struct cat_object *domain, const struct ast_
     return 0;
 }
 
-/* A sequence stands in bound text as a constant, which tells nobody that it is used. */
+/* A callback for expr_walk. It records a dependency of the domain on each regclass constant in its
+ * default. A sequence appears in the stored expression only as such a constant, which would
+ * otherwise create no dependency. */
 static bool use_relation(const struct expr *e, void *domain, bool *stop)
 {
     if (e->op == EXPR_CONST && e->type == TYPE_REGCLASS && !e->value.null)
@@ -196,13 +199,13 @@ int ddl_create_domain(struct ddl *d, const struct ast_create_domain_stmt *stmt, 
     return ddl_put_unless(rc, d, NULL, domain, err);
 }
 
-/* ---- values that are there ---- */
+/* ---- validating existing values ---- */
 
-/* What every value must pass from now on. */
-struct demand {
+/* A new constraint that every value of the domain must satisfy from now on. */
+struct new_constraint {
     const struct cat_object *domain;
-    const char *check; /* bound text; NULL: NOT NULL */
-    bool validates;    /* and those that are there */
+    const char *check; /* The stored check expression, or NULL for NOT NULL. */
+    bool validates;    /* Whether existing values must be checked too. */
 };
 
 static int note_row(void *ctx, struct batch *batch, struct err *err)
@@ -211,14 +214,15 @@ static int note_row(void *ctx, struct batch *batch, struct err *err)
     return 0;
 }
 
-static int validate_column(struct ddl *d, const struct demand *demand,
+static int validate_column(struct ddl *d, const struct new_constraint *new_constraint,
                            const struct cat_object *table, const struct cat_column *c,
                            struct err *err)
 {
     bool any = false;
     const char *value = "\"" CAT_DOMAIN_VALUE "\"";
     struct ast_node *check = NULL;
-    if (demand->check && bound_read_again(d->view, demand->check, d->arena, &check, err))
+    if (new_constraint->check &&
+        bound_read_again(d->view, new_constraint->check, d->arena, &check, err))
         return err->code;
     const char *fails = check ? arena_printf(d->arena, "NOT (%s)", ast_print(d->arena, check))
                               : arena_printf(d->arena, "pg_catalog.num_nulls(%s) = 1", value);
@@ -228,16 +232,17 @@ static int validate_column(struct ddl *d, const struct demand *demand,
     int rc = ddl_run_latest(d, sql, note_row, &any, err);
     if (rc || !any)
         return rc;
-    err_set(err, demand->check ? ERR_CHECK_VIOLATION : ERR_NOT_NULL_VIOLATION,
+    err_set(err, new_constraint->check ? ERR_CHECK_VIOLATION : ERR_NOT_NULL_VIOLATION,
             "column \"%s\" of table \"%s\" contains %s", c->name, table->name,
-            demand->check ? "values that violate the new constraint" : "null values");
+            new_constraint->check ? "values that violate the new constraint" : "null values");
     snprintf(err->table_name, sizeof err->table_name, "%s", table->name);
     snprintf(err->column_name, sizeof err->column_name, "%s", c->name);
     return err->code;
 }
 
-/* Is it the domain, or one over it? */
-static bool is_over(struct ddl *d, uint32_t declared, uint32_t domain_oid)
+/* Returns whether the type `declared` is the domain `domain_oid`, or a domain that is based on it.
+ */
+static bool is_based_on(struct ddl *d, uint32_t declared, uint32_t domain_oid)
 {
     const struct cat_object *domain;
     while (declared != domain_oid && (domain = catalog_domain(d->view, declared)) &&
@@ -246,22 +251,23 @@ static bool is_over(struct ddl *d, uint32_t declared, uint32_t domain_oid)
     return declared == domain_oid;
 }
 
-static int oblige_table(struct ddl *d, const struct demand *demand, uint32_t oid,
-                        const struct cat_object *const *holders, uint32_t n, struct err *err)
+static int enforce_on_table(struct ddl *d, const struct new_constraint *new_constraint,
+                            uint32_t oid, const struct cat_object *const *holders, uint32_t n,
+                            struct err *err)
 {
     int rc = ddl_lock_object(d, oid, KV_SHARE_ROW_EXCLUSIVE, err);
     const struct cat_object *table = rc ? NULL : catalog_view_object(d->view, oid);
     if (!table)
         return rc;
-    for (uint32_t i = 0; demand->validates && i < table->relation->n_columns && !rc; i++) {
+    for (uint32_t i = 0; new_constraint->validates && i < table->relation->n_columns && !rc; i++) {
         const struct cat_column *c = &table->relation->columns[i];
         if (!catalog_column_holds(c, holders, n))
             continue;
-        rc = is_over(d, c->domain_oid, demand->domain->oid)
-                 ? validate_column(d, demand, table, c, err)
+        rc = is_based_on(d, c->domain_oid, new_constraint->domain->oid)
+                 ? validate_column(d, new_constraint, table, c, err)
                  : err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "cannot alter type \"%s\" because column \"%s.%s\" uses it",
-                           demand->domain->name, table->name, c->name);
+                           new_constraint->domain->name, table->name, c->name);
     }
     struct cat_object *copy = cat_object_copy(table);
     if (!rc)
@@ -269,21 +275,23 @@ static int oblige_table(struct ddl *d, const struct demand *demand, uint32_t oid
     return ddl_put_unless(rc, d, table, copy, err);
 }
 
-/* The domain is locked: no table begins to use it meanwhile. */
-static int oblige_tables(struct ddl *d, const struct demand *demand, struct err *err)
+/* Applies a new domain constraint to all tables that store values of the domain. The domain must be
+ * locked, so that no other table starts to use it meanwhile. */
+static int enforce_on_tables(struct ddl *d, const struct new_constraint *new_constraint,
+                             struct err *err)
 {
     const struct cat_object **holders;
-    uint32_t n = catalog_type_holders(d->view, demand->domain, d->arena, &holders);
+    uint32_t n = catalog_type_holders(d->view, new_constraint->domain, d->arena, &holders);
     int rc = 0;
     for (uint32_t i = 0; i < n && !rc; i++) {
         if (holders[i]->relation && holders[i]->relation->schema)
-            rc = oblige_table(d, demand, holders[i]->oid, holders, n, err);
+            rc = enforce_on_table(d, new_constraint, holders[i]->oid, holders, n, err);
         else if (i)
             rc = ddl_lock_object(d, holders[i]->oid, KV_ACCESS_EXCLUSIVE, err);
     }
     const struct cat_object **now;
-    if (!rc && catalog_type_holders(d->view, demand->domain, d->arena, &now) != n)
-        rc = ddl_again(d, demand->domain->name, err);
+    if (!rc && catalog_type_holders(d->view, new_constraint->domain, d->arena, &now) != n)
+        rc = ddl_again(d, new_constraint->domain->name, err);
     return rc;
 }
 
@@ -317,7 +325,7 @@ static int drop_check(struct ddl *d, const struct cat_object *domain,
 static int change_domain(struct ddl *d, const struct cat_object *old, struct cat_object *copy,
                          const struct ast_alter_domain_stmt *stmt, struct err *err)
 {
-    struct demand demand = {.domain = old, .validates = true};
+    struct new_constraint new_constraint = {.domain = old, .validates = true};
     struct cat_constraint added = {0};
     if (strstr(stmt->action, "default"))
         return set_default(d, copy, stmt->def, err);
@@ -328,16 +336,16 @@ static int change_domain(struct ddl *d, const struct cat_object *old, struct cat
     } else if (strcmp(stmt->action, "add") == 0) {
         if (add_check(d, copy, ast_to(constraint, stmt->def), &added, err))
             return err->code;
-        demand.check = added.check_expr;
-        demand.validates = added.validated;
+        new_constraint.check = added.check_expr;
+        new_constraint.validates = added.validated;
     } else {
         struct cat_constraint *c = find_check(copy, stmt->constraint);
         if (!c)
             return refuse_missing(old, stmt->constraint, err);
-        demand.check = c->check_expr;
+        new_constraint.check = c->check_expr;
         c->validated = true;
     }
-    return oblige_tables(d, &demand, err);
+    return enforce_on_tables(d, &new_constraint, err);
 }
 
 int ddl_alter_domain(struct ddl *d, const struct ast_alter_domain_stmt *stmt, struct err *err)

@@ -1,13 +1,15 @@
-/* ddl_enum.c: CREATE TYPE ... AS ENUM, ADD VALUE, RENAME VALUE.
+/* ddl_enum.c: CREATE TYPE ... AS ENUM, and ALTER TYPE ... ADD VALUE and RENAME VALUE.
  *
- * Rows hold the places of labels, so that none of these touches a table or waits for its users. */
+ * Rows store a label's sort position (`place`) instead of its name, so none of these commands
+ * rewrites a table or waits for its users.
+ */
 #include <string.h>
 
 #include "planner/bind/bind_partition.h"
 #include "planner/catalog/deparse/partition.h"
 #include "server/sql/ddl/type/ddl_type.h"
 
-/* The distance between labels that are added at either end. */
+/* The gap between the sort positions of labels that are added at either end of the enum. */
 #define PLACE_STEP (INT64_C(1) << 46)
 enum { LABEL_BYTES_MAX = 63, LABELS_MAX = 32768 };
 
@@ -31,10 +33,14 @@ static int refuse_many(struct err *err)
                    LABELS_MAX);
 }
 
-/* Labels are often added in a series, for example always before a catch-all label. A series shows
- * as a smaller gap next to the one that is split. The new label goes to that side, and the n-th of
- * the series takes only 1 / (n + 1) of the gap, which therefore shrinks linearly and not by half
- * each time. OIDs do not tell the age of labels, because each node has its own range of them. */
+/* Returns the sort position for a new label between the labels `at` - 1 and `at`.
+ *
+ * Labels are often added in a series, for example always before a catch-all label. A series shows
+ * up as a smaller gap next to the one being split. The new label is placed toward that side, and
+ * the n-th label of the series takes only 1 / (n + 1) of the gap. The gap therefore shrinks slowly
+ * instead of halving each time. OIDs cannot be used to detect a series, because each node allocates
+ * from its own range.
+ */
 static int64_t split_gap(const struct user_labels *labels, uint32_t at)
 {
     const struct user_label *above = &labels->items[at], *below = above - 1;
@@ -66,7 +72,7 @@ static int find_place(const struct user_labels *labels, uint32_t at, int64_t *pl
                     "Create the type anew, and change its columns with ALTER COLUMN ... TYPE.");
 }
 
-/* There is room for one more. */
+/* Inserts the label `name` at index `at`. The array of labels must have room for one more. */
 static int insert_label(struct ddl *d, struct cat_object *obj, uint32_t at, const char *name,
                         struct err *err)
 {
@@ -129,11 +135,11 @@ static int add_value(struct ddl *d, struct cat_object *obj, const struct ast_alt
     return insert_label(d, obj, at + (stmt->neighbor && stmt->after), stmt->new_value, err);
 }
 
-/* ---- the bounds of partitions spell labels out ---- */
+/* ---- renaming labels in partition bounds, which store them by name ---- */
 
 struct renaming {
     const struct cat_object *type;
-    const char *from, *to; /* as bounds have them */
+    const char *from, *to; /* The old and new label, in the stored format of partition bounds. */
 };
 
 static int rename_in_bound(struct ddl *d, const struct renaming *r, uint32_t oid,

@@ -1,4 +1,5 @@
-/* ddl_extension.c: CREATE EXTENSION, and extensions as a class of objects. */
+/* ddl_extension.c: CREATE EXTENSION, and the lookup of extensions for generic commands such as
+ * DROP. */
 #include <string.h>
 
 #include "planner/catalog/catalog_extension.h"
@@ -28,7 +29,8 @@ static const char *describe_extension(struct ddl *d, const struct cat_object *ob
 const struct ddl_class ddl_class_extension = {
     .class_oid = CLASS_EXTENSION, .find = find_extension, .describe = describe_extension};
 
-/* No extension needs another, so CASCADE has nothing to add. */
+/* Reads the SCHEMA and VERSION options. CASCADE has no effect, because no extension depends on
+ * another. */
 static int read_options(const struct ast_create_extension_stmt *stmt, const struct extension *x,
                         const char **schema, struct err *err)
 {
@@ -66,7 +68,8 @@ int ddl_create_extension(struct ddl *d, const struct ast_create_extension_stmt *
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "extension \"%s\" is not available", stmt->name);
         return err_hint(err, "pg_available_extensions lists those that are.");
     }
-    /* Its row of names would let two of one name into two schemas. */
+    /* Lock the database to serialize installations. The catalog's name check is per schema, so it
+     * would let two sessions install the same extension into different schemas. */
     int rc = ddl_lock_object(d, d->view->db_oid, KV_SHARE_UPDATE_EXCLUSIVE, err);
     if (rc || catalog_extension(d->view, x->number))
         return rc ? rc : report_existing(d, stmt, err);

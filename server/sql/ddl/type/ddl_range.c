@@ -1,4 +1,5 @@
-/* ddl_range.c: CREATE TYPE ... AS RANGE: the range type, and its multirange type as its child. */
+/* ddl_range.c: CREATE TYPE ... AS RANGE. It creates the range type and a multirange type that
+ * belongs to it. */
 #include <string.h>
 
 #include "base/utf8.h"
@@ -47,7 +48,8 @@ static int read_subtype(struct ddl *d, const struct ast_def_elem *said, struct c
     return 0;
 }
 
-/* Bounds are ordered as their type is. */
+/* Checks the options that affect how bounds are ordered, and sets the collation. Only the subtype's
+ * default order is supported. */
 static int check_order(struct ddl *d, const struct ast_def_elem *const *said,
                        struct cat_column *base, struct err *err)
 {
@@ -67,7 +69,8 @@ static int check_order(struct ddl *d, const struct ast_def_elem *const *said,
                : 0;
 }
 
-/* It only tunes PostgreSQL's GiST, and is kept for dumps. */
+/* Looks up the subtype_diff function. It only tunes PostgreSQL's GiST indexes, and Cairn stores it
+ * so that a dump reproduces it. */
 static int find_difference(struct ddl *d, const struct ast_def_elem *said, uint32_t subtype,
                            uint32_t *oid, struct err *err)
 {
@@ -82,7 +85,8 @@ static int find_difference(struct ddl *d, const struct ast_def_elem *said, uint3
                          "range subtype diff function must return type double precision");
 }
 
-/* "floatrange" gives "floatmultirange", and "span" "span_multirange". */
+/* Returns the default name of the multirange type. For example, "floatrange" gives
+ * "floatmultirange", and "span" gives "span_multirange". */
 static const struct ast_list *name_multirange(struct ddl *d, const struct ast_list *range)
 {
     uint32_t n = ast_count(range);
@@ -94,7 +98,8 @@ static const struct ast_list *name_multirange(struct ddl *d, const struct ast_li
     return ast_name_list(d->arena, n > 1 ? ast_string_at(range, n - 2) : NULL, made);
 }
 
-/* Few bits of the OID are left for a number: one that is free is drawn, and locked. */
+/* Chooses and locks an unused OID for a range type over `subtype`. Such an OID encodes the subtype
+ * and has few bits left for a serial number, so candidates are tried until one is free. */
 static int choose_oid(struct ddl *d, uint32_t subtype, uint32_t *oid, struct err *err)
 {
     for (uint32_t i = 0; i < DRAWS_MAX; i++) {

@@ -1,3 +1,4 @@
+/* ddl_text_search.c: creates, alters and finds text search configurations and dictionaries. */
 #include "server/sql/ddl/type/ddl_text_search.h"
 
 #include <string.h>
@@ -9,7 +10,7 @@
 #include "server/sql/session/session_role.h"
 #include "types/search/dictionary.h"
 
-/* ---- the classes ---- */
+/* ---- lookup for generic commands (struct ddl_class) ---- */
 
 static uint32_t class_of(enum ast_object_kind kind)
 {
@@ -53,7 +54,8 @@ static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t name
     const char *schema = catalog_view_namespace_name(d->view, namespace_oid);
     if (!search_named(d->view, obj->class_oid, schema, name))
         return 0;
-    /* PostgreSQL leaves a second CREATE to its catalog's index, and applications catch that. */
+    /* For a duplicate CREATE, PostgreSQL reports a unique violation from its catalog index.
+     * Applications catch that error code. */
     bool is_new = !catalog_view_object(d->view, obj->oid);
     return err_set(err, is_new ? ERR_UNIQUE_VIOLATION : ERR_DUPLICATE_OBJECT,
                    "%s \"%s\" already exists in schema \"%s\"", search_noun(obj->class_oid), name,
@@ -69,7 +71,7 @@ const struct ddl_class ddl_class_search_dictionary = {.class_oid = CLASS_TS_DICT
                                                       .describe = describe_object,
                                                       .check_name = check_name};
 
-/* Stores it unless rc is an error, which it returns. */
+/* Stores `take_new` if `rc` is 0. Otherwise releases it and returns `rc`. */
 static int finish(struct ddl *d, int rc, const struct cat_object *old, struct cat_object *take_new,
                   struct err *err)
 {
@@ -91,7 +93,7 @@ static int set_template(struct ddl *d, const struct ast_list *options, struct ca
     if (!name)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "text search template is required");
     if (strcmp(name, "ispell") == 0 || strcmp(name, "synonym") == 0 ||
-        strcmp(name, "thesaurus") == 0) /* they read files of the server */
+        strcmp(name, "thesaurus") == 0) /* These templates read files on the server. */
         return session_unsupported(err, arena_printf(d->arena, "text search template %s", name));
     uint32_t template = search_template(name);
     if (!template || !catalog_builtin_is_in(d->view, template, schema))
@@ -127,7 +129,8 @@ static int check_option(uint32_t template, const char *name, const char **value,
     return rc;
 }
 
-/* In ALTER one without a value is taken away. */
+/* Applies the statement's options to the dictionary `obj`. In ALTER, an option without a value is
+ * removed. */
 static int set_options(struct ddl *d, const struct ast_define_stmt *stmt, struct cat_object *obj,
                        struct err *err)
 {

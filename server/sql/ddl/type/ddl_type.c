@@ -1,3 +1,4 @@
+/* ddl_type.c: naming, creation and lookup that all user-defined types share. */
 #include "server/sql/ddl/type/ddl_type.h"
 
 #include <string.h>
@@ -20,7 +21,7 @@ const char *ddl_type_name(struct ddl *d, uint32_t type)
     return name;
 }
 
-/* ---- new ones ---- */
+/* ---- new types ---- */
 
 static bool is_taken(struct ddl *d, uint32_t namespace_oid, const char *name)
 {
@@ -62,9 +63,10 @@ int ddl_new_type(struct ddl *d, const struct ast_list *name, char kind, struct c
     return 0;
 }
 
-/* ---- the class ---- */
+/* ---- lookup for generic commands (struct ddl_class) ---- */
 
-/* Only what has an object of its own is changed or dropped as a type. */
+/* Fails unless `type` can be altered or dropped by itself. Built-in types, array types and the row
+ * types of tables cannot, because they have no catalog object of their own. */
 static int check_own(struct ddl *d, enum ast_object_kind kind, uint32_t type,
                      const struct cat_object *obj, struct err *err)
 {

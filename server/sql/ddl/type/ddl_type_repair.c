@@ -1,3 +1,4 @@
+/* ddl_type_repair.c: finds and repairs wrongly copied range types and casts. */
 #include "server/sql/ddl/type/ddl_type_repair.h"
 
 #include <stdlib.h>
@@ -23,8 +24,9 @@ bool ddl_range_has_wrong_oid(const struct cat_object *obj)
 
 /* ---- references to the template ---- */
 
-/* The list of used objects was renumbered correctly. It has the stored objects among the OIDs in
- * their order, so the next one in the list is what `oid` should be. */
+/* Returns the correct value for `oid`, a reference in `obj` that may still point into the template.
+ * The list obj->uses was renumbered correctly and has the user-defined objects in the order of
+ * these references, so its next such entry, from position *next, is the answer. */
 static uint32_t correct_oid(const struct cat_object *obj, uint32_t oid, uint32_t *next)
 {
     if (oid < CATALOG_OID_FIRST)
@@ -76,7 +78,8 @@ static int repair_references(struct ddl *d, uint32_t oid, struct err *err)
     copy->name = arena_printf(copy->arena, "%u,%u", cast.from, cast.to);
     cat_set_attribute(copy, "function", arena_printf(d->arena, "%u", cast.func));
     const struct cat_object *twin = catalog_cast(d->view, cast.from, cast.to);
-    if (twin && twin != old) { /* the user has created the missing cast again */
+    /* The user has already re-created the missing cast, so drop the broken one. */
+    if (twin && twin != old) {
         cat_object_unref(copy);
         copy = NULL;
     }
@@ -88,7 +91,7 @@ static int repair_references(struct ddl *d, uint32_t oid, struct err *err)
 struct renumbering {
     struct ddl *d;
     struct intmap numbers;
-    struct intmap affected; /* the objects to replace, by their old OIDs */
+    struct intmap affected; /* The objects to replace, keyed by their old OIDs. */
 };
 
 static bool is_equal(const struct cat_object *a, const struct cat_object *b)
@@ -102,7 +105,8 @@ static bool is_equal(const struct cat_object *a, const struct cat_object *b)
     return equal;
 }
 
-/* Renumbering also drops statistics, so the comparison is with a renumbering that maps nothing. */
+/* Adds `obj` to r->affected if the new OIDs change it. Renumbering also drops statistics, so the
+ * result is compared with a renumbering that maps nothing instead of with `obj`. */
 static int note_if_changed(struct renumbering *r, const struct cat_object *obj, struct err *err)
 {
     struct cat_object *same = NULL, *changed = NULL;
@@ -120,8 +124,8 @@ static int note_if_changed(struct renumbering *r, const struct cat_object *obj, 
     return rc;
 }
 
-/* Finds the objects that name one of the types, and the tables that hold their values within those
- * of other types. */
+/* Finds the objects that refer to a renumbered type, and the tables that store its values nested
+ * inside other types. */
 static int find_affected(struct renumbering *r, struct err *err)
 {
     struct ddl *d = r->d;
@@ -145,7 +149,7 @@ static int lock_affected(struct renumbering *r, struct err *err)
 {
     uint32_t lock_count;
     int rc;
-    do { /* until no more have come while a lock was waited for */
+    do { /* Repeat until no new object has appeared while waiting for a lock. */
         lock_count = object_lock_count(r->d->s);
         rc = find_affected(r, err);
         for (size_t i = 0; !rc && i < r->affected.entry_count; i++)
@@ -181,8 +185,9 @@ static int move_rows(struct renumbering *r, const struct cat_object *old, struct
     return ddl_drop_storages(d, old, err);
 }
 
-/* The objects are dropped and created again, as a restore creates them. A change in place would be
- * taken for one of a column's type, and refused where other objects depend on the column. */
+/* Drops the affected objects and re-creates them with the new OIDs, as a restore would. An in-place
+ * update would look like a change of a column's type, which is rejected if other objects depend on
+ * the column. */
 static int replace_affected(struct renumbering *r, struct err *err)
 {
     const struct intmap *all = &r->affected;
