@@ -1,4 +1,5 @@
-/* ddl_comment.c: COMMENT ON. Comments of columns, indexes and constraints lie with their table. */
+/* ddl_comment.c: COMMENT ON. Comments on columns, indexes and constraints are stored in the catalog
+ * object of their table. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +13,8 @@ static int comment_part(struct ddl *d, const struct cat_object *table, uint32_t 
     return ddl_put(d, table, copy, err);
 }
 
-/* The table that stands before the last name. */
+/* Finds and locks the table of a column or constraint. Its name is the next-to-last part of the
+ * qualified name in the statement. */
 static int find_table(struct ddl *d, const struct ast_comment_stmt *stmt, const char *kinds,
                       const struct cat_object **table, struct err *err)
 {

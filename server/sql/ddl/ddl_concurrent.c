@@ -1,14 +1,15 @@
-/* ddl_concurrent.c: CREATE INDEX and REINDEX CONCURRENTLY, after the transaction that made the
- * empty index.
+/* ddl_concurrent.c: the steps of CREATE INDEX CONCURRENTLY and REINDEX CONCURRENTLY that follow the
+ * transaction that created the empty index.
  *
- *     DRAIN   until everybody has ended who wrote without knowing the index
- *     FILL    some rows a transaction: locked, and given their entries by ordinary writes. So it is
- *             one writer among others, and waits for them as they do for it
- *     READY   the index may be read, by snapshots from then on (transactions.md, S18)
- *     DONE    that was committed: nothing is left
+ * - DRAIN waits for all transactions that wrote the table without knowing about the index.
+ * - FILL locks one batch of rows per transaction and adds their index entries with ordinary writes.
+ *   The build is then just another writer, which waits for the others as they wait for it.
+ * - READY marks the index as readable by snapshots taken from then on (transactions.md, S18).
+ * - DONE means that READY has been committed and no work is left.
  *
- * Whatever ends it before leaves the index invalid: writers keep it, nobody reads it. Between its
- * transactions the table has no lock. Who changes the table meanwhile changes the index too.
+ * If the build stops earlier, the index remains invalid, so writers maintain it but no query reads
+ * it. The table is not locked between the transactions of the build. Transactions that change the
+ * table meanwhile also update the index.
  */
 #include "base/encoding/key.h"
 #include "server/sql/ddl/common/ddl_int.h"
@@ -27,10 +28,11 @@ static const struct cat_index *find_index(struct ddl *d, const struct cat_object
     return NULL;
 }
 
-/* ---- some rows ---- */
+/* ---- filling the index, one batch at a time ---- */
 
-/* Rows that come from now on bring their entries. Following them, a table with rising keys would
- * never be done. */
+/* Sets build.end to just past the table's current last key. Rows that are inserted later get their
+ * entries from their writers. Without a fixed end, the build might never finish on a table with
+ * increasing keys. */
 static int find_end(struct ddl *d, const struct kv_schema *schema, const struct kv_read *read,
                     struct err *err)
 {
@@ -84,8 +86,9 @@ static int scan_rows(struct ddl *d, const struct kv_schema *schema, const struct
     return rc;
 }
 
-/* Of the rows of `from` beginning with `first`, which have results[] in their order, those with
- * this result. */
+/* Returns the subset of `from` whose lock result is `which`. results[i] belongs to row `first` + i,
+ * for i below `n`. The result has the first `n_ids` columns and uses `sel` as its selection vector.
+ */
 static struct batch pick(const struct batch *from, uint32_t first, const uint8_t *results,
                          uint32_t n, uint8_t which, uint32_t n_ids, uint16_t *sel)
 {
@@ -105,13 +108,14 @@ struct filling {
     const struct kv_read *read;
     const uint32_t *ids;
     uint32_t n_ids;
-    struct batch *rows; /* those columns, then the key */
+    struct batch *rows; /* The columns listed in `ids`, followed by the row's key. */
     struct bytes_view *keys;
-    uint32_t done; /* rows that have their entries */
+    uint32_t done; /* The number of rows that already have their index entries. */
 };
 
-/* The newest version of each row gets its entry. One that has gone needs none; one whose key has
- * changed got it from who changed that. */
+/* Locks up to `n` more rows and adds an index entry for the newest version of each. It stops at the
+ * first row that is skipped because it is locked. A deleted row needs no entry, and a row whose key
+ * has changed got its entry from the transaction that changed it. */
 static int add_rows(struct ddl *d, struct filling *f, uint32_t n, uint8_t wait, struct err *err)
 {
     uint8_t *results = arena_array(d->arena, uint8_t, n + 1);
@@ -145,8 +149,9 @@ static int add_rows(struct ddl *d, struct filling *f, uint32_t n, uint8_t wait, 
     return rc;
 }
 
-/* Who waits for a row here may own the next one: only the first is waited for, while no other is
- * locked; then it goes as far as nobody is in the way. */
+/* Adds index entries for a prefix of the batch. To avoid deadlocks, it waits only for the first
+ * row, while it holds no other row lock. It then continues until it reaches a row that another
+ * transaction has locked. */
 static int add_batch(struct ddl *d, struct filling *f, struct err *err)
 {
     uint32_t n = batch_count(f->rows);
@@ -189,13 +194,14 @@ static int fill(struct ddl *d, struct err *err)
         struct bytes_view last = f.keys[f.done - 1];
         buf_reset(&b->after);
         buf_put(&b->after, view_data(&last), last.len);
-        buf_put_u8(&b->after, 0); /* the first key behind it */
+        /* Appending a zero byte gives the smallest key after the last one. */
+        buf_put_u8(&b->after, 0);
     }
     batch_destroy(rows);
     return rc;
 }
 
-/* ---- the ends ---- */
+/* ---- the first and last steps ---- */
 
 static int drain(struct ddl *d, struct err *err)
 {
@@ -208,7 +214,8 @@ static int drain(struct ddl *d, struct err *err)
     return rc;
 }
 
-/* The new version of the index's schema tells the groups since when it may be read. */
+/* Marks the index as valid. It also raises the version of the index's schema, which tells the Raft
+ * groups from which timestamp the index may be read. */
 static int make_ready(struct ddl *d, struct err *err)
 {
     struct index_build *b = &d->result->build;

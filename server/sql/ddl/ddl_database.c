@@ -74,14 +74,15 @@ static int lock_contents(struct ddl *d, uint32_t db_oid, struct err *err)
     return rc;
 }
 
-/* Everything of a database, seen as from inside it. */
+/* Locks and drops all objects of the database `db_oid`, using a catalog view from inside that
+ * database. */
 static int drop_contents(struct ddl *d, uint32_t db_oid, struct err *err)
 {
     uint64_t at = 0;
     if (lock_contents(d, db_oid, err))
         return err->code;
     for (;;) {
-        struct catalog_view inside = *d->view; /* each step changes it */
+        struct catalog_view inside = *d->view; /* Each drop changes the view, so copy it again. */
         inside.db_oid = db_oid;
         const struct cat_object *obj = catalog_view_next(&inside, 0, &at);
         if (!obj)
@@ -99,8 +100,9 @@ static int drop_contents(struct ddl *d, uint32_t db_oid, struct err *err)
     }
 }
 
-/* As in PostgreSQL, sessions that are about to end have five seconds; `force` ends them. The nodes'
- * own, which have no client, are cancelled in any case. */
+/* Waits until no other session uses `database`, or fails with object_in_use (55006). As in
+ * PostgreSQL, sessions get five seconds to exit, and `force` terminates them. Internal sessions,
+ * which have no client, are always canceled. */
 static int wait_unused(struct ddl *d, const struct cat_object *database, bool force,
                        struct err *err)
 {

@@ -1,3 +1,4 @@
+/* ddl_database_option.c: validation and storage of database options. */
 #include "server/sql/ddl/ddl_database_option.h"
 
 #include <string.h>
@@ -8,11 +9,13 @@
 #include "storage/kv_cluster_version.h"
 #include "types/charset/charset.h"
 
-/* The options that concern PostgreSQL's files and locales. Every database here has the same. */
+/* The options that control PostgreSQL's file layout and locales. In Cairn, they are the same for
+ * every database. */
 static const struct fixed_option {
     const char *name;
-    const char *in_force; /* The values that describe Cairn's databases, between spaces. */
-    const char *valid;    /* All valid values, or NULL for any. */
+    /* The values that match what Cairn actually does, each surrounded by spaces. */
+    const char *in_force;
+    const char *valid; /* All valid values, or NULL for any. */
 } fixed_options[] = {
     {"builtin_locale", " C.UTF-8 ", NULL},
     {"collation_version", "", NULL},
@@ -67,7 +70,7 @@ static int check_fixed(struct ddl *d, const struct ast_def_elem *option,
 static int check_encoding(struct ddl *d, const struct ast_def_elem *option,
                           struct unused_options *unused, struct err *err)
 {
-    enum { SERVER_ENCODING_LAST = 34 }; /* Those after it are for clients only. */
+    enum { SERVER_ENCODING_LAST = 34 }; /* Encodings with higher numbers are client-only. */
     const char *value = option_value(option, d->arena);
     int32_t charset = CHARSET_UTF8;
     if (value && option_read_int(option, &charset, NULL))
@@ -96,7 +99,8 @@ static bool is_attribute(const struct ast_def_elem *option)
            is_named(option, "connection_limit");
 }
 
-/* An option without a value was given as DEFAULT. */
+/* Applies IS_TEMPLATE, ALLOW_CONNECTIONS or CONNECTION LIMIT to `attributes`. An option without a
+ * value was specified as DEFAULT. */
 static int read_attribute(const struct ast_def_elem *option, struct database_attributes *attributes,
                           struct err *err)
 {

@@ -1,12 +1,12 @@
-/* ddl_database_option.h: the options of CREATE DATABASE, and ALTER DATABASE with options. */
+/* ddl_database_option.h: handles the options of CREATE DATABASE and ALTER DATABASE. */
 #ifndef CAIRN_SERVER_SQL_DDL_DDL_DATABASE_OPTION_H
 #define CAIRN_SERVER_SQL_DDL_DDL_DATABASE_OPTION_H
 
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/session/option.h"
 
-/* Checks the options, and gives the new database its owner and attributes. TEMPLATE is left to the
- * caller. Adds the options that have no effect to `unused`. */
+/* Validates the options of CREATE DATABASE and sets the owner and attributes of the new `database`.
+ * The caller handles TEMPLATE. Options that have no effect are added to `unused`. */
 MUST_CHECK int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
                                           const struct ast_list *options,
                                           struct unused_options *unused, struct err *err);

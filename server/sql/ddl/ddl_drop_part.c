@@ -1,4 +1,5 @@
-/* ddl_drop_part.c: CASCADE takes a column, default, constraint or index as ALTER or DROP would. */
+/* ddl_drop_part.c: drops a dependent column, default, constraint or index for CASCADE, by running
+ * the equivalent ALTER TABLE or DROP INDEX. */
 #include "server/sql/ddl/type/ddl_type.h"
 
 static int drop_index_named(struct ddl *d, struct ast_range_var *index, struct err *err)

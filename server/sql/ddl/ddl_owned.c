@@ -1,6 +1,9 @@
-/* ddl_owned.c: what hangs on a role: DROP OWNED, REASSIGN OWNED, and why DROP ROLE refuses.
+/* ddl_owned.c: objects that depend on a role. Implements DROP OWNED, REASSIGN OWNED, and the
+ * dependency check of DROP ROLE.
  *
- * Nothing indexes objects by the roles they name: these commands are rare, and look at all. */
+ * There is no index from roles to the objects that refer to them. These commands are rare, so they
+ * scan the whole catalog.
+ */
 #include <string.h>
 
 #include "planner/catalog/privilege/policy.h"
@@ -9,7 +12,8 @@
 
 enum { REASONS_MAX = 100 };
 
-/* Triggers, rules and policies are their table's. */
+/* Returns whether `role` owns `obj`. Triggers, rules and policies are not counted, because they
+ * belong to their table. */
 static bool is_owned_by(const struct cat_object *obj, uint32_t role)
 {
     bool is_part = !obj->relation && obj->parent_oid && obj->class_oid != CLASS_DEFAULT_ACL;
@@ -89,7 +93,8 @@ int ddl_check_role_unused(struct ddl *d, const struct cat_object *role, struct e
     for (uint64_t at = 0; !n && (obj = catalog_next(d->view->catalog, &at));) {
         task_tick(d->task, 1);
         database = obj->db_oid == d->s->db_oid ? NULL : catalog_view_object(d->view, obj->db_oid);
-        /* A database's first schema was once given to who made the database. */
+        /* Earlier versions made the creator of a database the owner of its schema "public". That
+         * ownership does not block DROP ROLE. */
         bool is_public = obj->class_oid == CLASS_NAMESPACE && strcmp(obj->name, "public") == 0;
         if (database && find_reason(obj, role->oid) && !(is_public && obj->owner == role->oid))
             buf_printf(&reasons, "%sobjects in database %s", n++ ? "\n" : "", database->name);
@@ -121,8 +126,9 @@ static int find_roles(struct ddl *d, const struct ast_list *specs, const char *v
     return 0;
 }
 
-/* A policy for nobody goes. */
-static int leave_policy(struct ddl *d, const struct cat_object *obj, uint32_t role, struct err *err)
+/* Removes `role` from the policy `obj`, and drops the policy if no role remains. */
+static int remove_role_from_policy(struct ddl *d, const struct cat_object *obj, uint32_t role,
+                                   struct err *err)
 {
     struct cat_object *copy = cat_object_copy(obj);
     struct cat_policy *policy = copy->policy;
@@ -149,7 +155,7 @@ int ddl_drop_owned_by(struct ddl *d, const struct ast_drop_owned_stmt *stmt, str
             const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
             task_tick(d->task, 1);
             if (is_target_of(obj, roles[i]))
-                rc = leave_policy(d, obj, roles[i], err);
+                rc = remove_role_from_policy(d, obj, roles[i], err);
             else if (!is_owned_by(obj, roles[i]))
                 rc = is_listed_in(obj, roles[i]) ? ddl_revoke_all(d, obj, roles[i], err) : 0;
             else if (obj->db_oid && !(sequence && sequence->owner_table))
@@ -164,7 +170,7 @@ int ddl_drop_owned_by(struct ddl *d, const struct ast_drop_owned_stmt *stmt, str
     return rc;
 }
 
-static bool is_given_alone(const struct cat_object *obj)
+static bool is_reassigned_directly(const struct cat_object *obj)
 {
     const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
     return obj->class_oid != CLASS_DEFAULT_ACL && !(sequence && sequence->owner_table);
@@ -173,19 +179,19 @@ static bool is_given_alone(const struct cat_object *obj)
 int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
-    uint32_t *roles, heir;
+    uint32_t *roles, new_owner;
     ddl_tag(d, "REASSIGN OWNED");
     if (find_roles(d, stmt->roles, "reassign", &roles, err) ||
-        ddl_role(d, stmt->new_role, &heir, err) ||
-        session_require(d->s, role_acts_as(d->view, d->s->role_oid, heir), err,
+        ddl_role(d, stmt->new_role, &new_owner, err) ||
+        session_require(d->s, role_acts_as(d->view, d->s->role_oid, new_owner), err,
                         "permission denied to reassign objects"))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->roles); i++) {
-        if (d->s->above->large_pass_on(d->task, d->s, roles[i], heir, err))
+        if (d->s->above->large_pass_on(d->task, d->s, roles[i], new_owner, err))
             return err->code;
         for (uint64_t at = 0; (obj = catalog_view_next(d->view, 0, &at));) {
             task_tick(d->task, 1);
-            if (!is_owned_by(obj, roles[i]) || !is_given_alone(obj))
+            if (!is_owned_by(obj, roles[i]) || !is_reassigned_directly(obj))
                 continue;
             if (ddl_lock_object(d, obj->oid,
                                 obj->relation ? KV_ACCESS_EXCLUSIVE : KV_SHARE_UPDATE_EXCLUSIVE,
@@ -193,7 +199,7 @@ int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt
                 return err->code;
             obj = catalog_view_object(d->view, obj->oid);
             if (obj && is_owned_by(obj, roles[i]) &&
-                (obj->relation || obj->type ? ddl_hand_over : ddl_give)(d, obj, heir, err))
+                (obj->relation || obj->type ? ddl_hand_over : ddl_give)(d, obj, new_owner, err))
                 return err->code;
         }
     }

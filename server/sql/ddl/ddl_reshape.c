@@ -1,6 +1,9 @@
-/* ddl_reshape.c: a row type has got other fields: the tables that hold its values are written anew.
+/* ddl_reshape.c: rewrites the tables that store values of a row type whose fields have changed.
  *
- * ddl_admit notes such types while a statement runs; this is done at its end, once for each. */
+ * ddl_admit records the changed row types while a statement runs. The rewrite happens at the end of
+ * the statement, once for each type. A "holder" is a type or relation that contains values of the
+ * changed type.
+ */
 #include <string.h>
 
 #include "parser/ast_print.h"
@@ -26,7 +29,8 @@ static int verify(struct ddl *d, const struct cat_object *changed, const struct 
     return rc;
 }
 
-/* Who calls a function that gives such rows reads their fields, too. */
+/* Verifies the objects that call `function`, which uses the changed row type. They may read the
+ * fields of its result. */
 static int verify_callers(struct ddl *d, const struct cat_object *changed, uint32_t function,
                           struct err *err)
 {
@@ -48,7 +52,8 @@ static int verify_users(struct ddl *d, const struct cat_object *changed, uint32_
     return rc;
 }
 
-/* "{0,2,-1}": where each field stood in the old row. */
+/* Returns an array literal such as "{0,2,-1}" that gives the position of each new field in the old
+ * row, or -1 for an added field. */
 static const char *list_sources(struct ddl *d, const struct cat_relation *old,
                                 const struct cat_relation *now)
 {
@@ -64,10 +69,12 @@ static const char *list_sources(struct ddl *d, const struct cat_relation *old,
     return text;
 }
 
-/* Bounds are kept as text, and a statement that is under way would go on with the old storages. */
-static int admit_holder(struct ddl *d, const struct cat_object *table,
-                        const struct cat_object *const *holders, uint32_t n_holders,
-                        struct err *err)
+/* Checks that `table` can be rewritten. The changed type must not be in its partition key, because
+ * partition bounds are stored as text. No running statement of this session may use the table,
+ * because it would continue with the old physical tables. */
+static int check_rewritable(struct ddl *d, const struct cat_object *table,
+                            const struct cat_object *const *holders, uint32_t n_holders,
+                            struct err *err)
 {
     const struct cat_relation *r = table->relation;
     for (const struct cat_column *c = r->columns; c < r->columns + r->n_columns; c++)
@@ -90,7 +97,8 @@ static int check_holder(struct ddl *d, const struct cat_object *table,
     return rc;
 }
 
-/* NULL: the holder has no rows. */
+/* Returns the current version of `holder` if it is a relation that stores rows, and otherwise NULL.
+ */
 static const struct cat_object *find_stored(struct ddl *d, const struct cat_object *holder)
 {
     const struct cat_object *table = catalog_view_object(d->view, holder->oid);
@@ -112,7 +120,8 @@ static int rewrite_holder(struct ddl *d, const struct cat_object *table, uint32_
                                     ast_print_name(d->arena, c->name), type, sources)};
     if (!n)
         return 0;
-    /* Who changes a type has not asked to run the checks of everybody's tables as himself. */
+    /* Run the rewrite as the table's owner. The user who alters a type must not run the check
+     * expressions of other users' tables with that user's own privileges. */
     struct session_loan loan;
     session_lend(d->s, table->owner, &loan);
     int rc = ddl_rewrite(d, table, cat_object_copy(table), values, n, err);
@@ -126,7 +135,7 @@ static int reshape_type(struct ddl *d, const struct cat_object *old, struct err 
     int rc = 0;
     if (!now)
         return 0;
-    do { /* until no more have come while a lock was waited for */
+    do { /* Repeat until no new holder has appeared while waiting for a lock. */
         n_locks = object_lock_count(d->s);
         n = catalog_type_holders(d->view, now, d->arena, &holders);
         for (uint32_t i = 0; i < n && !rc; i++)
@@ -138,11 +147,11 @@ static int reshape_type(struct ddl *d, const struct cat_object *old, struct err 
     const struct cat_object *table;
     for (uint32_t i = 1; i < n && !rc; i++)
         if ((table = find_stored(d, holders[i])))
-            rc = admit_holder(d, table, holders, n, err);
+            rc = check_rewritable(d, table, holders, n, err);
     for (uint32_t i = 1; i < n && !rc; i++)
         if ((table = find_stored(d, holders[i])))
             rc = rewrite_holder(d, table, cat_object_type(now), sources, holders, n, err);
-    /* Only now have both ends of a foreign key the new fields. */
+    /* Recheck foreign keys last, because only now do both of their sides have the new fields. */
     for (uint32_t i = 1; i < n && !rc; i++)
         if ((table = find_stored(d, holders[i])))
             rc = check_holder(d, table, holders, n, err);
@@ -166,7 +175,7 @@ int ddl_reshape_table(struct ddl *d, const struct cat_object *table, const struc
     bool holds = false;
     for (uint32_t i = 1; i < n; i++)
         holds |= holders[i]->oid == table->oid;
-    int rc = holds ? admit_holder(d, table, holders, n, err) : 0;
+    int rc = holds ? check_rewritable(d, table, holders, n, err) : 0;
     return rc || !holds ? rc
                         : rewrite_holder(d, table, cat_object_type(now), sources, holders, n, err);
 }

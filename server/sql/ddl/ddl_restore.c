@@ -1,3 +1,4 @@
+/* ddl_restore.c: writes the catalog objects and rows of a backup. */
 #include "server/sql/ddl/ddl_restore.h"
 
 #include <stdlib.h>
@@ -21,23 +22,27 @@
 
 enum { VALUES_AT_ONCE = 16384, TICK_OBJECT = 200 };
 
-/* A storage that waits for its rows. */
+/* A physical table whose rows are still to be restored. */
 struct target {
     const struct kv_schema *schema;
-    const struct cat_object *table;    /* the overlay's; NULL: a storage of the catalog */
-    const struct phys_part *parts;     /* of the key, if it holds ICU sort keys; else NULL */
-    char (*rules)[COLLATOR_RULES_MAX]; /* of each part that holds them */
+    /* The table in the transaction's catalog overlay, or NULL for one of the catalog's own physical
+     * tables. */
+    const struct cat_object *table;
+    /* The parts of the key if it contains ICU sort keys, otherwise NULL. */
+    const struct phys_part *parts;
+    /* The collation rules of each key part that contains a sort key. */
+    char (*rules)[COLLATOR_RULES_MAX];
 };
 
 struct ddl_restore {
     struct ddl d;
     struct arena arena;
     struct ddl_restore_wish wish;
-    uint32_t namespace_oid; /* of one table */
-    struct intmap targets;  /* by the id in the backup */
+    uint32_t namespace_oid; /* The destination schema of a single-table restore. */
+    struct intmap targets; /* Maps the ID of a physical table in the backup to its struct target. */
 };
 
-/* ---- may it be done? ---- */
+/* ---- preconditions ---- */
 
 static int refuse_used(struct err *err)
 {
@@ -46,7 +51,8 @@ static int refuse_used(struct err *err)
     return err_hint(err, "Start nodes on empty directories, or restore one table with --table.");
 }
 
-/* within: locks the counter; NULL: only looks. */
+/* Fails unless no object was ever created or dropped in this cluster. If `within` is not NULL, the
+ * OID counter is locked in that transaction. Otherwise it is only read. */
 static int check_unused(struct ddl_restore *r, struct kv_txn *within, struct err *err)
 {
     struct ddl *d = &r->d;
@@ -66,7 +72,8 @@ static int check_unused(struct ddl_restore *r, struct kv_txn *within, struct err
     row_update_cancel(d->task, &u);
     if (!found || next.u.i64 != CATALOG_OID_FIRST_FREE)
         return refuse_used(err);
-    /* What was dropped here does not come back (node_catalog.h, invariant 3). */
+    /* An initial object that was dropped here cannot be re-created under its OID (node_catalog.h,
+     * invariant 3). */
     for (size_t i = 0; i < r->wish.objects->entry_count; i++) {
         const struct cat_object *obj = r->wish.objects->entries[i].value;
         if (obj->oid < CATALOG_OID_FIRST_FREE && obj->oid != OID_CLUSTER &&
@@ -88,9 +95,10 @@ static int check_name(struct ddl_restore *r, struct err *err)
     return err_hint(err, "Give the restored table another name with --as.");
 }
 
-/* Columns, NOT NULL, keys and indexes stay. A domain is checks and a default: its base type
- * stays. */
-static void cut_ties(struct cat_object *table)
+/* Removes everything from `table` that could refer to another object, such as defaults, checks,
+ * foreign keys and inheritance. Columns, NOT NULL, keys and indexes remain. A domain is replaced by
+ * its base type. */
+static void remove_references(struct cat_object *table)
 {
     struct cat_relation *rel = table->relation;
     uint32_t kept = 0;
@@ -117,7 +125,7 @@ static int check_table(struct ddl_restore *r, struct err *err)
         return err_hint(err, "Its rows are in its partitions: restore those.");
     }
     struct cat_object *table = cat_object_copy(r->wish.table);
-    cut_ties(table);
+    remove_references(table);
     int rc = ddl_restore_check_uses(&r->d, r->wish.objects, table, err);
     cat_object_unref(table);
     return rc ? rc : check_name(r, err);
@@ -212,8 +220,9 @@ static bool has_collated_keys(const struct cat_object *obj)
     return false;
 }
 
-/* Keys are stamped with their collations, which only a view from their own database shows. So the
- * tables with such keys come after all other objects. */
+/* Stores the tables whose keys have ICU collations, after all other objects. Such keys are stamped
+ * with the version of their collation, which is visible only in a catalog view of the table's own
+ * database. */
 static int put_collated_tables(struct ddl_restore *r, struct err *err)
 {
     const struct intmap *objects = r->wish.objects;
@@ -229,7 +238,8 @@ static int put_collated_tables(struct ddl_restore *r, struct err *err)
     return rc ? rc : back;
 }
 
-/* The objects that a cluster begins with go first: the backup may have their names for others. */
+/* Stores all objects of a whole-cluster backup. The cluster's initial objects are dropped first,
+ * because the backup may use their names for other objects. */
 static int put_cluster(struct ddl_restore *r, struct err *err)
 {
     struct ddl *d = &r->d;
@@ -258,8 +268,8 @@ static int put_cluster(struct ddl_restore *r, struct err *err)
     return rc;
 }
 
-/* One without a name has not had its turn: its OID is still the backup's, which a new one may
- * equal. */
+/* Returns the constraint of index `x`, or NULL. Only constraints whose name is still empty are
+ * considered. They still have their OID from the backup, which a newly assigned OID might equal. */
 static struct cat_constraint *find_constraint(struct cat_relation *rel, const struct cat_index *x)
 {
     for (uint32_t i = 0; i < rel->n_constraints; i++)
@@ -268,9 +278,9 @@ static struct cat_constraint *find_constraint(struct cat_relation *rel, const st
     return NULL;
 }
 
-/* A new OID and name for an index and its constraint. */
-static int renew_index(struct ddl *d, struct cat_object *table, struct cat_index *x,
-                       struct err *err)
+/* Assigns a new OID and name to the index `x` and to its constraint, if it has one. */
+static int reassign_index(struct ddl *d, struct cat_object *table, struct cat_index *x,
+                          struct err *err)
 {
     struct cat_constraint *c = find_constraint(table->relation, x);
     const char *label = x->primary ? "pkey" : !c ? "idx" : c->kind == 'x' ? "excl" : "key";
@@ -309,8 +319,9 @@ static bool calls_routine(struct ddl *d, const struct cat_object *table, const s
     return false;
 }
 
-/* The expressions of an index run as the table's owner, now and at every later REINDEX. They must
- * not come to run as the restoring superuser because the role that wrote them is gone. */
+/* Omits, with a warning, the indexes whose expressions use user-defined functions or types. This is
+ * for a table whose owner no longer exists. Index expressions run as the table's owner, now and in
+ * every later REINDEX, and they must not end up running as the restoring superuser. */
 static void leave_out_computed_indexes(struct ddl *d, struct cat_object *table)
 {
     struct cat_relation *rel = table->relation;
@@ -343,7 +354,7 @@ static int put_table(struct ddl_restore *r, struct err *err)
     table->n_acls = 0;
     table->namespace_oid = r->namespace_oid;
     table->name = arena_strdup(table->arena, r->wish.name);
-    cut_ties(table);
+    remove_references(table);
     if (!owner)
         leave_out_computed_indexes(d, table);
     for (uint32_t i = 0; i < rel->n_constraints; i++)
@@ -352,7 +363,7 @@ static int put_table(struct ddl_restore *r, struct err *err)
         rel->indexes[i].name = "";
     int rc = ddl_oid(d, &table->oid, err);
     for (uint32_t i = 0; !rc && i < rel->n_indexes; i++)
-        rc = renew_index(d, table, &rel->indexes[i], err);
+        rc = reassign_index(d, table, &rel->indexes[i], err);
     if (!rc)
         return put_object(r, table, err);
     cat_object_unref(table);
@@ -372,9 +383,9 @@ static int fail_rows(storage_id id, const char *what, struct err *err)
                    (unsigned long long)id, what);
 }
 
-/* The sort keys in a backup may come from another version of ICU, whatever its stamps say. This
- * function computes a row's key again from its values, which are in the order of the schema.
- * `suffix` is 0, except for write_duplicate. */
+/* Recomputes a row's key from `values`, which are in schema order. This is needed because the sort
+ * keys in a backup may come from another version of ICU, regardless of their stamps. `suffix` is 0
+ * except when called by write_duplicate. */
 static int compute_key(const struct target *t, const struct datum *values, uint32_t suffix,
                        struct arena *arena, struct bytes_view *out, struct err *err)
 {
@@ -406,7 +417,8 @@ static int compute_key(const struct target *t, const struct datum *values, uint3
     return rc;
 }
 
-/* Turns some of the versions into a write, in the columns that the schema has. */
+/* Decodes the next batch of row versions from the backup into `write`, using the columns of its
+ * schema. */
 static int take_rows(struct task *task, const struct target *t, storage_id id,
                      struct buf_reader *versions, struct arena *arena, struct kv_write *write,
                      struct err *err)
@@ -448,9 +460,10 @@ static int take_rows(struct task *task, const struct target *t, storage_id id,
     return versions->bad ? fail_rows(id, misfit, err) : 0;
 }
 
-/* Two rows can come to have the same collated key: an earlier version may have let a duplicate in,
- * or this ICU may find equal what another did not. The later row is then stored under a longer sort
- * key, which no text has. It is not lost, and cairn_check() reports it. */
+/* Stores a row whose collated key is already taken. This can happen if an earlier release let a
+ * duplicate in, or if this version of ICU treats two strings as equal that another did not. The row
+ * gets a sort key with a suffix that no real string produces. It is thus not lost, and
+ * cairn_check() reports it. */
 static int write_duplicate(struct ddl *d, const struct target *t, const struct kv_write *all,
                            uint32_t row, struct arena *arena, struct err *err)
 {
@@ -526,8 +539,8 @@ int ddl_restore_rows(struct ddl_restore *r, storage_id id, struct buf_reader *ve
     return rc;
 }
 
-/* Within the table's database: an index's expressions find operators of extensions there, and the
- * functions they call whatever those name. */
+/* Builds the valid secondary indexes of `table`. This runs inside the table's database, where index
+ * expressions find the operators of extensions and the objects that their functions refer to. */
 static int fill_indexes(struct ddl *d, const struct cat_object *table, struct err *err)
 {
     uint32_t own = d->s->db_oid;

@@ -1,10 +1,13 @@
+/* ddl_restore_uses.c: compares the objects that a backed-up table uses with those of this cluster.
+ */
 #include "server/sql/ddl/ddl_restore_uses.h"
 
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
 
-/* Labels may have been added since. Both are in the order of their places. */
+/* Returns whether the enum `here` has all labels of the backup's enum `then` at the same positions.
+ * It may have additional labels. Both lists are sorted by position. */
 static bool has_labels(const struct user_labels *here, const struct user_labels *then)
 {
     uint32_t found = 0;
@@ -45,7 +48,7 @@ static int refuse(const struct cat_object *table, const char *used, struct err *
                     "Restore the whole backup into a new cluster, and copy the table from there.");
 }
 
-/* Through the fields of types too: `seen` is also the list of what is left to look at. */
+/* The check follows the fields of types transitively. `seen` also serves as the work queue. */
 int ddl_restore_check_uses(struct ddl *d, const struct intmap *backup,
                            const struct cat_object *table, struct err *err)
 {

@@ -1,4 +1,4 @@
-/* ddl_role.c: CREATE, ALTER and DROP ROLE; GRANT and REVOKE of roles. */
+/* ddl_role.c: CREATE ROLE, ALTER ROLE and DROP ROLE, and GRANT and REVOKE of role membership. */
 #include <string.h>
 
 #include "server/sql/ddl/common/ddl_access.h"
@@ -8,7 +8,8 @@
 
 struct membership_change {
     uint32_t role, grantor;
-    bool grants, admin; /* of a REVOKE, admin: only the option goes */
+    /* `grants` is false for REVOKE. With `admin` set, a REVOKE removes only the admin option. */
+    bool grants, admin;
 };
 
 static int check_grantable(struct ddl *d, const struct membership_change *c, struct err *err)
@@ -55,9 +56,10 @@ static void change_list(struct cat_object *member, const struct membership_chang
     }
 }
 
-/* Two grants that close a circle together meet at a row: each locks those of all roles it found
- * above the one it grants. */
-static int check_no_circle(struct ddl *d, uint32_t role, uint32_t member, struct err *err)
+/* Fails if granting `role` to `member` would create a membership cycle. It first locks the catalog
+ * rows of `role` and of all roles that it is a member of. Two concurrent grants that would form a
+ * cycle together therefore conflict on a row. */
+static int check_no_cycle(struct ddl *d, uint32_t role, uint32_t member, struct err *err)
 {
     struct role_set above;
     int rc = 0;
@@ -79,7 +81,7 @@ static int change_member(struct ddl *d, const struct membership_change *c, uint3
 {
     const struct cat_object *member;
     if (ddl_use_role(d, c->role, err) || ddl_use_role(d, oid, err) ||
-        (c->grants && check_no_circle(d, c->role, oid, err)) || ddl_take(d, oid, &member, err))
+        (c->grants && check_no_cycle(d, c->role, oid, err)) || ddl_take(d, oid, &member, err))
         return err->code;
     if (!member || role_predefined(oid))
         return session_unsupported(err, "changing the roles that a predefined role is a member of");
@@ -102,7 +104,8 @@ static int change_member(struct ddl *d, const struct membership_change *c, uint3
     return ddl_put(d, member, copy, err);
 }
 
-/* The right to it is asked once: it may go with the first member. */
+/* Applies the change to each of `members`. The permission is checked only once, because changing
+ * the first member may take it away from the current user. */
 static int change_members(struct ddl *d, const struct membership_change *c,
                           const struct ast_list *members, struct err *err)
 {
@@ -131,7 +134,8 @@ int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct
     return 0;
 }
 
-/* IN ROLE, ROLE and ADMIN of CREATE ROLE; ADD and DROP USER of ALTER GROUP. */
+/* Applies the IN ROLE, ROLE and ADMIN options of CREATE ROLE, and the ADD USER and DROP USER
+ * clauses of ALTER GROUP. */
 static int apply_memberships(struct ddl *d, uint32_t oid, const struct ast_list *options,
                              struct err *err)
 {
@@ -156,7 +160,7 @@ static int apply_memberships(struct ddl *d, uint32_t oid, const struct ast_list 
 
 /* ---- attributes ---- */
 
-/* password NULL: it has none from now on. */
+/* Sets the password verifier of `role`, or removes it if `password` is NULL. */
 static int set_password(struct ddl *d, struct cat_object *role, const char *password,
                         struct err *err)
 {
@@ -297,7 +301,8 @@ int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct
     ddl_tag(d, "ALTER ROLE");
     if (ddl_role(d, stmt->role, &oid, err))
         return err->code;
-    /* Looked at before the wait: who has renamed it meanwhile makes ddl_put begin again. */
+    /* Look up the role before waiting for the lock. If another transaction renames it meanwhile,
+     * ddl_put restarts the statement. */
     const struct cat_object *old = catalog_view_object(d->view, oid);
     if (!old)
         return err_set(err, ERR_UNDEFINED_OBJECT, "role with OID %u does not exist", oid);
@@ -306,7 +311,7 @@ int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct
         return err->code;
     struct cat_object *copy = cat_object_copy(old);
     int rc = set_attributes(d, copy, stmt->options, err);
-    /* The node's own work is done in its name. */
+    /* The node's internal work runs as this role. */
     if (!rc && oid == OID_ROLE_CAIRN && !copy->role->superuser)
         rc = err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                      "the cluster's first role must stay a superuser");

@@ -1,4 +1,5 @@
-/* ddl_run.c: one statement from the first look at it to its answer. */
+/* ddl_run.c: recognizes DDL statements, dispatches them to their commands, and implements LOCK
+ * TABLE. */
 #include <string.h>
 
 #include "server/sql/ddl/common/ddl_access.h"
@@ -240,10 +241,12 @@ int ddl_begin(struct ddl *d, struct err *err)
     const struct kv_schema *schemas[] = {catalog_storage_schema(CATALOG_OBJECT),
                                          catalog_storage_schema(CATALOG_NAME)};
     struct kv_read read;
-    /* Rows of the catalog are read at their latest, and those of temporary objects not at all: its
-     * leader is asked here only for a snapshot that stays. */
+    /* Catalog rows are always read at their latest version, and temporary objects have none. The
+     * catalog's leader is therefore contacted here only if the isolation level keeps one snapshot
+     * for the whole transaction. */
     uint32_t n = s->txn.isolation == KV_READ_COMMITTED ? 0 : 2;
-    /* LOCK TABLE takes no snapshot: REPEATABLE READ is to see what the lock has waited for. */
+    /* LOCK TABLE takes no snapshot, so that a REPEATABLE READ transaction sees the commits that the
+     * lock waited for. */
     if (!d->changes_nothing)
         rc = kv_stmt_begin(d->task, d->txn, schemas, n, NULL, &read, err);
     if (rc)
@@ -277,8 +280,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
     int rc = ddl_begin(&d, err);
     if (!rc)
         rc = ddl_access_begin(&d, stmt, err);
-    /* Binding marks names in the tree it is given: a tree of its own keeps the statement's good for
-     * another run. */
+    /* Binding modifies names in the syntax tree. Run the command on a copy, so that the statement
+     * can be executed again. */
     if (!rc)
         rc = ddl_large_handles(stmt) ? ddl_large_run(&d, stmt, err)
                                      : ddl_partition_run(&d, dispatch, ast_copy(&arena, stmt), err);
@@ -288,18 +291,24 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = ddl_reshape(&d, err);
     if (rc)
         catalog_type_name_error(d.view, err);
-    else if (s->temp.storages) /* a loop may make and drop tables without end */
+    /* Free unreachable temporary rows now, because a loop may create and drop tables indefinitely.
+     */
+    else if (s->temp.storages)
         ddl_temp_forget(&d);
     ddl_access_end(&d, stmt, rc, err);
     ddl_done(&d);
     return rc;
 }
 
-/* A weak mode asks the gates once: afterwards nobody changes the table until this transaction ends,
- * and its statements wait for nobody's table lock. At a closed gate it waits as nobody's user, with
- * the n_locks it had before, and begins again (transactions.md, S11). */
-static int pass_gate(struct ddl *d, const struct cat_object *obj, uint8_t mode, uint32_t n_locks,
-                     struct err *err)
+/* For a weak lock mode, checks the replicated table locks of `obj` once. Afterwards no other
+ * transaction can alter the table until this one ends, and later statements do not wait for table
+ * locks.
+ *
+ * If a conflicting lock is held, this releases all but its first `n_locks` object locks so that it
+ * blocks no other transaction, waits, and restarts the statement (transactions.md, S11).
+ */
+static int check_replicated_lock(struct ddl *d, const struct cat_object *obj, uint8_t mode,
+                                 uint32_t n_locks, struct err *err)
 {
     const struct kv_schema *schema = obj->relation->schema;
     if (mode > KV_ROW_EXCLUSIVE || !schema)
@@ -314,7 +323,8 @@ static int pass_gate(struct ddl *d, const struct cat_object *obj, uint8_t mode, 
     return rc ? rc : ddl_again(d, obj->name, err);
 }
 
-/* What a view reads, if that can be locked. Returns how many oids there are. */
+/* If `view` is a view, adds the lockable relations that it reads to the `n` OIDs in *oids, without
+ * duplicates. Returns the new number of OIDs. */
 static uint32_t add_read(struct ddl *d, const struct cat_object *view, uint32_t **oids, uint32_t n)
 {
     const struct cat_relation *r = view->relation;
@@ -332,7 +342,7 @@ static uint32_t add_read(struct ddl *d, const struct cat_object *view, uint32_t 
     return n;
 }
 
-/* With a view goes what it reads, through other views too. */
+/* Locks the relation `named`. For a view, also locks the relations that it reads, recursively. */
 static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode, uint32_t n_locks,
                     struct err *err)
 {
@@ -343,7 +353,7 @@ static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode,
         const struct cat_object *obj = rc ? NULL : catalog_view_object(d->view, oids[i]);
         if (!obj)
             continue;
-        rc = pass_gate(d, obj, mode, n_locks, err);
+        rc = check_replicated_lock(d, obj, mode, n_locks, err);
         if (!rc)
             rc = ddl_need_locks_below(d, obj, err);
         n = add_read(d, obj, &oids, n);

@@ -6,10 +6,11 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 
-/* The relation that an element is about, and when its turn is: tables before the views of them. */
-static struct ast_range_var *place_element(struct ast_node *e, int *turn)
+/* Returns the relation that the schema element `e` refers to, or NULL. Sets *pass to the pass in
+ * which the element runs: sequences first, then tables, then views, then everything else. */
+static struct ast_range_var *place_element(struct ast_node *e, int *pass)
 {
-    *turn = ast_is(create_seq_stmt, e) ? 0
+    *pass = ast_is(create_seq_stmt, e) ? 0
             : ast_is(create_stmt, e)   ? 1
             : ast_is(view_stmt, e)     ? 2
                                        : 3;
@@ -21,7 +22,8 @@ static struct ast_range_var *place_element(struct ast_node *e, int *turn)
                                             : NULL;
 }
 
-/* Names are looked for in the new schema first. */
+/* A callback for ast_walk. It qualifies an unqualified relation name with the new schema if that
+ * schema has such a relation. */
 static int find_in_new_schema(struct ast_node *node, void *ddl)
 {
     const struct ddl *d = ddl;
@@ -34,17 +36,17 @@ static int find_in_new_schema(struct ast_node *node, void *ddl)
 static int run_elements(struct ddl *d, const struct ast_create_schema_stmt *stmt, const char *name,
                         ddl_command *run_element, struct err *err)
 {
-    enum { TURNS = 4 };
+    enum { PASSES = 4 };
     int rc = 0;
-    for (uint32_t i = 0, n = ast_count(stmt->elements); !rc && i < TURNS * n; i++) {
-        int turn;
+    for (uint32_t i = 0, n = ast_count(stmt->elements); !rc && i < PASSES * n; i++) {
+        int pass;
         struct ast_node *e = stmt->elements->items[i % n];
-        struct ast_range_var *rv = place_element(e, &turn);
+        struct ast_range_var *rv = place_element(e, &pass);
         if (rv && rv->schema && strcmp(rv->schema, name) != 0)
             rc = err_set(err, ERR_INVALID_SCHEMA_DEFINITION,
                          "CREATE specifies a schema (%s) different from the one being created (%s)",
                          rv->schema, name);
-        if (rc || (uint32_t)turn != i / n)
+        if (rc || (uint32_t)pass != i / n)
             continue;
         if (rv)
             rv->schema = name;
@@ -87,7 +89,8 @@ int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt,
     obj->owner = owner;
     rc = ddl_put(d, NULL, obj, err);
     d->new_schema = oid;
-    if (!rc && stmt->elements) /* what they make is its owner's */
+    /* The objects that the elements create belong to the schema's owner. */
+    if (!rc && stmt->elements)
         rc = ddl_act_as_owner(d, catalog_view_object(d->view, oid), err);
     return rc ? rc : run_elements(d, stmt, name, run_element, err);
 }

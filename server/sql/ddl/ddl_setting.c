@@ -1,6 +1,8 @@
-/* ddl_setting.c: ALTER DATABASE ... SET and ALTER ROLE ... SET: what sessions begin with.
+/* ddl_setting.c: ALTER DATABASE ... SET and ALTER ROLE ... SET, which set the initial settings of
+ * new sessions.
  *
- * A role's settings for one database lie with the role. */
+ * A role's settings for a specific database are stored in the role's catalog object.
+ */
 #include <string.h>
 #include <strings.h>
 
@@ -11,7 +13,8 @@
 #include "server/sql/session/session_setting.h"
 #include "storage/kv_cluster_version.h"
 
-/* As in PostgreSQL, the role is checked at each login. Here a doubt is only a notice. */
+/* Reads the value for the setting `role`. As in PostgreSQL, the value is checked at each login, so
+ * an unknown or inaccessible role causes only a notice here. */
 static int read_role(struct ddl *d, const struct ast_variable_set_stmt *set, const char **name,
                      const char **value, struct err *err)
 {
@@ -34,7 +37,8 @@ static int read_role(struct ddl *d, const struct ast_variable_set_stmt *set, con
     return 0;
 }
 
-/* Tried on a copy of the session's settings; *name gets its usual spelling. */
+/* Reads the name and value of a SET clause, and validates them on a copy of the session's settings.
+ * *name receives the canonical spelling. *value is NULL for RESET. */
 static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, const char **name,
                       const char **value, struct err *err)
 {
@@ -84,7 +88,9 @@ static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t
     for (uint32_t i = 0; i < copy->n_settings; i++) {
         const struct cat_setting *s = &copy->settings[i];
         bool gone = s->db_oid && !catalog_view_object(d->view, s->db_oid);
-        struct err kept; /* RESET ALL leaves what the user could not have set */
+        /* RESET ALL keeps the settings that the user has no permission to set. That error is
+         * discarded. */
+        struct err kept;
         bool is_meant =
             name ? strcasecmp(s->name, name) == 0 : !session_need_setting(d->s, s->name, &kept);
         if (!gone && !(s->db_oid == db_oid && is_meant))

@@ -1,4 +1,4 @@
-/* ddl_system.c: ALTER SYSTEM, for the settings that are the whole cluster's (cluster_setting.h). */
+/* ddl_system.c: ALTER SYSTEM, which changes the cluster-wide settings (cluster_setting.h). */
 #include <string.h>
 #include <strings.h>
 
@@ -48,7 +48,8 @@ static int check_revoked(struct ddl *d, const char *value, struct err *err)
 static const struct known_setting {
     const char *name;
     int (*check)(struct ddl *d, const char *value, struct err *err);
-    const char *unset; /* what holds after RESET, where that needs the check too */
+    /* The value in effect after RESET, if that value must pass `check` too. Otherwise NULL. */
+    const char *unset;
 } known_settings[] = {
     {"audit", check_audit},
     {"login_rules", check_login_rules, RULES_DEFAULT},
@@ -64,7 +65,7 @@ static const struct known_setting *find_setting(const char *name)
     return NULL;
 }
 
-/* value NULL: it is set no more. */
+/* Stores the cluster setting `name`, or removes it if `value` is NULL. */
 static int store(struct ddl *d, const char *name, const char *value, struct err *err)
 {
     const struct cat_object *old;
@@ -98,7 +99,8 @@ int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, st
                                            : "ALTER SYSTEM RESET ALL");
         return err_hint(err, "A node's settings are in its file.");
     }
-    /* Also where refusals are only reported: this is what ends that. */
+    /* This permission is enforced even when privilege violations are only reported, because ALTER
+     * SYSTEM is what switches that mode. */
     acl_subject_parameter(d->view, known->name, &subject);
     if (!(acl_rights(d->view, d->s->role_oid, &subject) & ACL_ALTER_SYSTEM))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to set parameter \"%s\"",

@@ -1,4 +1,5 @@
-/* ddl_temp_end.c: temporary objects that end, or lose their rows, before their session does. */
+/* ddl_temp_end.c: drops or empties temporary objects before their session ends, for DISCARD TEMP
+ * and ON COMMIT. */
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
@@ -23,7 +24,7 @@ static int drop_all(struct ddl *d, const void *arg, struct err *err)
 {
     const struct cat_object *obj;
     int rc = 0;
-    /* What belongs to another object goes with that one. */
+    /* Skip objects that belong to another object. They are dropped together with it. */
     for (uint64_t at = 0;
          !rc && (obj = catalog_view_next_dependant(d->view, d->s->temp.oid, &at));) {
         const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
@@ -41,8 +42,9 @@ int ddl_temp_discard(struct task *task, struct session *s, struct err *err)
     return ddl_temp_run(task, s, drop_all, NULL, err);
 }
 
-/* It may have rows if the transaction has made it, or locked it for writing. */
-static bool is_due(const struct session *s, const struct session_on_commit *table)
+/* Returns whether an ON COMMIT DELETE ROWS table may have rows. That is the case if this
+ * transaction created it or locked it for writing. */
+static bool may_have_rows(const struct session *s, const struct session_on_commit *table)
 {
     uint32_t held = object_modes_held(s->txn.locks, table->oid);
     return !table->committed || held >> KV_ROW_EXCLUSIVE;
@@ -93,7 +95,7 @@ int ddl_temp_commit(struct task *task, struct session *s, struct err *err)
     bool drops = false;
     for (uint32_t i = 0; i < t->n_on_commit; i++) {
         drops |= t->on_commit[i].drops;
-        t->empties |= !t->on_commit[i].drops && is_due(s, &t->on_commit[i]);
+        t->empties |= !t->on_commit[i].drops && may_have_rows(s, &t->on_commit[i]);
     }
     if (drops &&
         (session_view_refresh(task, s, err) || ddl_temp_run(task, s, drop_tables, NULL, err)))
@@ -123,7 +125,7 @@ void ddl_temp_end(struct session *s)
         const struct own_object *own = own_catalog_find(s, t->on_commit[i].oid);
         if (!own)
             continue;
-        if (t->empties) /* in place: plans stay */
+        if (t->empties) /* Empty the table in place, so that cached plans stay valid. */
             empty_table(s, own->object->relation);
         t->on_commit[i].committed = true;
         t->on_commit[n++] = t->on_commit[i];

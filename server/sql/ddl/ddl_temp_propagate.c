@@ -1,16 +1,18 @@
-/* ddl_temp_propagate.c: a session's own objects follow what others have done to those that they
- * use.
+/* ddl_temp_propagate.c: updates a session's temporary objects after other sessions have changed the
+ * shared objects that they depend on.
  *
- * Who drops or changes a shared object does not know of them. So their session looks, before its
- * first statement under a newer catalog, and does within its transaction what the other's statement
- * would have done with CASCADE. After a rollback it does so again.
+ * A session that drops or alters a shared object cannot see the temporary objects of other
+ * sessions. The owning session therefore checks them before its first statement with a newer
+ * catalog. Within its own transaction, it does what the other statement would have done with
+ * CASCADE. After a rollback, it does so again.
  *
- *     what it uses is gone          the object goes, or its column, default, check or index
- *     a row type has other fields   tables that hold it are rewritten; a field of another type
- *                                   takes their column along
- *     a relation has other columns  a view that no longer binds goes; a table that lacks one of
- *                                   them stops being its heir, or of its type; a trigger, policy,
- *                                   rule or statistics object that read a lost one goes
+ * - If a dependency was dropped, the temporary object is dropped, or only its affected column,
+ *   default, check or index.
+ * - If the fields of a row type changed, the tables that store it are rewritten. If the type of a
+ *   field changed, the columns that contain it are dropped instead.
+ * - If the columns of a relation changed, a view that no longer binds is dropped. A table that
+ *   lacks one of the columns stops being a child or a typed table of that relation. A trigger,
+ *   policy, rule or statistics object that read a lost column is dropped.
  */
 #include "planner/bind/bind_rule.h"
 #include "planner/bind/bind_verify.h"
@@ -25,7 +27,9 @@
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/session/session_role.h"
 
-/* What the transaction has changed fitted then, and what it uses is locked since. */
+/* Returns the list of the session's temporary objects whose dependencies have changed. Objects that
+ * the current transaction has modified are skipped, because they were consistent then and their
+ * dependencies have been locked since. */
 static struct concern *list_concerns(struct task *task, struct session *s, struct arena *arena)
 {
     const struct intmap *objects = &s->temp.catalog->objects;
@@ -40,7 +44,7 @@ static struct concern *list_concerns(struct task *task, struct session *s, struc
     return first;
 }
 
-static void tell(struct ddl *d, const struct cat_object *obj, const char *what)
+static void warn_changed(struct ddl *d, const struct cat_object *obj, const char *what)
 {
     session_notice(
         d->s, "WARNING", ERR_OK,
@@ -50,7 +54,7 @@ static void tell(struct ddl *d, const struct cat_object *obj, const char *what)
 
 static int drop_whole(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
-    tell(d, obj, "is dropped");
+    warn_changed(d, obj, "is dropped");
     return ddl_drop_cascading(d, obj->oid, err);
 }
 
@@ -64,7 +68,7 @@ static int drop_part(struct ddl *d, uint32_t oid, const struct cat_use *use, str
     const char *name = obj ? ddl_part_name(d, obj, use) : NULL;
     if (!name)
         return 0;
-    tell(d, obj, arena_printf(d->arena, "loses %s \"%s\"", parts[use->part], name));
+    warn_changed(d, obj, arena_printf(d->arena, "loses %s \"%s\"", parts[use->part], name));
     return ddl_drop_part(d, oid, use, err);
 }
 
@@ -98,8 +102,8 @@ static bool has_columns_of(const struct cat_relation *table, const struct cat_re
     return true;
 }
 
-static int leave(struct ddl *d, const struct cat_object *table, const struct cat_object *above,
-                 struct err *err)
+static int detach_from_parent(struct ddl *d, const struct cat_object *table,
+                              const struct cat_object *above, struct err *err)
 {
     const struct cat_relation *was = table->relation;
     bool is_heir = false;
@@ -107,7 +111,7 @@ static int leave(struct ddl *d, const struct cat_object *table, const struct cat
         is_heir |= was->parents[i] == above->oid;
     if (is_heir ? has_columns_of(was, above->relation) : was->of_type != above->oid)
         return 0;
-    tell(d, table, arena_printf(d->arena, "no longer follows \"%s\"", above->name));
+    warn_changed(d, table, arena_printf(d->arena, "no longer follows \"%s\"", above->name));
     struct cat_object *copy = cat_object_copy(table);
     struct cat_relation *r = copy->relation;
     r->of_type = 0;
@@ -169,7 +173,8 @@ static bool reads_column(const struct cat_object *obj, int32_t attnum)
     return false;
 }
 
-/* Of an object that belongs to that relation. */
+/* Returns whether `obj`, which belongs to a relation, reads a column that was dropped or changed
+ * its type between the relation's versions `was` and `now`. */
 static bool has_lost_a_column(const struct cat_object *obj, const struct cat_relation *was,
                               const struct cat_relation *now)
 {
@@ -201,17 +206,18 @@ static int follow(struct ddl *d, const struct concern *c, struct err *err)
             continue;
         if (obj->relation->view_query)
             return bind_verify(&d->po, obj, d->arena, err);
-        if (!obj->relation->schema) /* a composite type has no values */
+        if (!obj->relation->schema) /* A composite type stores no rows. */
             return 0;
-        rc = leave(d, obj, now, err);
+        rc = detach_from_parent(d, obj, now, err);
         if (!rc)
             rc = follow_fields(d, catalog_view_object(d->view, c->oid), c->altered[i], now, err);
     }
     return rc;
 }
 
-/* It is the object's fault, and would come again with every statement. */
-static bool is_lasting(int code)
+/* Returns whether the error is caused by the object's definition or data, so that it would recur on
+ * every later statement. */
+static bool is_permanent_error(int code)
 {
     static const char *const classes[] = {"0A", "22", "23", "2B", "2F", "42", "P0"};
     for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
@@ -226,11 +232,11 @@ static int follow_all(struct ddl *d, const void *concerns, struct err *err)
         const struct cat_object *obj = catalog_view_object(d->view, c->oid);
         if (!obj)
             continue;
-        /* Its owner too may have been dropped. */
+        /* Act as the object's owner, unless that role has been dropped too. */
         session_act_as(d->s, catalog_view_object(d->view, obj->owner) ? obj->owner : d->acting);
         int rc = follow(d, c, err);
         obj = catalog_view_object(d->view, c->oid);
-        if (rc && is_lasting(rc) && obj)
+        if (rc && is_permanent_error(rc) && obj)
             rc = drop_whole(d, obj, err);
         if (rc)
             return rc;

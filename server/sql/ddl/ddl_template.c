@@ -1,3 +1,4 @@
+/* ddl_template.c: copies a template database. */
 #include "server/sql/ddl/ddl_template.h"
 
 #include "planner/catalog/catalog_temp.h"
@@ -68,7 +69,8 @@ struct copying {
     uint32_t to_oid;
     uint32_t n;
     struct pair {
-        const struct cat_object *from, *to; /* referenced */
+        /* The original object and its copy. The pair holds a reference to each. */
+        const struct cat_object *from, *to;
     } * pairs;
     struct kv_read read;
 };
@@ -87,7 +89,8 @@ static bool is_temporary(const struct ddl *d, const struct cat_object *obj)
     return false;
 }
 
-/* Afterwards nothing that was found changes, and the reading is younger than all of it. */
+/* Collects and locks the objects of the database, and then takes the read snapshot. The objects
+ * cannot change afterwards, and the snapshot is newer than all of them. */
 static int gather(struct copying *c, uint32_t db_oid, struct err *err)
 {
     struct ddl *d = c->d;
@@ -111,7 +114,7 @@ static int gather(struct copying *c, uint32_t db_oid, struct err *err)
                : kv_read_latest(d->task, d->txn, NULL, 0, &c->read, err);
 }
 
-static int draw_oids(struct copying *c, struct err *err)
+static int allocate_oids(struct copying *c, struct err *err)
 {
     struct buf oids = {0};
     int rc = 0;
@@ -194,10 +197,12 @@ int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct 
     if (!rc)
         rc = gather(&c, from_oid, err);
     if (!rc)
-        rc = draw_oids(&c, err);
+        rc = allocate_oids(&c, err);
+    /* Index expressions must find their functions in the new database. */
     if (!rc)
-        rc = ddl_look_from(d, to_oid, err); /* where indexes find their functions */
-    /* Collations come first, because the keys of tables are stamped with them. */
+        rc = ddl_look_from(d, to_oid, err);
+    /* Copy collations first, because table keys are stamped with the versions of their collations.
+     */
     for (uint32_t i = 0; i < c.n && !rc; i++)
         if (c.pairs[i].from->class_oid == CLASS_COLLATION)
             rc = put_copy(&c, &c.pairs[i], err);

@@ -1,18 +1,21 @@
-/* ddl_template.h: CREATE DATABASE ... TEMPLATE: objects under new OIDs, rows as of one moment.
+/* ddl_template.h: CREATE DATABASE ... TEMPLATE. It copies the template's objects under new OIDs,
+ * and its rows as of one snapshot.
  *
- * It is one transaction, as a restore is. Objects keep their owners and privileges; temporary ones
- * stay behind. Indexes are built anew.
+ * Like a restore, the copy runs in a single transaction. Objects keep their owners and privileges.
+ * Temporary objects are not copied, and indexes are rebuilt.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_TEMPLATE_H
 #define CAIRN_SERVER_SQL_DDL_TEMPLATE_H
 
 #include "server/sql/ddl/common/ddl_int.h"
 
-/* The database that the options name, else template1, locked. *out NULL: there is nothing to copy
- * but a schema "public" as every database begins with. */
+/* Finds and locks the template database named in `options`, or template1 by default. Sets *out to
+ * NULL if there is nothing to copy except the empty schema "public" that every database starts
+ * with. */
 int ddl_find_template(struct ddl *d, const struct ast_list *options, const struct cat_object **out,
                       struct err *err) MUST_CHECK;
-/* Into a database that this transaction has made. */
+/* Copies all objects and rows of the database `from_oid` into the database `to_oid`, which this
+ * transaction must have created. */
 int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid,
                       struct err *err) MUST_CHECK;
 

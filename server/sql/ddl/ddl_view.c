@@ -90,7 +90,8 @@ static int shape_view(struct ddl *d, struct cat_object *obj, const struct ast_vi
     return 0;
 }
 
-/* CREATE RECURSIVE VIEW v (a, b) AS query is a view of WITH RECURSIVE v (a, b) AS (query). */
+/* Rewrites CREATE RECURSIVE VIEW v (a, b) AS query as an ordinary view that selects from WITH
+ * RECURSIVE v (a, b) AS (query). */
 static int unfold_recursion(struct ddl *d, const struct ast_view_stmt **stmt, struct err *err)
 {
     struct ast_view_stmt *plain = arena_memdup(d->arena, *stmt, sizeof **stmt);
@@ -115,7 +116,8 @@ static int unfold_recursion(struct ddl *d, const struct ast_view_stmt **stmt, st
     return 0;
 }
 
-/* The view to replace, locked; NULL: none has the name, perhaps since the lock was waited for. */
+/* Finds and locks the view that CREATE OR REPLACE replaces. Sets *old to NULL if there is none,
+ * which includes a view that was dropped while waiting for the lock. */
 static int find_replaced(struct ddl *d, const struct ast_range_var *relation, uint32_t ns,
                          const struct cat_object **old, struct err *err)
 {
