@@ -188,8 +188,10 @@ static int run_action(void *arg)
     /* The child's triggers and defaults are its owner's business, not that of who wrote here. */
     uint32_t owner = k.child->owner;
     uint32_t acting = session_act_as(a->s, owner == a->s->role_oid ? a->s->who.acting_oid : owner);
+    a->s->trigger_depth++; /* In PostgreSQL, an action is a trigger. */
     int rc =
         statement_run_text(a->task, a->s, buf_text(&sql), types, values, n, NULL, NULL, a->err);
+    a->s->trigger_depth--;
     session_act_as(a->s, acting);
     buf_done(&sql);
     arena_done(&arena);
