@@ -37,6 +37,7 @@ void rand_render(const char *p, bool params, struct rand_sql *sql)
 {
     size_t size;
     *sql = (struct rand_sql){0};
+    params &= strncmp(p, "CREATE", 6) != 0; /* DDL takes no parameters. */
     FILE *out = open_memstream(&sql->text, &size);
     for (; *p; p++) {
         if (*p == CHOICE)
