@@ -158,7 +158,7 @@ $(B)/tests/sql/spec: $(B)/obj/tests/sql/spec.o
 
 # Random statements, answered by Cairn and by a live PostgreSQL: build/tests/sql/rand --seeds 1..20 --url ... --against ...
 OBJ_rand := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sql/rand*.c)))
-$(B)/obj/tests/sql/rand.o: CFLAGS_ALL += -I/usr/include/postgresql
+$(B)/obj/tests/sql/rand.o $(B)/obj/tests/sql/rand_command.o: CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/sql/rand: $(OBJ_rand)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"

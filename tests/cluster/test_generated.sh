@@ -20,4 +20,8 @@ for generator in "" --prepared --features; do
     "$1/tests/sql/rand" --seeds "${SEEDS:-1..6}" $generator --url "$URLS" --against "$plain"
     round_is "rand $generator" $?
 done
+for generator in --sessions --templates; do
+    "$1/tests/sql/rand" --seeds "${SEEDS:-1..2}" --statements 25 $generator --url "$URLS" --against "$plain"
+    round_is "rand $generator" $?
+done
 end_rounds

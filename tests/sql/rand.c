@@ -6,6 +6,10 @@
  *       [--prepared]        constants as parameters, results in binary
  *       [--changes]         changes tables in transactions (rand_change.c) instead of asking
  *       [--features]        crosses writes with triggers, partitions and policies (rand_feature.c)
+ *       [--sessions]        runs schedules of two sessions (rand_session.c)
+ *       [--templates]       copies databases with user-defined types (rand_template.c)
+ *       [--collations]      uses collated keys, and runs --reopen in between (rand_collation.c)
+ *       [--no-reduce]       stops at the first difference and prints its script unshortened
  *       [--reopen COMMAND]  after each seed: a command that restarts Cairn; tables must be the same
  *       [--set SQL]         sent to Cairn first, on every connection
  *       [--verbose]         prints every statement and whether the answers agree
@@ -26,15 +30,11 @@
 #include <string.h>
 #include <time.h>
 
-enum { URLS_MAX = 8, SCRIPT_MAX = 400, REFUSALS_MAX = 64, NUMERIC = 1700 };
-enum { FIRST_USER_OID = 8000 }; /* From here on, each server has its own numbers for types. */
+#include "tests/sql/rand_command.h"
+#include "tests/sql/rand_grammar.h"
 
-struct side {
-    PGconn *conns[URLS_MAX];
-    int n_conns, at;
-    bool cairn;
-    const char *setting;
-};
+enum { SCRIPT_MAX = 400, REFUSALS_MAX = 64, NUMERIC = 1700 };
+enum { FIRST_USER_OID = 8000 }; /* From here on, each server has its own numbers for types. */
 
 struct answer {
     char *text;
@@ -49,8 +49,8 @@ struct refusal {
 struct runner {
     struct side cairn, other;
     bool prepared, verbose;
-    bool changes, features;
-    const char *reopen;
+    bool changes, no_reduce;
+    const struct rand_grammar *grammar; /* NULL for the queries of rand_query.c. */
     char *script[SCRIPT_MAX]; /* what changed something since the seed's begin; marked */
     int n_script;
     int same, errors, late, different, statements, transactions;
@@ -146,7 +146,7 @@ static char *print_row(const PGresult *res, int row, bool loose)
     return line;
 }
 
-static void print_rows(PGresult *res, bool sort, bool loose, FILE *out)
+void rand_print_rows(PGresult *res, bool sort, bool loose, FILE *out)
 {
     int rows = PQntuples(res);
     char **lines = calloc((size_t)rows + 1, sizeof *lines);
@@ -210,8 +210,23 @@ static bool has_groups(const char *sql)
     return false;
 }
 
+static struct answer ask_command(struct side *s, const char *command)
+{
+    struct answer a = {.state = "00000"};
+    size_t size;
+    char *text = strdup(command);
+    FILE *out = open_memstream(&a.text, &size);
+    next_connection(s);
+    rand_command(s, text, out);
+    fclose(out);
+    free(text);
+    return a;
+}
+
 static struct answer ask(struct runner *r, struct side *s, const char *marked)
 {
+    if (*marked == '\\')
+        return ask_command(s, marked);
     struct rand_sql sql;
     struct answer a = {.state = "00000"};
     size_t size;
@@ -223,9 +238,9 @@ static struct answer ask(struct runner *r, struct side *s, const char *marked)
     ExecStatusType status = PQresultStatus(res);
     /* ORDER BY leaves the order of 0 and 0.00 open, so the scales are compared in sorted rows. */
     if (status == PGRES_TUPLES_OK && sql.ordered)
-        print_rows(res, false, true, out);
+        rand_print_rows(res, false, true, out);
     if (status == PGRES_TUPLES_OK)
-        print_rows(res, true, has_groups(sql.text), out);
+        rand_print_rows(res, true, has_groups(sql.text), out);
     if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
         fprintf(out, "%s\n", PQcmdStatus(res));
     } else {
@@ -301,7 +316,7 @@ static enum verdict run_both(struct runner *r, const char *marked, struct answer
     /* Of several reasons to fail any may be found first: rows against each other, actions of one
      * ALTER TABLE. */
     bool both = strcmp(answers[0].state, "00000") != 0 && strcmp(answers[1].state, "00000") != 0;
-    if ((r->changes || r->features) && both && v == DIFFERENT &&
+    if ((r->changes || r->grammar == &rand_features) && both && v == DIFFERENT &&
         ((strncmp(answers[0].state, "23", 2) == 0 && strncmp(answers[1].state, "23", 2) == 0) ||
          (strncmp(marked, "ALTER", 5) == 0 && strchr(marked, ','))))
         v = SAME;
@@ -508,14 +523,36 @@ static void print_script(struct runner *r)
     }
 }
 
-static void report(struct runner *r, unsigned seed)
+/* Long answers are printed from shortly before their first difference. */
+static void print_answers(const struct answer *a)
+{
+    size_t same = 0;
+    while (a[0].text[same] && a[0].text[same] == a[1].text[same])
+        same++;
+    size_t from = same > 1000 ? same - 1000 : 0;
+    printf("-- Cairn:\n%.2000s\n-- PostgreSQL:\n%.2000s\n", a[0].text + from, a[1].text + from);
+    fflush(stdout);
+}
+
+/* `a` holds the answers that differ, which this function frees. */
+static void report(struct runner *r, unsigned seed, struct answer *a)
+{
+    printf("-- seed %u, %s, statement %d of the run\n", seed, r->states, r->statements);
+    if (r->no_reduce)
+        print_script(r);
+    print_answers(a);
+    free(a[0].text);
+    free(a[1].text);
+}
+
+static void report_reduced(struct runner *r, unsigned seed)
 {
     struct answer a[2];
     char want[sizeof r->states];
     memcpy(want, r->states, sizeof want);
     r->want = want;
     shorten(r);
-    printf("-- seed %u, %s\n", seed, want);
+    printf("-- seed %u, %s, reduced\n", seed, want);
     print_script(r);
     r->target = -1;
     differs_from_start(r, NULL);
@@ -523,10 +560,9 @@ static void report(struct runner *r, unsigned seed)
     for (int i = 0; i < r->n_script - 1; i++)
         if (*r->script[i])
             both_plainly(r, r->script[i]);
-    if (run_both(r, r->script[r->n_script - 1], a) != DIFFERENT)
-        compare_tables(r, a);
-    printf("-- Cairn:\n%.2000s-- PostgreSQL:\n%.2000s\n", a[0].text, a[1].text);
-    fflush(stdout);
+    if (run_both(r, r->script[r->n_script - 1], a) == DIFFERENT ||
+        compare_tables(r, a) == DIFFERENT)
+        print_answers(a);
 }
 
 /* ---- seeds ---- */
@@ -571,16 +607,20 @@ static bool run_statement(struct runner *r, unsigned seed, char *marked)
                strcmp(a[1].state, "00000") ? a[1].text : "");
         rand_sql_done(&sql);
     }
-    free(a[0].text);
-    free(a[1].text);
+    if (v != DIFFERENT) {
+        free(a[0].text);
+        free(a[1].text);
+    }
     bool due = !r->changes || !in_block(r) || r->statements % 4 == 0;
     if (v == SAME && !is_query(marked) && !strcmp(a[0].state, "00000") && due)
-        v = compare_tables(r, NULL);
+        v = compare_tables(r, a);
     r->same += v == SAME;
     r->script[r->n_script++] = marked;
     if (v == DIFFERENT) {
         r->different++;
-        report(r, seed);
+        report(r, seed, a);
+        if (!r->no_reduce)
+            report_reduced(r, seed);
         return false;
     }
     if (is_query(marked) && !in_block(r))
@@ -603,8 +643,8 @@ static void reopen(struct runner *r, unsigned seed)
 {
     struct answer a[2];
     end_blocks(r);
-    if (system(r->reopen) != 0)
-        fprintf(stderr, "rand: %s failed\n", r->reopen);
+    if (system(r->cairn.reopen) != 0)
+        fprintf(stderr, "rand: %s failed\n", r->cairn.reopen);
     for (int i = 0; i < r->cairn.n_conns; i++)
         PQclear(PQexec(r->cairn.conns[i], "SELECT 1")); /* to find out */
     reconnect(&r->cairn);
@@ -632,7 +672,7 @@ static void run_changes(struct runner *r, unsigned seed, int statements)
             c.now = c.next;
         r->transactions += !in_block(r);
     }
-    if (go && r->reopen)
+    if (go && r->cairn.reopen)
         reopen(r, seed);
     end_seed(r);
 }
@@ -645,37 +685,29 @@ static void run_seed(struct runner *r, unsigned seed, int statements)
     bool go = true;
     r->n_script = 0;
     end_blocks(r);
-    for (int i = 0; go && (sql = (r->features ? rand_feature_schema : rand_schema)(&g, i)); i++)
+    for (int i = 0; go; i++) {
+        sql = r->grammar ? rand_grammar_schema(r->grammar, &g, i) : rand_schema(&g, i);
+        if (!sql)
+            break;
         go = run_statement(r, seed, sql);
+    }
     for (int i = 0; go && i < statements && r->n_script < SCRIPT_MAX; i++) {
         bool failed = PQtransactionStatus(r->other.conns[r->other.at]) == PQTRANS_INERROR;
         g.block = in_block(r) && !failed;
-        sql = failed ? strdup("ROLLBACK")
-                     : (r->features ? rand_feature_statement : rand_statement)(&g);
+        sql = failed       ? strdup("ROLLBACK")
+              : r->grammar ? rand_grammar_statement(r->grammar, &g)
+                           : rand_statement(&g);
         go = run_statement(r, seed, sql);
     }
     end_seed(r);
 }
 
-static void drop_notice(void *arg, const char *message)
-{
-    (void)arg;
-    (void)message;
-}
-
 static void connect_side(struct side *s, char *urls, const char *setting)
 {
-    for (char *u = strtok(urls, ","); u && s->n_conns < URLS_MAX; u = strtok(NULL, ",")) {
-        PGconn *c = PQconnectdb(u);
-        if (PQstatus(c) != CONNECTION_OK) {
-            fprintf(stderr, "rand: %s", PQerrorMessage(c));
-            exit(2);
-        }
-        PQsetNoticeProcessor(c, drop_notice, NULL);
-        s->conns[s->n_conns++] = c;
-    }
+    for (char *u = strtok(urls, ","); u && s->n_conns < URLS_MAX; u = strtok(NULL, ","))
+        s->urls[s->n_conns++] = u;
     s->setting = setting;
-    prepare_sessions(s);
+    rand_connect(s);
 }
 
 static void load_calls(struct runner *r)
@@ -711,6 +743,15 @@ static void print_sums(const struct runner *r)
     printf("%d passed, %d failed\n", r->same, r->different);
 }
 
+/* A run whose tables were never created agrees on its errors and compares nothing. */
+static bool is_mostly_errors(const struct runner *r)
+{
+    bool is_mostly = r->errors > r->statements / 2;
+    if (is_mostly)
+        fprintf(stderr, "rand: most statements failed on both servers. Run with --verbose.\n");
+    return is_mostly;
+}
+
 int main(int argc, char **argv)
 {
     struct runner r = {.cairn.cairn = true};
@@ -729,10 +770,12 @@ int main(int argc, char **argv)
             calls = true;
         else if (strcmp(argv[i], "--changes") == 0)
             r.changes = true;
-        else if (strcmp(argv[i], "--features") == 0)
-            r.features = true;
+        else if (rand_grammar_find(argv[i]))
+            r.grammar = rand_grammar_find(argv[i]);
+        else if (strcmp(argv[i], "--no-reduce") == 0)
+            r.no_reduce = true;
         else if (strcmp(argv[i], "--reopen") == 0)
-            r.reopen = value;
+            r.cairn.reopen = value;
         else if (strcmp(argv[i], "--write") == 0)
             write = true;
         else if (strcmp(argv[i], "--seeds") == 0 && sscanf(value, "%u..%u", &from, &to) == 1)
@@ -746,9 +789,10 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "--statements") == 0)
             statements = atoi(value);
     }
-    if (!(url || write) || !(against || r.changes) || to < from || (r.features && r.prepared)) {
+    if (!(url || write) || !(against || r.changes) || to < from || (r.grammar && r.prepared)) {
         fprintf(stderr, "usage: rand --seeds A..B --url URL[,URL...] --against URL [--statements N]"
-                        " [--prepared] [--changes] [--features] [--reopen COMMAND] [--set SQL]"
+                        " [--prepared | --changes | --features | --sessions | --templates |"
+                        " --collations] [--reopen COMMAND] [--set SQL] [--no-reduce]"
                         " [--verbose]\n");
         return 2;
     }
@@ -758,11 +802,13 @@ int main(int argc, char **argv)
         connect_side(&r.other, against, NULL);
     if (calls)
         load_calls(&r);
-    for (unsigned seed = from; seed <= to; seed++)
+    for (unsigned seed = from; seed <= to && !(r.no_reduce && r.different); seed++)
         (r.changes ? run_changes : run_seed)(&r, seed, statements);
+    rand_drop_database(&r.cairn);
+    rand_drop_database(&r.other);
     if (write)
         printf("statement ok\nDROP TABLE IF EXISTS t4, t3, t2, t1\n");
     else
         print_sums(&r);
-    return r.different != 0;
+    return r.different || (!calls && is_mostly_errors(&r));
 }

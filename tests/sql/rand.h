@@ -20,6 +20,7 @@
 
 enum { CHOICE = 1, OR, END, VALUE, END_VALUE, ORDERED };
 enum { RAND_COLUMNS_MAX = 60, RAND_TABLES_MAX = 4, RAND_CTES_MAX = 8, RAND_PARAMS_MAX = 200 };
+enum { RAND_CHOICES_MAX = 8 };
 enum { RAND_DEPTH = 3 }; /* of a statement's outermost query */
 
 struct rand_column {
@@ -60,8 +61,8 @@ struct rand_gen {
     const struct rand_function *calls;
     int n_calls;
     int budget; /* relations the statement may still name */
-    bool plain; /* constants are no parameters here */
     bool block; /* BEGIN was sent */
+    unsigned choices[RAND_CHOICES_MAX]; /* See rand_grammar.h. */
 };
 
 unsigned rand_draw(struct rand_gen *g, unsigned below);
@@ -85,11 +86,6 @@ char *rand_statement(struct rand_gen *g);
 /* rand_call.c: one call of any built-in; what PostgreSQL is asked for g->calls. */
 void rand_call(struct rand_gen *g);
 void rand_calls_query(FILE *out);
-
-/* rand_feature.c: rand_schema and rand_statement for a schema with triggers, foreign keys,
- * partitions and policies. */
-char *rand_feature_schema(struct rand_gen *g, int i);
-char *rand_feature_statement(struct rand_gen *g);
 
 /* rand_change.c: tables altered in any order. */
 enum { RAND_CHANGE_TABLES = 3, RAND_CHANGE_COLUMNS = 10, RAND_CHANGE_SAVED = 4 };

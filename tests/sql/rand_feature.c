@@ -5,20 +5,12 @@
  * read the tables that they write, fire triggers and cascades, run under row security policies,
  * use casts that change the order of values, and refer to whole rows.
  *
- * Statements come from a grammar. {name} stands for a random alternative of the rule of that name,
- * {3-9} for a random number, $1 and $2 for two of t1, t2 and t3, and $k for t1 or t2.
- *
  * Every statement has one right answer. SQL does not define the order in which UPDATE and DELETE
  * visit rows, so triggers record what depends on that order only when the statement has set
  * rand.ordered, which it does if it inserts rows in a given order or changes a single row.
  */
-#include <assert.h>
-#include <stdlib.h>
-#include <string.h>
+#include "tests/sql/rand_grammar.h"
 
-#include "tests/sql/rand.h"
-
-#define ANY(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define ORDERED_WRITE "SET LOCAL rand.ordered = on; "
 #define UNORDERED_WRITE "SET LOCAL rand.ordered = off; "
 #define COLUMNS "p int, v int, s {text_type}, o int, a int[], n numeric(8, 2)"
@@ -26,12 +18,7 @@
     "nullif(g % {3-9}, 0), g * {1-9} % {5-40}, word(g * {1-7}), g % 11 - {2-7}, "                  \
     "ARRAY[g % 3, g % 5], nullif(g % 4, 0) / 4.0"
 
-struct rule {
-    const char *name;
-    const char *const *alternatives;
-};
-
-static const struct rule rules[] = {
+static const struct rand_rule rules[] = {
     {"text_type", ANY("text", "citext", "varchar(10)")},
     {"text_cast", ANY("::text", "::citext", "::varchar", "::bpchar", "")},
     {"word", ANY("'a'", "'A'", "'b'", "'B'", "'m1'", "'zoe'", "'Zoe'", "'D'", "'c'")},
@@ -52,7 +39,10 @@ static const struct rule rules[] = {
                "CREATE TABLE t1 (k int PRIMARY KEY, " COLUMNS ") WITH (tablets = 3)",
                "CREATE TABLE t1 (k int PRIMARY KEY, " COLUMNS ") PARTITION BY HASH (k); "
                "CREATE TABLE t1_a PARTITION OF t1 FOR VALUES WITH (MODULUS 2, REMAINDER 0); "
-               "CREATE TABLE t1_b PARTITION OF t1 FOR VALUES WITH (MODULUS 2, REMAINDER 1)")},
+               "CREATE TABLE t1_b PARTITION OF t1 FOR VALUES WITH (MODULUS 2, REMAINDER 1)",
+               "CREATE TABLE t1 (k int PRIMARY KEY, " COLUMNS ") PARTITION BY RANGE (k); "
+               "CREATE TABLE t1_a PARTITION OF t1 FOR VALUES FROM (MINVALUE) TO ({5-40}); "
+               "CREATE TABLE t1_b PARTITION OF t1 DEFAULT")},
     {"t2", ANY("CREATE TABLE t2 (k int PRIMARY KEY, " COLUMNS ")",
                "CREATE TABLE t2 (k int PRIMARY KEY, " COLUMNS ") PARTITION BY LIST (k); "
                "CREATE TABLE t2_a PARTITION OF t2 FOR VALUES IN (1, 3, 5, 8, 13, 21); "
@@ -101,6 +91,12 @@ static const struct rule rules[] = {
          "NOT EXISTS (SELECT FROM $1 y WHERE y.k = x.k + {1-3})",
          "x.v > ALL (SELECT y.o FROM $2 y)", "x.v >= (SELECT avg(y.v) FROM $1 y WHERE y.p = x.p)",
          "x.k = (SELECT max(y.k) FROM $2 y WHERE y.p = x.p)")},
+    {"cast_term", ANY("x.s{text_cast} = {word}{text_cast}", "x.s{text_cast} IN ({word}, {word})",
+                      "x.s{text_cast} {op} {word}{text_cast}", "x.o::oid {op} {0-4}::oid",
+                      "x.o::int8 {op} {0-4}")},
+    {"cast_counts", ANY("(SELECT count(*) FROM t3 x WHERE {cast_term})",
+                        "(SELECT count(*) FROM t3 x WHERE {cast_term}), {cast_counts}",
+                        "(SELECT count(*) FROM $1 x WHERE {cast_term}), {cast_counts}")},
     {"where", ANY("{term}", "{term}", "{term} AND {term}", "({term} OR {term})", "true")},
     {"value", ANY("x.v + 1", "{0-20}", "(SELECT count(*) FROM $1 y WHERE y.k < x.k)",
                   "(SELECT max(y.v) FROM $2 y WHERE y.p = x.p)", "count_stable('$1')", "x.o")},
@@ -120,6 +116,8 @@ static const struct rule rules[] = {
          "INSERT INTO $1 AS x VALUES ({key}, {key}, {0-9}, {word}, -{0-3}), ({13-900}, NULL, 1, "
          "{word}, {0-5}){returning}")},
     {"single_row", ANY("DELETE FROM t1 x WHERE k = {key}{returning}",
+                       "DELETE FROM t1 x WHERE k = (SELECT min(p) FROM t2)",
+                       "UPDATE t1 x SET k = {41-90} WHERE k = (SELECT max(p) FROM t2)",
                        "UPDATE t1 x SET k = {41-90} WHERE k = {key}",
                        "UPDATE t1 x SET v = {value} WHERE k = {key}{returning}")},
     {"change",
@@ -152,6 +150,14 @@ static const struct rule rules[] = {
     {"rewrite", ANY("TRUNCATE t3", "TRUNCATE t2", "TRUNCATE t2, t3",
                     "ALTER TABLE t3 ALTER n TYPE numeric(9, {2-3})",
                     "ALTER TABLE t2 ALTER n TYPE numeric(9, {2-3})")},
+    /* A table that its own transaction has created, and that has no triggers, is loaded in bulk. */
+    {"load", ANY("INSERT INTO t5 SELECT g, g % 7 FROM generate_series(1, {size}) g",
+                 "INSERT INTO t5 SELECT generate_series(1, {256-3000}), {0-9}",
+                 "INSERT INTO t5 SELECT k + 1, v FROM t5 WHERE k < {100-3000}",
+                 "INSERT INTO t5 SELECT k, count_stable('t5') FROM $1 WHERE k < 20",
+                 "DELETE FROM t5 WHERE v = {0-9}")},
+    {"new_table", ANY("CREATE TABLE t5 (k int, v int)", "CREATE TABLE t5 AS SELECT k, v FROM $1",
+                      "CREATE TABLE t5 (k int, v int); CREATE INDEX ON t5 (v)")},
     {"write", ANY(ORDERED_WRITE "{insert}", ORDERED_WRITE "{single_row}",
                   UNORDERED_WRITE "{change}", UNORDERED_WRITE "{change}")},
 
@@ -177,6 +183,9 @@ static const struct rule rules[] = {
          "SELECT x.p, count(*), sum({value}) FROM $1 x WHERE {where} GROUP BY 1 HAVING count(*) > "
          "{0-2} ORDER BY 1 LIMIT {1-5}",
          "SELECT x.k, (SELECT y.v FROM $2 y WHERE y.p = x.p ORDER BY y.v DESC LIMIT 1) FROM $1 x",
+         "SELECT {cast_counts}", "SELECT {cast_counts}",
+         "SELECT (SELECT max(x.o::oid) FROM t1 x), (SELECT min(x.o::oid) FROM t2 x), (SELECT "
+         "lower(min(x.s{text_cast})) FROM $1 x)",
          "SELECT count(DISTINCT x) FROM (SELECT p, v FROM $1) x",
          "SET LOCAL ROLE rand_user; {hidden}", "SET LOCAL ROLE rand_user; {hidden}")},
     /* The policy hides the rows for which these conditions would fail. */
@@ -191,6 +200,9 @@ static const struct rule rules[] = {
     {"hidden_write",
      ANY("UPDATE $1 x SET o = o + 1 WHERE {leak}{returning}", "DELETE FROM t3 x WHERE {leak}",
          "UPDATE t3 x SET v = v + {1-5} WHERE {leak}")},
+    {"end",
+     ANY("COMMIT", "COMMIT", "ROLLBACK", "SAVEPOINT s", "SAVEPOINT s; {write}; ROLLBACK TO s")},
+    {NULL},
 };
 
 #define FUNCTION(head, body)                                                                       \
@@ -226,8 +238,10 @@ static const char *const schema[] = {
     FUNCTION("log_statement() RETURNS trigger",
              "BEGIN INSERT INTO t4 VALUES (TG_NAME, TG_TABLE_NAME, TG_OP, TG_WHEN, CASE "
              "WHEN " IS_ORDERED " THEN " COUNTS " END); RETURN NULL; END"),
+    /* A trigger that skips a cascade leaves orphans in PostgreSQL, which Cairn refuses. */
     FUNCTION("change_row() RETURNS trigger",
-             "BEGIN IF NEW.k % 13 = 0 THEN RETURN NULL; END IF; NEW.v := NEW.v + 1; IF TG_OP = "
+             "BEGIN IF NEW.k % 13 = 0 AND pg_trigger_depth() = 1 THEN RETURN NULL; END IF; NEW.v "
+             ":= NEW.v + 1; IF TG_OP = "
              "'INSERT' AND " IS_ORDERED " THEN NEW.v := (SELECT count(*) FROM t1) + (SELECT "
              "count(*) FROM t2) + (SELECT count(*) FROM t3); END IF; RETURN NEW; END"),
     "{t1}",
@@ -248,83 +262,23 @@ static const char *const schema[] = {
     "{trigger}",
     "{trigger}",
     "{trigger}",
+    "CREATE TRIGGER {trigger_name} AFTER {event} ON t1 FOR EACH ROW EXECUTE FUNCTION log_row()",
+    NULL,
 };
 
-struct expansion {
-    struct rand_gen *g;
-    unsigned tables[3]; /* the numbers of $1, $2 and $k */
-};
-
-static const char *pick_alternative(struct rand_gen *g, const char *name, size_t len)
+static const char *choose(struct rand_gen *g)
 {
-    const struct rule *rule = rules, *end = rules + sizeof rules / sizeof *rules;
-    while (rule < end && (strlen(rule->name) != len || memcmp(rule->name, name, len) != 0))
-        rule++;
-    assert(rule < end);
-    unsigned n = 0;
-    while (rule->alternatives[n])
-        n++;
-    return rule->alternatives[rand_draw(g, n)];
-}
-
-static void expand(const struct expansion *e, const char *text)
-{
-    static const char variables[] = "12k";
-    FILE *out = e->g->out;
-    for (const char *p = text; *p; p++) {
-        const char *variable = *p == '$' && p[1] ? strchr(variables, p[1]) : NULL;
-        if (variable) {
-            fprintf(out, "t%u", e->tables[variable - variables]);
-            p++;
-        } else if (*p != '{') {
-            fputc(*p, out);
-        } else {
-            size_t len = strcspn(++p, "}");
-            char *dash;
-            unsigned low = (unsigned)strtoul(p, &dash, 10);
-            if (dash == p) {
-                expand(e, pick_alternative(e->g, p, len));
-            } else {
-                unsigned high = (unsigned)strtoul(dash + 1, NULL, 10);
-                fprintf(out, "%u", low + rand_draw(e->g, high - low + 1));
-            }
-            p += len;
-        }
-    }
-}
-
-static char *make_statement(struct rand_gen *g, const char *text)
-{
-    struct expansion e = {g};
-    e.tables[0] = 1 + rand_draw(g, 3);
-    e.tables[1] = 1 + rand_draw(g, 3);
-    e.tables[2] = 1 + rand_draw(g, 2);
-    char *sql = NULL;
-    size_t size;
-    g->out = open_memstream(&sql, &size);
-    expand(&e, text);
-    fclose(g->out);
-    return sql;
-}
-
-char *rand_feature_schema(struct rand_gen *g, int i)
-{
-    return (size_t)i < sizeof schema / sizeof *schema ? make_statement(g, schema[i]) : NULL;
-}
-
-char *rand_feature_statement(struct rand_gen *g)
-{
-    /* A query carries the marks of rand.h, so that the tables are not compared after it. */
-    static const char query[] = {CHOICE, 'Q', '{', 'q', 'u', 'e', 'r', 'y', '}', OR, END, 0};
-    static const char *const ends[] = {"COMMIT", "COMMIT", "ROLLBACK", "SAVEPOINT s",
-                                       "SAVEPOINT s; {write}; ROLLBACK TO s"};
     unsigned dice = rand_draw(g, 100);
     if (dice < 10 && !g->block)
-        return make_statement(g,
-                              dice < 7 ? "BEGIN; {rewrite}; " ORDERED_WRITE "{insert}" : "BEGIN");
+        return dice < 7 ? "BEGIN; {rewrite}; " ORDERED_WRITE "{insert}" : "BEGIN";
     if (dice < 18 && g->block)
-        return make_statement(g, ends[rand_draw(g, sizeof ends / sizeof *ends)]);
+        return "{end}";
+    if (dice >= 95)
+        return "{new_table}; {load}; {load}; {load}; INSERT INTO t4 (detail) SELECT "
+               "concat_ws(' ', count(*), sum(k), sum(v)) FROM t5; DROP TABLE t5";
     if (dice < 22 && !g->block)
-        return make_statement(g, UNORDERED_WRITE "SET LOCAL ROLE rand_user; {hidden_write}");
-    return make_statement(g, dice < 60 || g->block ? "{write}" : query);
+        return UNORDERED_WRITE "SET LOCAL ROLE rand_user; {hidden_write}";
+    return dice < 60 || g->block ? "{write}" : NULL;
 }
+
+const struct rand_grammar rand_features = {"--features", rules, schema, choose};

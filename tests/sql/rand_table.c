@@ -51,10 +51,8 @@ static void create_table(struct rand_gen *g, int number)
             fputs(" UNIQUE", g->out);
         }
         if (!parent && !unique && rand_chance(g, 20)) {
-            g->plain = true;
             fputs(" DEFAULT ", g->out);
             rand_value(g, t->types[i]);
-            g->plain = false;
         }
         if (parent)
             fprintf(
