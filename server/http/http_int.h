@@ -1,17 +1,21 @@
-/* http_int.h: a request and its answer, between the files of this folder. */
+/* http_int.h: the HTTP request and response types and the handlers that the files of this folder
+ * share. */
 #ifndef CAIRN_SERVER_HTTP_HTTP_INT_H
 #define CAIRN_SERVER_HTTP_HTTP_INT_H
 
 #include "server/http/http.h"
 
-/* Texts point into the bytes that were read; "" where there is none. */
+/* A parsed HTTP request. The strings point into the read buffer, and are empty if the request lacks
+ * that part. */
 struct http_request {
     struct sql_node *node;
     struct sock *sock;
     const char *method, *path, *query;
     const char *host, *authorization;
-    bool is_from_page; /* a browser sent it for another site */
-    bool is_from_tool; /* it has the header X-Cairn, which no other site can make a browser send */
+    /* True if a browser sent the request on behalf of a page from another site. */
+    bool is_from_page;
+    /* True if the request has the X-Cairn header, which another site cannot make a browser send. */
+    bool is_from_tool;
 };
 
 struct http_answer {
@@ -20,22 +24,25 @@ struct http_answer {
     struct buf body;
     /* For the audit log: the role that access_check let in, or "" for the node's system user. */
     char role[64];
-    char subject[160]; /* What a command was about. */
+    char subject[160]; /* The object that the command acted on, for the audit log. */
 };
 
-/* Sets the status, and a line of text as the body. */
+/* Sets the HTTP status of the response and makes one formatted line of text its body. */
 void http_refuse(struct http_answer *a, int status, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
 /* ---- access.c ---- */
 enum http_right { HTTP_MAY_WATCH, HTTP_MAY_MANAGE };
-/* False: the answer says why not. */
+/* Checks that the sender of the request has the given right. If not, returns false and puts the
+ * reason in the response. */
 bool access_check(struct task *task, const struct http_request *r, enum http_right right,
                   struct http_answer *a);
-/* Records a command that has been carried out or has failed, and who gave it. */
+/* Writes an audit log record for a command that has succeeded or failed, with the role that sent
+ * it. */
 void access_audit(const struct http_request *r, const char *command, const struct http_answer *a);
 
 /* ---- manage.c ---- */
-/* Each answers a request whose sender has the right to it. */
+/* The handlers of the management routes. The caller must already have checked that the sender is
+ * authorized. */
 void manage_status_of(struct task *task, const struct http_request *r, struct http_answer *a);
 void manage_certificates(struct task *task, const struct http_request *r, struct http_answer *a);
 void manage_token(struct task *task, const struct http_request *r, struct http_answer *a);

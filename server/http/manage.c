@@ -1,18 +1,20 @@
-/* manage.c: what cairnctl asks of a secure node: tokens, certificates, a new authority, and the
- * status of the other nodes, which would not know who asks.
+/* manage.c: the HTTP routes that cairnctl uses to manage a secure node. They issue tokens and
+ * certificates, rotate the certificate authority (CA), and fetch the status of other nodes, which
+ * could not authenticate the caller themselves.
  *
- * A new authority comes in three steps, each told to every node before it is called done:
+ * A CA rotation has three steps. A step succeeds only after every node has received its result.
  *
- *              ca.crt      ca.key
- *     trust    old, new    old, new     clients get the new ca.crt now
- *     sign     new, old    new          the nodes' certificates are the new one's
- *     finish   new         new          nothing that the old one has signed counts
+ *     step     ca.crt      ca.key
+ *     trust    old, new    old, new     clients should now be given the new ca.crt
+ *     sign     new, old    new          the new CA signs the node certificates
+ *     finish   new         new          certificates signed by the old CA are rejected
  *
- * Each begins by telling all where it stands, so one that was cut short is given again.
- * The node of the lowest number takes them all, one at a time, and is the first to be told.
+ * Each step begins by sending the current CA files to all nodes, so an interrupted step can be
+ * repeated. The node with the lowest ID runs all steps, one at a time, and is the first to receive
+ * the new files.
  *
- * Tokens are made of the whole text of ca.key. So all of them end with a step, and with a new line
- * in front of its first key, which readers of PEM pass over.
+ * Join tokens are derived from the whole text of ca.key, so a rotation step invalidates all of
+ * them. Revoking the tokens changes a line before the first key, which PEM readers ignore.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -29,7 +31,8 @@ enum { ROLE_BYTES = 64, STEP_BYTES = 16 };
 #define STATUS_NS UINT64_C(2000000000)
 #define STEP_NS UINT64_C(25000000000)
 
-static const char end_tokens[] = "end tokens"; /* a step that no path can name: it has a blank */
+/* The pseudo-step that revokes all tokens. No URL can name it, because it contains a space. */
+static const char end_tokens[] = "end tokens";
 
 static int lead_step(struct task *task, struct sql_node *node, const char *step, struct err *err);
 
@@ -38,7 +41,7 @@ static int64_t now_of(const struct task *task)
     return (int64_t)(env_wall_us(task->env) / 1000000);
 }
 
-/* ---- for other nodes ---- */
+/* ---- RPC handlers ---- */
 
 struct served {
     struct sql_node *node;
@@ -86,7 +89,7 @@ void http_serve_nodes(struct sql_node *node)
     rpc_handle(node->rpc, METHOD_STEP, "authority_step", serve_node, node);
 }
 
-/* ---- looking ---- */
+/* ---- read-only routes ---- */
 
 void manage_status_of(struct task *task, const struct http_request *r, struct http_answer *a)
 {
@@ -146,7 +149,8 @@ void manage_token(struct task *task, const struct http_request *r, struct http_a
     cert_pair_done(&authority);
 }
 
-/* With %41 for A. False: it is empty, too long, or has a NUL. */
+/* Decodes a percent-encoded role name (%41 becomes A). Returns false if the name is empty, is too
+ * long, or contains a NUL. */
 static bool decode_role(const char *text, char out[ROLE_BYTES])
 {
     size_t n = 0;
@@ -182,10 +186,11 @@ void manage_client(struct task *task, const struct http_request *r, struct http_
     cert_pair_done(&made);
 }
 
-/* ---- a new authority ---- */
+/* ---- CA rotation ---- */
 
-static int tell_all(struct task *task, struct sql_node *node, const struct cert_pair *authority,
-                    const char *failure, struct err *err)
+static int send_ca_to_all_nodes(struct task *task, struct sql_node *node,
+                                const struct cert_pair *authority, const char *failure,
+                                struct err *err)
 {
     struct err cause;
     struct rpc_call call = {.method = METHOD_AUTHORITY,
@@ -203,7 +208,8 @@ static int tell_all(struct task *task, struct sql_node *node, const struct cert_
     return 0;
 }
 
-/* Where the second block of a PEM text begins; its length if there is none. */
+/* Returns the offset of the second block in a PEM text, or the length of the text if there is no
+ * second block. */
 static size_t find_second(struct buf *pem)
 {
     const char *text = buf_text(pem), *first = strstr(text, "-----BEGIN");
@@ -211,7 +217,8 @@ static size_t find_second(struct buf *pem)
     return second ? (size_t)(second - text) : pem->len;
 }
 
-/* It stands first, unless a crash came between the two files of the step "sign". */
+/* Keeps only the CA certificate that matches the signing key. That is the first certificate, unless
+ * the node crashed between writing the two files in the "sign" step. */
 static void keep_signer(struct cert_pair *now, size_t cert_at, int64_t now_s)
 {
     struct cert_pair first = {.key = now->key}, made = {0};
@@ -234,7 +241,8 @@ static int take_step(const char *step, int64_t now_s, struct cert_pair *now, str
     int rc = 0;
     if (strcmp(step, "trust") == 0 && !has_two) {
         rc = cert_make_authority(now_s, &next, err);
-        now->key.len = key_at; /* a crash may have left a second one without its certificate */
+        /* Drop a second key that a crash may have left without its certificate. */
+        now->key.len = key_at;
         buf_put_text(&now->cert, buf_text(&next.cert));
         buf_put_text(&now->key, buf_text(&next.key));
     } else if (strcmp(step, "sign") == 0 && has_next) {
@@ -273,20 +281,22 @@ static int lead_step(struct task *task, struct sql_node *node, const char *step,
     if (mutex_lock(task, &node->login->signing, err))
         return err->code;
     credentials_authority(node->login->credentials, &authority);
-    int rc = tell_all(task, node, &authority, "every node must be up and secure", err);
+    int rc = send_ca_to_all_nodes(task, node, &authority, "every node must be up and secure", err);
     if (!rc && strcmp(step, end_tokens) == 0)
         renew_secret(task, &authority.key);
     else if (!rc)
         rc = take_step(step, now_of(task), &authority, err);
     if (!rc)
-        rc = tell_all(task, node, &authority, "not every node was told; give the step again", err);
+        rc = send_ca_to_all_nodes(task, node, &authority,
+                                  "not every node was told; give the step again", err);
     mutex_unlock(task, &node->login->signing);
     cert_pair_done(&authority);
     return rc;
 }
 
-/* A program of an older level takes no steps for others. */
-static int order_step(struct task *task, struct sql_node *node, const char *step, struct err *err)
+/* Asks the node with the lowest ID to run a rotation step. If that node runs an older version that
+ * lacks this RPC, the step runs on this node instead. */
+static int request_step(struct task *task, struct sql_node *node, const char *step, struct err *err)
 {
     struct rpc_call call = {.to = node_set_next(store_nodes(node->store), 0),
                             .method = METHOD_STEP,
@@ -308,7 +318,7 @@ static bool answer_step(struct task *task, const struct http_request *r, const c
     struct err err;
     if (!atomic_load(&r->node->accepting))
         http_refuse(a, 503, "the node is starting");
-    else if (!find_authority(r, &authority, a) || !order_step(task, r->node, step, &err))
+    else if (!find_authority(r, &authority, a) || !request_step(task, r->node, step, &err))
         ;
     else if (err.code == ERR_CONNECTION_DOES_NOT_EXIST || err.code == ERR_CONNECTION_FAILURE)
         http_refuse(a, 503, "every node must be up and secure: %s", err.message);
