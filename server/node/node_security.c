@@ -1,3 +1,5 @@
+/* node_security.c: loads a node's credentials, obtains the cluster's certificate authority (CA),
+ * and keeps both current. */
 #include "server/node/node_security.h"
 
 #include <stdio.h>
@@ -35,7 +37,8 @@ static int find_in_store(struct task *task, const struct node *node, const char 
     return rc;
 }
 
-/* The demo's nodes are started again by hand, and older recipes for that say --insecure. */
+/* Refuses --insecure for a store that belongs to a secure cluster. Demo stores are exempt, because
+ * their nodes are restarted by hand and older instructions for that use --insecure. */
 static int check_may_be_insecure(struct task *task, const struct node *node, struct err *err)
 {
     bool was_secure, is_demo;
@@ -65,7 +68,8 @@ static void add_host(struct buf *hosts, const char *address)
 {
     char host[STORE_ADDRESS_MAX], word[STORE_ADDRESS_MAX + 2];
     uint16_t port;
-    struct err malformed; /* found where it is listened at */
+    /* Ignored here. A malformed address is reported when the node tries to listen on it. */
+    struct err malformed;
     if (!address || join_address_split(address, host, sizeof host, &port, &malformed))
         return;
     snprintf(word, sizeof word, ",%s,", host);
@@ -95,7 +99,8 @@ static int open_credentials(struct task *task, struct node *node, struct err *er
     return rc;
 }
 
-/* Whom to ask: the nodes of its cluster, or those it is to form or join one with. */
+/* Lists the nodes to ask for the CA. These are the members of this node's cluster or, if it has
+ * none yet, the nodes in its join list. */
 static int list_others(const struct node *node, struct admission *a, struct err *err)
 {
     const struct store_identity *id = &node->dir->identity;
@@ -116,7 +121,7 @@ int security_open(struct task *task, struct node *node, struct err *err)
 {
     const struct node_config *config = &node->config;
     if (config->recover)
-        return 0; /* it serves nobody */
+        return 0; /* A node in quorum recovery accepts no connections. */
     if (!config->is_secure && !config->token && !config->certs)
         return config->local ? check_may_be_insecure(task, node, err) : 0;
     struct node_security *s = node->security = mem_zalloc(1, sizeof *s);
@@ -169,7 +174,7 @@ void security_guard(struct node *node)
     revocation_serve(node->rpc, &node->sql);
 }
 
-/* ---- getting the authority ---- */
+/* ---- obtaining the CA ---- */
 
 static bool is_admitted(const struct node_security *s)
 {
@@ -190,7 +195,9 @@ static int ask_once(struct task *task, struct node *node, struct err *err)
     return 0;
 }
 
-/* The token is its own: of use to a cluster that is still to be formed, and to no other. */
+/* Prints the token that this node generated, for use in starting the other nodes of a new cluster.
+ * Fails if the other nodes already form a cluster, because that cluster would not accept the token.
+ */
 static int offer_token(struct node *node, bool is_first_round, struct err *err)
 {
     const struct admission *a = &node->security->admission;
@@ -212,7 +219,7 @@ static int offer_token(struct node *node, bool is_first_round, struct err *err)
     return 0;
 }
 
-static void complain(const struct node *node)
+static void log_waiting_reasons(const struct node *node)
 {
     const struct admission *a = &node->security->admission;
     for (uint32_t i = 0; i < a->list.count; i++)
@@ -237,7 +244,7 @@ int security_admit(struct task *task, struct node *node, struct err *err)
         if (env_mono_ns(task->env) < complain_at)
             continue;
         complain_at += COMPLAIN_MS * MS;
-        complain(node);
+        log_waiting_reasons(node);
     }
     return 0;
 }
@@ -251,7 +258,7 @@ int security_name(struct task *task, struct node *node, struct err *err)
     return credentials_name(task, node->security->login.credentials, uri, err);
 }
 
-/* ---- while it serves ---- */
+/* ---- periodic work ---- */
 
 static void follow_revoked(struct task *task, struct node *node)
 {
@@ -281,7 +288,7 @@ void security_look(struct task *task, struct node *node, bool now)
         return;
     credentials_refresh(task, s->login.credentials);
     if (!is_admitted(s))
-        complain(node);
+        log_waiting_reasons(node);
 }
 
 void security_close(struct node *node)

@@ -1,14 +1,15 @@
-/* node_security.h: the steps of a node's life that make it a secure one (tls.md).
+/* node_security.h: the steps of node startup and operation that set up TLS and authentication (see
+ * tls.md).
  *
- *     security_open     the store is locked: credentials from files; sql_node.login
- *     security_guard    rpc is about to listen
- *     security_admit    rpc listens: waits for the authority, unless there is one
- *     security_name     the store has an identity: a certificate that says so
- *     security_look     every second
+ *     security_open    after the store is locked: loads the credentials, sets sql_node.login
+ *     security_guard   before the RPC server listens: makes it authenticate its peers
+ *     security_admit   after the RPC server listens: waits until the node has the cluster's CA
+ *     security_name    once the store has an identity: issues a certificate that carries it
+ *     security_look    every second: refreshes certificates and the revocation list
  *
- * With --insecure and neither token nor --certs they do nothing. With --insecure and one of these
- * the node is on its way to being secure: it trusts every client, speaks TLS with the nodes that
- * can, and asks for the authority while it serves.
+ * With --insecure and neither a token nor --certs, these functions do nothing. With --insecure and
+ * one of the two, the node is migrating to secure mode. It trusts every client, uses TLS with the
+ * nodes that support it, and asks for the certificate authority (CA) while it serves.
  */
 #ifndef CAIRN_SERVER_NODE_NODE_SECURITY_H
 #define CAIRN_SERVER_NODE_NODE_SECURITY_H
@@ -19,9 +20,11 @@ MUST_CHECK int security_open(struct task *task, struct node *node, struct err *e
 void security_guard(struct node *node);
 MUST_CHECK int security_admit(struct task *task, struct node *node, struct err *err);
 MUST_CHECK int security_name(struct task *task, struct node *node, struct err *err);
-/* now: the files are to be read at once. */
+/* Runs the periodic security work. If `now` is true, the certificate files are reloaded immediately
+ * instead of at the next interval. */
 void security_look(struct task *task, struct node *node, bool now);
-/* After rpc_stop, and the end of all connections. */
+/* Frees the node's security state. Call it after rpc_stop and after all client connections have
+ * ended. */
 void security_close(struct node *node);
 
 #endif
