@@ -1,12 +1,14 @@
-/* fast_path.c: FunctionCall, by which drivers read and write large objects. It is run as the
- * statement SELECT f($1, ...), whose one value becomes the FunctionCallResponse. */
+/* fast_path.c: the FunctionCall protocol message, which drivers use to read and write large
+ * objects. The call runs as the statement SELECT f($1, ...), and its single result value becomes
+ * the FunctionCallResponse. */
 #include <string.h>
 
 #include "planner/catalog/deparse/system_def.h"
 #include "server/pgwire/pgwire_int.h"
 #include "types/func/func.h"
 
-/* Of statement and portal: the client's unnamed ones stay. */
+/* The name of the internal statement and portal. Using a name leaves the client's unnamed statement
+ * and portal intact. */
 static const char own_name[] = "\x01 function call";
 
 static int send_result(struct task *task, struct session_client *client, const struct type_env *env,

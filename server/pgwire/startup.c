@@ -1,4 +1,5 @@
-/* startup.c: from a connection's first byte to its session: TLS, the startup packet, the login. */
+/* startup.c: takes a connection from its first byte to an open session. This covers TLS
+ * negotiation, the startup packet and authentication. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -23,9 +24,11 @@ struct startup {
     const char *user, *database, *options;
     bool wants_replication;
     struct buf parameters; /* Names and values of settings, as an array of `const char *`. */
-    struct buf settings;   /* The same, preceded by those of `options`, which they override. */
-    struct buf unused;     /* The switches of `options` that have no effect. */
-    uint32_t n_unknown;    /* _pq_. options */
+    /* The settings from `options`, followed by `parameters`, which override them. */
+    struct buf settings;
+    struct buf unused; /* The switches of `options` that have no effect. */
+    /* The number of unrecognized protocol options (names that start with "_pq_."). */
+    uint32_t n_unknown;
     const char *unknown[16];
     struct arena arena;
 };
@@ -92,7 +95,8 @@ static void send_auth(struct pg_conn *c, uint32_t kind, const struct buf *data)
     message_end(c, at);
 }
 
-/* *over: the client has left, as psql does to ask its user for the password. */
+/* Reads the client's next SASL response into *body. Sets *over if the client has disconnected,
+ * which psql does in order to prompt for a password. */
 static int read_response(struct task *task, struct pg_conn *c, struct buf_reader *body, bool *over,
                          struct err *err)
 {
@@ -116,7 +120,9 @@ static int read_response(struct task *task, struct pg_conn *c, struct buf_reader
     return 0;
 }
 
-/* The client's first message may come by itself, after an empty challenge. */
+/* Offers the SASL mechanisms and processes the client's first SCRAM message. If the client's
+ * initial response has no data, the server sends an empty challenge and reads the message
+ * separately. */
 static int begin_scram(struct task *task, struct pg_conn *c, struct scram *scram, struct buf *say,
                        bool *over, struct err *err)
 {
@@ -198,7 +204,8 @@ static int check_reserve(const struct pg_conn *c, struct err *err)
                    "connections");
 }
 
-/* Counts the sessions of all nodes, this one included. Two at once may both be refused. */
+/* Enforces the connection limits of the role and the database. Sessions on all nodes count,
+ * including this session, so two concurrent logins may both be refused. */
 static int check_limits(struct task *task, const struct session *s, struct err *err)
 {
     const struct cat_role *role = role_attributes(&s->view, s->session_role_oid);
@@ -290,7 +297,8 @@ static int log_in(struct task *task, struct pg_conn *c, struct startup *st, bool
     return rc;
 }
 
-/* The packet is copied: the login reads on, over where it lay. */
+/* Parses the startup packet, authenticates the client and creates the session. The packet is copied
+ * first, because authentication reads more input into the same buffer. */
 static int open_session(struct task *task, struct pg_conn *c, const struct buf_reader *packet,
                         uint32_t version, bool *over, struct err *err)
 {
@@ -326,8 +334,9 @@ static struct tls *find_tls(const struct pg_conn *c)
                                                                                           : NULL;
 }
 
-/* What is pending is the beginning of the client's hello, or nothing. */
-static void shake_hands(struct task *task, struct pg_conn *c, bool *over)
+/* Performs the TLS handshake and sets *over if it fails. Any input that is already buffered is the
+ * start of the ClientHello. */
+static void run_tls_handshake(struct task *task, struct pg_conn *c, bool *over)
 {
     struct err err;
     *over = tls_accept(task, find_tls(c), TLS_SQL, c->in + c->in_at, conn_pending(c), &c->sock,
@@ -340,11 +349,12 @@ static void shake_hands(struct task *task, struct pg_conn *c, bool *over)
     log_event(c->node->log, LOG_INFO, "handshake_failed", LOG_TEXT("reason", err.message));
 }
 
-/* Without a request first, as PostgreSQL 17's clients can: only with the protocol's name. */
+/* Accepts a direct TLS connection without an SSLRequest, as PostgreSQL 17 clients can make. The
+ * client must name the protocol with ALPN. */
 static int start_direct(struct task *task, struct pg_conn *c, bool *over, struct err *err)
 {
     struct tls_facts facts;
-    shake_hands(task, c, over);
+    run_tls_handshake(task, c, over);
     if (*over)
         return 0;
     tls_describe(c->sock, &facts);
@@ -354,8 +364,9 @@ static int start_direct(struct task *task, struct pg_conn *c, bool *over, struct
                                         "protocol negotiation extension");
 }
 
-/* Bytes sent before our answer could be anybody's, and would count as sent under TLS. Those that
- * come later fail the handshake. */
+/* Answers an SSLRequest or GSSENCRequest. Bytes that arrive before the answer are rejected, because
+ * an attacker could have injected them and they would be treated as protected by TLS. Plaintext
+ * that arrives later makes the handshake fail. */
 static int answer_request(struct task *task, struct pg_conn *c, uint32_t code, bool *over,
                           struct err *err)
 {
@@ -366,7 +377,7 @@ static int answer_request(struct task *task, struct pg_conn *c, uint32_t code, b
     buf_put_u8(&c->out, tls ? 'S' : 'N');
     int rc = conn_flush(task, c, err);
     if (!rc && tls)
-        shake_hands(task, c, over);
+        run_tls_handshake(task, c, over);
     return rc;
 }
 

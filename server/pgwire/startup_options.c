@@ -1,3 +1,4 @@
+/* startup_options.c: parses the startup parameter "options" (PGOPTIONS). */
 #include "server/pgwire/startup_options.h"
 
 #include <ctype.h>
@@ -41,7 +42,7 @@ static int refuse_word(const char *word, struct err *err)
                          "space in the value.");
 }
 
-/* `value` is NULL for a switch that takes none. */
+/* Applies one command-line switch. `value` is NULL for a switch that takes no argument. */
 static int apply_switch(struct option_reader *r, char letter, char *value, struct err *err)
 {
     if (value && (letter == 'c' || letter == '-')) {
@@ -61,7 +62,8 @@ static int apply_switch(struct option_reader *r, char letter, char *value, struc
     return 0;
 }
 
-/* A word can hold several switches. The first that takes a value ends it. */
+/* Applies the switches in one word. A word can hold several switches, and the first one that takes
+ * an argument ends it. */
 static int read_switches(struct option_reader *r, char *word, struct err *err)
 {
     static const char without_value[] = "bEeFijlnOPsT";
