@@ -1,3 +1,4 @@
+/* credentials.c: loads, stores and renews a node's TLS credentials. */
 #include "server/secure/credentials.h"
 
 #include <stdio.h>
@@ -14,7 +15,7 @@
 static const char sealed_mark[] = "CAIRNKEY";
 enum { PATH_BYTES = 600, MARK_LEN = sizeof sealed_mark - 1 };
 
-/* What the directory holds; empty for what it lacks. */
+/* The contents of the certificate directory. A missing file is an empty buffer. */
 struct files {
     struct cert_pair authority, given;
 };
@@ -28,15 +29,16 @@ struct credentials {
     struct buf hosts;
     struct mutex changing;
     int64_t renew_at_s;
-    char complaint[sizeof((struct err *)0)->message]; /* the last in the log */
+    /* The error that was logged last, so that it is not logged repeatedly. */
+    char complaint[sizeof((struct err *)0)->message];
 
-    struct lock lock; /* of what follows: other cores read it */
+    struct lock lock; /* Protects the fields below, which other cores read. */
     struct files files;
     struct buf certificate;
     int64_t until_s;
     struct token token;
     int64_t token_until_s;
-    struct buf revoked; /* with a NUL behind it */
+    struct buf revoked; /* The revoked serial numbers, as NUL-terminated text. */
 };
 
 static int64_t now_of(const struct credentials *c)
@@ -75,7 +77,8 @@ static int read_pair(struct task *task, const struct credentials *c, const char 
         return rc;
     snprintf(path, sizeof path, "%s/%s.key", c->dir, name);
     rc = file_read_all(task, path, &out->key, &result, err);
-    /* The store's directory is the node's alone, whatever a copy has made of its files' modes. */
+    /* File permissions are checked only under --certs. The store directory is private to the node,
+     * even if copying it has changed the modes of its files. */
     if (rc || result != FS_OK || !c->config.certs || c->config.local->is_private(path))
         return rc;
     err_set(err, ERR_CONFIG_FILE_ERROR, "private key file \"%.200s\" has group or world access",
@@ -91,7 +94,8 @@ static int write_file(struct task *task, const struct credentials *c, const char
     return file_replace(task, path, text->data, text->len, err);
 }
 
-/* With it the thief of an encrypted disk could come as a node, and be handed all rows. */
+/* Returns the keyring that encrypts ca.key, or NULL if the key is stored in plaintext. With a
+ * plaintext key, the thief of an encrypted disk could join as a node and receive all rows. */
 static struct keyring *find_keyring(const struct credentials *c)
 {
     return c->config.certs ? NULL : keyring_of(c->env);
@@ -112,7 +116,8 @@ static int write_key(struct task *task, const struct credentials *c, const struc
     return rc;
 }
 
-/* One that is plain in a store that has got a key since is sealed now. */
+/* Decrypts the CA key in place if it is encrypted. If the key is plaintext but the store has since
+ * been encrypted, rewrites the file in encrypted form. */
 static int unseal_key(struct task *task, const struct credentials *c, struct buf *key,
                       struct err *err)
 {
@@ -169,7 +174,8 @@ static void note_in_use(struct credentials *c, struct files *files, const struct
     lock_give(&c->lock);
 }
 
-/* Gives `tls` the certificate of the files, or else one that it makes. */
+/* Installs the externally issued certificate in `tls`. If there is none, issues a certificate with
+ * the CA key, returns it in *made and installs that. */
 static int try_files(struct credentials *c, const struct files *files, struct tls *tls,
                      struct cert_pair *made, struct err *err)
 {
@@ -187,7 +193,8 @@ static int try_files(struct credentials *c, const struct files *files, struct tl
     return tls_set_certificate(tls, own, &files->authority.cert, err);
 }
 
-/* Afterwards *files holds what is no longer in use, or what could not be used. */
+/* Puts the given files into use. Afterward *files holds the previous contents on success, or the
+ * rejected contents on failure, and the caller frees it. */
 static int use_files(struct credentials *c, struct files *files, struct err *err)
 {
     struct cert_pair made = {0};
@@ -241,24 +248,26 @@ int credentials_name(struct task *task, struct credentials *c, const char *uri, 
     return rc;
 }
 
-/* The one that the node was started with. */
-static void take_token_until(struct credentials *c, int64_t until_s)
+/* Sets the time until which the token that the node was started with is accepted. */
+static void set_token_expiry(struct credentials *c, int64_t until_s)
 {
     lock_take(&c->lock);
     c->token_until_s = c->config.is_demo ? INT64_MAX : until_s;
     lock_give(&c->lock);
 }
 
-/* The hour counts from the making of the authority, or each node that comes late would begin it
- * anew. One that is kept elsewhere may be of any age. */
+/* Starts the one-hour validity of the startup token. The hour counts from the creation of the CA,
+ * so that a node that starts late does not extend it. A CA under --certs can be of any age, so
+ * there the hour starts now. */
 static void begin_token_hour(struct credentials *c)
 {
     struct cert_facts facts;
     bool is_dated = !c->config.certs && cert_describe(&c->files.authority.cert, 0, &facts);
-    take_token_until(c, (is_dated ? facts.from_s + CERT_EARLY_S : now_of(c)) + TOKEN_LIFE_S);
+    set_token_expiry(c, (is_dated ? facts.from_s + CERT_EARLY_S : now_of(c)) + TOKEN_LIFE_S);
 }
 
-/* Files that the node cannot use would keep it from starting again. */
+/* Tests that a CA is usable before it is written to disk. Unusable files would prevent the node
+ * from restarting. */
 static int check_authority(struct credentials *c, const struct cert_pair *authority,
                            struct err *err)
 {
@@ -270,14 +279,16 @@ static int check_authority(struct credentials *c, const struct cert_pair *author
     return rc;
 }
 
-static int keep_authority(struct task *task, struct credentials *c,
-                          const struct cert_pair *authority, struct err *err)
+static int store_authority(struct task *task, struct credentials *c,
+                           const struct cert_pair *authority, struct err *err)
 {
     bool changed, is_first = !tls_has_certificate(c->tls);
     if (check_authority(c, authority, err))
         return err->code;
+    /* Invalidate the startup token, which could leak with the old key and then be used to fetch the
+     * new one. */
     if (!is_first && !is_same(&authority->key, &c->files.authority.key))
-        take_token_until(c, 0); /* it lay beside the old key, and would fetch the new one */
+        set_token_expiry(c, 0);
     if (mark_store(task, c, err) || write_key(task, c, &authority->key, err) ||
         write_file(task, c, "ca.crt", &authority->cert, err) || load(task, c, &changed, err))
         return err->code;
@@ -290,7 +301,7 @@ int credentials_adopt(struct task *task, struct credentials *c, const struct cer
                       struct err *err)
 {
     mutex_lock_always(task, &c->changing);
-    int rc = keep_authority(task, c, authority, err);
+    int rc = store_authority(task, c, authority, err);
     mutex_unlock(task, &c->changing);
     return rc;
 }
@@ -377,7 +388,8 @@ int64_t credentials_time_left(struct credentials *c)
 
 /* ---- tokens ---- */
 
-/* One that a cluster has made is good for as long as it says, whoever was started with it. */
+/* A token that a cluster has issued is ignored here. It carries its own expiry time, even if a node
+ * was started with it. */
 void credentials_set_token(struct credentials *c, const struct token *token)
 {
     if (load_be32(token->name))
@@ -402,7 +414,7 @@ static bool find_token(void *arg, struct token *token)
     return is_good;
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 int credentials_open(struct task *task, const struct credentials_config *config,
                      struct credentials **out, struct err *err)

@@ -1,26 +1,29 @@
-/* credentials.h: what a node proves itself with, and whom it trusts.
+/* credentials.h: a node's TLS certificate and the certificate authorities (CAs) that it trusts.
  *
- * They lie in a directory, certs/ in the store unless --certs names another:
+ * The files are stored in the store's certs/ directory, unless --certs names another directory:
  *
- *     ca.crt               the authorities; all of them are trusted
- *     ca.key               the first key in it signs; a second one waits for its turn. In an
- *                          encrypted store: "CAIRNKEY", and that text as a record of keyring.h
- *     node.crt, node.key   or tls.crt, tls.key: a certificate that somebody else has made
+ *     ca.crt               The CA certificates. All of them are trusted.
+ *     ca.key               The first key signs. A second key is the next one in a rotation.
+ *                          In an encrypted store the file holds "CAIRNKEY", followed by
+ *                          this text as an encrypted record (keyring.h).
+ *     node.crt, node.key   An externally issued certificate. May be named tls.crt, tls.key.
  *
- * The store's certs/revoked is a copy of the catalog's list of revoked certificates: a node meets
- * others before it can read the catalog.
+ * The store's certs/revoked file is a copy of the catalog's list of revoked certificates. It is
+ * needed because a node connects to other nodes before it can read the catalog.
  *
- * A node without a certificate of the last kind makes its own with ca.key: at every start, when it
- * gets its number, and when two thirds of its time are over. That one is in memory alone. Nobody
- * has to be asked, so a cluster that was switched off for a year starts.
+ * A node without an externally issued certificate issues its own with ca.key. It does so at every
+ * start, when it is assigned its node ID, and when two thirds of the certificate's lifetime have
+ * passed. That certificate exists only in memory. No other node is involved, so a cluster that has
+ * been shut down for a year can still start.
  *
- * Invariants
- * 1. The files are the truth: they are read again by content, and what is wrong with them leaves
- *    the certificate in use as it is.
- * 2. ca.key is written before ca.crt, each as a whole: a crash leaves a key that fits.
- * 3. A store that has had credentials has a directory certs/.
+ * Invariants:
+ * 1. The files are authoritative. Changes are detected by comparing their contents, and invalid
+ *    files leave the current certificate in use.
+ * 2. ca.key is written before ca.crt, and each is replaced atomically, so a crash always leaves a
+ *    key that matches a certificate.
+ * 3. A store that has ever had credentials has a certs/ directory.
  *
- * Calls that take a task are for core 0, the others for any core.
+ * Functions that take a task must run on core 0. The others can run on any core.
  */
 #ifndef CAIRN_SERVER_SECURE_CREDENTIALS_H
 #define CAIRN_SERVER_SECURE_CREDENTIALS_H
@@ -33,39 +36,47 @@ struct credentials;
 struct credentials_config {
     const struct env_local *local;
     const char *store;
-    const char *certs;         /* NULL: the store's */
-    const char *hosts;         /* what the certificate is to name beside this machine; commas */
-    const struct token *token; /* the node was started with it; NULL: none */
-    bool is_forming;           /* the store belongs to no cluster yet */
-    bool is_demo;              /* its token is good for as long as it runs */
+    const char *certs; /* The certificate directory, or NULL for certs/ in the store. */
+    /* Comma-separated host names for the certificate, in addition to those of this machine. */
+    const char *hosts;
+    const struct token *token; /* The join token that the node was started with, or NULL. */
+    bool is_forming;           /* True if the store does not belong to a cluster yet. */
+    bool is_demo; /* True for a demo node, whose token stays valid for as long as it runs. */
 };
 
-/* Without files it succeeds, and tls_has_certificate is false. */
+/* Loads the credentials from their files. Also succeeds if the store has no such files yet, in
+ * which case tls_has_certificate returns false. */
 MUST_CHECK int credentials_open(struct task *task, const struct credentials_config *config,
                                 struct credentials **out, struct err *err);
 void credentials_close(struct credentials *c);
 struct tls *credentials_tls(struct credentials *c);
 
-/* Reads the files again and renews what is due; says in the log what came of it. */
+/* Reloads the certificate files, renews the node's certificate if it is due, and writes the outcome
+ * to the server log. */
 void credentials_refresh(struct task *task, struct credentials *c);
-/* The node has its number (rpc_guard_uri). */
+/* Reissues the node's certificate with `uri` (see rpc_guard_uri) as its identity. Called once the
+ * node has been assigned its ID. */
 MUST_CHECK int credentials_name(struct task *task, struct credentials *c, const char *uri,
                                 struct err *err);
-/* Keeps and uses this authority from now on. One that it cannot use changes nothing. */
+/* Stores the given CA and uses it from now on. If the CA is unusable, the call fails and changes
+ * nothing. */
 MUST_CHECK int credentials_adopt(struct task *task, struct credentials *c,
                                  const struct cert_pair *authority, struct err *err);
-/* Copies; empty where there is none. */
+/* Copies the CA certificates and keys into *out. A part that the node does not have is left empty.
+ */
 void credentials_authority(struct credentials *c, struct cert_pair *out);
+/* Copies the node's current certificate into *out, which is left empty if there is none. */
 void credentials_certificate(struct credentials *c, struct buf *out);
-/* Seconds until the node's certificate, or the authority that signs it, runs out. */
+/* Returns the number of seconds until the node's certificate, or the CA that signs it, expires. */
 int64_t credentials_time_left(struct credentials *c);
 
-/* The whole list (cert.h); one caller at a time. It holds even if it could not be written. */
+/* Replaces the list of revoked serial numbers (see cert.h for the format). The new list takes
+ * effect even if writing it to disk fails. Calls must not overlap. */
 MUST_CHECK int credentials_revoke(struct task *task, struct credentials *c, const char *serials,
                                   bool *changed, struct err *err);
 bool credentials_is_revoked(struct credentials *c, const char *serial);
 
-/* Takes this one from nodes that are to form a cluster with us. */
+/* Sets the token that is accepted from nodes that form a new cluster with this node. */
 void credentials_set_token(struct credentials *c, const struct token *token);
 
 #endif

@@ -1,3 +1,4 @@
+/* hba.c: parses and matches authentication rules in the format of pg_hba.conf. */
 #include "server/secure/hba.h"
 
 #include <openssl/x509v3.h>
@@ -45,7 +46,8 @@ bool rule_address_parse(const char *text, uint8_t out[16])
     return true;
 }
 
-/* The first of the longest runs of two or more zeros is left out (RFC 5952). */
+/* Formats an IPv6 address. As RFC 5952 requires, the first of the longest runs of two or more zero
+ * groups is written as "::". */
 static void format_v6(const uint8_t *a, char out[RULE_ADDRESS_BYTES])
 {
     size_t gap = 8, gap_len = 1, n = 0;
@@ -83,7 +85,7 @@ void rule_address_format(const struct rule *rule, char address[RULE_ADDRESS_BYTE
     }
 }
 
-/* ---- reading ---- */
+/* ---- parsing ---- */
 
 struct line {
     struct arena *arena;
@@ -97,7 +99,8 @@ static int refuse(const struct line *l, const char *what, const char *word, stru
                    l->number, what, word ? " \"" : "", word ? word : "", word ? "\"" : "");
 }
 
-/* NULL: it is empty, or its quote is not closed. */
+/* Reads one word, which may be quoted, and advances *at. Returns NULL if the word is empty or its
+ * quote is not closed. */
 static struct rule_word *take_word(struct arena *arena, const char **at)
 {
     struct rule_word *word = arena_new(arena, struct rule_word);
@@ -111,10 +114,12 @@ static struct rule_word *take_word(struct arena *arena, const char **at)
     return word;
 }
 
-/* Into fields, each a list; *at goes to the next line. */
+/* Splits one line into fields, each of which is a comma-separated list of words. Advances *at to
+ * the next line. */
 static int split_line(struct line *l, const char **at, struct err *err)
 {
-    struct rule_word **next = NULL; /* a comma asks for one more */
+    /* Where to link the next word after a comma, or NULL if the next word starts a new field. */
+    struct rule_word **next = NULL;
     l->n_fields = l->at = 0;
     while (*at += strspn(*at, BLANKS), **at && **at != '\n' && **at != '#') {
         if (!next && l->n_fields == FIELDS_MAX)
@@ -131,7 +136,8 @@ static int split_line(struct line *l, const char **at, struct err *err)
     return 0;
 }
 
-/* "": there is none, or a list where one word belongs. */
+/* Returns the next field, which must be a single word. Returns "" if no field is left or the field
+ * is a list. */
 static const char *take_field(struct line *l)
 {
     const struct rule_word *word = l->at < l->n_fields ? l->fields[l->at++] : NULL;
@@ -188,7 +194,8 @@ static int take_address(struct line *l, struct rule *rule, struct err *err)
 static int take_method(struct line *l, struct rule *rule, struct err *err)
 {
     const char *word = take_field(l);
-    /* PostgreSQL, too, speaks SCRAM under this name with whoever has such a verifier. */
+    /* Treat "md5" as SCRAM. PostgreSQL also uses SCRAM under this method for a role that has a
+     * SCRAM verifier. */
     int method = strcmp(word, "md5") == 0 ? RULE_SCRAM : find_name(methods, word);
     if (method < 0)
         return refuse(l, "unsupported authentication method", word, err);
@@ -253,7 +260,7 @@ static bool is_keyword(const struct rule_word *w, const char *keyword)
     return !w->is_quoted && strcmp(w->text, keyword) == 0;
 }
 
-static bool fits_database(const struct rule_word *w, const struct rule_client *c)
+static bool matches_database(const struct rule_word *w, const struct rule_client *c)
 {
     if (is_keyword(w, "sameuser"))
         return strcmp(c->database, c->role) == 0;
@@ -263,14 +270,14 @@ static bool fits_database(const struct rule_word *w, const struct rule_client *c
            (!is_keyword(w, "replication") && strcmp(w->text, c->database) == 0);
 }
 
-static bool fits_role(const struct rule_word *w, const struct rule_client *c)
+static bool matches_role(const struct rule_word *w, const struct rule_client *c)
 {
     if (!w->is_quoted && w->text[0] == '+')
         return c->is_member(c->arg, w->text + 1);
     return is_keyword(w, "all") || strcmp(w->text, c->role) == 0;
 }
 
-static bool fits_place(const struct rule *rule, const struct rule_client *c)
+static bool matches_address(const struct rule *rule, const struct rule_client *c)
 {
     if ((rule->kind == RULE_LOCAL) != c->is_local || (rule->kind == RULE_HOSTSSL && !c->has_tls) ||
         (rule->kind == RULE_HOSTNOSSL && c->has_tls))
@@ -287,11 +294,11 @@ const struct rule *rules_match(const struct rule *rules, const struct rule_clien
 {
     for (const struct rule *rule = rules; rule; rule = rule->next) {
         const struct rule_word *database = rule->databases, *role = rule->roles;
-        if (!fits_place(rule, client))
+        if (!matches_address(rule, client))
             continue;
-        while (database && !fits_database(database, client))
+        while (database && !matches_database(database, client))
             database = database->next;
-        while (database && role && !fits_role(role, client))
+        while (database && role && !matches_role(role, client))
             role = role->next;
         if (database && role)
             return rule;

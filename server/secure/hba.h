@@ -1,13 +1,14 @@
-/* hba.h: who may log in from where, and how he proves it: lines as in pg_hba.conf.
+/* hba.h: parses and matches host-based authentication rules in the format of pg_hba.conf. The rules
+ * say which roles may log in from which addresses, and with which method.
  *
  *     local                       DATABASE  ROLE           METHOD  [OPTION]
  *     host | hostssl | hostnossl  DATABASE  ROLE  ADDRESS  METHOD  [OPTION]
  *
- * The first line that fits decides; none means no. Lists are parted by commas, and double quotes
- * take a word's special meaning away. authentication.md has the words. No name of a host is
- * resolved, and no file is read. Pure.
+ * The first matching line decides, and a connection that matches no line is rejected. Lists are
+ * separated by commas, and double quotes remove the special meaning of a keyword. authentication.md
+ * lists the keywords. The module does no I/O. It resolves no host names and reads no files.
  *
- * Fails: INVALID_PARAMETER_VALUE with the number of the line.
+ * Parse errors are reported as INVALID_PARAMETER_VALUE with the line number.
  */
 #ifndef CAIRN_SERVER_SECURE_HBA_H
 #define CAIRN_SERVER_SECURE_HBA_H
@@ -39,34 +40,36 @@ struct rule {
     enum rule_kind kind;
     struct rule_word *databases, *roles;
     enum rule_place place;
-    uint8_t address[16], mask[16]; /* IPv4 as ::ffff:a.b.c.d */
+    uint8_t address[16], mask[16]; /* IPv4 is stored as ::ffff:a.b.c.d. */
     enum rule_method method;
     enum rule_cert cert;
 };
 
 struct rule_client {
     const char *role, *database;
-    bool is_local; /* through the Unix socket */
-    bool is_here;  /* on this machine */
+    bool is_local; /* True if the client connected through the Unix socket. */
+    bool is_here;  /* True if the client runs on this machine. */
     bool has_tls;
     uint8_t address[16];
-    /* Is the role this one, or a member of it? */
+    /* Returns true if the client's role is the role `of` or a member of it. */
     bool (*is_member)(const void *arg, const char *of);
     const void *arg;
 };
 
-/* *out: the first, in the arena; NULL for a text without any. */
+/* Parses `text` into a linked list of rules in the arena. Sets *out to the first rule, or to NULL
+ * if the text has no rules. */
 MUST_CHECK int rules_parse(const char *text, struct arena *arena, struct rule **out,
                            struct err *err);
-/* NULL: none fits. */
+/* Returns the first rule that matches the client, or NULL if no rule matches. */
 const struct rule *rules_match(const struct rule *rules, const struct rule_client *client);
 
 const char *rule_kind_name(enum rule_kind kind);
 const char *rule_method_name(enum rule_method method);
-/* Of a numeric address; false: it is none. */
+/* Parses a numeric IPv4 or IPv6 address. Returns false if `text` is not one. */
 bool rule_address_parse(const char *text, uint8_t out[16]);
 enum { RULE_ADDRESS_BYTES = 48 };
-/* As pg_hba_file_rules shows them; "" where there is none. */
+/* Formats the rule's address and mask as pg_hba_file_rules shows them. A part that the rule lacks
+ * becomes an empty string. */
 void rule_address_format(const struct rule *rule, char address[RULE_ADDRESS_BYTES],
                          char mask[RULE_ADDRESS_BYTES]);
 

@@ -1,3 +1,5 @@
+/* join_auth.c: both sides of the exchange in which a joining node obtains the cluster's certificate
+ * authority (CA). */
 #include "server/secure/join_auth.h"
 
 #include <stdio.h>
@@ -11,7 +13,7 @@
 enum { MESSAGE_VERSION = 1, MESSAGE_BYTES_MAX = 64 * 1024, READ_BYTES = 4096 };
 #define ASK_NS UINT64_C(2000000000)
 
-static uint64_t sum_of(const struct join_list *list)
+static uint64_t join_list_checksum(const struct join_list *list)
 {
     uint64_t sum = 0;
     for (uint32_t i = 0; i < list->count; i++)
@@ -28,7 +30,7 @@ void admission_answer(struct task *task, void *admission, struct sock *sock)
     credentials_authority(a->credentials, &authority);
     buf_put_u8(&msg, MESSAGE_VERSION);
     buf_put_le64(&msg, a->nonce);
-    buf_put_le64(&msg, sum_of(&a->list));
+    buf_put_le64(&msg, join_list_checksum(&a->list));
     buf_put_sized(&msg, buf_text(&authority.cert), authority.cert.len);
     buf_put_sized(&msg, buf_text(&authority.key), authority.key.len);
     if (!sock_write(task, sock, msg.data, msg.len, &err) && authority.key.len)
@@ -42,7 +44,8 @@ void admission_answer(struct task *task, void *admission, struct sock *sock)
 struct question {
     struct admission *admission;
     uint32_t at;
-    struct cert_pair authority; /* empty: it has none, or has not said */
+    /* The CA that the peer sent. Empty if the peer has none or has not answered. */
+    struct cert_pair authority;
 };
 
 static int fetch_answer(struct task *task, struct admission *a, struct sock **sock, struct buf *out,
@@ -87,7 +90,7 @@ static int take_answer(struct question *q, const struct buf *msg, struct err *er
         a->self = (int)q->at;
     if (cert_len && !key_len)
         return err_set(err, ERR_CONFIG_FILE_ERROR, "it has no key to sign with: give --certs");
-    if (!cert_len && sum != sum_of(&a->list))
+    if (!cert_len && sum != join_list_checksum(&a->list))
         return err_set(err, ERR_CONFIG_FILE_ERROR,
                        "it was started with another list of addresses (--join)");
     if (cert_len) {

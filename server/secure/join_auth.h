@@ -1,13 +1,15 @@
-/* join_auth.h: how a node gets its cluster's authority, before it has a certificate to speak with.
+/* join_auth.h: join authentication, by which a node that has no certificate yet obtains its
+ * cluster's certificate authority (CA).
  *
- * It asks each address of its list, with its token as the key of the handshake. Who knows the token
- * answers and hangs up:
+ * The node connects to every address in its join list and uses its join token as the key of the TLS
+ * handshake. A node that knows the token sends this answer and closes the connection:
  *
- *     u8 version, u64 nonce of the process, u64 sum of its list, sized ca.crt, sized ca.key
+ *     u8 version, u64 process nonce, u64 checksum of its join list, sized ca.crt, sized ca.key
  *
- * An authority in an answer is adopted. Where there is none yet the first of the list makes it, and
- * only when all others have said that they have none and the same list. So no two are made: a node
- * that has lost its disk either hears of the old one, or is refused and goes on waiting.
+ * If an answer contains a CA, the asking node adopts it. If no CA exists yet, the first node in the
+ * list creates one, but only after all other nodes have answered that they have no CA and use the
+ * same list. Two CAs are therefore never created. A node that has lost its disk either receives the
+ * existing CA or is refused and keeps waiting.
  */
 #ifndef CAIRN_SERVER_SECURE_JOIN_AUTH_H
 #define CAIRN_SERVER_SECURE_JOIN_AUTH_H
@@ -17,21 +19,28 @@
 
 enum { ADMISSION_WHY_MAX = 200 };
 
-/* Core 0's. The caller fills in what stands above `why`. */
+/* The state of a node's join authentication, which only core 0 uses. The caller fills in the fields
+ * above `why`. */
 struct admission {
     struct credentials *credentials;
     struct join_list list;
-    int self; /* -1: found by the nonce, if it is in the list at all */
+    /* This node's index in `list`, or -1 until it recognizes its own nonce in an answer. The node
+     * need not be in the list. */
+    int self;
     uint64_t nonce;
     struct token token;
-    char why[STORE_NODES_MAX][ADMISSION_WHY_MAX]; /* that address is waited for; "" = it is not */
-    bool met_cluster; /* somebody has a certificate and does not take the token */
+    /* For each address, the reason why the node is waiting for it, or "" if it is not. */
+    char why[STORE_NODES_MAX][ADMISSION_WHY_MAX];
+    /* True if another node already has a certificate and does not accept the token. */
+    bool met_cluster;
     bool made_authority;
 };
 
-/* Asks everybody once. Done when the credentials have a certificate. */
+/* Asks every address in the list for the CA once. The caller repeats this until the credentials
+ * have a certificate. */
 MUST_CHECK int admission_ask(struct task *task, struct admission *a, struct err *err);
-/* rpc_guard.admit, of an admission. */
+/* Sends this node's CA to a peer that has authenticated with a token. This is the rpc_guard.admit
+ * callback, and `admission` points to a struct admission. */
 void admission_answer(struct task *task, void *admission, struct sock *sock);
 
 #endif

@@ -1,3 +1,4 @@
+/* login_throttle.c: a set-associative table of failed login counts. */
 #include "server/secure/login_throttle.h"
 
 #include <stdlib.h>
@@ -17,7 +18,7 @@ enum { SETS = 1024, WAYS = 4, FREE_GUESSES = 5, DOUBLINGS_MAX = 6 };
 struct entry {
     uint64_t key;
     uint32_t wrong;
-    mono_ns turn; /* of the last attempt */
+    mono_ns turn; /* The time at which the last attempt was or will be answered. */
 };
 
 struct guesses {
@@ -47,7 +48,8 @@ uint64_t guesses_key(const struct guesses *g, const char *role, const uint8_t ad
     return hash_bytes(role, strlen(role), hash_bytes(address, len, g->seed));
 }
 
-/* Who has guessed little goes first: many names tried once do not wipe out the count of one. */
+/* Returns the entry for `key`, or else the entry to evict. The entry with the fewest failures is
+ * evicted first, so trying many role names once does not erase the count of a role under attack. */
 static struct entry *find_entry(struct guesses *g, uint64_t key, mono_ns now)
 {
     struct entry *set = g->sets[key % SETS], *coldest = set;

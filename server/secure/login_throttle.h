@@ -1,12 +1,14 @@
-/* login_throttle.h: makes guessing passwords slow for the one who guesses.
+/* login_throttle.h: slows down password guessing without affecting other clients.
  *
- * Wrong passwords are counted by role and address (of IPv6: the network of 64 bits). After five,
- * attempts take turns: one in 0.1 s, doubling up to one in 5 s, however many connections ask at
- * once, and a right password waits like a wrong one, or the silence would tell. Other addresses
- * never wait, so nobody can lock a role out from afar. A right password, or a quarter of an hour
- * without a wrong one, clears the count.
+ * Failed logins are counted per role and client address (for IPv6, per /64 network). After five
+ * failures, attempts are answered one at a time, however many connections are open. The interval
+ * starts at 0.1 s and doubles up to 5 s. A correct password waits as long as a wrong one, because
+ * otherwise the delay itself would reveal the result. Other addresses never wait, so a remote
+ * attacker cannot lock a role out. A correct password, or 15 minutes without a failure, clears the
+ * count.
  *
- * One table a node, for any core. It has a fixed size; the coldest entry makes room.
+ * Each node has one table, which any core may use. The table has a fixed size, and the entry with
+ * the fewest failures is evicted to make room.
  */
 #ifndef CAIRN_SERVER_SECURE_LOGIN_THROTTLE_H
 #define CAIRN_SERVER_SECURE_LOGIN_THROTTLE_H
@@ -15,16 +17,20 @@
 
 struct guesses;
 
-/* seed: random, so that nobody can aim at an entry. */
+/* Creates the table. `seed` must be random, so that an attacker cannot cause collisions with a
+ * chosen entry. */
 struct guesses *guesses_create(uint64_t seed);
 void guesses_destroy(struct guesses *g);
-/* address: 16 bytes, as in hba.h. */
+/* Returns the table key for a role and a client address. The address has 16 bytes, as in hba.h. */
 uint64_t guesses_key(const struct guesses *g, const char *role, const uint8_t address[16]);
-/* Counts an attempt and says when it may be answered; TASK_FOREVER: too many wait already. */
+/* Records a login attempt and returns the earliest time at which it may be answered. Returns
+ * TASK_FOREVER if too many attempts are already waiting. */
 mono_ns guesses_note(struct guesses *g, uint64_t key, bool is_right, mono_ns now);
-/* For who must not learn whether a password is right before its turn, because that is dear: where
- * attempts take turns he notes it as wrong, and clears the count if it was not. */
+/* Returns true if attempts for this key are being throttled. A caller for which checking a password
+ * is expensive uses this to wait first. It records a throttled attempt as failed, and calls
+ * guesses_clear if the password then proves correct. */
 bool guesses_are_paced(struct guesses *g, uint64_t key, mono_ns now);
+/* Resets the count of failed logins for this key. */
 void guesses_clear(struct guesses *g, uint64_t key, mono_ns now);
 
 #endif

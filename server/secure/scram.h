@@ -1,18 +1,24 @@
-/* scram.h: SCRAM-SHA-256 and its -PLUS (RFC 5802, 7677) as PostgreSQL's clients speak them.
+/* scram.h: the server side of SCRAM-SHA-256 and SCRAM-SHA-256-PLUS (RFC 5802, RFC 7677), as
+ * PostgreSQL clients use them.
  *
- * A password is kept as a verifier, in PostgreSQL's form, so that dumps and poolers carry it over:
+ * A password is stored as a verifier in PostgreSQL's format, so that dumps and connection poolers
+ * can carry it over. The salt and the keys are in base64:
  *
- *     SCRAM-SHA-256$<iterations>:<salt>$<stored key>:<server key>          in base 64
+ *     SCRAM-SHA-256$<iterations>:<salt>$<stored key>:<server key>
  *
- * A login costs the server two HMACs; the iterations are the client's. Pure: no sockets, no clock.
+ * A login costs the server two HMACs, because the client computes the iterations. The module uses
+ * no sockets and no clock.
  *
- * Invariants
- * 1. The name inside the exchange is ignored: the startup packet's counts.
- * 2. For a role without a verifier the exchange is the same to its last message, with a salt that
- *    is the same every time and on every node.
- * 3. A client that could bind the channel and believes that we cannot is being deceived: refused.
+ * Invariants:
+ * 1. The user name inside the exchange is ignored. The name in the startup packet is the one that
+ *    is used.
+ * 2. For a role without a verifier, the exchange looks normal up to its last message. Its mock salt
+ *    is the same on every attempt and on every node.
+ * 3. A client that supports channel binding but believes that the server does not is the target of
+ *    a downgrade attack, and is refused.
  *
- * Fails: PROTOCOL_VIOLATION for a malformed message; a wrong password is a result.
+ * A malformed message fails with PROTOCOL_VIOLATION. A wrong password is a normal result, not an
+ * error.
  */
 #ifndef CAIRN_SERVER_SECURE_SCRAM_H
 #define CAIRN_SERVER_SECURE_SCRAM_H
@@ -30,13 +36,14 @@ enum {
     SCRAM_NONCE_BYTES = 18,
     SCRAM_BINDING_MAX = 64,
     SCRAM_ITERATIONS = 4096,
-    /* A role chooses its own rounds, and a worker cannot be called back from them. */
+    /* The most iterations that the server computes to check a plaintext password. A role can choose
+     * its own iteration count, and a worker thread cannot be interrupted while it computes them. */
     SCRAM_TRIED_ITERATIONS_MAX = 16 * SCRAM_ITERATIONS,
     SCRAM_MESSAGE_MAX = 1024,
 };
 
 struct scram_verifier {
-    bool is_real; /* false: no password fits */
+    bool is_real; /* False for a mock verifier, which no password matches. */
     int iterations;
     size_t salt_len;
     uint8_t salt[SCRAM_SALT_MAX], stored_key[SCRAM_KEY_BYTES], server_key[SCRAM_KEY_BYTES];
@@ -44,35 +51,43 @@ struct scram_verifier {
 
 bool scram_verifier_parse(const char *text, struct scram_verifier *out);
 void scram_verifier_format(const struct scram_verifier *v, struct buf *out);
-/* For a role that has none; `secret` is the cluster's. */
+/* Builds a mock verifier for a role that has no password. `secret` must be the same on all nodes of
+ * the cluster. */
 void scram_verifier_feign(const uint8_t secret[16], const char *role, struct scram_verifier *out);
-/* Both compute for a millisecond or more: for a worker job. */
+/* Computes the verifier of a password. This takes a millisecond or more, so it must run as a worker
+ * job. */
 void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYTES],
                          struct scram_verifier *out);
-/* No password fits one of more than SCRAM_TRIED_ITERATIONS_MAX rounds. */
+/* Returns true if `password` matches the verifier. Always returns false for a verifier with more
+ * than SCRAM_TRIED_ITERATIONS_MAX iterations. This takes a millisecond or more, so it must run as a
+ * worker job. */
 bool scram_verifier_fits(const struct scram_verifier *v, const char *password);
 
-/* One login. The caller zeroes it and fills in the first block. */
+/* The state of one SCRAM exchange. The caller zeroes it and fills in the verifier, the nonce and
+ * the channel binding. */
 struct scram {
     struct scram_verifier verifier;
-    uint8_t nonce[SCRAM_NONCE_BYTES]; /* random */
+    uint8_t nonce[SCRAM_NONCE_BYTES]; /* The server's nonce, which must be random. */
     uint8_t binding[SCRAM_BINDING_MAX];
-    size_t binding_len; /* 0: PLUS was not offered */
+    /* The length of the channel binding data, or 0 if SCRAM-SHA-256-PLUS was not offered. */
+    size_t binding_len;
 
-    struct buf header; /* what the client must repeat, the binding included */
+    struct buf header; /* The GS2 header and channel binding data, which the client must repeat. */
     struct buf nonces;
-    struct buf said; /* the AuthMessage so far */
+    struct buf said; /* The part of the AuthMessage that has been exchanged so far. */
 };
 
-/* Each takes the client's message and appends our answer. */
+/* Processes the client's first message and appends the server's first message to `answer`. */
 MUST_CHECK int scram_first(struct scram *s, const char *mechanism, const char *message, size_t len,
                            struct buf *answer, struct err *err);
-/* No answer unless *proved. */
+/* Processes the client's final message and sets *proved if its proof is correct. Only in that case
+ * is the server's final message appended to `answer`. */
 MUST_CHECK int scram_final(struct scram *s, const char *message, size_t len, bool *proved,
                            struct buf *answer, struct err *err);
 void scram_done(struct scram *s);
 
-/* The bytes of a base 64 text; false: it is none, or they are more than `size`. */
+/* Decodes base64 text into `out`. Returns false if the text is not valid base64 or decodes to more
+ * than `size` bytes. */
 bool scram_decode(const char *text, size_t len, uint8_t *out, size_t size, size_t *out_len);
 
 #endif
