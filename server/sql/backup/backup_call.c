@@ -1,3 +1,5 @@
+/* backup_call.c: serves the backup and restore requests that cairnctl sends over the COPY protocol.
+ */
 #include "server/sql/backup/backup_call.h"
 
 #include <stdio.h>
@@ -16,13 +18,16 @@ struct call {
     struct task *task;
     struct session *s;
     struct buf request, answer;
-    struct kv_txn *keeper; /* holds the collection threshold; NULL before OPEN */
-    hlc_time ts;           /* of the last OPEN */
+    /* The transaction that holds back the garbage collection threshold. NULL before the first OPEN
+     * request. */
+    struct kv_txn *keeper;
+    hlc_time ts; /* The timestamp of the last OPEN request. */
     struct backup_view view;
-    struct ddl_restore *restore; /* NULL before PLAN */
+    struct ddl_restore *restore; /* The restore in progress, or NULL before the PLAN request. */
     bool has_begun, has_ended;
-    bool is_audited;          /* The audit log has the line of this backup. */
-    char restored_table[260]; /* For the audit log; "" for the whole cluster. */
+    bool is_audited; /* True once this backup has been written to the audit log. */
+    /* The name of the restored table for the audit log, or "" if the whole cluster is restored. */
+    char restored_table[260];
 };
 
 static int refuse_request(struct err *err)
@@ -38,8 +43,9 @@ static void put_table(struct buf *out, const struct kv_schema *schema, const cha
     buf_put_sized(out, name, strlen(name));
 }
 
-/* The catalog's storages beside its objects (names are made of those), then the tables, the newest
- * first: they are the likeliest to go while a backup runs. */
+/* Appends the list of physical tables to the answer. The catalog's counter and sequence tables come
+ * first. Its name table is left out, because it is derived from the objects. User tables follow,
+ * newest first, because those are the most likely to be dropped during the backup. */
 static void put_tables(struct call *c)
 {
     put_table(&c->answer, catalog_storage_schema(CATALOG_COUNTER), "");
@@ -67,7 +73,7 @@ static int serve_hello(struct call *c)
 
 /* ---- backing up ---- */
 
-/* Above every commit that was acknowledged (transactions.md, R1). */
+/* Returns in *now a timestamp later than every acknowledged commit (transactions.md, R1). */
 static int find_now(struct call *c, hlc_time *now, struct err *err)
 {
     struct kv_txn_options options = {
@@ -126,7 +132,7 @@ static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
 
 static int serve_plan(struct call *c, struct buf_reader *in, struct err *err)
 {
-    char names[4][64] = {{0}}; /* schema, table, new schema, new name */
+    char names[4][64] = {{0}}; /* The source schema and table, then the target schema and table. */
     struct ddl_restore_wish wish = {
         .objects = &c->view.objects, .schema = names[2], .name = names[3]};
     for (int i = 0; i < 4; i++) {
@@ -172,7 +178,7 @@ static int serve_restore(struct call *c, uint8_t request, struct buf_reader *in,
     }
 }
 
-/* ---- the conversation ---- */
+/* ---- the request loop ---- */
 
 static int serve(struct call *c, struct err *err)
 {
@@ -207,7 +213,7 @@ static void audit_call(struct call *c, bool is_restore, const struct err *failur
     c->is_audited = true;
 }
 
-static int take_turn(struct call *c, struct err *err)
+static int serve_one_request(struct call *c, struct err *err)
 {
     struct session_client *client = c->s->client;
     buf_reset(&c->request);
@@ -219,8 +225,9 @@ static int take_turn(struct call *c, struct err *err)
                  : client->ops->copy_in(c->task, client, &c->request, &end, err);
     if (rc || task_check(c->task, err) || serve(c, err))
         return err->code;
+    /* The audit record is written before any data leaves the node. */
     if (c->keeper && !c->is_audited)
-        audit_call(c, false, NULL); /* No data has left the node yet. */
+        audit_call(c, false, NULL);
     client->ops->copy_out_begin(client, COPY_BINARY, 0);
     rc = client->ops->copy_out(c->task, client, c->answer.data, c->answer.len, err);
     if (!rc)
@@ -244,7 +251,7 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     int rc = session_forbid_block(u->s, "CALL cairn_backup()", err);
     backup_view_init(&c.view);
     while (!rc && !c.has_ended)
-        rc = take_turn(&c, err);
+        rc = serve_one_request(&c, err);
     if (c.has_begun)
         audit_call(&c, true, rc ? err : NULL);
     if (c.restore)

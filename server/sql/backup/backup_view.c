@@ -1,3 +1,4 @@
+/* backup_view.c: builds and validates the catalog of a backup from row versions. */
 #include "server/sql/backup/backup_view.h"
 
 #include "base/encoding/row.h"
@@ -109,7 +110,8 @@ int backup_view_add(struct task *task, struct backup_view *view, struct buf_read
     return versions->bad ? fail_malformed(err) : rc;
 }
 
-/* Did the change from one form of a table to the next (NULL: none) take values away? */
+/* Returns true if the change from schema `old` to schema `new` discarded data. NULL stands for a
+ * table that does not exist. */
 static bool has_lost_values(const struct kv_schema *old, const struct kv_schema *new)
 {
     for (uint32_t i = 0; old && i < old->n_columns; i++)
@@ -119,11 +121,14 @@ static bool has_lost_values(const struct kv_schema *old, const struct kv_schema 
 }
 
 struct reading {
-    struct buf key; /* key, ts, object: of the version before, which is the newer one */
+    /* `key`, `ts` and `object` describe the previously read version. Versions are read newest
+     * first. */
+    struct buf key;
     hlc_time ts;
     struct cat_object *object;
-    struct buf losses;       /* u32 OID of a schema, u64 when one of its tables lost values */
-    struct intmap temporary; /* OIDs of sessions' schemas, gone ones too */
+    /* Pairs of a schema OID (u32) and the time (u64) at which a table in that schema lost data. */
+    struct buf losses;
+    struct intmap temporary; /* The OIDs of temporary schemas, including dropped ones. */
 };
 
 static int take_version(struct task *task, struct backup_view *view, struct reading *r,
@@ -147,7 +152,8 @@ static int take_version(struct task *task, struct backup_view *view, struct read
     return is_newest && obj ? add_object(view, obj, err) : 0;
 }
 
-/* Temporary tables are no part of a backup: what they lose makes no gap. */
+/* Returns the last time at which a table lost data, or `floor` if that is later. Temporary tables
+ * are ignored, because they are not part of a backup. */
 static hlc_time find_last_loss(const struct reading *r, hlc_time floor)
 {
     hlc_time last = floor;

@@ -1,6 +1,6 @@
-/* backup_view.h: the catalog at a backup's moment, made of the versions of its rows: those
- * in storage when backing up, those that cairnctl sends when restoring.
- */
+/* backup_view.h: the catalog as of a backup's point in time, built from row versions of the
+ * catalog's object table. A backup reads those versions from storage, and a restore receives them
+ * from cairnctl. */
 #ifndef CAIRN_SERVER_SQL_BACKUP_VIEW_H
 #define CAIRN_SERVER_SQL_BACKUP_VIEW_H
 
@@ -9,24 +9,32 @@
 #include "planner/catalog/catalog.h"
 
 struct backup_view {
-    struct intmap objects; /* OID -> struct cat_object, a reference each */
-    struct intmap tables;  /* storage -> those of them that have rows */
+    /* Maps an OID to its struct cat_object, and holds a reference to each. */
+    struct intmap objects;
+    /* Maps a physical table ID to its struct cat_object, for the objects that store rows. */
+    struct intmap tables;
 };
 
 void backup_view_init(struct backup_view *view);
-/* Empty again, and without memory. */
+/* Removes all objects from the view and frees its memory. */
 void backup_view_clear(struct task *task, struct backup_view *view);
-/* Do its kind, columns and indexes fit each other, as all that builds and fills tables believes? */
+/* Returns true if the relation's kind, columns and indexes are consistent, as the code that creates
+ * and fills tables assumes. */
 bool backup_view_is_sound(const struct cat_relation *r);
-/* versions: one an object. XX001 unless relations are sound. */
+/* Adds the objects in `versions`, which holds one row version per object. Fails with data_corrupted
+ * (XX001) if an object is malformed or a relation is inconsistent. */
 int backup_view_add(struct task *task, struct backup_view *view, struct buf_reader *versions,
                     struct err *err) MUST_CHECK;
-/* The objects as of ts. *from: when, at or after floor, a table or a column last went. */
+/* Reads the catalog objects as of `ts`. Sets *from to the last time at which a table or column was
+ * dropped, or to `floor` if that is later. If the history has been garbage-collected, *from is
+ * `ts`. */
 int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn *txn,
                      hlc_time floor, hlc_time ts, hlc_time *from, struct err *err) MUST_CHECK;
 
-const char *backup_view_name(const struct backup_view *view, uint32_t oid); /* "": none */
+/* Returns the name of the object with this OID, or "" if there is none. */
+const char *backup_view_name(const struct backup_view *view, uint32_t oid);
+/* Returns the named table, or NULL if the view does not have it. */
 const struct cat_object *backup_view_table(const struct backup_view *view, const char *database,
-                                           const char *schema, const char *name); /* NULL: none */
+                                           const char *schema, const char *name);
 
 #endif
