@@ -1,3 +1,4 @@
+/* session_catalog.c: maintains a session's private objects and the catalog that includes them. */
 #include "server/sql/catalog/session_catalog.h"
 
 #include <assert.h>
@@ -118,12 +119,12 @@ static bool uses_others(const struct session *s, const struct cat_object *obj,
     return uses || drawing.draws || catalog_find(shared, obj->parent_oid);
 }
 
-/* Returns what stands for it from now on. */
+/* Stores a copy of a committed private object and returns that copy. */
 static const struct cat_object *keep_object(struct session *s, const struct cat_object *changed,
                                             struct catalog *shared)
 {
     struct own_object *o = intmap_get(&s->temp.catalog->objects, changed->oid);
-    assert(o); /* own_catalog_add came before the change */
+    assert(o); /* own_catalog_add was called before the object was changed. */
     struct cat_object *copy = cat_object_copy(changed);
     copy->version = hlc_now(store_hlc(s->node->store));
     clear_object(s, o);
@@ -166,8 +167,9 @@ void own_catalog_end(struct session *s)
     }
     if (own && own->objects.count)
         buf_reset(&own->made);
+    /* Without private objects, the session can share cached plans with other sessions again. */
     else
-        own_catalog_destroy(s); /* it shares plans with other sessions again */
+        own_catalog_destroy(s);
 }
 
 void own_catalog_note_fitted(struct session *s, uint64_t node_number)

@@ -1,15 +1,19 @@
-/* session_catalog.h: objects that one session alone has: its temporary ones, and what cannot be
- * without them. They are stored nowhere, and no other session or node hears of them.
+/* session_catalog.h: catalog objects that are private to one session. These are its temporary
+ * objects and the objects that depend on them. They are never stored, and other sessions and nodes
+ * do not see them.
  *
- * While a transaction makes or changes one it lies in the overlay like any other; the commit puts
- * it here instead of publishing it. Such a session has a catalog of its own: the node's, with these
- * objects applied, made anew when the node's changes. So to binder, planner and DDL they are
- * committed objects like all others.
+ * While a transaction creates or changes such an object, the object is in the transaction's overlay
+ * like any other. The commit moves it here instead of publishing it. A session with private objects
+ * has its own catalog, which is the node's catalog with these objects applied. That catalog is
+ * rebuilt whenever the node's catalog changes. The binder, the planner and DDL therefore see
+ * private objects as ordinary committed objects.
  *
- * Invariants
- * 1. A catalog's number names it on the whole node: those of sessions are above the node's.
- * 2. No shared object uses an own one (ddl/common/ddl_temp.h). Own ones use shared ones, which
- *    others may change or drop without knowing: ddl/ddl_temp_propagate.c.
+ * Invariants:
+ * 1. A catalog's number is unique on the node. The numbers of session catalogs are higher than
+ *    those of the node's catalog.
+ * 2. No shared object depends on a private one (ddl/common/ddl_temp.h). Private objects can depend
+ *    on shared ones, which other sessions may change or drop without knowing it.
+ *    ddl/ddl_temp_propagate.c handles that case.
  */
 #ifndef CAIRN_SERVER_SQL_CATALOG_SESSION_CATALOG_H
 #define CAIRN_SERVER_SQL_CATALOG_SESSION_CATALOG_H
@@ -19,26 +23,34 @@
 #include "server/sql/session/session.h"
 
 struct own_object {
-    const struct cat_object *object; /* NULL: no transaction has committed it yet */
-    struct catalog *fitted; /* the node's, as it was when the object last fitted; NULL: uses none */
-    struct own_values {     /* of a sequence: what its row would have */
+    /* The committed version, or NULL if no transaction has committed the object yet. */
+    const struct cat_object *object;
+    /* The version of the node's catalog with which the object was last consistent, or NULL if the
+     * object uses no shared object. */
+    struct catalog *fitted;
+    struct own_values { /* For a sequence, the values that its stored row would have. */
         bool found;
         struct datum columns[2];
     } values;
 };
 
 struct own_catalog {
-    struct intmap objects; /* struct own_object, by OID */
-    struct buf made;       /* u32 OIDs that the open transaction has added */
-    uint32_t n_users;      /* with `fitted` */
-    struct catalog *whole; /* with the node's; NULL: to be made */
-    uint64_t node_number;  /* of the node's that it is made of */
+    struct intmap objects; /* Maps an OID to its struct own_object. */
+    struct buf made;       /* The OIDs (u32) that the current transaction has added. */
+    /* The number of objects that use shared objects, that is, whose `fitted` is set. */
+    uint32_t n_users;
+    /* The node's catalog with the private objects applied, or NULL if it must be rebuilt. */
+    struct catalog *whole;
+    uint64_t node_number; /* The number of the node catalog that `whole` was built from. */
     uint64_t number;
-    uint64_t fitted_number; /* of the node's that all objects are known to fit */
-    uint64_t fitted_stamp;  /* session.view_stamp of a view that they fit */
+    /* The number of the node catalog with which all private objects are known to be consistent. */
+    uint64_t fitted_number;
+    /* The session.view_stamp of a view with which all private objects are consistent. */
+    uint64_t fitted_stamp;
 };
 
-/* Of the newest catalog as the session sees it; UINT64_MAX: own_catalog_get will make one. */
+/* Returns the number of the newest catalog as the session sees it, or UINT64_MAX if own_catalog_get
+ * must rebuild that catalog first. */
 static inline uint64_t own_catalog_number(const struct session *s)
 {
     const struct own_catalog *own = s->temp.catalog;
@@ -47,26 +59,33 @@ static inline uint64_t own_catalog_number(const struct session *s)
         return number;
     return own->whole && own->node_number == number ? own->number : UINT64_MAX;
 }
-/* A counted reference to it, and its number. */
+/* Returns a new reference to the newest catalog as the session sees it, and sets *number to its
+ * number. */
 struct catalog *own_catalog_get(struct session *s, uint64_t *number);
-/* The session's when session_views_keep was called: its objects fit that one. */
+/* Returns the catalog that the session had when session_views_keep was called. The session's
+ * private objects are consistent with that catalog. */
 const struct catalog *session_views_first(const struct session *s);
 
-/* NULL: that object is not the session's. */
+/* Returns the private object with this OID, or NULL if the object is not private to the session. */
 static inline struct own_object *own_catalog_find(const struct session *s, uint32_t oid)
 {
     return s->temp.catalog ? intmap_get(&s->temp.catalog->objects, oid) : NULL;
 }
-/* It is from now on. */
+/* Registers the OID as private to the session and returns its entry. */
 struct own_object *own_catalog_add(struct session *s, uint32_t oid);
-/* What may be sequences that its defaults draw from: they stand there as quoted OIDs. */
+/* Visits the OIDs that may be sequences used by the object's column defaults. A stored default
+ * refers to a sequence by its quoted OID, so every quoted number in the range of user OIDs is
+ * visited. */
 void own_drawn_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx);
 
-/* A transaction's changes of own objects, after its others are in the node's catalog. */
+/* Applies a committed transaction's changes to private objects. The transaction's other changes
+ * must already be in the node's catalog. */
 void own_catalog_commit(struct session *s, const struct catalog_change *changes, uint32_t n);
-/* The transaction has ended, either way. */
+/* Cleans up after a transaction has committed or aborted, by removing the entries that it added but
+ * did not commit. */
 void own_catalog_end(struct session *s);
-/* All objects fit the node's catalog of this number, if that is still the newest. */
+/* Records that all private objects are consistent with the node catalog `node_number`. Their
+ * `fitted` references are advanced only if that catalog is still the newest. */
 void own_catalog_note_fitted(struct session *s, uint64_t node_number);
 void own_catalog_destroy(struct session *s);
 

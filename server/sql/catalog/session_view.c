@@ -1,4 +1,5 @@
-/* What a statement looks at: the newest catalog, what the transaction changed, the search path. */
+/* session_view.c: maintains the catalog view that a statement uses. The view consists of the newest
+ * catalog, the transaction's own changes and the search path. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,7 +67,8 @@ const struct catalog *session_views_first(const struct session *s)
     return first;
 }
 
-/* The view's catalog gives way to a newer one. */
+/* Releases the view's catalog before a newer one replaces it. Between session_views_keep and
+ * session_views_drop the reference is retained instead. */
 static void leave_catalog(struct session *s)
 {
     if (!s->keeps_seen || !s->view.catalog || (s->seen && s->seen->catalog == s->view.catalog)) {
@@ -81,12 +83,12 @@ static void leave_catalog(struct session *s)
 static int follow_role(struct session *s, struct err *err)
 {
     char on[8];
-    bool may_go_on = session_role_follow(s);
+    bool role_exists = session_role_follow(s);
     s->view.role_oid = s->role_oid;
     s->view.refuses_policies = s->settings->n_custom &&
                                session_settings_plain(s->settings, "row_security", on, sizeof on) &&
                                strcmp(on, "off") == 0;
-    if (may_go_on)
+    if (role_exists)
         return 0;
     s->view_number = 0;
     s->terminate = true;
@@ -133,8 +135,10 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     return 0;
 }
 
-/* Not in the midst of DDL, and only within a transaction, which the work is part of. */
-static bool has_to_follow(const struct session *s)
+/* Returns true if the session's private objects must be adapted to changes in the shared objects
+ * that they use. This never happens in the middle of DDL, and only inside a transaction, because
+ * the work becomes part of it. */
+static bool must_adapt_private_objects(const struct session *s)
 {
     const struct own_catalog *own = s->temp.catalog;
     return own && own->n_users && own->fitted_number != own->node_number &&
@@ -145,7 +149,7 @@ static bool has_to_follow(const struct session *s)
 int session_view_refresh(struct task *task, struct session *s, struct err *err)
 {
     int rc = session_view_take(task, s, err);
-    while (!rc && has_to_follow(s)) {
+    while (!rc && must_adapt_private_objects(s)) {
         uint64_t stamp = s->view_stamp;
         rc = s->above->follow_shared(task, s, err);
         if (rc)
@@ -158,7 +162,8 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
 
 uint64_t session_view_key(const struct session *s)
 {
-    /* Overlays count their changes from 0: which transaction's it is tells them apart. */
+    /* Every overlay counts its changes from 0, so the key must also identify the transaction that
+     * owns the overlay. */
     const uint64_t parts[] = {s->view_number,
                               s->view_changes,
                               s->view_changes ? (uint64_t)s->txn.start_us : 0,
