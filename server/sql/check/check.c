@@ -1,3 +1,5 @@
+/* check.c: the SQL functions that check and repair a database, their privilege checks, and the
+ * order of the steps. */
 #include "server/sql/check/check.h"
 
 #include "base/runtime/compute.h"
@@ -32,15 +34,17 @@ static int check_all_replicas(struct check *c, struct err *err)
     return rc;
 }
 
-/* Findings are listed in the order in which to repair them. The rows that the later steps read come
- * from the leaders, and a row cannot be deleted while an index is unusable. */
+/* Checks one table. Findings are listed in the order in which they must be repaired. Replicas come
+ * first, because later steps read rows from the leaders. Indexes come next, because a row cannot be
+ * deleted while an index is unusable. */
 static int check_table(struct check *c, uint32_t oid, struct err *err)
 {
     struct ddl *d = &c->d;
     struct arena arena, *outer = d->arena;
     int rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
     const struct cat_object *table = rc ? NULL : catalog_view_object(d->view, oid);
-    if (!table || !check_may(c, table)) /* it was dropped or given away during the wait */
+    /* The table was dropped or changed its owner during the lock wait. */
+    if (!table || !check_may(c, table))
         return rc;
     arena_init(&arena, &d->s->account);
     d->arena = &arena;
@@ -97,7 +101,8 @@ static int check_named_table(struct check *c, uint32_t oid, struct err *err)
 
 /* ---- the catalog and the database ---- */
 
-/* The only stored tables in pg_catalog are those of large objects. */
+/* Checks the stored tables inside pg_catalog (if `of_catalog`) or outside it. The only stored
+ * tables in pg_catalog are those of large objects. */
 static int check_tables(struct check *c, bool of_catalog, struct err *err)
 {
     const struct cat_object *table;

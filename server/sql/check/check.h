@@ -5,7 +5,7 @@
 #include "server/sql/session/session.h"
 
 /* Runs one of the functions from HOST_CHECK to HOST_REPAIR_REPLICA. The result is JSON text in
- * `arena`. Findings are part of the result and are no failure. */
+ * `arena`. Findings are part of the result and do not make the call fail. */
 int check_call(struct task *task, struct session *s, enum host_func func, const struct datum *args,
                struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
 

@@ -9,8 +9,8 @@
 #include "types/type/array.h"
 #include "types/type/collator.h"
 
-/* Returns a condition that is true if the column's value records another type than `element`. The
- * binary format has that type in its third word. */
+/* Returns an SQL condition that is true if the column's array records an element type other than
+ * `element`. The element type is the third word of the array's binary format. */
 static const char *test_recorded_type(struct check *c, const char *column, uint32_t element)
 {
     return arena_printf(c->d.arena,
@@ -19,8 +19,9 @@ static const char *test_recorded_type(struct check *c, const char *column, uint3
                         column, column, element);
 }
 
-/* The binary format of text[] and varchar[] always names the declared type. A value that records
- * citext shows by being equal to both its upper-case and its lower-case form. */
+/* Returns an SQL condition that is true if a text[] or varchar[] value records citext as its
+ * element type. The binary format of these arrays always shows the declared type, so the condition
+ * tests whether the value equals both its uppercase and its lowercase form. */
 static const char *test_ignores_case(struct check *c, const char *column)
 {
     const char *value = arena_printf(c->d.arena, "c.%s::text[]", column);
@@ -47,8 +48,9 @@ static const char *make_repair(struct check *c, const struct cat_column *column,
 static int check_column(struct check *c, const struct cat_column *column, struct err *err)
 {
     uint32_t element = array_element_type(column->type_oid);
-    bool is_text = (element == TYPE_TEXT || element == TYPE_VARCHAR) &&
-                   !collation_is_icu(column->collation); /* which may ignore case too */
+    /* An ICU collation may also ignore case. */
+    bool is_text =
+        (element == TYPE_TEXT || element == TYPE_VARCHAR) && !collation_is_icu(column->collation);
     if (column->dropped || (!is_text && element != TYPE_BPCHAR && element != TYPE_CITEXT))
         return 0;
     const char *name = check_quote(c, column->name);

@@ -1,5 +1,6 @@
-/* check_constraint.c: CHECK constraints, foreign keys and partition bounds. Each is one query that
- * counts the violating rows. The repair command has the same condition. */
+/* check_constraint.c: verifies CHECK constraints, foreign keys and partition bounds. Each is
+ * verified by one query that counts the violating rows. The repair command uses the same condition
+ * as that query. */
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/check/check_int.h"
@@ -13,7 +14,9 @@ int check_put_expression(struct check *c, const char *stored, uint32_t table_oid
     struct session_host host;
     view.n_search_path = 0;
     session_host_init(&host, c->d.s, &view, 0);
-    struct type_env env = type_env_default; /* every session reads its output alike */
+    /* Use the default output settings, so that every session parses the printed text the same way.
+     */
+    struct type_env env = type_env_default;
     env.names = host.host.env.names;
     env.names_ctx = host.host.env.names_ctx;
     view.env = &env;
@@ -35,7 +38,8 @@ int check_count_rows(struct check *c, const char *condition, uint64_t *count, st
                      c->table_name, condition);
     bool was_tables_only = s->txn.tables_only;
     struct session_loan loan;
-    s->txn.tables_only = true; /* an index that is wrong would hide rows */
+    /* Do not use secondary indexes, because a corrupt index would hide rows. */
+    s->txn.tables_only = true;
     s->view_stamp++;
     session_lend(s, c->table->owner, &loan);
     int rc = session_reclaim(s, &loan, ddl_run_latest(&c->d, sql, take_count, count, err), err);
@@ -111,7 +115,8 @@ static int check_one(struct check *c, const struct cat_constraint *constraint, s
 
 /* ---- partition bounds ---- */
 
-/* Returns a statement that inserts the rows again through the root of the partition tree. */
+/* Returns a statement that deletes the rows that satisfy `condition` and inserts them again through
+ * the root of the partition tree. */
 static const char *move_rows(struct check *c, const struct cat_object *root, const char *condition)
 {
     const struct cat_relation *r = c->table->relation;

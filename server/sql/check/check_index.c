@@ -1,7 +1,9 @@
-/* check_index.c: indexes against their table, and the constraints that the same scan decides.
+/* check_index.c: compares indexes with their table, and verifies the constraints that the same scan
+ * can check.
  *
- * Equal keys of a unique index are one entry. So an index that matches its table proves that its
- * constraint holds, and the rows are searched for conflicts only if it does not.
+ * A unique index stores equal keys as a single entry. An index that matches its table therefore
+ * proves that its constraint holds, and the rows are searched for conflicts only if it does not
+ * match.
  */
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/index_kind.h"
@@ -34,7 +36,8 @@ static int put_key(struct check *c, const struct cat_key_part *key, struct buf *
     return 0;
 }
 
-/* OFFSET keeps the planner from relying on the index that is in doubt. */
+/* Appends a subquery that returns the ctid and the index key of every row. OFFSET 0 keeps the
+ * planner from relying on the suspect index. */
 static int put_keys_query(struct check *c, const struct cat_index *x, struct buf *out,
                           struct err *err)
 {
@@ -52,7 +55,8 @@ static int put_keys_query(struct check *c, const struct cat_index *x, struct buf
     return rc;
 }
 
-/* The condition holds for each row that conflicts with one before it in the table's order. */
+/* Appends a condition that is true for each row whose key conflicts with that of an earlier row in
+ * ctid order. */
 static int put_conflict_condition(struct check *c, const struct cat_index *x, struct buf *out,
                                   struct err *err)
 {
@@ -96,7 +100,7 @@ static int check_conflicts(struct check *c, const struct cat_index *x, struct er
     return 0;
 }
 
-/* ---- what the scan has found ---- */
+/* ---- reporting the results of the scan ---- */
 
 static int report_index(struct check *c, const struct cat_index *x,
                         const struct index_verification *found, struct err *err)
@@ -135,7 +139,8 @@ static void report_nulls(struct check *c, const uint64_t *null_counts)
         const char *name = check_quote(c, column->name);
         const char *what = arena_printf(c->d.arena, "null values in NOT NULL column %s: %llu", name,
                                         (unsigned long long)count);
-        /* IS NULL would also hold for a composite value whose fields are all null. */
+        /* Use num_nulls, because IS NULL is also true for a composite value whose fields are all
+         * null. */
         const char *condition = arena_printf(c->d.arena, "pg_catalog.num_nulls(%s) = 1", name);
         check_add_finding(c, (struct finding){"not_null", column->name, what,
                                               check_as_owner(c, check_delete_rows(c, condition))});
@@ -144,7 +149,8 @@ static void report_nulls(struct check *c, const uint64_t *null_counts)
 
 /* ---- the scan ---- */
 
-/* Returns whether the index can be compared with the rows. Otherwise it reports why not. */
+/* Returns true if the index can be compared with the table's rows. Otherwise it reports the reason
+ * and returns false. */
 static bool admit_index(struct check *c, const struct cat_index *x)
 {
     if (!x->valid) {
@@ -166,7 +172,9 @@ static void report_progress(void *c, uint64_t row_count)
     check_progress(c, "%llu rows compared with the indexes", (unsigned long long)row_count);
 }
 
-/* Only the first successful scan of a table counts its rows and reports on its primary key. */
+/* Scans the table once and reports on the indexes marked in `wanted`. `is_first` marks the first
+ * successful scan of the table, which also counts its rows and reports on its primary key and NOT
+ * NULL columns. */
 static int verify(struct check *c, const bool *wanted, bool is_first, struct err *err)
 {
     const struct cat_relation *r = c->table->relation;
@@ -182,7 +190,8 @@ static int verify(struct check *c, const bool *wanted, bool is_first, struct err
     return rc;
 }
 
-/* Finds out which of the indexes made the common scan fail, and verifies the others. */
+/* Verifies the indexes one at a time after the combined scan has failed. This identifies the index
+ * that caused the failure and still verifies the others. */
 static int verify_each(struct check *c, const bool *wanted, struct err *err)
 {
     const struct cat_relation *r = c->table->relation;
@@ -213,8 +222,10 @@ int check_indexes(struct check *c, struct err *err)
     bool *wanted = arena_array(c->d.arena, bool, r->n_indexes + 1);
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         wanted[i] = admit_index(c, &r->indexes[i]);
+        /* Skip the other indexes. Their entries contain the primary key, and repairing it rebuilds
+         * them all. */
         if (!wanted[i] && r->indexes[i].primary)
-            return 0; /* every entry contains the key, and its repair rebuilds all indexes */
+            return 0;
     }
     int rc = verify(c, wanted, true, err);
     if (!rc || check_is_fatal(rc))

@@ -1,4 +1,5 @@
-/* check_replica.c: reports the replicas of a table's or an index's tablets that differ. */
+/* check_replica.c: compares the replicas of a table's or an index's tablets and reports those that
+ * differ. */
 #include "server/sql/check/check_int.h"
 #include "storage/kv_replica.h"
 

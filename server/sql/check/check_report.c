@@ -1,4 +1,4 @@
-/* check_report.c: findings, repair commands and progress. */
+/* check_report.c: formats the findings, repair commands and progress notices of a check. */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -43,7 +43,8 @@ void check_add_skipped(struct check *c, const char *object, const char *why)
  * end the whole check. */
 bool check_is_fatal(int rc)
 {
-    if (rc == ERR_OUT_OF_MEMORY) /* one query has reached its limit */
+    /* Only one query has reached its memory limit, so the check can continue. */
+    if (rc == ERR_OUT_OF_MEMORY)
         return false;
     static const char *const classes[] = {"08", "40", "53", "57", "58", "72", "55P03", "XX000"};
     for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
@@ -117,7 +118,8 @@ const char *check_qualify(struct check *c, uint32_t namespace_oid, const char *n
                         check_quote(c, name));
 }
 
-/* Without row_security = off, a policy could make rows look like violations, or hide some. */
+/* The transaction sets row_security = off, because a policy could hide violations or make valid
+ * rows look like violations. */
 const char *check_as_owner(struct check *c, const char *statements)
 {
     const struct cat_object *owner = catalog_view_object(c->d.view, c->table->owner);
