@@ -1,4 +1,4 @@
-/* copy.h: COPY as the session runs it. */
+/* copy.h: the entry point through which a session runs COPY FROM and COPY TO. */
 #ifndef CAIRN_SERVER_SQL_COPY_H
 #define CAIRN_SERVER_SQL_COPY_H
 

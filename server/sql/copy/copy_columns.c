@@ -1,4 +1,5 @@
-/* The columns a COPY names, and what its options say about them. */
+/* copy_columns.c: resolves the column list of a COPY statement and the options that name columns.
+ */
 #include "server/sql/copy/copy_int.h"
 #include "types/charset/charset.h"
 
