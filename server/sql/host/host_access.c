@@ -1,3 +1,5 @@
+/* host_access.c: privilege checks for sequence functions, signals to other sessions, and database
+ * sizes. */
 #include "server/sql/host/host_access.h"
 
 #include "server/sql/host/sequence.h"
@@ -5,7 +7,8 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/session/session_role.h"
 
-/* An identity column takes no privilege on its sequence: it is enough to be writing its table. */
+/* Returns true if `oid` is the sequence of an identity column whose table this transaction is
+ * writing. No privilege on the sequence is required in that case. */
 static bool feeds_written_table(const struct host_answer *a, uint32_t oid)
 {
     const struct cat_object *obj = catalog_view_object(a->view, oid);
@@ -19,7 +22,8 @@ static bool feeds_written_table(const struct host_answer *a, uint32_t oid)
            (object_modes_held(locks, table->oid) >> KV_ROW_EXCLUSIVE);
 }
 
-/* Asked for each row, so the last answer is kept while the view is. */
+/* Checks the privilege to call nextval. This runs for every row, so the last successful check is
+ * cached until the catalog view changes. */
 static int admit_nextval(const struct host_answer *a, uint32_t oid, struct err *err)
 {
     struct session *s = a->host->session;

@@ -1,13 +1,14 @@
-/* host_access.h: who may call those of the host's functions that need more than EXECUTE. */
+/* host_access.h: privilege checks for the built-in functions that require more than EXECUTE. */
 #ifndef CAIRN_SERVER_SQL_HOST_HOST_ACCESS_H
 #define CAIRN_SERVER_SQL_HOST_HOST_ACCESS_H
 
 #include "server/sql/host/host_int.h"
 
-/* Before the call is answered. task: NULL for one that does not wait. */
+/* Checks that the session's role may make this call, and fails if it may not. Call it before
+ * evaluating the function. `task` is NULL for a function that cannot wait. */
 int host_admit(struct task *task, struct host_answer *a, enum host_func func,
                struct err *err) MUST_CHECK;
-/* May the session see what another one of this role does? */
+/* Returns true if the session may see the activity of another session that belongs to `role`. */
 bool host_may_watch(const struct session *s, uint32_t role);
 
 #endif

@@ -1,4 +1,4 @@
-/* pg_advisory_lock and its kin (session/advisory.h). */
+/* host_advisory.c: pg_advisory_lock and related functions, implemented with session/advisory.h. */
 #include "server/sql/host/host_int.h"
 #include "server/sql/session/advisory.h"
 
@@ -66,6 +66,6 @@ int host_advisory_call(struct task *task, struct host_answer *a, enum host_func 
     if (wish.try)
         answer_bool(a, taken);
     else
-        answer_text(a, ""); /* void */
+        answer_text(a, ""); /* The function returns void. */
     return 0;
 }

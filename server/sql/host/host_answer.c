@@ -1,4 +1,4 @@
-/* What a call was given, and what it answers. */
+/* host_answer.c: helpers that read the arguments of a host function call and set its result. */
 #include <string.h>
 
 #include "server/sql/host/host_int.h"

@@ -1,3 +1,5 @@
+/* host_describe_member.c: describes the operators, casts and other built-in objects that belong to
+ * an extension. */
 #include "server/sql/host/host_describe_member.h"
 
 #include "planner/catalog/catalog_cast.h"
@@ -33,7 +35,8 @@ static bool describe_cast(struct host_answer *a, uint32_t oid, struct buf *out)
     return false;
 }
 
-/* Each family of an extension has one operator class, and the two share their name. */
+/* Describes an operator class or family. Each operator family of an extension has exactly one
+ * operator class, and the two have the same name. */
 static bool describe_class(struct host_answer *a, bool is_family, uint32_t oid, struct buf *out)
 {
     struct item_class found = {0};

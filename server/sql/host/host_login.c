@@ -1,3 +1,4 @@
+/* host_login.c: produces the rows of pg_stat_ssl and pg_hba_file_rules. */
 #include "server/sql/host/host_login.h"
 
 #include <string.h>
@@ -14,7 +15,8 @@ static void add_unless_empty(struct system_rows *rows, const char *column, const
     system_row_text(rows, column, *text ? text : NULL);
 }
 
-/* The column takes the long form alone, whatever the number's size. */
+/* Sets the client_serial column. The column accepts only the long representation of numeric, so
+ * even a small number is converted to it. */
 static void add_serial(struct system_rows *rows, const char *text, struct arena *arena)
 {
     struct datum serial;
@@ -59,7 +61,8 @@ int host_add_tls(struct system_rows *rows, const struct session *s, struct err *
     return rc;
 }
 
-/* In quotes where that takes a meaning away, so that the view can be made rules again. */
+/* Returns a word of an authentication rule as it was written. The quotes are kept, so that the
+ * view's rows can be turned back into equivalent rules. */
 static const char *spell_word(const struct rule_word *w, struct arena *arena)
 {
     return w->is_quoted ? arena_printf(arena, "\"%s\"", w->text) : w->text;
@@ -97,7 +100,7 @@ static void add_rule(struct system_rows *rows, const struct rule *rule, struct a
         add_words(rows, "options", &option, arena);
 }
 
-/* A node that runs with --insecure shows what it does. */
+/* On a node that runs with --insecure, the view shows a single rule that trusts every client. */
 int host_add_rules(struct system_rows *rows, const struct session *s, struct err *err)
 {
     struct arena arena;

@@ -1,6 +1,6 @@
-/* host_nodes.c: the verbs of cairnctl as functions: orders about the cluster's nodes
- * (membership.md) and its level (versioning.md), and a node's status. Orders count at
- * once, whatever becomes of the transaction. */
+/* host_nodes.c: the SQL functions behind cairnctl's subcommands. They change the cluster's
+ * membership (membership.md) and version (versioning.md), manage encryption keys, and report a
+ * node's status. A command takes effect immediately, even if the calling transaction rolls back. */
 #include <stdio.h>
 #include <string.h>
 
@@ -30,7 +30,8 @@ static uint8_t verb_of(enum host_func func)
     }
 }
 
-/* Ends the object that `take_json` has begun. The text is of fixed words and numbers. */
+/* Completes the JSON object begun in `take_json` and makes it the function's result. The outcome's
+ * text consists of fixed words and numbers, so it needs no escaping. */
 static void answer_outcome(struct host_answer *a, const struct roster_outcome *outcome,
                            struct buf *take_json)
 {
@@ -42,8 +43,9 @@ static void answer_outcome(struct host_answer *a, const struct roster_outcome *o
     answer_buf(a, take_json);
 }
 
-/* Records a command that changes the cluster, before it runs. */
-static void audit_order(const struct host_answer *a, const char *command, bool is_dry_run)
+/* Writes an audit record for a command that changes the cluster, before the command runs. Dry runs
+ * are not recorded. */
+static void audit_admin_command(const struct host_answer *a, const char *command, bool is_dry_run)
 {
     struct session *s = a->host->session;
     const char *text = s->query ? s->query : "";
@@ -53,7 +55,7 @@ static void audit_order(const struct host_answer *a, const char *command, bool i
         audit_statement(s, &line);
 }
 
-static int order_node(struct task *task, struct host_answer *a, uint8_t verb, struct err *err)
+static int run_node_command(struct task *task, struct host_answer *a, uint8_t verb, struct err *err)
 {
     struct roster_order order = {.verb = verb,
                                  .dry_run = a->n_args > 1 && a->args[1].u.b,
@@ -61,7 +63,7 @@ static int order_node(struct task *task, struct host_answer *a, uint8_t verb, st
     struct roster_outcome outcome;
     char command[32];
     snprintf(command, sizeof command, "ALTER NODE %u", order.node.id);
-    audit_order(a, command, order.dry_run);
+    audit_admin_command(a, command, order.dry_run);
     if (steward_order(task, a->host->session->node->steward, &order, &outcome, err))
         return err->code;
     struct buf json = {0};
@@ -98,7 +100,8 @@ static void answer_levels(struct host_answer *a, const struct roster_outcome *ou
     answer_outcome(a, outcome, &json);
 }
 
-/* Waits a little for all nodes to have the new level: the next statement may need it. */
+/* Finalizes an upgrade. It then waits up to five seconds for all nodes to learn the new cluster
+ * version, because the next statement may depend on it. */
 static int finalize(struct task *task, struct host_answer *a, struct err *err)
 {
     struct session *s = a->host->session;
@@ -107,7 +110,7 @@ static int finalize(struct task *task, struct host_answer *a, struct err *err)
     struct roster_outcome outcome;
     if (!role || !role->role || !role->role->superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to finalise an upgrade");
-    audit_order(a, "FINALIZE UPGRADE", order.dry_run);
+    audit_admin_command(a, "FINALIZE UPGRADE", order.dry_run);
     if (steward_order(task, s->node->steward, &order, &outcome, err))
         return err->code;
     bool changed = outcome.changed;
@@ -120,7 +123,7 @@ static int finalize(struct task *task, struct host_answer *a, struct err *err)
     return 0;
 }
 
-/* Done: nothing stands in the way of finalising. */
+/* Reports the state of an upgrade. The result has done = true if nothing prevents finalizing it. */
 static int check_upgrade(struct task *task, struct host_answer *a, struct err *err)
 {
     struct sql_node *node = a->host->session->node;
@@ -143,10 +146,10 @@ static int check_upgrade(struct task *task, struct host_answer *a, struct err *e
     return 0;
 }
 
-/* ---- keys ---- */
+/* ---- encryption keys ---- */
 
-static int order_keys(struct task *task, struct host_answer *a, enum encryption_verb verb,
-                      struct err *err)
+static int run_encryption_command(struct task *task, struct host_answer *a,
+                                  enum encryption_verb verb, struct err *err)
 {
     struct session *s = a->host->session;
     const struct cat_object *role = catalog_view_object(a->view, s->role_oid);
@@ -155,8 +158,8 @@ static int order_keys(struct task *task, struct host_answer *a, enum encryption_
     if (!role || !role->role || !role->role->superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to manage encryption");
     if (verb != ENCRYPTION_STATUS)
-        audit_order(a, verb == ENCRYPTION_ROTATE ? "ROTATE KEY" : "REWRITE STORE",
-                    a->n_args && a->args[0].u.b);
+        audit_admin_command(a, verb == ENCRYPTION_ROTATE ? "ROTATE KEY" : "REWRITE STORE",
+                            a->n_args && a->args[0].u.b);
     buf_put_text(&json, "{");
     if (encryption_order(task, s->node, verb, a->n_args && a->args[0].u.b, &done, &json, err)) {
         buf_done(&json);
@@ -196,16 +199,16 @@ int host_nodes_call(struct task *task, struct host_answer *a, enum host_func fun
     case HOST_REBALANCE_PLAN:
         return explain_balance(task, a, func == HOST_REBALANCE_PLAN, err);
     case HOST_ENCRYPTION_STATUS:
-        return order_keys(task, a, ENCRYPTION_STATUS, err);
+        return run_encryption_command(task, a, ENCRYPTION_STATUS, err);
     case HOST_ENCRYPTION_ROTATE:
-        return order_keys(task, a, ENCRYPTION_ROTATE, err);
+        return run_encryption_command(task, a, ENCRYPTION_ROTATE, err);
     case HOST_ENCRYPTION_REWRITE:
-        return order_keys(task, a, ENCRYPTION_REWRITE, err);
+        return run_encryption_command(task, a, ENCRYPTION_REWRITE, err);
     case HOST_STATUS:
         core_call(task, status.node->runtime->cores[0], TASK_BACKGROUND, ask_status, &status);
         answer_buf(a, &status.json);
         return 0;
     default:
-        return order_node(task, a, verb_of(func), err);
+        return run_node_command(task, a, verb_of(func), err);
     }
 }

@@ -1,4 +1,4 @@
-/* Names as SQL writes them, taken apart; types by their names. */
+/* host_parse.c: splits qualified SQL names into their parts, and resolves type names. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +10,8 @@ static bool is_space(char c)
     return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f';
 }
 
-/* One identifier at *at: "as ""written""" or folded to lower case. NULL: there is none. */
+/* Reads one identifier at *at and advances *at. A quoted identifier keeps its case, and an unquoted
+ * one is folded to lowercase. Returns NULL if there is no valid identifier. */
 static const char *take_part(const char **at, struct arena *arena)
 {
     const char *p = *at;
@@ -65,7 +66,8 @@ const char *host_name_text(const struct host_name *name, struct arena *arena)
     return text;
 }
 
-/* Constants are also read while a worker plans: this asks the catalog alone. */
+/* Checks the USAGE privilege on a schema. It consults only the catalog, because constants are also
+ * parsed during planning on a worker thread. */
 static int check_usage(const struct session_host *h, uint32_t schema, struct err *err)
 {
     struct acl_subject subject;

@@ -6,7 +6,7 @@
 #include "types/type/array.h"
 #include "types/type/record.h"
 
-/* A table, or an index of it. */
+/* A member of a partition tree, which is either a table or one of its indexes. */
 struct member {
     const struct cat_object *table;
     const struct cat_index *index;
@@ -20,7 +20,8 @@ static struct datum oid_datum(struct member m)
     return (struct datum){.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = oid};
 }
 
-/* What stands for `m` in a table above or below its own; none has no table. */
+/* Returns the counterpart of `m` in `table`, which is the parent or a partition of m's table. If
+ * there is no counterpart, the result's table is NULL. */
 static struct member member_in(struct member m, const struct cat_object *table)
 {
     const struct cat_index *index =
@@ -61,7 +62,8 @@ static void answer_root(struct host_answer *a)
     *a->out = oid_datum(m);
 }
 
-/* Those that lie `depth` below `m`; false: there are none. */
+/* Adds a pg_partition_tree row for each member that is `depth` levels below `m`. Returns false if
+ * there are none. */
 static bool add_level(struct host_answer *a, struct member m, int32_t depth, int32_t level,
                       struct array_builder *rows)
 {
@@ -97,7 +99,8 @@ static void answer_tree(struct host_answer *a)
     *a->out = array_end(&rows, a->arena);
 }
 
-/* A table's key; or what the rows of a partition fulfil. */
+/* Returns the partition key of a partitioned table if `key` is true. Otherwise it returns the
+ * constraint that the rows of a partition satisfy. */
 static int answer_definition(struct host_answer *a, bool key, struct err *err)
 {
     const struct cat_object *table = catalog_view_object(a->view, arg_oid(a, 0)), *parent;

@@ -1,5 +1,5 @@
-/* host_partition.h: pg_partition_tree() and its kin, pg_get_partkeydef() and
- * pg_get_partition_constraintdef(). */
+/* host_partition.h: pg_partition_tree(), pg_partition_ancestors(), pg_partition_root(),
+ * pg_get_partkeydef() and pg_get_partition_constraintdef(). */
 #ifndef CAIRN_SERVER_SQL_HOST_PARTITION_H
 #define CAIRN_SERVER_SQL_HOST_PARTITION_H
 

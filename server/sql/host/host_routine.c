@@ -1,9 +1,11 @@
-/* host_routine.c: what expressions ask about the routines and triggers of the catalog. */
+/* host_routine.c: SQL functions that describe routines and triggers, such as pg_get_functiondef and
+ * pg_get_triggerdef. */
 #include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/host/host_int.h"
 
-/* False: the answer is null. */
+/* Appends the default expression of a function argument. Returns false if there is none, in which
+ * case the SQL result is null. */
 static bool put_default(struct host_answer *a, const struct cat_function *f, struct buf *out,
                         int *rc, struct err *err)
 {
@@ -95,7 +97,7 @@ bool host_routine_name(const struct catalog_view *view, uint32_t oid, bool signa
     arena_init(&arena, NULL);
     if (signature)
         buf_put_text(out, routine_identity(view, obj, &arena));
-    else /* a name alone that reading would find ambiguous is qualified */
+    else /* Qualify the name with its schema if it would be ambiguous when parsed again. */
         routine_put_name(view, obj, routine_find(view, 0, obj->name, NULL, &first) != 1, out);
     arena_done(&arena);
     return true;

@@ -1,4 +1,5 @@
-/* host_type.c: what the text and binary forms of users' types ask of the catalog. */
+/* host_type.c: the catalog lookups that the input and output functions of user-defined types need.
+ */
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/catalog/node_catalog.h"

@@ -1,4 +1,4 @@
-/* host_zones.c: pg_timezone_names and pg_timezone_abbrevs. */
+/* host_zones.c: produces the rows of pg_timezone_names and pg_timezone_abbrevs. */
 #include <ctype.h>
 #include <string.h>
 
@@ -42,7 +42,9 @@ struct zone_line {
 };
 
 struct zone_job {
-    struct arena arena; /* the zones' own: accounts are the core's */
+    /* Not charged to a memory account, because accounts belong to a core and the job runs on
+     * another thread. */
+    struct arena arena;
     struct zone_line *first, **end;
     int64_t now_us;
     struct err *err;
@@ -66,7 +68,8 @@ static int read_zone(struct task *task, struct zone_job *job, const char *name)
     return rc ? rc : compute_check(100, job->err);
 }
 
-/* A thousand small files: read on another thread, which may take its time. */
+/* Reads all time zone files. There are about a thousand, so this runs on a worker thread, which may
+ * block. */
 static void read_zones(struct task *task, void *arg)
 {
     struct zone_job *job = arg;

@@ -1,3 +1,4 @@
+/* row_update.c: reads, locks and writes a single row of a catalog table. */
 #include "server/sql/host/row_update.h"
 
 #include "base/encoding/key.h"
@@ -88,7 +89,8 @@ int row_update_begin(struct task *task, struct row_update *u, struct datum *valu
         u->txn = NULL;
         if (retry == KV_RETRY_NONE || rc == ERR_DEADLOCK_DETECTED)
             return rc;
-        /* A table lock refuses the request without waiting, and its holder may need this core. */
+        /* A table lock rejects the request without waiting. Sleep before retrying, because the
+         * lock's holder may need this core. */
         rc =
             retry == KV_RETRY_GATE ? task_sleep(task, LOCKED_RETRY_NS, err) : task_check(task, err);
         if (rc)
@@ -139,7 +141,8 @@ int row_update_end(struct task *task, struct row_update *u, const struct datum *
         rc = *again ? 0 : rc;
     } else {
         rc = kv_commit(task, u->txn, NULL, err);
-        if (rc == ERR_SERIALIZATION_FAILURE) { /* surely not committed */
+        /* The transaction certainly did not commit, so a retry is safe. */
+        if (rc == ERR_SERIALIZATION_FAILURE) {
             *again = true;
             rc = 0;
         }

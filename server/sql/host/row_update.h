@@ -1,6 +1,5 @@
-/* row_update.h: reads, changes and writes one row of the catalog's storages, as a rule in a
- * transaction of its own: a sequence's state, a counter.
- */
+/* row_update.h: read-modify-write of one row in a catalog table, such as the state of a sequence or
+ * a counter. The update normally runs in a transaction of its own. */
 #ifndef CAIRN_SERVER_SQL_HOST_ROW_UPDATE_H
 #define CAIRN_SERVER_SQL_HOST_ROW_UPDATE_H
 
@@ -9,26 +8,31 @@
 struct own_values;
 
 struct row_update {
-    struct own_values *memory; /* the row lies there instead (catalog/session_catalog.h) */
+    /* If set, the row is held here in memory instead of in storage (catalog/session_catalog.h). */
+    struct own_values *memory;
     struct sql_node *node;
     storage_id storage;
     const struct datum *key;
     uint32_t n_key;
-    uint32_t column_ids[2]; /* the columns behind the key, all of them */
+    uint32_t column_ids[2]; /* The IDs of all non-key columns. */
     uint32_t n_columns;
-    struct kv_txn *within; /* NULL: a transaction of its own, with these options */
+    /* The transaction to run in, or NULL to start a separate one with `options`. */
+    struct kv_txn *within;
     struct kv_txn_options options;
-    bool looks;         /* changes nothing: the row is not locked */
-    struct kv_txn *txn; /* between begin and end */
+    bool looks;         /* True if the row is only read, in which case it is not locked. */
+    struct kv_txn *txn; /* The transaction in use, from row_update_begin until the update ends. */
     bool found;
 };
-/* Locks the row and reads its columns. */
+/* Locks the row, unless `looks` is set, and reads its columns into `values`. Sets *found to false
+ * if the row does not exist. */
 int row_update_begin(struct task *task, struct row_update *u, struct datum *values, bool *found,
                      struct err *err) MUST_CHECK;
-/* Writes (values NULL: deletes) and commits. *again: somebody was first, begin anew. */
+/* Writes `values`, or deletes the row if `values` is NULL, and commits unless `within` is set. Sets
+ * *again if a concurrent transaction interfered, in which case the caller must restart from
+ * row_update_begin. */
 int row_update_end(struct task *task, struct row_update *u, const struct datum *values, bool *again,
                    struct err *err) MUST_CHECK;
-/* Instead of row_update_end, when nothing is to be written. */
+/* Ends the update without writing anything. Call it instead of row_update_end. */
 void row_update_cancel(struct task *task, struct row_update *u);
 
 #endif

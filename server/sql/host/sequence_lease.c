@@ -1,3 +1,5 @@
+/* sequence_lease.c: the keeper fiber that ends a sequence lease and writes back the sequence's
+ * state. */
 #include "server/sql/host/sequence_lease.h"
 
 #include <assert.h>
@@ -8,8 +10,9 @@
 #include "base/runtime/env.h"
 #include "base/runtime/task.h"
 
-/* For a new leader to be found. The session waits so long at most, and cannot be cancelled. */
-#define KEEP_NS_MAX UINT64_C(10000000000)
+/* The longest time allowed for writing back a lease, which must cover the election of a new leader.
+ * The session waits at most this long, and that wait cannot be canceled. */
+#define WRITE_BACK_NS_MAX UINT64_C(10000000000)
 
 struct sequence_state sequence_state_of(const struct datum *columns)
 {
@@ -37,7 +40,9 @@ int sequence_loan_open(struct task *task, const struct row_update *row, struct s
     memcpy(loan->key, row->key, sizeof loan->key);
     loan->update = *row;
     loan->update.key = loan->key;
-    loan->update.options.client = NULL; /* it goes on while the session waits */
+    /* The lease's transaction is not tied to the client, because it continues while the session
+     * waits. */
+    loan->update.options.client = NULL;
     int rc = row_update_begin(task, &loan->update, columns, &found, err);
     if (!rc && !found)
         row_update_cancel(task, &loan->update);
@@ -56,7 +61,7 @@ static bool write_back(struct task *task, struct sequence_loan *loan)
     struct row_update *u = &loan->update;
     struct datum columns[2];
     struct err ignored;
-    u->options.deadline_ns = env_mono_ns(task->env) + KEEP_NS_MAX;
+    u->options.deadline_ns = env_mono_ns(task->env) + WRITE_BACK_NS_MAX;
     u->options.lock_timeout_ns = SEQUENCE_LOAN_WAIT_NS;
     kv_txn_set_deadline(u->txn, u->options.deadline_ns, u->options.lock_timeout_ns);
     for (;;) {
@@ -76,7 +81,7 @@ static bool write_back(struct task *task, struct sequence_loan *loan)
     }
 }
 
-static void keep(struct task *task, void *arg)
+static void run_keeper(struct task *task, void *arg)
 {
     struct sequence_loan *loan = arg;
     while (!loan->is_over && task_park(task, loan->until) == PARK_WOKEN)
@@ -88,7 +93,8 @@ static void keep(struct task *task, void *arg)
 void sequence_loan_start(struct task *task, struct sequence_loan *loan, uint64_t duration_ns)
 {
     loan->until = env_mono_ns(task->env) + duration_ns;
-    loan->keeper = task_spawn_joinable(task_core(task), TASK_TXN, "sequence loan", keep, loan);
+    loan->keeper =
+        task_spawn_joinable(task_core(task), TASK_TXN, "sequence loan", run_keeper, loan);
 }
 
 bool sequence_loan_end(struct task *task, struct sequence_loan *loan)

@@ -1,39 +1,42 @@
-/* sequence_lease.h: a sequence's row, lent to a session for some milliseconds.
+/* sequence_lease.h: leases a sequence's row to one session for a few milliseconds.
  *
- *     session   lock, read ── nextval nextval nextval ...              ── lock, read ── nextval ...
- *     keeper                ╰─ sleeps ─────────────────── write, commit
- *     others                    wait for the lock ...                  nextval, setval, last_value
+ *     session   lock, read ── nextval nextval nextval ...           ── lock, read ── nextval
+ *     keeper                ╰─ sleeps ──────────────── write, commit
+ *     others                    wait for the lock ...               nextval, setval, last_value
  *
- * A loan is one transaction of the row (row_update.h) that hands out many values before it writes
- * the last. So no value is taken that is not used, and whoever locks the row next sees them all.
+ * A lease is one transaction on the row (row_update.h) that hands out many values and then writes
+ * only the last one. No values are reserved without being used, and the next transaction that locks
+ * the row sees all of them as used.
  *
- * Invariants
- * 1. The keeper, a fiber on the session's core, ends the loan on time whatever the session does or
- *    waits for: a loan is part of no deadlock.
- * 2. The user's transaction commits only after its loans were kept. A loan whose lock went with a
- *    leader is kept if the row is still as it was found; else its values may be another's too.
+ * Invariants:
+ * 1. The keeper, a fiber on the session's core, ends the lease on time, regardless of what the
+ *    session is doing or waiting for. A lease can therefore never be part of a deadlock.
+ * 2. The user's transaction commits only after its leases have been written successfully. If a
+ *    leader change loses a lease's lock, the lease succeeds only if the row is unchanged. Otherwise
+ *    another session may have received the same values.
  */
 #ifndef CAIRN_SERVER_SQL_HOST_SEQUENCE_LEASE_H
 #define CAIRN_SERVER_SQL_HOST_SEQUENCE_LEASE_H
 
 #include "server/sql/host/row_update.h"
 
-/* A lock that lasts longer is no loan's. */
+/* A lock on a sequence's row that is held for longer than this does not belong to a lease. */
 #define SEQUENCE_LOAN_WAIT_NS UINT64_C(2000000000)
 
 struct sequence_state {
     int64_t last;
-    bool is_called; /* false: `last` is the next value */
+    bool is_called; /* If false, `last` has not been returned yet and is the next value. */
 };
-/* From and to the two columns of the row. */
+/* These two functions convert between a sequence's state and the two columns of its row. */
 struct sequence_state sequence_state_of(const struct datum *columns);
 void sequence_state_put(struct sequence_state state, struct datum *columns);
 
 struct sequence_loan {
-    struct sequence_state state; /* the borrower's to advance, until is_over */
-    uint32_t n_draws;            /* the borrower's to count */
+    /* The current state, which the session advances until `is_over` is set. */
+    struct sequence_state state;
+    uint32_t n_draws; /* The number of values handed out, which the session counts. */
     bool is_over;
-    /* the keeper's */
+    /* The remaining fields belong to the keeper fiber. */
     struct sequence_state found;
     struct datum key[2];
     struct row_update update;
@@ -42,11 +45,14 @@ struct sequence_loan {
     bool is_kept;
 };
 
-/* Locks and reads the row. *out NULL: there is none. Else sequence_loan_start follows at once. */
+/* Locks and reads the sequence's row. Sets *out to NULL if the row does not exist. Otherwise the
+ * caller must call sequence_loan_start immediately. */
 int sequence_loan_open(struct task *task, const struct row_update *row, struct sequence_loan **out,
                        struct err *err) MUST_CHECK;
+/* Starts the keeper fiber, which ends the lease after `duration_ns`. */
 void sequence_loan_start(struct task *task, struct sequence_loan *loan, uint64_t duration_ns);
-/* Ends it if it is not over, waits for the keeper and frees it. False: it was not kept. */
+/* Ends the lease if it is still running, waits for the keeper fiber and frees the lease. Returns
+ * false if the final state could not be written. */
 bool sequence_loan_end(struct task *task, struct sequence_loan *loan) MUST_CHECK;
 
 #endif
