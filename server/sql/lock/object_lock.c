@@ -1,13 +1,17 @@
-/* object_lock.c: strong locks: MARK, CLOSE, CONFIRM.
+/* object_lock.c: acquires strong locks with the MARK, CLOSE and CONFIRM steps that object_lock.h
+ * describes.
  *
- * Messages (little endian), X: gateway, boot epoch, number of the transaction:
- *     MARK     X, oid, mode           -> u8, u64 number; then if the first is
- *                                        0: it is used; X of each user
- *                                        1: nobody is in the way
- *                                        2: others came first; X, mode, has it (u8) of each
- *     CONFIRM  X, oid, mode, number   -> u8 that mark has stood
- *     RENEW    n x (X, oid, mode)     one-way
- *     FORGET   X, oid (0: all), mode  one-way
+ * The RPC messages are little-endian. X is a transaction ID, which consists of the gateway, its
+ * boot epoch and the transaction number.
+ *
+ *     MARK     X, oid, mode           -> u8 status, u64 mark number, then by status:
+ *                                        0: the object is in use; X of each user
+ *                                        1: nothing conflicts
+ *                                        2: other requests came first; for each of them
+ *                                           X, mode, u8 granted
+ *     CONFIRM  X, oid, mode, number   -> u8, true if that mark has stayed in place
+ *     RENEW    n x (X, oid, mode)     no reply
+ *     FORGET   X, oid (0: all), mode  no reply
  */
 #include "server/sql/lock/object_lock.h"
 
@@ -26,8 +30,9 @@ enum { MARK_BYTES = 21, ID_BYTES = 16, QUEUE_MAX = 16 };
 #define MS UINT64_C(1000000)
 #define LIFE_NS (1000 * MS)
 #define RENEW_NS (300 * MS)
-/* The lease of a node's former life, and the clocks' error twice. */
-#define FORMER_LIFE_NS (1600 * MS)
+/* How long after a restart the node reports every object as in use. This covers the lease that it
+ * held before the restart, plus twice the clock error. */
+#define RESTART_GRACE_NS (1600 * MS)
 
 /* ---- messages -------------------------------------------------------------------------------- */
 
@@ -62,18 +67,19 @@ static struct object_mark take_mark(struct buf_reader *in)
     return m;
 }
 
-/* A renewal may be late while its sender or this node is starved of CPU. */
+/* Returns how long another node's mark lasts without renewal. The time is extended while the sender
+ * or this node is starved of CPU, because a renewal may then be late. */
 static mono_ns mark_life_ns(const struct sql_node *node, const struct object_mark *m)
 {
     return LIFE_NS + (node->store ? store_patience_us(node->store, m->owner.gateway) * 1000 : 0);
 }
 
-/* ---- who uses it? ---------------------------------------------------------------------------- */
+/* ---- finding the users of an object ---- */
 
 struct users_call {
     const struct object_mark *mark;
     uint32_t n;
-    struct buf *ids; /* of those that have one */
+    struct buf *ids; /* The transaction IDs of the users that have been assigned one. */
 };
 
 static void list_users(struct task *task, void *arg)
@@ -97,7 +103,8 @@ static void list_users(struct task *task, void *arg)
     }
 }
 
-/* The mark first, then the cores: who came before it is found, who comes later finds it. */
+/* Handles a MARK request. The mark is set before the cores are searched for users, so every user is
+ * either found by the search or sees the mark. */
 static void answer_mark(struct task *task, struct sql_node *node, const struct object_mark *m,
                         struct buf *out)
 {
@@ -156,7 +163,7 @@ void object_locks_open(struct sql_node *node)
     struct object_node *n = mem_zalloc(1, sizeof *n);
     uint32_t epoch = node->store ? store_boot_epoch(node->store) : 1;
     object_marks_init(&n->marks, (uint64_t)epoch << 32);
-    n->ready = epoch > 1 ? env_mono_ns(node->env) + FORMER_LIFE_NS : 0;
+    n->ready = epoch > 1 ? env_mono_ns(node->env) + RESTART_GRACE_NS : 0;
     node->locks = n;
     if (!node->rpc)
         return;
@@ -180,21 +187,23 @@ void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner)
     object_marks_drop(&node->locks->marks, owner, 0, 0);
 }
 
-/* By the roster of this moment: a node that has joined since MARK has no mark to confirm. */
+/* Returns the next node after `after` in the current cluster membership. A node that has joined
+ * since the MARK step is included, and fails CONFIRM because it has no mark. */
 static uint32_t next_node(const struct sql_node *node, uint32_t after)
 {
     bool alone = !node->store || !node->rpc;
     return node_set_next(alone ? node_set_of(kv_self(node->kv)) : store_nodes(node->store), after);
 }
 
-static void tell_others(struct task *task, struct sql_node *node, uint16_t method,
-                        const struct buf *msg)
+static void send_to_other_nodes(struct task *task, struct sql_node *node, uint16_t method,
+                                const struct buf *msg)
 {
     struct rpc_call call = {
         .method = method, .cls = RPC_STATEMENT, .msg = msg->data, .msg_len = msg->len};
+    /* If the message is lost, the mark expires by itself. */
     while ((call.to = next_node(node, call.to)))
         if (call.to != kv_self(node->kv))
-            (void)rpc_send(task_core(task), node->rpc, &call); /* else the mark expires */
+            (void)rpc_send(task_core(task), node->rpc, &call);
 }
 
 void object_locks_keep(struct task *task, struct sql_node *node)
@@ -213,33 +222,37 @@ void object_locks_keep(struct task *task, struct sql_node *node)
         for (uint32_t i = 0; i < n; i++)
             put_mark(&msg, &own[i].owner, own[i].oid, own[i].mode);
         if (n)
-            tell_others(task, node, METHOD_RENEW, &msg);
+            send_to_other_nodes(task, node, METHOD_RENEW, &msg);
         buf_done(&msg);
         arena_done(&arena);
     }
 }
 
-/* ---- asking ---------------------------------------------------------------------------------- */
+/* ---- acquiring a strong lock ---- */
 
 struct asked {
-    bool clear, gone; /* gone: it has no lease any more */
+    /* `clear` means that the node has no conflicting users, and `gone` that its catalog lease has
+     * expired. */
+    bool clear, gone;
     uint64_t number;
 };
 
-struct asking {
+struct lock_request {
     struct task *task;
     struct session *s;
     struct kv_txn_id id;
     uint32_t oid;
     uint8_t mode;
     bool nowait, passes;
-    struct buf users, before; /* in the way; X of each */
-    bool soft;                /* those before it have not got the lock themselves */
+    /* The IDs of the conflicting users, and of the requests queued ahead of this one. */
+    struct buf users, before;
+    bool soft; /* True if none of the requests ahead has been granted its lock yet. */
     struct asked nodes[NODE_SET_MAX + 1];
 };
 
-/* *answered false: the node's lease is over, and with it its transactions. */
-static int ask(struct asking *a, uint32_t to, uint16_t method, const struct buf *msg,
+/* Sends a request to one node, or handles it directly for this node. Sets *answered to false if
+ * that node's catalog lease has expired, which means that its transactions can no longer commit. */
+static int ask(struct lock_request *a, uint32_t to, uint16_t method, const struct buf *msg,
                struct buf *answer, bool *answered, struct err *err)
 {
     struct sql_node *node = a->s->node;
@@ -258,8 +271,9 @@ static int ask(struct asking *a, uint32_t to, uint16_t method, const struct buf 
     return catalog_lease_call(a->task, node, &call, answered, &yes, err);
 }
 
-/* Who waits for what this transaction has lets it pass (PostgreSQL's queue). */
-static void take_queue(struct asking *a, struct buf_reader *in)
+/* Reads the requests that are queued ahead of this one from a MARK reply. As in PostgreSQL's lock
+ * queue, a request that is waiting for a lock that this transaction holds is skipped. */
+static void take_queue(struct lock_request *a, struct buf_reader *in)
 {
     uint32_t held = object_modes_held(a->s->txn.locks, a->oid);
     while (buf_reader_left(in) >= ID_BYTES + 2) {
@@ -274,8 +288,9 @@ static void take_queue(struct asking *a, struct buf_reader *in)
     }
 }
 
-/* Nodes may have heard of two in different order. That of the first one that answers counts. */
-static bool is_first(const struct asking *a, uint32_t to)
+/* Returns true if `to` is the lowest-numbered node that still answers. Nodes may have received two
+ * requests in different orders, so that node's queue decides. */
+static bool is_first(const struct lock_request *a, uint32_t to)
 {
     for (uint32_t node = 0; (node = next_node(a->s->node, node)) && node < to;)
         if (!a->nodes[node].gone)
@@ -283,7 +298,7 @@ static bool is_first(const struct asking *a, uint32_t to)
     return true;
 }
 
-static int mark_node(struct asking *a, uint32_t to, struct err *err)
+static int mark_node(struct lock_request *a, uint32_t to, struct err *err)
 {
     struct buf msg = {0}, answer = {0};
     struct asked *n = &a->nodes[to];
@@ -306,8 +321,10 @@ static int mark_node(struct asking *a, uint32_t to, struct err *err)
     return rc;
 }
 
-/* Two that use an object and want it to themselves: the second need not wait to see that. */
-static enum kv_hope hope_for_users(const struct asking *a, const struct kv_txn_id *users,
+/* Detects a lock upgrade deadlock early. If another user of the object is already waiting for a
+ * lock that this transaction holds, returns KV_HOPE_NONE, so that this transaction need not wait
+ * for the deadlock detector. */
+static enum kv_hope hope_for_users(const struct lock_request *a, const struct kv_txn_id *users,
                                    uint32_t n)
 {
     uint32_t held = object_modes_held(a->s->txn.locks, a->oid);
@@ -317,8 +334,9 @@ static enum kv_hope hope_for_users(const struct asking *a, const struct kv_txn_i
     return KV_HOPE;
 }
 
-/* Until nobody uses the object in a mode that conflicts, and it is this one's turn. */
-static int wait_for_users(struct asking *a, struct object_wait *wait, struct err *err)
+/* Marks the object on every node. Waits until no transaction uses it in a conflicting mode and no
+ * conflicting request is queued ahead. */
+static int wait_for_users(struct lock_request *a, struct object_wait *wait, struct err *err)
 {
     for (;;) {
         bool clear = true;
@@ -327,7 +345,8 @@ static int wait_for_users(struct asking *a, struct object_wait *wait, struct err
         a->soft = true;
         for (uint32_t to = 0; (to = next_node(a->s->node, to));) {
             const struct asked *n = &a->nodes[to];
-            /* One that was clear too: who waited there may be next by now. */
+            /* Ask again even if the node had no users last time, because a waiter there may have
+             * been granted its lock since. */
             int rc = n->gone ? 0 : mark_node(a, to, err);
             if (rc)
                 return rc;
@@ -337,9 +356,9 @@ static int wait_for_users(struct asking *a, struct object_wait *wait, struct err
             return 0;
         if (a->nowait)
             return object_refuse_waiting(a->s, a->oid, err);
-        const struct buf *way = clear ? &a->before : &a->users;
+        const struct buf *blockers = clear ? &a->before : &a->users;
         struct kv_txn_id ids[QUEUE_MAX];
-        struct buf_reader in = buf_reader_of(way->data, way->len);
+        struct buf_reader in = buf_reader_of(blockers->data, blockers->len);
         uint32_t n = 0;
         while (n < QUEUE_MAX && buf_reader_left(&in) >= ID_BYTES)
             ids[n++] = take_id(&in);
@@ -351,29 +370,32 @@ static int wait_for_users(struct asking *a, struct object_wait *wait, struct err
     }
 }
 
-static int confirm(struct asking *a, bool *stood, struct err *err)
+static int confirm(struct lock_request *a, bool *confirmed, struct err *err)
 {
     int rc = 0;
-    *stood = true;
-    for (uint32_t to = 0; !rc && *stood && (to = next_node(a->s->node, to));) {
+    *confirmed = true;
+    for (uint32_t to = 0; !rc && *confirmed && (to = next_node(a->s->node, to));) {
         struct buf msg = {0}, answer = {0};
         bool answered;
         put_mark(&msg, &a->id, a->oid, a->mode);
         buf_put_le64(&msg, a->nodes[to].number);
         rc = ask(a, to, METHOD_CONFIRM, &msg, &answer, &answered, err);
-        *stood = !rc && (!answered || (answer.len && answer.data[0]));
+        *confirmed = !rc && (!answered || (answer.len && answer.data[0]));
         buf_done(&msg);
         buf_done(&answer);
     }
     return rc;
 }
 
-/* One round. *stood false: somebody may have begun to use it before the gates were closed. */
-static int lock_once(struct asking *a, const struct kv_schema *table, bool *stood, struct err *err)
+/* Makes one attempt at MARK, CLOSE and CONFIRM. Sets *stood to false if a transaction may have
+ * started to use the object before the replicated table lock was taken. */
+static int lock_once(struct lock_request *a, const struct kv_schema *table, bool *confirmed,
+                     struct err *err)
 {
     struct kv_txn *txn = session_kv(a->s);
     uint32_t seq = kv_savepoint(txn);
-    /* Who only keeps others like himself out has no users to wait for. */
+    /* SHARE UPDATE EXCLUSIVE on a table conflicts with no weak lock, so there are no users to wait
+     * for. */
     bool marks = !table || a->mode != KV_SHARE_UPDATE_EXCLUSIVE;
     struct object_wait wait;
     int rc = 0;
@@ -385,10 +407,10 @@ static int lock_once(struct asking *a, const struct kv_schema *table, bool *stoo
     }
     if (!rc && table)
         rc = kv_gate_close(a->task, txn, table, a->mode, a->nowait ? KV_NOWAIT : KV_WAIT, err);
-    *stood = true;
+    *confirmed = true;
     if (!rc && marks)
-        rc = confirm(a, stood, err);
-    if (!rc && !*stood) {
+        rc = confirm(a, confirmed, err);
+    if (!rc && !*confirmed) {
         rc = kv_rollback_to(a->task, txn, seq, err);
         if (!rc)
             kv_unlock_since(a->task, txn, seq);
@@ -405,7 +427,7 @@ static bool is_held(const struct object_locks *l, uint32_t oid, storage_id stora
     return object_modes_cover(modes, mode);
 }
 
-static void remember_marks(const struct asking *a, struct object_hold *hold)
+static void remember_marks(const struct lock_request *a, struct object_hold *hold)
 {
     for (uint32_t to = 0; (to = next_node(a->s->node, to));)
         hold->n_marks = to + 1;
@@ -422,25 +444,25 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
     *held = is_held(l, oid, storage, mode);
     if (*held)
         return 0;
-    if (own_catalog_find(s, oid)) { /* nobody else knows it */
+    if (own_catalog_find(s, oid)) { /* No other session can see a private object. */
         object_remember(s, oid, mode)->storage = storage;
         return 0;
     }
     int rc = kv_gates_known(s->node->kv, err);
     if (rc)
         return rc;
-    struct asking a = {.task = task,
-                       .s = s,
-                       .id = kv_txn_id_of(session_kv(s)),
-                       .oid = oid,
-                       .mode = mode,
-                       .nowait = nowait};
+    struct lock_request a = {.task = task,
+                             .s = s,
+                             .id = kv_txn_id_of(session_kv(s)),
+                             .oid = oid,
+                             .mode = mode,
+                             .nowait = nowait};
     uint32_t at = l->n;
     object_remember(s, oid, mode)->waits = true;
     l->id = a.id;
     object_awaits(s, oid, mode);
-    for (bool stood = false; !rc && !stood;)
-        rc = lock_once(&a, table, &stood, err);
+    for (bool confirmed = false; !rc && !confirmed;)
+        rc = lock_once(&a, table, &confirmed, err);
     object_awaits(s, 0, 0);
     buf_done(&a.users);
     buf_done(&a.before);
@@ -453,13 +475,14 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
     return rc;
 }
 
-/* Objects without a gate are guarded by marks alone, and these may have expired during a lapse. */
-static int confirm_held(struct task *task, struct session *s, bool *stood, struct err *err)
+/* Confirms on all nodes the marks of objects that have no replicated table lock. Only marks protect
+ * these objects, and the marks may have expired while this node's lease had lapsed. */
+static int confirm_held(struct task *task, struct session *s, bool *confirmed, struct err *err)
 {
     const struct object_locks *l = s->txn.locks;
-    struct asking a = {.task = task, .s = s};
+    struct lock_request a = {.task = task, .s = s};
     int rc = 0;
-    for (uint32_t to = 0; !rc && *stood && (to = next_node(s->node, to));) {
+    for (uint32_t to = 0; !rc && *confirmed && (to = next_node(s->node, to));) {
         struct buf msg = {0}, answer = {0};
         bool answered = false;
         for (const struct object_hold *h = l->held; h < l->held + l->n; h++) {
@@ -470,7 +493,7 @@ static int confirm_held(struct task *task, struct session *s, bool *stood, struc
         }
         if (msg.len)
             rc = ask(&a, to, METHOD_CONFIRM, &msg, &answer, &answered, err);
-        *stood = !answered || (answer.len && !memchr(answer.data, 0, answer.len));
+        *confirmed = !answered || (answer.len && !memchr(answer.data, 0, answer.len));
         buf_done(&msg);
         buf_done(&answer);
     }
@@ -486,7 +509,7 @@ int object_locks_check(struct task *task, struct session *s, struct err *err)
     int rc = catalog_lease_unrevoked_since(task, s->node, l->since_us, &held, err);
     if (!rc && held && l->id.number) {
         rc = confirm_held(task, s, &held, err);
-        if (!rc && held) /* The confirmation took time. */
+        if (!rc && held) /* Check the lease again, because the confirmation took time. */
             rc = catalog_lease_unrevoked_since(task, s->node, l->since_us, &held, err);
     }
     if (rc || held)
@@ -496,7 +519,7 @@ int object_locks_check(struct task *task, struct session *s, struct err *err)
     return err_hint(err, "The transaction might succeed if retried.");
 }
 
-/* ---- the end --------------------------------------------------------------------------------- */
+/* ---- releasing locks ---- */
 
 static void forget(struct task *task, struct session *s, uint32_t oid, uint8_t mode)
 {
@@ -504,7 +527,7 @@ static void forget(struct task *task, struct session *s, uint32_t oid, uint8_t m
     struct buf msg = {0};
     object_marks_drop(&s->node->locks->marks, id, oid, mode);
     put_mark(&msg, id, oid, mode);
-    tell_others(task, s->node, METHOD_FORGET, &msg);
+    send_to_other_nodes(task, s->node, METHOD_FORGET, &msg);
     buf_done(&msg);
 }
 

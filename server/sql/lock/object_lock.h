@@ -1,20 +1,25 @@
-/* object_lock.h: who may use and who may change an object of the catalog.
+/* object_lock.h: cluster-wide locks on catalog objects, in PostgreSQL's eight lock modes.
  *
- * PostgreSQL's eight modes. The weak ones (ACCESS SHARE, ROW SHARE, ROW EXCLUSIVE) are notes of the
- * transaction itself: taking one is a look at a counter that stands still while no table changes.
- * A strong one is asked for in three steps (transactions.md, "Schema changes"):
+ * A weak lock (ACCESS SHARE, ROW SHARE, ROW EXCLUSIVE) is recorded only in the transaction itself.
+ * Taking one reads a counter that does not change unless a table is being altered. A strong lock is
+ * acquired in three steps (transactions.md, "Schema changes"):
+ * 1. MARK. Every node records a pending lock, called a mark, that makes new users of the object
+ *    wait (object_mark.h). The request waits until no transaction uses the object in a conflicting
+ *    mode. A node whose catalog lease has certainly expired counts as having no users.
+ * 2. CLOSE. kv_gate_close takes the replicated table lock, so that the table's Raft groups reject
+ *    conflicting row access from any node.
+ * 3. CONFIRM. Every node confirms that the mark has been in place ever since it reported no users.
+ *    Otherwise the request starts again.
  *
- *     MARK     every node: new users wait (object_mark.h); until nobody uses the object in a mode
- *              that conflicts. A node passes for clear, too, once its lease is certainly over
- *     CLOSE    kv_gate_close: the table's groups let no rows pass that conflict, whoever asks
- *     CONFIRM  every node: has my mark stood since you said "nobody"? Else it begins again
+ * For an object that stores no rows, a lock on its catalog row replaces the replicated table lock
+ * (ddl_own). Marks stay until the transaction ends, so that other transactions wait before they
+ * look at an object that is being changed.
  *
- * Objects without rows have their row in the catalog in place of the gate (ddl_own). Marks are kept
- * until the transaction ends, so that others wait before they look at what is being changed.
- *
- * Invariants
- * 1. A statement has its weak locks before it looks at the catalog it is planned by, or plans anew.
- * 2. After a transaction none of its marks is left on its node; elsewhere they go within a second.
+ * Invariants:
+ * 1. A statement takes its weak locks before it reads the catalog that it is planned with, or else
+ *    it is planned again.
+ * 2. When a transaction ends, its marks are removed from its own node at once. On other nodes they
+ *    are gone within a second.
  */
 #ifndef CAIRN_SERVER_SQL_LOCK_OBJECT_LOCK_H
 #define CAIRN_SERVER_SQL_LOCK_OBJECT_LOCK_H
@@ -23,44 +28,53 @@
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_locks.h"
 
-/* Weak modes, one an object (0: only known to the plan). *stale: nothing was taken, because an
- * object changed since the view was taken or had to be waited for (nowait: 55P03): refresh, plan
- * again. */
+/* Takes weak lock modes[i] on object oids[i]. A mode of 0 means that the plan only depends on the
+ * object. Sets *stale and takes no locks if an object has changed since the catalog view was taken,
+ * or if the call had to wait. The caller must then refresh the view and plan again. With `nowait`,
+ * the call fails with lock_not_available (55P03) instead of waiting. */
 int object_use(struct task *task, struct session *s, const uint32_t *oids, const uint8_t *modes,
                uint32_t n, bool nowait, bool *stale, struct err *err) MUST_CHECK;
-/* One object in the middle of a statement, a sequence: waits for who changes it. *out, a counted
- * reference, is what it is by now; NULL: it was dropped. */
+/* Takes a weak lock on one object, such as a sequence, in the middle of a statement. Waits for any
+ * transaction that is changing the object. Sets *out to a new reference to the object's current
+ * version, or to NULL if it has been dropped. */
 int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
                    struct cat_object **out, struct err *err) MUST_CHECK;
-/* After an error, with the locks still held: what is wrong by the catalog as it is may be right
- * after a change that is under way. True: there was one of a relation that `stmt` names, and it has
- * ended. *err is the wait's own, if that failed. */
+/* Decides whether a failed statement should be retried because concurrent DDL may fix its error.
+ * Call it after the error, with the locks still held. Returns true if a relation that `stmt` names
+ * was being changed and that change has now ended. If the wait itself fails, its error replaces
+ * *err. */
 bool object_await_change(struct task *task, struct session *s, const struct ast_node *stmt,
                          struct err *err);
+/* Returns the number of object locks that the transaction holds. */
 uint32_t object_lock_count(const struct session *s);
-/* After KV_RETRY_GATE: until the statement may begin again. It is nobody's user meanwhile: all but
- * the first n locks go. */
+/* Waits after KV_RETRY_GATE until the statement can be restarted. All but the transaction's first
+ * `n` locks are released first, so that the statement does not block the holder of the table lock.
+ */
 int object_gate_wait(struct task *task, struct session *s, uint32_t n, struct err *err) MUST_CHECK;
 
-/* A strong mode. Afterwards what the catalog says may be newer than the view. `table`: as known now
- * (NULL: it has no rows). *held: it was held before. */
+/* Takes a strong lock on an object. Afterward the catalog may be newer than the session's view.
+ * `table` is the object's current storage schema, or NULL if it stores no rows. Sets *held if the
+ * transaction already had the lock. */
 int object_lock(struct task *task, struct session *s, uint32_t oid, const struct kv_schema *table,
                 uint8_t mode, bool nowait, bool *held, struct err *err) MUST_CHECK;
-/* With kv_unlock_since: all but the first n go. */
+/* Releases all but the transaction's first `n` object locks. It is the counterpart of
+ * kv_unlock_since. */
 void object_unlock_to(struct task *task, struct session *s, uint32_t n);
 void object_unlock_all(struct task *task, struct session *s);
 /* Checks before a commit that the transaction's locks were respected on all nodes, and fails with
- * serialization_failure (40001) otherwise. It waits only if this node's lease has had a lapse. */
+ * serialization_failure (40001) otherwise. It waits only if this node's catalog lease has lapsed.
+ */
 int object_locks_check(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
-/* "AccessExclusiveLock" */
+/* Returns PostgreSQL's name for a lock mode, such as "AccessExclusiveLock". */
 const char *object_mode_name(uint8_t mode);
 
-/* Node level, around the life of rpc: registers handlers (before rpc_listen). */
+/* Creates the node's lock state and registers its RPC handlers. Call it before rpc_listen. */
 void object_locks_open(struct sql_node *node);
-/* Renews this node's marks at the others until it is cancelled. */
+/* Periodically renews the marks of this node's transactions on the other nodes. Runs until the task
+ * is canceled. */
 void object_locks_keep(struct task *task, struct sql_node *node);
-/* Another transaction's marks here: it has ended. */
+/* Removes from this node all marks of `owner`, a transaction that has ended. */
 void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner);
 void object_locks_close(struct sql_node *node);
 
@@ -68,27 +82,36 @@ void object_locks_close(struct sql_node *node);
 
 struct object_node {
     struct object_marks marks;
-    mono_ns ready; /* messages of the node's former life may be under way until then */
+    /* Until this time, messages sent before the node's last restart may still be in flight. */
+    mono_ns ready;
 };
 struct object_locks *object_locks_need(struct session *s);
 struct object_hold *object_remember(struct session *s, uint32_t oid, uint8_t mode);
-uint32_t object_modes_held(const struct object_locks *l, uint32_t oid); /* bits */
-/* A session of this core that waits to use the object gets its lock, if it is next. */
+/* Returns the modes held on the object as a bit set, with bit m for mode m. */
+uint32_t object_modes_held(const struct object_locks *l, uint32_t oid);
+/* Grants session `s` the weak lock that it is waiting for on this object, if it is next in the
+ * queue. The session must belong to the current core. */
 void object_give_turn(struct session *s, uint32_t oid);
-/* A wait for other transactions. */
+/* The state of one wait for conflicting transactions. */
 struct object_wait {
-    mono_ns until; /* lock_timeout */
+    mono_ns until; /* The deadline from lock_timeout. */
     uint64_t pause_ns;
-    char what[96]; /* "AccessExclusiveLock on relation 16384 of database 5" */
+    /* Describes the wait, as in "AccessExclusiveLock on relation 16384 of database 5". */
+    char what[96];
     enum kv_hope hope;
-    bool passes; /* it goes ahead of those who came first: else there would be a deadlock */
+    /* True if the transaction must move ahead of earlier waiters to avoid a deadlock. */
+    bool passes;
 };
-/* What others see it wait for; oid 0: nothing any more. */
+/* Records which lock the session is waiting for, so that other sessions can see it. An OID of 0
+ * means that it is no longer waiting. */
 void object_awaits(struct session *s, uint32_t oid, uint8_t mode);
 void object_wait_begin(struct session *s, uint32_t oid, uint8_t mode, struct object_wait *w);
+/* Reports the transactions in `others` to the deadlock detector as blockers, and sleeps briefly.
+ * Fails on a deadlock, a lock timeout or cancellation. */
 int object_wait_more(struct task *task, struct session *s, struct object_wait *w,
                      const struct kv_txn_id *others, uint32_t n, struct err *err) MUST_CHECK;
 void object_wait_end(struct session *s);
+/* Fails with lock_not_available (55P03) for a NOWAIT request on the object. */
 int object_refuse_waiting(const struct session *s, uint32_t oid, struct err *err) MUST_CHECK;
 
 #endif

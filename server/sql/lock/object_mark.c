@@ -1,3 +1,4 @@
+/* object_mark.c: the table of pending strong locks (marks) on one node, and their queue order. */
 #include "server/sql/lock/object_mark.h"
 
 #include <stdlib.h>
@@ -6,8 +7,9 @@
 
 struct mark {
     struct object_mark m;
-    uint64_t place;    /* in the queue: its first number */
-    struct mark *next; /* of the same object */
+    /* The position in the queue, which is the number that the mark was first given. */
+    uint64_t place;
+    struct mark *next; /* The next mark on the same object. */
     struct list_node link;
 };
 
@@ -156,7 +158,7 @@ bool object_marks_pass(struct object_marks *m, const struct kv_txn_id *self, uin
     return free;
 }
 
-/* Of that owner; NULL: those that were not renewed. */
+/* Removes all marks of `owner`, or all expired marks if `owner` is NULL. */
 static void drop_all(struct object_marks *m, const struct kv_txn_id *owner, mono_ns now)
 {
     struct list kept;

@@ -1,15 +1,18 @@
-/* object_mark.h: marks on objects of the catalog, in one node's memory.
+/* object_mark.h: marks, which are pending strong locks on catalog objects, kept in one node's
+ * memory.
  *
- * A mark says that a transaction, of this node or another, waits for the users of an object, or has
- * it to itself: who is not yet a user waits there. Nobody has to take a mark back: one of another
- * node goes by itself unless it is renewed, so who gave up, vanished or was late blocks a second at
- * most (transactions.md, S3). Marks are courtesy: what protects rows are gates in the log.
+ * A mark says that a transaction on this or another node is waiting for the current users of an
+ * object, or holds a strong lock on it. A transaction that does not use the object yet waits at the
+ * mark. A mark from another node expires unless it is renewed, so a transaction that gives up,
+ * crashes or sends a late message blocks others for at most a second (transactions.md, S3). Marks
+ * alone do not protect rows. The replicated table locks in the Raft log do.
  *
- * Each mark has a number, which renewing keeps. Who was told "nobody uses it" asks for that number
- * later: another one, or none, and somebody may have begun in between.
+ * Each mark has a number, which a renewal preserves. A transaction that was told that the object
+ * has no users checks that number later. If the number has changed or the mark is gone, another
+ * transaction may have started to use the object in between.
  *
- * Pure but for a short lock; any core. Statements ask object_marks_any first, which nobody writes
- * while no table is changed.
+ * The module does no I/O. A short lock protects it, so any core may call it. Statements first call
+ * object_marks_any, which reads a counter that is written only while a table is being changed.
  */
 #ifndef CAIRN_SERVER_SQL_LOCK_OBJECT_MARK_H
 #define CAIRN_SERVER_SQL_LOCK_OBJECT_MARK_H
@@ -25,21 +28,26 @@
 struct object_mark {
     struct kv_txn_id owner;
     uint32_t oid;
-    uint8_t mode; /* enum kv_table_lock */
+    uint8_t mode; /* An enum kv_table_lock. */
     uint64_t number;
-    mono_ns until; /* TASK_FOREVER: of this node's own transactions, which take it back */
-    bool granted;  /* its owner has the lock, as far as this node was asked; else he waits */
+    /* The expiry time. It is TASK_FOREVER for this node's own transactions, which remove their
+     * marks explicitly. */
+    mono_ns until;
+    /* True if the owner holds the lock as far as this node knows, and false if it is still waiting.
+     */
+    bool granted;
 };
 
 struct object_marks {
     _Atomic uint32_t count;
     struct lock lock;
-    struct intmap by_oid; /* the first struct mark of each */
+    struct intmap by_oid; /* Maps an OID to the first struct mark of that object. */
     struct list all;
     uint64_t last_number;
 };
 
-/* numbers: those of an earlier life of the node lie below. */
+/* Initializes an empty table. New marks get numbers above `numbers`, which must not be below any
+ * number used before the node's last restart. */
 void object_marks_init(struct object_marks *m, uint64_t numbers);
 void object_marks_done(struct object_marks *m);
 static inline uint32_t object_marks_any(const struct object_marks *m)
@@ -51,43 +59,52 @@ static inline bool object_txn_same(const struct kv_txn_id *a, const struct kv_tx
 {
     return a->number == b->number && a->gateway == b->gateway && a->boot_epoch == b->boot_epoch;
 }
-/* Bit m of the set: holds mode m. Does one of them conflict with `mode`? */
+/* Returns true if a mode in `set` conflicts with `mode`. Bit m of the set stands for mode m. */
 bool object_modes_conflict(uint32_t set, uint8_t mode);
-/* Does one of them keep out everybody whom `mode` keeps out? */
+/* Returns true if one mode in the bit set `set` conflicts with every mode that `mode` conflicts
+ * with. */
 bool object_modes_cover(uint32_t set, uint8_t mode);
 
-/* Makes or renews it. Returns its number. */
+/* Creates or renews a mark and returns its number. A mark that had expired gets a new number. */
 uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                           uint8_t mode, mono_ns until, mono_ns now);
-/* Asked by an owner who has the lock if it stands everywhere. */
+/* Returns true if the mark is unexpired and still has the same number, and in that case records it
+ * as granted. The owner holds the lock once every node has confirmed this. */
 bool object_marks_stands(struct object_marks *m, const struct object_mark *mark, mono_ns now);
-/* Those that were there before this one, conflict with it and are another's: he has his turn first.
- * Asked for an owner who waits. */
+/* Copies into `out` up to `max` marks of other transactions that conflict with `mark` and are ahead
+ * of it in the queue. Returns their count. It also records `mark` as not granted, because its owner
+ * is still waiting. */
 uint32_t object_marks_before(struct object_marks *m, const struct object_mark *mark, mono_ns now,
                              struct object_mark *out, uint32_t max);
-/* Does the owner wait for one of the modes of `held` to go? */
+/* Returns true if `owner` is waiting for a lock on the object that conflicts with a mode in `held`.
+ */
 bool object_marks_await(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                         uint32_t held);
-/* `self` goes ahead of all who wait for the object in a mode that conflicts with `mode`. When they
- * ask this node again they hear of it. False: somebody has it. */
+/* Moves `self` ahead of all waiters for the object whose mode conflicts with `mode`, by removing
+ * their marks. The waiters notice this when they next ask this node. Returns false if a conflicting
+ * lock has already been granted. */
 bool object_marks_pass(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
                        uint8_t mode);
-/* For who begins to wait for a weak mode: behind all marks there are, ahead of all to come. */
+/* Returns a queue position for a transaction that starts to wait for a weak lock. The position is
+ * behind all existing marks and ahead of all future ones. */
 uint64_t object_marks_place(struct object_marks *m);
-/* True: only marks that wait behind the waiter's place (his `number`) keep him out. They get new
- * numbers, so that no "nobody" said of them counts any more. */
+/* Returns true if a waiter for a weak lock is blocked only by ungranted marks behind its queue
+ * position (waiter->number). Those marks then get new numbers, which invalidates any earlier report
+ * that the object had no users. */
 bool object_marks_take_turn(struct object_marks *m, const struct object_mark *waiter, uint32_t held,
                             mono_ns now);
-/* One (oid) or all of the owner's (oid 0). */
+/* Removes one mark of `owner`, or all of its marks if `oid` is 0. */
 void object_marks_drop(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                        uint8_t mode);
+/* Removes the marks that have expired. */
 void object_marks_drop_old(struct object_marks *m, mono_ns now);
-/* A mark that keeps `self` from `mode`, when it holds the modes of `held` on the object already:
- * one that waits for what `self` holds does not (PostgreSQL's queue). Of several the one whose
- * owner has the lock. */
+/* Returns true and sets *met if a mark prevents `self` from taking `mode` on the object. `held` is
+ * the set of modes that `self` already holds there. As in PostgreSQL's lock queue, a mark that is
+ * waiting for one of those modes does not block `self`. If several marks conflict, a granted one is
+ * preferred. */
 bool object_marks_meet(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
                        uint8_t mode, uint32_t held, mono_ns now, struct object_mark *met);
-/* Those whose owners have this node as their gateway. */
+/* Copies into the arena the marks whose owners run on node `gateway`, and returns their count. */
 uint32_t object_marks_of(struct object_marks *m, node_id gateway, struct arena *arena,
                          struct object_mark **out);
 

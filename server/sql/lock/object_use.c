@@ -1,4 +1,4 @@
-/* object_use.c: weak locks, and waiting for whoever is in the way. */
+/* object_use.c: takes weak locks, and waits for conflicting transactions. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@
 
 #define MS UINT64_C(1000000)
 
-/* ---- what a transaction has ------------------------------------------------------------------ */
+/* ---- the locks that a transaction holds ---- */
 
 struct object_locks *object_locks_need(struct session *s)
 {
@@ -145,7 +145,8 @@ static struct kv_txn_id id_of(const struct session *s)
     return s->txn.kv ? kv_txn_id_of(s->txn.kv) : (struct kv_txn_id){0};
 }
 
-static bool meets(struct session *s, uint32_t oid, uint8_t mode, struct object_mark *met)
+static bool is_blocked_by_mark(struct session *s, uint32_t oid, uint8_t mode,
+                               struct object_mark *met)
 {
     struct kv_txn_id self = id_of(s);
     return object_marks_meet(&s->node->locks->marks, &self, oid, mode,
@@ -160,7 +161,7 @@ static int wait_for_mark(struct task *task, struct session *s, uint32_t oid, uin
     int rc = 0;
     object_awaits(s, oid, mode);
     object_wait_begin(s, oid, mode, &wait);
-    while (!rc && meets(s, oid, mode, &met)) {
+    while (!rc && is_blocked_by_mark(s, oid, mode, &met)) {
         wait.hope = met.granted ? KV_HOPE : KV_HOPE_TURN;
         rc = object_wait_more(task, s, &wait, &met.owner, 1, err);
         struct kv_txn_id self = id_of(s);
@@ -172,7 +173,8 @@ static int wait_for_mark(struct task *task, struct session *s, uint32_t oid, uin
     return rc;
 }
 
-/* With a place in the queue: strong locks that follow each other do not keep it out for ever. */
+/* Waits for a weak lock while holding a position in the queue, so that a series of strong locks
+ * cannot starve the waiter. */
 static int wait_for_turn(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
                          struct err *err)
 {
@@ -181,8 +183,10 @@ static int wait_for_turn(struct task *task, struct session *s, uint32_t oid, uin
     l->place = object_marks_place(&s->node->locks->marks);
     int rc = wait_for_mark(task, s, oid, mode, err);
     l->place = 0;
+    /* Drop the lock state, so that the lease check at commit does not have to cover time spent only
+     * waiting. */
     if (!had_locks && !l->n)
-        s->txn.locks = NULL; /* the lease need not reach back to a mere wait */
+        s->txn.locks = NULL;
     return rc;
 }
 
@@ -198,7 +202,9 @@ void object_give_turn(struct session *s, uint32_t oid)
         return;
     l->place = 0;
     object_remember(s, oid, waiter.mode);
-    object_wait_end(s); /* before it wakes it would close a circle with who waits for it now */
+    /* Clear the wait now. Otherwise the deadlock detector could see a false cycle before the
+     * session wakes up. */
+    object_wait_end(s);
 }
 
 int object_use(struct task *task, struct session *s, const uint32_t *oids, const uint8_t *modes,
@@ -208,15 +214,15 @@ int object_use(struct task *task, struct session *s, const uint32_t *oids, const
     if (rc)
         return rc;
     uint32_t before = object_lock_count(s);
-    /* From here to the last note nothing else runs on this core: who marks an object afterwards and
-     * asks this core for its users hears of us. */
+    /* Nothing else runs on this core until the last lock is recorded. A transaction that marks an
+     * object later therefore finds this session when it asks the core for users. */
     uint32_t marks = object_marks_any(&s->node->locks->marks);
     for (uint32_t i = 0; i < n; i++) {
         struct object_mark met;
         if (!modes[i] || (oids[i] < CATALOG_OID_FIRST && oids[i] != OID_PUBLIC) ||
             object_modes_held(s->txn.locks, oids[i]) >> modes[i] & 1)
             continue;
-        if (marks && meets(s, oids[i], modes[i], &met)) {
+        if (marks && is_blocked_by_mark(s, oids[i], modes[i], &met)) {
             object_unlock_to(task, s, before);
             *stale = true;
             if (nowait)
@@ -235,7 +241,7 @@ int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t m
                    struct cat_object **out, struct err *err)
 {
     struct object_mark met;
-    while (object_marks_any(&s->node->locks->marks) && meets(s, oid, mode, &met)) {
+    while (object_marks_any(&s->node->locks->marks) && is_blocked_by_mark(s, oid, mode, &met)) {
         int rc = wait_for_turn(task, s, oid, mode, err);
         if (rc)
             return rc;
@@ -251,7 +257,7 @@ int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t m
     return 0;
 }
 
-/* ---- statements that failed while somebody changes what they name ---- */
+/* ---- statements that fail during concurrent DDL ---- */
 
 struct named {
     struct session *s;
@@ -266,7 +272,7 @@ static int find_changing(struct ast_node *node, void *context)
         return 0;
     const struct ast_range_var *rv = ast_to(range_var, node);
     const struct cat_object *obj = catalog_view_relation(&named->s->view, rv->schema, rv->name);
-    if (!obj || !meets(named->s, obj->oid, KV_ACCESS_SHARE, &met))
+    if (!obj || !is_blocked_by_mark(named->s, obj->oid, KV_ACCESS_SHARE, &met))
         return 0;
     named->oid = obj->oid;
     return -1;
@@ -277,7 +283,8 @@ bool object_await_change(struct task *task, struct session *s, const struct ast_
 {
     struct named named = {.s = s};
     struct arena arena;
-    /* Names and types (42), constants that are none of a column's type (22). */
+    /* Concurrent DDL can explain only errors about names and types (class 42), and constants that
+     * are invalid for a column's type (class 22). */
     const char *state = err_sqlstate(err->code);
     bool meant = strncmp(state, "42", 2) == 0 || strncmp(state, "22", 2) == 0;
     if (!meant || !stmt || !object_marks_any(&s->node->locks->marks))
