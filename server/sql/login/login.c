@@ -1,3 +1,4 @@
+/* login.c: applies the authentication rules to a connection, and checks and stores passwords. */
 #include "server/sql/login/login.h"
 
 #include <stdio.h>
@@ -22,7 +23,7 @@ void login_look(const struct sql_node *node, const struct sock *sock, struct log
         tls_describe(sock, &out->tls);
 }
 
-/* ---- the rule ---- */
+/* ---- finding the rule ---- */
 
 const char *login_rules(const struct catalog *catalog)
 {
@@ -41,7 +42,8 @@ struct membership {
     const struct cat_object *role;
 };
 
-/* Being a superuser makes nobody a member here, or a line for a group would catch him too. */
+/* Returns true if the role is a member of the role named `of`. A superuser is not implicitly a
+ * member, because otherwise every rule for a group would also match superusers. */
 static bool is_member(const void *arg, const char *of)
 {
     const struct membership *m = arg;
@@ -85,14 +87,15 @@ static int find_rule(const struct catalog_view *view, const char *text, const st
     return rc;
 }
 
-static bool is_beyond_rules(const struct login_facts *f)
+static bool is_exempt_from_rules(const struct login_facts *f)
 {
     return f->is_local && f->peer.is_own_user;
 }
 
-/* ---- its method ---- */
+/* ---- applying the rule's method ---- */
 
-/* A node's certificate stands for no role, whatever its name. */
+/* Checks the client certificate that a rule requires. A node's certificate never authenticates a
+ * role, whatever name it has. */
 static int check_certificate(const struct login *login, enum rule_cert wanted, struct err *err)
 {
     const struct tls_facts *tls = &login->facts->tls;
@@ -114,7 +117,8 @@ static bool has_same_name(struct task *task, const struct sql_node *node, const 
     return strcmp(name, login->role) == 0;
 }
 
-/* True: the role has a password, though perhaps none that is still good. */
+/* Loads the role's SCRAM verifier into `login`, or a mock verifier if there is none. Returns true
+ * if the role has a password, even an expired or unusable one. */
 static bool find_verifier(const struct sql_node *node, const struct catalog_view *view,
                           struct login *login)
 {
@@ -129,8 +133,9 @@ static bool find_verifier(const struct sql_node *node, const struct catalog_view
     return true;
 }
 
-/* The node's own user is asked too where the role has a password: a client that insists on SCRAM
- * must get it, and a wrong password in an address must not seem to work. */
+/* Applies the authentication method of the matching rule. Under peer-or-scram over TCP, even the
+ * node's own system user must give the password if the role has one. A client that insists on SCRAM
+ * must get it, and a wrong password in a connection string must not appear to work. */
 static int apply_rule(struct task *task, struct sql_node *node, const struct rule *rule,
                       bool has_password, struct login *login, struct err *err)
 {
@@ -149,12 +154,12 @@ static int apply_rule(struct task *task, struct sql_node *node, const struct rul
     return check_certificate(login, rule->cert, err);
 }
 
-static int judge(struct task *task, struct sql_node *node, const struct catalog_view *view,
-                 const char *rules, struct login *login, struct err *err)
+static int authenticate(struct task *task, struct sql_node *node, const struct catalog_view *view,
+                        const char *rules, struct login *login, struct err *err)
 {
     struct rule rule = {0};
     login->wants_password = false;
-    if (is_beyond_rules(login->facts)) {
+    if (is_exempt_from_rules(login->facts)) {
         login->facts->method = rule_method_name(RULE_PEER);
         return 0;
     }
@@ -170,7 +175,7 @@ int login_begin(struct task *task, struct sql_node *node, struct login *login, s
 {
     uint64_t number;
     struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
-    int rc = judge(task, node, &view, login_rules(view.catalog), login, err);
+    int rc = authenticate(task, node, &view, login_rules(view.catalog), login, err);
     catalog_unref(view.catalog);
     return rc;
 }
@@ -186,14 +191,14 @@ int login_check_rules(struct session *s, const char *text, struct err *err)
         return rc;
     struct login_facts facts = *s->login;
     struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
-    if (!judge(s->task, s->node, &s->view, text, &login, err) &&
+    if (!authenticate(s->task, s->node, &s->view, text, &login, err) &&
         (!login.wants_password || login.verifier.is_real))
         return 0;
     err_set(err, ERR_INVALID_PARAMETER_VALUE, "these login rules would keep this session out");
     return err_hint(err, "If that is meant, set them through a node's Unix socket.");
 }
 
-/* ---- the verdict ---- */
+/* ---- the result ---- */
 
 static uint64_t key_of(const struct sql_node *node, const struct login *login)
 {
@@ -272,7 +277,8 @@ int login_try_password(struct task *task, struct sql_node *node, const struct lo
     return 0;
 }
 
-/* Also a verifier made of it, unless its rounds are so many that trying would hold a worker up. */
+/* Returns true if `text` is empty or is a verifier of the empty password. A verifier with so many
+ * iterations that checking it would tie up a worker thread is not checked. */
 static bool is_empty_password(struct task *task, const char *text)
 {
     struct verifier_job job = {.password = ""};
@@ -287,7 +293,8 @@ static bool is_md5(const char *text)
            strspn(text + 3, "0123456789abcdef") == 32;
 }
 
-/* A dump's MD5 hash is kept, so that the restore goes on and the next dump has it. */
+/* An MD5 hash from a dump is stored although it cannot be used to log in, so that the restore
+ * continues and the next dump still has it. */
 int login_make_verifier(struct task *task, struct session *s, const char *text, struct arena *arena,
                         const char **out, struct err *err)
 {

@@ -1,17 +1,18 @@
-/* login.h: who gets in, at the SQL port and at the HTTP port alike.
+/* login.h: client authentication for both the SQL port and the HTTP port.
  *
- *     login_begin      finds the rule; refuses, lets in, or wants a password
- *     (the port)       asks for it in its own protocol, and checks it against `verifier`
- *     login_conclude   the verdict, after the pause that guessers get
+ *     login_begin      finds the matching rule, then rejects, accepts or requires a password
+ *     (the caller)     asks for the password in its protocol and checks it against `verifier`
+ *     login_conclude   returns the result, after any delay from login throttling
  *
- * Invariants
- * 1. Before every rule: the system user that the node runs as comes in through the Unix socket.
- *    He can read the store's files anyway, and no rule can lock him out.
- * 2. A role that does not exist, has no password, or whose password is past its date is asked for
- *    one like any other, and refused in the same words.
- * 3. Whether the role may log in and the database exists is told afterwards, by the session.
+ * Invariants:
+ * 1. The operating system user that runs the node can always log in through the Unix socket, and no
+ *    rule can lock that user out. That user can read the store's files anyway.
+ * 2. A role that does not exist, has no password, or has an expired password is asked for a
+ *    password like any other role, and is refused with the same message.
+ * 3. The session checks later whether the role may log in and whether the database exists.
  *
- * Fails: 28000 for what the rules refuse, 28P01 for a wrong password.
+ * A login fails with invalid_authorization_specification (28000) if the rules refuse it, and with
+ * invalid_password (28P01) for a wrong password.
  */
 #ifndef CAIRN_SERVER_SQL_LOGIN_LOGIN_H
 #define CAIRN_SERVER_SQL_LOGIN_LOGIN_H
@@ -24,14 +25,16 @@
 #include "server/sql/session/login_facts.h"
 #include "server/sql/session/session.h"
 
-/* sql_node.login: of a node that runs without --insecure. */
+/* The authentication state of a node (sql_node.login). A node that runs with --insecure has none.
+ */
 struct login_node {
     const struct env_local *local;
     struct credentials *credentials;
-    const struct admission *admission; /* core 0's */
+    const struct admission *admission; /* Used only on core 0. */
     struct guesses *guesses;
-    struct mutex hashing; /* core 0's: who tries a password that came in the clear */
-    struct mutex signing; /* core 0's: who changes the authority for all nodes */
+    struct mutex hashing; /* Held on core 0 while a plaintext password is checked. */
+    /* Held on core 0 while the certificate authority is changed on all nodes. */
+    struct mutex signing;
 };
 
 struct login {
@@ -41,24 +44,33 @@ struct login {
     struct scram_verifier verifier;
 };
 
+/* Fills *out with the connection's peer address, operating system user and TLS state. */
 void login_look(const struct sql_node *node, const struct sock *sock, struct login_facts *out);
-/* The caller has filled in facts, role and database. The catalog is loaded. */
+/* Applies the authentication rules, and sets login->wants_password if a password is required. The
+ * caller must have filled in `facts`, `role` and `database`, and the catalog must be loaded. */
 MUST_CHECK int login_begin(struct task *task, struct sql_node *node, struct login *login,
                            struct err *err);
+/* Records the result of a password check and waits if logins are being throttled. Fails unless
+ * `is_right` is true. */
 MUST_CHECK int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
                               bool is_right, struct err *err);
-/* In its place, on core 0, where the password itself has come; NULL: none has. It is hashed when
- * its turn has come, and one at a time. */
+/* Replaces login_conclude when the client has sent a plaintext password. `password` is NULL if the
+ * client sent none. Passwords are hashed one at a time, after any throttling delay. Must run on
+ * core 0. */
 MUST_CHECK int login_try_password(struct task *task, struct sql_node *node,
                                   const struct login *login, const char *password, struct err *err);
 
-/* The text of the rules in force; lives as long as the catalog. */
+/* Returns the text of the current authentication rules. The text stays valid as long as the catalog
+ * does. */
 const char *login_rules(const struct catalog *catalog);
-/* The same of the serial numbers of revoked certificates (cert.h). */
+/* Returns the list of revoked certificate serial numbers (see cert.h). The text stays valid as long
+ * as the catalog does. */
 const char *login_revoked(const struct catalog *catalog);
-/* For ALTER SYSTEM: 22023 for a text with a fault, and for one that would keep this session out. */
+/* Validates new authentication rules for ALTER SYSTEM. Fails with invalid_parameter_value (22023)
+ * if the text is malformed or would lock the current session out. */
 MUST_CHECK int login_check_rules(struct session *s, const char *text, struct err *err);
-/* What is stored for PASSWORD 'text', in the arena; NULL: nothing. A verifier is taken as it is. */
+/* Computes the value to store for PASSWORD 'text', in the arena. Sets *out to NULL if the password
+ * is empty. A text that already is a verifier is stored unchanged. */
 MUST_CHECK int login_make_verifier(struct task *task, struct session *s, const char *text,
                                    struct arena *arena, const char **out, struct err *err);
 

@@ -1,3 +1,4 @@
+/* revocation.c: asks all nodes for their certificates before a revocation list is accepted. */
 #include "server/sql/login/revocation.h"
 
 #include <string.h>
@@ -5,7 +6,8 @@
 #include "server/sql/login/login.h"
 #include "storage/tablet/store.h"
 
-enum { METHOD_SERIAL = 191 }; /* asks nothing; the answer is a serial number in decimal */
+/* The request is empty, and the reply is a serial number in decimal. */
+enum { METHOD_SERIAL = 191 };
 #define ANSWER_NS UINT64_C(5000000000)
 
 static struct cert_facts describe_own(const struct sql_node *node)
@@ -32,7 +34,8 @@ void revocation_serve(struct rpc *rpc, struct sql_node *node)
     rpc_handle(rpc, METHOD_SERIAL, "certificate_serial", serve_serial, node);
 }
 
-/* Of the nodes that answer: *cut have a certificate of the list, *left another. */
+/* Asks every node for its certificate. A node that answers is added to *cut if its certificate is
+ * in `serials`, and to *left otherwise. */
 static void ask_nodes(struct task *task, struct sql_node *node, const char *serials, node_set *cut,
                       node_set *left)
 {
@@ -50,8 +53,10 @@ static void ask_nodes(struct task *task, struct sql_node *node, const char *seri
     }
 }
 
-/* A group that has lost its majority to other causes keeps no client's key from being revoked. */
-static bool can_spare(const struct store *store, node_set cut, node_set left)
+/* Returns true if the nodes in `left` form a quorum of the cluster and of every group that has a
+ * replica in `cut`. Other groups are ignored, so that a group that has lost its quorum for another
+ * reason does not prevent revoking a client's certificate. */
+static bool keeps_quorum(const struct store *store, node_set cut, node_set left)
 {
     bool can = node_set_is_majority(left, store_nodes_counted(store));
     for (uint32_t group = 1; can && group <= store_group_count(store); group++) {
@@ -68,7 +73,7 @@ static int check_nodes(struct task *task, struct sql_node *node, const char *ser
     ask_nodes(task, node, serials, &cut, &left);
     if (task_check(task, err))
         return err->code;
-    if (can_spare(node->store, cut, left))
+    if (keeps_quorum(node->store, cut, left))
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "too few nodes would be left: of %u, %u would be cut off and %u do not answer",

@@ -1,18 +1,22 @@
-/* revocation.h: which certificates may be revoked.
+/* revocation.h: checks that a list of revoked certificates is safe to apply.
  *
- * A list that cuts off most of the nodes could not be taken back: ALTER SYSTEM needs them. So each
- * node is asked for the certificate that it would show now. Those of its open connections do not
- * count: it makes them again. A node that does not answer is no help, whatever its certificate.
+ * A list that disconnects a majority of the nodes could not be undone, because ALTER SYSTEM needs a
+ * quorum. Each node is therefore asked which certificate it would present now. The certificates of
+ * its open connections do not matter, because it reconnects. A node that does not answer does not
+ * count toward the quorum, whatever its certificate.
  */
 #ifndef CAIRN_SERVER_SQL_LOGIN_REVOCATION_H
 #define CAIRN_SERVER_SQL_LOGIN_REVOCATION_H
 
 #include "server/sql/session/session.h"
 
-/* Before the node listens. */
+/* Registers the RPC handler that reports this node's certificate serial number. Call it before the
+ * node listens. */
 void revocation_serve(struct rpc *rpc, struct sql_node *node);
-/* For ALTER SYSTEM, of the whole list (cert.h): 22023 for one with a fault, or with this node's or
- * session's certificate; 55000 if the cluster, or a group of it, would lose its majority. */
+/* Validates the complete list of revoked serial numbers (see cert.h) for ALTER SYSTEM. Fails with
+ * invalid_parameter_value (22023) if the list is malformed or contains the certificate of this node
+ * or session. Fails with object_not_in_prerequisite_state (55000) if the cluster or one of its Raft
+ * groups would lose its quorum. */
 MUST_CHECK int revocation_check(struct task *task, struct session *s, const char *serials,
                                 struct err *err);
 
