@@ -1,3 +1,5 @@
+/* notify.c: records a session's LISTEN, UNLISTEN and NOTIFY statements and applies them at commit.
+ */
 #include "server/sql/notify/notify.h"
 
 #include <stdlib.h>
@@ -9,19 +11,22 @@
 
 enum step_kind { STEP_LISTEN, STEP_UNLISTEN, STEP_NOTIFY };
 
-/* In the transaction's arena, the last one first. */
+/* One LISTEN, UNLISTEN or NOTIFY. Steps are allocated in the transaction's arena and linked newest
+ * first. */
 struct notify_step {
     struct notify_step *before;
-    struct notify_step *after; /* once they are ordered for the commit */
-    uint8_t kind;              /* enum step_kind */
+    struct notify_step *after; /* The next newer step. It is set by order_steps at commit. */
+    uint8_t kind;              /* An enum step_kind. */
     uint16_t len;
-    char text[]; /* channel NUL payload NUL; UNLISTEN of all has an empty channel */
+    /* The channel and the payload, each NUL-terminated. UNLISTEN * has an empty channel. */
+    char text[];
 };
 
 struct notify_session {
-    struct subscriber *subscriber; /* NULL: it has no channels, and nothing waits for it */
+    /* NULL if the session listens on no channel and has no queued notifications. */
+    struct subscriber *subscriber;
     struct relay_txn txn;
-    bool commits; /* txn is begun */
+    bool commits; /* True from the time `txn` is started until its outcome is sent. */
 };
 
 static struct notify_session *need_state(struct session *s)
@@ -107,7 +112,8 @@ const char *notify_next_channel(const struct session *s, size_t *at)
 
 /* ---- the commit ---- */
 
-/* The first step, from which `after` leads on. *notifies: one of them does. */
+/* Links the transaction's steps from oldest to newest through `after`, and returns the oldest. Sets
+ * *notifies if any step is a NOTIFY. */
 static const struct notify_step *order_steps(struct task *task, struct session *s, bool *notifies)
 {
     struct notify_step *after = NULL;
@@ -121,7 +127,8 @@ static const struct notify_step *order_steps(struct task *task, struct session *
     return after;
 }
 
-/* Of equal ones the first. */
+/* Encodes the transaction's notifications into `out`. Of identical notifications, only the first is
+ * kept. */
 static int write_notes(struct task *task, const struct notify_step *step, struct buf *out,
                        struct err *err)
 {
@@ -181,7 +188,8 @@ void notify_end(struct task *task, struct session *s, enum notify_outcome outcom
     struct subscriber *l = n->subscriber;
     if (l && outcome == NOTIFY_COMMITTED)
         change_channels(task, s, l);
-    /* As in PostgreSQL, what came during a transaction that left all channels is not told. */
+    /* As in PostgreSQL, notifications that arrived during a transaction that unsubscribed from all
+     * channels are discarded. */
     if (l && !l->channels.count) {
         relay_unlisten(l);
         n->subscriber = NULL;
@@ -213,7 +221,8 @@ int notify_next(struct session *s, struct notification *out, bool *got, struct e
     int rc = 0;
     *got = false;
     while (l && !(rc = subscriber_next(l, out, got, err)) && *got)
-        if (hashmap_get(&l->channels, out->channel, strlen(out->channel))) /* else left since */
+        /* Skip notifications for channels that the session has left since they were queued. */
+        if (hashmap_get(&l->channels, out->channel, strlen(out->channel)))
             break;
     return rc;
 }

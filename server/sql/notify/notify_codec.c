@@ -1,3 +1,4 @@
+/* notify_codec.c: encodes and validates the notifications of one transaction. */
 #include "server/sql/notify/notify_codec.h"
 
 #include <string.h>
@@ -36,7 +37,8 @@ void notes_add(struct buf *out, const char *channel, const char *payload)
     buf_put(out, payload, strlen(payload) + 1);
 }
 
-/* Behind a text's NUL; NULL: there is no such text. */
+/* Returns the position after a NUL-terminated string of `least` to `most` bytes. Returns NULL if
+ * there is no such string at `at`, or if `at` is NULL. */
 static const char *skip_text(const char *at, const char *end, size_t least, size_t most)
 {
     const char *nul = at ? memchr(at, 0, (size_t)(end - at)) : NULL;

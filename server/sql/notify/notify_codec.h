@@ -1,9 +1,15 @@
-/* notify_codec.h: the notifications of one transaction, as they travel (little endian):
+/* notify_codec.h: the wire format of one transaction's notifications. Integers are little-endian.
  *
- *     0  u8 version   1  u32 gateway   5  u32 its boot epoch   9  u64 number there
- *    17  u32 database   21  u32 pid   25  channel NUL payload NUL, channel NUL payload NUL ...
+ *     offset  field
+ *      0      u8 version
+ *      1      u32 gateway node
+ *      5      u32 boot epoch of the gateway
+ *      9      u64 transaction number on the gateway
+ *     17      u32 database OID
+ *     21      u32 PID of the sender
+ *     25      channel NUL payload NUL, repeated for each notification
  *
- * The first 17 bytes name the transaction in other messages too.
+ * The first 17 bytes also identify the transaction in other messages.
  */
 #ifndef CAIRN_SERVER_SQL_NOTIFY_NOTIFY_CODEC_H
 #define CAIRN_SERVER_SQL_NOTIFY_NOTIFY_CODEC_H
@@ -12,7 +18,7 @@
 #include "storage/kv.h"
 
 enum {
-    NOTES_CHANNEL_MAX = 63, /* bytes */
+    NOTES_CHANNEL_MAX = 63, /* All three limits are in bytes. */
     NOTES_PAYLOAD_MAX = 7999,
     NOTES_BYTES_MAX = 16 << 20,
 };
@@ -20,17 +26,19 @@ enum {
 struct notes {
     struct kv_txn_id id;
     uint32_t db_oid, pid;
-    const char *at, *end; /* what is not taken yet, within the bytes that were decoded */
+    const char *at, *end; /* The part of the decoded bytes that notes_take has not returned yet. */
 };
 
 void notes_put_id(struct buf *out, const struct kv_txn_id *id);
-struct kv_txn_id notes_take_id(struct buf_reader *in); /* sets in->bad */
+/* Reads a transaction ID. Sets in->bad if it is truncated or has an unknown version. */
+struct kv_txn_id notes_take_id(struct buf_reader *in);
 
 void notes_begin(struct buf *out, const struct kv_txn_id *id, uint32_t db_oid, uint32_t pid);
 void notes_add(struct buf *out, const char *channel, const char *payload);
-/* Checks all of it; 08P01. */
+/* Validates a whole message and sets up *out to iterate over it. Fails with protocol_violation
+ * (08P01) if the message is malformed. */
 int notes_decode(const uint8_t *data, size_t len, struct notes *out, struct err *err) MUST_CHECK;
-/* False at the end. */
+/* Returns the next notification in *channel and *payload, or returns false at the end. */
 bool notes_take(struct notes *notes, const char **channel, const char **payload);
 
 #endif

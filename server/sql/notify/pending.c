@@ -1,3 +1,5 @@
+/* pending.c: queues received notifications until their transactions end, then hands them to every
+ * core. */
 #include "server/sql/notify/pending.h"
 
 #include <stdlib.h>
@@ -16,11 +18,11 @@ struct held_txn {
     struct list_node link;
     struct notes notes;
     uint8_t *data;
-    size_t bytes; /* all that it takes */
+    size_t bytes; /* The total memory that this entry uses. */
     mono_ns since;
     bool ended, in_doubt, aborted;
-    uint32_t n_left;           /* cores that have not given it out yet */
-    struct held_copy copies[]; /* by core */
+    uint32_t n_left;           /* The number of cores that have not delivered it yet. */
+    struct held_copy copies[]; /* One inbox link per core. */
 };
 
 void held_init(struct held *h, struct runtime *runtime)
@@ -86,15 +88,16 @@ int held_add(struct held *h, const uint8_t *data, size_t len, mono_ns now, struc
     return rc;
 }
 
-/* Under the lock. */
-static void let_go(struct held *h, struct held_txn *t)
+/* Frees a transaction's entry. The caller must hold h->lock. */
+static void release_txn(struct held *h, struct held_txn *t)
 {
     h->bytes -= t->bytes;
     free_txn(t);
 }
 
-/* One fiber at a time, for the order's sake; it takes along what comes meanwhile. */
-static void give_out(struct task *task, void *arg)
+/* Delivers the transactions in the current core's inbox. Only one fiber per core does this at a
+ * time, which preserves the order. That fiber also delivers whatever arrives while it runs. */
+static void deliver_inbox(struct task *task, void *arg)
 {
     struct held *h = arg;
     struct held_core *core = &h->cores[task->core->index];
@@ -108,20 +111,21 @@ static void give_out(struct task *task, void *arg)
         subscribers_give(task, &core->subscribers, t->notes, t->in_doubt);
         lock_take(&h->lock);
         if (--t->n_left == 0)
-            let_go(h, t);
+            release_txn(h, t);
     }
     lock_give(&h->lock);
     core->giving = false;
 }
 
-/* Under the lock. True: the cores have something new. */
+/* Moves the ended transactions at the head of the queue into every core's inbox, and drops those
+ * that aborted. Returns true if the cores have new work. The caller must hold h->lock. */
 static bool release_ended(struct held *h)
 {
     bool any = false;
     for (struct held_txn *t; (t = first_txn(h)) && t->ended;) {
         list_remove(&t->link);
         if (t->aborted) {
-            let_go(h, t);
+            release_txn(h, t);
             continue;
         }
         any = true;
@@ -147,7 +151,7 @@ void held_end(struct task *task, struct held *h, const struct kv_txn_id *id,
     bool any = release_ended(h);
     lock_give(&h->lock);
     for (uint32_t i = 0; any && i < h->runtime->core_count; i++)
-        core_call(task, h->runtime->cores[i], TASK_TXN, give_out, h);
+        core_call(task, h->runtime->cores[i], TASK_TXN, deliver_inbox, h);
 }
 
 bool held_first(struct held *h, struct kv_txn_id *id, mono_ns *since)

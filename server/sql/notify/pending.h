@@ -1,7 +1,9 @@
-/* pending.h: the transactions whose notifications a node has been handed, in the order they came.
+/* pending.h: a node's queue of transactions whose notifications it has received but not yet
+ * delivered, in order of arrival.
  *
- * One is given to the listeners when it has committed and all before it have ended: its INTENT came
- * while it had its locks, so that whoever depends on it stands behind it. Any core.
+ * A transaction's notifications are delivered once it has committed and all transactions ahead of
+ * it have ended. Its INTENT message arrived while it still held its locks, so any transaction that
+ * depends on it is behind it in the queue. Any core may call these functions.
  */
 #ifndef CAIRN_SERVER_SQL_NOTIFY_PENDING_H
 #define CAIRN_SERVER_SQL_NOTIFY_PENDING_H
@@ -10,8 +12,10 @@
 
 struct held_core {
     struct subscribers subscribers;
-    struct list inbox; /* struct held_copy.link; under the lock */
-    bool giving;       /* a fiber works it off */
+    /* The transactions that this core must deliver, linked by held_copy.link. Protected by
+     * held.lock. */
+    struct list inbox;
+    bool giving; /* True while a fiber is draining the inbox. */
 };
 
 struct held {
@@ -24,15 +28,18 @@ struct held {
 
 void held_init(struct held *h, struct runtime *runtime);
 void held_done(struct held *h);
-/* Bytes of notify_codec.h; the second time for a transaction nothing happens. 54000: there is no
- * room. */
+/* Queues a transaction's notifications, given in the format of notify_codec.h. Does nothing if the
+ * transaction is already queued. Fails with program_limit_exceeded (54000) if the queue is full. */
 int held_add(struct held *h, const uint8_t *data, size_t len, mono_ns now,
              struct err *err) MUST_CHECK;
-/* Nothing happens for one that is not held, or has ended. */
+/* Records a transaction's outcome and delivers whatever that unblocks. Does nothing if the
+ * transaction is not queued or has already ended. */
 void held_end(struct task *task, struct held *h, const struct kv_txn_id *id,
               enum notify_outcome outcome);
-/* The one that all others wait for; false: none. */
+/* Returns the ID and arrival time of the transaction at the head of the queue, which all others
+ * wait for. Returns false if the queue is empty. */
 bool held_first(struct held *h, struct kv_txn_id *id, mono_ns *since);
+/* Returns the fraction of the queue's capacity that is in use, from 0 to 1. */
 double held_usage(struct held *h);
 
 #endif

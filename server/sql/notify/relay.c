@@ -1,3 +1,4 @@
+/* relay.c: sends and handles the messages that carry notifications between nodes. */
 #include "server/sql/notify/relay.h"
 
 #include <stdlib.h>
@@ -19,15 +20,18 @@ struct notify_node {
     struct held held;
     _Atomic uint32_t n_listeners;
     struct task *watch;
-    struct lock lock; /* of what follows */
-    struct list open; /* struct relay_txn.link, by number */
+    struct lock lock; /* Protects the fields below. */
+    /* This node's committing transactions in order of their numbers, linked by relay_txn.link. */
+    struct list open;
     uint64_t last_number;
-    node_set deaf;          /* known to have no listeners ... */
-    uint64_t deaf_since_us; /* ... if this node's lease reaches back to then */
-    uint64_t n_listens;     /* LISTENS that came */
+    node_set no_listeners; /* The nodes that are known to have no listeners. */
+    /* `no_listeners` is valid only if this node has held its lease continuously since this time. */
+    uint64_t no_listeners_since_us;
+    /* Incremented by every LISTENS message and every reset of `no_listeners`. */
+    uint64_t n_listens;
 };
 
-/* ---- what others tell ---- */
+/* ---- incoming messages ---- */
 
 static bool is_open(struct notify_node *n, uint64_t from, uint64_t to)
 {
@@ -43,7 +47,7 @@ static int note_listener(struct task *task, struct notify_node *n, node_id at, s
 {
     lock_take(&n->lock);
     uint64_t last = n->last_number;
-    n->deaf &= ~node_set_of(at);
+    n->no_listeners &= ~node_set_of(at);
     n->n_listens++;
     lock_give(&n->lock);
     int rc = 0;
@@ -84,7 +88,9 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
         rc = take_intent(n, in->msg, in->msg_len, &answer, err);
     else if (in->method == METHOD_OUTCOME)
         held_end(task, &n->held, &id, (enum notify_outcome)outcome);
-    else /* a node that has no store open yet has not begun any */
+    /* IS_OPEN. The store is read only after a match, because a node whose store is not open yet has
+     * no open transactions. */
+    else
         answer =
             is_open(n, id.number, id.number) && id.boot_epoch == store_boot_epoch(n->node->store);
     buf_put_u8(&out->msg, answer);
@@ -122,18 +128,19 @@ void relay_unlisten(struct subscriber *take_subscriber)
 
 /* ---- a transaction of this node ---- */
 
-struct telling {
+struct broadcast {
     struct sql_node *node;
     uint16_t method;
     const struct buf *msg;
-    node_set left;            /* whom no fiber has taken yet */
-    node_set nobody, no_room; /* by their answers; without a lease a node has nobody */
+    node_set left; /* The nodes that no fiber has started to contact yet. */
+    /* The nodes that have no listeners or no lease, and the nodes whose queue is full. */
+    node_set nobody, no_room;
     node_set unreached;
 };
 
-static void tell_one(struct task *task, void *arg)
+static void send_to_one(struct task *task, void *arg)
 {
-    struct telling *t = arg;
+    struct broadcast *t = arg;
     struct buf answer = {0};
     struct catalog_call call = {
         .to = node_set_next(t->left, 0), .method = t->method, .msg = t->msg, .answer = &answer};
@@ -151,7 +158,7 @@ static void tell_one(struct task *task, void *arg)
     buf_done(&answer);
 }
 
-static int tell_all(struct task *task, struct telling *t, struct err *err)
+static int send_to_all(struct task *task, struct broadcast *t, struct err *err)
 {
     struct task_group group;
     node_set all = t->left;
@@ -159,7 +166,7 @@ static int tell_all(struct task *task, struct telling *t, struct err *err)
         return 0;
     task_group_init(&group, task_core(task));
     for (node_id id = 0; (id = node_set_next(all, id));)
-        task_group_spawn(&group, TASK_TXN, "notify", tell_one, t);
+        task_group_spawn(&group, TASK_TXN, "notify", send_to_one, t);
     return task_group_wait(task, &group, err);
 }
 
@@ -173,20 +180,21 @@ void relay_begin(struct sql_node *node, struct relay_txn *t)
     lock_give(&n->lock);
 }
 
-/* The other nodes that may have listeners. */
-static node_set find_hearers(struct notify_node *n, uint64_t *n_listens)
+/* Returns the other nodes that may have listeners, and sets *n_listens to the current value of that
+ * counter. */
+static node_set find_listening_nodes(struct notify_node *n, uint64_t *n_listens)
 {
     struct store *store = n->node->store;
     lock_take(&n->lock);
-    if (!store_has_quorum_since(store, n->deaf_since_us)) {
-        n->deaf = 0;
-        n->deaf_since_us = store_clock_us(store);
+    if (!store_has_quorum_since(store, n->no_listeners_since_us)) {
+        n->no_listeners = 0;
+        n->no_listeners_since_us = store_clock_us(store);
         n->n_listens++;
     }
-    node_set hearers = store_nodes(store) & ~n->deaf & ~node_set_of(store_node_id(store));
+    node_set listening = store_nodes(store) & ~n->no_listeners & ~node_set_of(store_node_id(store));
     *n_listens = n->n_listens;
     lock_give(&n->lock);
-    return hearers;
+    return listening;
 }
 
 int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
@@ -200,13 +208,15 @@ int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
         rc = take_intent(n, notes->data, notes->len, &here, err);
     if (rc)
         return rc;
-    struct telling all = {node, METHOD_INTENT, notes, .left = find_hearers(n, &n_listens)};
+    struct broadcast all = {node, METHOD_INTENT, notes,
+                            .left = find_listening_nodes(n, &n_listens)};
     t->told = all.left;
-    rc = tell_all(task, &all, err);
+    rc = send_to_all(task, &all, err);
     t->told &= ~all.nobody;
     lock_take(&n->lock);
-    if (n->n_listens == n_listens) /* else an answer may be older than a LISTENS */
-        n->deaf |= all.nobody;
+    /* Trust the replies only if no LISTENS has arrived since, because they could predate it. */
+    if (n->n_listens == n_listens)
+        n->no_listeners |= all.nobody;
     lock_give(&n->lock);
     if (!rc && (here == INTENT_NO_ROOM || all.no_room))
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
@@ -222,13 +232,15 @@ void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
 {
     struct notify_node *n = node->notify;
     struct buf msg = {0};
-    struct telling all = {node, METHOD_OUTCOME, &msg, .left = t->told};
+    struct broadcast all = {node, METHOD_OUTCOME, &msg, .left = t->told};
     struct err err;
     notes_put_id(&msg, &t->id);
     buf_put_u8(&msg, (uint8_t)outcome);
     held_end(task, &n->held, &t->id, outcome);
     task_mask(task);
-    if (tell_all(task, &all, &err) || all.unreached) /* they ask, and are left in doubt */
+    /* A node that was not reached will ask with IS_OPEN, and then treat the transaction as in
+     * doubt. */
+    if (send_to_all(task, &all, &err) || all.unreached)
         log_event(node->log, LOG_WARN, "notify_outcome_untold",
                   LOG_U64("node", node_set_next(all.unreached, 0)));
     task_unmask(task);
@@ -240,7 +252,8 @@ void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
 
 /* ---- when nodes fail ---- */
 
-static bool will_be_told(struct task *task, struct sql_node *node, const struct kv_txn_id *id)
+static bool outcome_will_arrive(struct task *task, struct sql_node *node,
+                                const struct kv_txn_id *id)
 {
     struct buf msg = {0};
     struct rpc_reply reply;
@@ -279,7 +292,7 @@ static void watch(struct task *task, void *arg)
         struct kv_txn_id id;
         mono_ns since;
         while (held_first(&n->held, &id, &since) && env_mono_ns(task->env) > since + ASK_NS &&
-               !will_be_told(task, n->node, &id))
+               !outcome_will_arrive(task, n->node, &id))
             held_end(task, &n->held, &id, NOTIFY_UNKNOWN);
         if (store_has_quorum_since(store, leased_us))
             continue;
@@ -289,7 +302,7 @@ static void watch(struct task *task, void *arg)
     }
 }
 
-/* ---- the node ---- */
+/* ---- node startup and shutdown ---- */
 
 void notify_open(struct sql_node *node)
 {

@@ -1,14 +1,15 @@
-/* relay.h: notifications between nodes.
+/* relay.h: the protocol that carries notifications between nodes.
  *
- *     LISTENS  node                somebody listens there. Answered once the transactions have
- *                                  ended that were committing, and may have passed it over
- *     INTENT   notes (notify_codec.h)     -> enum intent_answer
- *     OUTCOME  transaction, u8     enum notify_outcome
- *     IS_OPEN  transaction         -> u8: its gateway is still going to tell
+ *     LISTENS  node               The node has a listener. The reply is sent once the committing
+ *                                 transactions that may have skipped that node have ended.
+ *     INTENT   notifications      See notify_codec.h. The reply is an enum intent_answer.
+ *     OUTCOME  transaction, u8    The u8 is an enum notify_outcome.
+ *     IS_OPEN  transaction        The reply is a u8, true if the gateway will still send OUTCOME.
  *
- * A message counts as delivered when it is answered, or its node has lost its lease
- * (catalog/catalog_lease.h). So a node that was without a lease gives up its listeners, and forgets
- * which of the others have none. A transaction whose gateway does not tell its outcome is in doubt.
+ * A message counts as delivered when it has been answered, or when the receiver has lost its
+ * catalog lease (catalog/catalog_lease.h). A node whose lease has lapsed may therefore have missed
+ * messages. It disconnects its listeners and forgets which other nodes have none. A transaction
+ * whose gateway never sends its outcome is in doubt.
  */
 #ifndef CAIRN_SERVER_SQL_NOTIFY_RELAY_H
 #define CAIRN_SERVER_SQL_NOTIFY_RELAY_H
@@ -16,22 +17,27 @@
 #include "server/sql/notify/subscribers.h"
 #include "storage/tablet/store.h"
 
-/* A transaction of this node between its INTENT and its OUTCOME. */
+/* A transaction of this node that has begun to send INTENT but has not finished sending OUTCOME. */
 struct relay_txn {
     struct list_node link;
     struct kv_txn_id id;
-    node_set told; /* that may hold it */
+    node_set told; /* The nodes that may have queued its notifications. */
 };
 
-/* A listener without channels, of whom every node knows. */
+/* Creates a subscriber that has no channels yet, and returns once every node knows that this node
+ * has a listener. */
 int relay_listen(struct task *task, struct session *s, struct subscriber **out,
                  struct err *err) MUST_CHECK;
 void relay_unlisten(struct subscriber *take_subscriber);
 
-/* Gives it its id. relay_end follows, whatever relay_intend says. */
+/* Assigns the transaction its ID. The caller must call relay_end afterward, even if relay_intend
+ * fails. */
 void relay_begin(struct sql_node *node, struct relay_txn *t);
+/* Sends INTENT with the transaction's notifications to every node that may have listeners. Fails if
+ * a node's queue is full or a node cannot be reached. */
 int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
                  const struct buf *notes, struct err *err) MUST_CHECK;
+/* Sends the transaction's OUTCOME to the nodes that may have queued its notifications. */
 void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
                enum notify_outcome outcome);
 

@@ -1,3 +1,4 @@
+/* subscribers.c: the channel subscriptions and notification queues of one core's sessions. */
 #include "server/sql/notify/subscribers.h"
 
 #include <assert.h>
@@ -10,7 +11,8 @@ enum { WAITING_BYTES_MAX = 64 << 20 };
 
 struct channel_key {
     size_t len;
-    char bytes[sizeof(uint32_t) + NOTES_CHANNEL_MAX + 1]; /* database, name, NUL */
+    /* The database OID, followed by the NUL-terminated channel name. */
+    char bytes[sizeof(uint32_t) + NOTES_CHANNEL_MAX + 1];
 };
 
 struct channel {
@@ -51,7 +53,7 @@ void subscribers_done(struct subscribers *all)
     hashmap_done(&all->channels);
 }
 
-/* ---- who listens to what ---- */
+/* ---- subscriptions ---- */
 
 struct subscriber *subscriber_create(struct subscribers *of, struct session *s, uint64_t since_us)
 {
@@ -125,7 +127,7 @@ void subscriber_remove(struct subscriber *l, const char *channel)
     hashmap_clear(&l->channels);
 }
 
-/* ---- what waits ---- */
+/* ---- queued notifications ---- */
 
 static void wake_client(const struct subscriber *l)
 {
