@@ -1,4 +1,5 @@
-/* assign.c: a value of any type into a variable, a field or an element of one. */
+/* assign.c: assigns a value to a variable, or to a field or array element of a variable, converting
+ * its type as needed. */
 #include <string.h>
 
 #include "base/runtime/compute.h"
@@ -10,7 +11,8 @@
 static int convert(struct frame *f, struct value *value, uint32_t type, int32_t typmod,
                    uint32_t domain, struct err *err);
 
-/* Fields that the row lacks are null; those it has beyond the shape's are dropped. */
+/* Converts the fields of `row` to the types of `shape`. Missing fields become null, and extra
+ * fields are dropped. */
 static int convert_row(struct frame *f, const struct row *row, const struct shape *shape,
                        struct datum **out, struct err *err)
 {
@@ -29,7 +31,8 @@ static int convert_row(struct frame *f, const struct row *row, const struct shap
     return 0;
 }
 
-/* Records nest RECORD_DEPTH_MAX deep at most. */
+/* Converts a value in place to the given type or domain. The recursion is bounded, because records
+ * nest at most RECORD_DEPTH_MAX deep. */
 static int convert(struct frame *f, struct value *value, uint32_t type, int32_t typmod,
                    uint32_t domain, struct err *err)
 {
@@ -89,7 +92,8 @@ static int assign_record(struct frame *f, struct slot *slot, struct value value,
     const struct shape *named = slot->keeps_shape ? NULL : shape_of_type(f, value.type);
     if (!named)
         return slot_assign_row(f, slot, &row, err);
-    slot_declare_row(f, slot, named); /* so that it is of that type, too */
+    /* Give the record variable the named composite type of the value. */
+    slot_declare_row(f, slot, named);
     slot->keeps_shape = true;
     int rc = slot_assign_row(f, slot, &row, err);
     slot->keeps_shape = false;
@@ -119,7 +123,8 @@ struct update {
 
 static int update_here(void *arg);
 
-/* Makes `whole` what it is with the part at the end of the steps replaced. */
+/* Replaces the part of `whole` that the chain of fields and subscripts in `step` selects with
+ * `value`. */
 static int update(struct frame *f, struct value *whole, const struct pl_step *step,
                   const struct value *value, struct err *err)
 {
@@ -193,7 +198,8 @@ static int update_here(void *arg)
     return u->step->field ? update_field(u) : update_element(u);
 }
 
-/* a[i] := x, a[i].field := x. The other elements stay where they are. */
+/* Performs an assignment such as a[i] := x or a[i].field := x without copying the other elements.
+ */
 static int assign_element(struct frame *f, struct slot *slot, const struct pl_step *step,
                           const struct value *value, struct err *err)
 {
@@ -245,7 +251,7 @@ static int compare_counts(struct frame *f, uint32_t n_values, uint32_t n_targets
 {
     bool fails = f->extra.extra_errors & PLPGSQL_STRICT_MULTI_ASSIGNMENT;
     int rc = 0;
-    /* Once for values that are left over, and for each target that is. */
+    /* Report once if there are too many values, and once for each target that gets no value. */
     for (uint32_t n = n_values > n_targets ? 1 : n_targets - n_values; n && !rc; n--) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "number of source and target fields in assignment does not match");

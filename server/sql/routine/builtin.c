@@ -1,5 +1,6 @@
-/* builtin.c: the trigger functions that PostgreSQL comes with, written in PL/pgSQL for the
- * arguments of one trigger, and the step of an aggregate. */
+/* builtin.c: generates routines for PostgreSQL's built-in trigger functions and for the transition
+ * step of a user-defined aggregate. A trigger function is generated as PL/pgSQL source for the
+ * arguments of one trigger. */
 #include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/routine/routine_int.h"
@@ -18,7 +19,9 @@ static void put_field(struct buf *body, const char *before, const char *column)
     system_def_name(body, column);
 }
 
-/* The arguments: the column to set, the configuration or its column, the columns of text. */
+/* Appends the assignment that tsvector_update_trigger performs. The trigger's arguments are the
+ * column to set, the text search configuration or the column that holds it, and the text columns.
+ */
 static void put_search_vector(struct buf *body, const struct cat_trigger *t)
 {
     put_field(body, "", t->args[0]);

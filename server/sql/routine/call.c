@@ -1,4 +1,5 @@
-/* call.c: the ways into a routine: from an expression, by CALL and DO, and its check at CREATE. */
+/* call.c: the entry points that run a routine from an expression, from CALL or from DO, and the
+ * validation of a routine at CREATE. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,15 +11,16 @@
 #include "types/type/array.h"
 #include "types/type/record.h"
 
-/* One run. */
+/* One invocation of a routine. */
 struct invocation {
     struct task *task;
     struct session *s;
     struct routine *routine;
-    const struct datum *args; /* of the parameters that a call passes */
-    uint32_t read_seq;        /* of the statement that calls; 0: there is none */
+    const struct datum *args; /* The values of the parameters that the caller passes. */
+    /* The read sequence number of the calling statement, or 0 if there is none. */
+    uint32_t read_seq;
     bool may_commit;
-    struct arena *arena; /* for the result */
+    struct arena *arena; /* The arena in which the result is allocated. */
 };
 
 static int pass_arguments(struct frame *f, const struct datum *arg, struct err *err)
@@ -59,7 +61,8 @@ static int invoke(const struct invocation *call, struct datum *out, struct err *
 
 /* ---- from an expression ---- */
 
-/* Rows are numerics of any scale: the vector takes them in the form that has all. */
+/* Stores a routine's result in one row of the output vector. Numeric results can differ in scale
+ * from row to row, so they are converted to the variable-length representation. */
 static void put_result(struct func_call *call, uint32_t row, struct datum *value)
 {
     if (value->null) {
@@ -75,7 +78,8 @@ static void put_result(struct func_call *call, uint32_t row, struct datum *value
            phys_width[call->out->kind]);
 }
 
-/* The fields of a row into args[1...]; false: a strict step leaves it out. */
+/* Unpacks the fields of `row` into args[1] and up. Returns false if the row must be skipped,
+ * because it has a null field and the transition function is strict. */
 static bool take_fields(const struct routine *r, const struct datum *row, struct datum *args)
 {
     struct record fields;
@@ -88,7 +92,8 @@ static bool take_fields(const struct routine *r, const struct datum *row, struct
     return whole;
 }
 
-/* An aggregate. It is passed the array of its arguments' rows, and its first state. */
+/* Runs a user-defined aggregate by calling its transition step once per row. call->args[0] is the
+ * array of argument rows, and call->args[1] is the initial state. */
 static int fold_rows(const struct invocation *call, struct datum *out, struct err *err)
 {
     const struct routine *r = call->routine;
@@ -157,7 +162,8 @@ int routine_call_kernel(struct func_call *call, struct err *err)
 
 /* ---- DO ---- */
 
-/* The place of an error in a body, as one in the statement that holds the body unchanged. */
+/* Converts an error position in a routine's body to a position in the statement `text`. The
+ * position is cleared if the statement does not contain the body verbatim. */
 static void locate(const char *text, size_t len, const char *body, struct err *err)
 {
     const char *at = *body && err->position ? memmem(text, len, body, strlen(body)) : NULL;
@@ -205,7 +211,7 @@ static int run_do(struct invocation *run, const struct ast_node *stmt, const cha
 
 /* ---- CALL ---- */
 
-/* A call as it was bound, and what it came to. */
+/* A bound CALL statement and its result. */
 struct procedure_call {
     struct expr *expr;
     struct routine_call bound;
@@ -282,7 +288,7 @@ void routine_call_shape(struct session *s, const struct ast_node *call, struct a
                         struct result_shape *shape)
 {
     struct procedure_call bound;
-    struct err ignored; /* running it will say what is wrong */
+    struct err ignored; /* Any error is reported when the statement is executed. */
     if (!bind_procedure(s, call, NULL, 0, arena, &bound, &ignored))
         shape_call(&bound.bound, arena, shape);
 }
@@ -342,7 +348,8 @@ int routine_command(struct task *task, struct utility_run *u, struct err *err)
 
 /* ---- within a routine ---- */
 
-/* The variables that stand for the procedure's outputs. */
+/* Builds the list of variables that receive the procedure's output parameters. Fails if an output
+ * argument is not a writable variable. */
 static int find_outputs(struct frame *f, const struct site *site, const struct procedure_call *call,
                         struct arena *arena, struct pl_target **out, struct err *err)
 {
@@ -447,8 +454,8 @@ static int check_statement(struct frame *f, const struct pl_stmt *stmt, struct e
     return rc;
 }
 
-/* The statements of a function in SQL are planned, and the variables of one in PL/pgSQL get their
- * types, as far as the types of its arguments are known before a call. */
+/* Validates a routine as far as is possible before a call. The statements of an SQL function are
+ * planned, and the variable types of a PL/pgSQL routine are resolved. */
 static int check_frame(struct task *task, struct session *s, struct routine *r, struct err *err)
 {
     struct frame *f;

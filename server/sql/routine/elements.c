@@ -1,14 +1,18 @@
-/* elements.c: an element into an array that a variable holds, at the price of the element.
+/* elements.c: assigns one element of an array variable, at a cost that does not depend on the size
+ * of the array.
  *
- * A dense array (types/type/array_table.h) is changed where it lies, any other in its table; both
- * grow at their end. What changes the dimensions in another way makes the whole array anew. */
+ * A dense array (types/type/array_table.h) is changed in place, and any other array is changed in
+ * its element table. Both can grow at the end. Any other change of the dimensions rebuilds the
+ * whole array.
+ */
 #include <string.h>
 
 #include "base/runtime/compute.h"
 #include "server/sql/routine/embedded_sql.h"
 #include "types/type/array_assign.h"
 
-enum { LENGTH_AT = ARRAY_HEAD_BYTES, LOWER_AT = LENGTH_AT + 4 }; /* of the first dimension */
+/* The offsets of the first dimension's length and lower bound. */
+enum { LENGTH_AT = ARRAY_HEAD_BYTES, LOWER_AT = LENGTH_AT + 4 };
 
 int slot_settle(struct frame *f, struct slot *slot, struct err *err)
 {
@@ -22,7 +26,9 @@ int slot_settle(struct frame *f, struct slot *slot, struct err *err)
     if (!made)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for an array of %u elements",
                        table->n);
-    slot->table = NULL; /* it stays good, and somebody may have borrowed from it */
+    /* Detach the table so that slot_put leaves it alone. It remains valid, and other values may
+     * point into it. */
+    slot->table = NULL;
     int rc = slot_put(f, slot, &flat, err);
     slot->table = table;
     table->is_ahead = rc != 0;
@@ -68,7 +74,7 @@ void slot_get_element(struct frame *f, struct slot *slot, const int32_t *at, uin
     compute_close(f->task, computes);
 }
 
-static int64_t subscript_behind(const struct slot *slot)
+static int64_t subscript_after_last(const struct slot *slot)
 {
     return (int64_t)(int32_t)load_le32(slot->bytes + LOWER_AT) + load_le32(slot->bytes + LENGTH_AT);
 }
@@ -79,7 +85,7 @@ bool slot_is_list(const struct slot *slot)
     return !array->null && array->u.bytes.len > ARRAY_HEAD_BYTES + ARRAY_DIM_BYTES &&
            load_le32(slot->bytes + 4) == 1 &&
            load_le32(slot->bytes + LENGTH_AT) < ARRAY_ELEMENTS_MAX &&
-           subscript_behind(slot) < INT32_MAX;
+           subscript_after_last(slot) < INT32_MAX;
 }
 
 int slot_add_element(struct frame *f, struct slot *slot, const struct datum *value, struct err *err)
@@ -101,7 +107,8 @@ int slot_add_element(struct frame *f, struct slot *slot, const struct datum *val
     return rc;
 }
 
-/* False: it is for array_assign. */
+/* Replaces an existing element in place. Returns false if that is not possible, in which case the
+ * caller must use array_assign. */
 static bool replace(struct frame *f, struct slot *slot, const struct array_place *place,
                     const struct datum *value)
 {
@@ -112,7 +119,8 @@ static bool replace(struct frame *f, struct slot *slot, const struct array_place
     size_t dense = is_fixed ? array_dense_offset(array, place, phys_width[info->phys]) : 0;
     if (dense && !value->null) {
         memcpy(slot->bytes + dense, &value->u, phys_width[info->phys]);
-        if (slot->table && slot->table->cells) /* it had nulls once */
+        /* The element table dates from when the array had nulls, and is now out of date. */
+        if (slot->table && slot->table->cells)
             array_table_forget(slot->table);
         return true;
     }
@@ -126,8 +134,8 @@ static bool replace(struct frame *f, struct slot *slot, const struct array_place
     return done;
 }
 
-static int make_anew(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
-                     const struct datum *value, struct err *err)
+static int rebuild_array(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
+                         const struct datum *value, struct err *err)
 {
     struct datum whole;
     if (slot_settle(f, slot, err))
@@ -146,11 +154,11 @@ int slot_put_element(struct frame *f, struct slot *slot, const int32_t *at, uint
 {
     struct array_place place;
     if (slot->value.datum.null || !array_place(&slot->value.datum.u.bytes, at, n, &place))
-        return n == 1 && slot_is_list(slot) && at[0] == subscript_behind(slot)
+        return n == 1 && slot_is_list(slot) && at[0] == subscript_after_last(slot)
                    ? slot_add_element(f, slot, value, err)
-                   : make_anew(f, slot, at, n, value, err);
+                   : rebuild_array(f, slot, at, n, value, err);
     if (!replace(f, slot, &place, value))
-        return make_anew(f, slot, at, n, value, err);
+        return rebuild_array(f, slot, at, n, value, err);
     if (!slot->table || !slot->table->is_ahead || !array_table_is_wasteful(slot->table))
         return 0;
     int rc = slot_settle(f, slot, err);

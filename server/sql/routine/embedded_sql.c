@@ -1,19 +1,20 @@
-/* embedded_sql.c: a piece of a routine's SQL as a frame keeps it: parsed, its variables made
- * parameters, and compiled if it needs no plan. The routine's own parameters keep their numbers,
- * for $n. */
+/* embedded_sql.c: prepares a site, which is one SQL expression or statement of a routine as a frame
+ * caches it. The text is parsed, its variables become parameters, and it is compiled directly if it
+ * needs no plan. The routine's own parameters keep their numbers, so that $n refers to them. */
 #include "server/sql/routine/embedded_sql.h"
 
 #include <string.h>
 
 #include "base/runtime/compute.h"
 
-struct finding {
+struct variable_search {
     struct frame *f;
     const struct pl_sql *sql;
     struct site *site;
     struct planner_variables *variables;
-    uint32_t capacity; /* of the site's parameters and of the variables */
-    uint32_t highest;  /* $n */
+    /* An upper bound on the number of variable references, used to size the arrays. */
+    uint32_t capacity;
+    uint32_t highest; /* The highest parameter number that the text uses as $n. */
     struct err *err;
 };
 
@@ -26,52 +27,54 @@ void site_drop(struct site *site)
     *site = (struct site){0};
 }
 
-/* ---- which variables it names ---- */
+/* ---- finding the variables that the SQL refers to ---- */
 
 static int count_names(struct ast_node *node, void *arg)
 {
-    struct finding *finding = arg;
-    finding->capacity +=
+    struct variable_search *variable_search = arg;
+    variable_search->capacity +=
         ast_is(column_ref, node) || ast_is(param_ref, node) || ast_is(current_of, node);
     if (!ast_is(param_ref, node))
         return 0;
     int64_t number = ast_to(param_ref, node)->number;
-    if (number < 1 || number > finding->f->routine->pl.n_params) {
-        err_set(finding->err, ERR_UNDEFINED_PARAMETER, "there is no parameter $%lld",
+    if (number < 1 || number > variable_search->f->routine->pl.n_params) {
+        err_set(variable_search->err, ERR_UNDEFINED_PARAMETER, "there is no parameter $%lld",
                 (long long)number);
         return -1;
     }
-    if (number > finding->highest)
-        finding->highest = (uint32_t)number;
+    if (number > variable_search->highest)
+        variable_search->highest = (uint32_t)number;
     return 0;
 }
 
-/* A record that is not assigned yet, or lacks the field, is an error only if the name means it. It
- * is a parameter all the same, so that the site is made anew when that changes. */
-static void add_variable(struct finding *finding, const struct ast_list *names, uint32_t var,
-                         const char *field_name, bool needs_shape)
+/* Adds a variable reference as a parameter of the site. A reference to an unassigned record or to a
+ * missing field is an error only if the binder resolves the name to this variable. It still becomes
+ * a parameter, so that the site is prepared again when the record changes. */
+static void add_variable(struct variable_search *variable_search, const struct ast_list *names,
+                         uint32_t var, const char *field_name, bool needs_shape)
 {
-    struct prepared *pr = finding->site->prepared;
-    struct slot *slot = &finding->f->slots[var];
+    struct prepared *pr = variable_search->site->prepared;
+    struct slot *slot = &variable_search->f->slots[var];
     int32_t field = field_name ? shape_field(slot->shape, field_name) : -1;
-    uint32_t trigger_row = var - finding->f->routine->pl.first_trigger_var;
-    if (field_name && field < 0 && finding->f->routine->is_trigger && trigger_row <= PL_TG_OLD &&
-        strcmp(field_name, "tableoid") == 0) {
-        slot = &finding->f->row_tableoids[trigger_row];
+    uint32_t trigger_row = var - variable_search->f->routine->pl.first_trigger_var;
+    if (field_name && field < 0 && variable_search->f->routine->is_trigger &&
+        trigger_row <= PL_TG_OLD && strcmp(field_name, "tableoid") == 0) {
+        slot = &variable_search->f->row_tableoids[trigger_row];
         field_name = NULL;
         needs_shape = false;
     }
-    uint32_t param = field < 0 && var < finding->highest ? var : finding->highest;
-    const struct site_param *params = finding->site->params;
-    while (param >= finding->highest && param < pr->n_types &&
+    uint32_t param = field < 0 && var < variable_search->highest ? var : variable_search->highest;
+    const struct site_param *params = variable_search->site->params;
+    while (param >= variable_search->highest && param < pr->n_types &&
            (params[param].slot != slot || params[param].field != field))
         param++;
     pr->n_types += param == pr->n_types;
     const struct value *value = field < 0 ? &slot->value : &slot->fields[field].value;
     pr->types[param] = value->type;
-    finding->site->params[param] =
+    variable_search->site->params[param] =
         (struct site_param){slot, field, var, slot->value.type, slot->shape, slot->fields};
-    struct planner_variable *v = &finding->variables->items[finding->variables->n++];
+    struct planner_variable *v =
+        &variable_search->variables->items[variable_search->variables->n++];
     *v = (struct planner_variable){.names = names, .param = param, .typmod = value->typmod};
     if (field < 0 && slot->shape) {
         v->n_fields = slot->shape->n;
@@ -79,33 +82,34 @@ static void add_variable(struct finding *finding, const struct ast_list *names, 
     }
     if ((field_name && field < 0) || (needs_shape && !slot->shape)) {
         struct err *problem = arena_new(&pr->arena, struct err);
-        refuse_field(finding->f, var, field_name, problem);
+        refuse_field(variable_search->f, var, field_name, problem);
         v->problem = problem;
     }
 }
 
 static int find_variable(struct ast_node *node, void *arg)
 {
-    enum { NAMES_MAX = 3 }; /* label.record.field */
-    struct finding *finding = arg;
+    enum { NAMES_MAX = 3 }; /* The longest form is label.record.field. */
+    struct variable_search *variable_search = arg;
     if (ast_is(param_ref, node))
-        add_variable(finding, NULL, (uint32_t)ast_to(param_ref, node)->number - 1, NULL, false);
+        add_variable(variable_search, NULL, (uint32_t)ast_to(param_ref, node)->number - 1, NULL,
+                     false);
     const struct ast_list *fields =
         ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
     if (ast_is(current_of, node))
-        fields =
-            ast_name_list(&finding->site->prepared->arena, NULL, ast_to(current_of, node)->cursor);
+        fields = ast_name_list(&variable_search->site->prepared->arena, NULL,
+                               ast_to(current_of, node)->cursor);
     const char *names[NAMES_MAX];
     uint32_t n = 0, var;
     while (n < ast_count(fields) && n < NAMES_MAX && ast_is(string, fields->items[n])) {
         names[n] = ast_string_at(fields, n);
         n++;
     }
-    uint32_t used = n ? pl_find_var(finding->sql->scope, names, n, &var) : 0;
+    uint32_t used = n ? pl_find_var(variable_search->sql->scope, names, n, &var) : 0;
     if (used && used == fields->count)
-        add_variable(finding, fields, var, NULL, false);
-    else if (used && used + 1 == fields->count && finding->f->slots[var].is_row)
-        add_variable(finding, fields, var, used < n ? names[used] : NULL, true);
+        add_variable(variable_search, fields, var, NULL, false);
+    else if (used && used + 1 == fields->count && variable_search->f->slots[var].is_row)
+        add_variable(variable_search, fields, var, used < n ? names[used] : NULL, true);
     return 0;
 }
 
@@ -121,7 +125,8 @@ void site_add_tables(const struct frame *f, struct prepared *pr,
     }
 }
 
-/* Of the commands only those that hold a query or a call have parameters. */
+/* Returns true if a statement can refer to variables. A utility command can only if it contains a
+ * query or a call. */
 static bool takes_variables(const struct ast_node *node)
 {
     return statement_is_plannable(node) || ast_is(select_stmt, node) || ast_is(call_stmt, node) ||
@@ -136,12 +141,12 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
 {
     struct prepared *pr = site->prepared;
     struct planner_variables *variables = arena_new(&pr->arena, struct planner_variables);
-    struct finding finding = {f, sql, site, variables, .err = err};
+    struct variable_search variable_search = {f, sql, site, variables, .err = err};
     if (!takes_variables(pr->node))
         return 0;
-    if (ast_walk(pr->node, &f->scratch, count_names, &finding))
+    if (ast_walk(pr->node, &f->scratch, count_names, &variable_search))
         return err->code;
-    uint32_t most = finding.capacity + finding.highest + 3;
+    uint32_t most = variable_search.capacity + variable_search.highest + 3;
     variables->items = arena_array(&pr->arena, struct planner_variable, most);
     uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
     variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
@@ -149,13 +154,13 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     site->params = arena_array(&pr->arena, struct site_param, most);
     site->values = arena_array(&pr->arena, struct datum, most);
     pr->types = arena_array(&pr->arena, uint32_t, most);
-    for (; pr->n_types < finding.highest; pr->n_types++) {
+    for (; pr->n_types < variable_search.highest; pr->n_types++) {
         pr->types[pr->n_types] = TYPE_TEXT;
         site->values[pr->n_types] = null_of(TYPE_TEXT);
     }
-    ast_walk(pr->node, &f->scratch, find_variable, &finding);
+    ast_walk(pr->node, &f->scratch, find_variable, &variable_search);
     site_add_tables(f, pr, variables);
-    /* A cursor may outlive the frame, and be planned again. */
+    /* Copy the field descriptions, because a cursor may outlive the frame and be planned again. */
     for (struct planner_variable *v = variables->items; v < variables->items + variables->n; v++) {
         struct routine_column *fields =
             arena_array(&pr->arena, struct routine_column, v->n_fields + 1);
@@ -168,9 +173,10 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     return 0;
 }
 
-/* ---- making and using ---- */
+/* ---- preparing and using a site ---- */
 
-/* A variable or a field is read where it lies; a whole record is put together by site_get. */
+/* Binds the formula's inputs. A scalar variable or field is read directly from its slot. A whole
+ * record is read from site->values, where site_get assembles it. */
 static void bind_inputs(struct site *site)
 {
     struct prepared *pr = site->prepared;
@@ -229,7 +235,7 @@ static int make_site(struct frame *f, const struct pl_sql *sql, struct site *sit
     return rc;
 }
 
-static bool site_holds(const struct frame *f, const struct site *site)
+static bool site_is_valid(const struct frame *f, const struct site *site)
 {
     if (!site->prepared || site->key != f->key)
         return false;
@@ -240,7 +246,8 @@ static bool site_holds(const struct frame *f, const struct site *site)
     return true;
 }
 
-/* *in_place: a formula needs none of this for the parameter. */
+/* Loads the current value of parameter `i` into site->values. Clears *in_place if a formula cannot
+ * read this parameter directly from its slot, so that site_get must run every time. */
 static int read_parameter(struct frame *f, struct site *site, uint32_t i, bool *in_place,
                           struct err *err)
 {
@@ -260,9 +267,10 @@ static int read_parameter(struct frame *f, struct site *site, uint32_t i, bool *
 int site_get(struct frame *f, const struct pl_sql *sql, struct site **out, struct err *err)
 {
     struct site *site = *out = &f->sites[sql->number];
-    if (frame_sync(f, err) || (!site_holds(f, site) && make_site(f, sql, site, err)))
+    if (frame_sync(f, err) || (!site_is_valid(f, site) && make_site(f, sql, site, err)))
         return err->code;
-    /* The view may have been made anew meanwhile, and mean the same. */
+    /* The catalog view may have been rebuilt without changing its meaning, so the plan is still
+     * valid. */
     site->prepared->plan_stamp = f->stamp;
     bool in_place = site->formula != NULL;
     for (uint32_t i = 0; i < site->prepared->n_types; i++)

@@ -1,44 +1,56 @@
-/* embedded_sql.h: a piece of a routine's SQL with the variables it names, as a frame keeps it. */
+/* embedded_sql.h: the SQL expressions and statements that are embedded in a routine. A frame caches
+ * each of them as a site, which holds its prepared form and its bindings to the routine's
+ * variables. */
 #ifndef CAIRN_SERVER_SQL_ROUTINE_EMBEDDED_SQL_H
 #define CAIRN_SERVER_SQL_ROUTINE_EMBEDDED_SQL_H
 
 #include "server/sql/routine/routine_int.h"
 
 struct site_param {
-    struct slot *slot; /* NULL: a number that nothing uses */
-    int32_t field;     /* -1: all of it */
+    struct slot *slot; /* The variable's slot, or NULL if this parameter number is unused. */
+    int32_t field;     /* The index of the record field, or -1 for the whole variable. */
     uint32_t var;
-    uint32_t type;             /* the variable's when the site was made, */
-    const struct shape *shape; /* its shape, */
-    const struct slot *fields; /* and where its fields lay */
+    uint32_t type;             /* The variable's type when the site was prepared. */
+    const struct shape *shape; /* The variable's row shape when the site was prepared. */
+    /* The address of the variable's fields when the site was prepared. */
+    const struct slot *fields;
 };
 
-/* How an assignment gets its expression's value into its target (store.c). */
+/* The cached strategy by which an assignment stores its expression's value in its target (store.c).
+ */
 struct store {
-    uint64_t epoch; /* as a site's */
+    uint64_t epoch; /* The strategy is valid while this equals the frame's epoch. */
     uint8_t way, way_now;
-    bool reads_in_place;     /* its own formula, whatever that of the site does */
-    struct slot *slot, *row; /* the variable, or a field and its record */
-    uint32_t type;           /* the slot's when the way was chosen */
+    /* True if the assignment's own formula reads all its inputs directly from their slots, even if
+     * the site's formula does not. */
+    bool reads_in_place;
+    struct slot *slot, *row; /* The target variable or field. For a field, `row` is its record. */
+    uint32_t type;           /* The slot's type when the strategy was chosen. */
     int32_t typmod;
     const struct pl_step *subscripts;
-    const struct word_code *word; /* that gives the slot's new value; NULL: there is none now */
-    struct formula *formula;      /* of what is put or added; perhaps the site's */
+    /* The code that computes the slot's new value as a machine word, or NULL if there is currently
+     * none. */
+    const struct word_code *word;
+    /* Computes the value that is stored or appended. It may be the site's own formula. */
+    struct formula *formula;
 };
 
 struct site {
-    /* While this is the frame's epoch the formula may run without site_get; 0: never. */
+    /* While this equals the frame's epoch, the formula can run without a call to site_get. 0 means
+     * that site_get is always required. */
     uint64_t epoch;
-    struct formula *formula; /* NULL: it is a statement */
+    /* The simple expression, or NULL if the site must run as a statement. */
+    struct formula *formula;
     struct store store;
-    struct prepared *prepared; /* NULL: not made; all the rest lies in its arena */
+    /* NULL until the site is prepared. The fields below are allocated in its arena. */
+    struct prepared *prepared;
     uint64_t key;
     struct site_param *params;
     struct datum *values;
-    /* Of the formula. */
+    /* The remaining fields describe the formula. */
     struct expr *expr;
     struct expr_input *inputs;
-    const char *name; /* of its column */
+    const char *name; /* The name of the result column. */
 };
 
 static inline bool site_is_ready(const struct frame *f, const struct site *site)
@@ -46,14 +58,17 @@ static inline bool site_is_ready(const struct frame *f, const struct site *site)
     return site->epoch == f->epoch && frame_is_in_sync(f);
 }
 
-/* The site, good for what its variables and names mean now, with their values. */
+/* Returns the site for `sql` with the current values of its variables loaded. The site is prepared
+ * again if its variables or names have changed their meaning. */
 int site_get(struct frame *f, const struct pl_sql *sql, struct site **out,
              struct err *err) MUST_CHECK;
-/* Makes the frame's transition tables the next parameters, for which there is room. */
+/* Adds the frame's transition tables as the next parameters of `pr`. The caller must have reserved
+ * room for them. */
 void site_add_tables(const struct frame *f, struct prepared *pr,
                      struct planner_variables *variables);
 void site_drop(struct site *site);
-/* evaluate (run_query.c), of a site that is ready, or that site_get has just given. */
+/* Evaluates a site as `evaluate` in run_query.c does. The site must be ready (site_is_ready) or
+ * have just been returned by site_get. */
 int evaluate_site(struct frame *f, struct site *site, struct value *out,
                   struct err *err) MUST_CHECK;
 
@@ -63,7 +78,8 @@ int store_slowly(struct frame *f, const struct pl_target *target, const struct p
                  struct err *err) MUST_CHECK;
 void store_drop(struct site *site);
 
-/* False: nothing was done, it is for store_slowly. */
+/* The fast path for an assignment whose value fits in a machine word. Returns false without doing
+ * anything if it does not apply, in which case the caller must use store_slowly. */
 static inline bool store_word(struct frame *f, const struct pl_sql *sql)
 {
     const struct store *store = &f->sites[sql->number].store;
@@ -77,7 +93,8 @@ static inline bool store_word(struct frame *f, const struct pl_sql *sql)
     return true;
 }
 
-/* Likewise for evaluate_as, of an integer or a truth value. */
+/* The fast path of evaluate_as for an integer or boolean expression. Returns false if it does not
+ * apply. */
 static inline bool evaluate_word(struct frame *f, const struct pl_sql *sql, uint32_t type,
                                  int64_t *out)
 {

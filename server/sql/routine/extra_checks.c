@@ -1,3 +1,4 @@
+/* extra_checks.c: the optional PL/pgSQL checks, and the parameter lists of print_strict_params. */
 #include "server/sql/routine/extra_checks.h"
 
 #include <string.h>
@@ -8,7 +9,8 @@
 
 void extra_read_settings(const struct session *s, struct plpgsql_settings *out)
 {
-    struct err ignored; /* values were checked when they were set */
+    /* No error is possible, because the values were validated when they were set. */
+    struct err ignored;
     *out = (struct plpgsql_settings){0};
     for (uint32_t i = 0; i < s->settings->n_custom; i++)
         (void)!plpgsql_setting_read(s->settings->custom[i].name, s->settings->custom[i].value, out,
@@ -33,7 +35,7 @@ int extra_check_shadows(struct session *s, const struct routine *r, struct err *
     return 0;
 }
 
-/* ---- the parameters of a statement that was STRICT ---- */
+/* ---- printing the parameters of a STRICT statement ---- */
 
 const char *extra_add_parameter(struct frame *f, const char *list, const char *name, uint32_t type,
                                 const struct datum *value)

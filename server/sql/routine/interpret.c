@@ -1,7 +1,9 @@
-/* interpret.c: the statements of a routine, one after another.
+/* interpret.c: the interpreter for the statements of a routine.
  *
- * A statement returns an error, or says in frame.flow how the ones around it go on. frame.stmt
- * stays where an error happened, for its context. */
+ * A statement either returns an error or sets frame.flow to tell the enclosing statements how to
+ * continue. After an error, frame.stmt still points to the failing statement, for the error
+ * context.
+ */
 #include <string.h>
 
 #include "base/mem.h"
@@ -11,13 +13,15 @@
 #include "server/sql/routine/extra_checks.h"
 #include "server/sql/session/audit.h"
 
-/* A statement of words is a step; any other counts as QUICK_STEPS, a unit of task.h. */
+/* Work is counted in steps. A statement on the machine-word fast path costs one step. Any other
+ * statement costs QUICK_STEPS, which is one work unit of task.h. */
 enum { QUICK_STEPS = 8, STEPS_BETWEEN_CHECKS = 64 * QUICK_STEPS };
 
 static int run_statements(struct frame *f, const struct pl_stmt *stmt, struct err *err);
 
-/* An endless loop must not keep the core, nor outlast its statement. */
-static int give_way(struct frame *f, struct err *err)
+/* Yields the core if needed, and checks for cancellation and the memory limit. This keeps an
+ * endless loop from blocking the core or outliving its statement. */
+static int yield_and_check(struct frame *f, struct err *err)
 {
     task_tick(f->task, f->steps / QUICK_STEPS);
     f->steps = 0;
@@ -26,7 +30,7 @@ static int give_way(struct frame *f, struct err *err)
 
 static inline int count_steps(struct frame *f, uint32_t n, struct err *err)
 {
-    return (f->steps += n) < STEPS_BETWEEN_CHECKS ? 0 : give_way(f, err);
+    return (f->steps += n) < STEPS_BETWEEN_CHECKS ? 0 : yield_and_check(f, err);
 }
 
 static int test_slowly(struct frame *f, const struct pl_sql *condition, bool *holds,
@@ -66,7 +70,7 @@ static int put_text(struct frame *f, uint32_t var, const char *text, struct err 
 
 /* ---- blocks ---- */
 
-static int initialise(struct frame *f, uint32_t number, struct err *err)
+static int initialize_variable(struct frame *f, uint32_t number, struct err *err)
 {
     const struct pl_var *var = &f->routine->pl.vars[number];
     struct slot *slot = &f->slots[number];
@@ -107,7 +111,8 @@ static int run_handler(struct frame *f, const struct pl_stmt *block, const struc
     return rc;
 }
 
-/* Not inlined: an error's room is on the stack only where there are handlers. */
+/* Runs a block that has EXCEPTION handlers inside a savepoint. The function is not inlined, so that
+ * only such blocks have a large struct err on the stack. */
 static __attribute__((noinline)) int run_guarded(struct frame *f, const struct pl_stmt *block,
                                                  struct err *err)
 {
@@ -116,7 +121,8 @@ static __attribute__((noinline)) int run_guarded(struct frame *f, const struct p
     above->mark(f->s);
     int rc = run_statements(f, block->body, &caught.err);
     const struct pl_arm *handler = rc && may_catch(f) ? find_handler(block, &caught.err) : NULL;
-    /* What no handler here is for is undone by who does handle it. */
+    /* If no handler here matches, keep the changes. Whichever level handles the error rolls them
+     * back. */
     if (!above->unmark(f->task, f->s, !handler, err))
         return err->code;
     if (handler)
@@ -130,7 +136,7 @@ static int run_block(struct frame *f, const struct pl_stmt *block, struct err *e
 {
     f->phase = "during statement block local variable initialization";
     for (uint32_t i = 0; i < block->n_vars; i++)
-        if (initialise(f, block->var + i, err))
+        if (initialize_variable(f, block->var + i, err))
             return err->code;
     f->phase = NULL;
     int rc = block->arms ? run_guarded(f, block, err) : run_statements(f, block->body, err);
@@ -173,8 +179,10 @@ static inline int run_branch(struct frame *f, const struct pl_stmt *stmt, struct
 
 /* ---- loops ---- */
 
-/* One turn; *more false: the loop is left, perhaps with others around it. */
-static inline int run_turn(struct frame *f, const struct pl_stmt *loop, bool *more, struct err *err)
+/* Runs one iteration of a loop's body. Sets *more to false if control leaves the loop, possibly
+ * together with enclosing loops. */
+static inline int run_iteration(struct frame *f, const struct pl_stmt *loop, bool *more,
+                                struct err *err)
 {
     int rc = count_steps(f, 1, err);
     if (!rc)
@@ -197,7 +205,7 @@ static int run_loop(struct frame *f, const struct pl_stmt *loop, struct err *err
         if (loop->value)
             rc = test(f, loop->value, &more, err);
         if (more)
-            rc = run_turn(f, loop, &more, err);
+            rc = run_iteration(f, loop, &more, err);
     }
     return rc;
 }
@@ -230,7 +238,7 @@ static int run_for_numbers(struct frame *f, const struct pl_stmt *loop, struct e
          at += loop->reverse ? -step : step) {
         found = true;
         word_put(at, PHYS_INT32, &f->slots[loop->var].value.datum);
-        rc = run_turn(f, loop, &more, err);
+        rc = run_iteration(f, loop, &more, err);
     }
     frame_set_found(f, found);
     return rc;
@@ -241,13 +249,14 @@ static int run_row(struct frame *f, struct sink *sink, const struct row *row, st
     bool more = false;
     int rc = row ? targets_assign(f, sink->stmt->into, row, err) : 0;
     if (!rc)
-        rc = run_turn(f, sink->stmt, &more, err);
+        rc = run_iteration(f, sink->stmt, &more, err);
     frame_clear_scratch(f);
     sink->stop = !more;
     return rc;
 }
 
-/* A query does not outlive its transaction: where the body may end that, it has ended before. */
+/* Runs a FOR loop over a query. A query cannot outlive its transaction, so if the body may commit,
+ * the query runs to completion before the first iteration. */
 static int run_for_rows(struct frame *f, const struct pl_stmt *loop, struct err *err)
 {
     struct sink sink = {run_row, loop, .at_once = f->may_commit && f->routine->pl.may_commit};
@@ -268,7 +277,7 @@ static int run_for_cursor(struct frame *f, const struct pl_stmt *loop, struct er
     int rc = open_cursor(f, loop, &p, err);
     if (rc)
         return rc;
-    p->pinned = p->hold = true; /* the body may commit */
+    p->pinned = p->hold = true; /* The cursor must survive a commit in the loop's body. */
     for (bool more = true; more && !rc;) {
         struct sink sink = {0};
         arena_reset(&f->scratch);
@@ -278,7 +287,7 @@ static int run_for_cursor(struct frame *f, const struct pl_stmt *loop, struct er
         found = true;
         rc = targets_assign(f, loop->into, &sink.first, err);
         if (!rc)
-            rc = run_turn(f, loop, &more, err);
+            rc = run_iteration(f, loop, &more, err);
     }
     portal_drop(f->task, f->s, p);
     if (unnamed)
@@ -298,7 +307,8 @@ static int open_array(struct frame *f, const struct pl_stmt *loop, struct arena 
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "FOREACH expression must yield an array, not type %s",
                        type_name(array->type, &f->scratch));
-    array->datum = compute_copy_datum(&array->datum, arena); /* the body may change the variable */
+    /* Copy the array, because the loop's body may change the variable. */
+    array->datum = compute_copy_datum(&array->datum, arena);
     if (!array_open(&array->datum.u.bytes, out))
         return err_set(err, ERR_DATA_CORRUPTED, "malformed array");
     if (loop->slice > out->n_dims)
@@ -313,7 +323,7 @@ static int open_array(struct frame *f, const struct pl_stmt *loop, struct arena 
                    loop->slice ? "... SLICE " : "", loop->slice ? "" : "not ");
 }
 
-/* The next element or slice; false at the end. */
+/* Returns the next element or slice of a FOREACH array in *out. Returns false at the end. */
 static bool next_part(struct frame *f, struct array *a, uint32_t slice, struct datum *out)
 {
     bool any = array_next(a, out);
@@ -363,7 +373,7 @@ static int run_foreach(struct frame *f, const struct pl_stmt *loop, struct err *
         found = true;
         rc = assign_part(f, loop->into, &part, err);
         if (!rc)
-            rc = run_turn(f, loop, &more, err);
+            rc = run_iteration(f, loop, &more, err);
     }
     arena_done(&arena);
     frame_set_found(f, found);
@@ -509,7 +519,8 @@ static inline int run_statement(struct frame *f, const struct pl_stmt *stmt, str
         return run_exit(f, stmt, err);
     frame_clear_scratch(f);
     f->steps += QUICK_STEPS;
-    /* Loops over rows and handlers take much stack for each level. */
+    /* Make sure that there is enough stack, because row loops and exception handlers use a lot at
+     * each nesting level. */
     return stmt->body ? stack_call_roomy(2 * (size_t)STACK_RESERVE, run_deeper,
                                          &(struct deeper){f, stmt, err}, err)
                       : runners[stmt->kind](f, stmt, err);

@@ -1,4 +1,5 @@
-/* raise.c: errors and messages of routines: RAISE, ASSERT, GET DIAGNOSTICS, handlers, CONTEXT. */
+/* raise.c: errors and messages in routines. This covers RAISE, ASSERT, GET DIAGNOSTICS, the
+ * matching of exception handlers, and CONTEXT lines. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,7 +7,7 @@
 #include "base/utf8.h"
 #include "server/sql/routine/routine_int.h"
 
-/* Cut at a character's edge. */
+/* Copies `text` into a buffer of `size` bytes, truncating it at a character boundary. */
 static void put_text(char *to, size_t size, const char *text)
 {
     size_t n = utf8_cut(text, strnlen(text, size + 4), size - 1);
@@ -102,7 +103,8 @@ static int read_options(struct frame *f, const struct pl_stmt *stmt, const char 
     return 0;
 }
 
-/* Where an error keeps a fact; NULL: it is not one of its texts. */
+/* Returns the text field of `err` that holds a diagnostics item, and sets *size to its capacity.
+ * Returns NULL for an item that has no such field. */
 static char *field_of(struct err *err, enum pl_fact fact, size_t *size)
 {
     *size = fact == PL_FACT_MESSAGE  ? sizeof err->message
@@ -195,7 +197,7 @@ int run_assert(struct frame *f, const struct pl_stmt *stmt, struct err *err)
     return err_set(err, ERR_ASSERT_FAILURE, "%s", message ? message : "assertion failed");
 }
 
-/* ---- what is known of an error ---- */
+/* ---- GET DIAGNOSTICS and exception handlers ---- */
 
 static struct value read_fact(struct frame *f, enum pl_fact fact, struct err *room)
 {
@@ -228,7 +230,8 @@ int run_diagnostics(struct frame *f, const struct pl_stmt *stmt, struct err *err
     return rc;
 }
 
-/* A code that ends in 000 stands for its class. */
+/* Returns true if a handler's condition matches an error. A condition that ends in 000 matches its
+ * whole SQLSTATE class, and NULL stands for OTHERS. */
 static bool is_caught_by(const char *condition, const char *sqlstate, int code)
 {
     if (!condition)

@@ -1,9 +1,10 @@
-/* refcursor.c: the cursors of PL/pgSQL: portals of the session, whose names variables hold. */
+/* refcursor.c: PL/pgSQL cursors. A cursor is a portal of the session, and a cursor variable holds
+ * its name. */
 #include <string.h>
 
 #include "server/sql/routine/routine_int.h"
 
-/* *out NULL: the variable is null. */
+/* Reads the portal name from a cursor variable. Sets *out to NULL if the variable is null. */
 static int read_name(struct frame *f, uint32_t var, const char **out, struct err *err)
 {
     const struct value *value = &f->slots[var].value;
@@ -59,7 +60,8 @@ int open_cursor(struct frame *f, const struct pl_stmt *stmt, struct portal **out
         return err->code;
     p->is_cursor = true;
     p->scroll = p->stores = stmt->scroll || var->scroll || f->routine->pl.fetches_back;
-    p->pinned = true; /* what it calls to open must not close it */
+    /* Pin the portal, so that a function called while it opens cannot close it. */
+    p->pinned = true;
     int rc = open_query(f, var->cursor ? &(struct pl_query){var->cursor} : &stmt->query, p, err);
     p->pinned = false;
     struct datum own = datum_bytes(p->name, (uint32_t)strlen(p->name));

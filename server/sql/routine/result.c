@@ -1,7 +1,9 @@
-/* result.c: what a routine gives back: a value, its output parameters, or a set of either.
+/* result.c: builds the result of a routine, which is a value, its output parameters, or a set of
+ * either.
  *
- * A value is made one of the result's type by assigning it to a slot of that type. A set is
- * gathered in an array, which counts as the statement's memory. */
+ * A value is converted to the result type by assigning it to a slot of that type. A set is
+ * collected in an array, which is charged to the statement's memory.
+ */
 #include <assert.h>
 #include <stdio.h>
 
@@ -23,7 +25,9 @@ static int get_result(struct frame *f, bool of_outputs, struct datum *out, struc
     if (!of_outputs || !r->call.n_columns || r->call.result != TYPE_RECORD) {
         struct slot *slot = of_outputs ? &f->slots[r->outputs[0]] : result_slot(f);
         int rc = slot_get(f, slot, &value, err);
-        if (!rc && slot->is_row && slot->domain) /* a row is assigned field by field */
+        /* A row is assigned field by field, so the domain over the whole row has not been checked
+         * yet. */
+        if (!rc && slot->is_row && slot->domain)
             rc = cast_scalar(f, &value, slot->domain, -1, err);
         *out = value.datum;
         return rc;
@@ -69,7 +73,8 @@ int frame_result(struct frame *f, struct arena *arena, struct datum *out, struct
 
 /* ---- PL/pgSQL ---- */
 
-/* 42804 unless the columns are as many as the result has; exact: and of its types. */
+/* Fails with datatype_mismatch (42804) unless `row` has as many columns as the routine's result. If
+ * `exact` is true, the column types must match as well. */
 static int check_structure(struct frame *f, const struct row *row, bool exact, const char *message,
                            struct err *err)
 {
@@ -100,7 +105,9 @@ static int set_result(struct frame *f, const struct pl_stmt *stmt, struct err *e
     struct slot *result = result_slot(f);
     struct value value;
     struct row row;
-    if (stmt->var && f->slots[stmt->var].shape == result->shape) { /* RETURN NEW, as it is */
+    /* A row variable such as NEW already has the result's shape, so it is returned without a copy.
+     */
+    if (stmt->var && f->slots[stmt->var].shape == result->shape) {
         f->returned = &f->slots[stmt->var];
         return 0;
     }
@@ -169,7 +176,8 @@ int run_return_query(struct frame *f, const struct pl_stmt *stmt, struct err *er
 
 /* ---- SQL ---- */
 
-/* Is the one column the result, or are the columns its fields? */
+/* Returns true if the row's single column is the whole result, and false if its columns are the
+ * fields of the result. */
 static bool is_whole(struct frame *f, const struct row *row)
 {
     const struct slot *result = result_slot(f);

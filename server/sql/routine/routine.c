@@ -1,4 +1,4 @@
-/* routine.c: the routines that a session has read, and the frames they run in. */
+/* routine.c: a session's cache of parsed routines, and the frames in which they run. */
 #include "server/sql/routine/routine.h"
 
 #include <stdio.h>
@@ -13,9 +13,10 @@
 #include "server/sql/session/session_role.h"
 
 enum {
-    ROUTINES_MAX = 512,   /* that a session keeps */
-    IDLE_FRAMES_MAX = 32, /* of one routine */
-    /* A statement begins with as much stack as one of a client's does. */
+    ROUTINES_MAX = 512,   /* The most routines that one session caches. */
+    IDLE_FRAMES_MAX = 32, /* The most idle frames that are kept for one routine. */
+    /* The stack space that each call level requires, so that a statement in a routine starts with
+     * as much stack as a client's statement. */
     LEVEL_STACK_BYTES = 3 * STACK_RESERVE,
 };
 
@@ -78,7 +79,8 @@ static struct routine_session *routines_of(struct session *s)
     return s->routines;
 }
 
-/* The outputs of a function in SQL are no variables of its body. */
+/* Describes the routine's signature for the parser. The output parameters of an SQL function are
+ * left out, because they are not variables in its body. */
 static void describe_head(struct routine *r, struct pl_head *head)
 {
     const struct cat_function *f = r->object->function;
@@ -144,7 +146,8 @@ int routine_read(struct session *s, const struct cat_object *function,
     return rc;
 }
 
-/* With a reference; NULL: it is gone. The one column of a trigger's call is its OID
+/* Returns a new reference to the function that an encoded call names, or NULL if it has been
+ * dropped. In the call for a trigger, the type of the single column holds the trigger's OID
  * (trigger_call.c). */
 static const struct cat_object *function_called(struct session *s, const struct bytes_view *bytes)
 {
@@ -164,9 +167,10 @@ static const struct cat_object *function_called(struct session *s, const struct 
     return obj && obj->function ? cat_object_ref(obj) : NULL;
 }
 
-/* *r: what the session has for the call, if anything; then what it has now. */
-static int read_anew(struct session *s, const struct cat_object *function,
-                     const struct bytes_view *call, struct routine **r, struct err *err)
+/* Parses a routine again and puts it in the cache. On entry *r is the outdated cache entry or NULL,
+ * and on success it is the new entry. */
+static int reload_routine(struct session *s, const struct cat_object *function,
+                          const struct bytes_view *call, struct routine **r, struct err *err)
 {
     struct routine_session *all = s->routines;
     if (*r)
@@ -191,7 +195,7 @@ int routine_get(struct task *task, struct session *s, const struct bytes_view *c
         const struct cat_object *newest = function_called(s, call);
         if (!newest)
             return err_set(err, ERR_UNDEFINED_FUNCTION, "the function was dropped");
-        int rc = r && r->object == newest ? 0 : read_anew(s, newest, call, &r, err);
+        int rc = r && r->object == newest ? 0 : reload_routine(s, newest, call, &r, err);
         cat_object_unref(newest);
         if (rc)
             return rc;
@@ -212,8 +216,8 @@ static void put_settings(struct session *s, struct session_settings *settings)
     s->type_env = settings->env;
 }
 
-/* Sets what the routine names, until the transaction ends: to its own values, or to those that
- * `from` has. */
+/* Applies the routine's SET clauses as SET LOCAL does. If `from` is not NULL, the same settings are
+ * instead restored to the values that they have in `from`. */
 static int set_named(struct session *s, const struct cat_function *function,
                      const struct session_settings *from, struct err *err)
 {
@@ -263,7 +267,8 @@ static int enter_settings(struct frame *f, struct err *err)
     return 0;
 }
 
-/* What the body has set beside them stays. */
+/* Restores the role and the settings that were changed on entry to the routine. Other settings that
+ * the body has changed remain in effect. */
 static void leave_settings(struct frame *f)
 {
     struct routine *r = f->routine;
@@ -392,7 +397,8 @@ int frame_run(struct frame *f, struct err *err)
 {
     struct session *s = f->s;
     const struct statement_params *params = s->params;
-    s->params = NULL; /* those of the command that called it */
+    /* Hide the parameters of the calling command from the routine's statements. */
+    s->params = NULL;
     int rc = stack_call_roomy(LEVEL_STACK_BYTES, run_here, &(struct run){f, err}, err);
     s->params = params;
     if (rc && !f->context_told)

@@ -1,11 +1,12 @@
-/* routine_int.h: what the files that run routines share.
+/* routine_int.h: the types and functions that the files of this folder share.
  *
- * A struct routine is a body as it was read, for one set of argument types. A struct frame is one
- * run of it at a time, and stays for the next: its slots hold the variables, its sites the plans
- * and programs of its SQL. Recursion takes a frame for each level, so nothing is entered twice.
+ * A struct routine is a parsed routine body for one set of argument types. A struct frame holds the
+ * state of one execution and is reused for the next. Its slots hold the variables, and its sites
+ * hold the plans and compiled expressions of the embedded SQL. Each level of recursion takes its
+ * own frame, so a frame is never entered twice.
  *
- * A value that is handed around is borrowed: from a slot, or from frame.scratch, which the next
- * statement of the frame resets.
+ * A struct value that is passed around does not own its data. It points into a slot, or into
+ * frame.scratch, which the frame's next statement resets.
  */
 #ifndef CAIRN_SERVER_SQL_ROUTINE_INT_H
 #define CAIRN_SERVER_SQL_ROUTINE_INT_H
@@ -24,74 +25,85 @@ struct value {
     int32_t typmod;
 };
 
-/* Some values with their names: of a query, or a record taken apart. */
+/* A row of named values, from a query or from an unpacked record. */
 struct row {
     uint32_t n;
     const struct routine_column *columns;
-    const struct datum *values; /* NULL: all are null */
-    const struct shape *shape;  /* that of the columns, as a record; NULL: not looked up */
+    const struct datum *values; /* NULL means that all values are null. */
+    /* The record shape of the columns, or NULL if it has not been looked up. */
+    const struct shape *shape;
 };
 
-/* The fields of a record variable. A frame has one for equal ones, so pointers compare. */
+/* The field names and types of a record variable. A frame keeps one instance of each distinct
+ * shape, so shapes can be compared by pointer. */
 struct shape {
     struct shape *next;
-    uint32_t type; /* a row type, or record */
+    uint32_t type; /* A named row type, or the generic type record. */
     uint32_t n;
     struct routine_column *columns;
-    uint32_t *domains; /* of each column; NULL: none has one */
+    uint32_t *domains; /* The domain of each column, or NULL if no column has one. */
 };
 
 struct slot {
-    struct value value; /* of a row: its type, and whether it is null */
-    uint32_t domain;    /* whose checks it must pass; 0: none */
+    /* The current value. For a row variable, only its type and null flag are used. */
+    struct value value;
+    uint32_t domain; /* The domain whose constraints a value must satisfy, or 0. */
     bool is_row;
-    bool keeps_shape; /* it was declared with one; else it takes that of what it is given */
-    uint8_t *bytes;   /* its own copy of a long value */
+    /* True if the variable was declared with a row type. Otherwise it takes the shape of each value
+     * assigned to it. */
+    bool keeps_shape;
+    uint8_t *bytes; /* The slot's own copy of a value that is too long to be stored inline. */
     size_t capacity;
-    /* Of a variable that is an array; NULL: none. Its value is whole only after slot_settle. */
+    /* The element table of an array variable, or NULL. If there is one, `value` is up to date only
+     * after slot_settle. */
     struct array_table *table;
-    const struct shape *shape; /* NULL: a record that is not assigned yet */
+    /* The shape of a row variable, or NULL for a record that has not been assigned yet. */
+    const struct shape *shape;
     struct slot *fields;
-    uint32_t n_fields; /* that there is room for */
+    uint32_t n_fields; /* The allocated length of `fields`. */
 };
 
 struct routine {
     struct arena arena;
-    struct bytes_view key;           /* the encoded call */
-    const struct cat_object *object; /* counted; NULL: DO */
+    struct bytes_view key; /* The encoded struct routine_call, which is the cache key. */
+    /* A counted reference to the function, or NULL for a DO block. */
+    const struct cat_object *object;
     struct routine_call call;
     struct pl_routine pl;
-    const char *label; /* for CONTEXT: "f(integer)" */
+    const char *label; /* The name shown in CONTEXT lines, such as "f(integer)". */
     bool in_sql, read_only, is_trigger;
-    uint32_t n_outputs; /* parameters that are variables and make the result */
+    /* The number of output parameters, which are variables that form the result. */
+    uint32_t n_outputs;
     uint32_t *outputs;
     uint32_t refs;
-    uint64_t checked; /* session.view_stamp at which `object` was the newest */
+    /* The session.view_stamp at which `object` was last found to be the current version. */
+    uint64_t checked;
     struct frame *idle;
     uint32_t n_idle;
-    struct session_settings *settings_outside, *settings_inside; /* SET, as last applied */
+    /* The settings before and after the routine's SET clauses were last applied. */
+    struct session_settings *settings_outside, *settings_inside;
 };
 
 struct routine_session {
     struct mem_account account;
-    struct hashmap by_call; /* struct routine */
+    struct hashmap by_call; /* Maps an encoded call to its struct routine. */
     struct frame *innermost;
-    uint64_t portal_count; /* cursors that were given a name */
+    uint64_t portal_count; /* The counter for generated cursor names. */
 };
 
-/* How statements are left. */
+/* How control continues after a statement. */
 enum flow { FLOW_NEXT, FLOW_EXIT, FLOW_CONTINUE, FLOW_RETURN };
 
-/* The error that a handler has caught. */
+/* The error that an exception handler has caught, linked to that of the enclosing handler. */
 struct caught {
     struct err err;
     const struct caught *outer;
 };
 
-/* The rows that the statement of a trigger has changed. */
+/* A trigger's transition table, which holds the rows that the triggering statement has changed. */
 struct transition_table {
-    const char *name; /* NULL: the trigger has none */
-    uint32_t type;    /* the array of the table's rows */
+    const char *name; /* NULL if the trigger does not declare this transition table. */
+    uint32_t type;    /* The array type of the table's row type. */
     struct datum rows;
 };
 
@@ -99,38 +111,45 @@ struct frame {
     struct routine *routine;
     struct session *s;
     struct task *task;
-    struct frame *caller; /* of an idle one: the next */
+    struct frame *caller; /* The calling frame. For an idle frame, the next idle frame. */
     struct arena arena, scratch;
-    const void *scratch_start; /* and its size, when it was last emptied */
+    /* The position and size of `scratch` after its last reset, used to skip needless resets. */
+    const void *scratch_start;
     size_t scratch_bytes;
     struct slot *slots;
-    struct site *sites; /* by pl_sql.number */
+    struct site *sites; /* Indexed by pl_sql.number. */
     struct cast *casts;
     struct shape *shapes;
     struct session_host host;
     struct plpgsql_settings extra;
-    uint64_t stamp, key; /* session.view_stamp and session_view_key it was last brought up to */
-    uint64_t typed_key;  /* the key that the slots' types are of; 0: it has changed since */
-    uint64_t epoch;      /* goes up when the key changes, or a variable's type */
-    /* Of the run. */
-    uint32_t read_seq; /* kv_read.read_seq that its statements share; 0: each has its own */
+    /* The session.view_stamp and session_view_key at the last frame_refresh. */
+    uint64_t stamp, key;
+    /* The `key` for which the slots' types were resolved, or 0 if the key has changed since. */
+    uint64_t typed_key;
+    uint64_t epoch; /* Incremented whenever `key` or the type of a variable changes. */
+    /* The remaining fields describe the current execution. */
+    /* The kv_read.read_seq that all statements share, or 0 if each statement takes its own. */
+    uint32_t read_seq;
     bool may_commit;
-    struct session_settings *settings_outside; /* counted; NULL: it has set none */
-    bool acts_as_owner;                        /* SECURITY DEFINER */
+    /* A counted reference to the caller's settings, or NULL if the routine has no SET clause. */
+    struct session_settings *settings_outside;
+    bool acts_as_owner; /* True while a SECURITY DEFINER routine runs as its owner. */
     uint32_t acting_outside;
-    const struct pl_stmt *stmt; /* NULL: at its beginning or end, as `phase` says */
+    /* The current statement, or NULL during entry and exit, which `phase` then describes. */
+    const struct pl_stmt *stmt;
     const char *phase;
-    const char *running; /* the text of the statement that it waits for */
-    bool context_told;   /* the error has this frame's line already */
-    uint8_t flow;        /* enum flow */
+    const char *running; /* The text of the SQL statement that the frame is currently running. */
+    bool context_told;   /* True if the current error already has this frame's CONTEXT line. */
+    uint8_t flow;        /* An enum flow. */
     const struct pl_stmt *flow_to;
     const struct caught *caught;
     struct transition_table tables[2];
-    struct slot row_tableoids[2]; /* NEW.tableoid and OLD.tableoid of a trigger */
-    const struct slot *returned;  /* RETURN NEW: holds the result in place of its own slot */
+    struct slot row_tableoids[2]; /* The values of NEW.tableoid and OLD.tableoid in a trigger. */
+    /* If set, this variable holds the result instead of the result slot, as after RETURN NEW. */
+    const struct slot *returned;
     uint64_t row_count;
     uint32_t steps;
-    struct buf record; /* where rows are put together */
+    struct buf record; /* A buffer in which records are assembled. */
     struct array_builder set;
     size_t set_charged;
 };
@@ -146,34 +165,37 @@ static inline void frame_clear_scratch(struct frame *f)
     f->scratch_bytes = f->scratch.total_bytes;
 }
 
-/* The routine of an encoded struct routine_call, as the view has it. One reference. */
+/* Returns a new reference to the routine for an encoded struct routine_call. The routine is parsed
+ * unless the session has cached the version in its current catalog view. */
 int routine_get(struct task *task, struct session *s, const struct bytes_view *call,
                 struct routine **out, struct err *err) MUST_CHECK;
-/* A function's body, or DO's, outside the session's cache. One reference. */
+/* Parses the body of a function, or of a DO block if `function` is NULL, without using the
+ * session's cache. The caller receives one reference. */
 int routine_read(struct session *s, const struct cat_object *function,
                  const struct bytes_view *call, const char *source, struct routine **out,
                  struct err *err) MUST_CHECK;
 void routine_unref(struct routine *r);
-/* A frame whose variables have their types and are null. Until it is closed it is the session's
- * innermost, and its routine's settings and role are in force. */
+/* Opens a frame in which all variables have their declared types and are null. Until it is closed,
+ * it is the session's innermost frame, and the routine's settings and role are in effect. */
 int frame_open(struct task *task, struct session *s, struct routine *r, struct frame **out,
                struct err *err) MUST_CHECK;
-/* An error gets the frame's line of context. */
+/* Runs the routine's body. On failure, the frame's CONTEXT line is added to the error. */
 int frame_run(struct frame *f, struct err *err) MUST_CHECK;
 void frame_close(struct frame *f);
 
 /* ---- slot.c: variables ---- */
 
-/* Whatever it was, it is a null of this type now. */
+/* Gives the slot the type `declared` and sets it to null, regardless of its previous type. */
 int slot_declare(struct frame *f, struct slot *slot, uint32_t declared, int32_t typmod,
                  struct err *err) MUST_CHECK;
 void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *shape);
-/* Gives all variables of the frame their types. */
+/* Resolves the declared types of all variables of the frame. */
 int slots_declare(struct frame *f, struct err *err) MUST_CHECK;
 void slot_clear(struct frame *f, struct slot *slot);
-/* Gives back long values; all: the slot's own memory too. */
+/* Sets the slot to null and frees its large buffers. If `all` is true, it also frees the small
+ * buffers that are otherwise kept for reuse. */
 void slot_release(struct frame *f, struct slot *slot, bool all);
-/* A value of the slot's very type, which is no row. */
+/* Copies a value into a slot that is not a row. The value must have exactly the slot's type. */
 int slot_put_any(struct frame *f, struct slot *slot, const struct datum *value,
                  struct err *err) MUST_CHECK;
 static inline int slot_put(struct frame *f, struct slot *slot, const struct datum *value,
@@ -184,54 +206,60 @@ static inline int slot_put(struct frame *f, struct slot *slot, const struct datu
     slot->value.datum = *value;
     return 0;
 }
-/* More behind the long or short value that it has, which these bytes may be a part of. */
+/* Appends `head` and then `bytes` to the slot's variable-length value. `bytes` may point into that
+ * value. */
 int slot_append(struct frame *f, struct slot *slot, const void *head, uint32_t head_len,
                 const void *bytes, uint32_t len, struct err *err) MUST_CHECK;
 int slot_get(struct frame *f, struct slot *slot, struct value *out, struct err *err) MUST_CHECK;
 const struct shape *shape_of(struct frame *f, uint32_t type, const struct routine_column *columns,
                              uint32_t n);
 const struct shape *shape_of_table(struct frame *f, const struct cat_object *table);
-/* NULL: the type has no fields of its own. */
+/* Returns the shape of a named row type, or NULL for any other type. */
 const struct shape *shape_of_type(struct frame *f, uint32_t type);
-/* -1: it has none of that name. */
+/* Returns the index of the named field, or -1 if the shape has no such field. */
 int32_t shape_field(const struct shape *shape, const char *name);
 struct datum null_of(uint32_t type);
-/* 55000 or 42703: why a record variable has no such field (NULL: any). */
+/* Sets the error for a missing field of a record variable. The code is
+ * object_not_in_prerequisite_state (55000) if the record is unassigned, and undefined_column
+ * (42703) otherwise. `field` is NULL if no particular field was named. */
 int refuse_field(const struct frame *f, uint32_t var, const char *field, struct err *err);
 int record_to_row(struct frame *f, const struct datum *record, struct row *out,
                   struct err *err) MUST_CHECK;
 int row_to_record(struct frame *f, const struct row *row, struct datum *out,
                   struct err *err) MUST_CHECK;
 
-/* ---- elements.c: arrays in variables, changed where they lie ---- */
+/* ---- elements.c: in-place changes to array variables ---- */
 
-/* Makes the slot's value what its table has. */
+/* Rebuilds the slot's array value from its element table if the table has newer changes. */
 int slot_settle(struct frame *f, struct slot *slot, struct err *err) MUST_CHECK;
-/* The subscripts from *step on, which is moved behind them. */
+/* Evaluates the consecutive subscripts that start at *step, and advances *step past them. */
 int read_subscripts(struct frame *f, const struct pl_step **step, int32_t at[ARRAY_DIMS_MAX],
                     uint32_t *n, struct err *err) MUST_CHECK;
-/* Is it an array that no domain watches? The rest is for those. */
+/* Returns true if the slot is an array variable whose type is not a domain. The element functions
+ * below require this. */
 bool slot_has_elements(const struct slot *slot);
-/* *out stays as it is if there is none. */
+/* Reads one array element into *out. Leaves *out unchanged if there is no such element. */
 void slot_get_element(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
                       struct datum *out);
-/* The value is of the elements' very type. */
+/* Assigns one array element. The value must have exactly the array's element type. */
 int slot_put_element(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
                      const struct datum *value, struct err *err) MUST_CHECK;
-/* It has one dimension, and room for an element behind the last. */
+/* Returns true if the slot holds a one-dimensional array to which slot_add_element can append. */
 bool slot_is_list(const struct slot *slot);
 int slot_add_element(struct frame *f, struct slot *slot, const struct datum *value,
                      struct err *err) MUST_CHECK;
 
 /* ---- stale_row_type.c: needed only while frame.typed_key is 0 ---- */
 
-/* 0A000 if a variable's value is, or holds, a row with other fields than its type has now. */
+/* Fails with feature_not_supported (0A000) if the value is or contains a row whose fields no longer
+ * match its type. */
 int outdated_refuse(struct frame *f, uint32_t type, const struct datum *value,
                     struct err *err) MUST_CHECK;
-/* A variable of a row type that has other fields by now becomes a null with those. */
+/* If the variable's row type has been altered, gives the variable the new fields and sets it to
+ * null. */
 void outdated_follow(struct frame *f, struct slot *slot);
 
-/* ---- assign.c: values of other types into variables ---- */
+/* ---- assign.c: assignment with type conversion ---- */
 
 int slot_assign(struct frame *f, struct slot *slot, const struct value *value,
                 struct err *err) MUST_CHECK;
@@ -239,17 +267,20 @@ int slot_assign_row(struct frame *f, struct slot *slot, const struct row *row,
                     struct err *err) MUST_CHECK;
 int target_assign(struct frame *f, const struct pl_target *target, const struct value *value,
                   struct err *err) MUST_CHECK;
-/* To one record, or column by column to a list of scalars. */
+/* Assigns a row to an INTO list, which is either one record variable or a list of scalar targets.
+ */
 int targets_assign(struct frame *f, const struct pl_target *targets, const struct row *row,
                    struct err *err) MUST_CHECK;
-/* After that: the slots that take such a row's columns as they are, by slot_put alone, while
- * frame.epoch stays. NULL: there is more to it. */
+/* After targets_assign has stored one row, returns the slots into which further rows of the same
+ * columns can be copied with slot_put alone. The result is valid while frame.epoch is unchanged.
+ * Returns NULL if a conversion or a check is needed. */
 struct slot **targets_in_place(struct frame *f, const struct pl_target *targets,
                                const struct row *row, struct arena *arena);
-/* The value of an expression as one of a built-in type. */
+/* Evaluates an expression and casts the result to the built-in type `type`. */
 int evaluate_as(struct frame *f, const struct pl_sql *sql, uint32_t type, struct datum *out,
                 struct err *err) MUST_CHECK;
-/* As text in frame.scratch; NULL for a null. */
+/* Evaluates an expression and returns its text form in frame.scratch. Sets *out to NULL for a null
+ * value. */
 int evaluate_text(struct frame *f, const struct pl_sql *sql, const char **out,
                   struct err *err) MUST_CHECK;
 static inline void frame_set_found(struct frame *f, bool found)
@@ -258,29 +289,32 @@ static inline void frame_set_found(struct frame *f, bool found)
         (struct datum){.kind = PHYS_BOOL, .dec_scale = -1, .u.b = found};
 }
 
-/* ---- simple_expr.c: expressions without a plan ---- */
-
+/* A compiled simple expression, which is evaluated without a plan (simple_expr.c). */
 struct formula {
     struct expr_scalar *scalar;
-    const struct word_code *word; /* the same again, to be tried first; NULL: it cannot be */
-    const struct datum *result;   /* where formula_run leaves it */
-    uint8_t kind;                 /* enum phys_kind of a word */
+    /* A faster machine-word version of the expression, which is tried first. NULL if there is none.
+     */
+    const struct word_code *word;
+    const struct datum *result; /* Where formula_run stores the result. */
+    uint8_t kind;               /* The enum phys_kind of the result of `word`. */
     uint32_t type;
     int32_t typmod;
 };
 
-/* It lives in the arena, and reads by the frame's host. */
+/* Compiles an expression into a formula in `arena`. The formula is evaluated with the frame's host.
+ */
 int formula_create(struct frame *f, struct expr *e, struct expr_input *inputs, struct arena *arena,
                    struct formula **out, struct err *err) MUST_CHECK;
-void formula_destroy(struct formula *formula); /* NULL is fine */
+void formula_destroy(struct formula *formula); /* Frees a formula. `formula` may be NULL. */
 int formula_run(struct frame *f, const struct formula *formula, struct err *err) MUST_CHECK;
 int formula_value(struct frame *f, const struct formula *formula, struct value *out,
                   struct err *err) MUST_CHECK;
-/* As an assignment does it; `to` may be a domain. */
+/* Converts a value in place with an assignment cast. `to` may be a domain. */
 int cast_scalar(struct frame *f, struct value *value, uint32_t to, int32_t typmod,
                 struct err *err) MUST_CHECK;
 void casts_drop(struct frame *f);
-/* Brings the session's view and the frame's host up to what has happened. */
+/* Refreshes the session's catalog view, and updates the frame's host and settings to match. Cached
+ * types and casts are invalidated if the meaning of names has changed. */
 int frame_refresh(struct frame *f, struct err *err) MUST_CHECK;
 void frame_planner_options(struct frame *f, struct planner_options *out);
 
@@ -298,44 +332,49 @@ static inline int frame_sync(struct frame *f, struct err *err)
 
 /* ---- run_query.c: running SQL ---- */
 
-/* What becomes of a statement's rows. */
+/* The destination of a statement's result rows. */
 struct sink {
-    /* Each of them; NULL: the first is kept. Setting `stop` ends the statement. With a `stmt`, a
-     * loop, the row may be NULL: it is in the loop's variables already. */
+    /* Called for each row, and may set `stop` to end the statement. If this is NULL, only the first
+     * row is kept, in `first`. When `stmt` is set to a loop, `row` may be NULL, which means that
+     * the values are already in the loop's variables. */
     int (*row)(struct frame *f, struct sink *sink, const struct row *row, struct err *err);
     const struct pl_stmt *stmt;
-    uint64_t rows_max; /* of a SELECT; 0: all */
-    bool at_once;      /* the statement ends before its first row is handed on */
+    uint64_t rows_max; /* The most rows to fetch from a SELECT, or 0 for all. */
+    /* True if the statement must run to completion before its first row is delivered. */
+    bool at_once;
     bool stop, prints_parameters;
-    /* What it came to. */
+    /* The remaining fields are results. */
     uint64_t rows, row_count;
     bool has_rows, writes, is_command;
-    const char *parameters; /* of EXECUTE ... STRICT, where they are to be printed */
-    struct row first;       /* in frame.scratch; without values if there was none */
+    /* The formatted parameters of EXECUTE ... STRICT, if `prints_parameters` is set. */
+    const char *parameters;
+    /* The first row, in frame.scratch. Its `values` is NULL if there was no row. */
+    struct row first;
 };
 
 int run_query(struct frame *f, const struct pl_query *query, struct sink *sink,
               struct err *err) MUST_CHECK;
 int evaluate(struct frame *f, const struct pl_sql *sql, struct value *out,
              struct err *err) MUST_CHECK;
-/* Makes the portal that of a query, with its parameters, and opens it. */
+/* Binds a query and its parameters to the portal, and opens the portal. */
 int open_query(struct frame *f, const struct pl_query *query, struct portal *p,
                struct err *err) MUST_CHECK;
-/* FETCH and MOVE. */
+/* Runs FETCH or MOVE on a portal and delivers the rows to `sink`. */
 int fetch_rows(struct frame *f, struct portal *p, uint8_t direction, int64_t count,
                struct sink *sink, struct err *err) MUST_CHECK;
 
 /* ---- raise.c: errors and messages ---- */
 
-/* Adds a line to an error's context. */
+/* Appends a formatted line to the error's CONTEXT. */
 void context_add(struct err *err, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void context_add_frame(const struct frame *f, struct err *err);
-/* *err is what an extra check has found: it is returned, or sent as a warning. */
+/* Reports the problem in *err that an extra check has found. It is returned as an error if
+ * plpgsql.extra_errors includes the check, and sent as a warning otherwise. */
 int raise_finding(struct frame *f, enum plpgsql_check check, struct err *err) MUST_CHECK;
 int run_raise(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_assert(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_diagnostics(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
-/* NULL: none of the block's handlers is for this error. */
+/* Returns the block's first exception handler that matches the error, or NULL if none matches. */
 const struct pl_arm *find_handler(const struct pl_stmt *block, const struct err *err);
 
 /* ---- refcursor.c ---- */
@@ -345,14 +384,15 @@ int open_cursor(struct frame *f, const struct pl_stmt *stmt, struct portal **out
 int run_fetch(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_close(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 
-/* ---- result.c: what a routine gives back ---- */
+/* ---- result.c: the result of a routine ---- */
 
 int run_return(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_return_query(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_result(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
-/* 42P13 unless rows of these columns can be the result of the function in SQL. */
+/* Fails with invalid_function_definition (42P13) unless rows with these columns can be the result
+ * of the SQL function. `row` is NULL if the final statement returns no rows. */
 int result_check_columns(struct frame *f, const struct row *row, struct err *err) MUST_CHECK;
-/* After the run: its value, or the array of its set. */
+/* Copies the result of a finished routine into `arena`. A set is returned as an array. */
 int frame_result(struct frame *f, struct arena *arena, struct datum *out,
                  struct err *err) MUST_CHECK;
 
@@ -362,12 +402,14 @@ int run_body(struct frame *f, struct err *err) MUST_CHECK;
 
 /* ---- call.c ---- */
 
-/* CALL and DO within a routine. */
+/* Runs a CALL or DO statement inside a routine. */
 int run_call(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 
-/* builtin.c: the function, with a reference, of a trigger that calls one of PostgreSQL's own. */
+/* Generates the PL/pgSQL function for a trigger that calls one of PostgreSQL's built-in trigger
+ * functions (builtin.c). The caller receives a reference. */
 struct cat_object *builtin_trigger_function(const struct cat_object *trigger);
-/* Likewise a function in SQL, of kind 'a', that takes an aggregate from one state to the next. */
+/* Generates an SQL function of kind 'a' that computes an aggregate's next state. The caller
+ * receives a reference. Returns NULL if the transition function no longer exists. */
 struct cat_object *builtin_aggregate_step(const struct catalog_view *view,
                                           const struct cat_object *aggregate);
 

@@ -1,4 +1,5 @@
-/* run_query.c: a routine's SQL on its way to portals and commands, and their rows coming back. */
+/* run_query.c: runs a routine's SQL through portals and utility commands, and delivers the result
+ * rows. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,8 +14,8 @@ struct delivery {
     struct sink *sink;
     struct portal *portal;
     struct row_target target;
-    struct routine_column *columns; /* of the batch that is handed on */
-    const struct shape *shape;      /* of the columns, where a loop takes them as a record */
+    struct routine_column *columns; /* The columns of the batch that is being delivered. */
+    const struct shape *shape; /* The shape of the columns, if a loop assigns them to a record. */
     bool sink_failed;
 };
 
@@ -28,7 +29,7 @@ static struct routine_column *columns_of(const struct result_shape *shape, struc
     return columns;
 }
 
-static int hand_on(struct delivery *d, struct datum *values, struct err *err)
+static int deliver_row(struct delivery *d, struct datum *values, struct err *err)
 {
     struct frame *f = d->f;
     struct sink *sink = d->sink;
@@ -47,7 +48,7 @@ static int hand_on(struct delivery *d, struct datum *values, struct err *err)
     return 0;
 }
 
-/* vec_datum, of a flat vector without its detours. */
+/* Reads one value like vec_datum, with a fast path for flat vectors. */
 static inline void read_value(const struct vec *v, uint32_t row, struct datum *out)
 {
     if (v->form != VEC_FLAT || vec_is_null(v, row)) {
@@ -83,7 +84,8 @@ static inline int put_in_place(struct frame *f, const struct batch *batch, uint3
     return 0;
 }
 
-/* A loop's rows from *at on, for as long as they can go straight into its variables. */
+/* Runs a loop's iterations for the batch's rows from *at on, copying each row directly into the
+ * loop's variables. Stops when that is no longer possible, and sets *at to the next row. */
 static int loop_in_place(struct delivery *d, const struct batch *batch, uint32_t *at,
                          struct err *err)
 {
@@ -114,7 +116,8 @@ static int take_batch(void *ctx, struct batch *batch, struct err *err)
     struct delivery *d = ctx;
     struct sink *sink = d->sink;
     uint32_t n_columns = d->portal->shape.n, n = batch_count(batch);
-    d->target.rows += !d->target.rows; /* rows went out: the statement cannot be run again */
+    /* Record that rows have been delivered, so that the statement is not retried. */
+    d->target.rows += !d->target.rows;
     if (!sink->row && sink->rows) {
         sink->rows += n;
         return 0;
@@ -134,7 +137,7 @@ static int take_batch(void *ctx, struct batch *batch, struct err *err)
             continue;
         for (uint32_t c = 0; c < n_columns; c++)
             read_value(&batch->cols[c], batch_row(batch, i), &values[c]);
-        rc = hand_on(d, values, err);
+        rc = deliver_row(d, values, err);
         if (!rc && !i && n > 1 && sink->stmt)
             rc = loop_in_place(d, batch, &next, err);
     }
@@ -150,7 +153,8 @@ static void begin_delivery(struct delivery *d, struct frame *f, struct portal *p
     sink->first = (struct row){0};
 }
 
-/* The error of a statement gets its text as context; that of who took its rows has its own. */
+/* Finishes a statement and fills in the sink's results. An error from the statement gets its text
+ * as a CONTEXT line. An error from the sink already has its own context. */
 static int end_delivery(struct delivery *d, const char *text, int rc, struct err *err)
 {
     struct frame *f = d->f;
@@ -304,7 +308,8 @@ static int run_formula(struct frame *f, const struct site *site, struct sink *si
 
 /* ---- EXECUTE ---- */
 
-/* A text with the values of USING; a loop over its rows resets the frame's scratch. */
+/* The text of an EXECUTE statement and its USING values. They have their own arena, because a loop
+ * over the rows resets frame.scratch. */
 struct dynamic {
     struct arena arena;
     const char *text;
@@ -343,7 +348,8 @@ static int read_dynamic(struct frame *f, const struct pl_query *query, struct dy
     return rc;
 }
 
-/* It has its own text and tree: a cursor outlives the statement that opens it. */
+/* Prepares statement `i` of an EXECUTE text. The result has its own copy of the text and the parse
+ * tree, because a cursor outlives the statement that opens it. */
 static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
                            struct prepared **out, struct err *err)
 {
@@ -367,7 +373,8 @@ static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
     return prepared_need_ast(f->task, f->s, pr, err);
 }
 
-/* Of several statements the last one's rows count. */
+/* Runs an EXECUTE statement. If the text has several statements, only the rows of the last one go
+ * to `sink`. */
 static int run_dynamic(struct frame *f, const struct pl_query *query, struct sink *sink,
                        struct err *err)
 {
@@ -388,7 +395,7 @@ static int run_dynamic(struct frame *f, const struct pl_query *query, struct sin
     return rc;
 }
 
-/* ---- the doors ---- */
+/* ---- entry points ---- */
 
 int run_query(struct frame *f, const struct pl_query *query, struct sink *sink, struct err *err)
 {

@@ -1,4 +1,5 @@
-/* simple_expr.c: expressions that read no table, and casts: computed without a plan's execution. */
+/* simple_expr.c: evaluates casts, and expressions that read no table, directly instead of through
+ * the executor. */
 #include <string.h>
 
 #include "base/runtime/compute.h"
@@ -14,7 +15,7 @@ struct cast {
     struct datum input;
 };
 
-/* ---- what they are made for ---- */
+/* ---- the evaluation context ---- */
 
 int frame_refresh(struct frame *f, struct err *err)
 {
@@ -120,7 +121,9 @@ static int add_cast(struct frame *f, uint32_t from, uint32_t to, int32_t typmod,
 
 int cast_scalar(struct frame *f, struct value *value, uint32_t to, int32_t typmod, struct err *err)
 {
-    if (value->datum.null && type_info(to)) { /* a domain may mind */
+    /* A null needs no cast to a built-in type. A domain is different, because it may reject null.
+     */
+    if (value->datum.null && type_info(to)) {
         *value = (struct value){null_of(to), to, typmod};
         return 0;
     }

@@ -1,4 +1,5 @@
-/* slot.c: a frame's variables: their types, their memory, and records taken apart into fields. */
+/* slot.c: the types and the memory of a frame's variables, and the conversion between records and
+ * their fields. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,7 +7,7 @@
 #include "server/sql/routine/routine_int.h"
 #include "types/type/record.h"
 
-enum { KEPT_BYTES_MAX = 4096 }; /* of a slot between two runs */
+enum { KEPT_BYTES_MAX = 4096 }; /* The largest buffer that a slot keeps between two executions. */
 
 struct datum null_of(uint32_t type)
 {
@@ -109,7 +110,8 @@ static void release_bytes(struct frame *f, struct slot *slot)
 static int put_long(struct frame *f, struct slot *slot, const uint8_t *bytes, uint32_t len,
                     struct err *err)
 {
-    if (len > slot->capacity) { /* so the value is no part of what the slot has */
+    /* The value is larger than the slot's buffer, so it cannot point into that buffer. */
+    if (len > slot->capacity) {
         size_t capacity = (size_t)len + len / 4;
         if (!mem_charge(&f->s->routines->account, capacity))
             return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for a variable of %u bytes", len);
@@ -206,7 +208,8 @@ void slot_release(struct frame *f, struct slot *slot, bool all)
 
 int record_to_row(struct frame *f, const struct datum *record, struct row *out, struct err *err)
 {
-    /* Short values lie in the datum itself. */
+    /* Copy the datum, because a short record is stored inside it and the fields will point into it.
+     */
     const struct datum *kept = arena_memdup(&f->scratch, record, sizeof *record);
     struct record r;
     struct record_field field;
@@ -273,7 +276,7 @@ static void set_type(struct slot *slot, uint32_t type, int32_t typmod, uint32_t 
     slot->shape = NULL;
 }
 
-/* The fields keep their memory: what they held may be what they are about to be given. */
+/* The fields keep their buffers, because the values about to be assigned may point into them. */
 void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *shape)
 {
     f->epoch++;
@@ -315,7 +318,8 @@ int slot_declare(struct frame *f, struct slot *slot, uint32_t declared, int32_t 
     return 0;
 }
 
-/* The relation that the first n of these names mean. */
+/* Looks up the relation that the first `n` parts of `names` refer to. Fails if it does not exist.
+ */
 static int find_relation(struct frame *f, const struct ast_list *names, uint32_t n,
                          const struct cat_object **out, struct err *err)
 {
@@ -351,7 +355,9 @@ static int declare_as_var(struct frame *f, struct slot *slot, const struct pl_va
 {
     const struct slot *of = &f->slots[var->of_var];
     int32_t field = var->names ? shape_field(of->shape, ast_string_at(var->names, 0)) : -1;
-    if (var->names && field < 0) { /* a table that is called as a variable */
+    /* The variable has no such field, so treat the name as a table that has the same name as the
+     * variable. */
+    if (var->names && field < 0) {
         const char *table = f->routine->pl.vars[var->of_var].name;
         return declare_as_column(
             f, slot, ast_name_list(&f->scratch, table, ast_string_at(var->names, 0)), err);

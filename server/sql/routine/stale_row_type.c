@@ -1,7 +1,9 @@
-/* stale_row_type.c: variables whose row type has got other fields while their routine runs.
+/* stale_row_type.c: handles variables whose row type is altered while their routine is running.
  *
- * Stored rows are written anew then (../ddl/ddl_reshape.c), but not those in variables. A variable
- * takes the new fields with its next value; the one it has must not pass for a row of the type. */
+ * ALTER rewrites stored rows (../ddl/ddl_reshape.c), but not the rows in variables. A variable gets
+ * the new fields with its next assignment. Until then, its old value must not be used as a row of
+ * the altered type.
+ */
 #include "server/sql/routine/routine_int.h"
 #include "server/sql/run/row_current.h"
 

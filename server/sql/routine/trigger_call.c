@@ -1,7 +1,9 @@
-/* trigger_call.c: running the function of a trigger, now or, for a deferred one, before the commit.
+/* trigger_call.c: runs a trigger's function, either immediately or, for a deferred trigger, before
+ * the commit.
  *
- * A function has a struct routine for each trigger that calls it, so that NEW and OLD keep their
- * shape and its plans stay good. */
+ * A function has a separate struct routine for each trigger that calls it, so that NEW and OLD keep
+ * their shape and the cached plans stay valid.
+ */
 #include <string.h>
 
 #include "base/mem.h"
@@ -18,7 +20,7 @@ static int find_routine(struct task *task, struct session *s, uint32_t trigger_o
 {
     *trigger = catalog_view_object(&s->view, trigger_oid);
     *out = NULL;
-    if (!*trigger) /* dropped by what the statement has called */
+    if (!*trigger) /* A function that the statement called has dropped the trigger. */
         return 0;
     struct arena arena;
     struct routine_column which = {"", trigger_oid, -1};
@@ -47,7 +49,7 @@ static int is_quiet(void *session, struct task *task, uint32_t trigger_oid, bool
     return 0;
 }
 
-/* ---- its variables ---- */
+/* ---- trigger variables ---- */
 
 static int put_row(struct frame *f, struct slot *slot, const struct datum *values, struct err *err)
 {
@@ -111,7 +113,8 @@ static struct datum describe(struct frame *f, enum pl_trigger_var var,
     }
 }
 
-/* The system column of NEW or OLD. A row that is not stored yet belongs to no table. */
+/* Sets the tableoid system column of NEW or OLD. `table_oid` is 0 for a row that has not been
+ * stored yet. */
 static void set_tableoid(struct slot *slot, bool has_row, uint32_t table_oid)
 {
     slot->value = (struct value){datum_i64(table_oid), TYPE_OID, -1};
@@ -126,7 +129,8 @@ static int set_variables(struct frame *f, const struct cat_object *trigger,
     struct slot *slots = f->slots + pl->first_trigger_var;
     if (bug_if(!table, err))
         return err->code;
-    if (!slots[PL_TG_NEW].keeps_shape) { /* the frame is new, or the catalog is */
+    /* The frame is new, or a catalog change has reset its variables. */
+    if (!slots[PL_TG_NEW].keeps_shape) {
         struct slot *rows[] = {&slots[PL_TG_NEW], &slots[PL_TG_OLD], &f->slots[pl->result_var],
                                NULL};
         for (size_t i = 0; rows[i]; i++) {
@@ -183,7 +187,8 @@ static int run_trigger(struct task *task, struct session *s, struct trigger_call
     int rc = find_routine(task, s, call->trigger_oid, &trigger, &r, err);
     if (rc || !r)
         return rc;
-    cat_object_ref(trigger); /* the view may move on */
+    /* Hold a reference, because the catalog view may be refreshed while the trigger runs. */
+    cat_object_ref(trigger);
     rc = frame_open(task, s, r, &f, err);
     if (!rc) {
         bool before = trigger->trigger->type & (TRIGGER_BEFORE | TRIGGER_INSTEAD);
@@ -202,9 +207,10 @@ static int run_trigger(struct task *task, struct session *s, struct trigger_call
     return rc;
 }
 
-/* ---- deferred ---- */
+/* ---- deferred triggers ---- */
 
-/* It counts as long as the statement that queued it has not been rolled back. */
+/* A queued trigger event. It fires only if the statement that queued it has not been rolled back.
+ */
 struct deferred_trigger {
     struct deferred_event event;
     struct trigger_call call;
@@ -281,14 +287,15 @@ int routine_check_unused(struct session *s, const struct cat_object *table, cons
     return 0;
 }
 
-/* ---- the door ---- */
+/* ---- entry points ---- */
 
 static int fire(void *session, struct task *task, struct trigger_call *call, struct err *err)
 {
     struct session *s = session;
     if (is_deferred(s, catalog_view_object(&s->view, call->trigger_oid)))
         return defer(s, call, err);
-    /* A foreign key that acts reads the latest rows; what its triggers run does not. */
+    /* A foreign key action reads the latest row versions, but the statements of the triggers that
+     * it fires must use the normal snapshot. */
     bool reads_latest = s->txn.reads_latest;
     s->txn.reads_latest = false;
     int rc = run_trigger(task, s, call, err);
