@@ -1,3 +1,5 @@
+/* calibration.c: the benchmark loops that calibrate the planner's cost constants, and when they
+ * run. */
 #include "server/sql/run/calibration.h"
 
 #include <math.h>
@@ -8,18 +10,19 @@
 #include "server/sql/run/cost_models.h"
 
 enum {
-    WORDS = 4 << 20, /* more than a core's own caches hold */
+    WORDS = 4 << 20, /* Large enough not to fit in a core's private caches. */
     NEAR_WORDS = 4096,
     ROUNDS = 15,
     IDLE_SECONDS = 30,
-    IDLE_BUSY_NS = 20000000, /* a second and core */
+    /* A node is idle if its cores average less busy time than this per second. */
+    IDLE_BUSY_NS = 20000000,
 };
 
 #define CHANGE_LEAST 1.5
 
-/* ---- the loops; each returns what it has found, so that it is not left out ---- */
+/* The benchmark loops. Each returns a result, so that the compiler cannot remove its work. */
 
-/* A filter over a column. */
+/* Measures tight loops by filtering a column of values. */
 static uint32_t select_values(const uint32_t *words)
 {
     uint16_t sel[NEAR_WORDS] = {0};
@@ -35,7 +38,7 @@ static uint32_t select_values(const uint32_t *words)
     return sum;
 }
 
-/* Insertion sorts of a few values: branches that cannot be foreseen. */
+/* Measures unpredictable branches with insertion sorts of short runs. */
 static uint32_t sort_values(const uint32_t *words)
 {
     enum { RUN = 16 };
@@ -53,7 +56,7 @@ static uint32_t sort_values(const uint32_t *words)
     return sum;
 }
 
-/* Probes of a large hash table, two links each. */
+/* Measures memory latency by imitating probes of a large hash table that follow two links each. */
 static uint32_t probe_values(const uint32_t *words)
 {
     uint32_t sum = 0;
@@ -62,7 +65,8 @@ static uint32_t probe_values(const uint32_t *words)
     return sum;
 }
 
-/* With their times on the machine of cost.def: `calibrated` logs them. */
+/* Each loop with its running time on the reference machine of cost.def. The `calibrated` log event
+ * reports the same times for this machine. */
 static const struct {
     uint32_t (*run)(const uint32_t *words);
     double us;
@@ -72,7 +76,7 @@ static const struct {
 
 struct timing {
     const struct env *env;
-    uint64_t ns[PLAN_RESOURCES]; /* the least of the rounds */
+    uint64_t ns[PLAN_RESOURCES]; /* The shortest time of all rounds, for each loop. */
     volatile uint32_t found;
 };
 
@@ -96,7 +100,7 @@ static void time_loops(struct task *task, void *arg)
     free(words);
 }
 
-/* ---- when ---- */
+/* ---- running a calibration ---- */
 
 int calibration_run(struct task *task, struct sql_node *node, struct err *err)
 {

@@ -1,3 +1,5 @@
+/* cascade_order.c: walks the foreign keys that a DELETE can reach, to decide whether their actions
+ * may run in any order. */
 #include "server/sql/run/cascade_order.h"
 
 #include "base/hashmap.h"
@@ -37,7 +39,8 @@ static bool fits_arrays(const struct cat_object *parent, const struct cat_object
     return true;
 }
 
-/* A generated column may depend on the column that becomes null. */
+/* Returns true if a foreign key references this column of the table. A referenced generated column
+ * also counts, because it may depend on the column that is set to null. */
 static bool is_referenced(const struct walk *walk, const struct cat_object *table, int32_t attnum)
 {
     for (uint32_t i = 0; i < table->relation->n_referenced_by; i++) {

@@ -15,7 +15,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* trigger_host.is_order_free. If it returns true, all keys can also be passed as arrays. */
+/* Returns true if the ON DELETE actions for these tables may run in any order, in which case all
+ * keys can be passed as arrays. This is the trigger_host.is_order_free callback. */
 bool cascade_is_order_free(void *session, const uint32_t *table_oids, uint32_t count);
 
 #endif

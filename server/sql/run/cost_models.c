@@ -1,3 +1,5 @@
+/* cost_models.c: loads, saves and switches a node's cost models, and records the results of plan
+ * trials. */
 #include "server/sql/run/cost_models.h"
 
 #include <assert.h>
@@ -9,13 +11,15 @@
 #include "base/runtime/env.h"
 #include "server/sql/run/statistics_keyed.h"
 
-enum { SETTING_ANALYTIC, SETTING_DEFAULT, SETTING_LOCAL }; /* of cost_model */
+/* The values of the setting cost_model. */
+enum { SETTING_ANALYTIC, SETTING_DEFAULT, SETTING_LOCAL };
 
 struct cost_models {
     struct lock lock;
     struct held_model *places[MODEL_PLACES];
-    _Atomic float slower[PLAN_RESOURCES]; /* plan_machine's */
-    _Atomic uint64_t stamp;               /* rises when the model in force changes, or they do */
+    _Atomic float slower[PLAN_RESOURCES]; /* The calibration factors, as in plan_machine.slower. */
+    /* Incremented whenever the local model or the calibration factors change. */
+    _Atomic uint64_t stamp;
     _Atomic bool is_read, is_changing;
 };
 
@@ -46,7 +50,7 @@ static struct cost_models *create_models(void)
     models->stamp = 1;
     models->places[MODEL_SHIPPED] = held_model_create();
     bool is_trained = cost_model_shipped(&models->places[MODEL_SHIPPED]->model);
-    assert(is_trained); /* make train-default */
+    assert(is_trained); /* If this fails, regenerate the shipped model with `make train-default`. */
     return models;
 }
 
@@ -106,7 +110,8 @@ static bool use_machine(struct cost_models *models, const struct buf *bytes)
     return is_good;
 }
 
-/* What cannot be read is no reason to refuse a statement: what was shipped plans. */
+/* Reads a file from the store and passes its contents to `use`. An unreadable file is only logged
+ * and does not fail the statement, because the shipped defaults can still be used for planning. */
 static void read_file(struct task *task, struct sql_node *node, const char *name,
                       bool (*use)(struct cost_models *models, const struct buf *bytes))
 {
@@ -137,7 +142,8 @@ static void read_files(struct task *task, struct sql_node *node)
     }
     if (models->is_read || atomic_exchange(&models->is_changing, true))
         return;
-    if (!models->is_read && env_thread_cpu_ns(node->env)) /* calibration.h, invariant 3 */
+    /* Without a thread CPU clock the calibration is not read (calibration.h, invariant 3). */
+    if (!models->is_read && env_thread_cpu_ns(node->env))
         read_file(task, node, "cost_machine", use_machine);
     if (!models->is_read)
         read_file(task, node, "cost_model", use_model);
@@ -156,7 +162,8 @@ static int write_file(struct task *task, struct sql_node *node, const char *name
     return rc;
 }
 
-/* No model is an empty file. */
+/* Saves the local model. If `m` is NULL, it writes an empty file, which means that there is no
+ * local model. */
 static int write_model(struct task *task, struct sql_node *node, const struct held_model *m,
                        struct err *err)
 {
@@ -317,7 +324,8 @@ bool cost_models_hold(const struct sql_node *node, const struct cached_plan *pla
     return !plan->models_stamp || plan->models_stamp == node->models->stamp;
 }
 
-/* The time that its client waited for the executor; 0: it was not measured. */
+/* Returns the time in microseconds that the plan's root operator took, or 0 if it was not measured.
+ */
 static double measure_us(const struct cached_plan *plan, struct exec *x)
 {
     const struct plan *bytes = exec_plan_bytes(plan->exec);

@@ -1,14 +1,16 @@
-/* cost_models.h: the trained cost models of a node (planner/cost/model.h), and their plan memory.
+/* cost_models.h: a node's trained cost models (planner/cost/model.h) and their records of plan
+ * trials.
  *
- * A node has the shipped model, perhaps a local one that is in force in its place, the local one
- * before that, and a candidate that chooses no plan. They are the node's own, as its machine is.
- * The one in force is kept in the store, in the file `cost_model`, read when a model is first
- * needed. So is what the node has found out about its machine (calibration.h), in `cost_machine`.
+ * A node has up to four models. These are the shipped model, a locally trained model that replaces
+ * it, the previous local model, and a candidate that is not used for planning. Models are not
+ * replicated, because they describe this node's machine. The current local model is saved in the
+ * store's file `cost_model`, which is read when a model is first needed. The machine's calibration
+ * (calibration.h) is saved in `cost_machine`.
  *
- * Invariants
- * 1. Any core may call. A model is counted, and immutable but for its memory, which the lock
- * guards.
- * 2. The file is written before the model in force changes, by one caller at a time.
+ * Invariants:
+ * 1. Any core may call these functions. A model is reference-counted and immutable, except for its
+ *    `memory`, which a lock protects.
+ * 2. The file is written before the current model changes, and by only one caller at a time.
  */
 #ifndef CAIRN_SERVER_SQL_RUN_COST_MODELS_H
 #define CAIRN_SERVER_SQL_RUN_COST_MODELS_H
@@ -23,23 +25,30 @@ struct held_model {
     struct cost_model model;
     struct plan_memory memory;
 };
-struct held_model *held_model_create(void);  /* empty, with one reference */
-void held_model_unref(struct held_model *m); /* NULL is fine */
+struct held_model *held_model_create(void);  /* Returns an empty model with one reference. */
+void held_model_unref(struct held_model *m); /* Drops a reference. `m` may be NULL. */
 
-void cost_models_destroy(struct cost_models *models); /* NULL is fine */
+/* Frees a node's models. `models` may be NULL. */
+void cost_models_destroy(struct cost_models *models);
 
-/* A reference, or NULL. kept, pinned: how its disputes ended. */
+/* Returns a new reference to the model at `place`, or NULL if there is none. *kept is the number of
+ * plan trials that kept the model's plan, and *pinned the number that pinned the analytic plan
+ * instead. */
 struct held_model *cost_models_get(struct task *task, struct sql_node *node, enum model_place place,
                                    uint32_t *kept, uint32_t *pinned);
 void cost_models_propose(struct sql_node *node, struct held_model *take_candidate);
+/* Saves `candidate` and makes it the local model. The previous local model is kept for a rollback.
+ */
 int cost_models_promote(struct task *task, struct sql_node *node, struct held_model *candidate,
                         struct err *err) MUST_CHECK;
-/* The former local model comes back, or the shipped one. */
+/* Replaces the local model with the previous local model, or with the shipped one if there is none.
+ * Fails if the node has no local model. */
 int cost_models_roll_back(struct task *task, struct sql_node *node, const char *why,
                           struct err *err) MUST_CHECK;
 
 struct plan_machine cost_models_machine(struct task *task, struct sql_node *node);
-/* 55000 while a local model is in force. */
+/* Saves and applies a new calibration. Fails with object_not_in_prerequisite_state (55000) while a
+ * local model is installed. */
 int cost_models_set_machine(struct task *task, struct sql_node *node,
                             const struct plan_machine *machine, struct err *err) MUST_CHECK;
 
@@ -48,16 +57,18 @@ int cost_models_set_machine(struct task *task, struct sql_node *node,
 struct session_judge {
     struct cost_judge judge;
     struct session *session;
-    struct held_model *held; /* once the planner has asked */
+    struct held_model *held; /* The model in use, set when the planner first asks for one. */
     uint64_t stamp;
 };
-/* Around session_plan. close: `plan`, if any, is what came of it. */
+/* Call session_judge_open before session_plan and session_judge_close after it. `plan` is the
+ * resulting plan, or NULL if there is none. */
 void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
                         struct planner_options *options);
 void session_judge_close(struct session_judge *j, struct cached_plan *plan);
-/* Was it judged by the models as they are now? */
+/* Returns true if the plan is still valid for the node's current cost models and calibration. */
 bool cost_models_hold(const struct sql_node *node, const struct cached_plan *plan);
-/* A plan with a dispute has run. It is marked as outgrown if the other one's turn has come. */
+/* Records the running time of a plan that is part of a plan trial. Marks the plan as outgrown if
+ * the competing plan should run next. */
 void cost_models_note(struct task *task, struct session *s, struct cached_plan *plan,
                       struct exec *x);
 

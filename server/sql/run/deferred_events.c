@@ -1,3 +1,4 @@
+/* deferred_events.c: queues and fires a transaction's deferred triggers and constraint checks. */
 #include "server/sql/run/deferred_events.h"
 
 #include "base/mem.h"
@@ -5,9 +6,11 @@
 
 struct deferred_events {
     struct deferred_event *first, **end;
-    struct deferred_event *fired; /* The one that fired last. */
+    struct deferred_event *fired; /* The stack of events that have fired, most recent first. */
     uint64_t count;
-    uint64_t changes; /* Counts removals and returns, which invalidate a position in the queue. */
+    /* Counts the events removed from or put back into the queue. Either change invalidates a saved
+     * position. */
+    uint64_t changes;
 };
 
 int deferred_events_add(struct session *s, struct deferred_event *event,
@@ -53,7 +56,8 @@ struct deferred_event *deferred_events_first(struct session *s)
     return queue->first;
 }
 
-/* Moves the event at *link, and those of its kind that follow it, to the fired ones. */
+/* Moves the event at *link, and the events of the same kind that directly follow it, to the stack
+ * of fired events. Stores them in `out` and returns their count. */
 static uint32_t take_events(struct session *s, struct deferred_event **link, bool at_commit,
                             struct deferred_event **out)
 {
@@ -98,10 +102,12 @@ int deferred_events_fire(struct task *task, struct session *s, bool at_commit, s
         uint32_t count = take_events(s, link, at_commit, events);
         uint64_t changes = queue->changes;
         rc = events[0]->kind->fire(task, s, events, count, err);
-        /* A check that failed must be made again, whatever the caller does with the error. */
+        /* Put failed events back into the queue. They must be checked again even if the caller
+         * catches the error. */
         while (rc && queue->fired && queue->fired->fired_seq >= events[0]->fired_seq)
             requeue_last_fired(queue);
-        /* A trigger may have run SET CONSTRAINTS itself, and may have rolled that back. */
+        /* Restart from the head if the queue has changed. A trigger may have run SET CONSTRAINTS
+         * itself, and may have rolled that back. */
         if (deferred_events_first(s) && changes == queue->changes)
             continue;
         link = &queue->first;

@@ -17,9 +17,10 @@ enum { DEFERRED_EVENTS_AT_ONCE_MAX = 512 };
 struct deferred_event {
     const struct deferred_kind *kind;
     struct deferred_event *next;
-    uint64_t number;     /* Its place in the queue's order. */
+    uint64_t number;     /* The event's position in the order of the queue. */
     uint32_t queued_seq; /* The event does not fire if a rollback voids this number. */
-    uint32_t fired_seq;  /* Valid after it has fired. */
+    /* The transaction's sequence number when the event fired. Valid only after it has fired. */
+    uint32_t fired_seq;
 };
 
 struct deferred_kind {
@@ -27,7 +28,7 @@ struct deferred_kind {
     uint32_t count_max;
     /* Returns whether the event's constraint is deferred at present. */
     bool (*is_deferred)(struct session *s, const struct deferred_event *event);
-    /* Fires `count` events. */
+    /* Fires `count` consecutive events of this kind. */
     int (*fire)(struct task *task, struct session *s, struct deferred_event *const *events,
                 uint32_t count, struct err *err);
 };
@@ -37,7 +38,8 @@ MUST_CHECK int deferred_events_add(struct session *s, struct deferred_event *eve
                                    const struct deferred_kind *kind, struct err *err);
 /* Returns the first event that has not fired, or NULL. */
 struct deferred_event *deferred_events_first(struct session *s);
-/* Fires all events, or only those that are no longer deferred. */
+/* Fires all queued events if `at_commit` is true. Otherwise it fires only those whose constraint is
+ * no longer deferred. */
 MUST_CHECK int deferred_events_fire(struct task *task, struct session *s, bool at_commit,
                                     struct err *err);
 /* Returns whether a sequence number of the session's transaction has been rolled back. */

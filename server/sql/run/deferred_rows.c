@@ -1,3 +1,5 @@
+/* deferred_rows.c: runs a deferred uniqueness or exclusion check as a plan over the affected rows.
+ */
 #include "server/sql/run/deferred_rows.h"
 
 #include "executor/exec_run.h"
@@ -55,7 +57,9 @@ int deferred_rows_check(struct task *task, struct session *s, const struct cat_o
     vec_alloc(&b->cols[0], PHYS_BYTES, n, b->arena);
     memcpy(b->cols[0].data, keys, n * sizeof *keys);
     arena_init(&arena, &s->account);
-    cat_object_ref(table); /* it waits for others, and the view goes on meanwhile */
+    /* Hold a reference, because the check may wait for other transactions and the catalog view can
+     * change meanwhile. */
+    cat_object_ref(table);
     int rc = run_check(task, s, &wish, &b, &arena, err);
     if (rc)
         portal_cut_detail_of(s, table, err);

@@ -1,4 +1,5 @@
-/* Statements of our own, inside the one that runs. */
+/* nested.c: runs statements that the server generates itself, inside the statement that is
+ * currently running. */
 #include <string.h>
 
 #include "server/sql/run/run.h"
@@ -56,7 +57,8 @@ int statement_run_text(struct task *task, struct session *s, const char *text,
     int rc = session_view_refresh(task, s, err);
     if (rc)
         return rc;
-    struct prepared *pr = prepared_create(s, ""); /* parsed only if no plan is kept */
+    /* The text is parsed only if the plan cache has no plan for it. */
+    struct prepared *pr = prepared_create(s, "");
     pr->text = pr->whole = arena_strndup(&pr->arena, text, len);
     pr->len = pr->whole_len = len;
     pr->plannable = pr->is_trusted = true;
@@ -65,7 +67,8 @@ int statement_run_text(struct task *task, struct session *s, const char *text,
     rc = plan_get(task, s, pr, &plan, err);
     if (!rc) {
         struct portal *p;
-        pr->plan = cached_plan_ref(plan); /* opening finds it again */
+        /* Attach the plan, so that opening the portal finds it again. */
+        pr->plan = cached_plan_ref(plan);
         pr->plan_stamp = s->view_stamp;
         portal_create_internal(s, plan, &p);
         p->prepared = prepared_ref(pr);

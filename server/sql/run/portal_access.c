@@ -1,3 +1,4 @@
+/* portal_access.c: enforces privileges and writes audit records when a portal runs. */
 #include "server/sql/run/portal_access.h"
 
 #include <string.h>
@@ -53,7 +54,8 @@ void portal_cut_detail(const struct session *s, const struct cached_plan *plan, 
 {
     if (s->who.is_superuser || !is_violation(err))
         return;
-    /* The table that the error names may be one that a foreign key's action has written. */
+    /* Check the table named in the error as well. A foreign key action may have written it although
+     * the plan does not use it. */
     const struct cat_object *named =
         *err->table_name ? catalog_view_relation(&s->view, err->schema_name, err->table_name)
                          : NULL;

@@ -1,14 +1,18 @@
-/* portal_access.h: what privileges mean to a plan that is run. */
+/* portal_access.h: privilege checks, auditing and the hiding of error details for a plan that is
+ * being run. */
 #ifndef CAIRN_SERVER_SQL_RUN_PORTAL_ACCESS_H
 #define CAIRN_SERVER_SQL_RUN_PORTAL_ACCESS_H
 
 #include "server/sql/run/run.h"
 
-/* Before it runs: what planning found missing refuses it now; else the audit log hears of it. */
+/* Call this before running a portal. It fails if planning found that a privilege is missing.
+ * Otherwise it writes the statement to the audit log, if reads or writes are audited. */
 int portal_admit(struct session *s, const struct portal *p, struct err *err) MUST_CHECK;
-/* The detail of a violated constraint shows a row: not to who may not read the table's rows. */
+/* Removes the DETAIL of a constraint violation if the role may not read the table's rows, because
+ * the detail shows a row. */
 void portal_cut_detail(const struct session *s, const struct cached_plan *plan, struct err *err);
-/* The same of a check that has waited, and shows a key of `table`. */
+/* Removes the DETAIL of a deferred constraint's violation if the role may not read the rows of
+ * `table`, because the detail shows a key. */
 void portal_cut_detail_of(const struct session *s, const struct cat_object *table, struct err *err);
 
 #endif

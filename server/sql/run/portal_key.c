@@ -1,3 +1,4 @@
+/* portal_key.c: saves and looks up the key of a cursor's current row. */
 #include "server/sql/run/portal_key.h"
 
 enum { ARG_CURSOR, ARG_TABLE, ARG_STORAGE, ARG_NUMBER, ARG_TYPE };
@@ -26,7 +27,8 @@ static int refuse(const struct portal *p, const char *why, const char *table, st
                    table);
 }
 
-/* *first: where the table's keys begin among the cursor's. */
+/* Sets *first to the index of the table's first key column among the cursor's key columns. Fails
+ * unless the cursor locks the table exactly once and is positioned on a row. */
 static int find_table(struct session *s, const struct portal *p, uint32_t oid, uint32_t *first,
                       struct err *err)
 {
@@ -63,7 +65,8 @@ int portal_key_get(struct session *s, const struct datum *args, struct arena *ar
     uint32_t first = 0;
     if (!p)
         return err_set(err, ERR_INVALID_CURSOR_NAME, "cursor \"%s\" does not exist", name);
-    if (p->hold && p->number < s->txn.portals) /* its rows are locked no more */
+    /* A cursor held from an earlier transaction no longer has its row locks. */
+    if (p->hold && p->number < s->txn.portals)
         return err_set(err, ERR_INVALID_CURSOR_STATE,
                        "cursor \"%s\" is held from a previous transaction", name);
     if (find_table(s, p, (uint32_t)args[ARG_TABLE].u.i64, &first, err))

@@ -1,4 +1,4 @@
-/* Rows of pg_prepared_statements and pg_cursors. */
+/* portal_rows.c: produces the rows of pg_prepared_statements and pg_cursors. */
 #include "planner/catalog/system_table.h"
 #include "server/sql/run/run.h"
 #include "types/type/array.h"

@@ -1,4 +1,5 @@
-/* Prepared statements: a text, its tree when that is needed, its parameters. */
+/* prepared.c: prepared statements. Each has its SQL text, its parameter types, and a parse tree
+ * that is built only when it is needed. */
 #include <string.h>
 
 #include "base/config/optimization.h"
@@ -61,7 +62,9 @@ int statement_parse(struct task *task, struct session *s, struct arena *arena, c
     struct parse_job job = {.text = text, .len = len, .arena = arena, .result = result, .err = err};
     job.options.nonstandard_strings = !s->settings->s.standard_conforming_strings;
     struct mem_account *account = arena->account, own = statement_account(s);
-    arena->account = &own; /* what it charges stays with its parent, which is `account` */
+    /* Apply the statement's memory limit while parsing. The charges remain on the parent account,
+     * which is `account`. */
+    arena->account = &own;
     if (len > (size_t)OPTIMIZATION(background_parse_bytes)) {
         session_job(task, arena, run_parse, &job);
     } else {

@@ -1,3 +1,5 @@
+/* retry_point.c: saves and restores session state for internal statement retries, and forces
+ * retries for testing. */
 #include "server/sql/run/retry_point.h"
 
 #include "base/config/optimization.h"
@@ -37,7 +39,8 @@ bool retry_point_judge_error(struct session *s, const struct portal *p, const st
                              enum kv_retry *retry)
 {
     *retry = s->txn.kv ? kv_txn_retry(s->txn.kv) : KV_RETRY_NONE;
-    if (s->begin_again && p->prepared) { /* of a statement within this one */
+    /* A nested statement has asked for this statement to be restarted. */
+    if (s->begin_again && p->prepared) {
         *retry = KV_RETRY_SCHEMA;
         s->begin_again = false;
     }
@@ -76,8 +79,9 @@ void retry_point_restore(struct task *task, const struct retry_point *point, str
     s->type_env = s->settings->env;
 }
 
-/* Returns whether a second attempt could be told from the first. A real retry is allowed to skip
- * sequence values, to repeat notices, or to see what was committed while it waited for a lock. */
+/* Returns true if a forced retry could have a visible effect. A real retry is allowed to skip
+ * sequence values, to repeat notices, or to see what was committed while it waited for a lock, but
+ * a forced one is not. */
 static bool would_retry_show(const struct retry_point *point, const struct session *s,
                              const struct portal *p, bool to_client)
 {
@@ -101,10 +105,12 @@ enum kv_retry retry_point_force(const struct retry_point *point, const struct se
         kinds[n++] = KV_RETRY_TXN;
     if (!n || !s->txn.kv || would_retry_show(point, s, p, to_client))
         return KV_RETRY_NONE;
-    /* A referential action takes back the events that it has queued only if it fails. */
+    /* Do not force a retry inside a referential action, which removes its queued events only when
+     * it fails. */
     if (s->triggers.action_queue)
         return KV_RETRY_NONE;
-    /* Retrying in both attempts of each enclosing statement would take exponential time. */
+    /* Force a retry only when every enclosing statement is already in its second attempt. Otherwise
+     * nested statements would take exponential time. */
     for (const struct portal *caller = s->running; caller; caller = caller->caller)
         if (!caller->is_retried)
             return KV_RETRY_NONE;

@@ -20,8 +20,9 @@ struct retry_point {
     struct prng random;
     uint32_t lock_count;
     uint64_t portal_count;
-    uint64_t output; /* The client's mark. */
-    /* These cannot be restored. They tell whether an attempt has changed them. */
+    uint64_t output; /* The position in the client's output buffer. */
+    /* The state behind these counters cannot be restored. They only show whether an attempt has
+     * changed it. */
     uint64_t catalog_stamp, large_moves, prepared_count, sequence_calls;
 };
 
@@ -34,16 +35,17 @@ bool retry_point_judge_error(struct session *s, const struct portal *p, const st
  * happen twice, such as DDL in a function or a FETCH from an older cursor. */
 bool retry_point_is_reachable(const struct retry_point *point, const struct session *s,
                               const struct portal *p);
-/* Returns the session to the point. `retry` tells whether storage gives the attempt's locks back.
- * The caller takes back the rows and the output. */
+/* Restores the session to the retry point. The kind of `retry` determines whether storage releases
+ * the attempt's locks. The caller must undo the rows and discard the output. */
 void retry_point_restore(struct task *task, const struct retry_point *point, struct session *s,
                          enum kv_retry retry);
-/* Returns the kind of retry that debug_optimizations forces after an attempt that has succeeded,
- * or KV_RETRY_NONE. A retry is forced only where it cannot change the result. `alone` is as for
- * portal_run_retrying. */
+/* Returns the kind of retry that debug_optimizations forces after a successful attempt, or
+ * KV_RETRY_NONE. A retry is forced only where it cannot change the result. `alone` is true if the
+ * statement is its whole transaction, as for portal_run_retrying. */
 enum kv_retry retry_point_force(const struct retry_point *point, const struct session *s,
                                 const struct portal *p, bool to_client, bool alone);
-/* Notes in the running statements that a function has moved or closed the cursor. */
+/* Records that a function has moved or closed `cursor`. Running statements that started after the
+ * cursor was opened can then no longer be retried. */
 void retry_point_note_cursor(struct session *s, const struct portal *cursor);
 
 #endif

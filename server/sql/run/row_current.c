@@ -1,3 +1,5 @@
+/* row_current.c: compares the fields of a composite value with the current definition of its type.
+ */
 #include "server/sql/run/row_current.h"
 
 #include <string.h>
@@ -27,7 +29,7 @@ static bool is_field_of(const struct record_field *field, const struct cat_colum
     return field->value.null || field->type == c->type_oid;
 }
 
-/* Records nest RECORD_DEPTH_MAX deep at most. */
+/* The recursion is bounded, because records nest at most RECORD_DEPTH_MAX deep. */
 bool row_is_current(struct task *task, const struct catalog_view *view, uint32_t type,
                     const struct datum *value)
 {
@@ -39,8 +41,9 @@ bool row_is_current(struct task *task, const struct catalog_view *view, uint32_t
     const struct cat_object *table = catalog_type_object(view, type);
     struct record record;
     struct record_field field;
+    /* A value of a dropped type is harmless, because no column can have that type. */
     if (!table || !table->relation || !record_open(&value->u.bytes, &record))
-        return true; /* a dropped type is no column's */
+        return true;
     const struct cat_relation *r = table->relation;
     for (const struct cat_column *c = r->columns; c < r->columns + r->n_columns; c++)
         if (!c->dropped && (!record_next(&record, &field) || !is_field_of(&field, c) ||

@@ -1,11 +1,13 @@
-/* row_current.h: a value in memory may be older than a change of its row type's fields. */
+/* row_current.h: detects composite values in memory that predate a change to the fields of their
+ * row type. */
 #ifndef CAIRN_SERVER_SQL_ROW_CURRENT_H
 #define CAIRN_SERVER_SQL_ROW_CURRENT_H
 
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog.h"
 
-/* False if the value is, or holds, a row with other fields than its type has in the view. */
+/* Returns false if the value is or contains a row whose fields differ from those that its type has
+ * in `view`. */
 bool row_is_current(struct task *task, const struct catalog_view *view, uint32_t type,
                     const struct datum *value);
 

@@ -1,3 +1,4 @@
+/* rule_action.c: loads and runs the plan of one rule action in an internal portal. */
 #include "server/sql/run/rule_action.h"
 
 #include "base/hash.h"
@@ -9,7 +10,8 @@ int statement_run_step(void *session, struct task *task, struct step_call *call,
     struct portal *p;
     struct cached_plan *plan = NULL;
     portal_create_internal(s, NULL, &p);
-    struct plan bytes = {.data = arena_memdup(&p->arena, call->plan, call->plan_len), /* aligned */
+    /* The plan is copied to align it. */
+    struct plan bytes = {.data = arena_memdup(&p->arena, call->plan, call->plan_len),
                          .size = call->plan_len,
                          .hash = hash_bytes(call->plan, call->plan_len, 0)};
     struct row_target target = {.each = call->each, .ctx = call->ctx};

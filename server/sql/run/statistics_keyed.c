@@ -1,4 +1,5 @@
-/* statistics_keyed.c: see statistics_keyed.h. */
+/* statistics_keyed.c: scans a table for the rows that have given key values, for the planner's
+ * estimates. */
 #include "server/sql/run/statistics_keyed.h"
 
 #include <stdlib.h>
@@ -9,13 +10,13 @@ enum { COLUMNS_MAX = 32 };
 
 struct place {
     struct datum key;
-    uint32_t at; /* in stat_keys */
+    uint32_t at; /* The key's index in stat_keys.keys. */
 };
 
 struct search {
     struct task *task;
     struct arena *arena;
-    struct stat_keyed *out; /* the key is its first column */
+    struct stat_keyed *out; /* The result. Its first column is the key column. */
     uint32_t n;
     struct place sorted[STAT_COMMON_MAX];
 };
@@ -34,7 +35,8 @@ static void keep_value(struct search *s, struct stat_keyed_column *c, uint32_t a
     c->known |= (uint64_t)1 << at;
 }
 
-/* Of the other columns only the rows of the keys are decoded. */
+/* Finds the rows of a batch that have one of the keys and saves their values. The other columns are
+ * decoded only for those rows. */
 static int take_batch(void *ctx, struct batch *b, struct err *err)
 {
     struct search *s = ctx;
@@ -91,7 +93,8 @@ int statistics_read_keyed(struct task *task, struct session *s, const struct sta
     for (uint32_t i = 0; i < r->n_columns && out->n_columns < COLUMNS_MAX; i++)
         if (r->columns[i].attnum != keys->attnum)
             add_column(r, &r->columns[i], &search, ids);
-    /* A sample so large is all rows, however unevenly they are cut into its parts. */
+    /* Request a sample so large that it includes every row, however unevenly the rows are spread
+     * over the sampled parts. */
     return kv_sample(task, s->node->kv, r->schema, ids, (uint16_t)out->n_columns,
                      64 * STAT_KEYED_ROWS_MAX, take_batch, &search, err);
 }
