@@ -1,9 +1,10 @@
-/* audit.h: who did what, and who was refused: one line of JSON an event, among those of the log.
+/* audit.h: the audit log, which records logins, statements and denied access as one JSON line per
+ * event in the server log.
  *
- * The cluster's setting `audit` names the classes that are written. A line is written by the node
- * that the client asked, before the client is answered. It holds names and SQLSTATEs, never a
- * value: constants are taken out of a statement's text (parser/redact.h), and of errors only those
- * of refusals are told in words.
+ * The cluster setting `audit` lists the classes of events to record. The node that the client is
+ * connected to writes the line before it answers the client. A line contains names and SQLSTATEs,
+ * but never data values. Constants are removed from the statement text (parser/redact.h), and an
+ * error's message is included only if it reports denied access.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_AUDIT_H
 #define CAIRN_SERVER_SQL_SESSION_AUDIT_H
@@ -12,23 +13,26 @@
 
 enum audit_class {
     AUDIT_LOGIN = 1,
-    AUDIT_REFUSAL = 2, /* 42501, whatever the statement's class */
-    AUDIT_ROLE = 4,    /* roles, grants, policies, ALTER SYSTEM */
+    AUDIT_REFUSAL = 2, /* An insufficient_privilege error (42501) in a statement of any class. */
+    AUDIT_ROLE = 4,    /* Changes to roles, grants and policies, and ALTER SYSTEM. */
     AUDIT_DDL = 8,
     AUDIT_READ = 16,
     AUDIT_WRITE = 32,
 };
 
-/* "login, ddl", "all" or "none". False: a word is no class. */
+/* Parses a list such as "login, ddl", "all" or "none" into a bit set of enum audit_class. Returns
+ * false if a word is not a class. */
 bool audit_parse_classes(const char *list, uint8_t *classes);
-/* Those in force. */
+/* Returns the current value of the cluster setting `audit`, as text. */
 const char *audit_setting(const struct catalog *catalog);
+/* Returns the classes that are currently audited, as a bit set of enum audit_class. */
 uint8_t audit_classes(const struct catalog *catalog);
 
 struct audit_login {
-    const char *role, *database, *address; /* as the client gave them: any bytes */
-    const char *method;                    /* "scram-sha-256" */
-    const struct err *failure;             /* NULL: it got in */
+    /* As the client sent them, so they may contain arbitrary bytes. */
+    const char *role, *database, *address;
+    const char *method;        /* The authentication method, such as "scram-sha-256". */
+    const struct err *failure; /* The error, or NULL if the login succeeded. */
 };
 void audit_login(struct sql_node *node, const struct catalog *catalog,
                  const struct audit_login *login);
@@ -37,35 +41,43 @@ void audit_login(struct sql_node *node, const struct catalog *catalog,
 struct audit_command {
     const char *command;
     const char *argument;
-    const char *role;        /* The role that logged in, or "". */
-    const char *system_user; /* Or else the node's own user of the operating system. */
+    const char *role; /* The role that logged in, or "". */
+    /* The operating system user that runs the node, if it sent the command without a role. */
+    const char *system_user;
     const char *address;
-    int status; /* Of the HTTP response. */
+    int status; /* The status code of the HTTP response. */
 };
-/* `catalog` is NULL while the node is starting. The line is then always written. */
+/* Writes the audit record for an HTTP command. `catalog` is NULL while the node is starting, in
+ * which case the record is written regardless of the `audit` setting. */
 void audit_command(struct sql_node *node, const struct catalog *catalog,
                    const struct audit_command *command);
 
 struct audit_statement {
-    uint8_t class; /* One or more of enum audit_class. The line has the first that is asked for. */
-    const char *command; /* "DROP TABLE" */
+    /* One or more of enum audit_class. The record shows the first of them that is audited. */
+    uint8_t class;
+    const char *command; /* The command tag, such as "DROP TABLE". */
     const char *text;
     size_t len;
-    const uint32_t *objects; /* OIDs */
+    const uint32_t *objects; /* The OIDs of the objects that the statement uses. */
     uint32_t n_objects;
-    const char *object_name;   /* Or the name of an object that is not in the catalog. */
-    const struct err *failure; /* NULL: it has run */
+    /* Instead of `objects`, the name of an object that is not in the catalog. */
+    const char *object_name;
+    const struct err *failure; /* The error, or NULL if the statement did not fail. */
 };
-/* Writes it if its class is asked for. */
+/* Writes the audit record for a statement, if one of its classes is audited. */
 void audit_statement(struct session *s, const struct audit_statement *statement);
-/* A statement has ended with a 42501; or would have, but for `privileges = report`. */
+/* Records that a statement has failed with insufficient_privilege (42501). */
 void audit_refusal(struct session *s, const struct err *refusal);
+/* Records that a statement would have failed with insufficient_privilege (42501), but was allowed
+ * because of `privileges = report`. */
 void audit_let_pass(struct session *s, const struct err *refusal);
-/* An EXCEPTION clause has caught the error. Writes a line if the server had refused something. */
+/* Called when an EXCEPTION clause has caught an error. Writes an audit record if the error is one
+ * with which the server denied access. */
 void audit_caught(struct session *s, const struct err *error);
-/* The extended protocol reports an error when only s->statement_text is left of its statement. If
- * `rc` is a 42501 and the text is too long for that buffer, this puts its redacted form there,
- * which has no padding. Returns `rc`. */
+/* Preserves a statement's text for the audit record of a denied access. When the extended protocol
+ * reports an error, only s->statement_text remains of the statement. If `rc` is
+ * insufficient_privilege (42501) and the text is too long for that buffer, this function stores the
+ * redacted text there, which contains no padding. Returns `rc`. */
 int audit_keep_refused_text(struct session *s, const char *text, size_t len, int rc);
 
 #endif

@@ -6,15 +6,15 @@
 #include "base/runtime/env_local.h"
 #include "server/secure/hba.h"
 
-/* session.login: how its client is connected. */
+/* Describes how a session's client is connected (session.login). */
 struct login_facts {
     struct local_peer peer;
-    bool is_local; /* through the Unix socket */
+    bool is_local; /* True if the client connected through the Unix socket. */
     uint8_t address[16];
     char host[RULE_ADDRESS_BYTES];
     bool has_tls;
     struct tls_facts tls;
-    const char *method; /* static; by which it came in, or was asked to */
+    const char *method; /* The authentication method that was used or required. A static string. */
 };
 
 #endif

@@ -1,3 +1,4 @@
+/* option.c: reads the values of statement options, and warns about options that have no effect. */
 #include "server/sql/session/option.h"
 
 #include <ctype.h>

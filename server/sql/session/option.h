@@ -9,17 +9,17 @@
 
 #include "server/sql/session/session.h"
 
-/* Returns the option's value as text, or NULL if it has none or a list. */
+/* Returns the option's value as text, or NULL if it has no value or its value is a list. */
 const char *option_value(const struct ast_def_elem *option, struct arena *arena);
 /* Reads a Boolean value; no value means true. Fails with syntax_error (42601). */
 MUST_CHECK int option_read_bool(const struct ast_def_elem *option, bool *out, struct err *err);
 /* Reads a 32-bit integer. Fails with syntax_error (42601). */
 MUST_CHECK int option_read_int(const struct ast_def_elem *option, int32_t *out, struct err *err);
-/* Returns whether the last option of that name is there and is true. */
+/* Returns true if the list has an option with this name and its last occurrence is true. */
 bool option_is_on(const struct ast_list *options, const char *name);
 /* Fails with syntax_error (42601) if the list has a name twice. */
 MUST_CHECK int option_check_unique(const struct ast_list *options, struct err *err);
-/* Fails unless `name` is NULL or the only tablespace that objects can be in. */
+/* Fails unless `name` is NULL or "pg_default", the only tablespace that can hold objects. */
 MUST_CHECK int option_check_tablespace(const char *name, struct err *err);
 
 /* The options of one statement that have no effect. Initialize it with zeros. */
@@ -27,9 +27,10 @@ struct unused_options {
     char names[360];
     uint32_t count;
 };
-/* Adds an option, spelled in upper case if it is a keyword, unless it is there already. */
+/* Adds an option to the list unless it is already there. The name is converted to uppercase if
+ * `is_keyword` is true. */
 void unused_options_add(struct unused_options *unused, const char *name, bool is_keyword);
-/* Sends the warning, if there is any option. */
+/* Sends one warning that names all options in the list. Does nothing if the list is empty. */
 void unused_options_warn(const struct unused_options *unused, struct session *s);
 
 #endif

@@ -1,3 +1,4 @@
+/* plpgsql_setting.c: parses the values of the plpgsql.* settings. */
 #include "server/sql/session/plpgsql_setting.h"
 
 #include <string.h>
@@ -36,7 +37,7 @@ static int read_checks(const char *name, const char *value, uint8_t *out, struct
     return 0;
 }
 
-/* *differs: it is not what it is by default. */
+/* Parses a Boolean setting, and sets *differs if its value is not the default `by_default`. */
 static int read_truth(const char *name, const char *value, bool by_default, bool *differs,
                       struct err *err)
 {

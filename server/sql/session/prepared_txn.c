@@ -1,3 +1,4 @@
+/* prepared_txn.c: prepares, lists and finishes two-phase transactions. */
 #include "server/sql/session/prepared_txn.h"
 
 #include <string.h>
@@ -36,7 +37,8 @@ int session_park(struct task *task, struct session *s, const char *name, struct 
                    view_of(name, (uint32_t)strlen(name)), view_of(note, sizeof note), err);
 }
 
-/* Leaders of older programs know no such request, and have nothing parked. */
+/* Lists the prepared transactions in storage. Below KV_LEVEL_GRANTS the list is empty without
+ * asking, because older leaders do not know this request and cannot have prepared transactions. */
 static int list(struct task *task, const struct session *s, struct arena *arena,
                 struct kv_parked **out, uint32_t *n, struct err *err)
 {

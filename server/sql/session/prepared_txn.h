@@ -1,8 +1,10 @@
-/* prepared_txn.h: PREPARE TRANSACTION, COMMIT and ROLLBACK PREPARED, pg_prepared_xacts.
+/* prepared_txn.h: two-phase commit with PREPARE TRANSACTION, COMMIT PREPARED, ROLLBACK PREPARED and
+ * pg_prepared_xacts.
  *
- * Storage keeps them (storage/kv_prepared.h); their names are locks on keys of CATALOG_NAME.
+ * The storage layer keeps prepared transactions (storage/kv_prepared.h). A transaction reserves its
+ * name by locking a key in CATALOG_NAME. The SQL layer attaches this note to each transaction:
  *
- *     note := database, owner (u32), when it was prepared (i64, microseconds since 2000)
+ *     u32 database OID, u32 owner OID, i64 time of PREPARE (microseconds since 2000)
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_PREPARED_TXN_H
 #define CAIRN_SERVER_SQL_SESSION_PREPARED_TXN_H
@@ -11,20 +13,23 @@
 
 struct session_parked {
     const char *name;
-    uint32_t number; /* shown as its transaction */
+    uint32_t number; /* The value of the `transaction` column of pg_prepared_xacts. */
     uint32_t db_oid, owner;
     int64_t prepared_us;
 };
 
-/* May the session's transaction be prepared, as far as SQL knows? */
+/* Fails if the SQL layer's state does not allow the session's transaction to be prepared under
+ * `name`. */
 int session_park_check(struct task *task, struct session *s, const char *name,
                        struct err *err) MUST_CHECK;
-/* Takes s->txn.kv, whatever it returns. */
+/* Prepares the session's transaction under `name`. It takes ownership of s->txn.kv even if it
+ * fails. */
 int session_park(struct task *task, struct session *s, const char *name,
                  struct err *err) MUST_CHECK;
+/* Commits the prepared transaction `name` if `commits` is true, and rolls it back otherwise. */
 int session_unpark(struct task *task, struct session *s, const char *name, bool commits,
                    struct err *err) MUST_CHECK;
-/* Of all databases. */
+/* Lists the prepared transactions of all databases, in the arena. */
 int session_list_parked(struct task *task, const struct session *s, struct arena *arena,
                         struct session_parked **out, uint32_t *n, struct err *err) MUST_CHECK;
 

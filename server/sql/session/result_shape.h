@@ -11,10 +11,11 @@ struct result_column {
     int32_t typmod;
     uint32_t table_oid;
     int32_t attnum;
-    int16_t format; /* 0 text, 1 binary */
+    int16_t format; /* The wire format, which is 0 for text and 1 for binary. */
 };
 struct result_shape {
-    bool has_rows; /* also rows without columns: SELECT FROM t */
+    /* True if the statement returns rows, even rows without columns as in SELECT FROM t. */
+    bool has_rows;
     uint32_t n;
     struct result_column *columns;
 };

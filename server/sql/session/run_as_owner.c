@@ -1,3 +1,5 @@
+/* run_as_owner.c: switches a session to an object's owner for a security-restricted operation, and
+ * back. */
 #include "server/sql/session/run_as_owner.h"
 
 #include "server/sql/session/session_role.h"

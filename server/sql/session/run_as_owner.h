@@ -1,8 +1,10 @@
-/* run_as_owner.h: running what another role has written, as that role, for a command of ours.
+/* run_as_owner.h: runs code that another role has written with that role's privileges, as a
+ * security-restricted operation.
  *
- * An index's expressions and a materialized view's query are their owner's code. Who has them
- * computed must not get back a session in which that code goes on as himself: by a trigger that
- * waits for COMMIT, a cursor, a prepared statement, or a search path.
+ * Index expressions and the query of a materialized view are their owner's code. When a command
+ * evaluates them, that code must not leave anything in the session that would later run with the
+ * calling role's privileges. Examples are a deferred trigger, a cursor, a prepared statement or a
+ * changed search path.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_RUN_AS_OWNER_H
 #define CAIRN_SERVER_SQL_SESSION_RUN_AS_OWNER_H
@@ -10,7 +12,8 @@
 #include "server/sql/session/session.h"
 
 struct session_loan {
-    bool is_lent; /* else the owner is the current user, and nothing was changed */
+    /* False if the owner is already the current user, in which case nothing was changed. */
+    bool is_lent;
     bool was_lent;
     uint32_t acting;
     size_t n_portals;
@@ -18,11 +21,15 @@ struct session_loan {
     struct session_settings *settings, *settings_session;
 };
 
+/* Makes `owner` the current user until session_reclaim, and saves the session's state in *loan. */
 void session_lend(struct session *s, uint32_t owner, struct session_loan *loan);
-/* Gives the settings back. Returns rc, or 42501 where something was left behind. */
+/* Restores the current user and the settings that session_lend saved. Returns `rc`, or fails with
+ * insufficient_privilege (42501) if the code queued a deferred trigger or changed the number of
+ * open cursors. */
 int session_reclaim(struct session *s, struct session_loan *loan, int rc,
                     struct err *err) MUST_CHECK;
-/* Refuses, during a loan, a statement whose effect on the session could not be taken back. */
+/* Fails if the session is running as an owner and `stmt` would change the session in a way that
+ * cannot be undone, as PREPARE or LISTEN would. */
 int session_loan_admit(const struct session *s, const struct ast_node *stmt,
                        struct err *err) MUST_CHECK;
 

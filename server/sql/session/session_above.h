@@ -1,5 +1,6 @@
-/* session_above.h: what the folders above a session (run, routine, statement) do for those below
- * them. Every session points at the one table of these that statement/session_life.c fills. */
+/* session_above.h: callbacks through which lower layers reach the higher folders of server/sql
+ * (run, routine and statement). Every session points to the same table, which
+ * statement/session_life.c fills in. */
 #ifndef CAIRN_SERVER_SQL_SESSION_ABOVE_H
 #define CAIRN_SERVER_SQL_SESSION_ABOVE_H
 
@@ -10,22 +11,24 @@ struct routine_above;
 struct session;
 
 struct session_above {
-    /* exec_env.foreign: foreign keys that act or wait run statements of their own. */
+    /* Handles a foreign key action or a deferred foreign key check, which run statements of their
+     * own. This is the exec_env.foreign callback. */
     int (*foreign_event)(void *ctx, struct task *task, const struct exec_foreign *event,
                          bool *settled, struct err *err);
-    /* Rows of pg_cursors, or else of pg_prepared_statements. */
+    /* Adds the rows of pg_cursors if `cursors` is true, and those of pg_prepared_statements
+     * otherwise. */
     void (*add_portals)(const struct session *s, bool cursors, struct system_rows *rows);
-    /* portal_key_get, for WHERE CURRENT OF. */
+    /* Returns a key of a cursor's current row for WHERE CURRENT OF (see portal_key_get). */
     int (*cursor_key)(struct session *s, const struct datum *args, struct arena *arena,
                       struct datum *out, struct err *err);
-    /* These are in routine/routine.h. */
+    /* The callbacks for functions, procedures and triggers (see routine/routine.h). */
     func_kernel call_routine;
     int (*check_routine)(struct task *task, struct session *s, const struct cat_object *function,
                          const char *statement, struct err *err);
     int (*check_unused)(struct session *s, const struct cat_object *table, const char *what,
                         struct err *err);
     const struct routine_above *routines;
-    /* statement/large_object.h and large_store.h */
+    /* The callbacks for large objects (see statement/large_object.h and large_store.h). */
     int (*large_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err);
@@ -35,13 +38,14 @@ struct session_above {
                        bool *owns, struct err *err);
     int (*large_pass_on)(struct task *task, struct session *s, uint32_t role, uint32_t heir,
                          struct err *err);
-    /* check/check.h */
+    /* Runs cairn_check() and related functions (see check/check.h). */
     int (*check_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err);
-    /* ddl/common/ddl_temp.h */
+    /* Adapts the session's temporary objects to changes in the shared objects that they use (see
+     * ddl/common/ddl_temp.h). */
     int (*follow_shared)(struct task *task, struct session *s, struct err *err);
-    /* The value of a SET as one text. */
+    /* Appends the value of a SET statement to `out` as a single string. */
     int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,
                         struct buf *out, struct err *err);
 };

@@ -1,3 +1,4 @@
+/* session_admission.c: registers a session's statements with admission control. */
 #include "server/sql/session/session_admission.h"
 
 uint64_t session_statement_limit(const struct session *s)

@@ -1,5 +1,5 @@
-/* session_admission.h: a session's statements under admission control (base/runtime/admit_queue.h).
- */
+/* session_admission.h: puts a session's statements under admission control
+ * (base/runtime/admit_queue.h). */
 #ifndef CAIRN_SERVER_SQL_SESSION_ADMISSION_H
 #define CAIRN_SERVER_SQL_SESSION_ADMISSION_H
 
@@ -7,7 +7,8 @@
 
 /* Attaches the session's ticket for admission control to the fiber, if it is not attached yet. */
 void session_admission_begin(struct task *task, struct session *s);
-/* Returns statement_mem_limit in bytes, or what the node has for all statements if that is less. */
+/* Returns statement_mem_limit in bytes, or the node's memory limit for all statements if that is
+ * lower. */
 uint64_t session_statement_limit(const struct session *s);
 
 #endif

@@ -5,23 +5,31 @@
 
 #include "storage/kv.h"
 
-/* One lock a transaction has, or (waits) asks for. */
+/* One lock that a transaction holds or, if `waits` is set, has requested. */
 struct object_hold {
     uint32_t oid;
-    storage_id storage; /* whose gates are closed; 0: none are */
-    uint8_t mode;       /* enum kv_table_lock */
+    /* The physical table on which the replicated table lock is held, or 0 if there is none. */
+    storage_id storage;
+    uint8_t mode; /* An enum kv_table_lock. */
     bool waits;
-    /* For a strong lock without a gate: the number of its mark on each node, by node id. */
+    /* For a strong lock without a replicated table lock, the number of its pending lock (mark) on
+     * each node, indexed by node ID. */
     uint32_t n_marks;
     uint64_t *marks;
 };
-struct object_locks { /* session.txn.locks, in the transaction's arena */
+/* The locks of one transaction (session.txn.locks), allocated in its arena. */
+struct object_locks {
     uint32_t n, capacity;
     struct object_hold *held;
-    uint64_t since_us;   /* store clock when it took its first: the lease must reach back to then */
-    struct kv_txn_id id; /* of its marks; number 0: it has none */
-    uint64_t place;      /* in the queue for the weak lock of session.awaits; 0: none */
-    uint64_t patience_ms; /* for those who use an object, instead of lock_timeout; 0: that counts */
+    /* The store clock when the first lock was taken. The node's catalog lease must have been held
+     * since then. */
+    uint64_t since_us;
+    /* The transaction ID that its marks carry. id.number is 0 if it has no marks. */
+    struct kv_txn_id id;
+    /* The queue position for the weak lock in session.awaits, or 0 if it is not waiting for one. */
+    uint64_t place;
+    /* If not 0, replaces lock_timeout when waiting for the users of an object. */
+    uint64_t patience_ms;
 };
 
 #endif

@@ -1,3 +1,4 @@
+/* session_role.c: tracks a session's current role and checks its privileges. */
 #include "server/sql/session/session_role.h"
 
 #include <stdio.h>
@@ -8,9 +9,10 @@
 #include "server/sql/session/audit.h"
 #include "server/sql/session/pg_setting.h"
 
-/* ---- as whom ---- */
+/* ---- the current role ---- */
 
-/* One that was dropped keeps the name it had. */
+/* Copies the role's current name into `name`. If the role has been dropped, `name` keeps its
+ * previous value. */
 static void take_name(const struct session *s, uint32_t role, char name[ACL_NAME_BYTES])
 {
     const char *now = role_name(&s->view, role);
@@ -64,8 +66,9 @@ int session_role_set(struct session *s, const char *name, bool of_session, bool 
     if (session_require(s, may, err, "permission denied to set %s \"%s\"",
                         of_session ? "session authorization" : "role", role ? role->name : ""))
         return err->code;
+    /* RESET ROLE returns to the role that was in effect at login. */
     if (!name && !of_session)
-        oid = s->settings_start->role_oid; /* RESET ROLE returns to the role of the login. */
+        oid = s->settings_start->role_oid;
     session_settings_set_role(s, oid, of_session, local);
     if (!name && of_session)
         session_settings_set_role(s, s->settings_start->role_oid, false, local);
@@ -73,7 +76,7 @@ int session_role_set(struct session *s, const char *name, bool of_session, bool 
     return 0;
 }
 
-/* ---- refusing ---- */
+/* ---- denying access ---- */
 
 int session_refuse(struct session *s, struct err *err)
 {
@@ -126,7 +129,9 @@ static const char *qualifier_of(const struct ast_list *names, uint32_t parts)
     return n > parts ? ast_string_at(names, n - parts - 1) : NULL;
 }
 
-/* A name in the form of bound text (catalog.h) is no way around its object's schema. */
+/* Returns the OID of the schema that a name is qualified with, or 0. A name in the OID form of
+ * stored expressions (catalog.h) yields its object's schema, so that this form cannot bypass the
+ * USAGE check. */
 static uint32_t find_schema(const struct catalog_view *v, const char *schema, const char *name)
 {
     const char *bound = schema && schema[0] == 1 ? schema : name && name[0] == 1 ? name : NULL;

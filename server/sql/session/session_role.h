@@ -1,14 +1,16 @@
-/* session_role.h: as whom a session acts, and the one door through which it is refused.
+/* session_role.h: the role that a session acts as, and the privilege checks that can deny it
+ * access.
  *
- *     login role -> SET SESSION AUTHORIZATION -> SET ROLE -> the owner of what runs
+ *     login role -> SET SESSION AUTHORIZATION -> SET ROLE -> owner of the running code
  *                   session_user                             current_user
  *
- * Each goes over those before it. The two SETs lie in the settings' snapshot, so that SET LOCAL,
- * savepoints and rollbacks do to them what they do to every setting. session.role_oid and its kin
- * follow from that whenever the view is made anew.
+ * Each step overrides those before it. The two SET values are stored in the settings snapshot, so
+ * SET LOCAL, savepoints and rollbacks treat them like any other setting. session.role_oid and the
+ * related fields are derived from them whenever the catalog view is rebuilt.
  *
- * With `privileges = report` a refusal is counted and written to the audit log, and the statement
- * goes on: so every check ends in session_refuse, and goes on if that returns 0.
+ * With `privileges = report`, a denied access is counted and written to the audit log, but the
+ * statement continues. Every failed check must therefore call session_refuse, and must continue if
+ * that returns 0.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_ROLE_H
 #define CAIRN_SERVER_SQL_SESSION_ROLE_H
@@ -16,32 +18,42 @@
 #include "planner/catalog/privilege/acl.h"
 #include "server/sql/session/session.h"
 
-/* By the settings and the catalog of s->view. False: the role that logged in is gone. */
+/* Recomputes the session user and the current user from the settings and from the catalog in
+ * s->view. Returns false if the role that logged in has been dropped. */
 bool session_role_follow(struct session *s);
-/* SET ROLE and SET SESSION AUTHORIZATION; name NULL: RESET. */
+/* Runs SET ROLE, or SET SESSION AUTHORIZATION if `of_session` is true. A NULL `name` means RESET.
+ */
 int session_role_set(struct session *s, const char *name, bool of_session, bool local,
                      struct err *err) MUST_CHECK;
-/* Until the next call the current user is `role` (0: as the settings say) and cannot be SET.
- * Returns what to pass then. The view is to be refreshed before a name is looked up. */
+/* Makes `role` the current user until the next call, and forbids SET ROLE meanwhile. A role of 0
+ * returns to the user that the settings determine. Returns the previous value, which the caller
+ * passes in to undo the change. The catalog view must be refreshed before any name is looked up. */
 uint32_t session_act_as(struct session *s, uint32_t role);
 
-/* err holds a 42501. Returns its code, or 0 where refusals are only reported. */
+/* Denies access with the insufficient_privilege error (42501) that `err` already holds. Returns its
+ * code, or logs it and returns 0 under `privileges = report`. */
 int session_refuse(struct session *s, struct err *err) MUST_CHECK;
-/* Refuses with this message unless `allowed`. */
+/* Returns 0 if `allowed` is true. Otherwise it denies access with the formatted message, through
+ * session_refuse. */
 int session_require(struct session *s, bool allowed, struct err *err, const char *fmt, ...)
     PRINTF_LIKE(4, 5) MUST_CHECK;
-/* One of the privileges; an object that is not there is for the caller to report. */
+/* Checks that the current user has at least one of `privileges` on the object. Returns 0 for an
+ * object that does not exist, which the caller must report itself. */
 int session_need(struct session *s, enum acl_kind kind, uint32_t oid, uint32_t privileges,
                  struct err *err) MUST_CHECK;
-/* Has the current user the privileges of this role, or need it not have them? */
+/* Returns true if the current user has the privileges of `role`, or if privileges are not being
+ * enforced. */
 bool session_acts_as(const struct session *s, uint32_t role);
-/* USAGE of the schemas that the tree names. skipped: a name that is being made; may be NULL. */
+/* Checks the USAGE privilege on every schema that the parse tree names explicitly. `skipped` is the
+ * node for a name that is being created and is exempt, or NULL. */
 int session_need_schemas(struct session *s, const struct ast_node *tree, const void *skipped,
                          struct err *err) MUST_CHECK;
-/* Some settings are for superusers and those who were granted SET on them. */
+/* Checks that the current user may change a setting. Some settings are reserved for superusers and
+ * for roles that have been granted SET on them. */
 int session_need_setting(struct session *s, const char *name, struct err *err) MUST_CHECK;
 
-/* session_run_nested without regard to privileges on tables or to policies. */
+/* Runs a statement like session_run_nested, but ignores table privileges and row-level security
+ * policies. */
 int session_run_trusted(struct task *task, struct session *s, const struct ast_node *stmt,
                         const char *text,
                         int (*each)(void *ctx, struct batch *batch, struct err *err), void *ctx,

@@ -1,4 +1,5 @@
-/* Settings by name as SHOW and SET know them: the transaction's modes and the role among them. */
+/* session_set.c: SHOW and SET by setting name, including the transaction modes and the role, which
+ * are not ordinary settings. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +19,8 @@ static const char *isolation_word(const struct session *s)
                                                     : "read committed";
 }
 
-/* What the transaction or the session's role, not a setting, answers. NULL: an ordinary setting. */
+/* Returns the value of a setting that is derived from the transaction, the session's role or the
+ * catalog. Returns NULL for an ordinary setting. */
 static const char *special_value(const struct session *s, const char *name)
 {
     if (strcasecmp(name, "transaction_isolation") == 0)

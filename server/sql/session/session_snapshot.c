@@ -1,3 +1,4 @@
+/* session_snapshot.c: exports and imports transaction snapshots by name. */
 #include "server/sql/session/session_snapshot.h"
 
 #include <stdio.h>
@@ -47,7 +48,9 @@ int session_import_snapshot(struct task *task, struct session *s, const char *na
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "a snapshot-importing transaction must have isolation level SERIALIZABLE or "
                        "REPEATABLE READ");
-    if (s->txn.isolation == KV_SERIALIZABLE) /* the leaders have forgotten who ran beside it */
+    /* The leaders no longer know which transactions were concurrent with the snapshot, which
+     * SERIALIZABLE would need. */
+    if (s->txn.isolation == KV_SERIALIZABLE)
         return session_unsupported(err, "importing a snapshot into a SERIALIZABLE transaction");
     if (read_name(name, &e) && kv_import(task, session_kv(s), &e, s->db_oid, &result, err))
         return err->code;

@@ -1,6 +1,7 @@
 /* session_snapshot.h: pg_export_snapshot() and SET TRANSACTION SNAPSHOT (storage/kv_export.h).
  *
- * A snapshot is called NODE-BOOT-TRANSACTION-NUMBER, in hex digits, and is good on every node.
+ * A snapshot's name has the form NODE-BOOT-TRANSACTION-NUMBER, in hexadecimal. It is valid on every
+ * node.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_SNAPSHOT_H
 #define CAIRN_SERVER_SQL_SESSION_SNAPSHOT_H
@@ -9,9 +10,12 @@
 
 enum { SNAPSHOT_NAME_BYTES = 48 };
 
-/* In a statement. name: [SNAPSHOT_NAME_BYTES]. */
+/* Exports the current snapshot and writes its name to `name`, which must hold SNAPSHOT_NAME_BYTES.
+ * It must be called while a statement is running. */
 int session_export_snapshot(struct task *task, struct session *s, char *name,
                             struct err *err) MUST_CHECK;
+/* Makes the transaction use the exported snapshot `name`. The transaction must be REPEATABLE READ
+ * and must not have run a query yet. */
 int session_import_snapshot(struct task *task, struct session *s, const char *name,
                             struct err *err) MUST_CHECK;
 

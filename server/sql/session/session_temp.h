@@ -1,4 +1,4 @@
-/* session_temp.h: what a session remembers of its temporary objects (ddl/common/ddl_temp.h). */
+/* session_temp.h: a session's state for its temporary objects (ddl/common/ddl_temp.h). */
 #ifndef CAIRN_SERVER_SQL_SESSION_SESSION_TEMP_H
 #define CAIRN_SERVER_SQL_SESSION_SESSION_TEMP_H
 
@@ -6,18 +6,26 @@
 #include <stdint.h>
 
 struct session_on_commit {
-    uint32_t oid;   /* of a temporary table */
-    bool drops;     /* else ON COMMIT DELETE ROWS */
-    bool committed; /* the transaction that made it has ended */
+    uint32_t oid;   /* The OID of a temporary table with an ON COMMIT action. */
+    bool drops;     /* True for ON COMMIT DROP, and false for ON COMMIT DELETE ROWS. */
+    bool committed; /* True once the transaction that created the table has committed. */
 };
 struct session_temp {
-    uint32_t oid;  /* of its schema, which may have been rolled back; 0: none so far */
-    bool is_first; /* pg_temp stands first in search_path: new objects go there */
-    bool empties;  /* the commit under way deletes the rows of `on_commit` */
-    bool lends;    /* the transaction has let a shared object use one of its own */
-    struct own_catalog *catalog; /* catalog/session_catalog.h; NULL: it has no objects */
-    struct kv_temps *storages;   /* of its tables; NULL: none so far */
-    uint32_t n_loading; /* CREATE TABLE AS under way: a new try takes back its functions' DDL */
+    /* The OID of the temporary schema, or 0 if there is none yet. Its creation may have been rolled
+     * back. */
+    uint32_t oid;
+    /* True if pg_temp is first in search_path, so that new objects are created there. */
+    bool is_first;
+    /* True if the commit in progress deletes the rows of the tables in `on_commit`. */
+    bool empties;
+    bool lends; /* True if the transaction has made a shared object depend on a temporary one. */
+    /* The session's private objects (catalog/session_catalog.h), or NULL if it has none. */
+    struct own_catalog *catalog;
+    /* The storage of its temporary tables, or NULL if it has had none. */
+    struct kv_temps *storages;
+    /* The number of CREATE TABLE AS statements in progress. Retrying one undoes the DDL that its
+     * functions have run. */
+    uint32_t n_loading;
     uint32_t n_on_commit;
     struct session_on_commit *on_commit;
 };

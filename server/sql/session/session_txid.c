@@ -1,3 +1,5 @@
+/* session_txid.c: assigns transaction IDs, and looks up their outcomes on the node that assigned
+ * them. */
 #include "server/sql/session/session_txid.h"
 
 #include "base/rpc/rpc.h"
@@ -6,7 +8,7 @@
 #define EPOCH_US UINT64_C(1577836800000000)
 
 enum { TICK_US = 32, METHOD_FATE = 172 };
-/* PostgreSQL's own, which count as committed. */
+/* PostgreSQL's reserved transaction IDs, which count as committed. */
 enum { TXID_BOOTSTRAP = 1, TXID_FROZEN = 2 };
 
 static uint64_t tick_now(struct sql_node *node)
@@ -41,7 +43,8 @@ void session_txid_end(struct session *s, enum txid_fate fate)
     s->txn.txid = 0;
 }
 
-/* ---- what became of one: le64 txid, answered by u8 enum txid_fate ---- */
+/* The RPC that looks up an outcome. The request is a le64 txid, and the reply is a u8 enum
+ * txid_fate. */
 
 static int serve_fate(struct task *task, void *book, const struct rpc_in *in, struct rpc_out *out,
                       struct err *err)
@@ -52,19 +55,19 @@ static int serve_fate(struct task *task, void *book, const struct rpc_in *in, st
     return 0;
 }
 
-static int ask_fate(struct task *task, struct sql_node *node, node_id giver, uint64_t txid,
+static int ask_fate(struct task *task, struct sql_node *node, node_id owner_node, uint64_t txid,
                     enum txid_fate *fate, struct err *err)
 {
     uint8_t msg[sizeof txid];
     struct rpc_reply reply;
-    struct rpc_call call = {.to = giver,
+    struct rpc_call call = {.to = owner_node,
                             .method = METHOD_FATE,
                             .cls = RPC_STATEMENT,
                             .msg = msg,
                             .msg_len = sizeof msg};
     store_le64(msg, txid);
     if (rpc_call(task, node->rpc, &call, &reply, err))
-        return err_hint(err, "Only node %u knows what became of this transaction.", giver);
+        return err_hint(err, "Only node %u knows what became of this transaction.", owner_node);
     *fate = reply.msg_len == 1 && reply.msg[0] <= TXID_NOT_GIVEN ? reply.msg[0] : TXID_UNKNOWN;
     rpc_reply_done(&reply);
     return 0;
@@ -76,14 +79,14 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
     static const char *const words[] = {
         [TXID_OPEN] = "in progress", [TXID_COMMITTED] = "committed", [TXID_ABORTED] = "aborted"};
     struct sql_node *node = s->node;
-    node_id giver = (node_id)(txid % NODE_SET_MAX) + 1;
+    node_id owner_node = (node_id)(txid % NODE_SET_MAX) + 1;
     enum txid_fate fate = txid / NODE_SET_MAX > tick_now(node) ? TXID_NOT_GIVEN : TXID_UNKNOWN;
     if (txid == TXID_BOOTSTRAP || txid == TXID_FROZEN)
         fate = TXID_COMMITTED;
-    else if (giver == kv_self(node->kv))
+    else if (owner_node == kv_self(node->kv))
         fate = txid_book_find(node->txids, txid);
-    else if (node_set_has(store_nodes(node->store), giver) &&
-             ask_fate(task, node, giver, txid, &fate, err))
+    else if (node_set_has(store_nodes(node->store), owner_node) &&
+             ask_fate(task, node, owner_node, txid, &fate, err))
         return err->code;
     if (fate == TXID_NOT_GIVEN)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "transaction ID %llu is in the future",

@@ -1,11 +1,11 @@
-/* session_txid.h: what txid_current() and txid_status() answer.
+/* session_txid.h: the transaction IDs that txid_current() and txid_status() report.
  *
- *     txid = tick * 64 + node - 1        tick: 32 us of the wall clock since 2020
+ *     txid = tick * 64 + node - 1        tick: wall clock since 2020, in units of 32 us
  *
- * A node gives no tick twice, so no two transactions of a cluster have one number, and numbers rise
- * with the time of asking as far as clocks agree. They stay below 2^53, which JSON readers hold
- * exactly, for a hundred years. Nothing is stored: what became of one is asked of the node that
- * gave it, which remembers for a while (txid_status.h).
+ * A node never uses a tick twice, so IDs are unique in the cluster. They increase with the time at
+ * which they are requested, as far as the nodes' clocks agree. For a hundred years they stay below
+ * 2^53, so JSON parsers represent them exactly. Nothing is stored. A transaction's outcome is
+ * requested from the node that assigned its ID, which remembers recent outcomes (txid_status.h).
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_SESSION_TXID_H
 #define CAIRN_SERVER_SQL_SESSION_SESSION_TXID_H
@@ -13,18 +13,21 @@
 #include "server/sql/session/session.h"
 #include "server/sql/session/txid_status.h"
 
-/* The transaction's, from the first question on. */
+/* Returns the transaction's ID, which is assigned on the first call. */
 int64_t session_txid(struct session *s);
-/* It was asked for, or the transaction has written. */
+/* Returns true if the transaction has been assigned an ID or has written data. */
 bool session_has_txid(const struct session *s);
 
-/* It has ended, or is prepared: TXID_UNKNOWN. Only the first call counts. */
+/* Records the outcome of the session's transaction. For a prepared transaction the outcome is
+ * TXID_UNKNOWN. Only the first call for a transaction has an effect. */
 void session_txid_end(struct session *s, enum txid_fate fate);
-/* *status: PostgreSQL's words; NULL: nobody knows any more. 22023: it has not been given. */
+/* Sets *status to PostgreSQL's text for the state of a transaction, or to NULL if the state is no
+ * longer known. Fails with invalid_parameter_value (22023) if the ID has not been assigned yet. */
 int session_txid_status(struct task *task, struct session *s, uint64_t txid, const char **status,
                         struct err *err) MUST_CHECK;
 
-/* Node level, around the life of rpc: answers other nodes (before rpc_listen). */
+/* Creates the node's table of transaction outcomes and registers the RPC handler through which
+ * other nodes query it. Call it before rpc_listen. */
 void session_txids_open(struct sql_node *node);
 void session_txids_close(struct sql_node *node);
 

@@ -1,5 +1,5 @@
-/* The transaction a session is in: begun when it is needed, its modes, what may run in it. How it
- * ends: statement/txn.c. */
+/* session_txn.c: starts a session's transaction on demand, sets its modes, and decides which
+ * statements may run in it. Commit and rollback are in statement/txn.c. */
 #include <string.h>
 #include <strings.h>
 
@@ -7,7 +7,7 @@
 #include "server/sql/session/transaction_timeout.h"
 #include "storage/kv_serial.h"
 
-static uint8_t isolation_of(int choice) /* of the setting's words */
+static uint8_t isolation_of(int choice) /* an index into the setting's enum values */
 {
     return choice == 3 ? KV_SERIALIZABLE : choice == 2 ? KV_REPEATABLE_READ : KV_READ_COMMITTED;
 }
@@ -44,7 +44,8 @@ struct kv_txn_options session_kv_options(struct session *s)
         .class_ = TASK_TXN};
 }
 
-/* ROLLBACK TO and RELEASE bring the mode of their savepoint back. */
+/* Returns true if the transaction is read-only now and at all its savepoints. ROLLBACK TO and
+ * RELEASE restore the mode that their savepoint had. */
 static bool stays_read_only(const struct session_txn *t)
 {
     for (const struct session_savepoint *sp = t->savepoints; sp; sp = sp->outer)

@@ -1,4 +1,4 @@
-/* session_who.h: what a session keeps for the checks of session_role.h. */
+/* session_who.h: the session state that the privilege checks in session_role.h use. */
 #ifndef CAIRN_SERVER_SQL_SESSION_WHO_H
 #define CAIRN_SERVER_SQL_SESSION_WHO_H
 
@@ -7,11 +7,14 @@
 
 struct session_who {
     uint32_t login_role_oid;
-    uint32_t acting_oid;      /* the owner of what runs; 0: the settings tell the current user */
-    bool is_superuser;        /* the current user is one */
-    bool is_lent;             /* run_as_owner.h */
-    uint8_t audited;          /* enum audit_class */
-    uint32_t usable_sequence; /* nextval was last allowed on it, at this view_stamp */
+    /* The owner as whom the current code runs, or 0 if the settings determine the current user. */
+    uint32_t acting_oid;
+    bool is_superuser; /* True if the current user is a superuser. */
+    bool is_lent;      /* True during a security-restricted operation (run_as_owner.h). */
+    uint8_t audited;   /* The audited classes, as a bit set of enum audit_class. */
+    /* The sequence on which nextval was last permitted. It is valid while session.view_stamp equals
+     * `usable_stamp`. */
+    uint32_t usable_sequence;
     uint64_t usable_stamp;
 };
 

@@ -1,3 +1,4 @@
+/* settings_file.c: finds the entries of a settings file that have no effect. */
 #include "server/sql/session/settings_file.h"
 
 #include <ctype.h>
@@ -9,10 +10,12 @@
 struct file_check {
     struct log *log;
     struct arena arena;
-    struct hashmap seen; /* From the name in lower case to whether it has been warned of. */
+    /* Maps a lowercase setting name to a bool that is true once a warning has been logged for it.
+     */
+    struct hashmap seen;
 };
 
-/* Returns NULL for a setting that has an effect. */
+/* Returns the reason why a setting in the file has no effect, or NULL if it does have one. */
 static const char *find_reason(const char *name)
 {
     int own = setting_find(name);

@@ -1,3 +1,5 @@
+/* transaction_timeout.c: the timer that ends a session whose transaction exceeds
+ * transaction_timeout. */
 #include "server/sql/session/transaction_timeout.h"
 
 static void end_session(struct core *core, struct core_timer *timer)

@@ -1,3 +1,4 @@
+/* txid_status.c: an in-memory table of open transactions and recent outcomes. */
 #include "server/sql/session/txid_status.h"
 
 #include <stdlib.h>
@@ -11,7 +12,8 @@ enum { FATE_BITS = 2 };
 struct txid_book {
     struct lock lock;
     struct intmap open;
-    uint64_t *ended; /* a ring of txid << FATE_BITS | fate; NULL until one has */
+    /* A ring buffer of (txid << FATE_BITS | outcome). NULL until the first transaction ends. */
+    uint64_t *ended;
     uint64_t n_ended;
     uint64_t known_from;
 };

@@ -1,8 +1,8 @@
-/* txid_status.h: what became of the transactions that got their txid from this node.
+/* txid_status.h: the outcomes of the transactions whose IDs this node has assigned.
  *
- * In memory alone: those that are open, and the last TXID_BOOK_ENDED that have ended. Of older
- * ones, and of those before the node's start, nothing is known. Pure but for a short lock; any
- * core.
+ * The table exists only in memory. It holds the open transactions and the last TXID_BOOK_ENDED that
+ * have ended. Nothing is known about older transactions, or about those from before the node
+ * started. The module does no I/O, and a short lock lets any core call it.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_TXID_STATUS_H
 #define CAIRN_SERVER_SQL_SESSION_TXID_STATUS_H
@@ -11,16 +11,17 @@
 
 enum { TXID_BOOK_ENDED = 65536 };
 
-/* Sent between nodes. */
+/* The state of a transaction. These values are sent between nodes. */
 enum txid_fate { TXID_UNKNOWN, TXID_OPEN, TXID_COMMITTED, TXID_ABORTED, TXID_NOT_GIVEN };
 
 struct txid_book;
 
-/* known_from: lower txids may have been given before. */
+/* Creates an empty table. IDs below `known_from` may have been assigned before the node started, so
+ * they are reported as unknown. */
 struct txid_book *txid_book_create(uint64_t known_from);
 void txid_book_destroy(struct txid_book *book);
 void txid_book_begin(struct txid_book *book, uint64_t txid);
-/* fate: committed, aborted or unknown. */
+/* Records that a transaction has ended. `fate` is TXID_COMMITTED, TXID_ABORTED or TXID_UNKNOWN. */
 void txid_book_end(struct txid_book *book, uint64_t txid, enum txid_fate fate);
 enum txid_fate txid_book_find(struct txid_book *book, uint64_t txid);
 

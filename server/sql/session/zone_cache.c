@@ -1,3 +1,4 @@
+/* zone_cache.c: loads time zones on first use and caches them. */
 #include "server/sql/session/zone_cache.h"
 
 #include <stdlib.h>
@@ -13,9 +14,9 @@
 enum { NAME_BYTES = 64 };
 
 struct named_zone {
-    const char *name; /* As the file spells it. */
+    const char *name; /* The name as it is spelled in the file system. */
     bool is_read;
-    const struct tz *zone; /* NULL if the file holds no zone. */
+    const struct tz *zone; /* NULL if the file is not a valid time zone file. */
 };
 
 struct zone_cache {
@@ -23,8 +24,8 @@ struct zone_cache {
     struct env *env;
     struct lock lock;
     struct arena arena;
-    struct hashmap named;   /* From the name in lower case to a struct named_zone. */
-    struct hashmap defined; /* From the name to a struct tz. */
+    struct hashmap named;   /* Maps a lowercase zone name to its struct named_zone. */
+    struct hashmap defined; /* Maps a POSIX rule or a fixed offset to its struct tz. */
     bool has_listing;       /* False in the simulator, which cannot list the files. */
 };
 
@@ -89,7 +90,8 @@ void zone_cache_destroy(struct zone_cache *zones)
     free(zones);
 }
 
-/* Without a listing, a name must be spelled as its file is. */
+/* Adds a named zone if its file exists, when the zone files cannot be listed. The name must then
+ * match the file name in letter case. */
 static struct named_zone *add_unlisted(struct zone_cache *zones, const char *name, size_t len)
 {
     char path[NAME_BYTES] = "";
@@ -123,7 +125,8 @@ const struct tz *zone_cache_find(struct zone_cache *zones, const char *name, siz
     return zone;
 }
 
-/* `rule` is NULL for a fixed offset. */
+/* Finds or adds a client-defined zone. `rule` is a POSIX rule, or NULL for the fixed offset
+ * `seconds_east`. */
 static int define_zone(struct zone_cache *zones, const char *rule, int32_t seconds_east,
                        const struct tz **out, struct err *err)
 {
