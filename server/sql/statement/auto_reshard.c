@@ -1,3 +1,4 @@
+/* auto_reshard.c: periodically looks for tables that need more tablets and reshards them. */
 #include "server/sql/statement/auto_reshard.h"
 
 #include "planner/catalog/catalog_temp.h"
@@ -10,31 +11,36 @@
 #include "storage/tablet/store.h"
 
 enum {
-    LOOK_MS = 2000,
-    LOOK_MS_MAX = 3600000, /* twice as long after each look at which something failed */
-    ROOM_PER_BYTE = 3,     /* a second copy, and its compactions */
+    CHECK_MS = 2000,
+    /* The interval between checks doubles after each check in which something failed, up to this
+     * limit. */
+    CHECK_MS_MAX = 3600000,
+    /* The free disk space required per byte of the table, for a second copy and its compactions. */
+    ROOM_PER_BYTE = 3,
     REST_MS = 600000,
     RESTING_MAX = 64,
     TICK_TABLE = 20,
 };
 #define MS UINT64_C(1000000)
 
-/* Rows that were just copied lie in memory, at many times their size in files. So a table that was
- * spread rests, unless its rows double or the groups become more. */
+/* The cooldown of a table that has just been resharded. Freshly copied rows are still in memory,
+ * where they take many times their size on disk. The table is therefore left alone for a while,
+ * unless its row count doubles or the number of groups changes. */
 struct rest {
     uint32_t oid, n_groups;
     uint64_t rows;
     mono_ns until;
 };
 
-struct grower {
+struct resharder {
     struct sql_node *node;
-    bool has_failed; /* at this look */
+    bool has_failed; /* True if a reshard has failed during the current check. */
     uint32_t n_spread;
-    struct rest rests[RESTING_MAX]; /* of the last so many */
+    /* A ring buffer of the cooldowns of the most recently resharded tables. */
+    struct rest rests[RESTING_MAX];
 };
 
-static struct rest begin_rest(const struct grower *g, const struct cat_object *table)
+static struct rest begin_cooldown(const struct resharder *g, const struct cat_object *table)
 {
     struct rest rest = {.oid = table->oid,
                         .n_groups = kv_spread_groups(g->node->kv),
@@ -44,7 +50,7 @@ static struct rest begin_rest(const struct grower *g, const struct cat_object *t
     return rest;
 }
 
-static bool is_resting(const struct grower *g, const struct rest *now)
+static bool is_in_cooldown(const struct resharder *g, const struct rest *now)
 {
     for (const struct rest *r = g->rests; r < g->rests + RESTING_MAX; r++)
         if (r->oid == now->oid && r->n_groups == now->n_groups && now->rows < 2 * r->rows &&
@@ -53,8 +59,10 @@ static bool is_resting(const struct grower *g, const struct rest *now)
     return false;
 }
 
-/* Alone there is nowhere to spread to; with a node missing, others have more urgent work. */
-static bool is_time(const struct sql_node *sql)
+/* Returns true if this node should reshard tables now. It must lead the system group, and the
+ * cluster must be healthy and stable. With too few nodes there is nowhere to put more tablets, and
+ * while a node is missing the others have more urgent work. */
+static bool may_reshard_now(const struct sql_node *sql)
 {
     const struct store *store = sql->store;
     node_set counted = store_nodes_counted(store);
@@ -88,9 +96,11 @@ static int check_room(const struct sql_node *node, uint64_t bytes, struct err *e
     return err_set(err, ERR_DISK_FULL, "a node has no room for a second copy of the table");
 }
 
-/* *failure: of the statement. */
-static int give_order(struct task *task, struct sql_node *node, const char *schema,
-                      const struct cat_object *table, struct err *failure, struct err *err)
+/* Runs the ALTER TABLE statement that reshards a table. An error of that statement is returned in
+ * *failure, and does not make this function fail. */
+static int run_reshard_statement(struct task *task, struct sql_node *node, const char *schema,
+                                 const struct cat_object *table, struct err *failure,
+                                 struct err *err)
 {
     struct buf sql = {0};
     uint16_t ordered = ddl_tablets_ordered(table->relation);
@@ -107,8 +117,8 @@ static int give_order(struct task *task, struct sql_node *node, const char *sche
     return rc;
 }
 
-static int grow(struct task *task, struct grower *g, const struct catalog *catalog,
-                const struct cat_object *table, struct err *err)
+static int reshard_if_due(struct task *task, struct resharder *g, const struct catalog *catalog,
+                          const struct cat_object *table, struct err *err)
 {
     struct sql_node *node = g->node;
     enum heat heat = steward_heat_of(node->steward, table->relation->schema->id);
@@ -118,15 +128,15 @@ static int grow(struct task *task, struct grower *g, const struct catalog *catal
     const struct cat_object *db = catalog_find(catalog, table->db_oid),
                             *schema = catalog_find(catalog, table->namespace_oid);
     uint64_t bytes = weigh_table(node->kv, table->relation);
-    struct rest rest = begin_rest(g, table);
+    struct rest rest = begin_cooldown(g, table);
     struct err failure;
     bool grows_by_size = due == ddl_tablets_due(node, table->relation, HEAT_MILD);
-    bool is_trifle = ddl_tablets_ordered(table->relation) && !ddl_is_worth_moving(node, bytes);
-    if (!db || !schema || temp_is_schema_name(schema->name) || is_trifle ||
-        (grows_by_size && is_resting(g, &rest)) || !is_time(node))
+    bool is_too_small = ddl_tablets_ordered(table->relation) && !ddl_is_worth_moving(node, bytes);
+    if (!db || !schema || temp_is_schema_name(schema->name) || is_too_small ||
+        (grows_by_size && is_in_cooldown(g, &rest)) || !may_reshard_now(node))
         return 0;
     if (!check_room(node, bytes, &failure) &&
-        give_order(task, node, schema->name, table, &failure, err))
+        run_reshard_statement(task, node, schema->name, table, &failure, err))
         return err->code;
     g->has_failed |= failure.code != 0;
     if (!failure.code)
@@ -140,7 +150,7 @@ static int grow(struct task *task, struct grower *g, const struct catalog *catal
     return 0;
 }
 
-static int look(struct task *task, struct grower *g, struct err *err)
+static int check_tables(struct task *task, struct resharder *g, struct err *err)
 {
     uint64_t number;
     struct catalog *catalog = node_catalog_get(g->node->catalog, &number);
@@ -149,7 +159,7 @@ static int look(struct task *task, struct grower *g, struct err *err)
     for (uint64_t at = 0; !rc && (obj = catalog_next(catalog, &at));) {
         task_tick(task, TICK_TABLE);
         if (ddl_may_spread(obj))
-            rc = grow(task, g, catalog, obj, err);
+            rc = reshard_if_due(task, g, catalog, obj, err);
     }
     catalog_unref(catalog);
     return rc;
@@ -157,12 +167,12 @@ static int look(struct task *task, struct grower *g, struct err *err)
 
 void grow_tables_run(struct task *task, void *arg)
 {
-    struct grower g = {.node = arg};
+    struct resharder g = {.node = arg};
     struct err err;
-    for (uint64_t ms = LOOK_MS; !task_sleep(task, ms * MS, &err);) {
+    for (uint64_t ms = CHECK_MS; !task_sleep(task, ms * MS, &err);) {
         g.has_failed = false;
-        if (is_time(g.node) && look(task, &g, &err))
+        if (may_reshard_now(g.node) && check_tables(task, &g, &err))
             return;
-        ms = !g.has_failed ? LOOK_MS : 2 * ms < LOOK_MS_MAX ? 2 * ms : LOOK_MS_MAX;
+        ms = !g.has_failed ? CHECK_MS : 2 * ms < CHECK_MS_MAX ? 2 * ms : CHECK_MS_MAX;
     }
 }

@@ -1,6 +1,9 @@
-/* The pipelines that the node has recorded are divided by their templates: three in four train a
- * model, the others judge all of them, those recorded since the training too. Both are done on a
- * worker thread. */
+/* cost_model.c: trains and evaluates cost models on the pipelines that the node has recorded.
+ *
+ * The pipelines are split by their query template. Three quarters are used for training. The rest,
+ * including those recorded after the training, are used to evaluate all models. Training and
+ * evaluation run on a worker thread.
+ */
 #include "server/sql/statement/cost_model.h"
 
 #include <stdio.h>
@@ -23,7 +26,9 @@ enum {
 struct study {
     struct sql_node *node;
     struct plan_machine machine;
-    struct buf examples[2]; /* struct cost_example: to learn from, held out */
+    /* Arrays of struct cost_example. Index 0 is the training set and index 1 is the held-out set.
+     */
+    struct buf examples[2];
     struct held_model *models[MODEL_PLACES];
     uint32_t kept[MODEL_PLACES], pinned[MODEL_PLACES];
     struct cost_grade analytic, grades[MODEL_PLACES];
@@ -46,7 +51,8 @@ static void take_example(void *ctx, uint64_t shape, const char *operators, uint6
     struct study *st = ctx;
     struct cost_example e = row->example;
     bool held_out = e.template % HELD_OUT_ONE_IN == 0;
-    e.machine = st->machine; /* it may have been recorded before the calibration */
+    /* Use the current calibration, because the example may have been recorded before it. */
+    e.machine = st->machine;
     if (cost_example_counts(&e) && count_examples(st, held_out) < EXAMPLES_MAX)
         buf_put(&st->examples[held_out], &e, sizeof e);
 }
@@ -224,7 +230,7 @@ static int promote(struct task *task, struct study *st, bool forced, struct err 
 
 enum option { OPTION_NONE, OPTION_SHUFFLE, OPTION_CALIBRATE, OPTION_FORCE };
 
-/* A statement has one option at most, a word. */
+/* Reads the statement's option. A statement can have at most one, and it takes no value. */
 static int read_option(const struct ast_cost_model_stmt *stmt, enum option *out, struct err *err)
 {
     static const char *const names[] = {NULL, "shuffle", "calibrate", "force"};

@@ -1,3 +1,5 @@
+/* explain_advice.c: plans a statement with each candidate index and reports the indexes that help
+ * most. */
 #include "server/sql/statement/explain_advice.h"
 
 #include <math.h>
@@ -10,7 +12,8 @@
 
 enum { SHOWN_MAX = 3 };
 
-/* An index must save a fifth of the time; each further key must earn a tenth. */
+/* An index is suggested only if it reduces the estimated time to less than WORTH of the current
+ * time. When candidates are ranked, each key column multiplies the cost by KEY_PRICE. */
 #define WORTH 0.8
 #define KEY_PRICE 1.1
 
@@ -27,7 +30,8 @@ static int plan_cost(struct task *task, struct session *s, const struct ast_node
     return rc;
 }
 
-/* A name with a control character is written with Unicode escapes, so that it stays on one line. */
+/* Appends an identifier, quoted as needed. A name with a control character is written with Unicode
+ * escapes, so that it stays on one line. */
 static void put_name(struct buf *out, const char *name)
 {
     size_t len = strlen(name);
@@ -50,8 +54,9 @@ static void put_name(struct buf *out, const char *name)
     buf_put_text(out, "\"");
 }
 
-/* Programs take every line that starts with "Advice: " as a statement to run. A name or a constant
- * with a line break can put such a line into the plan. */
+/* Indents every line of the plan that starts with "Advice:". Programs treat such a line as a
+ * statement to run, and a name or constant that contains a line break could otherwise inject one.
+ */
 static void indent_false_advice(struct buf *plan)
 {
     struct buf safe = {0};

@@ -1,5 +1,5 @@
-/* explain_advice.h: the lines that EXPLAIN (ADVISE) adds: indexes that would make the statement
- * cheaper, the best first. Programs read them:
+/* explain_advice.h: the lines that EXPLAIN (ADVISE) adds. Each suggests an index that would make
+ * the statement cheaper, best first. Programs parse these lines, so their format must not change:
  *
  *     Advice: 12.345 ms -> 0.067 ms with CREATE INDEX ON schema.table (a, b)
  */

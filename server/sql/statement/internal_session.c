@@ -1,3 +1,5 @@
+/* internal_session.c: creates a session without a connection, runs one query string in it and
+ * reports the error. */
 #include "server/sql/statement/internal_session.h"
 
 #include <string.h>
@@ -5,7 +7,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/statement/sql.h"
 
-/* A client of the node's own, who keeps the error. */
+/* A stand-in for a client connection that records only the last error. */
 struct own_client {
     struct session_client client;
     struct err err;
@@ -35,7 +37,7 @@ static bool own_rewind(struct session_client *c, uint64_t mark)
     return true;
 }
 
-/* There is no connection to close: it ends with its one statement, which is cancelled. */
+/* There is no connection to close. The session ends when its one statement has been canceled. */
 static void own_terminate(struct session_client *c)
 {
 }
@@ -68,19 +70,13 @@ static void run_session(struct task *task, void *arg)
 int own_session_run_for(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
                         const char *timeout, struct err *failure, struct err *err)
 {
-    /* Of a circle of waits the first to look for it ends: this one, so that no client does. */
-    const char *const options[] = {"statement_timeout",
-                                   timeout,
-                                   "lock_timeout",
-                                   "0",
-                                   "deadlock_timeout",
-                                   "1ms",
-                                   "default_transaction_isolation",
-                                   "read committed",
-                                   "default_transaction_read_only",
-                                   "off",
-                                   "search_path", /* not what the database's owner has set */
-                                   ""};
+    /* In a deadlock, the first transaction to check for it is aborted. The short deadlock_timeout
+     * makes that this session rather than a client's. */
+    const char *const options[] = {"statement_timeout", timeout, "lock_timeout", "0",
+                                   "deadlock_timeout", "1ms", "default_transaction_isolation",
+                                   "read committed", "default_transaction_read_only", "off",
+                                   /* Ignore any search path that the database's owner has set. */
+                                   "search_path", ""};
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
@@ -93,8 +89,8 @@ int own_session_run_for(struct task *task, struct sql_node *node, uint32_t db_oi
                                        .n_options = sizeof options / sizeof *options,
                                        .options = options};
     err_clear(&run.own.err);
-    /* In a fiber of its own: the end of a statement forgets that its fiber was cancelled, and the
-     * caller's may be told to end the node. */
+    /* Run the session in its own fiber. The end of a statement clears its fiber's cancellation, so
+     * on the caller's fiber it could lose a request to shut down the node. */
     struct task_group group;
     task_group_init(&group, task_core(task));
     task_group_spawn(&group, TASK_TXN, "own_session", run_session, &run);

@@ -1,3 +1,4 @@
+/* large_object.c: large object descriptors, privilege checks and audit records. */
 #include "server/sql/statement/large_object.h"
 
 #include <stdio.h>
@@ -14,15 +15,15 @@ enum { MODE_WRITE = 0x20000, MODE_READ = 0x40000 };
 enum { FROM_START, FROM_HERE, FROM_END };
 
 struct large_descriptor {
-    uint32_t oid;   /* 0: it is closed */
-    uint32_t owner; /* when it was opened */
+    uint32_t oid;   /* 0 if the descriptor is closed. */
+    uint32_t owner; /* The object's owner when access was last checked. */
     bool writes;
     int64_t at;
 };
 
 struct large_descriptors {
     uint32_t n, capacity;
-    uint32_t free_from; /* those before it are open */
+    uint32_t free_from; /* All descriptors below this index are open. */
     struct large_descriptor *items;
 };
 
@@ -59,7 +60,8 @@ static int check_may_write(const struct session *s, struct err *err)
                             : 0;
 }
 
-/* What PostgreSQL asks of who opens it so. OWNS: no privilege will do. */
+/* The privileges that PostgreSQL requires for each kind of access. OWNS means that only the owner
+ * is allowed. */
 enum { OWNS = 0, READS = ACL_SELECT, WRITES = ACL_SELECT | ACL_UPDATE };
 
 static bool is_allowed(const struct large_object *o, uint32_t owner, uint32_t needs)
@@ -71,8 +73,10 @@ static bool is_allowed(const struct large_object *o, uint32_t owner, uint32_t ne
     return (acl_rights(&o->s->view, o->s->role_oid, &subject) & needs) == needs;
 }
 
-/* It is there and the session may use it; with `writes` it stays. *owner: one whose object the
- * session was let into before, or 0; afterwards whose it is. */
+/* Checks that the object exists and that the session has the privileges in `needs`. With `writes`,
+ * it also locks the object. On entry *owner is the owner for which access was granted earlier, or
+ * 0, and the privileges are not checked again if that is unchanged. On return *owner is the current
+ * owner. */
 static int use_object_of(const struct large_object *o, bool writes, uint32_t needs, uint32_t *owner,
                          struct err *err)
 {
@@ -92,7 +96,8 @@ static int change_object(const struct large_object *o, uint32_t needs, struct er
     return use_object_of(o, true, needs, &(uint32_t){0}, err);
 }
 
-/* Its privileges and its comment, if it has any (ddl/privilege/ddl_large_object.h). */
+/* Drops the catalog entry that holds the object's privileges and comment, if there is one
+ * (ddl/privilege/ddl_large_object.h). */
 static int drop_holder(struct call *c)
 {
     struct acl_subject subject;
@@ -173,7 +178,8 @@ static int open_object(struct call *c)
     if (!(mode & (MODE_READ | MODE_WRITE)))
         return err_set(c->err, ERR_INVALID_PARAMETER_VALUE,
                        "invalid flags for opening a large object: %d", mode);
-    /* Drivers open for both whatever they mean to do: only a change locks. */
+    /* Do not lock the object yet. Drivers open objects for reading and writing regardless of what
+     * they intend, so only an actual change takes the lock. */
     if (use_object_of(&c->object, false, mode & MODE_WRITE ? WRITES : READS, &owner, c->err))
         return c->err->code;
     uint32_t i = find_free(s);
@@ -181,7 +187,8 @@ static int open_object(struct call *c)
     return answer(c, i);
 }
 
-/* After a read: an object that is gone must not look short, nor its OID lead into another's. */
+/* Checks after a read that the object still exists and is still accessible. Otherwise a deleted
+ * object would look short, and a reused OID would expose another role's object. */
 static int check_still_there(struct call *c, struct large_descriptor *d)
 {
     return use_object_of(&c->object, false, d->writes ? WRITES : READS, &d->owner, c->err);
@@ -257,8 +264,9 @@ static int call_descriptor(struct call *c)
 static int create_object(struct call *c)
 {
     if (check_may_write(c->object.s, c->err) || large_store_create(&c->object, c->err) ||
-        drop_holder(c) || /* of a namesake that went while a GRANT was being made known */
-        (c->func == HOST_LO_FROM_BYTEA && write_bytes(c, 0, &c->args[1].u.bytes)))
+        /* Remove privileges left by an earlier object with this OID that was deleted while a GRANT
+         * on it was being published. */
+        drop_holder(c) || (c->func == HOST_LO_FROM_BYTEA && write_bytes(c, 0, &c->args[1].u.bytes)))
         return c->err->code;
     return answer(c, c->object.oid);
 }
@@ -285,7 +293,8 @@ static int get_bytes(struct call *c)
     if (use_object_of(&c->object, false, READS, &owner, c->err) ||
         check_place(at, "seek target", c->err) || read_bytes(c, at, len))
         return c->err->code;
-    /* Each statement has its moment. */
+    /* Check again, because each internal statement has its own snapshot and the object may have
+     * been replaced in between. */
     return use_object_of(&c->object, false, READS, &owner, c->err);
 }
 
@@ -306,7 +315,7 @@ static int run_call(void *arg)
     case HOST_LO_GET_PART:
         return get_bytes(c);
     case HOST_LO_PUT:
-        c->out->u.bytes = view_of("", 0); /* void */
+        c->out->u.bytes = view_of("", 0); /* lo_put returns void. */
         return change_object(&c->object, WRITES, c->err)
                    ? c->err->code
                    : write_bytes(c, int_arg(c, 1), &c->args[2].u.bytes);
@@ -315,7 +324,8 @@ static int run_call(void *arg)
     }
 }
 
-/* Reads and writes through a descriptor are covered by the line of lo_open. */
+/* Writes the audit record for a large object function. Reads and writes through a descriptor get no
+ * record, because that of lo_open covers them. */
 static void audit_call(const struct call *c, int rc)
 {
     static const struct {
@@ -344,7 +354,8 @@ static void audit_call(const struct call *c, int rc)
                                        .len = strlen(text),
                                        .object_name = name,
                                        .failure = rc ? c->err : NULL};
-        /* A descriptor that writes can read too. */
+        /* A descriptor that is open for writing can also read, so the call is logged if either
+         * class is audited. */
         if (c->func == HOST_LO_OPEN && (c->args[1].u.i32 & MODE_WRITE))
             line.class = s->who.audited & AUDIT_WRITE ? AUDIT_WRITE : AUDIT_READ;
         snprintf(name, sizeof name, "large object %u", c->object.oid);

@@ -1,3 +1,4 @@
+/* large_store.c: the SQL statements that read and write the tables of large objects. */
 #include "server/sql/statement/large_store.h"
 
 #include <stdio.h>
@@ -9,7 +10,8 @@
 #include "storage/kv_cluster_version.h"
 #include "types/type/array.h"
 
-/* These statements are trusted: no operator of the user's search path may come into them. */
+/* These statements run without privilege checks, so their operators are schema-qualified. An
+ * operator from the user's search path must never be used. */
 #define IS " OPERATOR(pg_catalog.=) "
 #define FROM_ON " OPERATOR(pg_catalog.>=) "
 #define OBJECTS " pg_catalog.pg_largeobject_metadata "
@@ -22,20 +24,20 @@ static struct datum make_int4(int64_t value)
     return (struct datum){.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)value};
 }
 
-/* A statement whose $1 is the object. */
-struct asking {
+/* An internal statement whose parameter $1 is the object's OID. */
+struct object_query {
     const char *sql;
-    uint32_t n_values; /* with $1 */
+    uint32_t n_values; /* The number of parameters, including $1. */
     uint32_t types[VALUES_MAX];
     struct datum values[VALUES_MAX];
-    /* Gets each row's first two columns, or the first one twice. May be NULL. */
+    /* Called with the first two columns of each row, or with the only column twice. May be NULL. */
     int (*take)(void *ctx, const struct datum *first, const struct datum *last, struct err *err);
     void *ctx;
 };
 
 static int take_rows(void *ctx, struct batch *batch, struct err *err)
 {
-    const struct asking *a = ctx;
+    const struct object_query *a = ctx;
     int rc = 0;
     for (uint32_t c = 0; c < batch->n_cols; c++)
         vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
@@ -47,7 +49,7 @@ static int take_rows(void *ctx, struct batch *batch, struct err *err)
     return rc;
 }
 
-static int ask(const struct large_object *o, struct asking a, struct err *err)
+static int run_query(const struct large_object *o, struct object_query a, struct err *err)
 {
     a.types[0] = TYPE_OID;
     a.values[0] = datum_i64(o->oid);
@@ -69,7 +71,9 @@ static bool has_tables(const struct session *s)
     return has_tables_in(s, s->db_oid);
 }
 
-/* In a transaction of their own: who comes second need not wait for the end of the first one's. */
+/* Creates the two large object tables if the database does not have them yet. This runs in a
+ * separate transaction, so that a second session need not wait for the first session's transaction
+ * to end. */
 static int need_tables(struct task *task, struct session *s, struct err *err)
 {
     static const char sql[] =
@@ -98,7 +102,8 @@ static int take_number(void *ctx, const struct datum *first, const struct datum 
     return 0;
 }
 
-/* Drawn, so that no counter is shared and none runs out; positive for clients that take an int. */
+/* Returns a random OID, so that there is no shared counter that could be contended or run out. The
+ * OID fits in a positive int32, for clients that read it as one. */
 static uint32_t draw_oid(struct session *s)
 {
     uint32_t bits;
@@ -110,16 +115,17 @@ int large_store_create(struct large_object *o, struct err *err)
 {
     bool draws = !o->oid;
     int64_t made = 0;
-    struct asking a = {"INSERT INTO" OBJECTS "VALUES ($1, $2) ON CONFLICT DO NOTHING RETURNING oid",
-                       2,
-                       {0, TYPE_OID},
-                       {[1] = datum_i64(o->s->role_oid)},
-                       take_number,
-                       &made};
+    struct object_query a = {"INSERT INTO" OBJECTS
+                             "VALUES ($1, $2) ON CONFLICT DO NOTHING RETURNING oid",
+                             2,
+                             {0, TYPE_OID},
+                             {[1] = datum_i64(o->s->role_oid)},
+                             take_number,
+                             &made};
     int rc = need_tables(o->task, o->s, err);
     while (!rc && !made) {
         o->oid = draws ? draw_oid(o->s) : o->oid;
-        rc = ask(o, a, err);
+        rc = run_query(o, a, err);
         if (!rc && !made && !draws)
             rc = err_set(err, ERR_UNIQUE_VIOLATION, "large object %u already exists", o->oid);
     }
@@ -129,12 +135,13 @@ int large_store_create(struct large_object *o, struct err *err)
 int large_store_find(const struct large_object *o, bool locks, uint32_t *owner, struct err *err)
 {
     int64_t found = 0;
-    struct asking a = {.sql = locks ? "SELECT lomowner FROM" OBJECTS "WHERE oid" IS "$1 FOR UPDATE"
-                                    : "SELECT lomowner FROM" OBJECTS "WHERE oid" IS "$1",
-                       .n_values = 1,
-                       .take = take_number,
-                       .ctx = &found};
-    if (session_view_refresh(o->task, o->s, err) || (has_tables(o->s) && ask(o, a, err)))
+    struct object_query a = {.sql = locks ? "SELECT lomowner FROM" OBJECTS "WHERE oid" IS
+                                            "$1 FOR UPDATE"
+                                          : "SELECT lomowner FROM" OBJECTS "WHERE oid" IS "$1",
+                             .n_values = 1,
+                             .take = take_number,
+                             .ctx = &found};
+    if (session_view_refresh(o->task, o->s, err) || (has_tables(o->s) && run_query(o, a, err)))
         return err->code;
     *owner = (uint32_t)found;
     return found ? 0 : err_set(err, ERR_UNDEFINED_OBJECT, "large object %u does not exist", o->oid);
@@ -142,43 +149,44 @@ int large_store_find(const struct large_object *o, bool locks, uint32_t *owner, 
 
 int large_store_give(const struct large_object *o, uint32_t owner, struct err *err)
 {
-    struct asking a = {.sql = "UPDATE" OBJECTS "SET lomowner = $2 WHERE oid" IS "$1",
-                       .n_values = 2,
-                       .types = {0, TYPE_OID},
-                       .values = {[1] = datum_i64(owner)}};
-    return ask(o, a, err);
+    struct object_query a = {.sql = "UPDATE" OBJECTS "SET lomowner = $2 WHERE oid" IS "$1",
+                             .n_values = 2,
+                             .types = {0, TYPE_OID},
+                             .values = {[1] = datum_i64(owner)}};
+    return run_query(o, a, err);
 }
 
 static int remove_pages(const struct large_object *o, int64_t first, struct err *err)
 {
-    struct asking a = {.sql = "DELETE FROM" PAGES "WHERE loid" IS "$1 AND pageno" FROM_ON "$2",
-                       .n_values = 2,
-                       .types = {0, TYPE_INT4},
-                       .values = {[1] = make_int4(first)}};
-    return ask(o, a, err);
+    struct object_query a = {.sql =
+                                 "DELETE FROM" PAGES "WHERE loid" IS "$1 AND pageno" FROM_ON "$2",
+                             .n_values = 2,
+                             .types = {0, TYPE_INT4},
+                             .values = {[1] = make_int4(first)}};
+    return run_query(o, a, err);
 }
 
 int large_store_remove(const struct large_object *o, struct err *err)
 {
-    struct asking a = {.sql = "DELETE FROM" OBJECTS "WHERE oid" IS "$1", .n_values = 1};
-    return remove_pages(o, 0, err) ? err->code : ask(o, a, err);
+    struct object_query a = {.sql = "DELETE FROM" OBJECTS "WHERE oid" IS "$1", .n_values = 1};
+    return remove_pages(o, 0, err) ? err->code : run_query(o, a, err);
 }
 
-/* ---- by owner, who stands in the object's place as $1 ---- */
+/* ---- statements by owner, in which $1 is the owner's OID ---- */
 
 int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
                       bool *owns, struct err *err)
 {
     int64_t found = 0;
-    struct asking a = {.sql = "SELECT oid FROM" OBJECTS "WHERE lomowner" IS "$1 LIMIT 1",
-                       .n_values = 1,
-                       .take = take_number,
-                       .ctx = &found};
+    struct object_query a = {.sql = "SELECT oid FROM" OBJECTS "WHERE lomowner" IS "$1 LIMIT 1",
+                             .n_values = 1,
+                             .take = take_number,
+                             .ctx = &found};
     *owns = false;
     if (!has_tables_in(s, db_oid))
         return 0;
     if (db_oid == s->db_oid) {
-        int rc = ask(&(struct large_object){task, s, role}, a, err);
+        int rc = run_query(&(struct large_object){task, s, role}, a, err);
         *owns = found != 0;
         return rc;
     }
@@ -201,23 +209,24 @@ int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uin
 int large_store_pass_on(struct task *task, struct session *s, uint32_t role, uint32_t heir,
                         struct err *err)
 {
-    struct asking gives = {.sql = "UPDATE" OBJECTS "SET lomowner = $2 WHERE lomowner" IS "$1",
-                           .n_values = 2,
-                           .types = {0, TYPE_OID},
-                           .values = {[1] = datum_i64(heir)}};
-    /* Their rows are locked first: the second statement sees what their last writers left. */
-    struct asking locks = {.sql = "SELECT FROM" OBJECTS "WHERE lomowner" IS "$1 FOR UPDATE",
-                           .n_values = 1};
-    struct asking removes = {.sql = "WITH gone AS (DELETE FROM" OBJECTS "WHERE lomowner" IS
-                                    "$1 RETURNING oid) DELETE FROM" PAGES "USING gone WHERE loid" IS
-                                    "gone.oid",
-                             .n_values = 1};
+    struct object_query gives = {.sql = "UPDATE" OBJECTS "SET lomowner = $2 WHERE lomowner" IS "$1",
+                                 .n_values = 2,
+                                 .types = {0, TYPE_OID},
+                                 .values = {[1] = datum_i64(heir)}};
+    /* Lock the objects before deleting them, so that the DELETE sees all pages that their last
+     * writers added. */
+    struct object_query locks = {.sql = "SELECT FROM" OBJECTS "WHERE lomowner" IS "$1 FOR UPDATE",
+                                 .n_values = 1};
+    struct object_query removes = {.sql = "WITH gone AS (DELETE FROM" OBJECTS "WHERE lomowner" IS
+                                          "$1 RETURNING oid) DELETE FROM" PAGES
+                                          "USING gone WHERE loid" IS "gone.oid",
+                                   .n_values = 1};
     struct large_object owner = {task, s, role};
     if (!has_tables(s))
         return 0;
-    return heir                      ? ask(&owner, gives, err)
-           : ask(&owner, locks, err) ? err->code
-                                     : ask(&owner, removes, err);
+    return heir                            ? run_query(&owner, gives, err)
+           : run_query(&owner, locks, err) ? err->code
+                                           : run_query(&owner, removes, err);
 }
 
 /* ---- reading ---- */
@@ -231,24 +240,25 @@ static int take_size(void *ctx, const struct datum *number, const struct datum *
 
 int large_store_size(const struct large_object *o, int64_t *size, struct err *err)
 {
-    struct asking a = {.sql = "SELECT pageno, data FROM" PAGES "WHERE loid" IS
-                              "$1 ORDER BY pageno DESC LIMIT 1",
-                       .n_values = 1,
-                       .take = take_size,
-                       .ctx = size};
+    struct object_query a = {.sql = "SELECT pageno, data FROM" PAGES "WHERE loid" IS
+                                    "$1 ORDER BY pageno DESC LIMIT 1",
+                             .n_values = 1,
+                             .take = take_size,
+                             .ctx = size};
     *size = 0;
-    return ask(o, a, err);
+    return run_query(o, a, err);
 }
 
 struct reading {
     const struct large_object *object;
-    int64_t at, end; /* of what is still to come */
+    int64_t at, end; /* The range of offsets that remains to be read. */
     struct buf *out;
     struct mem_account account;
     uint64_t charged;
 };
 
-/* Twice: the buffer grows by doubling, and its caller copies it. */
+/* Charges memory for `more` bytes of output. The amount is doubled, because the buffer grows by
+ * doubling and the caller copies it. */
 static int take_room(struct reading *r, size_t more, struct err *err)
 {
     if (r->out->len + more >= TYPE_BYTES_MAX)
@@ -290,13 +300,14 @@ static int take_page(void *ctx, const struct datum *number, const struct datum *
     return 0;
 }
 
-/* One page more than are asked for tells a hole from the end. */
+/* The query fetches one page more than the range needs, to distinguish a hole from the end of the
+ * object. */
 int large_store_read(const struct large_object *o, int64_t at, int64_t len, struct buf *out,
                      struct err *err)
 {
     struct reading r = {o, at, at + len, out, statement_account(o->s)};
     int64_t first = at / LARGE_PAGE_BYTES;
-    struct asking a = {
+    struct object_query a = {
         "SELECT pageno, data FROM" PAGES "WHERE loid" IS "$1 AND pageno" FROM_ON
         "$2 ORDER BY pageno LIMIT $3",
         3,
@@ -304,14 +315,15 @@ int large_store_read(const struct large_object *o, int64_t at, int64_t len, stru
         {[1] = make_int4(first), datum_i64((r.end - 1) / LARGE_PAGE_BYTES - first + 2)},
         take_page,
         &r};
-    int rc = len > 0 ? ask(o, a, err) : 0;
+    int rc = len > 0 ? run_query(o, a, err) : 0;
     mem_release(&r.account, r.charged);
     return rc;
 }
 
 /* ---- writing ---- */
 
-/* From a page's beginning on. No bytes are an empty page. */
+/* Writes `bytes` as consecutive pages, starting at page `first`. If `bytes` is empty, one empty
+ * page is written. */
 static int put_pages(const struct large_object *o, int64_t first, const struct buf *bytes,
                      struct err *err)
 {
@@ -329,18 +341,19 @@ static int put_pages(const struct large_object *o, int64_t first, const struct b
         at += n;
     } while (at < bytes->len);
     arena_init(&arena, &o->s->account);
-    struct asking a = {.sql = "INSERT INTO" PAGES
-                              "SELECT $1, pg_catalog.unnest($2), pg_catalog.unnest($3) "
-                              "ON CONFLICT (loid, pageno) DO UPDATE SET data = excluded.data",
-                       .n_values = 3,
-                       .types = {0, TYPE_INT4_ARRAY, TYPE_BYTEA_ARRAY},
-                       .values = {[1] = array_end(&numbers, &arena), array_end(&pages, &arena)}};
-    int rc = ask(o, a, err);
+    struct object_query a = {
+        .sql = "INSERT INTO" PAGES "SELECT $1, pg_catalog.unnest($2), pg_catalog.unnest($3) "
+               "ON CONFLICT (loid, pageno) DO UPDATE SET data = excluded.data",
+        .n_values = 3,
+        .types = {0, TYPE_INT4_ARRAY, TYPE_BYTEA_ARRAY},
+        .values = {[1] = array_end(&numbers, &arena), array_end(&pages, &arena)}};
+    int rc = run_query(o, a, err);
     arena_done(&arena);
     return rc;
 }
 
-/* What the page of `at` has before it, with zeros where it has nothing. */
+/* Reads the part of the page that precedes offset `at`, padded with zeros where the object has no
+ * data. */
 static int read_head(const struct large_object *o, int64_t at, struct buf *out, struct err *err)
 {
     int64_t n = at % LARGE_PAGE_BYTES;

@@ -1,6 +1,6 @@
-/* When the node starts: tables whose tablets are not what the catalog says (ddl/rows/tablet_fit.h)
- * are mended by a REINDEX, as a client would ask for it. CONCURRENTLY: nobody waits for one that
- * fits after all. */
+/* repair_tables.c: at node startup, repairs tables whose tablets do not match the catalog
+ * (ddl/rows/tablet_fit.h). The repair is an ordinary REINDEX TABLE CONCURRENTLY, which blocks no
+ * session if the table turns out to be intact. */
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/rows/tablet_fit.h"
@@ -19,8 +19,8 @@ static bool has_changed(struct sql_node *node, const struct cat_object *table)
     return changed;
 }
 
-static int mend(struct task *task, struct sql_node *node, const struct catalog *catalog,
-                const struct cat_object *table, struct err *err)
+static int repair_table(struct task *task, struct sql_node *node, const struct catalog *catalog,
+                        const struct cat_object *table, struct err *err)
 {
     const struct cat_object *db = catalog_find(catalog, table->db_oid),
                             *schema = catalog_find(catalog, table->namespace_oid);
@@ -41,9 +41,10 @@ static int mend(struct task *task, struct sql_node *node, const struct catalog *
     return rc;
 }
 
-/* Mends what does not fit. *behind: it may be this node's replicas that lack something. */
-static int look_at_tables(struct task *task, struct sql_node *node, const struct catalog *catalog,
-                          bool *behind, struct err *err)
+/* Repairs every table whose tablets do not match the catalog. Sets *behind, and skips the table, if
+ * the mismatch may only mean that this node's replicas are lagging. */
+static int check_tables(struct task *task, struct sql_node *node, const struct catalog *catalog,
+                        bool *behind, struct err *err)
 {
     struct arena arena;
     struct tablet_list all;
@@ -59,7 +60,7 @@ static int look_at_tables(struct task *task, struct sql_node *node, const struct
         if (trust == TRUST_NONE)
             *behind = true;
         else
-            rc = mend(task, node, catalog, obj, err);
+            rc = repair_table(task, node, catalog, obj, err);
     }
     arena_done(&arena);
     return rc;
@@ -71,7 +72,7 @@ int ddl_check_storages(struct task *task, struct sql_node *node, uint32_t patien
     uint64_t number;
     for (uint32_t waited_ms = 0;; waited_ms += LOOK_MS) {
         struct catalog *catalog = node_catalog_get(node->catalog, &number);
-        int rc = look_at_tables(task, node, catalog, behind, err);
+        int rc = check_tables(task, node, catalog, behind, err);
         catalog_unref(catalog);
         if (!rc && *behind && waited_ms < patience_ms)
             rc = task_sleep(task, LOOK_MS * UINT64_C(1000000), err);

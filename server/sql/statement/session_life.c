@@ -1,4 +1,5 @@
-/* Sessions come and go: what a core has for them, who may connect, what is given back. */
+/* session_life.c: creates and destroys sessions, checks that a role may connect, and sets up the
+ * per-core state and memory limits that sessions use. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -115,7 +116,8 @@ static int find_role(struct session *s, const char *name, struct err *err)
     return 0;
 }
 
-/* The node's own sessions, which have no client address, keep the role that they were given. */
+/* Applies one setting at session start. An internal session, which has no client address, ignores
+ * `role` and keeps the role that it was created with. */
 static int set_at_start(struct session *s, const char *name, const char *value, struct err *err)
 {
     if (strcasecmp(name, "role") != 0)
@@ -123,7 +125,8 @@ static int set_at_start(struct session *s, const char *name, const char *value, 
     return *s->client_address ? session_role_set(s, value, false, false, err) : 0;
 }
 
-/* One that this node no longer takes keeps nobody from logging in. */
+/* Applies the settings stored with ALTER DATABASE or ALTER ROLE ... SET. A value that this node
+ * rejects causes only a warning, so that it cannot prevent a login. */
 static void set_stored(struct session *s, uint32_t owner_oid, uint32_t db_oid)
 {
     const struct cat_object *obj = catalog_find(s->view.catalog, owner_oid);
@@ -134,7 +137,8 @@ static void set_stored(struct session *s, uint32_t owner_oid, uint32_t db_oid)
             session_notice_err(s, "WARNING", &refused);
 }
 
-/* Each goes over those before it. */
+/* Applies the initial settings in increasing order of precedence. The order is those of the
+ * database, of the role, of the role in this database, and then the client's startup options. */
 static int set_options(struct session *s, const struct session_start *start, struct err *err)
 {
     set_stored(s, s->db_oid, 0);

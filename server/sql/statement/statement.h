@@ -1,4 +1,5 @@
-/* statement.h: what the files of this folder share: the end of transactions, commands by kind. */
+/* statement.h: the functions that the files of this folder share, for ending transactions and for
+ * running each kind of utility command. */
 #ifndef CAIRN_SERVER_SQL_STATEMENT_H
 #define CAIRN_SERVER_SQL_STATEMENT_H
 
@@ -9,23 +10,26 @@
 
 int txn_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 void txn_abort(struct task *task, struct session *s);
-/* A savepoint that no statement can name, and its end: see routine_above. */
+/* txn_mark sets an unnamed savepoint, and txn_unmark releases it or rolls back to it. See struct
+ * routine_above. */
 void txn_mark(struct session *s);
 bool txn_unmark(struct task *task, struct session *s, bool keep, struct err *err);
-/* COMMIT and ROLLBACK in a procedure. */
+/* Runs COMMIT or ROLLBACK inside a procedure, and begins the next transaction. */
 int txn_renew(struct task *task, struct session *s, bool commit, bool chain,
               struct err *err) MUST_CHECK;
-/* After an error. */
+/* Rolls back after an error, and puts an open transaction block into the failed state. */
 void txn_fail(struct task *task, struct session *s);
 int txn_statement(struct task *task, struct session *s, const struct ast_transaction_stmt *stmt,
                   const char **tag, struct err *err) MUST_CHECK;
 
-const char *statement_tag(const struct ast_node *node); /* "CREATE TABLE", for messages */
+/* Returns the command tag for use in messages, such as "CREATE TABLE". */
+const char *statement_tag(const struct ast_node *node);
 int utility_execute(struct task *task, struct utility_run *u, struct err *err) MUST_CHECK;
-/* Result columns of a utility statement. */
+/* Describes the result columns of a utility statement. */
 void utility_shape(struct session *s, const struct ast_node *node, struct arena *arena,
                    struct result_shape *shape);
-/* The query within EXPLAIN, DECLARE or CREATE TABLE AS, which may have parameters. NULL: none. */
+/* Returns the query inside EXPLAIN, DECLARE or CREATE TABLE AS, which may have parameters. Returns
+ * NULL for any other statement. */
 const struct ast_node *utility_query(const struct ast_node *node);
 int utility_set(struct task *task, struct session *s, const struct ast_variable_set_stmt *stmt,
                 const char **tag, struct err *err) MUST_CHECK;
@@ -36,16 +40,18 @@ int cursor_declare(struct task *task, struct utility_run *u,
 int cursor_fetch(struct task *task, struct utility_run *u, const struct ast_fetch_stmt *stmt,
                  struct err *err) MUST_CHECK;
 typedef int utility_command(struct task *task, struct utility_run *u, struct err *err);
-/* CREATE TABLE AS EXECUTE: `create` gets it with the prepared statement's query and arguments. */
+/* Runs CREATE TABLE AS EXECUTE by calling `create` with the prepared statement's query and
+ * arguments substituted. */
 int execute_into_table(struct task *task, struct utility_run *u, utility_command *create,
                        struct err *err) MUST_CHECK;
 int prepare_execute(struct task *task, struct utility_run *u, const struct ast_execute_stmt *stmt,
                     struct err *err) MUST_CHECK;
 int prepare_statement(struct task *task, struct utility_run *u, const struct ast_prepare_stmt *stmt,
                       struct err *err) MUST_CHECK;
-/* The arguments of an EXECUTE: their number; their values, into the portal. */
+/* Fails unless an EXECUTE has as many arguments as the prepared statement has parameters. */
 int execute_check_count(const struct prepared *pr, const struct ast_list *params,
                         struct err *err) MUST_CHECK;
+/* Evaluates the arguments of an EXECUTE and stores them as the portal's parameters. */
 int execute_evaluate(struct task *task, struct utility_run *u, const struct ast_list *params,
                      struct prepared *pr, struct portal *p, struct err *err) MUST_CHECK;
 void explain_shape(const struct ast_explain_stmt *stmt, struct arena *arena,
@@ -55,7 +61,8 @@ int explain_run(struct task *task, struct utility_run *u, const struct ast_expla
 
 void utility_text_shape(struct arena *arena, struct result_shape *shape, uint32_t n,
                         const char *const *names);
-/* Rows of text for SHOW, EXPLAIN: n_rows x n_columns, NULL = null. */
+/* Sends rows of text, as for SHOW and EXPLAIN. `cells` holds n_rows * shape->n strings in row
+ * order, and a NULL string is an SQL null. */
 int utility_send_text(struct task *task, struct utility_run *u, const struct result_shape *shape,
                       const char *const *cells, uint32_t n_rows, struct err *err) MUST_CHECK;
 

@@ -1,3 +1,5 @@
+/* statement_options.c: validates the options of utility statements and collects those that have no
+ * effect. */
 #include "server/sql/statement/statement_options.h"
 
 #include <stdlib.h>
@@ -12,7 +14,7 @@ struct option_check {
     struct err *err;
 };
 
-/* `words` has a space before and after each word. */
+/* Returns true if `word` is in the list `words`, which has a space before and after each word. */
 static bool is_among(struct option_check *c, const char *word, const char *words)
 {
     return !strchr(word, ' ') && strstr(words, arena_printf(&c->arena, " %s ", word));
@@ -23,7 +25,8 @@ static void add_keyword(struct option_check *c, const char *keyword)
     unused_options_add(c->unused, keyword, true);
 }
 
-/* Notes those of the Boolean options `names` that are on. The command checks their values. */
+/* Reports as unused each Boolean option in `names` that is turned on. The command itself validates
+ * their values. */
 static void add_if_on(struct option_check *c, const struct ast_list *options, const char *names)
 {
     for (uint32_t i = 0; i < ast_count(options); i++) {
@@ -38,11 +41,13 @@ static void add_if_on(struct option_check *c, const struct ast_list *options, co
 struct maintenance {
     const char *command;
     const char *effective; /* Boolean options that the command reads. */
-    const char *when_on;   /* Boolean options that ask for something that does not happen. */
-    const char *always;    /* Options that have no effect with any value. */
+    /* Boolean options that are reported as having no effect only when they are on. */
+    const char *when_on;
+    const char *always; /* Options that have no effect with any value. */
 };
 
-/* Options that later versions of PostgreSQL have added are accepted too. */
+/* The options of each maintenance command, including those that later PostgreSQL versions have
+ * added. */
 static const struct maintenance vacuum = {
     "VACUUM", " analyze skip_locked ",
     " verbose full freeze disable_page_skipping skip_database_stats only_database_stats ",
@@ -279,7 +284,8 @@ static int check_table_part(struct option_check *c, const struct ast_node *node)
 
 /* ---- other objects ---- */
 
-/* A user's function never runs in a parallel worker, which satisfies UNSAFE and RESTRICTED. */
+/* Reports the function options that have no effect. PARALLEL UNSAFE and RESTRICTED are not
+ * reported, because a user's function never runs in a parallel worker. */
 static void add_function_options(struct option_check *c, const struct ast_list *options)
 {
     for (uint32_t i = 0; i < ast_count(options); i++) {
@@ -293,7 +299,8 @@ static void add_function_options(struct option_check *c, const struct ast_list *
     add_if_on(c, options, " leakproof ");
 }
 
-/* PostgreSQL too gives only a warning for an unknown attribute of an aggregate or operator. */
+/* Reports every attribute that is not in `effective` as unused. PostgreSQL also only warns about an
+ * unknown attribute of an aggregate or operator. */
 static void add_other_attributes(struct option_check *c, const struct ast_list *attributes,
                                  const char *effective)
 {

@@ -1,3 +1,4 @@
+/* temp_sweep.c: the background fiber that drops leftover temporary schemas. */
 #include "server/sql/statement/temp_sweep.h"
 
 #include "planner/catalog/catalog_temp.h"
@@ -9,12 +10,12 @@
 #define LOOK_NS UINT64_C(1000000000)
 #define SILENT_NS (10 * LOOK_NS)
 
-enum { DROPS_MAX = 64 }; /* in one statement */
+enum { DROPS_MAX = 64 }; /* The most schemas that one statement drops. */
 
 struct sweep {
     struct sql_node *node;
-    mono_ns heard[NODE_SET_MAX + 1]; /* when each node was last alive */
-    node_set gone;                   /* whose schemas are this node's to drop */
+    mono_ns last_alive[NODE_SET_MAX + 1]; /* The last time at which each node was seen alive. */
+    node_set gone; /* The departed nodes whose schemas this node must drop. */
     bool failed;
 };
 
@@ -28,9 +29,9 @@ static node_set find_gone(struct sweep *w)
         bool member = node_set_has(store_nodes(store), id), alive = store_node_alive(store, id);
         if (member && alive && !first)
             first = id;
-        if (alive || !w->heard[id] || !store_has_quorum(store))
-            w->heard[id] = now;
-        if (!member || now - w->heard[id] > SILENT_NS)
+        if (alive || !w->last_alive[id] || !store_has_quorum(store))
+            w->last_alive[id] = now;
+        if (!member || now - w->last_alive[id] > SILENT_NS)
             gone |= node_set_of(id);
     }
     return first == store_node_id(store) ? gone : 0;
@@ -44,7 +45,8 @@ static bool is_left_behind(const struct sweep *w, const struct cat_object *schem
     return owner == store_node_id(w->node->store) || node_set_has(w->gone, owner);
 }
 
-/* It gives way to whoever uses what a temporary view reads, and comes again. */
+/* Drops the listed schemas. A short lock timeout makes it yield to sessions that use a table that a
+ * temporary view reads. A later sweep then tries again. */
 static int drop_schemas(struct task *task, struct sweep *w, uint32_t db_oid, struct buf *names,
                         struct err *err)
 {
@@ -67,7 +69,8 @@ static int sweep(struct task *task, struct sweep *w, uint64_t *number, struct er
     struct catalog *catalog = node_catalog_get(w->node->catalog, number);
     const struct cat_object *schema;
     struct buf names = {0};
-    uint32_t db_oid = 0, n = 0, most = w->failed ? 1 : DROPS_MAX; /* one may be what fails */
+    /* After a failure, drop the schemas one at a time, because a single one may be the cause. */
+    uint32_t db_oid = 0, n = 0, most = w->failed ? 1 : DROPS_MAX;
     int rc = 0;
     w->failed = false;
     for (uint64_t at = 0; !rc && (schema = catalog_next_of(catalog, CLASS_NAMESPACE, &at));) {

@@ -1,16 +1,17 @@
-/* temp_sweep.h: drops the temporary schemas (planner/catalog/catalog_temp.h) that versions up to
- * level 8 have left in the shared catalog, or in a backup.
+/* temp_sweep.h: drops the temporary schemas (planner/catalog/catalog_temp.h) that releases up to
+ * cluster version 8 have left in the shared catalog or in a backup.
  *
- * A node drops those with its own number: they are of an earlier life. Those of a node that has
- * left the cluster, or has been silent for ten seconds, are dropped by the living node with the
- * lowest number.
+ * A node drops the schemas that carry its own node ID, because they date from before its restart.
+ * The live node with the lowest ID drops the schemas of any node that has left the cluster or has
+ * been unreachable for ten seconds.
  */
 #ifndef CAIRN_SERVER_SQL_STATEMENT_TEMP_SWEEP_H
 #define CAIRN_SERVER_SQL_STATEMENT_TEMP_SWEEP_H
 
 #include "server/sql/session/session.h"
 
-/* Its fiber, node->sweeper, on core 0: while the node serves. */
+/* Starts the sweeper fiber (node->sweeper) on core 0. It runs for as long as the node serves
+ * clients. */
 void temp_sweep_start(struct sql_node *node);
 void temp_sweep_stop(struct task *task, struct sql_node *node);
 

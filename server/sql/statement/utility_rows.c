@@ -1,4 +1,5 @@
-/* Rows of text, as SHOW and EXPLAIN answer. */
+/* utility_rows.c: sends rows of text as the result of utility statements such as SHOW and EXPLAIN.
+ */
 #include <string.h>
 
 #include "server/sql/statement/statement.h"
