@@ -1,3 +1,5 @@
+/* encryption.c: opens and rotates a node's keys, re-encrypts its store, and reports on all nodes.
+ */
 #include "server/sql/status/encryption.h"
 
 #include <stdio.h>
@@ -10,16 +12,17 @@
 
 enum { METHOD_ENCRYPTION = 190 };
 enum { IS_ON = 1, IS_RENEWED = 2, IS_REWRITING = 4, HAS_CHANGED = 8 };
-#define ANSWER_NS (UINT64_C(60) * 1000000000) /* a key command may take half of it */
+/* The RPC timeout. An external key command may take up to half of it. */
+#define ANSWER_NS (UINT64_C(60) * 1000000000)
 
 struct encryption {
     struct sql_node *node;
     struct encryption_config config;
-    struct keyring *ring; /* NULL: off */
-    struct mutex writing; /* KEYS */
+    struct keyring *ring; /* NULL if the store is not encrypted. */
+    struct mutex writing; /* Held while the store's KEYS file is written. */
     struct task *rewriter;
     bool is_rewriting;
-    struct err failure; /* of the last rewrite, until somebody has heard of it */
+    struct err failure; /* The error of the last rewrite, kept until it has been reported. */
 };
 
 /* ---- the node's keys ---- */
@@ -37,7 +40,8 @@ static void run_reading(struct task *task, void *arg)
     r->rc = r->config->read(r->config->source, &r->keys, r->err);
 }
 
-/* An older program could not open the store again, and going back is promised until then. */
+/* Refuses to encrypt a store in a multi-node cluster until its upgrade is finalized. Until then a
+ * downgrade must remain possible, and an older version could not open the encrypted store. */
 static int check_level(const struct store_dir *dir, struct err *err)
 {
     if (!dir->has_identity || !dir->identity.complete ||
@@ -134,7 +138,7 @@ static void run_rewrite(struct task *task, void *arg)
     e->is_rewriting = false;
 }
 
-/* ---- a node answers ---- */
+/* ---- handling a command on this node ---- */
 
 struct report {
     uint8_t flags;
@@ -172,7 +176,7 @@ static void begin_rewrite(struct task *task, struct request *q)
         task_join(task, before);
 }
 
-static void obey(struct task *task, void *arg)
+static void run_request(struct task *task, void *arg)
 {
     struct request *q = arg;
     struct encryption *e = q->e;
@@ -189,8 +193,8 @@ static void obey(struct task *task, void *arg)
     r->flags |= e->is_rewriting ? IS_REWRITING : 0;
 }
 
-static int serve_order(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
-                       struct err *err)
+static int serve_command(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                         struct err *err)
 {
     struct encryption *e = ctx;
     if (!out || in->msg_len != 2 || in->msg[0] > ENCRYPTION_REWRITE)
@@ -199,7 +203,7 @@ static int serve_order(struct task *task, void *ctx, const struct rpc_in *in, st
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node does not serve");
     struct request q = {.e = e, .verb = in->msg[0], .dry_run = in->msg[1]};
     if (e->ring)
-        core_call(task, e->node->runtime->cores[0], TASK_BACKGROUND, obey, &q);
+        core_call(task, e->node->runtime->cores[0], TASK_BACKGROUND, run_request, &q);
     const struct store_file_keys *keys = &q.report.keys;
     const uint32_t numbers[] = {q.report.key_number, keys->files, keys->plain, keys->older,
                                 keys->unread};
@@ -213,7 +217,7 @@ static int serve_order(struct task *task, void *ctx, const struct rpc_in *in, st
 
 void encryption_serve(struct encryption *e)
 {
-    rpc_handle(e->node->rpc, METHOD_ENCRYPTION, "encryption", serve_order, e);
+    rpc_handle(e->node->rpc, METHOD_ENCRYPTION, "encryption", serve_command, e);
 }
 
 /* ---- all nodes ---- */
@@ -222,7 +226,8 @@ struct tally {
     uint32_t nodes, silent, off, behind, changed;
 };
 
-/* *answered false is no error. */
+/* Sends a command to one node and reads its report. An unreachable node is not an error, and only
+ * sets *answered to false. */
 static int ask(struct task *task, struct sql_node *node, uint32_t to, const uint8_t *msg,
                struct report *r, bool *answered, struct err *err)
 {
@@ -281,7 +286,8 @@ static int ask_all(struct task *task, struct sql_node *node, enum encryption_ver
     return 0;
 }
 
-/* Who takes an old key away after a rotation must know that no node needs it. */
+/* Fails if no node uses encryption, or if a rotation cannot reach every node. An operator who
+ * removes the old key after a rotation must be sure that no node still needs it. */
 static int check_all_ready(const struct tally *t, enum encryption_verb verb, struct err *err)
 {
     if (t->silent && verb == ENCRYPTION_ROTATE)
@@ -321,7 +327,7 @@ int encryption_order(struct task *task, struct sql_node *node, enum encryption_v
     struct tally t;
     buf_put_text(json, "\"encryption\":[");
     size_t start = json->len;
-    /* A dry run first, so that a rotation is refused before any node has made it. */
+    /* Do a dry run first, so that a rotation is refused before any node has changed its key. */
     for (int turn = 0; turn < (dry_run || verb == ENCRYPTION_STATUS ? 1 : 2); turn++) {
         json->len = start;
         if (ask_all(task, node, verb, turn == 0, &t, json, err) || check_all_ready(&t, verb, err))

@@ -1,13 +1,12 @@
-/* status.h: what a node says of itself, as JSON: its troubles, the cluster's nodes, its groups and
- * tablets, its sessions. GET /status and cairn_status() answer with it, and cairnctl makes its
- * picture of a cluster out of it. Members are only ever added.
- */
+/* status.h: a node's status as JSON, with its health problems, the cluster's nodes, its Raft groups
+ * and tablets, and its sessions. GET /status and cairn_status() return it, and cairnctl builds its
+ * view of the cluster from it. Keys may be added to the JSON, but never removed. */
 #ifndef CAIRN_SERVER_SQL_STATUS_STATUS_H
 #define CAIRN_SERVER_SQL_STATUS_STATUS_H
 
 #include "server/sql/session/session.h"
 
-/* On core 0. */
+/* Appends the node's status to `out` as a JSON object. Must run on core 0. */
 void status_put(struct task *task, struct sql_node *node, struct buf *out);
 
 #endif
