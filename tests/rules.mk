@@ -1,5 +1,6 @@
-# Libraries that tests share. libsupport.a: kv.h in memory (tests/support/kv_local.h); link it before libstorage.a.
-# libsupportkv.a: what works over either implementation.
+# Libraries that tests share. libsupport.a implements kv.h in memory (tests/support/kv_local.h) and
+# must be linked before libstorage.a. libsupportkv.a has helpers that work with either
+# implementation.
 SRC_supportkv := tests/support/kv_rows.c
 OBJ_supportkv := $(SRC_supportkv:%.c=$(B)/obj/%.o)
 SRC_support := $(filter-out $(SRC_supportkv),$(shell find tests/support -name '*.c' 2>/dev/null | LC_ALL=C sort))
@@ -14,7 +15,7 @@ $(B)/lib/libsupport.a: $(OBJ_support)
 	@rm -f $@
 	@ar rcs $@ $(OBJ_support)
 
-# Tests of the test support itself: it comes first, as for the floors above storage.
+# Unit tests of the support library. They link it first, like the tests of the layers above storage.
 $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a $(B)/lib/libstorage.a $(B)/lib/libraft.a \
 		$(B)/lib/libbase.a
 	@mkdir -p $(@D)
@@ -22,7 +23,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(B)/lib/libsupport.a $(B)/lib/libstorage.a \
 		$(B)/lib/libraft.a $(B)/lib/libbase.a -Wl,--end-group -lcmocka $(LIBS_SYS)
 
-# The protocols' explorers and the benchmark programs: C programs of their own, linked with no floor.
+# The model checkers and benchmark programs are standalone. They link no library of the server.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
 PROTOCOLS := txn schema roster copy serial park lease
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
@@ -55,7 +56,7 @@ include tests/bench/plans/rules.mk
 bench-test: $(B)/tests/bench/tpch_gen
 	@tests/bench/tpch_test.sh $<
 
-# The simulated consensus group: build/tests/sim/raft_sim --seeds 1..1000.
+# The Raft simulator: build/tests/sim/raft_sim --seeds 1..1000.
 OBJ_raft_sim := $(patsubst %.c,$(B)/obj/%.o,tests/sim/raft_sim.c tests/sim/raft_sim_disk.c \
 	tests/sim/raft_sim_net.c tests/sim/raft_sim_check.c)
 $(OBJ_raft_sim) $(B)/obj/tests/sim/raft_sim_main.o: | $(GEN_HDR_base) $(GEN_HDR_raft)
@@ -64,7 +65,7 @@ $(B)/tests/sim/raft_sim: $(B)/obj/tests/sim/raft_sim_main.o $(OBJ_raft_sim) $(B)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-# The conventions' checker, and the check of the checker.
+# The checker of the source conventions, and its own test.
 $(B)/tests/tidy/tidy: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/tidy/*.c)))
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
@@ -74,7 +75,7 @@ tidy: $(B)/tests/tidy/tidy
 	@$< .
 tidy-test: $(B)/tests/tidy/tidy
 	@tests/tidy/tidy_test.sh $<
-# It stands between the server and storage.
+# This test intercepts the server's calls to kv_commit.
 $(B)/tests/unit/server/test_lost_commit: LDFLAGS_ALL += -Wl,--wrap=kv_commit
 $(B)/tests/unit/raft/test_raft_sim: $(B)/obj/tests/unit/raft/test_raft_sim.o $(OBJ_raft_sim) $(B)/lib/libraft.a \
 		$(B)/lib/libbase.a
@@ -82,7 +83,8 @@ $(B)/tests/unit/raft/test_raft_sim: $(B)/obj/tests/unit/raft/test_raft_sim.o $(O
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lcmocka $(LIBS_SYS)
 
-# SQL text through the parser, mutated without libFuzzer: build/tests/fuzz/fuzz_sql --runs 100000 tests/golden/parser/*.txt
+# The SQL parser's fuzzer, which does not need libFuzzer:
+#   build/tests/fuzz/fuzz_sql --runs 100000 tests/golden/parser/*.txt
 $(B)/obj/tests/fuzz/fuzz_sql.o: CFLAGS_ALL += -DFUZZ_STANDALONE
 $(B)/obj/tests/fuzz/fuzz_sql.o: | $(GEN_HDR_base) $(GEN_HDR_parser)
 $(B)/tests/fuzz/fuzz_sql: $(B)/obj/tests/fuzz/fuzz_sql.o $(B)/lib/libparser.a $(B)/lib/libbase.a
@@ -90,7 +92,8 @@ $(B)/tests/fuzz/fuzz_sql: $(B)/obj/tests/fuzz/fuzz_sql.o $(B)/lib/libparser.a $(
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-# The transaction floor under faults, over modelled groups and tablets: build/tests/sim/kv_sim --seeds 1..500, --bugs.
+# Simulates the transaction layer under faults, with mock Raft groups and tablets:
+#   build/tests/sim/kv_sim --seeds 1..500, or --bugs
 OBJ_kv_work := $(patsubst %,$(B)/obj/tests/sim/kv_%.o,work work_end skew two_phase)
 OBJ_kv_sim := $(OBJ_kv_work) $(patsubst %.c,$(B)/obj/%.o,$(filter-out %/kv_replica.c,$(sort $(wildcard tests/sim/kv_sim*.c storage/txn/*.c storage/txn/*/*.c))) tests/support/kv_rows.c storage/kv_schema.c storage/tablet/place.c \
 	storage/tablet/state_map.c)
@@ -100,7 +103,7 @@ $(B)/tests/sim/kv_sim: $(OBJ_kv_sim) $(B)/lib/libbase.a
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(OBJ_kv_sim) $(B)/lib/libbase.a $(LIBS_SYS)
 
-# The simulated env (tests/sim/env_sim*.c): libsim.a, and the tests of it.
+# The simulated environment (tests/sim/env_sim*.c) as libsim.a, and its tests.
 SRC_sim := $(shell find tests/sim -name 'env_sim*.c' 2>/dev/null | LC_ALL=C sort)
 OBJ_sim := $(SRC_sim:%.c=$(B)/obj/%.o)
 $(OBJ_sim): | $(GEN_HDR_base)
@@ -114,7 +117,8 @@ $(B)/tests/unit/sim/%: $(B)/obj/tests/unit/sim/%.o $(B)/lib/libsim.a $(B)/lib/li
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(B)/lib/libsim.a $(B)/lib/libbase.a -Wl,--end-group \
 		-lcmocka $(LIBS_SYS)
 
-# Stores with real log, lsm, raft and rpc in the simulator: build/tests/sim/store_sim --seeds 1..100, --hunt 100.
+# Simulates stores with the real WAL, LSM tree, Raft and RPC code:
+#   build/tests/sim/store_sim --seeds 1..100, or --hunt 100
 OBJ_store_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/store_*.c)))
 $(OBJ_store_sim): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(B)/tests/sim/store_sim: $(OBJ_store_sim) $(B)/lib/libsim.a $(B)/lib/libstorage.a $(B)/lib/libraft.a $(B)/lib/libbase.a
@@ -129,34 +133,39 @@ $(B)/tests/bench/kv_bench: $(B)/obj/tests/bench/kv_bench.o $(B)/lib/libsupportkv
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< $(B)/lib/libsupportkv.a $(B)/lib/libstorage.a $(B)/lib/libraft.a \
 		$(B)/lib/libbase.a $(LIBS_SYS)
 
-# SQL files against running servers: build/tests/sql/slt --url ... tests/sql/walls/*.slt
+# Runs SQL test files against running servers:
+#   build/tests/sql/slt --url ... tests/sql/walls/*.slt
 $(B)/obj/tests/sql/slt.o: CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/sql/slt: $(B)/obj/tests/sql/slt.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq
 
-# Messages of the protocol as drivers send them: build/tests/sql/wire --url ... tests/sql/wire/*.wire
+# Replays the protocol messages that drivers send:
+#   build/tests/sql/wire --url ... tests/sql/wire/*.wire
 $(B)/tests/sql/wire: $(B)/obj/tests/sql/wire.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-# Concurrent sessions, as PostgreSQL answers them: build/tests/sql/iso --url ... tests/sql/isolation/*.iso
+# Runs concurrent sessions and compares them with transcripts recorded from PostgreSQL:
+#   build/tests/sql/iso --url ... tests/sql/isolation/*.iso
 $(B)/obj/tests/sql/iso.o $(B)/obj/tests/sql/iso_random.o: CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/sql/iso: $(B)/obj/tests/sql/iso.o $(B)/obj/tests/sql/iso_random.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq
 
-# PostgreSQL's isolation tests, from its source: build/tests/sql/spec --url ... src/test/isolation/specs/*.spec
+# Runs the isolation tests of a PostgreSQL source tree:
+#   build/tests/sql/spec --url ... src/test/isolation/specs/*.spec
 $(B)/obj/tests/sql/spec.o: CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/sql/spec: $(B)/obj/tests/sql/spec.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq
 
-# Random statements, answered by Cairn and by a live PostgreSQL: build/tests/sql/rand --seeds 1..20 --url ... --against ...
+# Compares the results of random statements on Cairn and on a running PostgreSQL:
+#   build/tests/sql/rand --seeds 1..20 --url ... --against ...
 OBJ_rand := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sql/rand*.c)))
 $(B)/obj/tests/sql/rand.o $(B)/obj/tests/sql/rand_command.o: CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/sql/rand: $(OBJ_rand)
@@ -164,8 +173,8 @@ $(B)/tests/sql/rand: $(OBJ_rand)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq
 
-# The local engine: how fast it is, and one node's log, manifest and tablets crashed at any moment on a simulated disk
-# (build/tests/sim/engine_sim --seeds 1..200).
+# The storage engine's benchmark and its simulator, which crashes one node's WAL, manifest and
+# tablets at random points on a simulated disk (build/tests/sim/engine_sim --seeds 1..200).
 $(B)/obj/tests/bench/bench_lsm.o $(B)/obj/tests/sim/engine_sim.o: | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(B)/tests/bench/bench_lsm: $(B)/obj/tests/bench/bench_lsm.o $(B)/lib/libstorage.a $(B)/lib/libraft.a $(B)/lib/libbase.a
 	@mkdir -p $(@D)
@@ -176,7 +185,8 @@ $(B)/tests/sim/engine_sim: $(B)/obj/tests/sim/engine_sim.o $(B)/lib/libsim.a $(B
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
-# The transaction floor over everything real below it, in the simulator: build/tests/sim/kv_stack_sim --seeds 1..50.
+# Simulates the transaction layer on top of the real lower layers:
+#   build/tests/sim/kv_stack_sim --seeds 1..50
 $(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) $(B)/lib/libsim.a \
 		$(B)/lib/libsupportkv.a $(B)/lib/libstorage.a $(B)/lib/libraft.a $(B)/lib/libbase.a
 	@mkdir -p $(@D)
@@ -185,7 +195,7 @@ $(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) $(
 		-Wl,--start-group $(B)/lib/libsim.a $(B)/lib/libsupportkv.a $(B)/lib/libstorage.a $(B)/lib/libraft.a \
 		$(B)/lib/libbase.a -Wl,--end-group $(LIBS_SYS)
 
-# The whole cluster, from SQL clients to disks, in the simulator: build/tests/sim/cluster_sim --seeds 1..50.
+# Simulates a whole cluster, from SQL clients to disks: build/tests/sim/cluster_sim --seeds 1..50.
 OBJ_cluster_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/cluster/*.c)) \
 	$(addprefix client/backup/backup_,chain.c create.c file.c link.c merge.c restore.c encrypted.c store.c text.c dir.c))
 $(OBJ_cluster_sim): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
@@ -195,7 +205,8 @@ $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,ser
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(OBJ_cluster_sim) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group \
 		$(LIBS_SYS)
 
-# Decoders of the engine, mutated without libFuzzer: make VARIANT=asan build/asan/tests/fuzz/fuzz_sst, then run it.
+# Fuzzers for the storage engine's decoders, which do not need libFuzzer. Build one with, for
+# example, make VARIANT=asan build/asan/tests/fuzz/fuzz_sst.
 FUZZ_ENGINE := seal key row sst wal manifest roster
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
@@ -205,7 +216,7 @@ $(foreach f,$(FUZZ_ENGINE),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/o
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-# What another node may send: make VARIANT=asan build/asan/tests/fuzz/fuzz_rpc, then run it.
+# The fuzzer for messages between nodes: make VARIANT=asan build/asan/tests/fuzz/fuzz_rpc.
 $(B)/obj/tests/fuzz/fuzz_rpc.o: CFLAGS_ALL += -DFUZZ_STANDALONE
 $(B)/obj/tests/fuzz/fuzz_rpc.o: | $(GEN_HDR_base)
 $(B)/tests/fuzz/fuzz_rpc: $(B)/obj/tests/fuzz/fuzz_rpc.o $(B)/lib/libbase.a
@@ -213,14 +224,15 @@ $(B)/tests/fuzz/fuzz_rpc: $(B)/obj/tests/fuzz/fuzz_rpc.o $(B)/lib/libbase.a
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-# Clients that write all the time and remember what they were told, for tests/cluster.
+# The load generator of tests/cluster, which writes continuously and records each outcome.
 $(B)/obj/tests/cluster/load.o: CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/cluster/load: $(B)/obj/tests/cluster/load.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq -lpthread
 
-# More clients than a node may open files; a clock that is wrong and another ICU, to be preloaded.
+# crowd opens more connections than a node has file descriptors. The preloaded libraries simulate a
+# wrong clock and a different ICU version.
 $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/crowd.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
@@ -230,7 +242,7 @@ $(B)/tests/cluster/clock.so $(B)/tests/cluster/other_icu.so: $(B)/%.so: %.c
 	@echo "  LINK  $@"
 	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $<
 
-# Changes the rows of a table file behind its checksums.
+# tamper changes rows in a table file and keeps its checksums valid.
 $(B)/obj/tests/cluster/tamper.o: | $(GEN_HDR_base)
 $(B)/tests/cluster/tamper: $(B)/obj/tests/cluster/tamper.o $(B)/lib/libstorage.a $(B)/lib/libbase.a
 	@mkdir -p $(@D)
@@ -238,20 +250,21 @@ $(B)/tests/cluster/tamper: $(B)/obj/tests/cluster/tamper.o $(B)/lib/libstorage.a
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 test-programs: $(B)/tests/cluster/tamper
 
-# Statements without end, and somebody who waits beside them: build/tests/cluster/greedy FILE URL
+# Runs very expensive statements and checks that another session stays responsive:
+#   build/tests/cluster/greedy FILE URL
 $(B)/obj/tests/cluster/greedy.o: CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/cluster/greedy: $(B)/obj/tests/cluster/greedy.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq -lpthread
 
-# What no driver would send, against running nodes: build/tests/cluster/hostile PORT...
+# Sends malformed protocol messages to running nodes: build/tests/cluster/hostile PORT...
 $(B)/tests/cluster/hostile: $(B)/obj/tests/cluster/hostile.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-# Consensus messages: make VARIANT=asan build/asan/tests/fuzz/fuzz_raft_msg, then run it.
+# The fuzzer for Raft messages: make VARIANT=asan build/asan/tests/fuzz/fuzz_raft_msg.
 $(B)/obj/tests/fuzz/fuzz_raft_msg.o: CFLAGS_ALL += -DFUZZ_STANDALONE
 $(B)/obj/tests/fuzz/fuzz_raft_msg.o: | $(GEN_HDR_base) $(GEN_HDR_raft)
 $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libraft.a $(B)/lib/libbase.a
@@ -259,7 +272,8 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-# What a client may send: a node in the same process answers. Notifications from another node.
+# Fuzzers for client input, which an in-process node handles, for notifications from other nodes,
+# and for cost models.
 FUZZ_SERVER := login pgwire notes cost_model
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))

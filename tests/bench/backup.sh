@@ -1,9 +1,10 @@
 #!/bin/sh
-# backup.sh BUILD_DIR: what backing up costs pgbench on three nodes. A first backup, and then an archive, is made to stand still
-# every other slice of time, so that whatever else the machine does meets both kinds of slices alike. SCALE=5 RUN_S=90 SLICE_S=1
+# backup.sh BUILD_DIR measures how much a backup slows down pgbench on three nodes. An initial
+# backup, and then continuous archiving, is suspended during every other time slice, so that other
+# load on the machine affects both kinds of slices equally. Defaults: SCALE=5 RUN_S=90 SLICE_S=1
 #
-# With BALLAST_MB, so many random bytes lie in another table, and all is restored into one node and into five, as of a moment
-# between two commits.
+# BALLAST_MB adds a table with that many megabytes of random data. The backup is then also restored
+# into one node and into five nodes, to a point in time between two commits.
 . "$(dirname "$0")/../cluster/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 start_cluster "$1"
@@ -21,7 +22,8 @@ timed() {
     echo "$(status "$@"); $(($(date +%s%3N) - began)) ms"
 }
 mark() { echo "$(date +%s.%6N) $1" >>"$DIR/events"; }
-in_turns() { # VERB ARGUMENT...: of cairnctl backup; until it ends, or for RUN_S
+# Runs `cairnctl backup SUBCOMMAND ARGUMENT...` until it ends or RUN_S seconds have passed.
+in_turns() {
     rm -f "$DIR/events" "$DIR"/commits.*
     pgbench -n -N -M prepared -c 8 -T "${RUN_S:-90}" -l --log-prefix "$DIR/commits" "$(node_url 1)" >/dev/null &
     load=$!

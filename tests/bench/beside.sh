@@ -1,6 +1,7 @@
 #!/bin/sh
-# beside.sh: what a short statement waits for beside long ones. A point SELECT every 10 ms, first alone, then while
-# another client runs the queries of TPC-H in a loop. The tables are those that tpch.sh loads.
+# beside.sh measures the latency of a short statement while long ones run. It sends a point SELECT
+# every 10 ms, first alone and then while another client runs the TPC-H queries in a loop. Load the
+# tables with tpch.sh first.
 #
 #   beside.sh [-h HOST] [-p PORT] [-U USER] [-d DB] [-s SCALE] [-T SECONDS]
 set -u
@@ -21,7 +22,7 @@ measure() { # LOAD SECONDS
     rm -f "$W"/log*
     pgbench -h "$HOST" -p "$PORT" -U "$DBUSER" -n -M prepared -f "$W/point.sql" -R 100 -T "$2" -l \
         --log-prefix="$W/log" "$DB" >"$W/out" 2>&1 || fail "pgbench failed: $(tail -n 1 "$W/out")"
-    # A statement's own time: without how late the client was in sending it.
+    # Subtract the client's schedule lag, which leaves the latency of the statement itself.
     awk '{ print $3 - $7 }' "$W"/log* | sort -n | awk -v tag="bench=beside target=$TARGET scale=$SCALE load=$1" '
         function put(name, at) { printf "FIG %s metric=%s value=%.3f unit=ms rep=1\n", tag, name, v[at] / 1000 }
         { v[NR] = $1 }

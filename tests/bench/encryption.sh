@@ -1,6 +1,7 @@
 #!/bin/sh
-# encryption.sh BUILD_DIR: what --store-key costs three nodes: a load, TPC-B, and a scan that finds nothing in the cache.
-# Clusters with and without take turns; under two minutes. SCALE=5 RUN_S=8 ROUNDS=2
+# encryption.sh BUILD_DIR measures the cost of --store-key on three nodes for a bulk load, TPC-B,
+# and a scan with a cold cache. Encrypted and unencrypted clusters alternate. It takes less than two
+# minutes. Defaults: SCALE=5 RUN_S=8 ROUNDS=2
 . "$(dirname "$0")/../cluster/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 figures=$(mktemp)
@@ -9,8 +10,9 @@ restart_all() {
     for n in 1 2 3; do start_node "$n" "$@"; done
     wait_healthy || exit 1
 }
-at_leader() { node_url "$(leader_of pgbench_accounts)"; } # a hop more would cost more than the cipher
-per_second() { # COMMAND...: how often it could run in one
+# Connect to the leader, because an extra network hop would cost more than the encryption.
+at_leader() { node_url "$(leader_of pgbench_accounts)"; }
+per_second() { # COMMAND...: prints its rate in runs per second
     began=$(date +%s%N)
     "$@" >/dev/null 2>&1 || exit 1
     echo "$began $(date +%s%N)" | awk '{ print 1e9 / ($2 - $1) }'

@@ -1,17 +1,20 @@
 # shellcheck shell=sh
-# engine.sh: one script of SQL for every engine, timed and its answers kept. Sourced after lib.sh.
+# engine.sh runs an SQL script on any supported engine, times it and saves the results. Source it
+# after lib.sh.
 #
-# ENGINE is psql (HOST, PORT, DBUSER, DB), duckdb or sqlite (DB_FILE). A script is SQL in sections:
+# ENGINE is psql (HOST, PORT, DBUSER, DB), duckdb or sqlite (DB_FILE). A script consists of
+# sections:
 #
-#   --: NAME what it is        begins one; its figure is the time of its statements, as the client sees it
-#   --: -                      one that is not measured
-#   --: load TABLE csv|tbl FILE    a line of its own, in any section
+#   --: NAME description           starts a section, whose time is measured at the client
+#   --: -                          starts a section that is not measured
+#   --: load TABLE csv|tbl FILE    loads a file; allowed on its own line in any section
 #
-# All of a script goes through one connection.
+# The whole script runs on one connection.
 
 ENGINE=${ENGINE:-psql}
 
-_translate() { # how a section is announced, and how the two kinds of files are loaded
+# The arguments are the engine's commands to print a section name and to load the two file formats.
+_translate() {
     awk -v say="$1" -v csv="$2" -v tbl="$3" '
         $1 == "--:" && $2 == "load" {
             file = $0; sub(/^--: load [^ ]+ [^ ]+ /, "", file)
@@ -22,7 +25,7 @@ _translate() { # how a section is announced, and how the two kinds of files are 
         { print }'
 }
 
-# The script on stdin; prints "@@ NAME", rows, "Time: N ms" and errors.
+# Runs the script on stdin. Prints "@@ NAME", the rows, "Time: N ms" and any errors.
 play() {
     case $ENGINE in
     psql)
@@ -40,7 +43,7 @@ play() {
     esac 2>&1
 }
 
-_repeat() { # times
+_repeat() { # COUNT
     awk -v n="$1" '
         function put() { for (i = 0; i < (once ? 1 : n); i++) printf "%s", text; text = "" }
         $1 == "--:" && $2 != "load" { put(); once = $2 == "-" }
@@ -48,8 +51,9 @@ _repeat() { # times
         END { put() }'
 }
 
-# measure TAGS REPS ANSWERS: the script on stdin. Each section runs once unmeasured and REPS times; with 0
-# once, measured. Its rows go to ANSWERS/NAME.out. Fails when a statement did; one that timed out only lacks its figure.
+# measure TAGS REPS ANSWERS times the script on stdin. Each section runs once as a warm-up and then
+# REPS times. If REPS is 0, it runs once and is timed. Its rows are written to ANSWERS/NAME.out. The
+# function fails if a statement fails, but a timeout only omits the measurement.
 measure() {
     mkdir -p "$3"
     wait_quiet
@@ -79,7 +83,7 @@ measure() {
         END { end_section(); exit bad > 0 || !NR }' "$3/played"
 }
 
-# Other engines pad text and round averages otherwise.
+# Normalizes a result, because other engines pad text and round averages differently.
 _alike() {
     awk -F '|' 'FILENAME == ARGV[1] { want[FNR] = $0; n = FNR; next }
         {
@@ -94,7 +98,8 @@ _alike() {
         END { if (m != n) exit 1 }' "$1" "$2"
 }
 
-# compare_answers DIR DIR cmp|alike: every answer that both have. Rows may stand in another order (ties).
+# compare_answers DIR DIR cmp|alike compares every result that exists in both directories. The row
+# order may differ, because ORDER BY can have ties.
 compare_answers() {
     _same="cmp -s" _bad=0 _n=0
     [ "$3" = alike ] && _same=_alike
@@ -114,7 +119,7 @@ compare_answers() {
     [ "$_bad" = 0 ] && [ "$_n" -gt 0 ]
 }
 
-# Figures over the medians of the cases on stdin, which are passed on.
+# Copies the measurements on stdin to stdout, and adds summary figures of the cases' medians.
 summarize() { # tags
     awk -v tags="$1 target=$TARGET" '
         { print }
@@ -135,7 +140,7 @@ summarize() { # tags
         }'
 }
 
-# measure, and the summary of its figures.
+# Runs `measure` and summarizes its measurements.
 measure_all() {
     mkdir -p "$3"
     measure "$@" >"$3/figures"

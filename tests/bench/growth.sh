@@ -1,11 +1,13 @@
 #!/bin/sh
-# growth.sh: statements that must grow no faster than their work, at several sizes.
+# growth.sh times statements at several data sizes, to show whether their time grows faster than
+# their work.
 #
 #   growth.sh [-h HOST] [-p PORT] [-U USER] [-d DB] [-n "ROWS ..."] [-a ANSWERS]
 #
-# For N rows: a table of N narrow rows, one of N / 100 rows of 1,000 columns, N / 500 tables, and a plan for 8 and for
-# 10 of them, each joined with each. One statement follows the other at once, so what a server does after it has
-# answered is paid for by the next; the total has it all.
+# For each size N, it uses a table of N narrow rows, a table of N / 100 rows with 1,000 columns, and
+# N / 500 small tables. It also plans joins of 8 and of 10 tables in which every pair is joined.
+# Statements run back to back, so background work that one leaves behind slows down the next one and
+# is included in the total.
 set -u
 . "$(dirname "$0")/lib.sh"
 . "$HERE/engine.sh"
@@ -16,7 +18,8 @@ while getopts h:p:U:d:n:a: o; do case $o in
     *) exit 2 ;;
 esac; done
 
-each() { seq "$1" | sed "s/.*/$2/" | paste -sd "$3" -; } # count, text with & for the number, separator
+# COUNT TEXT SEPARATOR: repeats TEXT, with each & replaced by the repetition number.
+each() { seq "$1" | sed "s/.*/$2/" | paste -sd "$3" -; }
 
 narrow() {
     cat <<SQL

@@ -1,15 +1,15 @@
 # shellcheck shell=sh
-# lib.sh: what the benchmark scripts share. Sourced, POSIX sh.
+# lib.sh contains the functions that the benchmark scripts share. It is sourced, and uses POSIX sh.
 #
-# A figure is one line on stdout, everything else goes to stderr:
+# Each measurement ("figure") is one line on stdout. All other output goes to stderr.
 #   FIG bench=NAME target=LABEL ... metric=NAME value=NUMBER unit=UNIT rep=N [foreign=PERCENT]
-# foreign is the share of all CPU time that went to processes outside the benchmark meanwhile (-1: not
-# known). TARGET names the server. report.sh turns figures into medians and ratios.
+# `foreign` is the percentage of CPU time that unrelated processes used during the measurement, or
+# -1 if it is unknown. TARGET names the server. report.sh computes medians and ratios.
 #
-# QUIET_MAX    seconds to wait for an idle machine before a run; 0 does not wait     (default 30)
-# FOREIGN_MAX  a run with more foreign CPU time than this is taken again ...          (default 10)
-# TRIES        ... up to this many times                                               (default 3)
-# BENCH_SHARES CPU shares of the benchmark's group, so that others cannot crowd it out (cgroup v1, root)
+#   QUIET_MAX     seconds to wait for an idle machine before a run; 0 does not wait (default 30)
+#   FOREIGN_MAX   a run with a higher `foreign` percentage is repeated (default 10)
+#   TRIES         the maximum number of attempts for one run (default 3)
+#   BENCH_SHARES  CPU shares of the benchmark's control group (needs cgroup v1 and root)
 
 TARGET=${TARGET:-server}
 QUIET_MAX=${QUIET_MAX:-30}
@@ -25,7 +25,7 @@ fig() { printf 'FIG %s\n' "$*"; }
 now() { date +%s.%N; }
 since() { awk -v a="$1" -v b="$(now)" 'BEGIN { printf "%.3f", b - a }'; }
 
-# Joins an accounting group of its own; servers started by a script of this folder belong to it too.
+# Join a dedicated control group for CPU accounting. Servers that the scripts start inherit it.
 _group=
 for _d in /sys/fs/cgroup/cpuacct /sys/fs/cgroup; do
     [ -w "$_d/cgroup.procs" ] && [ -z "$_group" ] || continue
@@ -39,7 +39,7 @@ if [ -n "${BENCH_SHARES:-}" ] && mkdir -p /sys/fs/cgroup/cpu/cairnbench 2>/dev/n
 fi
 
 _cpu_all() { awk '/^cpu / { idle = $5 + $6; for (i = 2; i <= 9; i++) t += $i; print t - idle, t }' /proc/stat; }
-_cpu_own() { # clock ticks
+_cpu_own() { # Prints the benchmark's own CPU time in clock ticks.
     if [ -r "$_group/cpuacct.usage" ]; then
         awk -v hz="$(getconf CLK_TCK)" '{ printf "%d\n", $1 / 1e9 * hz }' "$_group/cpuacct.usage"
     elif [ -r "$_group/cpu.stat" ]; then
@@ -50,13 +50,13 @@ _cpu_own() { # clock ticks
 }
 
 cpu_begin() { _before="$(_cpu_all) $(_cpu_own)"; }
-# Sets FOREIGN to the percentage of all CPU time others took since cpu_begin.
+# Sets FOREIGN to the percentage of CPU time that unrelated processes have used since cpu_begin.
 cpu_end() {
     FOREIGN=$(echo "$_before $(_cpu_all) $(_cpu_own)" | awk '{
         if ($3 < 0 || $5 <= $2) { print -1; exit }
         f = (($4 - $1) - ($6 - $3)) * 100 / ($5 - $2); printf "%.1f", (f < 0 ? 0 : f) }')
 }
-# True when the run just taken, attempt number $1, was disturbed and should be taken again.
+# Succeeds if other processes disturbed the last run, attempt number $1, and it should be repeated.
 disturbed() {
     if [ "${FOREIGN%.*}" -gt "$FOREIGN_MAX" ] && [ "$1" -lt "$TRIES" ]; then
         note "others took $FOREIGN% of the CPU: taken again"
@@ -78,7 +78,7 @@ wait_quiet() {
     return 0
 }
 
-percentiles() { # tag tail; microseconds on stdin
+percentiles() { # TAGS: reads latencies in microseconds from stdin
     sort -n | awk -v tag="$1" -v end="$2" '
         { v[NR] = $1 }
         END {

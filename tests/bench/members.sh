@@ -1,9 +1,11 @@
 #!/bin/sh
-# members.sh BUILD_DIR: what clients feel while nodes join, leave, lose their disk and are replaced.
+# members.sh BUILD_DIR measures the effect on clients when nodes join, leave, lose their disk and
+# are replaced.
 #
-# pgbench -N at a fixed rate through node 1, which stays. A line a step: its length, the 99th percentile of the time from when a
-# transaction was due to its commit, how many were tried again (40001) or failed, and the skew of bytes and leaders after it.
-# SCALE=10 RATE=300 CALM_S=20
+# It runs pgbench -N at a fixed rate through node 1, which stays in the cluster. For each step, it
+# prints the duration, the 99th percentile of the latency from a transaction's scheduled start to
+# its commit, the numbers of retried (40001) and failed transactions, and the resulting imbalance of
+# bytes and leaders. Defaults: SCALE=10 RATE=300 CALM_S=20
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/../cluster/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
@@ -42,7 +44,8 @@ refill() {
     eventually sql "$(node_url 3)" -c 'SELECT 1'
     await_rest 4
 }
-die() { kill_node 4 && sleep 3; } # what it led waits for elections: tests/bench/adversity
+# The node's groups are unavailable until they elect leaders. tests/bench/adversity measures that.
+die() { kill_node 4 && sleep 3; }
 replace() {
     machine 6
     start_node 6
@@ -59,7 +62,7 @@ step leave leave
 step refill refill
 step die die
 step replace replace
-kill -ALRM $LOAD_PID # its own way to end
+kill -ALRM $LOAD_PID # SIGALRM makes pgbench finish normally.
 wait $LOAD_PID || failed=1
 LOAD_PID=
 

@@ -1,14 +1,17 @@
 #!/bin/sh
-# pg_peer.sh: PostgreSQL as the peer: alone, or with streaming standbys and quorum commit.
+# pg_peer.sh manages the PostgreSQL server that benchmarks compare with. It runs alone, or with
+# streaming standbys and quorum commit.
 #
-#   pg_peer.sh start [STANDBYS]   makes (once) and starts the primary and so many standbys
-#   pg_peer.sh sync on|off        synchronous_standby_names = 'ANY 1 (s1, s2, ...)', or none; waits for it
-#   pg_peer.sh alone              stops the standbys: the single server
+#   pg_peer.sh start [STANDBYS]   creates (once) and starts the primary and that many standbys
+#   pg_peer.sh sync on|off        sets synchronous_standby_names to 'ANY 1 (s1, s2, ...)' or
+#                                 clears it, and waits until that takes effect
+#   pg_peer.sh alone              stops the standbys
 #   pg_peer.sh pid | conninfo | status | stop | destroy
 #
-# PEER_DIR (BENCH_DIR/pg), PEER_PORT (5632; standbys follow), PEER_CONF (more postgresql.conf lines),
-# PGBIN (newest /usr/lib/postgresql/*/bin). fsync and full_page_writes are on: durability is what is compared.
-# Started as root, the servers run as postgres.
+# It reads PEER_DIR (default BENCH_DIR/pg), PEER_PORT (5632; standbys use the next ports), PEER_CONF
+# (extra postgresql.conf lines) and PGBIN (the newest /usr/lib/postgresql/*/bin). fsync and
+# full_page_writes are on, so that both systems are durable. If root runs the script, the servers
+# run as the user postgres.
 set -eu
 . "$(dirname "$0")/lib.sh"
 DIR=${PEER_DIR:-$BENCH_DIR/pg} PORT=${PEER_PORT:-5632} U=postgres
@@ -19,7 +22,7 @@ ask() { psql -X -q -t -A -h 127.0.0.1 -p "$1" -U "$U" -d postgres -c "$2"; }
 running() { as "$PGBIN/pg_ctl" -D "$1" status >/dev/null 2>&1; }
 boot() { running "$1" || as "$PGBIN/pg_ctl" -D "$1" -l "$1/log" -w -t 60 start >/dev/null; }
 
-# A quarter of the memory for shared buffers, at most 4 GB: PostgreSQL's own advice.
+# Shared buffers get a quarter of the memory, as PostgreSQL recommends, but at most 4 GB.
 memory_mb() { awk '/^MemTotal/ { m = $2 / 4096; print (m > 4096 ? 4096 : int(m)) }' /proc/meminfo; }
 
 make_primary() {
@@ -91,7 +94,7 @@ sync)
         sleep 0.1
     done
     ;;
-alone) # without standbys; `start N` and `sync on` bring them back
+alone) # Stops the standbys. `start N` and `sync on` bring them back.
     "$0" sync off
     for d in "$DIR"/s[0-9]*; do
         [ -d "$d" ] && running "$d" && as "$PGBIN/pg_ctl" -D "$d" -m fast -w stop >/dev/null || true
@@ -108,5 +111,5 @@ status) for d in "$DIR/primary" "$DIR"/s[0-9]*; do
 done ;;
 pid) head -1 "$DIR/primary/postmaster.pid" ;;
 conninfo) echo "host=127.0.0.1 port=$PORT user=$U dbname=postgres" ;;
-*) sed -n '2,12p' "$0"; exit 2 ;;
+*) sed -n '2,14p' "$0"; exit 2 ;;
 esac

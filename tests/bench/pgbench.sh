@@ -1,12 +1,14 @@
 #!/bin/sh
-# pgbench.sh: TPC-B-like and select-only load against anything that speaks the PostgreSQL protocol.
+# pgbench.sh runs the TPC-B-like and select-only workloads against any server that speaks the
+# PostgreSQL protocol.
 #
 #   pgbench.sh [-h HOST] [-p PORT] [-U USER] [-d DB] [-s "SCALES"] [-k "select tpcb"]
 #              [-m "simple extended prepared"] [-c "CLIENTS"] [-T SECONDS] [-r REPS] [-I STEPS] [-n]
-#   -n  the tables are there; do not initialize      -I  pgbench's initialization steps (dtgvp)
-#   -v  afterwards check that the balances agree (after tpcb)
-# CLIENT_CPU=0 pins the client. Percentiles come from pgbench's transaction log (one line a transaction; for
-# select-only with several clients a tenth is sampled).
+#   -n  use the existing tables          -I  pgbench's initialization steps (dtgvp)
+#   -v  check after tpcb that the balances agree
+#
+# CLIENT_CPU=0 pins the client to CPU 0. Percentiles are computed from pgbench's transaction log.
+# For select-only with several clients, the log samples a tenth of the transactions.
 set -u
 . "$(dirname "$0")/lib.sh"
 SCALES=10 KINDS="select tpcb" MODES=prepared CLIENTS="1 8 32" SECS=15 REPS=3 STEPS=dtgvp INIT=1 VERIFY=0
@@ -29,7 +31,7 @@ run_once() { # kind mode clients
         >"$W/out" 2>"$W/err" || { note "pgbench failed: $1 $2 $3 clients"; cat "$W/err" >&2; bad=1; }
 }
 
-verify() { # the four sums of TPC-B
+verify() { # Checks that the four balance sums of TPC-B agree.
     sums=$(run_psql -F ' ' -c "select (select coalesce(sum(abalance), 0) from pgbench_accounts),
         (select coalesce(sum(tbalance), 0) from pgbench_tellers),
         (select coalesce(sum(bbalance), 0) from pgbench_branches),

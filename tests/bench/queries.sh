@@ -1,16 +1,17 @@
 #!/bin/sh
-# queries.sh: a folder's queries on its data, in any engine.
+# queries.sh loads the data of a workload folder into any engine and times its queries.
 #
 #   queries.sh everyday|archive [-h HOST] [-p PORT] [-U USER] [-d DB] [-n ROWS] [-r REPS] [-a ANSWERS]
 #
-# The folder has make_data (DIR ROWS: writes TABLE.csv), schema.sql, index.sql, queries.sql (engine.sh), and perhaps
-# ENGINE.sql for after the load and siblings.sql, more queries for psql alone.
-# DuckDB is given no indexes. ENGINE=duckdb|sqlite DB_FILE=FILE: in these.
+# The folder contains make_data (`make_data DIR ROWS` writes TABLE.csv), schema.sql, index.sql and
+# queries.sql (in the format of engine.sh). It may also contain ENGINE.sql, which runs after the
+# load, and siblings.sql, which has further queries for psql only. ENGINE=duckdb|sqlite with
+# DB_FILE=FILE selects another engine. DuckDB gets no indexes.
 set -u
 . "$(dirname "$0")/lib.sh"
 . "$HERE/engine.sh"
 NAME=${1:-}
-[ -n "$NAME" ] && [ -f "$HERE/$NAME/queries.sql" ] || { sed -n '2,8p' "$0"; exit 2; }
+[ -n "$NAME" ] && [ -f "$HERE/$NAME/queries.sql" ] || { sed -n '2,9p' "$0"; exit 2; }
 shift
 ROWS=500000 REPS=3 A=$BENCH_DIR/answers/$NAME-$TARGET
 # shellcheck disable=SC2034 # run_psql reads them
@@ -36,10 +37,12 @@ fi
     echo "analyze;"
 } | measure "bench=$NAME" 0 "$A" || exit 1
 dialect=
-[ "$ENGINE" = sqlite ] && dialect='s/= any (array\[\(.*\)\])/in (\1)/; s/(timestamp /(/' # it has neither
-ask() { # file, name of its figures
+# SQLite has neither = ANY (array) nor timestamp literals.
+[ "$ENGINE" = sqlite ] && dialect='s/= any (array\[\(.*\)\])/in (\1)/; s/(timestamp /(/'
+ask() { # FILE BENCHMARK_NAME
     {
-        [ "$TARGET" = pg ] && printf '%s\n' '--: -' "set statement_timeout = '${PG_SECONDS:-5}s';" # some take it minutes
+        # PostgreSQL needs minutes for some of these queries, so they get a timeout.
+        [ "$TARGET" = pg ] && printf '%s\n' '--: -' "set statement_timeout = '${PG_SECONDS:-5}s';"
         sed "$dialect" "$FROM/$1"
     } | measure_all "bench=$2" "$REPS" "$A"
 }

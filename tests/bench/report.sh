@@ -1,18 +1,20 @@
 #!/bin/sh
-# report.sh: figures of a server beside its peers' of the same sitting.
+# report.sh compares a server's measurements with those of other systems from the same benchmark
+# run.
 #
 #   report.sh -t cairn -p "pg pg-sync" [-s CHART.svg] FIGURES...
 #
-# Reduces repetitions to medians and prints, for each load, the server's median, each peer's and the ratio
-# server / peer (times: below 1 is faster; rates: above 1 is faster). Figures disturbed by others (foreign
-# above 10) are marked with !. Absolute values are this machine's, ratios are what may be quoted.
+# For each workload, it prints the server's median, each peer's median and the ratio server / peer.
+# The server is faster if a ratio of times is below 1 or a ratio of rates is above 1. A "!" marks a
+# measurement during which other processes used more than 10% of the CPU. Absolute values depend on
+# the machine, so quote only the ratios.
 set -eu
 T=cairn PEERS=pg CHART=
 while getopts t:p:s: o; do case $o in
-    t) T=$OPTARG ;; p) PEERS=$OPTARG ;; s) CHART=$OPTARG ;; *) sed -n '2,8p' "$0"; exit 2 ;;
+    t) T=$OPTARG ;; p) PEERS=$OPTARG ;; s) CHART=$OPTARG ;; *) sed -n '2,10p' "$0"; exit 2 ;;
 esac; done
 shift $((OPTIND - 1))
-[ $# -gt 0 ] || { sed -n '2,8p' "$0"; exit 2; }
+[ $# -gt 0 ] || { sed -n '2,10p' "$0"; exit 2; }
 MACHINE="$(nproc) x $(awk -F ': ' '/model name/ { print $2; exit }' /proc/cpuinfo)"
 MACHINE="$MACHINE, $(awk '/^MemTotal/ { printf "%.0f GB", $2 / 1e6 }' /proc/meminfo), $(uname -sr)"
 FACTORS=$(mktemp)

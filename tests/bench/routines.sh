@@ -1,11 +1,12 @@
 #!/bin/sh
-# routines.sh: PL/pgSQL, triggers, GIN and text search, Cairn beside PostgreSQL, in about a minute.
+# routines.sh compares Cairn with PostgreSQL on PL/pgSQL, triggers, GIN and text search. It takes
+# about a minute.
 #
 #   tests/bench/routines.sh                      starts one node (build/cairnd) and pg_peer.sh's server
-#   tests/bench/routines.sh CAIRN_URL PG_URL     two that are running
+#   tests/bench/routines.sh CAIRN_URL PG_URL     uses two running servers
 #
-# Prints the best of REPS runs (3) of each case, and their ratio. Fails if the answers differ.
-# CAIRN_PORT: where the node listens (7832, and 100 and 200 above).
+# It prints the best of REPS runs (default 3) of each case and the ratio, and fails if the results
+# differ. The node listens on CAIRN_PORT (default 7832) and on the ports 100 and 200 above it.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=tests/bench/lib.sh
@@ -13,7 +14,8 @@ here=$(cd "$(dirname "$0")" && pwd)
 REPS=${REPS:-3}
 CAIRN_PORT=${CAIRN_PORT:-7832}
 
-# name | what comes before each run | what is timed. gin_insert leaves work to the background: it is last.
+# Prints each case as "name | setup before each run | timed SQL". gin_insert comes last because it
+# leaves background work behind.
 cases() {
     cat <<'END'
 loop_sum||select sum_to(3000000)
@@ -48,7 +50,7 @@ ask() {
     PGOPTIONS='-c search_path=routines' psql -X -q -t -A -v ON_ERROR_STOP=1 "$_url" "$@" </dev/null
 }
 
-# Sets BEST to milliseconds and ANSWER.
+# Times one case. Sets BEST to the best time in milliseconds and ANSWER to the result.
 measure() {
     BEST=
     for _ in $(seq "$REPS"); do

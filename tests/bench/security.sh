@@ -1,11 +1,13 @@
 #!/bin/bash
-# security.sh [BUILD_DIR]: what TLS and strangers cost. Starts a secure and an insecure cluster of three nodes and measures
-# them in turns: the start, TPC-B, point SELECT, connections a second, and point SELECT beside 5,000 connections that
-# never log in. Clients of the secure one verify its certificate and log in by SCRAM with channel binding. The same goes to one
-# PostgreSQL, with and without TLS and SCRAM. CPU time a transaction tells the servers' cost from the client's. Four minutes.
+# security.sh [BUILD_DIR] measures the cost of TLS and of unauthenticated connections. It starts a
+# secure and an insecure three-node cluster and alternates between them. It measures startup, TPC-B,
+# point SELECT, connections per second, and point SELECT while 5,000 connections never log in.
+# Clients of the secure cluster verify its certificate and use SCRAM with channel binding. One
+# PostgreSQL server gets the same workloads with and without TLS and SCRAM. The CPU time per
+# transaction separates the servers' cost from the client's. It takes four minutes.
 #
-#   PORT (7700; also + 10, + 20, + 100, + 200)   SCALE (4)   TIME (seconds a run: 5)   ROUNDS (3)   CLIENTS (8)   STRANGERS (5000)
-#   PEER (1; 0: no PostgreSQL)
+#   PORT (7700; also + 10, + 20, + 100, + 200)   SCALE (4)   TIME (5 seconds per run)   ROUNDS (3)
+#   CLIENTS (8)   STRANGERS (5000 unauthenticated connections)   PEER (1; 0 skips PostgreSQL)
 set -eu
 BUILD=${1:-build}
 : "${PORT:=7700}" "${TIME:=5}" "${ROUNDS:=3}" "${CLIENTS:=8}" "${STRANGERS:=5000}" "${SCALE:=4}" "${PEER:=1}"
@@ -50,21 +52,21 @@ ssl_key_file = '$DIR/pg/node.key'"
     pids[pg_plain]=$("$HERE/pg_peer.sh" pid)
     pids[pg_tls]=${pids[pg_plain]}
 }
-ticks() { # TARGET: of its processes, and of their children that have ended
+ticks() { # TARGET: prints the CPU ticks of its processes and of their exited children
     for pid in ${pids[$1]}; do cat "/proc/$pid/stat"; done | awk '{ n += $14 + $15 + $16 + $17 } END { print n }'
 }
 run() { # METRIC TARGET PGBENCH_OPTION...
     local before count user system TIMEFORMAT='%3U %3S'
     before=$(ticks "$2")
     { time pgbench -n -M prepared -c "$CLIENTS" -T "$TIME" "${@:3}" "${url[$2]}" >"$DIR/run" 2>&3; } 3>&2 2>"$DIR/time"
-    sleep 0.1 # PostgreSQL's backends end
+    sleep 0.1 # Let PostgreSQL's backends exit.
     count=$(sed -n 's/.*actually processed: \([0-9]*\).*/\1/p' "$DIR/run")
     read -r user system <"$DIR/time"
     record "$1" "$2" "$(sed -n 's/^tps = \([0-9]*\).*/\1/p' "$DIR/run")" 1/s
     record "$1_server_ns" "$2" $((($(ticks "$2") - before) * (1000000000 / $(getconf CLK_TCK)) / count)) ns
     record "$1_client_ns" "$2" $(((10#${user/[.,]/} + 10#${system/[.,]/}) * 1000000 / count)) ns
 }
-crowd() { # holds them until it is ended
+crowd() { # Holds unauthenticated connections open until it is killed.
     # shellcheck disable=SC2034 # the descriptor is only kept
     for ((i = 0; i < STRANGERS; i++)); do exec {fd}<>"/dev/tcp/127.0.0.1/$PORT"; done
     echo there >"$DIR/crowd"
@@ -81,7 +83,7 @@ if [ "$PEER" = 1 ]; then
     targets+=(pg_plain pg_tls)
 fi
 for target in "${targets[@]:0:3}"; do pgbench -i -q -I dtGp -s "$SCALE" "${url[$target]}" 2>/dev/null; done
-# Both at the node that leads the tables: a hop more would cost as much as all the rest.
+# Prints the port of the node that leads the tables. An extra network hop would double the cost.
 leader_port() { # FIRST_PORT
     echo $(($1 - 1 + $("$BUILD/cairnctl" tablet ls pgbench_accounts --plain --url "127.0.0.1:$(($1 + 200))" | head -n 1 | cut -f 5)))
 }

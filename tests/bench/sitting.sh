@@ -1,19 +1,23 @@
 #!/bin/sh
-# sitting.sh: starts Cairn and each peer that is installed, measures them in turn, and prints ratios and a chart.
+# sitting.sh performs a complete benchmark run. It starts Cairn and each installed peer database,
+# measures them in turn, and produces ratios and a chart.
 #
 #   sitting.sh [-p PORT] [-P "PARTS"] [-e "PEERS"] [-n NODES] [-s SCALE] [-r REPS] [-T SECONDS] [-c "CLIENTS"]
 #              [-g "ROWS"] [-N ROWS] [-b SCALE] [-x] [-Q] [-o DIR]
 #
-#   -p  Cairn takes PORT.., PORT+100.. and PORT+200.., PostgreSQL PORT+300..                    (7632)
-#   -P  tpch beside pgbench growth everyday archive; beside needs tpch                          (all)
-#   -e  pg duckdb sqlite; DUCKDB_HOME is where `npm install @duckdb/node-api` was run           (those installed)
-#   -n  nodes of Cairn; with 3, pgbench also meets PostgreSQL with two synchronous standbys     (1)
-#   -s  of TPC-H (1)    -b  of pgbench (10)    -g  of growth (10000 100000 1000000)    -N  of everyday, archive (500000)
-#   -r  repetitions (3)     -T  of a run of pgbench (15)     -c  its clients (1 8 32)
-#   -x  without PostgreSQL's TPC-H queries        -Q  quick: -r 1 -T 5, and no run is taken again
-#   -o  for figures, report.txt, chart.svg and answers                                          (BENCH_DIR)
+#   -p  Cairn uses ports from PORT, PORT+100 and PORT+200, PostgreSQL from PORT+300 (7632)
+#   -P  any of: tpch beside pgbench growth everyday archive; `beside` needs tpch (all)
+#   -e  any of: pg duckdb sqlite (those installed); DUCKDB_HOME is the directory in which
+#       `npm install @duckdb/node-api` was run
+#   -n  Cairn nodes (1); with 3, pgbench also runs on PostgreSQL with two synchronous standbys
+#   -s  TPC-H scale (1)         -g  sizes for growth (10000 100000 1000000)
+#   -b  pgbench scale (10)      -N  rows for everyday and archive (500000)
+#   -r  repetitions (3)         -T  seconds per pgbench run (15)      -c  pgbench clients (1 8 32)
+#   -x  skip TPC-H queries on PostgreSQL      -Q  quick: -r 1 -T 5, and no run is repeated
+#   -o  output directory for measurements, report.txt, chart.svg and query results (BENCH_DIR)
 #
-# CAIRND names the server (build/cairnd). Exit status 1 when a load had errors, or balances or answers differed.
+# CAIRND names the server (build/cairnd). The exit status is 1 if a workload had errors, or if
+# balances or query results differed.
 set -u
 . "$(dirname "$0")/lib.sh"
 . "$HERE/engine.sh"
@@ -24,7 +28,7 @@ while getopts p:P:e:n:s:r:T:c:g:N:b:o:xQ o; do case $o in
     r) REPS=$OPTARG ;; T) SECS=$OPTARG ;; c) CLIENTS=$OPTARG ;; g) SIZES=$OPTARG ;; N) ROWS=$OPTARG ;;
     b) BANK=$OPTARG ;; o) OUT=$OPTARG ;; x) PG_QUERIES=0 ;;
     Q) REPS=1 SECS=5 TRIES=1 QUIET_MAX=$((QUIET_MAX < 3 ? QUIET_MAX : 3)) ;;
-    *) sed -n '2,16p' "$0"; exit 2 ;;
+    *) sed -n '2,20p' "$0"; exit 2 ;;
 esac; done
 CAIRND=${CAIRND:-$BIN/../../cairnd} PEER_PORT=$((BASE + 300)) cairn_pid='' bad=0
 
@@ -48,12 +52,14 @@ stop_servers() {
 
 start_servers() {
     stop_servers
-    if [ "$NODES" = 1 ]; then # a demo's nodes have one core each
+    # A single node is started directly, because `cairnd demo` gives each node only one core.
+    if [ "$NODES" = 1 ]; then
         set -- start --store "$RUN/cairn" --sql "127.0.0.1:$BASE" --rpc "127.0.0.1:$((BASE + 100))" --http "127.0.0.1:$((BASE + 200))"
     else
         set -- demo --nodes "$NODES" --dir "$RUN/cairn" --sql-port "$BASE" --no-shell
     fi
-    "$CAIRND" "$@" --insecure >>"$OUT/cairn.log" 2>&1 & # as PostgreSQL's peer is
+    # The node runs without TLS, like the PostgreSQL server that it is compared with.
+    "$CAIRND" "$@" --insecure >>"$OUT/cairn.log" 2>&1 &
     cairn_pid=$!
     ! has "$PEERS" pg || "$HERE/pg_peer.sh" start || fail "PostgreSQL does not start"
     for _ in $(seq 300); do
@@ -94,12 +100,12 @@ check_answers() { # part
 
 # ---- parts ----
 
-put_size() { # target metric, bytes on stdin
+put_size() { # TARGET METRIC: reads the size in bytes from stdin
     awk -v tags="bench=tpch scale=$SCALE target=$1 case=size metric=$2" \
         '{ sum += $1 } END { printf "FIG %s value=%.1f unit=MB rep=1\n", tags, sum / 1e6 }' >>"$OUT/figures"
 }
 
-# Of one node: tables and indexes, and all with the log.
+# Reports one node's disk usage, for tables and indexes alone and including the WAL.
 put_sizes() {
     files=$(find "$RUN/cairn" -type d -name sst | sort | head -1)
     du -sB1 "$files" | put_size cairn tables
@@ -123,7 +129,7 @@ part_tpch() {
     for t in $(among cairn pg); do on "$t" beside.sh -s "$SCALE" -T $((2 * SECS)); done
 }
 
-# In turn within each repetition, so that what the machine does meanwhile hits all alike.
+# The servers alternate within each repetition, so that other load affects them equally.
 part_pgbench() {
     for t in $(among cairn pg); do on "$t" pgbench.sh -s "$BANK" -r 0; done
     for _ in $(seq "$REPS"); do

@@ -1,9 +1,9 @@
 #!/bin/sh
-# sysbench.sh: sysbench's OLTP loads over the PostgreSQL protocol.
+# sysbench.sh runs sysbench's OLTP workloads over the PostgreSQL protocol.
 #
 #   sysbench.sh [-h HOST] [-p PORT] [-U USER] [-d DB] [-n TABLES] [-z ROWS] [-t "THREADS"] [-T SECONDS]
 #               [-r REPS] [-w "oltp_point_select oltp_read_write oltp_write_only"] [-x "more options"] [-i]
-#   -i  the tables are there; do not prepare
+#   -i  use the existing tables
 # Percentiles are upper bounds of the buckets of sysbench's histogram.
 set -u
 . "$(dirname "$0")/lib.sh"

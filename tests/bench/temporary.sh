@@ -1,8 +1,9 @@
 #!/bin/sh
-# temporary.sh URL [PID...]: the CPU time that temporary tables cost a server on this machine.
+# temporary.sh URL [PID...] measures the CPU time that a local server spends on temporary tables.
 #
-# PIDs: the processes of all nodes of Cairn. Without any, the session's own: PostgreSQL's backend.
-# Prints microseconds for each kind of work, statement by statement from one client.
+# For Cairn, pass the process ids of all nodes. Without them, the script measures the session's own
+# process, which suits PostgreSQL. One client sends one statement at a time, and the script prints
+# the microseconds for each kind of work.
 set -eu
 url=${1:?usage: temporary.sh URL [PID...]}
 shift

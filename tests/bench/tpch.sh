@@ -1,13 +1,13 @@
 #!/bin/sh
-# tpch.sh: TPC-H: generates, loads, runs the 22 queries, compares answers.
+# tpch.sh generates and loads TPC-H data, runs the 22 queries and compares their results.
 #
-#   tpch.sh load [options]      generates (once) and loads by COPY, then makes keys and indexes
-#   tpch.sh run [options]       runs the queries REPS times after one unmeasured; answers go to -a DIRECTORY
-#   tpch.sh answers [options]   each query once, for its answer
-#   tpch.sh compare -a DIR -b DIR   compares two directories of answers; exit status 1 when they differ
-#   tpch.sh verify [options]    the specification's demands on the loaded data (consistency.sql)
+#   tpch.sh load [options]      generates the data (once), loads it with COPY, creates keys and indexes
+#   tpch.sh run [options]       runs the queries REPS times after a warm-up; saves results in -a DIR
+#   tpch.sh answers [options]   runs each query once and saves its result
+#   tpch.sh compare -a DIR -b DIR   compares two result directories; exits with 1 if they differ
+#   tpch.sh verify [options]    checks the data against the specification (consistency.sql)
 #   options: [-h HOST] [-p PORT] [-U USER] [-d DB] [-s SCALE] [-q "01 03 ..."] [-r REPS] [-a DIR]
-#   -K  no keys and indexes after the load          ENGINE=duckdb DB_FILE=FILE: load and run in DuckDB
+#   -K  create no keys and indexes          ENGINE=duckdb DB_FILE=FILE loads and runs in DuckDB
 set -u
 . "$(dirname "$0")/lib.sh"
 . "$HERE/engine.sh"
@@ -36,7 +36,7 @@ generate() {
     note "generated scale $SCALE in $(since "$t") s"
 }
 
-# DuckDB reads no index for these queries, and is given none.
+# Generates and loads the data. DuckDB gets no indexes, because it would not use them here.
 load() {
     generate
     {

@@ -1,7 +1,8 @@
 #!/bin/sh
-# tpch_test.sh TPCH_GEN: the generator against the specification, without a database: row counts, the same
-# bytes every time and table by table, totals and states of orders from their lines, date rules, word lists.
-# Ends with "N passed, N failed". (tpch.sh verify asks a server the same of the loaded data, and more.)
+# tpch_test.sh TPCH_GEN checks the TPC-H generator against the specification, without a database. It
+# checks row counts, date rules and word lists, that the output is repeatable and the same when
+# tables are generated separately, and that order totals and statuses match the line items. It ends
+# with "N passed, N failed". `tpch.sh verify` runs these and other checks on loaded data.
 set -u
 GEN=$1
 W=$(mktemp -d)
@@ -21,7 +22,7 @@ check "exit status" 0 $?
 for t in region:5 nation:25 supplier:100 customer:1500 part:2000 partsupp:8000 orders:15000; do
     check "rows of ${t%:*}" "${t#*:}" "$(($(wc -l <"$W/a/${t%:*}.tbl")))"
 done
-# four lines an order on average, within three standard deviations
+# An order must have four line items on average, within three standard deviations.
 check "rows of lineitem" yes "$(awk 'END { print (NR > 59265 && NR < 60735 ? "yes" : NR) }' "$W/a/lineitem.tbl")"
 for t in lineitem orders part supplier; do
     "$GEN" -s 0.01 -T $t -o "$W/b"

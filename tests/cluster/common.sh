@@ -1,24 +1,31 @@
-# common.sh: a throw-away cluster of three real processes; sourced by the tests of this folder.
+# common.sh runs a temporary cluster of real processes. The tests in this folder source it.
 #
-#   start_cluster BUILD_DIR    three nodes on free ports; a second call brings the same data back; NODES=n: n of them,
-#                              CORES=n: n cores each; STALL_MS=n: what keeps a core computing for longer ends its node
-#                              with a backtrace; SETTINGS: lines for the nodes' settings file; OPTIMIZATIONS: their
-#                              debug_optimizations
-#   node_pid N, node_url N     and node_http N, node_store N: what `cairnd demo` said about node N
-#   kill_node N                kill -9
-#   stop_node N                SIGTERM; returns when it has ended
-#   start_node N [OPTION...]   a dead node again, with the command a user would type
-#   status ARG..., ctl ARG...  cairnctl; the same, giving its exit status and last line
-#   leader_of TABLE            the node that leads the table's first tablet
-#   wait_healthy               until every node is alive and every replica has caught up
-#   eventually COMMAND...      until it succeeds; after some minutes the script fails
-#   start_load, stop_load      clients that write all the time (load.c); their book is $BOOK
-#   check_load [ALLOWED]       is everything they were told true, asked through each node?
-#   check NAME WANTED GOT      counts a comparison
-#   round_is WHAT STATUS       counts a round; `end_rounds` prints the sum and ends the script
+#   start_cluster BUILD_DIR    starts three nodes on free ports; a second call reuses their data
+#   node_pid N, node_url N     print what `cairnd demo` reported for node N, as do node_http N
+#                              and node_store N
+#   kill_node N                sends SIGKILL
+#   stop_node N                sends SIGTERM and waits until the node has exited
+#   start_node N [OPTION...]   restarts a node with the command that a user would type
+#   status ARG...              runs cairnctl against nodes 1 to 3
+#   ctl ARG...                 runs cairnctl, and prints its exit status and last line
+#   leader_of TABLE            prints the node that leads the table's first tablet
+#   wait_healthy               waits until every node is alive and every replica has caught up
+#   eventually COMMAND...      retries the command; the script fails after a few minutes
+#   start_load, stop_load      control clients that write continuously (load.c) and record the
+#                              outcomes in $BOOK
+#   check_load [ALLOWED]       verifies the recorded outcomes through each node
+#   check NAME WANTED GOT      counts a comparison as passed or failed
+#   round_is WHAT STATUS       counts a round; `end_rounds` prints the totals and exits
 #
-# Everything ends with the script, which fails if an assertion did in a node, also at its end. BUILD_DIR may be build/asan or
-# build/tsan: what a sanitizer found fails it too.
+# start_cluster reads these variables:
+#
+#   NODES, CORES    the number of nodes, and the number of cores of each
+#   STALL_MS        a node aborts with a backtrace if a core computes longer without yielding
+#   SETTINGS        lines for the nodes' settings file
+#   OPTIMIZATIONS   the value of debug_optimizations
+#
+# All nodes stop when the script exits. The script fails if an assertion failed in a node, even
+# during shutdown. BUILD_DIR may be build/asan or build/tsan, and a sanitizer report fails it too.
 set -u
 export TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp ${TSAN_OPTIONS:-}"
 # Some scripts preload clock.so, which AddressSanitizer refuses by default.
@@ -26,12 +33,12 @@ export ASAN_OPTIONS="verify_asan_link_order=0 ${ASAN_OPTIONS:-}"
 DIR=
 DEMO_PID=
 LOAD_PID=
-STARTED= # nodes this script started itself
+STARTED= # The process ids of the nodes that this script started directly.
 passed=0
 failed=0
 
 stop_cluster() {
-    # The id of a node that has ended may be somebody else's by now.
+    # The process id of a node that has exited may have been reused by another process.
     for p in $DEMO_PID $STARTED; do
         grep -qs "^PPid:[[:space:]]*$$\$" "/proc/$p/status" && kill -TERM "$p" 2>/dev/null
     done
@@ -42,7 +49,7 @@ stop_cluster() {
     STARTED=
 }
 
-# What a failed assertion or a sanitizer wrote in a node, from the first on.
+# Prints the node logs from the first failed assertion or sanitizer report on.
 fault_reports() {
     [ -n "$DIR" ] || return 1
     for log in "$DIR"/demo.err "$DIR"/*/*.log; do
@@ -140,12 +147,13 @@ kill_node() { kill -KILL "$(node_pid "$1")"; }
 stop_node() {
     pid=$(node_pid "$1")
     kill -TERM "$pid"
-    # Gone, or a zombie of the demo's, which waits for its children at its own end.
+    # Wait until the process is gone or a zombie. `cairnd demo` reaps its children only at exit.
     while grep -q '^State:[[:space:]]*[^ZX[:space:]]' "/proc/$pid/status" 2>/dev/null; do
         sleep 0.05
     done
 }
-# machine N: one more place for a node, in the form in which `cairnd demo` names its own.
+# machine N reserves ports and a store for another node, and records them in the format of `cairnd
+# demo`.
 machine() {
     port=$(free_port "$1")
     echo "node $1 pid=0 sql=postgresql://cairn@127.0.0.1:$port/cairn rpc=127.0.0.1:$((port + 100))" \
@@ -216,10 +224,10 @@ check() { # NAME WANTED GOT
         printf '%s:\n    got      %s\n    expected %s\n' "$1" "$3" "$2"
     fi
 }
-ends() { # STATUS TEXT ARGUMENT...: how cairnctl ends, and something it says
+ends() { # STATUS TEXT ARGUMENT...: checks that cairnctl exits with STATUS and prints TEXT
     want=$1 text=$2
     shift 2
-    for _ in 1 2 3 4 5; do # on a busy machine a leader may change under a restore
+    for _ in 1 2 3 4 5; do # Retry, because on a busy machine a leader may change during a restore.
         status "$@" >"$DIR/said" 2>&1
         got=$?
         [ "$got" -eq 6 ] || break
@@ -242,17 +250,17 @@ end_rounds() {
     exit
 }
 
-# The first two statements of each section of greedy.txt and its like: for `make test`.
+# Prints the first two statements of each section of a file such as greedy.txt, for `make test`.
 short_form() { awk '/^#/ { n = 2 } !/^#/ && NF && n-- > 0' "$1"; }
 
-# slt_everywhere BUILD_DIR FILE...: every statement through a different node than the one before, with one tablet a table
-# and with three, or with the numbers in TABLETS.
+# slt_everywhere BUILD_DIR FILE... runs SQL test files and sends consecutive statements to different
+# nodes. It runs them with one and with three tablets per table, or with the counts in TABLETS.
 slt_everywhere() {
     slt=$1/tests/sql/slt
     shift
     total_ok=0
     total_bad=0
-    case $URLS in # some files need several sessions
+    case $URLS in # Some files need several sessions.
     *,*) sessions=$URLS ;;
     *) sessions=$URLS,$URLS,$URLS ;;
     esac

@@ -1,8 +1,9 @@
 # shellcheck shell=sh
-# findings.sh: what the tests of cairnctl check share. It is sourced after common.sh.
+# findings.sh contains the functions that the tests of cairnctl check share. Source it after
+# common.sh.
 #
-#   q SQL                     runs it on node $AT (default 1), in database $DB (default cairn)
-#   findings [ARG...]         "KIND OBJECT, ..." as cairnctl check lists them
+#   q SQL                     runs SQL on node $AT (default 1), in database $DB (default cairn)
+#   findings [ARG...]         prints "KIND OBJECT, ..." for the findings of cairnctl check
 #   repair_all                runs the repair commands of the last `findings`, and expects a clean check afterwards
 #   start_with_icu BUILD ICU  starts one node whose ICU is other_icu.c with OTHER_ICU=ICU
 q() { sql "$(node_url "${AT:-1}" | sed "s#/[^/]*\$#/${DB:-cairn}#")" -c "$1" 2>&1; }

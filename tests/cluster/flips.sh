@@ -1,10 +1,12 @@
 #!/bin/sh
-# flips.sh BUILD_DIR [FLIPS [A_ROUND [SEED]]]: random bytes of node 3's files are flipped while clients write; after each
-# round of them it is killed or stopped, and started. The other nodes never end, clients are told nothing wrong, and in the
-# end node 3 alone has every acknowledged row. By default 1000 flips, 20 a round.
+# flips.sh BUILD_DIR [FLIPS [A_ROUND [SEED]]] corrupts random bytes in node 3's files while clients
+# write. After each round, node 3 is killed or stopped, and restarted. The other nodes must keep
+# running, clients must get no wrong results, and in the end node 3 must have every acknowledged
+# row. The default is 1000 corruptions, 20 per round.
 #
-# A node has one IDENTITY: when that is hit it must say so and stay out, and gets the file back. It has two
-# copies of its manifest: one of them is hit in a round.
+# A node has only one IDENTITY file. If that is corrupted, the node must report it and refuse to
+# start, and the script restores the file. Only one of the two manifest copies is corrupted per
+# round.
 . "$(dirname "$0")/common.sh"
 flips=${2:-1000} a_round=${3:-20} seed=${4:-$$}
 DIR=$(mktemp -d)
@@ -19,7 +21,8 @@ cold() { sql "$1" -c 'SELECT * FROM cold ORDER BY id' -c "SELECT s FROM cold WHE
 wanted=$(cold "$(node_url 1)")
 others="$(node_pid 1) $(node_pid 2)"
 
-# Any file, and any byte of it before the zeroes at its end: most of a log's segment is room.
+# Corrupts one byte of a random file. Trailing zeros are skipped, because most of a WAL segment is
+# preallocated space.
 flip_one() { # DRAW
     file=$(find "$store" -type f -size +0 ! -name ballast ! -name RESERVE ! -name 'spare-*' | LC_ALL=C sort |
         awk -v seed="$1" '{ all[NR] = $0 } END { srand(seed); print all[1 + int(rand() * NR)] }')
@@ -35,7 +38,7 @@ start_3() { CLOCK_SHIFT=$DIR/shift LD_PRELOAD=$CLOCK start_node 3; }
 is_up() { grep -qs '^State:[[:space:]]*[^ZX[:space:]]' "/proc/$1/status"; }
 has_started_or_ended() { ! is_up "$(node_pid 3)" || sql "$(node_url 3)" -c 'SELECT 1'; }
 
-stop_node 3 # the rows go to files
+stop_node 3 # Stopping the node flushes its rows to table files.
 start_3
 eventually status status
 WRITERS=4 start_load
@@ -67,7 +70,7 @@ for pid in $others; do check "process $pid is the same" yes "$(is_up "$pid" && e
 check_load '40001,40003,57P01,lost'
 round_is "$n flips in $round rounds: what clients were told" $?
 
-# What nobody has read yet, the weekly check finds.
+# Advance the clock so that the weekly scrub finds corruption that no query has read.
 printf '\000\214\012\000' | dd of="$DIR/shift" conv=notrunc status=none # 8 days
 scrubbed() { "$BUILD/cairnctl" status --json --url "$(node_http 3)" | grep -o '"scrub":{"files":[0-9]*' | paste -sd ' '; }
 has_scrubbed() { before=$(scrubbed) && sleep 3 && [ "$before" = "$(scrubbed)" ] && ! echo "$before" | grep -qw 0; }
@@ -78,7 +81,8 @@ for event in tablet_damaged tablet_mended group_quarantined group_refilled; do
 done
 check 'nothing of the kind on the others' 0 "$(cat "$(node_store 1).log" "$(node_store 2).log" | grep -c 'event=tablet_damaged\|event=group_quar')"
 
-sql "$(node_url 1)" -c 'UPDATE tally SET n = n' # node 3 has it all once it has applied this
+# Once node 3 has applied this update, it has all earlier writes too.
+sql "$(node_url 1)" -c 'UPDATE tally SET n = n'
 eventually status status
 stop_cluster
 start_node 3 --recover plan

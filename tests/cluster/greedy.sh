@@ -1,6 +1,7 @@
 #!/bin/sh
-# Statements that would compute for minutes or ask for all memory (greedy.txt), while another session wants answers: each
-# ends in time, and every node is there afterwards. STALL_MS=100: and nothing keeps a core for longer.
+# Runs statements that would compute for minutes or use all memory (greedy.txt) while another
+# session sends queries. Each statement must end in time, and every node must survive. With
+# STALL_MS=100, no core may compute for more than 100 ms without yielding.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE big (id int PRIMARY KEY, a int, t text)' \

@@ -1,16 +1,17 @@
 # shellcheck shell=sh
-# secure.sh: secure nodes started by hand, as a user does; sourced after common.sh.
+# secure.sh starts secure nodes individually, as a user does. Source it after common.sh.
 #
-#   node_up N OPTION...    node N at PORT + N, + 100 and + 200, in the background; its log is $DIR/nN.log
-#   node_down N            SIGTERM; returns when it has ended
-#   node_ends N OPTION...  the same in the foreground, for a start that is refused: status and first line
-#   said N PATTERN         until its log has that
-#   ask N SQL              as the node's own user
-#   at N ARGUMENT...       cairnctl
+#   node_up N OPTION...    starts node N in the background on PORT + N (and 100 and 200 above),
+#                          with its log in $DIR/nN.log
+#   node_down N            sends SIGTERM and waits until the node has exited
+#   node_ends N OPTION...  runs a node that should refuse to start; prints its status and first line
+#   said N PATTERN         waits until the node's log matches PATTERN
+#   ask N SQL              runs SQL as the operating system user that runs the node
+#   at N ARGUMENT...       runs cairnctl against the node
 BUILD=$1
 DIR=$(mktemp -d)
 : "${PORT:=$(free_port)}"
-export HOME="$DIR" # no ~/.postgresql of whoever runs this
+export HOME="$DIR" # Ignore the real user's ~/.postgresql.
 unset PGPASSWORD PGUSER PGSSLMODE PGSSLROOTCERT CAIRN_TOKEN
 
 rpc_of() { echo "127.0.0.1:$((PORT + 99 + $1))"; }
@@ -43,5 +44,5 @@ at() {
     shift
     "$BUILD/cairnctl" "$@" --url "$(http_of "$n")" 2>&1
 }
-# has WHAT TEXT GOT: GOT has TEXT in it
+# has WHAT TEXT GOT checks that GOT contains TEXT.
 has() { case $3 in *"$2"*) check "$1" "$2" "$2" ;; *) check "$1" "... $2 ..." "$3" ;; esac }

@@ -1,16 +1,18 @@
 #!/bin/sh
-# A node alone with a bad byte in its log says which file, where and what is lost, and goes on without it when told to.
+# A single node with a corrupt WAL reports the file, the offset and what is lost. It starts without
+# the lost data when it is given --accept-loss.
 . "$(dirname "$0")/common.sh"
 NODES=1 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (id int PRIMARY KEY, s text)' -c "INSERT INTO t VALUES (1, 'marker-one')" \
     -c "INSERT INTO t VALUES (2, 'marker-two')" -c "INSERT INTO t VALUES (3, 'marker-three')" || exit 1
-sleep 0.5 # an idle log proves what it has
+# An idle WAL records how far it is durable, which distinguishes corruption from a torn write.
+sleep 0.5
 kill_node 1
 stop_cluster
 file=$(grep -l marker-two "$(node_store 1)"/log/*.log)
 at=$(grep -abo marker-two "$file" | head -n 1 | cut -d: -f1)
 printf '#' | dd of="$file" bs=1 seek=$((at + 3)) conv=notrunc status=none
-begin() { # OPTIONS...: in a shell of its own, which it replaces
+begin() { # OPTIONS...: execs the node, so call it in a subshell
     exec "$BUILD/cairnd" start --store "$(node_store 1)" --sql "$(node_url 1 | sed 's#.*@\([^/]*\)/.*#\1#')" --rpc "$(of_node 1 rpc)" \
         --http "$(node_http 1)" --insecure "$@" >"$DIR/log" 2>&1
 }
@@ -20,7 +22,7 @@ for round in 1 2; do
     check 'it names the place' 1 "$(grep -c "$file at offset [0-9]* is damaged.*(rows of tables) from number" "$DIR/log")"
     check 'and the way on' 1 "$(grep -c 'accept-loss' "$DIR/log")"
 done
-served() { # the rows of t, once they are served
+served() { # Waits until t is readable, and prints its rows.
     i=0
     until sql "$(node_url 1)" -c 'SELECT 1' >"$DIR/out" 2>&1 || [ "$i" -gt 300 ]; do
         i=$((i + 1))

@@ -1,9 +1,9 @@
 #!/bin/sh
-# The sessions of three nodes, seen and ended through another one.
+# Sessions on three nodes can be listed and terminated from a different node.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 
-until_seen() { # CONDITION: on pg_stat_activity, through node 1; at most 20 s
+until_seen() { # CONDITION: polls pg_stat_activity on node 1 for at most 20 s
     i=0
     until [ "$(sql "$(node_url 1)" -c "SELECT count(*) FROM pg_stat_activity WHERE $1")" = 1 ]; do
         i=$((i + 1))

@@ -1,10 +1,11 @@
 #!/bin/sh
-# The files of big transactions are adopted by every node, also by one that was away, and stay so when all are killed at once:
-# right after a commit, in further ROUNDS a little later. Then the leader goes, and another shows its copy.
+# Every node ingests the files of a large transaction, including a node that was down. The data
+# survives when all nodes are killed at once, right after the commit or, in further ROUNDS, a little
+# later. Finally the leader is stopped, and the data is read from another replica.
 . "$(dirname "$0")/common.sh"
 ROWS=${ROWS:-30000}
 start_cluster "$1"
-# These can be repeated, whatever became of them when a leader changed.
+# These statements are idempotent, so they can be retried after a leader change.
 fill="INSERT INTO t SELECT i, 0, repeat(md5(i::text), 6) FROM generate_series(1, $ROWS) i ON CONFLICT DO NOTHING"
 raise() { eventually sql "$(node_url 1)" -c "UPDATE t SET n = $1, note = reverse(note) WHERE n < $1"; }
 sums() { sql "$(node_url "$1")" -c "SELECT count(*), sum(n), count(*) FILTER (WHERE left(note, 32) IN (md5(id::text), reverse(md5(id::text)))) FROM t"; }

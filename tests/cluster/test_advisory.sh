@@ -1,8 +1,8 @@
 #!/bin/sh
-# An advisory lock belongs to its session until the session gives it back, whatever becomes of the
-# node that keeps it: the leader of the catalog's group is killed, ROUNDS times, while a session on
-# another node holds a lock. When the session's own node stands still for so long that the others
-# take it for dead, somebody else gets the lock, and the session is told at its next statement.
+# A session keeps an advisory lock until it releases it, even if the node that stores the lock
+# fails. The leader of the system group is killed ROUNDS times while a session on another node holds
+# a lock. If the session's own node is paused until it is considered dead, another session gets the
+# lock, and the first session gets an error at its next statement.
 . "$(dirname "$0")/common.sh"
 ROUNDS=${ROUNDS:-1}
 start_cluster "$1"
@@ -11,7 +11,7 @@ catalog_leader() {
     status status 2>/dev/null | awk '/Groups/ { groups = 1 } groups && $1 == 1 && $2 == "|" { print $3; exit }'
 }
 
-# A session that lives on: `say N TEXT` sends it a statement and prints the line it answers.
+# Opens a persistent session. `say N TEXT` sends it a statement and prints the one-line result.
 open_session() {
     mkfifo "$DIR/in"
     : >"$DIR/out"

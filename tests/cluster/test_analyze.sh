@@ -1,10 +1,10 @@
 #!/bin/sh
-# ANALYZE samples wherever it runs: on another core than the table's, on a node without a copy.
+# ANALYZE samples correctly on a core other than the table's, and on a node without a replica.
 export CORES=2
 . "$(dirname "$0")/common.sh"
 NODES=1 start_cluster "$1"
 
-# The first quarter is null: a sample of only one end shows.
+# The first quarter of the rows is NULL, which exposes a sample taken from only one end.
 sql "$(node_url 1)" -c 'CREATE TABLE t (k int PRIMARY KEY, v int) WITH (tablets = 1)' \
     -c 'INSERT INTO t SELECT g, CASE WHEN g > 2000 THEN g % 7 END FROM generate_series(1, 8000) g' || exit 1
 analyzed() { # NODE
@@ -15,10 +15,11 @@ analyzed() { # NODE
 }
 for _ in 1 2 3 4; do
     analyzed 1
-    sql "$(node_url 1)" -c '' # an odd number of sessions a round: the next begins on the other core
+    # An odd number of sessions per round makes the next round start on the other core.
+    sql "$(node_url 1)" -c ''
 done
 
-# More rows than a sample holds, and a second node: a spare until there is a third.
+# Add more rows than fit in a sample, and a second node, which has no replicas until a third joins.
 sql "$(node_url 1)" \
     -c 'INSERT INTO t SELECT g, CASE WHEN g > 26000 THEN g % 7 END FROM generate_series(8001, 80000) g' || exit 1
 echo "node 2 pid=0 sql=postgresql://cairn@127.0.0.1:$((PORT + 1))/cairn rpc=127.0.0.1:$((PORT + 101))" \

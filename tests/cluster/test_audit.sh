@@ -1,5 +1,6 @@
 #!/bin/sh
-# What the audit log records (docs/security/audit.md), and that a client can neither hide nor forge an entry.
+# Checks what the audit log records (docs/security/audit.md), and that a client can neither hide nor
+# forge an entry.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/secure.sh"
 

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Backups of three nodes under load, DDL and kill -9, restored into one node and into five, whole and by table, to a chosen moment.
+# Backs up three nodes during writes, DDL and kill -9. Restores the whole backup and single tables
+# to a chosen point in time, into one node and into five.
 . "$(dirname "$0")/common.sh"
 HERE=$(dirname "$0")/backups
 start_cluster "$1"
@@ -7,14 +8,16 @@ BAK=$DIR/backup
 q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 look() { sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1; }
 as_of() { sed -n 's/.*"as_of":"\([^"]*\)".*/\1/p' | tail -n 1; }
-# After all commits so far and before all to come, even where a new leader's timestamps are ahead of the time of day.
+# Prints a point in time after all past commits and before all future ones, even if a new leader's
+# timestamps are ahead of the wall clock.
 moment() {
     now=$(status backup create "$DIR/none" --dry-run --json | as_of)
     while [ "$(date +%s%6N)" -le "$(date -d "$now" +%s%6N)" ]; do sleep 0.05; done
     echo "$now"
 }
-begin() { # a cairnctl beside the script
-    : >"$DIR/beside" # the child empties it too, but perhaps after the first look
+begin() { # Starts cairnctl in the background.
+    # The child process truncates the file too, but perhaps only after this script first reads it.
+    : >"$DIR/beside"
     "$BUILD/cairnctl" "$@" --json >"$DIR/beside" 2>"$DIR/beside.err" &
     CTL=$!
     STARTED="$STARTED $CTL"
@@ -56,7 +59,8 @@ printf 'Q CALL cairn_backup()\nd x\nc\n----\n' >"$DIR/by_hand.wire"
 check "by hand" 1 "$(grep -c '^E:08P01 .*out of turn' "$DIR/by_hand.wire")"
 check "no room" "1 lock" "$( (ulimit -f 100 && status backup create "$BAK") 2>&1 | grep -c 'Make room') $(ls "$BAK")"
 
-# The first backup stands still in the middle of `big`, while tables that it has not read lose rows and columns.
+# Pause the first backup in the middle of `big`, and remove rows and columns from tables that it has
+# not read yet.
 begin backup create "$BAK" --url "$(node_http 1)"
 await is_under_way
 kill -STOP "$CTL" 2>/dev/null
@@ -73,14 +77,14 @@ echo rubbish >"$BAK/partial"
 ends 0 ' 41 changed rows' backup create "$BAK" --pace 100
 BIG_EARLY=$(big big)
 
-# Every moment, under load.
+# Archive continuously while clients write.
 WRITERS=4 start_load
 victim=$(leader_of big)
 begin backup archive "$BAK" --every 0.2 --pace 100 --url "$(node_http "$victim")"
 await has_lines 1
 ends 5 'another cairnctl' backup create "$BAK"
 next_write "$(date +%s%N)" >/dev/null
-kill -STOP "$CTL" # both commits go into one file
+kill -STOP "$CTL" # Pause the archiver so that both commits go into one file.
 q "INSERT INTO shop.orders (customer, note) VALUES (4, 'first')"
 BETWEEN=$(moment)
 LOOK_BETWEEN=$(look)
@@ -95,7 +99,7 @@ UNREAD=$(moment)
 q "DROP TABLE cut"
 kill -CONT "$CTL"
 await_round
-kill_node "$victim" # the leader, and the node that cairnctl talks to
+kill_node "$victim" # The victim is both the leader and the node that cairnctl is connected to.
 await_round
 start_node "$victim"
 stop_load
@@ -143,7 +147,7 @@ new_cluster 1
 ends 0 'restored as of' restore "$HERE/format-1"
 check "format 1" "$(cat "$HERE/format-1.out")" "$(look)"
 
-# The store is put back to an older state under an archive.
+# Revert the store to an older state while it is being archived.
 new_cluster 1
 q "CREATE TABLE kept AS SELECT 1 AS a"
 stop_cluster

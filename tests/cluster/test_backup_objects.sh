@@ -22,7 +22,7 @@ look >"$DIR/before"
 check 'what is looked at' '23505 23514 2BP01 23P01 23505 23514 2BP01 44000 55000' "$(sed -n 's/.*ERROR:  //p' "$DIR/before" | xargs)"
 check 'and dumped' 1 "$(grep -c '^CREATE TRIGGER noted' "$DIR/before")"
 
-# Temporary tables come and go under an archive, and one stays.
+# Create and drop temporary tables during archiving, and leave one in place.
 mkfifo "$DIR/session"
 sql "$(node_url 1)" <"$DIR/session" &
 exec 3>"$DIR/session"
@@ -73,7 +73,7 @@ new_cluster 1
 ends 0 'restored as of' restore "$HERE/level-7"
 check 'a backup of level 7' '' "$(sql "$(node_url 1)" <"$HERE/objects_look.sql" 2>&1 | diff "$HERE/objects.out" -)"
 
-# An index is filled where its table is, not where the restore is connected.
+# A restore must build an index in its table's database, not in the one that it is connected to.
 other() { sql "$(node_url 1 | sed 's|/[^/]*$|/other|')" -c "$1" 2>&1; }
 new_cluster 1
 q 'CREATE DATABASE other'

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Backups in a bucket: of bucket.c, which checks signatures and fails on purpose. With STORE_ENDPOINT,
-# STORE_BUCKET, STORE_KEY_ID and STORE_SECRET, the part that needs no faults runs against that store.
+# Tests backups to S3 with the mock server bucket.c, which checks signatures and injects failures.
+# If STORE_ENDPOINT, STORE_BUCKET, STORE_KEY_ID and STORE_SECRET are set, the tests that need no
+# injected failures run against that object store.
 . "$(dirname "$0")/common.sh"
 NODES=1 start_cluster "$1"
 STORE=$DIR/store
@@ -15,7 +16,7 @@ write_credentials() {
     mv "$DIR/next" "$DIR/credentials"
 }
 
-# Nothing of whoever runs this counts.
+# Ignore the AWS configuration of the user who runs the test.
 for name in $(env | sed -n 's/^\(AWS_[A-Z0-9_]*\)=.*/\1/p'); do unset "$name"; done
 export no_proxy='*' AWS_SHARED_CREDENTIALS_FILE="$DIR/credentials"
 is_own=${STORE_ENDPOINT:+false}
@@ -44,7 +45,7 @@ ends 5 'NoSuchBucket' backup ls s3://no-such-bucket/x
 ends 5 'is not s3://BUCKET' backup ls s3:///x
 ends 5 'are not supported' backup ls gs://bucket
 
-# More than one part.
+# This table is large enough to need a multipart upload.
 q "CREATE TABLE big AS SELECT id, (SELECT string_agg(sha512((id * 1000 + i)::text::bytea), '') FROM generate_series(1, 100) i) AS noise
    FROM generate_series(1, ${BIG_ROWS:-1500}) id; CREATE TABLE small (id int PRIMARY KEY, noise text)"
 ends 0 'would back up all rows' backup create "$BAK" --dry-run
@@ -94,13 +95,13 @@ ends 5 '0000000001.backup is damaged' backup verify "$BAK"
 rm "$objects/0000000002.backup"
 ends 5 '0000000002.backup is missing' backup create "$BAK"
 
-# Equal parts of a given size, and a completion that sends blanks first.
+# The mock now requires parts of equal size, and sends blanks before its completion response.
 touch "$STORE/equal" "$STORE/slow"
 ends 2 'takes 5 to 5120' backup create s3://vault/equal --part-size 4
 ends 0 'whole as of' backup create s3://vault/equal --part-size 5 --pace 100
 rm "$STORE/equal" "$STORE/slow"
 
-# The store is the proxy of its own host names, so none of them is looked up.
+# The mock also acts as the HTTP proxy for its own host names, so no DNS lookup happens.
 ends 2 'path or virtual' backup ls s3://vault/equal --addressing dns
 ends 5 'not an IP address' backup ls s3://vault/equal --addressing virtual
 export http_proxy="$STORE_ENDPOINT" no_proxy='' NO_PROXY=''
@@ -111,7 +112,8 @@ unset http_proxy
 export no_proxy='*'
 ends 0 'every byte' backup verify s3://vault/equal
 
-# An archive outlives single errors, and a token that expires at a HEAD and is renewed only later.
+# Archiving survives isolated errors, and a token that expires at a HEAD request and is renewed only
+# later.
 write_credentials "$STORE_KEY_ID" "$STORE_SECRET" first
 : >"$DIR/beside"
 "$BUILD/cairnctl" backup archive s3://vault/equal --every 0.05 --pace 100 --json --url "$(node_http 1)" >>"$DIR/beside" 2>"$DIR/beside.err" &
@@ -131,7 +133,7 @@ kill -TERM "$archive"
 wait "$archive"
 check "the archive has outlived the faults: $(cat "$DIR/beside.err")" 0 $?
 
-# What a writer leaves that is killed in the middle of a file: its lock, and parts.
+# Simulate a writer that was killed in the middle of a file and left its lock and uploaded parts.
 mkdir "$STORE/vault/killed" "$STORE/uploads/$(printf vault/killed/0000000001.backup | sha256sum | cut -c 1-16)"
 printf 'somebody' >"$STORE/vault/killed/lock"
 touch -d '1 hour' "$STORE/vault/killed/lock"

@@ -1,7 +1,7 @@
 #!/bin/sh
-# What a server must survive: hostile statements and messages (hostile.c), a second server on a store
-# that is served, the store of another cluster. Each ends with a clear answer, and after each all
-# nodes serve and hold the same rows.
+# A server must survive malformed statements and messages (hostile.c), a second server on a store
+# that is in use, and the store of another cluster. Each case must produce a clear error. Afterwards
+# all nodes must be available and have the same rows.
 . "$(dirname "$0")/common.sh"
 
 same_rows() { # NAME
@@ -11,16 +11,16 @@ same_rows() { # NAME
     done
 }
 port_of() { node_url "$1" | sed 's#.*:\([0-9]*\)/.*#\1#'; }
-# Has node N served from STORE from now on.
+# use_store N STORE makes node N use STORE from its next start on.
 use_store() { sed -i "s#^\(node $1 .*store=\).*#\1$2#" "$DIR/demo.log"; }
-# Starts node N, which must end by itself, and prints the part of its log that is WANTED.
+# Starts node N, which must exit by itself, and prints the part of its log that matches WANTED.
 refusal() { # N WANTED
     start_node "$1"
     wait "$!"
     echo "exit $?: $(grep -o "$2" "$(node_store "$1").log" | tail -n 1)"
 }
 
-# Another cluster, on the same addresses, leaves a store behind.
+# Create a store that belongs to another cluster with the same addresses.
 start_cluster "$1"
 stop_cluster
 mv "$DIR/nodes" "$DIR/foreign"

@@ -1,5 +1,6 @@
 #!/bin/sh
-# A node that comes back far behind the others: its replicas lack tables and indexes that are fine, and it must leave them alone.
+# A node restarts far behind the others, so its replicas lack some healthy tables and indexes. It
+# must not try to repair them.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 one=$(node_url 1)
@@ -13,7 +14,8 @@ lines=$(wc -l <"$(node_store 3).log")
 start_node 3
 wait_healthy
 round_is "the node catches up" $?
-sleep 1.5 # nothing tells that it mends nothing: it looks at its tables each second until its replicas are whole
+# There is no event to wait for. The node checks its tables every second until it has caught up.
+sleep 1.5
 tail -n +"$((lines + 1))" "$(node_store 3).log" >"$DIR/since"
 grep -q event=ready "$DIR/since" && ! grep -E 'table_(mended|unfit)' "$DIR/since"
 round_is "and mends nothing" $?

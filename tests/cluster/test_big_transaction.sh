@@ -1,12 +1,14 @@
 #!/bin/sh
-# Transactions far bigger than a leader's memory for them, on a table with a secondary index: a COPY while small transactions go on, a
-# rollback, an UPDATE and a DELETE of everything. The small ones must all succeed; how long they took is printed, not asserted.
+# Runs transactions that far exceed a leader's memory for uncommitted rows, on a table with a
+# secondary index. They are a COPY, a rollback, and an UPDATE and a DELETE of all rows. Small
+# transactions that run during the COPY must all succeed. Their latency is printed but not checked.
 . "$(dirname "$0")/common.sh"
 ROWS=${ROWS:-40000}
 start_cluster "$1"
 sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
 failed=0
-again() { # a leader may change, above all on a busy machine: that costs the locks, and the client repeats
+# Retries a statement, because a leader change on a busy machine loses the transaction's locks.
+again() {
     for _ in 1 2 3 4 5; do
         sql "$@" 2>"$DIR/err" && return
         grep -q 'locks of the transaction were lost' "$DIR/err" || break
@@ -25,7 +27,7 @@ sql "$(node_url 1)" -c 'CREATE TABLE big (id int PRIMARY KEY, n int, note text)'
     -c 'CREATE TABLE small (id int PRIMARY KEY, n int)' -c 'INSERT INTO big VALUES (0, 0, NULL)' || exit 1
 seq 1 "$ROWS" | awk '{ print $1 "\t" $1 % 1000 "\tnote " $1 }' >"$DIR/rows"
 
-# Small transactions on both tables, until the file goes.
+# Run small transactions on both tables until the file `going` is removed.
 : >"$DIR/going"
 : >"$DIR/small"
 (

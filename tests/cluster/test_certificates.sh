@@ -1,6 +1,6 @@
 #!/bin/sh
-# Three secure nodes: tokens, who is no node, a new authority, certificates from elsewhere, and an insecure cluster that
-# becomes secure while it serves.
+# Tests three secure nodes: join tokens, rejection of peers that are not nodes, CA rotation,
+# externally issued certificates, and securing an insecure cluster without downtime.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/secure.sh"
 JOIN=$(rpc_of 1),$(rpc_of 2),$(rpc_of 3)
@@ -12,7 +12,7 @@ certs() { "$BUILD/cairnctl" cert "$@" >/dev/null; }
 certs create-ca --certs "$DIR/foreign"
 certs create-node 127.0.0.1 --certs "$DIR/foreign" --out "$DIR/stranger"
 
-# The last of the list is started first, without a token.
+# The last node of the --join list starts first, without a token.
 node_up 3 --join "$JOIN"
 said 3 --token
 token=$(grep -o 'cairn1_[0-9a-f]*' "$DIR/n3.log")
@@ -50,7 +50,7 @@ check 'with one' 6 "$(ask 3 'SELECT count(*) FROM t')"
 eventually at 1 status
 
 is_answered() { [ -e "$DIR/n4/certs/ca.key" ] || curl -s --noproxy '*' "http://$(http_of 4)/ready" | grep -q 'does not take this token'; }
-# fetched TOKEN: the authority's key, if a fourth node gets it by that
+# fetched TOKEN prints the CA key if a fourth node can obtain it with TOKEN.
 fetched() {
     node_up 4 --join "$JOIN" --token "$1"
     eventually is_answered
@@ -61,7 +61,8 @@ leaked=$(at 3 token new)
 eventually at 2 token revoke
 check 'a revoked token' '' "$(fetched "$leaked")"
 
-# crashed N FILE SOURCE...: node N has these for FILE, as after a crash between the two files of a step
+# crashed N FILE SOURCE... replaces node N's FILE with the SOURCE files, to simulate a crash between
+# the two file writes of a rotation step.
 crashed() {
     n=$1 file=$DIR/n$1/certs/$2 before=$(grep -ac event=certificate_loaded "$DIR/n$1.log")
     shift 2
@@ -88,7 +89,7 @@ check 'the first token does not fetch the new one' '' "$(fetched "$token")"
 node_down 1 2 3
 rm -r "$DIR"/n[1234]
 
-# Insecure, then two rolling restarts; these with certificates from elsewhere.
+# Start an insecure cluster, and secure it with external certificates in two rolling restarts.
 for n in 1 2 3; do node_up $n --join "$JOIN" --insecure; done
 all_ready
 eventually ask 1 'CREATE TABLE u (a int)'
@@ -108,7 +109,7 @@ roll --certs "$DIR/own"
 check 'secure now' 't|report|t' "$(ask 2 "SELECT (SELECT bool_and(ssl) FROM pg_stat_ssl), current_setting('privileges'), count(*) >= 6 FROM u")"
 has 'no key to sign with' 'no key to sign with' "$(at 1 token new)"
 
-# New files are taken without a restart, broken ones are not.
+# A node reloads new certificate files without a restart, and rejects invalid ones.
 certs create-node localhost,127.0.0.1,db.example --certs "$DIR/drawer" --out "$DIR/renewed"
 cp "$DIR/renewed/node.crt" "$DIR/own"
 kill -HUP "$(cat "$DIR/n1.pid")"
@@ -119,13 +120,13 @@ kill -HUP "$(cat "$DIR/n1.pid")"
 said 1 'event=certificate_loaded'
 has 'the new one' db.example "$(at 1 cert ls)"
 
-# The right authority is not enough.
+# A certificate from the right CA is rejected if it names the wrong host.
 certs create-node other.example --certs "$DIR/drawer" --out "$DIR/other"
 node_down 3
 node_up 3 --join "$JOIN" --certs "$DIR/other"
 said 2 'is not that of node 3'
 
-# A revoked one ends the connections that were made with it, and is known before the catalog is.
+# Revoking a certificate closes its connections, and applies even before the catalog is loaded.
 certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/third"
 certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/second"
 node_down 2 3
@@ -137,7 +138,8 @@ has "not the node's own" "this node's own" "$(at 1 cert revoke "$DIR/renewed/nod
 eventually at 1 cert revoke "$DIR/third/node.crt"
 for n in 1 2; do said $n 'certificate [0-9]* is revoked'; done
 
-# The last majority is kept. A certificate that was replaced may go, though connections were made with it.
+# A revocation must not cost the cluster its quorum. A replaced certificate can be revoked although
+# open connections were established with it.
 cp "$DIR/second/node.crt" "$DIR/replaced.crt"
 is_needed() { at 1 cert revoke "$DIR/replaced.crt" | grep 'too few nodes would be left'; }
 eventually is_needed

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Tables filled, altered, indexed, emptied and made again in random order within transactions (`rand --changes`), on one node that is
-# ended after each seed, by SIGTERM and kill -9 in turn: every index has its table's rows, and all is there again.
+# Fills, alters, indexes, truncates and re-creates tables in random order within transactions (`rand
+# --changes`). The single node is restarted after each seed, alternately with SIGTERM and kill -9.
+# Every index must match its table, and all data must survive the restart.
 . "$(dirname "$0")/common.sh"
 BUILD=$1
 DIR=$(mktemp -d)
@@ -13,7 +14,8 @@ runs() { grep -q '^State:[[:space:]]*[^ZX[:space:]]' "/proc/\$(cat $DIR/pid)/sta
 n=\$(cat $DIR/n 2>/dev/null || echo 0)
 if [ -f $DIR/pid ]; then
     kill -\$([ \$((n % 2)) -eq 0 ] && echo TERM || echo KILL) "\$(cat $DIR/pid)"
-    while runs || grep -q "$(printf ':%04X 00000000:0000 0A' "$PORT")" /proc/net/tcp; do sleep 0.02; done # threads end later
+    # Also wait for the port to close, because the other threads exit later than the main thread.
+    while runs || grep -q "$(printf ':%04X 00000000:0000 0A' "$PORT")" /proc/net/tcp; do sleep 0.02; done
 fi
 echo \$((n + 1)) >$DIR/n
 $PWD/$BUILD/cairnd start --store $DIR/store --sql 127.0.0.1:$PORT --rpc 127.0.0.1:$((PORT + 100)) --http 127.0.0.1:$((PORT + 200)) \\

@@ -1,7 +1,8 @@
 #!/bin/sh
-# Tables change in every way (changes.txt, two sessions at once) while clients write to them and nodes are killed, paused
-# and ended: nothing acknowledged is lost, every index has its table's rows, constraints hold, and who writes to other
-# tables (schema `quiet`) hardly notices. SECONDS_LONG=1800 for the long form.
+# Two sessions run all kinds of DDL (changes.txt) while clients write to the tables and nodes are
+# killed, paused and stopped. No acknowledged write may be lost, every index must match its table,
+# and constraints must hold. Writers to other tables (schema `quiet`) should see little delay.
+# SECONDS_LONG=1800 selects the long version.
 . "$(dirname "$0")/common.sh"
 SECONDS_LONG=${SECONDS_LONG:-15}
 LIST=$(dirname "$0")/changes.txt
@@ -14,7 +15,7 @@ sql "$(quiet "$(node_url 1)")" -c 'CREATE TABLE acked (id bigint PRIMARY KEY, wr
     -c 'CREATE TABLE spread (id bigint PRIMARY KEY, writer int) WITH (tablets = 3)' \
     -c 'CREATE TABLE tally (id int PRIMARY KEY, n bigint)' -c 'INSERT INTO tally VALUES (0, 0), (1, 0)' || exit 1
 
-# changer SEED: one random line after another, each through another node, until $DIR/enough is there.
+# changer SEED runs random lines of changes.txt on alternating nodes until $DIR/enough exists.
 changer() {
     n=0
     while [ ! -e "$DIR/enough" ]; do
@@ -26,7 +27,7 @@ changer() {
     done
 }
 
-# What a machine does to a node, one at a time. $DIR/harmed: since when, until when (ns), which.
+# Disrupts one node at a time, and logs the start and end (in ns) and the node to $DIR/harmed.
 harm() {
     victim=$(($1 % 3 + 1))
     since=$(date +%s%N)
@@ -39,7 +40,8 @@ harm() {
     echo "$since $(date +%s%N) $victim" >>"$DIR/harmed"
 }
 
-# Of those who were told that it worked: the longest wait, and the longest at a node that was not harmed meanwhile.
+# Prints the highest latency of a successful write, and the highest on a node that was not being
+# disrupted at the time.
 longest() {
     awk 'NR == FNR { since[NR] = $1; until[NR] = $2; victim[NR] = $3; n = NR; next }
         $1 != "A" { next }
@@ -51,7 +53,7 @@ longest() {
         END { printf "%d ms, at nodes that stood %d ms", all, others }' "$DIR/harmed" "$QUIET_BOOK"
 }
 
-# Each index read in its order, and the table's columns read as they come: the same rows.
+# Checks that an ordered scan of each index returns the same rows as a scan of its table.
 check_indexes() {
     sql "$(node_url 1)" -F '|' -c "SELECT indrelid::regclass, indexrelid::regclass, pg_get_indexdef(indexrelid) LIKE '% USING gin %',
             string_agg(pg_get_indexdef(indexrelid, k, true), ', ' ORDER BY k),

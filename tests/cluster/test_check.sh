@@ -1,6 +1,6 @@
 #!/bin/sh
-# cairnctl check finds nothing on a healthy cluster under write load. It finds each fault that is then brought about, and the commands
-# that it prints repair them.
+# cairnctl check finds nothing on a healthy cluster under write load. It finds each fault that the
+# test then injects, and the commands that it prints repair them.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/findings.sh"
 start_cluster "$1"
@@ -68,7 +68,7 @@ ends 5 'relation "nothing" does not exist' check nothing
 ends 5 'database "nowhere" does not exist' check --database nowhere
 ends 5 'is not a stored table' check pg_class
 
-# ---- functions that lie, and disabled triggers ----
+# ---- functions wrongly declared IMMUTABLE, and disabled triggers ----
 sql "$(node_url 1)" <<'SQL' || exit 1
 CREATE ROLE tenant LOGIN;
 CREATE ROLE stranger LOGIN;
@@ -122,7 +122,7 @@ q "SET ROLE tenant; CREATE FUNCTION writes() RETURNS bool LANGUAGE sql AS 'UPDAT
 ends 6 'read-only transaction' check tenant.g
 q 'DROP SCHEMA tenant CASCADE' >/dev/null
 
-# ---- files whose rows were changed behind their checksums ----
+# ---- files with altered rows and valid checksums ----
 q "CREATE TABLE one (i int PRIMARY KEY, v text); INSERT INTO one VALUES (1, 'ONE-OLD'), (2, 'other');
    CREATE TABLE every (i int PRIMARY KEY, mark text, v int NOT NULL); CREATE INDEX every_v ON every (v); INSERT INTO every VALUES (1, 'EVERY', 5)"
 eventually status check

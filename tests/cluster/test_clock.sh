@@ -1,10 +1,11 @@
 #!/bin/sh
-# One of three machines has a clock that is an hour ahead (clock.c): it says so and serves nothing. Put
-# right, it costs nothing and loses nothing, also after a restart.
+# One of three nodes has a clock that is an hour ahead (clock.c). It must report that and refuse to
+# serve. Once the clock is corrected, the node works normally and has lost no data, even after a
+# restart.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 
-set_clock() { # 0 or 3600 = \020\016: seconds ahead, 8 bytes
+set_clock() { # Writes the clock offset in seconds as 8 little-endian bytes. 3600 is \020\016.
     printf "$1"'\000\000\000\000\000\000' | dd of="$DIR/shift" conv=notrunc status=none
 }
 start_shifted() {

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Two cores a node: the walls again, so that sessions, plans, fragments and groups meet on cores of their own. The large
-# value is left to test_walls.sh: on a machine with fewer processors than three nodes have threads it starves leaders.
+# Runs the distributed regression tests (tests/sql/walls) with two cores per node, so that sessions,
+# plans, fragments and groups interact across cores. Only test_walls.sh tests the large value,
+# because it starves the leaders on a machine with fewer processors than the nodes have threads.
 CORES=2
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"

@@ -1,6 +1,7 @@
 #!/bin/sh
-# A node trains a cost model on what it has run, refuses a bad one, keeps a promoted one over a restart, and takes it back.
-# It knows its machine, notices that a table was rewritten, and changes a join that meets too many rows.
+# A node trains a cost model on the statements that it has run, rejects a bad model, keeps a
+# promoted model across a restart, and can roll it back. It also calibrates for its machine, notices
+# that a table was rewritten, and replans a join that gets too many rows.
 . "$(dirname "$0")/common.sh"
 export NODES=1
 start_cluster "$1"

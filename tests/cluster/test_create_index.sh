@@ -1,11 +1,12 @@
 #!/bin/sh
-# CREATE INDEX keeps writers of the table out on every node. One that is dead cannot be told, and is
-# passed over. It comes back before the index is committed, knows nothing of it and writes to the
-# table: the row it was acknowledged must be in the index.
+# CREATE INDEX blocks writers to the table on every node, but skips a dead node. Here that node
+# restarts before the index is committed and writes to the table without knowing of the index. The
+# acknowledged row must be in the index.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 
-# A session that lives on: `say FD TEXT` sends it a statement, `heard NAME N` waits for N of them.
+# Opens a persistent session. `say FD TEXT` sends a statement, and `heard NAME N` waits until N
+# statements have finished.
 session() {
     mkfifo "$DIR/$1.in"
     : >"$DIR/$1.out"
@@ -34,7 +35,7 @@ until sql "$(node_url "$dead")" -c 'SELECT 1' >"$DIR/up" 2>&1; do sleep 0.05; do
 session writer "$dead"
 exec 4>"$DIR/writer.in"
 say 4 'INSERT INTO filled VALUES (1003, 1003)'
-sleep 1 # long enough for a row that does not wait to be written
+sleep 1 # This is long enough for the write to finish if it is wrongly not blocked.
 say 3 'COMMIT'
 heard maker 2 && heard writer 1
 exec 3>&- 4>&-

@@ -1,14 +1,15 @@
 #!/bin/sh
-# One bad byte in the table files of two of three nodes: every row is served from the whole copy, both replicas are made anew
-# from it, and serve alone afterwards.
+# Corrupts one byte in the table files of two of three nodes. Every row must be served from the
+# healthy replica. Both corrupt replicas must be rebuilt from it and then work without it.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (id int PRIMARY KEY, s text)' \
     -c "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 200000) AS g" || exit 1
 wanted=$(sql "$(node_url 1)" -c 'SELECT * FROM t ORDER BY id' | md5sum)
-stop_cluster # the rows go to files
+stop_cluster # Stopping the nodes flushes their rows to table files.
 start_cluster "$1"
-kill -KILL "$(node_pid 1)" "$(node_pid 2)" "$(node_pid 3)" # and nobody is behind
+# Kill all nodes together so that none falls behind.
+kill -KILL "$(node_pid 1)" "$(node_pid 2)" "$(node_pid 3)"
 stop_cluster
 flip_byte() { # FILE OFFSET
     byte=$(od -An -tu1 -j "$2" -N 1 "$1")
@@ -20,7 +21,7 @@ for n in 1 2; do
     flip_byte "$file" $(($(stat -c %s "$file") / 2))
 done
 start_cluster "$1"
-if [ "$(leader_of t)" = 3 ]; then # somebody who is damaged shall lead
+if [ "$(leader_of t)" = 3 ]; then # The leader must be one of the corrupt replicas.
     kill_node 3
     while [ "$(leader_of t)" = 3 ]; do sleep 0.1; done
     start_node 3
@@ -31,7 +32,8 @@ for n in 1 2 3; do
 done
 sql "$(node_url 1)" -c "UPDATE t SET s = 'x' WHERE id % 2 = 0" || failed=$((failed + 1))
 wanted=$(sql "$(node_url 1)" -c 'SELECT * FROM t ORDER BY id' | md5sum)
-wait_healthy || failed=$((failed + 1)) # who is damaged is in trouble until it has been made anew
+# A node with a corrupt replica is unhealthy until the replica has been rebuilt.
+wait_healthy || failed=$((failed + 1))
 for event in damaged mended; do
     check "what was $event" 1 "$(cat "$DIR"/nodes/*.log | grep -c -m1 "event=tablet_$event")"
 done

@@ -1,14 +1,15 @@
 #!/bin/sh
-# A bad byte in different places of two of three nodes' logs: whole copies exist, so the cluster starts and nothing is lost. What has
-# been made whole is not judged again at the next start.
+# Corrupts one byte at different places in the WALs of two of three nodes. Intact copies exist, so
+# the cluster must start without loss. The next start must not report the repaired corruption again.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (id int PRIMARY KEY, s text)' -c "INSERT INTO t VALUES (1, 'marker-one')" \
     -c "INSERT INTO t VALUES (2, 'marker-two')" -c "INSERT INTO t VALUES (3, 'marker-three')" || exit 1
-sleep 0.5 # an idle log proves what it has
+# An idle WAL records how far it is durable, which distinguishes corruption from a torn write.
+sleep 0.5
 kill -KILL "$(node_pid 1)" "$(node_pid 2)" "$(node_pid 3)"
 stop_cluster
-flip_text() { # NODE TEXT: one byte in the middle of it, wherever the log has it
+flip_text() { # NODE TEXT: corrupts one byte of TEXT wherever it occurs in the node's WAL
     for file in "$(node_store "$1")"/log/*.log; do
         for at in $(grep -abo "$2" "$file" | cut -d: -f1); do
             printf '#' | dd of="$file" bs=1 seek=$((at + 3)) conv=notrunc status=none

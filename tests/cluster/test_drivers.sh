@@ -1,5 +1,5 @@
 #!/bin/sh
-# What drivers, ORMs and migration tools send (tests/sql/wire), played against three nodes.
+# Replays the messages of drivers, ORMs and migration tools (tests/sql/wire) against three nodes.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 "$1/tests/sql/wire" --url "$URLS" tests/sql/wire/*.wire

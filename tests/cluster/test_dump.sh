@@ -1,5 +1,5 @@
 #!/bin/sh
-# pg_dump reads a database, and what it wrote makes the same one again.
+# Restoring the output of pg_dump must reproduce the database.
 . "$(dirname "$0")/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 if ! command -v pg_dump >/dev/null; then
@@ -104,7 +104,7 @@ round_is "read the views" $?
 rows two | diff "$DIR/one.rows" -
 round_is "the copy's views say the same" $?
 
-# As it stands, with \restrict around it, through our own shell and in other forms.
+# Restore the unmodified dump, including \restrict, with cairnsql. Also test other dump formats.
 ours() { "$BUILD/cairnsql" -q -v ON_ERROR_STOP=1 -d "$(node_url "$1" | sed "s|/cairn\$|/$2|")" -1 -f "$3" >>"$DIR/psql.log" 2>&1; }
 for form in '' --inserts --column-inserts; do
     name=copy$(echo "$form" | tr -d -)

@@ -1,13 +1,14 @@
 #!/bin/sh
-# Data at rest (docs/security/encryption.md): a store is switched on and rewritten, keys are rotated, wrong
-# ones refused, damage is mended, backups are encrypted; a marker value is in no file meanwhile.
+# Tests encryption at rest (docs/security/encryption.md): enabling it, re-encrypting a store, key
+# rotation, rejection of wrong keys, repair of corruption, and encrypted backups. A marker value
+# must not appear in plaintext in any file.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 KEY=$DIR/key
 new_key() { od -An -tx1 -N32 /dev/urandom | tr -d ' \n' && echo; }
 q() { sql "$(node_url "${AT:-1}")" -c "$1" 2>&1; }
 marked() { grep -r -a -l -F MARKER "$@" | wc -l; }
-# Keys are in the manifest too; values that do not repeat are not compressed away.
+# The marker is in the keys, which the manifest also stores, and in values that do not compress.
 fill() { q "INSERT INTO t SELECT 'MARKER' || i, md5(i::text) || 'MARKER' FROM generate_series($1, $2) i"; }
 count() { q "SELECT count(*) FROM t WHERE v LIKE '%MARKER'"; }
 restart() {
@@ -15,7 +16,7 @@ restart() {
     start_node "$@"
     wait_healthy || exit 1
 }
-refused() { # what node 3 says when it does not start
+refused() { # Starts node 3, which must refuse to start, and prints its error.
     "$BUILD/cairnd" start --store "$(node_store 3)" --sql "127.0.0.1:$((PORT + 2))" \
         --rpc "$(of_node 3 rpc)" --http "$(node_http 3)" --insecure "$@" 2>&1 |
         grep -o -m 1 '" is encrypted\|key is not that of\|KEYS lacks\|ended with status 3\|64 hex digits'
@@ -58,7 +59,8 @@ check 'KEYS lost' 'KEYS lacks' "$(refused --store-key "file:$KEY")"
 mv "$DIR"/aside/KEYS* "$(node_store 3)"
 check 'and nothing was changed' "$before" "$(cat "$(node_store 3)"/manifest/0* "$(node_store 3)"/KEYS | cksum)"
 
-# Its log is read back, one KEYS is damaged, and so is every table file: they come from the others.
+# Corrupt one KEYS file and every table file. The node must replay its WAL and fetch the tables from
+# the other nodes.
 for file in "$(node_store 3)"/KEYS "$(node_store 3)"/sst/*.sst; do
     printf 'damage' | dd of="$file" bs=1 seek=70 conv=notrunc 2>/dev/null
 done

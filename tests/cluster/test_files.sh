@@ -1,11 +1,13 @@
 #!/bin/sh
-# Files as people have them: encodings, line ends, marks, binary COPY, and scripts for cairnsql.
+# Tests real-world input files: encodings, line endings, byte order marks, binary COPY, and cairnsql
+# scripts.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 on() { "$BUILD/cairnsql" -d "$(node_url "$1")" -q -A -t -c "$2" 2>&1; }
 ask() { on 1 "$1"; }
 
-# copy_is WHAT OPTIONS DATA EXPECTED: what the shell says, or the table if it says nothing
+# copy_is WHAT OPTIONS DATA EXPECTED runs a COPY and compares EXPECTED with the client's messages,
+# or with the table's contents if there are none.
 copy_is() {
     printf "$3" >"$DIR/data"
     ask 'TRUNCATE f'
@@ -74,7 +76,7 @@ shell=$(cd "$BUILD" && pwd)/cairnsql
 printf '2\n1\n2\ncairnsql:%s/s/inner.sql:3: ERROR:  syntax error at or near "selec"\nLINE 1: selec;\n        ^\nx\n' "$DIR" | diff - "$DIR/said"
 round_is 'a script as it was saved, with conditions and other scripts' $?
 
-# What psql said, recorded by: psql -X -f NAME.sql >NAME.out 2>&1
+# The expected output was recorded with: psql -X -f NAME.sql >NAME.out 2>&1
 for script in tests/unit/client/shell/*.sql; do
     name=$(basename "$script" .sql)
     (cd tests/unit/client/shell && "$shell" -d "$(node_url 1)" -f "$name.sql" 2>&1) | sed 's/^cairnsql:/psql:/' |

@@ -1,5 +1,6 @@
 #!/bin/sh
-# REPEATABLE READ does not see a row that others pointed at its parent since: removing the parent must fail all the same.
+# A REPEATABLE READ transaction cannot see a referencing row that was inserted after its snapshot.
+# Deleting the referenced row must still fail.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 passed=0

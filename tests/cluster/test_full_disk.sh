@@ -1,6 +1,7 @@
 #!/bin/sh
-# A disk that fills up: under one node of three the others take over and writes go on; under the only node writes end
-# with 53100 and reads go on. With room again both go on by themselves, and nothing acknowledged is lost.
+# Tests a full disk. If it belongs to one of three nodes, the others take over and writes continue.
+# On a single node, writes fail with disk_full (53100) and reads continue. In both cases the node
+# recovers by itself when space is freed, and no acknowledged write is lost.
 . "$(dirname "$0")/common.sh"
 DIR=$(mktemp -d)
 small=$DIR/nodes/n1
@@ -23,8 +24,10 @@ check() { # WHAT WANTED GOT
     fi
 }
 fill() { dd if=/dev/zero bs=64k >>"$small/filler" 2>/dev/null; }
-noise="SELECT string_agg(sha256(i::text::bytea), '') FROM generate_series(1, 100) AS i" # cannot be compressed
-# 12 MB a statement, through node N, until ROUNDS are done or one fails; prints what was said last.
+# This query produces incompressible data.
+noise="SELECT string_agg(sha256(i::text::bytea), '') FROM generate_series(1, 100) AS i"
+# Writes 12 MB per statement through node N, ROUNDS times or until one fails. Prints the last
+# response.
 write() { # N ROUNDS
     i=0
     said=
@@ -52,7 +55,7 @@ wait_healthy || failed=$((failed + 1))
 check 'it has caught up' "$written" "$(sql "$(node_url 1)" -c 'SELECT count(*) FROM big')"
 stop_cluster
 
-# The same disk, one node alone on it.
+# Repeat the test with a single-node cluster on the same disk.
 rm -rf "${small:?}"/*
 "$BUILD/cairnd" start --store "$small/alone" --sql "127.0.0.1:$PORT" --rpc "127.0.0.1:$((PORT + 100))" \
     --http "127.0.0.1:$((PORT + 200))" --insecure >"$DIR/alone.log" 2>&1 &
@@ -65,7 +68,7 @@ done
 sql "$(node_url 1)" -c 'CREATE TABLE keep (id int PRIMARY KEY)' -c 'INSERT INTO keep SELECT generate_series(1, 100)'
 dd if=/dev/zero of="$small/filler" bs=1M count=130 2>/dev/null
 written=0
-# The log and compactions give room back, so a small write may still fit after a large one did not.
+# WAL truncation and compaction free space, so a small write may succeed after a large one failed.
 for _ in 1 2 3 4 5 6 7 8; do
     large=$(write 1 60)
     written=$(cat "$DIR/written")

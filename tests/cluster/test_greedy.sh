@@ -1,5 +1,6 @@
 #!/bin/sh
-# Some of greedy.sh's statements: each ends in time, and another session gets its answers meanwhile.
+# Runs a subset of the expensive statements of greedy.sh. Each must end in time, and another session
+# must stay responsive.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE big (id int PRIMARY KEY, a int, t text)' \

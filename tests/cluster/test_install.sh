@@ -1,5 +1,5 @@
 #!/bin/sh
-# `make install` into a directory of its own: what a package would hold.
+# Runs `make install` into a temporary directory and checks the files that a package would contain.
 . "$(dirname "$0")/common.sh"
 DIR=$(mktemp -d)
 if [ "$(realpath "$1")" != "$(realpath build)" ]; then # the Makefile installs the plain build

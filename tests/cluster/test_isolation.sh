@@ -1,5 +1,6 @@
 #!/bin/sh
-# Concurrent sessions, each through another node, as PostgreSQL answers them (tests/sql/isolation).
+# Runs the isolation tests (tests/sql/isolation) with each session on a different node, and expects
+# PostgreSQL's results.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 build=$1

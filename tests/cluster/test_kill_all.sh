@@ -1,6 +1,6 @@
 #!/bin/sh
-# kill -9 of all nodes at once, ROUNDS times, while eight clients write through all of them; after the
-# restart everything acknowledged is there, on whichever node one asks, and nothing by half.
+# Kills all nodes at once with kill -9, ROUNDS times, while eight clients write. After each restart,
+# every node must return all acknowledged writes and no partial transaction.
 . "$(dirname "$0")/common.sh"
 ROUNDS=${ROUNDS:-3}
 start_cluster "$1"
@@ -8,7 +8,7 @@ make_tables
 for round in $(seq "$ROUNDS"); do
     start_load
     next_write "$(date +%s%N)" >/dev/null || exit 1
-    sleep 1 # a second of load, no more: nothing waits for it
+    sleep 1 # Let the clients write for a second. No check depends on this delay.
     kill -KILL "$(node_pid 1)" "$(node_pid 2)" "$(node_pid 3)"
     killed=$(date +%s%N)
     stop_cluster

@@ -1,10 +1,10 @@
 #!/bin/sh
-# kill -9 of the node that leads the table, ROUNDS times, while eight clients write through all three
-# nodes: writing goes on, every acknowledged row is there whichever node is asked, nothing refused or
-# half done is, and the killed node catches up.
+# Kills the table's leader with kill -9, ROUNDS times, while eight clients write through all three
+# nodes. Writes must resume, and the killed node must catch up. Every node must return all
+# acknowledged rows, and no rows of failed or partial transactions.
 #
-# The time printed is from the kill to the answer of the first write sent after it. It is a figure,
-# not a limit; only the patience of a minute ends the wait.
+# The script prints the time from the kill until the first later write succeeds. That time is
+# informational. The test only gives up after a minute.
 . "$(dirname "$0")/common.sh"
 ROUNDS=${ROUNDS:-3}
 start_cluster "$1"
@@ -12,7 +12,7 @@ make_tables
 for round in $(seq "$ROUNDS"); do
     start_load
     next_write "$(date +%s%N)" >/dev/null || exit 1
-    sleep 1 # a second of load, no more: nothing waits for it
+    sleep 1 # Let the clients write for a second. No check depends on this delay.
     victim=$(leader_of acked)
     kill_node "$victim"
     killed=$(date +%s%N)

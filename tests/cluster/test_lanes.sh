@@ -1,6 +1,7 @@
 #!/bin/sh
-# Statements on three cores of one node: the answers are PostgreSQL's, and order, errors, cancellation and memory are
-# those of one core. Every scan that can be cut is, however short.
+# Tests parallel query on three cores of one node. Results must match PostgreSQL's. Row order,
+# errors, cancellation and memory limits must behave as on one core. Every scan that can be split
+# into morsels is split, however small it is.
 export NODES=1 CORES=3 SETTINGS='parallel_setup_cost = 0'
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
@@ -10,10 +11,11 @@ round_is "PostgreSQL's answers" $?
 
 ask() { sql -v VERBOSITY=sqlstate -c "$1" "$URLS" 2>&1; }
 lanes_of() { ask "$1; explain (analyze) $2" | sed -n 's/ *Lanes: //p' | sort -u; }
-# alike NAME STATEMENTS: in lanes as without.
+# alike NAME STATEMENTS checks that the output is the same with and without parallel workers.
 alike() { check "$1" "$(ask "set max_parallel_workers_per_gather = 0; $2" | cksum)" "$(ask "$2" | cksum)"; }
 
-# Loaded into a new table, rows lie in files, which are cut by their blocks.
+# Rows loaded into a new table go directly to table files, whose scans are split at block
+# boundaries.
 sql -c "begin" -c "create table t (id int primary key, k int, n numeric(9, 2), f float8, s text)" \
     -c "insert into t select i, i % 1000, i / 4.0, 1.0 / i, repeat('s', i % 40) from generate_series(1, 60000) i" \
     -c "create index on t (k)" -c "commit" -c "analyze t" "$URLS" || exit 1
@@ -37,7 +39,8 @@ alike "more rows than a round holds" "select md5(string_agg(x, '')) from (select
 alike "joins" "select a.k, count(*), sum(b.n) from t a join t b on b.id = a.k * 50 left join t c on c.s = a.s and c.id < 50
                group by 1 order by 1"
 alike "semi-joins" "select count(*) from t a where id < 3000 and not exists (select from t b where b.k + 1 = a.k and b.n > a.n * 99)"
-# Of 300 million pairs few are looked at: a row that has its partner leaves its key's chain.
+# The semi join examines few of the 300 million pairs, because a matched row is removed from its
+# hash chain.
 few_keys="select count(*) from t a where id <= 10000 and exists (select from t b where b.k & 1 = a.k & 1 and b.n < a.n)"
 check "few keys are built" 1 "$(ask "explain $few_keys" | grep -c 'Right Semi')"
 check "few keys" 9998 "$(ask "$few_keys")"
@@ -48,14 +51,14 @@ alike "spilling" "set statement_mem_limit = '16MB';
 check "a filter that takes a batch piece by piece" "$(ask "select sum(id) from (select id from t where k + 0 > 900 order by id limit 300) x")" \
     "$(ask "select sum(id) from (select id from t where k + 0 > (select 900) order by id limit 300) x")"
 
-# The row of 1000 comes first, whichever lane is quicker.
+# The error for id 1000 must be reported first, whichever worker is faster.
 failing="1 / (id - 1000) + case when id > 20000 then id * 2147483647 else 0 end"
 check "the first error, fed" "ERROR:  22012" "$(ask "select sum($failing) from t")"
 check "the first error, gathered" "ERROR:  22012" "$(ask "select $failing from t order by 1")"
 check "no error behind a limit" 999 "$(ask "select $failing from t order by id limit 999" | grep -c .)"
 check "a timeout" "ERROR:  57014" \
     "$(ask "set statement_timeout = 50; select count(*) from t a, t b where a.n + b.n < a.k - 2000")"
-for others in 0 2; do # a batch of these is 40 MB
+for others in 0 2; do # A batch of these rows takes 40 MB.
     check "memory, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
         set max_parallel_workers_per_gather = $others; select count(repeat(s, 1000)) from t")"
     check "memory of a filter, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';

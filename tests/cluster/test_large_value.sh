@@ -1,6 +1,6 @@
 #!/bin/sh
-# A value of 50 MB in three nodes. It is copied in pieces between which others run: what keeps a core computing for longer
-# than 100 ms ends its node and fails the test.
+# Stores a 50 MB value on three nodes. The server must yield while it copies the value. A node
+# aborts, and the test fails, if a core computes for more than 100 ms without yielding.
 STALL_MS=${STALL_MS:-100}
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"

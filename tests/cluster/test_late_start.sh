@@ -1,11 +1,12 @@
 #!/bin/sh
-# After a full stop the nodes come back far apart: the first waits for a majority, says so, and gives up nothing.
+# After a full shutdown, the nodes restart with a long delay between them. The first node must
+# report that it is waiting for a quorum, and must keep waiting.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (a int)' -c 'INSERT INTO t VALUES (1)' || exit 1
 for n in 1 2 3; do stop_node $n; done
 start_node 3
-sleep 13 # longer than any request waits for a leader
+sleep 13 # This is longer than any request waits for a leader.
 check 'it waits' 1 "$(grep -c 'event=start_waits' "$(node_store 3).log")"
 check 'and says for what' 1 "$(status status 2>&1 | grep -c 'no majority: this node reaches 1 of 3 nodes')"
 start_node 1

@@ -1,16 +1,17 @@
 #!/bin/sh
-# Does load.c notice? What it checks is damaged behind its back, one thing after another.
+# Tests the checker in load.c. The script alters the data in several ways, and the checker must
+# report each one.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 make_tables
 start_load
 next_write "$(date +%s%N)" >/dev/null || exit 1
-sleep 0.5 # some load; nothing waits for it
+sleep 0.5 # Let the clients write briefly. No check depends on this delay.
 stop_load
 check_load >"$DIR/check"
 round_is "untouched: $(cat "$DIR/check")" $?
 
-notices() { # what, the words it must use, the damage, the repair
+notices() { # NAME EXPECTED_MESSAGE CORRUPTING_SQL REPAIRING_SQL
     sql "$(node_url 2)" -c "$3" || exit 1
     ! check_load >"$DIR/check" && grep -q "$2" "$DIR/check"
     round_is "$1 is noticed: $(head -n 1 "$DIR/check")" $?

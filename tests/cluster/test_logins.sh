@@ -1,5 +1,6 @@
 #!/bin/sh
-# One secure node: who gets in at the SQL and HTTP ports, and what the others hear.
+# Checks which logins one secure node accepts on its SQL and HTTP ports, and the errors for the
+# rest.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/secure.sh"
 printf 'log_user_data = on\nlog_min_duration_statement = 0\nauthentication_timeout = 3\nmax_connections = 5\n' >"$DIR/settings"
@@ -11,7 +12,7 @@ raw() { bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0"; printf "$1" >&3; tr -c "[:prin
 raw '' >"$DIR/silent" &
 silent=$!
 
-# try CONNINFO: who he is then, or else the SQLSTATE he was refused with
+# try CONNINFO prints the user name after a successful login, or else the SQLSTATE.
 try() {
     sql -w "host=localhost hostaddr=127.0.0.1 port=$PORT dbname=cairn sslmode=verify-full sslrootcert=$CA $1" \
         -c 'SELECT current_user' 2>"$DIR/why" ||
@@ -19,7 +20,7 @@ try() {
 }
 rules() { printf '%s\n' 'host all cairn samehost peer' "$@" | at 1 rules set - >/dev/null; }
 by_socket() { sql -w -h "$DIR" -p "$PORT" -U "$1" cairn -c "$2" 2>&1; }
-page() { # PATH CURL_OPTION...: the status
+page() { # PATH CURL_OPTION...: prints the HTTP status
     path=$1
     shift
     curl -s --noproxy '*' -o /dev/null -w '%{http_code}' --cacert "$CA" "$@" "https://$(http_of 1)$path"
@@ -38,7 +39,7 @@ check 'user add' 'app|app 600' \
     "$(sql -w "$url&channel_binding=require" -c 'SELECT user, current_database()') $(stat -c %a "$DIR/app.url")"
 has 'twice' 'already exists' "$(at 1 user add app --out "$DIR")"
 
-# The verifier of "pencil", as PostgreSQL 15 has made it.
+# This is the SCRAM verifier that PostgreSQL 15 generated for the password "pencil".
 ask 1 "CREATE ROLE dumped LOGIN PASSWORD 'SCRAM-SHA-256\$4096:ixETP66qIkrULjadeMrgCg==\$d0Spf8iKkvC3/qvC1jjKwgoNL1gkw/TrvXPPXmD1bDg=:oiryA4vRgazyb2VT42BB51fxtyPCPxDKigDekVmlmLE='"
 ask 1 "CREATE ROLE ann LOGIN PASSWORD 'opensesame'; CREATE ROLE staff ROLE ann; GRANT pg_monitor TO ann;
        CREATE ROLE nine LOGIN PASSWORD U&'\\2168'; CREATE ROLE late LOGIN PASSWORD 'x' VALID UNTIL '2020-01-01'"
@@ -146,9 +147,9 @@ has 'direct TLS' server_version "$(direct -alpn postgresql)"
 has 'without the name of the protocol' C08P01 "$(direct)"
 has "with another port's" 'alert number 120' "$(direct -alpn http/1.1)"
 
-# Two of five places are for everybody. The sessions end when their input does.
+# Ordinary users may take two of the five connection slots. A session ends when its input closes.
 mkfifo "$DIR/typed"
-stay() { # again, where a session that is just ending has the place
+stay() { # Holds a session open. It retries if an exiting session still occupies the slot.
     for _ in $(seq 50); do sql -w "$url" -c "SELECT 'is in'" -f - && return; sleep 0.1; done
 }
 for n in 1 2; do stay <"$DIR/typed" >"$DIR/session$n" 2>&1 & done
@@ -160,7 +161,7 @@ ask 1 'ALTER ROLE dumped CONNECTION LIMIT 0'
 is_limited() { try 'user=dumped password=pencil' && grep 'too many connections for role' "$DIR/why"; }
 eventually is_limited
 
-# The node's own statements do not go by a path that a database's owner has set.
+# The node's internal statements must ignore a search_path that a database owner has set.
 ask 1 'CREATE DATABASE pathed'
 ask 1 'ALTER DATABASE pathed SET search_path = public, pg_catalog'
 in_pathed() { sql -w -h 127.0.0.1 -p "$PORT" -U cairn pathed -c "$1" 2>&1; }

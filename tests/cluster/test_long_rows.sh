@@ -1,5 +1,6 @@
 #!/bin/sh
-# More than one message or log entry holds: as a batch of rows it is written, as one row refused.
+# Writes more data than fits in one message or Raft log entry. That must succeed for a batch of
+# rows, and fail for a single row.
 . "$(dirname "$0")/common.sh"
 NODES=1 start_cluster "$1"
 answer() { sql "$URLS" -v VERBOSITY=sqlstate -c "SET statement_timeout = '90s'" -c "$1" 2>&1; }

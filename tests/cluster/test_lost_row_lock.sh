@@ -1,11 +1,12 @@
 #!/bin/sh
-# A transaction that only locks a row hears at COMMIT that the row's leader died, and others could have it meanwhile.
+# A transaction locks a row without writing it, and the row's leader dies. COMMIT must fail, because
+# other transactions could have locked the row in the meantime.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 
 sql "$(node_url 1)" -c 'CREATE TABLE job (id int PRIMARY KEY, taken int)' -c 'INSERT INTO job VALUES (1, 0)' || exit 1
 
-# COMMIT comes when $DIR/go is there.
+# Locks a row, and commits once $DIR/go exists.
 take_job() { # NODE
     rm -f "$DIR/locked" "$DIR/go"
     {

@@ -1,8 +1,9 @@
 #!/bin/sh
-# Three machines as Debian sets them up, each in a network namespace: its own name stands on 127.0.1.1 in
-# its hosts file. They form a cluster by the README's command, and say what keeps a node from the others.
+# Simulates three Debian machines in network namespaces. As on Debian, each hosts file maps the
+# machine's own name to 127.0.1.1. The nodes must form a cluster with the README's command, and must
+# report why a node cannot reach the others.
 #
-# All of it lies in a mount and network namespace of the test's own, and ends with it.
+# Everything runs in private mount and network namespaces, which disappear when the test ends.
 if [ -z "${INSIDE:-}" ]; then
     if ! command -v ip >/dev/null || ! unshare --mount --net --uts true 2>/dev/null; then
         echo "skipped: no network namespaces here"
@@ -26,7 +27,7 @@ check() { # NAME WANTED_PATTERN FILE
     fi
 }
 
-# Machine N: h1 .. h4 on one switch.
+# Creates machine N, one of h1 to h4, which share one virtual switch.
 make_machine() {
     {
         echo "127.0.0.1 localhost"
@@ -39,7 +40,7 @@ make_machine() {
         ip link set "port$1" master switch up && ip -n "h$1" addr add "10.77.0.$1/24" dev eth0 &&
         ip -n "h$1" link set eth0 up && ip -n "h$1" link set lo up
 }
-on_machine() { # N COMMAND...: replaces the shell it is called in
+on_machine() { # N COMMAND...: execs the command, so call it in a subshell
     n=$1
     shift
     # shellcheck disable=SC2016

@@ -1,7 +1,8 @@
 #!/bin/sh
-# Nodes come and go while clients write: one node grows to three, one is drained, one comes back
-# with an empty disk, a fourth machine takes a decommissioned one's copies, one stays dead and
-# returns. In the end none of the first nodes is left, and nothing acknowledged is lost.
+# Changes the membership while clients write. One node grows to three, one is drained, one returns
+# with an empty disk, a fourth takes over the replicas of a decommissioned node, and one is declared
+# dead and returns. In the end none of the original nodes remains, and no acknowledged write is
+# lost.
 . "$(dirname "$0")/common.sh"
 SETTINGS='rebalance_delay = -1' NODES=1 start_cluster "$1"
 make_tables
@@ -46,7 +47,8 @@ eventually lie_on '1 2 4'
 machine 4
 start_node 4
 serves 4
-eventually sql "$(node_url 4)" -c "SELECT 1 / pg_relation_size('acked')" # it has no copy of it
+# Node 4 has no replica of this table.
+eventually sql "$(node_url 4)" -c "SELECT 1 / pg_relation_size('acked')"
 eventually sql "$(node_url 4)" -c 'CREATE INDEX ON acked (writer)'
 check 'decommissioned' '0 node 1 has left the cluster' "$(ctl node decommission 1 --wait)"
 eventually lie_on '2 4 5'

@@ -1,5 +1,6 @@
 #!/bin/sh
-# A node with little memory: what asks for too much is refused (hungry.txt), others go on. WHOLE=1: all statements.
+# On a node with little memory, statements that need too much (hungry.txt) fail, and other sessions
+# continue. WHOLE=1 runs all statements of the file.
 . "$(dirname "$0")/common.sh"
 NODES=1
 SETTINGS='node_mem_limit = 64MB'

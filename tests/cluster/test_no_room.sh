@@ -1,6 +1,7 @@
 #!/bin/sh
-# A replica on a disk that somebody else keeps full catches up by freeing its own space: it drops a table ahead of an ingest
-# that waits for room, and it discards its stale files for a snapshot. A snapshot that cannot fit is refused before it is sent.
+# A replica on a disk that another program keeps full catches up by freeing its own space. It drops
+# a table ahead of an ingest that waits for space, and it discards its stale files for a snapshot. A
+# snapshot that cannot fit is refused before it is sent.
 . "$(dirname "$0")/common.sh"
 DIR=$(mktemp -d)
 small=$DIR/nodes/n1
@@ -15,7 +16,7 @@ trap 'status=$?; kill -CONT "$(node_pid 1)" 2>/dev/null; stop_cluster; umount -l
 
 fill() { dd if=/dev/zero bs=64k >>"$small/filler" 2>/dev/null; }
 logged() { grep -aq "$1" "$DIR"/nodes/n[123].log; }
-insert() { # TABLE FIRST LAST: 3 kB a row that cannot be compressed. It may be repeated.
+insert() { # TABLE FIRST LAST: inserts incompressible 3 kB rows, and is safe to retry
     eventually sql "$(node_url 2)" -c "INSERT INTO $1 SELECT i, (SELECT string_agg(sha256(k::text::bytea), '')
         FROM generate_series(1, 100) k) FROM generate_series($2, $3) i ON CONFLICT DO NOTHING"
 }
@@ -30,7 +31,7 @@ tablet_size_max = 0' start_cluster "$1"
 sql "$(node_url 2)" -c 'CREATE TABLE old (id int PRIMARY KEY, v bytea)' -c 'CREATE TABLE t (LIKE old INCLUDING ALL)' || exit 1
 insert old 1 4000
 wait_healthy
-restart 1 # It leads nothing afterwards.
+restart 1 # After the restart, node 1 leads no group.
 
 fill
 insert t 1 2000

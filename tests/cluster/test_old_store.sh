@@ -1,6 +1,6 @@
 #!/bin/sh
-# A store that the first version wrote (stores/): opened by today's, every table read and written; and all of it once more after a
-# restart, when nothing is left to mend.
+# Opens stores that earlier versions wrote (stores/), and reads and writes every table. The first
+# version's store is checked again after a restart, when nothing is left to repair.
 . "$(dirname "$0")/common.sh"
 stores=$PWD/tests/cluster/stores
 DIR=$(mktemp -d)
@@ -42,7 +42,7 @@ cmp "$DIR/before" "$DIR/after"
 round_is "the same in other tablets" $?
 stop_cluster
 
-# Another of its: views whose tables change now.
+# Another store of the first version has views, whose tables are now altered.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/e4ac450-views.tar.gz" -C "$DIR/nodes" || exit 1
@@ -50,7 +50,7 @@ NODES=1 start_cluster "$1"
 play "$URLS" "$stores/e4ac450-views.slt"
 stop_cluster
 
-# Format 2: the second node of a cluster whose first one has left.
+# This format 2 store belongs to the second node of a cluster whose first node has left.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/format2.tar.gz" -C "$DIR/nodes" || exit 1
@@ -60,7 +60,7 @@ check 'its index' 150 "$(sql "$URLS" -c "SELECT id FROM moved WHERE name = 'row 
 check 'its roster' 'node 1 has left the cluster' "$(sql "$URLS" -c "SELECT cairn_node_replace(1) ->> 'text'")"
 stop_cluster
 
-# Format 3, level 7: a group was added, and a table has moved into it.
+# In this store (format 3, cluster version 7), a group was added and a table was moved into it.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/level7.tar.gz" -C "$DIR/nodes" || exit 1
@@ -70,7 +70,7 @@ check 'its index' 150 "$(sql "$URLS" -c "SELECT id FROM moved WHERE name = 'row 
 check 'its groups' '2 3 4 5' "$(status tablet ls moved --plain | cut -f 4 | sort -u | paste -sd ' ')"
 stop_cluster
 
-# Format 3: finalised, with types, routines, triggers and indexes of every kind.
+# This format 3 store is finalized, and has types, routines, triggers and every kind of index.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/format3.tar.gz" -C "$DIR/nodes" || exit 1
@@ -78,7 +78,8 @@ NODES=1 start_cluster "$1"
 check 'format 3' '' "$(sql "$URLS" <"$stores/../backups/objects_look.sql" 2>&1 | diff "$stores/../backups/objects.out" -)"
 stop_cluster
 
-# Format 4: sealed and compressed, with privileges, a policy, a rule, a collation and a prepared transaction.
+# This format 4 store is encrypted and compressed. It has privileges, a policy, a rule, a collation
+# and a prepared transaction.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/format4.tar.gz" -C "$DIR/nodes" || exit 1
@@ -94,7 +95,8 @@ check 'its policy and privileges' '1500 ERROR:  42501' "$(sql "$URLS" -v VERBOSI
     -c 'SELECT count(id) FROM letter' -c 'SELECT body FROM letter' 2>&1 | paste -sd ' ')"
 stop_cluster
 
-# Level 8 kept temporary objects in the store, and was killed: they go, and what a table had of them.
+# Cluster version 8 stored temporary objects, and this node was killed while it had some. They must
+# be removed, along with a table's references to them.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/temporary.tar.gz" -C "$DIR/nodes" || exit 1
@@ -107,7 +109,8 @@ check 'nothing temporary is left' 'lasting lasting_pkey 0 0' "$(sql "$URLS" \
 check 'the table that used it' '1|1 2|' "$(sql "$URLS" -c 'INSERT INTO lasting VALUES (2)' -c 'TABLE lasting ORDER BY k' | paste -sd ' ')"
 stop_cluster
 
-# Format 5: a large object, a configuration of text search with an index, statistics, a file that was adopted.
+# This format 5 store has a large object, a text search configuration with an index, statistics, and
+# an ingested file.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/format5.tar.gz" -C "$DIR/nodes" || exit 1

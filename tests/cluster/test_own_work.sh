@@ -1,6 +1,6 @@
 #!/bin/sh
-# Work that nobody has ordered, a table that grows, and clients: they may end it, it gives way in a
-# deadlock, and it keeps nobody from dropping the database.
+# Tests how clients interact with the automatic resharding of a growing table. Clients can terminate
+# it, it is the victim in a deadlock, and it does not prevent DROP DATABASE.
 . "$(dirname "$0")/common.sh"
 SETTINGS='tablet_size_max = 8' start_cluster "$1"
 A=$(node_url 1)
@@ -35,7 +35,8 @@ sql "$A" -c 'DROP DATABASE shop' 2>/dev/null 3>&- &
 drop=$!
 eventually has_ended_with 57014
 exec 3>&-
-wait $drop || sql "$A" -c 'DROP DATABASE shop' # its five seconds may be over
+# Retry if the first DROP DATABASE reached its five-second timeout.
+wait $drop || sql "$A" -c 'DROP DATABASE shop'
 check 'dropped' 0 $?
 wait_healthy
 round_is 'all nodes are up' $?

@@ -1,7 +1,7 @@
 #!/bin/sh
-# The node that leads the table is stopped (SIGSTOP) for five seconds, as a machine that swaps or a
-# virtual machine that is moved would be: another one takes over, and the old leader, which wakes up
-# believing that it still leads, answers nobody wrongly.
+# Pauses the table's leader with SIGSTOP for five seconds, as swapping or a VM migration would.
+# Another node must take over. The old leader resumes without knowing that it was replaced, and must
+# not return wrong results.
 . "$(dirname "$0")/common.sh"
 ROUNDS=${ROUNDS:-1}
 start_cluster "$1"
@@ -14,7 +14,7 @@ for round in $(seq "$ROUNDS"); do
     stopped=$(date +%s%N)
     ms=$(next_write "$stopped")
     rc=$?
-    sleep 5 # how long it is away is what is tested
+    sleep 5 # The length of the pause is part of the test.
     kill -CONT "$(node_pid "$victim")"
     next_write "$(date +%s%N)" >/dev/null &&
         wait_healthy && stop_load && check_load 40001,57P,08,40003,lost >"$DIR/check" && [ $rc -eq 0 ]

@@ -1,5 +1,6 @@
 #!/bin/sh
-# PostgreSQL 15's answers (tests/sql/pg) from three nodes; what keeps a core for 100 ms ends its node.
+# Runs tests/sql/pg on three nodes and expects PostgreSQL 15's results. A node aborts if a core
+# computes for 100 ms without yielding.
 . "$(dirname "$0")/common.sh"
 STALL_MS=${STALL_MS:-100}
 start_cluster "$1"

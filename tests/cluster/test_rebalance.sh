@@ -1,6 +1,7 @@
 #!/bin/sh
-# A fourth and a fifth node join while clients write. They get their share of copies and leaders, a
-# table follows to the new groups, and no statement fails. Then all start again, and two leave.
+# A fourth and a fifth node join while clients write. They get their share of replicas and leaders,
+# a table is resharded onto the new groups, and no statement fails. Then all nodes restart, and two
+# leave.
 . "$(dirname "$0")/common.sh"
 SETTINGS='rebalance_delay = -1
 tablet_size_max = 0' start_cluster "$1"

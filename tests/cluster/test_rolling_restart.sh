@@ -1,7 +1,7 @@
 #!/bin/sh
-# Each node in turn is stopped with SIGTERM and started again while clients write, as an upgrade
-# does. They may see no other error than 57P01 (the node says goodbye), 40001 (try again) and the
-# refused connection of a node that is not there; nothing is lost and nobody is left without answer.
+# Restarts each node in turn with SIGTERM while clients write, as a rolling upgrade does. The only
+# errors allowed are admin_shutdown (57P01), serialization_failure (40001) and a refused connection.
+# No write may be lost, and every request must get a response.
 . "$(dirname "$0")/common.sh"
 ROUNDS=${ROUNDS:-1}
 start_cluster "$1"

@@ -1,9 +1,10 @@
 #!/bin/sh
-# Sessions on several nodes that are paused, killed and started meanwhile: the transcripts of scenes/ (tests/sql/iso.c).
-# iso calls this script for each order to the nodes: sleep SECONDS, or pause, resume, kill, start and a node's number.
+# Runs the transcripts in scenes/ with tests/sql/iso.c. They use sessions on several nodes while
+# nodes are paused, killed and restarted. iso calls this script for each node command, which is
+# `sleep SECONDS`, or pause, resume, kill or start with a node number.
 . "$(dirname "$0")/common.sh"
 if [ -n "${SCENE_DIR:-}" ]; then
-    trap - EXIT # the cluster is the caller's
+    trap - EXIT # The cluster belongs to the calling script, so do not stop it on exit.
     DIR=$SCENE_DIR
     export BUILD="$SCENE_BUILD"
     case $1 in
@@ -25,7 +26,8 @@ for scene in tests/cluster/scenes/${SCENE:-*}.iso; do
     round_is "$(basename "$scene"): $(cat "$DIR/said")" $?
     wait_healthy || exit 1
 done
-for n in 1 2 3; do # those that a scene started are nobody's children
+# Nodes that a transcript started are not children of this script, so stop them explicitly.
+for n in 1 2 3; do
     stop_node "$n"
 done
 end_rounds

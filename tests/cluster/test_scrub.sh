@@ -1,10 +1,11 @@
 #!/bin/sh
-# Nobody reads a damaged table file: the weekly check finds it. The clock makes a week pass.
+# The weekly scrub must find a corrupt table file that no query reads. The test advances the clock
+# by more than a week.
 . "$(dirname "$0")/common.sh"
 NODES=1 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (id int PRIMARY KEY, s text)' \
     -c "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 10000) AS g" || exit 1
-stop_cluster # the rows go to files
+stop_cluster # Stopping the nodes flushes their rows to table files.
 # shellcheck disable=SC2012
 file=$(ls -S "$(node_store 1)"/sst/*.sst | head -n 1)
 printf '\377\000' | dd of="$file" bs=1 seek=$(($(stat -c %s "$file") / 2)) conv=notrunc status=none

@@ -1,6 +1,7 @@
 #!/bin/sh
-# A loop has borrowed a sequence when its node stands still, and another session draws meanwhile. Either the loop's values
-# were written before, and the other's is a later one; or the loop's transaction fails.
+# A loop holds the lease on a sequence when its node is paused, and another session calls nextval.
+# Either the loop's values were already recorded and the other session gets a later value, or the
+# loop's transaction fails.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE SEQUENCE s' \
@@ -13,7 +14,7 @@ sql "$(node_url 1)" -c 'CREATE SEQUENCE s' \
         END LOOP; END'" || exit 1
 has_drawn() { [ "$(sql "$(node_url 1)" -c 'SELECT last_value FROM s')" -gt $((before + 1000)) ] || ! kill -0 "$loop"; }
 
-# A loop is between two loans now and then.
+# Try several times, because the pause may fall between two leases.
 for _ in 1 2 3; do
     before=$(sql "$(node_url 1)" -c 'SELECT last_value FROM s')
     sql "$(node_url 2)" -v VERBOSITY=sqlstate -c 'SELECT last_before_pause()' >"$DIR/loop" 2>&1 &

@@ -1,11 +1,11 @@
 #!/bin/sh
-# What belongs to a session: temporary objects, which others never see, and channels, which lie on
-# other nodes too. A listener misses nothing while its connection lasts, and is told when its node
-# was away.
+# Tests session state. Temporary objects are invisible to other sessions, and notification channels
+# work across nodes. A listener misses no notification while it is connected, and gets an error if
+# its node was disconnected from the cluster.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 
-# Sessions that live on: `say FD TEXT` sends a statement and prints all that psql has said since.
+# Opens a persistent session. `say FD TEXT` sends a statement and prints psql's new output.
 open_session() { # FD NODE
     mkfifo "$DIR/in"
     : >"$DIR/out$1"
@@ -36,7 +36,7 @@ check "a third has none" "" "$(on 1 -c "SELECT to_regclass('t')")"
 check "ANALYZE passes them over" "" "$(on 3 -c ANALYZE)"
 check "no dump has them" 0 "$(pg_dump "$(node_url 3)" | grep -c pg_temp)"
 
-# Senders on all nodes take turns at one row: their notifications come in that order.
+# Senders on all nodes update the same row, so their notifications must arrive in that order.
 for _ in $(seq 20); do
     echo "WITH u AS (UPDATE kept SET n = n + 1 RETURNING n) SELECT pg_notify('c', n::text) FROM u;"
 done >"$DIR/send"

@@ -1,6 +1,7 @@
 #!/bin/sh
-# All nodes stand still together for longer than a lease and a request's timeout, as on a host that swaps. An open
-# transaction commits afterwards, running statements succeed, and no group elects a leader.
+# All nodes are paused together for longer than a lease and a request timeout, as on a host that
+# swaps. Afterwards an open transaction commits, running statements succeed, and no group holds an
+# election.
 . "$(dirname "$0")/common.sh"
 SETTINGS='rebalance_delay = -1' start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (k int PRIMARY KEY) WITH (tablets = 3)' -c 'CREATE TABLE changed (k int)' || exit 1

@@ -1,18 +1,18 @@
 #!/bin/sh
-# One node and whoever starts it: what is refused at once and with which words.
+# Checks which startup mistakes a single node rejects immediately, and its error messages.
 . "$(dirname "$0")/common.sh"
 BUILD=$1
 DIR=$(mktemp -d)
 PORT=$(free_port)
 HTTP=127.0.0.1:$((PORT + 200))
 
-cairnd_start() { # STORE OPTIONS...: in a shell of its own, which it replaces
+cairnd_start() { # STORE OPTIONS...: execs the node, so call it in a subshell
     store=$1
     shift
     exec "$BUILD/cairnd" start --store "$store" --sql "127.0.0.1:$PORT" --rpc "127.0.0.1:$((PORT + 100))" \
         --http "$HTTP" --cores 1 --insecure "$@"
 }
-refusal() { # WANTED STORE OPTIONS...: the exit status and the part of the answer that is WANTED
+refusal() { # WANTED STORE OPTIONS...: prints the exit status and the output that matches WANTED
     wanted=$1
     shift
     (cairnd_start "$@") >"$DIR/refusal" 2>&1
@@ -34,7 +34,7 @@ check 'a directory of something else' 'exit 1: is no store, but not empty' \
     "$(refusal 'is no store, but not empty' "$DIR/mine")"
 check 'what it holds' "precious temp" "$(cat "$DIR/mine/temp/1") $(ls "$DIR/mine")"
 
-# A node that is told things: by signals and its settings file.
+# Control a running node with signals and its settings file.
 answer() { sql -h 127.0.0.1 -p "$PORT" -U cairn cairn -c "$1" 2>&1; }
 until_log() { # PATTERN: at most 20 s
     i=0
@@ -54,7 +54,7 @@ check 'a failed statement in the log' 1 \
     "$(grep -c 'event=statement_failed sqlstate=22012 .*message="division by zero" statement="SELECT 1/0"' "$DIR/log")"
 check 'a slow one' 1 "$(grep -c 'event=slow_statement .*statement="SELECT 1/0"' "$DIR/log")"
 kill -USR1 "$node"
-# A session that is there already follows, but for what it set itself.
+# An existing session adopts reloaded settings, except those that it has set itself.
 mkfifo "$DIR/typed"
 "$BUILD/cairnsql" -d "postgresql://cairn@127.0.0.1:$PORT/cairn" -q -A -t -f "$DIR/typed" >"$DIR/said" 2>&1 &
 shell_pid=$!
@@ -78,7 +78,7 @@ kill -TERM "$node"
 wait "$node"
 check 'stopped' 0 "$?"
 
-# Clients beyond what the system lets a process open hear PostgreSQL's words, and the store goes on.
+# Clients beyond the file descriptor limit get PostgreSQL's error, and the store keeps working.
 rm "$DIR/settings"
 : >"$DIR/log"
 (ulimit -n 256; cairnd_start "$DIR/new") >"$DIR/log" 2>&1 &

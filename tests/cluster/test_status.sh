@@ -1,6 +1,6 @@
 #!/bin/sh
-# What is wrong with a node's clock or disk is told alike by cairnctl status, cairn_status(), /ready,
-# /metrics and the log; and so is its end. Node 1 has a file system of its own, where one can be mounted.
+# cairnctl status, cairn_status(), /ready, /metrics and the server log must all report a clock or
+# disk problem, and its resolution. Node 1 gets its own file system if mounting is permitted.
 . "$(dirname "$0")/common.sh"
 DIR=$(mktemp -d)
 own=$DIR/nodes/n1
@@ -41,7 +41,7 @@ sql "$(node_url 1)" -c 'CREATE TABLE t (a int)'
 check 'tablets as JSON' 1 "$(status tablet ls t --json | grep -c '"tablets":\[{"table":"t","index":"","shard":0,[^{]*}\]}$')"
 check 'a timeout without --wait' 2 "$(ctl status --timeout 1 | cut -c 1)"
 
-# A second ahead, where a second and a half is allowed.
+# Set node 2's clock one second ahead. The limit is 1.5 seconds.
 stop_node 2
 printf '\001\000\000\000\000\000\000\000' >"$DIR/shift"
 for n in 1 3; do stop_node $n; done

@@ -1,11 +1,12 @@
 #!/bin/sh
-# A node is told to stop while it runs a part of another's plan, over a large table. The other stands still and takes no
-# rows, so nothing but the stop itself can end that part: the files it reads are given back before the store closes.
+# Stops a node while it scans a large table for another node's query. The other node is paused and
+# consumes no rows, so only the shutdown can end the plan fragment. The fragment must release its
+# files before the store closes.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE large (id bigint PRIMARY KEY, text text)' \
     -c "INSERT INTO large SELECT i, repeat(md5(i::text), 8) FROM generate_series(1, 100000) i" || exit 1
-stop_cluster # writes the files to be read
+stop_cluster # Stopping the nodes flushes their rows to table files.
 start_cluster "$1"
 for round in $(seq "${ROUNDS:-1}"); do
     wait_healthy

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Two of three nodes are lost under load. The third names them, goes on alone when it is told to,
-# has what it had, and lets neither of them in again but with an empty disk.
+# Tests recovery from loss of quorum. Two of three nodes are lost under load. The third reports
+# them, continues alone on request and keeps its data. The lost nodes can rejoin only with empty
+# stores.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 make_tables
@@ -20,7 +21,7 @@ sql "$(node_url 2)" -c 'CREATE TABLE kept WITH (tablets = 3) AS SELECT generate_
 eventually status status
 start_load
 next_write "$(date +%s%N)" >/dev/null
-# A block that is open meanwhile, and ends once the file is gone.
+# Keep a transaction block open until the file `begun` is removed.
 sql "$(node_url 1)" -c BEGIN -c "\\! touch $DIR/begun; while [ -e $DIR/begun ]; do sleep 0.1; done" -c ROLLBACK &
 block=$!
 eventually test -e "$DIR/begun"

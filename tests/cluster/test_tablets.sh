@@ -1,6 +1,6 @@
 #!/bin/sh
-# Tables get other tablets, by order and by themselves, while clients write: rows, indexes and
-# constraints stay, no statement fails, and a scan uses every node.
+# Tables are resharded, on request and automatically, while clients write. Rows, indexes and
+# constraints are preserved, no statement fails, and a scan uses every node.
 . "$(dirname "$0")/common.sh"
 SETTINGS='tablet_size_max = 0' start_cluster "$1"
 A=$(node_url 1) B=$(node_url 2)
@@ -34,7 +34,7 @@ sql "$A" -c BEGIN -c 'INSERT INTO item VALUES (-1)' -c 'ALTER TABLE item SET (ta
     -c BEGIN -c 'ALTER TABLE item SET (tablets = 3)' -c 'INSERT INTO item VALUES (-2)' -c COMMIT
 check 'rows of the same transaction' '3 2' "$(tablets_of item) $(sql "$B" -c 'SELECT count(*) FROM item WHERE id < 0')"
 
-# A transaction that stays in the table: the change waits for it, and others do not wait behind that.
+# Resharding waits for an open transaction that uses the table, without blocking other sessions.
 mkfifo "$DIR/user"
 sql "$B" <"$DIR/user" >"$DIR/user.out" &
 exec 3>"$DIR/user"

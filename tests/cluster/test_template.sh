@@ -1,6 +1,7 @@
 #!/bin/sh
-# CREATE DATABASE ... TEMPLATE: the copy dumps as the template does, and owes it nothing. Dumps are
-# made by several sessions with one snapshot. A prepared transaction outlives all nodes.
+# A database made by CREATE DATABASE ... TEMPLATE has the same dump as its template and is
+# independent of it. The dumps use several sessions that share a snapshot. A prepared transaction
+# survives a restart of all nodes.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
 url() { node_url "${2:-1}" | sed "s#/[^/]*\$#/$1#"; }

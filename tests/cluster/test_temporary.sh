@@ -1,6 +1,7 @@
 #!/bin/sh
-# Temporary tables are their session's node's business alone: no request goes out for them, no log
-# is synced. Large ones lie in temp/, encrypted with the store, and go with session or process.
+# Temporary tables are local to the session's node, and cause no RPCs and no WAL syncs. Large ones
+# are stored in temp/, are encrypted if the store is, and are removed when the session or process
+# ends.
 . "$(dirname "$0")/common.sh"
 export CORES=2
 start_cluster "$1"
@@ -8,7 +9,8 @@ start_cluster "$1"
 "$BUILD/tests/sql/slt" --url "$URLS" tests/sql/session/temporary*.slt >"$DIR/slt" || cat "$DIR/slt"
 check "PostgreSQL's answers" "0 failed" "$(sed -n '$s/.*passed, //p' "$DIR/slt")"
 
-open_session() { # NODE: `say TEXT` sends it statements and prints what psql says to them
+# NODE: opens a session, to which `say TEXT` sends statements and prints psql's output
+open_session() {
     rm -f "$DIR/in"
     mkfifo "$DIR/in"
     psql -X -q -A -t "$(node_url "$1")" <"$DIR/in" >>"$DIR/out" 2>&1 &
@@ -24,7 +26,8 @@ traffic() {
     for n in 1 2 3; do curl -s --noproxy '*' "http://$(node_http "$n")/metrics"; done |
         awk '/^cairn_(log_syncs|rpc_requests_sent)_total/ { sum += $2 } END { print sum }'
 }
-# An idle cluster has some of both a second; whatever is replicated has at least two a statement.
+# Checks that the statements cause no RPCs or WAL syncs. An idle cluster has a few of each per
+# second, whereas replicated work causes at least two per statement.
 is_silent() { # NAME STATEMENTS
     before=$(traffic) began=$(date +%s)
     check "$1: runs" "" "$(say "$(for _ in $(seq 150); do echo "$2"; done)")"
@@ -117,7 +120,7 @@ eventually has_no_files
 open_session 1
 say "$fill"
 kill_node 1
-wait "$(node_pid 1)" 2>/dev/null # until then it has the store locked
+wait "$(node_pid 1)" 2>/dev/null # The process holds the lock on the store until it exits.
 exec 3>&-
 check "a killed node leaves files" 1 $(($(files) > 0))
 start_node 1 --store-key "file:$DIR/key"
@@ -126,6 +129,6 @@ check "and removes them when it starts" 0 "$(files)"
 
 open_session 1
 say "CREATE TEMP TABLE t AS SELECT 1; BEGIN; INSERT INTO t VALUES (2);"
-stop_node 1 # no assertion fails on the way
+stop_node 1 # No assertion may fail during shutdown.
 exec 3>&-
 end_rounds

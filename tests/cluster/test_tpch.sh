@@ -1,16 +1,16 @@
 #!/bin/sh
-# TPC-H at scale 0.01: the 22 answers are PostgreSQL's, byte for byte, with one tablet a table and with three, each
-# query through another node than the one before. The answers (tests/bench/tpch/answers) are PostgreSQL 15's on the
-# same generated data; after a change of the generator or a query:
+# Runs the 22 TPC-H queries at scale 0.01, with one and with three tablets per table and on
+# alternating nodes. The results must be identical to PostgreSQL 15's in tests/bench/tpch/answers.
+# After changing the generator or a query, record them again from PostgreSQL:
 #
-#   tests/cluster/test_tpch.sh --record BUILD_DIR PGPORT [DATABASE]     loads them into PostgreSQL and writes its answers
+#   tests/cluster/test_tpch.sh --record BUILD_DIR PGPORT [DATABASE]
 . "$(dirname "$0")/common.sh"
 HERE=tests/bench/tpch
 TABLES="region nation supplier customer part partsupp orders lineitem"
 
 run_sql() { PGOPTIONS="-c statement_timeout=60s" psql -X -q -A -t -v ON_ERROR_STOP=1 -v fraction=0.01 "$@"; }
 
-load() { # url, clause after each table's columns
+load() { # URL CLAUSE: CLAUSE is appended to each CREATE TABLE
     {
         sed "s/^);/)$2;/" "$HERE/schema.sql"
         for table in $TABLES; do

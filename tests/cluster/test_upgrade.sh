@@ -1,6 +1,6 @@
 #!/bin/sh
-# A cluster of an older level keeps it, also as it grows, until it is finalised; a new one is born
-# finalised. upgrade.sh does it with the older program itself.
+# A cluster keeps an older cluster version, even as it grows, until the upgrade is finalized. A new
+# cluster starts finalized. upgrade.sh tests upgrades with a real older binary.
 . "$(dirname "$0")/common.sh"
 DIR=$(mktemp -d)
 unpack() {

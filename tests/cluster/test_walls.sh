@@ -1,5 +1,6 @@
 #!/bin/sh
-# The walls (tests/sql/walls) against three nodes; what keeps a core for 100 ms ends its node.
+# Runs the distributed regression tests (tests/sql/walls) on three nodes. A node aborts if a core
+# computes for 100 ms without yielding.
 . "$(dirname "$0")/common.sh"
 STALL_MS=${STALL_MS:-100}
 start_cluster "$1"

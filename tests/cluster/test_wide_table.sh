@@ -1,6 +1,6 @@
 #!/bin/sh
-# A table of 1,200 columns. What looks for each of them among all others keeps a core for seconds,
-# which ends its node here.
+# Tests a table with 1,200 columns. Code that is quadratic in the number of columns would block a
+# core for seconds, which aborts the node in this test.
 STALL_MS=${STALL_MS:-300}
 . "$(dirname "$0")/common.sh"
 NODES=1 start_cluster "$1"

@@ -1,7 +1,7 @@
 #!/bin/sh
-# upgrade.sh NEW OLD: two build directories. A cluster of the old version is upgraded node by node
-# while clients write, taken back, upgraded again (ROUNDS times there and back) and finalised.
-# Tables change at every mixture. In the end the old version is refused.
+# upgrade.sh NEW OLD tests a rolling upgrade between two build directories while clients write. The
+# cluster is upgraded and downgraded node by node ROUNDS times, and is then upgraded and finalized.
+# DDL runs at every mix of versions. In the end, the old version must be refused.
 [ $# -eq 2 ] || { echo "usage: $0 NEW_BUILD_DIR OLD_BUILD_DIR" >&2; exit 2; }
 . "$(dirname "$0")/common.sh"
 new=$1 old=$2
@@ -32,7 +32,8 @@ has_all_changes() {
 
 for round in $(seq "${ROUNDS:-1}"); do
     for n in 1 2 3; do
-        # While all are old, the cluster is finalised as it is.
+        # Finalizing succeeds without effect while all nodes are old, and fails while versions are
+        # mixed.
         check "finalising before node $n" $((n == 1 ? 0 : 5)) "$(ctl upgrade finalize | cut -c 1)"
         switch_to "$new" $n
     done

@@ -1,12 +1,13 @@
 #!/bin/sh
-# run_all.sh RUNS FUZZER...: each fuzzer over RUNS inputs; ends with "N passed, N failed".
+# run_all.sh RUNS FUZZER... runs each fuzzer on RUNS inputs, and ends with "N passed, N failed".
 runs=$1
 shift
 passed=0
 failed=0
 for f; do
     cases=
-    [ "${f##*/}" = fuzz_sql ] && cases=tests/golden/parser/*.txt # it mutates SQL that exists
+    # fuzz_sql mutates the statements of the parser's test cases.
+    [ "${f##*/}" = fuzz_sql ] && cases=tests/golden/parser/*.txt
     # shellcheck disable=SC2086
     if "$f" --runs "$runs" $cases; then
         passed=$((passed + 1))

@@ -1,17 +1,18 @@
 #!/bin/sh
-# bugs.sh: the simulators are tests, so something must show that they can fail: bugs planted in the code under test, switched
-# on by a bit, each of which a simulator has to find.
+# bugs.sh verifies that the simulators can fail. It enables injected bugs in the code under test,
+# one at a time, and a simulator must detect each of them.
 #
-#   tests/sim/bugs.sh BUILD_DIR          all of them (minutes)
-#   tests/sim/bugs.sh BUILD_DIR named    those every database of this kind has had; part of make test-long
+#   tests/sim/bugs.sh BUILD_DIR          all injected bugs, which takes minutes
+#   tests/sim/bugs.sh BUILD_DIR named    only the classic bugs of distributed databases;
+#                                        part of make test-long
 #
-# Ends with "N passed, N failed": found and missed.
+# It ends with "N passed, N failed", which counts the detected and the missed bugs.
 set -u
 B=${1:?usage: tests/sim/bugs.sh BUILD_DIR [named]}/tests/sim
 found=0
 missed=0
 
-# hunt WHAT COMMAND...: the command ends with 0 when it found the bug.
+# hunt WHAT COMMAND... runs a command that exits with 0 if it detected the bug.
 hunt() {
     what=$1
     shift
@@ -26,7 +27,8 @@ hunt() {
 }
 raft() { hunt "raft: $1" "$B/raft_sim" --bug "$1" --hunt "$2"; }
 txn() { hunt "transactions: $1" "$B/kv_sim" --seeds "1..$2" --bug "$1"; }
-# A bit of storage/txn/entry/txn_fault.h, seen by SQL clients of the whole cluster.
+# Injects a bug of storage/txn/entry/txn_fault.h that the cluster simulator's SQL clients must
+# detect.
 cluster() { hunt "cluster: $1" sh -c "! '$B/cluster_sim' --seeds 1..$3 --fault $2 ${4:-}"; }
 
 raft ack_before_sync 100

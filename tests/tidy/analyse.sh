@@ -1,10 +1,11 @@
 #!/bin/sh
-# analyse.sh: gcc's static analyser over the floors' and the clients' sources (not the tests).
+# analyse.sh runs gcc's static analyzer on the server and client sources, but not on the tests.
 #
 #   tests/tidy/analyse.sh BUILD_DIR [--write]
 #
-# analysed.txt holds what it says of code that was there before it was asked, most of it about pointers whose callers know
-# better: file, check, number of places. More than that is a fault; --write makes the list anew. Ends with "N passed, N failed".
+# analysed.txt is the baseline of known warnings, as file, check and count. Most concern pointers
+# that the callers guarantee to be valid. Any additional warning is a failure. --write regenerates
+# the baseline. The script ends with "N passed, N failed".
 set -u
 B=${1:?usage: tests/tidy/analyse.sh BUILD_DIR [--write]}
 KNOWN=tests/tidy/analysed.txt
@@ -13,7 +14,7 @@ trap 'rm -rf "$OUT"' EXIT
 export B OUT
 
 find base types parser raft storage planner executor server client -name '*.c' | LC_ALL=C sort >"$OUT/files"
-# One analysis a file; stops at what gcc itself bounds, so that no file takes minutes.
+# Analyze each file separately, within gcc's own limits so that no file takes minutes.
 xargs -P "$(nproc)" -I '{}' sh -c '
     f={}
     gcc -fanalyzer -std=gnu11 -D_GNU_SOURCE -O1 -I. "-I$B/gen" -c -o /dev/null "$f" 2>&1 |

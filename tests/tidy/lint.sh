@@ -3,8 +3,9 @@
 #
 #   tests/tidy/lint.sh BUILD_DIR [FILE...]
 #
-# older.txt has the names of the files that were there before the linters: those are left as they are, wherever they
-# move. A name that has gone from the tree must go from the list. Ends with "N passed, N failed".
+# older.txt names the files that predate the linters. They are exempt, even if they move to another
+# folder. A name must be removed from the list when its file is deleted. The script ends with "N
+# passed, N failed".
 set -u
 B=${1:?usage: tests/tidy/lint.sh BUILD_DIR [FILE...]}
 shift

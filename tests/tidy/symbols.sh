@@ -1,6 +1,6 @@
 #!/bin/sh
-# symbols.sh BUILD_DIR: no function and no variable is defined in two floors. The linker would take one of them for both
-# without a word.
+# symbols.sh BUILD_DIR checks that no function or variable is defined in two layers. The linker
+# would silently use one definition for both.
 set -u
 for floor in base types parser raft storage planner executor server; do
     set -- "$@" "$1/lib/lib$floor.a"

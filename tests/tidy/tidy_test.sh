@@ -1,7 +1,7 @@
 #!/bin/sh
-# tidy_test.sh TIDY: the checker is checked. The tree below bad/ breaks every rule at least once; what the
-# checker says about it must be exactly bad.expected, and a tree without faults must pass. Ends with
-# "N passed, N failed".
+# tidy_test.sh TIDY tests the convention checker. The tree in bad/ breaks every rule at least once,
+# and the checker's output for it must equal bad.expected. A clean tree must pass. The script ends
+# with "N passed, N failed".
 set -u
 TIDY=$1
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -13,7 +13,7 @@ result() { # what, status
 }
 
 cp -R "$HERE/bad" "$W/bad"
-# sizes: a file of 1001 lines with a function of 71, a header of 401
+# Exceed the size limits with a 1001-line file, a 71-line function and a 401-line header.
 {
     echo "int long_one(int x)"; echo "{"
     awk 'BEGIN { for (i = 0; i < 71; i++) print "    x++;" }'
@@ -21,7 +21,7 @@ cp -R "$HERE/bad" "$W/bad"
     awk 'BEGIN { for (i = 0; i < 927; i++) print "" }'
 } >"$W/bad/raft/long.c"
 { echo "/* long.h: too long */"; awk 'BEGIN { for (i = 0; i < 401; i++) print "" }'; } >"$W/bad/raft/long.h"
-# eleven files that need each other
+# Create a dependency cycle of eleven files.
 for i in 0 1 2 3 4 5 6 7 8 9 10; do
     { echo "int ring_$i(int x)"; echo "{"; echo "    return ring_$(((i + 1) % 11))(x);"; echo "}"; } >"$W/bad/raft/ring_$i.c"
 done
@@ -43,7 +43,7 @@ cp "$HERE/bad/base/clean.c" "$HERE/bad/base/clean.h" "$HERE/bad/base/README.md" 
     "$W/good/base"
 "$TIDY" "$W/good" >"$W/out" 2>/dev/null
 result "a good tree must pass: $(cat "$W/out")" $?
-# taken away, an exception must be missed
+# Removing an exception must make the checker report the violation that it covered.
 "$TIDY" "$HERE/bad" 2>/dev/null | grep -c ': system: ' >"$W/with"
 : >"$W/bad/tests/tidy/exceptions.txt"
 "$TIDY" "$W/bad" 2>/dev/null | grep -c ': system: ' >"$W/without"

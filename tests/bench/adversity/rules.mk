@@ -1,4 +1,4 @@
-# The clients and the network of run.sh.
+# Builds the load generator and the network emulator that run.sh uses.
 ADVERSITY := $(B)/tests/bench/adversity
 bench-tools test-programs: $(ADVERSITY)/bank $(ADVERSITY)/network
 $(addprefix $(B)/obj/tests/bench/adversity/,bank.o book.o network.o probe.o): | $(GEN_HDR_base)

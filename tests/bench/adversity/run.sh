@@ -1,7 +1,8 @@
 #!/bin/sh
-# run.sh BUILD_DIR [OLD_BUILD_DIR]: one run through seven states of adversity; see README.md.
+# run.sh BUILD_DIR [OLD_BUILD_DIR] measures a cluster under load in seven operating conditions,
+# called states. See README.md.
 #
-# Machines, network and disks lie in a mount and a network namespace of the run's own.
+# The machines, network and disks exist only in private mount and network namespaces.
 [ $# -ge 1 ] || { echo "usage: $0 BUILD_DIR [OLD_BUILD_DIR]" >&2; exit 2; }
 [ -n "${INSIDE:-}" ] || INSIDE=1 exec unshare --mount --net sh "$0" "$@"
 set -u
@@ -15,7 +16,7 @@ HELPERS=
 note() { printf '%s %s\n' "$(date +%T.%3N)" "$*" >&2; }
 fail() { note "failed: $*"; exit 1; }
 
-# ---- machines: n has 10.77.0.n for the other nodes, through `network`, and 10.78.0.n for clients ----
+# ---- machines: node n is 10.77.0.n to its peers (via `network`) and 10.78.0.n to clients ----
 
 make_machine() {
     ip netns add "m$1" && ip -n "m$1" link set lo up && ip link set "wire$1" netns "m$1" &&
@@ -25,7 +26,7 @@ make_machine() {
         mkdir "$DIR/disk$1" && truncate -s 16G "$DIR/image$1" && mkfs.ext4 -q -E lazy_itable_init=0 "$DIR/image$1" &&
         mount -o loop "$DIR/image$1" "$DIR/disk$1"
 }
-# Where nothing is mounted, the path would name the file system around it.
+# The path must be a mount point. Otherwise the command would freeze the enclosing file system.
 freeze() { # --freeze | --unfreeze, N
     mountpoint -q "$DIR/disk$2" && fsfreeze "$1" "$DIR/disk$2"
 }
@@ -66,7 +67,7 @@ trap 'exit 1' INT TERM HUP PIPE
 ctl() { "$NEW/cairnctl" "$@" --url "$(for n in $ALIVE; do echo "10.78.0.$n:7480"; done | paste -sd, -)"; }
 sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$(url "${ALIVE%% *}")" "$@"; }
 await_health() { ctl status --wait --timeout 180 >"$DIR/status" 2>&1 || fail "$(cat "$DIR/status")"; }
-# Sets LEADER, of the accounts, and FOLLOWER.
+# Sets LEADER to the node that leads the accounts table, and FOLLOWER to another node.
 find_roles() {
     await_health
     LEADER=$(ctl tablet ls accounts --plain | awk -F '\t' 'NR == 1 { print $5 }')
@@ -84,13 +85,13 @@ upgrade_to() {
 now_ms() { date +%s%3N; }
 sleep_until() { sleep "$(awk -v ms=$(($1 - $(now_ms))) 'BEGIN { print (ms > 0 ? ms / 1000 : 0) }')"; }
 mark() { note "$*"; echo "$*" >&8; }
-# A state's time is shared by its steps; one that needs longer makes the state longer.
+# Starts a state, whose duration is divided among its steps. A slow step extends the state.
 state() { # NAME STEPS
     sleep_until "${NEXT_MS:-0}"
     mark "state $1"
     STEP_MS=$((STATE_S * 1000 / $2))
 }
-step() { # TEXT: roles are found before it, and L and F in the text stand for them
+step() { # TEXT, in which L and F are replaced by the current leader and follower
     sleep_until "${NEXT_MS:-0}"
     find_roles
     mark "step $(echo "$1" | sed "s/\bL\b/leader $LEADER/; s/\bF\b/follower $FOLLOWER/")"
@@ -109,7 +110,8 @@ run_work() {
     ctl backup create "$DIR/backup" >&2 || fail backup
     step 'CREATE INDEX CONCURRENTLY'
     sql -c 'CREATE INDEX CONCURRENTLY ON ledger (giver)' || fail 'CREATE INDEX'
-    sql -c 'DROP INDEX CONCURRENTLY ledger_giver_idx' || fail 'DROP INDEX' # else all later states would be dearer than the calm one
+    # The index is dropped so that the later states remain comparable with the undisturbed one.
+    sql -c 'DROP INDEX CONCURRENTLY ledger_giver_idx' || fail 'DROP INDEX'
     step 'ADD COLUMN'
     sql -c 'ALTER TABLE accounts ADD opened date DEFAULT current_date' || fail 'ADD COLUMN'
     step 'node by node to the old version'
@@ -132,7 +134,7 @@ run_disks() {
         stall "$FOLLOWER" $seconds
     done
 }
-disturb() { # ORDER...: of `network`, for half of the step
+disturb() { # COMMAND...: sent to `network`, and in effect for half of the step
     printf '%s\n' "$@" >&9
     sleep_until "$HALF_MS"
     echo mend >&9
@@ -171,7 +173,7 @@ run_replace() {
     end KILL "$LEADER"
     ALIVE="$(echo "$ALIVE" | sed "s/$LEADER//" | xargs) 4"
     start 4
-    for _ in $(seq 100); do # until the others see it down
+    for _ in $(seq 100); do # Wait until the other nodes report the node as down.
         order_replacement "$LEADER" && break
         sleep 0.1
     done
@@ -220,7 +222,7 @@ sql -c "CREATE TABLE accounts (id int PRIMARY KEY, balance bigint NOT NULL, owne
 bank=$!
 HELPERS="$HELPERS $bank"
 exec 8>"$DIR/marks"
-sleep $((1 + STATE_S / 10)) # caches fill
+sleep $((1 + STATE_S / 10)) # Let the caches warm up.
 for name in calm $STATES; do
     "run_$name" || fail "state $name"
 done

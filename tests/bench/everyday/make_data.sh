@@ -1,5 +1,6 @@
 #!/bin/sh
-# make_data.sh DIR ROWS: a shop with so many purchases, the same bytes anywhere.
+# make_data.sh DIR ROWS generates the data of a shop with ROWS purchases. The output is the same on
+# every machine.
 awk -v dir="$1" -v n="$2" '
 function draw(below) { seed = seed * 48271 % 2147483647; return seed % below }
 function moment(minute) {

@@ -20,7 +20,7 @@ import report
 from server import Node, Session
 from statements import random_statements
 
-ESTIMATE_MAX_US = 80_000  # a random statement that should take longer is left out
+ESTIMATE_MAX_US = 80_000 # A random statement with a higher estimated time is skipped.
 COUNTINGS_MAX = 6
 ANALYTIC = "SET plan_seed = 0; SET cost_model = analytic"
 
@@ -30,13 +30,16 @@ class Statement:
     data_set: str
     template: str
     sql: str
-    times: dict[str, float] = field(default_factory=dict)  # microseconds by plan
-    chosen: dict[str, str] = field(default_factory=dict)  # plan by cost model
-    settings: dict[str, str] = field(default_factory=dict)  # that give a plan
-    options: dict[str, str] = field(default_factory=dict)  # of EXPLAIN, that go with them
-    rows: str = ""  # that it gives, whatever its plan
+    # The execution time of each plan, in microseconds.
+    times: dict[str, float] = field(default_factory=dict)
+    chosen: dict[str, str] = field(default_factory=dict) # The plan that each cost model chose.
+    settings: dict[str, str] = field(default_factory=dict) # The settings that produce each plan.
+    # The EXPLAIN options that accompany each plan's settings.
+    options: dict[str, str] = field(default_factory=dict)
+    rows: str = "" # The statement's result, which must be the same for every plan.
     limit_ms: int = 5000
-    planning_us: float = 1e12  # the least seen: a disturbed one would make a plan look fast
+    # The shortest planning time seen. It is subtracted, so an outlier would make a plan look fast.
+    planning_us: float = 1e12
 
 
 class Recorder:

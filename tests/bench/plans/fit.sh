@@ -1,5 +1,6 @@
 #!/bin/sh
-# fit.sh BUILD: writes the constants that fit pipelines.gz into planner/cost/cost.def. `make train-default` must follow.
+# fit.sh BUILD fits the cost constants to the measurements in pipelines.gz and writes them to
+# planner/cost/cost.def. Run `make train-default` afterwards.
 set -eu
 gzip -dc tests/bench/plans/pipelines.gz >"$1/pipelines.txt"
 "$1/tests/bench/plans/train" constants <"$1/pipelines.txt" >"$1/constants.txt"

@@ -4,7 +4,7 @@ import subprocess
 from pathlib import Path
 from statistics import geometric_mean
 
-Curves = dict[str, list[float]]  # each sorted, all at least 1
+Curves = dict[str, list[float]] # Each list is sorted, and every value is at least 1.
 COLOURS = ("#888888", "#1f77b4", "#2ca02c", "#d62728")
 
 

@@ -1,4 +1,4 @@
-# The bench of plans, and the shipped cost model (README.md).
+# Targets that run the plan quality benchmark and train the default cost model (see README.md).
 PLANS := tests/bench/plans
 $(B)/obj/$(PLANS)/train.o: | $(foreach n,planner $(NEEDS_planner),$(GEN_HDR_$(n)))
 $(B)/$(PLANS)/train: $(B)/obj/$(PLANS)/train.o $(B)/lib/libplanner.a $(B)/lib/libbase.a

@@ -32,7 +32,7 @@ class Session:
             rows = self.ask(sql)
         except psycopg2.errors.QueryCanceled:
             return None
-        time.sleep(0.0003)  # a thread's time is booked when it goes to sleep
+        time.sleep(0.0003) # The kernel updates a thread's CPU time when the thread goes to sleep.
         return self.cpu_us() - before, rows
 
     def time_warm(self, sql: str) -> float:

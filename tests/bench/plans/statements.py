@@ -69,7 +69,8 @@ class Maker:
         kind, values, name = self.tables[table][column], self.values[table, column], f"{alias}.{column}"
         if kind == "kind":
             n = self.shape.choice((1, 1, 1, 3, 8))
-            drawn = sorted({self.draw.choice(values) for _ in range(n)})  # frequent values come often
+            # Values are drawn in proportion to their frequency in the data.
+            drawn = sorted({self.draw.choice(values) for _ in range(n)})
             return f"{name} IN ({', '.join(drawn)})" if n > 1 else f"{name} = {drawn[0]}"
         if kind == "text":
             text = self.draw.choice(values).strip("'").replace("''", "")

@@ -1,6 +1,7 @@
 #!/bin/sh
-# compare_psql.sh CAIRNSQL HOST PORT USER DB: the same input through psql and through cairnsql; what they print, what they
-# complain about and how they exit must be the same, byte for byte (but for the program's name). Needs psql.
+# compare_psql.sh CAIRNSQL HOST PORT USER DB runs the same input through psql and cairnsql. Their
+# output, error messages and exit status must be identical, except for the program name. It needs
+# psql.
 set -u
 shell=$1 host=$2 port=$3 user=$4 db=$5
 here=$(cd "$(dirname "$0")" && pwd)
