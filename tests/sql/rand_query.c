@@ -264,6 +264,11 @@ static void put_targets(struct rand_gen *g, const char *types, int depth)
     }
 }
 
+static bool has_grouping_sets(const char *sql)
+{
+    return strstr(sql, "ROLLUP") || strstr(sql, "CUBE") || strstr(sql, "GROUPING SETS");
+}
+
 /* SELECT without ORDER BY. */
 static void put_select(struct rand_gen *g, const char *types, int depth, const char *distinct)
 {
@@ -286,9 +291,12 @@ static void put_select(struct rand_gen *g, const char *types, int depth, const c
         groups.windows = windows;
     }
     end_capture(g, &from);
-    fprintf(g->out, "SELECT %s", distinct);
+    /* PostgreSQL 15 does not sort by a column that a condition equates with a constant, even if
+     * grouping sets make it null. A subquery hides the condition from the ORDER BY. */
+    bool hides = strstr(from.text, " = ") && has_grouping_sets(from.text);
+    fprintf(g->out, "SELECT %s%s", distinct, hides ? "* FROM (SELECT " : "");
     put_targets(g, types, depth > 1 ? depth : 1);
-    fprintf(g->out, " FROM %s", from.text);
+    fprintf(g->out, " FROM %s%s", from.text, hides ? " OFFSET 0) AS sets" : "");
     free(from.text);
     g->scope = rows.outer;
 }

@@ -37,7 +37,7 @@ static const struct rand_rule rules[] = {
      ANY("UPDATE $1 SET {assignment} WHERE {rows} RETURNING *",
          "DELETE FROM $1 WHERE {rows} RETURNING *", "SELECT * FROM $1 WHERE {rows} FOR {strength}",
          "UPDATE $1 x SET w = y.n FROM t4 y WHERE x.k = y.n AND {rows} RETURNING x.*",
-         "WITH d AS (DELETE FROM $1 WHERE {rows} RETURNING v) SELECT sum(v) FROM d", "{upsert}")},
+         "WITH d AS (DELETE FROM $1 WHERE {rows} RETURNING v) SELECT sum(v) FROM d")},
     {"isolation", ANY("READ COMMITTED", "READ COMMITTED", "READ COMMITTED", "REPEATABLE READ")},
     {"end", ANY("COMMIT", "COMMIT", "COMMIT", "ROLLBACK")},
 
@@ -61,9 +61,13 @@ static const struct rand_rule rules[] = {
          "b> {large_write}\nb> {ddl}\nb! {online_ddl}\na* {query}\nb<\n"
          "a> {query}\nb> {large_write}\na> {query}\na> COMMIT\na> {query}")},
     {"writes", ANY("a> {write}", "a> {write}\n{writes}", "a> {write}\n{writes}")},
-    {"wait_schedule",
-     ANY("a> {insert}\na> BEGIN\n{writes}\nb> BEGIN ISOLATION LEVEL {isolation}\nb& {waiter}\n"
-         "a> {end}\nb<\nb> SELECT * FROM $1 WHERE k < 9\nb> {end}")},
+    /* Under REPEATABLE READ, PostgreSQL shows a row that another transaction has deleted beside
+     * the reader's own new row with the same key. So no read follows the upsert. */
+    {"wait",
+     ANY("b& {waiter}\na> {end}\nb<\nb> SELECT * FROM $1 WHERE k < 9", "b& {waiter}\na> {end}\nb<",
+         "b& {waiter}\na> {end}\nb<", "b& {upsert}\na> {end}\nb<")},
+    {"wait_schedule", ANY("a> {insert}\na> BEGIN\n{writes}\nb> BEGIN ISOLATION LEVEL "
+                          "{isolation}\n{wait}\nb> {end}")},
     {NULL},
 };
 /* NOLINTEND(bugprone-suspicious-missing-comma) */
