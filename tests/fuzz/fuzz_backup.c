@@ -1,6 +1,6 @@
-/* Fuzzes what lies behind a backup's sums and what travels with it: an index names only its own
- * bytes, and versions that are read are written and read again the same. Also the texts of an
- * object store. */
+/* Fuzzes the decoders of backup files and messages, bypassing their checksums. An index must refer
+ * only to its own bytes, and decoded row versions must survive a round trip. It also fuzzes the
+ * parsers of S3 credentials and XML responses. */
 #include <assert.h>
 
 #include "client/backup/backup_file.h"

@@ -1,5 +1,5 @@
-/* Fuzzes the decoders of cost models and machines: what they accept predicts a time, and a model is
- * written as it was read. */
+/* Fuzzes the decoders of cost models and machine profiles. Accepted input must predict a finite
+ * time, and a model must encode to the same bytes. */
 #include <assert.h>
 #include <math.h>
 #include <string.h>

@@ -1,6 +1,7 @@
-/* Fuzzes the types that are modules (types/type/type_module.h), and the functions that read their
- * values. The first byte picks a sample; the rest is read as text and as binary of its type. What
- * is accepted prints and is sent as what reads the same, and goes through the sample's function. */
+/* Fuzzes the types that are implemented as modules (types/type/type_module.h), and functions on
+ * their values. The first byte selects a sample, and the rest is parsed as text and as binary input
+ * of its type. An accepted value must survive text and binary round trips, and is passed to the
+ * sample's function. */
 #include <assert.h>
 #include <string.h>
 
@@ -10,7 +11,7 @@
 static const struct sample {
     uint32_t type;
     const char *text;
-    const char *function; /* has one parameter of the type; NULL = none */
+    const char *function; /* The name of a function with one parameter of this type, or NULL. */
     const char *others[3];
 } samples[] = {
     {TYPE_INET, "::ffff:1.2.3.4/100", "broadcast"},
@@ -61,7 +62,8 @@ static int read_text(uint32_t type, const char *text, size_t len, struct arena *
     return type_in(&type_env_default, type, -1, text, len, arena, out, &err);
 }
 
-/* False: the function does not take the value and the sample's others, in some order. */
+/* Fills `args` with `value` and the sample's other arguments. Returns false if they do not match
+ * the parameters of `f`. */
 static bool fill_arguments(const struct func_info *f, const struct sample *s,
                            const struct datum *value, struct arena *arena, struct datum *args)
 {
@@ -106,7 +108,8 @@ static void check_value(const struct sample *s, const struct datum *value, struc
     struct err err;
     assert(type_out(&type_env_default, s->type, value, &text, &err) == 0);
     if (type_send(&type_env_default, s->type, value, &wire, &err)) {
-        assert(s->type == TYPE_TID); /* a row's key has no binary form, but is read from one */
+        /* A tid that holds a row key has no binary output, but can be read from binary input. */
+        assert(s->type == TYPE_TID);
         buf_put(&wire, view_data(&value->u.bytes), value->u.bytes.len);
     }
     assert(type_recv(&type_env_default, s->type, -1, wire.data, wire.len, arena, &read, &err) == 0);

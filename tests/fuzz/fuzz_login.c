@@ -1,5 +1,6 @@
-/* Fuzzes what strangers and administrators hand to a secure node: SCRAM's messages, verifiers,
- * rules, tokens. The first byte says which. Nothing drawn here knows the password. */
+/* Fuzzes the input that unauthenticated clients and administrators give a secure node: SCRAM
+ * messages, verifiers, access rules and tokens. The first byte selects the kind. No generated input
+ * knows the password, so authentication must never succeed. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,7 @@ static const char verifier[] = "SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$"
                                "WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:"
                                "wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU=";
 
-/* Two messages, parted by a line's end. */
+/* Runs a SCRAM exchange. `text` holds the two client messages, separated by a newline. */
 static void try_exchange(const char *text, size_t len, bool binds)
 {
     struct scram s = {.binding_len = binds ? 32 : 0};

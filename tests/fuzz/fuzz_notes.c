@@ -1,4 +1,5 @@
-/* Fuzzes the decoder of notifications between nodes: what it accepts is written again the same. */
+/* Fuzzes the decoder of notifications between nodes. Accepted input must encode to the same bytes.
+ */
 #include <assert.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
-/* fuzz_pl: the body of a routine, in PL/pgSQL or SQL, and the constant that names the routine of a
- * call. The first byte says which. A body is read or refused with a message. */
+/* fuzz_pl.c: fuzzes the parsers of PL/pgSQL and SQL routine bodies, and the decoder of the constant
+ * that identifies a called routine. The first byte selects the target. A body must either parse or
+ * fail with a message. */
 #include <assert.h>
 #include <string.h>
 

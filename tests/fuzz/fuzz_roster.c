@@ -1,5 +1,5 @@
-/* Fuzzes the decoders of rosters and of orders, and lets the planner loose on what they accept: it
- * must end with a roster that can be read again. */
+/* Fuzzes the decoders of membership records and administrative commands, and runs the membership
+ * planner on accepted input. The resulting record must be decodable. */
 #include <assert.h>
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
-/* Fuzzes sealed files: any text, written in any pieces, is read again from any place; a changed
- * byte is noticed; bytes that nobody sealed do not open. */
+/* Fuzzes encrypted files. Any plaintext, written in pieces of any size, must be readable from any
+ * offset. A modified byte must be detected, and arbitrary bytes must not decrypt. */
 #include <assert.h>
 #include <stdlib.h>
 

@@ -1,9 +1,9 @@
-/* copy_explorer: a table's rows go to other tablets while they are written (resharding.md, T1 to
- * T5).
+/* copy_explorer.c: the model checker for copying a table to new tablets during writes
+ * (resharding.md, T1 to T5).
  *
- * One key, three writers that put or delete it one after the other, and a copier that makes up to
- * three rounds and a last one. When the copy takes the table's place it must say what the table
- * says. Gates and the commit are single steps here: schema_explorer and txn_explorer search them.
+ * The model has one key, three writers that put or delete it in sequence, and a copier that runs up
+ * to three rounds and a final one. When the copy replaces the table, both must have the same value.
+ * Table locks and commits are atomic here, because schema_explorer and txn_explorer check them.
  */
 #include <stdio.h>
 #include <string.h>
@@ -34,7 +34,8 @@ enum copier { BETWEEN, READING, SWAPPED };
 
 struct state {
     uint8_t violation, clock;
-    uint8_t n_versions, ts[1 + WRITERS], value[1 + WRITERS]; /* of the table, oldest first */
+    /* The versions of the row in the source table, oldest first. */
+    uint8_t n_versions, ts[1 + WRITERS], value[1 + WRITERS];
     uint8_t n_writers, writer, writer_ts;
     uint8_t copier, rounds, known, round_ts;
     bool gate, is_last;
@@ -73,7 +74,7 @@ static void move_writer(const struct state *s, struct taker *taker)
     }
 }
 
-/* A deleted row goes with all its versions. */
+/* Garbage-collects all versions of the row if its newest version is a deletion. */
 static void collect(const bool *on, const struct state *s, struct taker *taker)
 {
     struct state next = *s;

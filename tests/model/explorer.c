@@ -1,3 +1,4 @@
+/* explorer.c: argument parsing, running scenarios and injected bugs, and printing the results. */
 #include "tests/model/explorer.h"
 
 #include <stdio.h>
@@ -7,7 +8,7 @@
 
 enum { RULES_MAX = 64 };
 
-/* One search and what it is about. */
+/* The parameters and result of one search. */
 struct run {
     const struct protocol *protocol;
     int world;

@@ -1,9 +1,11 @@
-/* lease_explorer: table locks across a lapse of a node's lease (transactions.md, S12).
+/* lease_explorer.c: the model checker for table locks when a node's lease lapses (transactions.md,
+ * S12).
  *
- * One node holds locks under a lease from its peers. A peer whose promise has expired may tell a
- * schema change so, which revokes its support. Once a majority has said so, the change may ignore
- * the locks. The node must then never have both a lease and the belief that its locks are intact.
- * Promises expire, answers are delayed or lost, and peers restart at any moment.
+ * One node holds locks under a lease from its peers. A peer whose promise has expired may report
+ * that to a schema change, which revokes the peer's support. Once a majority has done so, the
+ * schema change may ignore the locks. After that, the node must never hold a lease while it
+ * considers its locks intact. At any time, promises can expire, replies can be delayed or lost, and
+ * peers can restart.
  */
 #include <stdio.h>
 #include <string.h>
@@ -29,7 +31,7 @@ static const char *const violations[] = {"none", "locks count as intact after th
 static const struct scenario {
     struct world world;
     int peers;
-    int changes_max; /* The number of revocations and restarts in all. */
+    int changes_max; /* The limit on the total number of revocations and restarts. */
     bool is_atomic;  /* A peer revokes in one step, and its answers arrive at once. */
 } scenarios[] = {
     {{"three", "three nodes with delayed answers and restarts", false, true, 12435}, 2, 3, false},
@@ -40,7 +42,7 @@ enum revocation_step { IDLE, SAW_EXPIRED, WAS_OVERTAKEN, HAS_COUNTED };
 
 struct peer {
     uint8_t has_promised, step, said_over, revocations, boot_epoch;
-    /* An answer on its way to the node, whose promise has not expired. */
+    /* A reply in flight to the node. The promise that it carries has not expired. */
     uint8_t has_answer, answer_revocations, answer_boot_epoch;
     /* What the node knows of this peer. */
     uint8_t supports, seen_revocations, seen_boot_epoch, changed_in_lapse;

@@ -1,8 +1,10 @@
-/* park_explorer: PREPARE TRANSACTION and its end (transactions.md, K1 to K5).
+/* park_explorer.c: the model checker for PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED
+ * (transactions.md, K1 to K5).
  *
- * One transaction with its name in the anchor and rows in another group, a session that commits it
- * and one that rolls it back. Gateways die, sessions give up, upkeep asks, and each group's leader
- * changes once. The finishers' own commit is prepare, decide, resolve: txn_explorer searches it.
+ * One transaction has its name in the anchor group and its rows in another group. Two sessions, the
+ * finishers, race to commit it and to roll it back. Gateways fail, sessions give up, background
+ * maintenance queries the anchor, and each group changes its leader once. A finisher's own commit
+ * is simplified to prepare, decide and resolve, because txn_explorer checks that protocol.
  */
 #include <string.h>
 
@@ -29,19 +31,20 @@ static const char *const violations[] = {"none", "a prepared transaction has los
 
 static const struct world world = {"park", "one is prepared, two end it", true, true, 2654};
 
-enum held { FREE, LOCKED, PARKED, ADOPTED /* + the finisher */ };
+enum held { FREE, LOCKED, PARKED, ADOPTED /* plus the finisher's index */ };
 enum phase { RUNS, COMMITTED, ABORTED };
 
 struct state {
     uint8_t violation;
-    bool gateway_gone, is_disowned; /* the anchor has said that it knows nothing of it */
+    /* The anchor has reported that it does not know the transaction. */
+    bool gateway_gone, is_disowned;
     struct {
-        uint8_t held; /* the leader's memory */
+        uint8_t held; /* The state of the locks in the leader's memory (enum held). */
         bool logged, has_failed;
-        uint8_t prepared; /* finishers, as bits */
+        uint8_t prepared; /* A bitmap of the finishers that have prepared in this group. */
     } groups[GROUPS];
     struct {
-        uint8_t phase, adopted, prepared; /* groups, as bits */
+        uint8_t phase, adopted, prepared; /* `adopted` and `prepared` are bitmaps of groups. */
     } finishers[FINISHERS];
 };
 
@@ -68,7 +71,7 @@ static void move_gateway(const bool *on, const struct state *s, struct taker *ta
     next.gateway_gone = true;
     if (!s->gateway_gone)
         take(taker, next, "the gateway dies, or gives up");
-    /* Its request may come after that. */
+    /* The gateway's request may still arrive after the gateway has failed. */
     for (int g = 0; g < GROUPS; g++) {
         next = *s;
         next.groups[g].held = PARKED;
@@ -151,7 +154,7 @@ static void start(const void *model, void *state)
     s->groups[ANCHOR].held = s->groups[ROWS].held = LOCKED;
 }
 
-/* Parked everywhere, or nowhere. */
+/* Returns true if the transaction is prepared in both groups or in neither. */
 static bool is_at_rest(const void *model, const void *state)
 {
     const struct state *s = state;

@@ -1,11 +1,12 @@
-/* roster_explorer: catalog leases while the nodes of a cluster change (membership.md, M1 to M6;
- * resharding.md, P3).
+/* roster_explorer.c: the model checker for catalog leases during membership changes (membership.md,
+ * M1 to M6, and resharding.md, P3).
  *
- * The steward commits the rosters of a script one after the other; each node takes over any of them
- * at any later time, or never. Two nodes are watched, whichever: one that changes tables and one
- * that serves statements. Others give them support, which runs out at any moment. While both hold a
- * lease the first must know the second, and must not be able to conclude that its lease is over.
- * And the second must know every group into which the first may put a tablet.
+ * The placement controller commits a scripted sequence of membership records. Each node may adopt
+ * any of them at any later time, or never. The model observes every pair of nodes in which one
+ * changes tables and the other runs statements. Other nodes give them lease support, which can
+ * expire at any time. While both hold a lease, the first must know of the second and must not be
+ * able to conclude that the second's lease has expired. The second must know every group in which
+ * the first may place a tablet.
  */
 #include <stdio.h>
 #include <string.h>
@@ -43,8 +44,9 @@ static const char *const violations[] = {
     "none", "a node serves that is not told of changes", "a node serves that is taken for cut off",
     "a node serves that does not know a group with tablets", "stuck"};
 
-/* Steps: k known, s serves as a spare, c counts, a aside, g gone; each with its node.
- * b0: a group is born, o0: it takes tablets. */
+/* The membership changes of each scenario. A step is a letter and a node number. The node becomes
+ * known (k), active without a vote (s), voting (c), inactive (a) or removed (g). "b0" creates a
+ * group, and "o0" lets it accept tablets. */
 static const struct script {
     struct world world;
     int founders;
@@ -65,7 +67,8 @@ static const struct script {
 struct roster {
     unsigned known, serving, counted;
     bool has_group, is_open;
-    bool waits; /* for the one before it to have spread */
+    /* Whether this record is committed only after the previous one has reached a majority. */
+    bool waits;
 };
 
 struct model {
@@ -74,16 +77,17 @@ struct model {
     struct roster rosters[ROSTERS_MAX];
 };
 
-enum support { NO_SUPPORT, SUPPORT, OLD_SUPPORT /* given under an earlier roster */ };
+enum support { NO_SUPPORT, SUPPORT, OLD_SUPPORT /* given under an earlier membership */ };
 
 struct state {
-    uint8_t watched[2]; /* equal: not chosen yet */
+    uint8_t watched[2]; /* The two observed nodes. They are equal until the pair has been chosen. */
     uint8_t committed, violation;
     uint8_t version[NODES];
     uint8_t support[2][NODES];
 };
 
-/* Without its rule a step is taken together with the one before. */
+/* Returns true if a disabled rule merges `step` into the same membership record as the step before
+ * it. */
 static bool is_merged(const bool *on, char before, char step)
 {
     if (step == 'o')

@@ -1,10 +1,12 @@
-/* schema_change.c: what is done under a strong lock, and its commit (S14 to S19): the object is
- * locked and written, each group prepares, the decision, each group applies, each node is told. */
+/* schema_change.c: models the work done under a strong table lock, and its commit (transactions.md,
+ * S14 to S19). The transaction locks and writes the catalog object, each group prepares, the commit
+ * is decided, each group applies it, and each node is notified. */
 #include <string.h>
 
 #include "tests/model/schema_model_int.h"
 
-/* The concurrent index that writers keep already and nobody has filled; -1: none. */
+/* Returns the transaction that created an index concurrently, which writers must maintain before it
+ * is backfilled. Returns -1 if there is none. */
 int find_unfilled(const struct model *m, const struct state *s)
 {
     for (int o = 0; o < m->txns; o++)
@@ -13,7 +15,8 @@ int find_unfilled(const struct model *m, const struct state *s)
     return -1;
 }
 
-/* On to the next group, or to the next operation. */
+/* Advances the transaction to the next group. After the last group, advances to the next operation
+ * and returns true. */
 static bool finish_group(struct txn *t)
 {
     t->step = (uint8_t)((t->step + 1) % GROUPS);
@@ -89,7 +92,7 @@ void move_write_object(struct moves *mv, int i)
         if (!(t->held[k] & STRONG))
             continue;
         if (locks && mv->from->object_lock[k])
-            return; /* until the other has ended */
+            return; /* Wait until the holder of the object lock has finished. */
         if (locks) {
             n.object_lock[k] = (uint8_t)(i + 1);
             t->base[k] = n.object[k];
@@ -143,7 +146,8 @@ static void apply(const struct model *m, struct state *s, int i, int group)
     uint8_t version = t->new_version[m->table_of[group]];
     bool changes = has(txn_locked_groups(m, t), group);
     t->applied |= bit(group);
-    if (has(t->wrote, group)) /* also what it wrote after the change */
+    /* The copy includes rows that the transaction wrote after the schema change. */
+    if (has(t->wrote, group))
         t->copy[group] |= bit(i);
     if (t->change == 'A' && changes) {
         g->rows = g->bulk = t->copy[group];

@@ -1,11 +1,12 @@
-/* schema_explorer.c: the explorer of schema changes. See README.md, and explorer.h for what it
- * does. */
+/* schema_explorer.c: the entry point and injected bugs of the model checker for schema changes. See
+ * README.md and explorer.h. */
 #include <string.h>
 
 #include "tests/model/explorer.h"
 #include "tests/model/schema_model.h"
 
-enum { LIVE_MAX = 2200000 }; /* states up to which the edges are kept too */
+/* The largest state count for which liveness is checked, which requires storing all transitions. */
+enum { LIVE_MAX = 2200000 };
 
 static const struct rule_words rules[] = {
 #define RULE(symbol, name, where, text) {name, where, text},
@@ -54,7 +55,8 @@ static const struct planted planted[] = {
     {"upgrade", {"deadlock"}, STUCK},
     {"share", {"deadlock"}, STUCK},
     {"behind", {"pass"}, NEEDLESS_ABORT},
-    /* strong locks as words among nodes, kept until somebody takes them back */
+    /* These cases model an alternative design, in which strong locks are only messages between
+     * nodes and last until they are released explicitly. */
     {"calm", {"gate", "mark-expires", "old-life", "lease-stamp"}, FINE},
     {"restart-rows", {"gate", "mark-expires", "old-life", "lease-stamp"}, LOST_ROW},
     {"cut-rows", {"gate", "mark-expires", "old-life", "lease-stamp"}, INDEX_LACKS},

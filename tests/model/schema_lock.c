@@ -1,18 +1,22 @@
-/* schema_lock.c: a strong lock (S3 to S9, S22). Its steps, in struct txn's `step`:
+/* schema_lock.c: models the acquisition of a strong table lock (transactions.md, S3 to S9, S22).
+ * The field `step` of struct txn goes through these values:
  *
- *     0 begin -> 1 mark: every node is asked -> 2 + g close: the gate of group g -> CONFIRM -> held
+ *     0           begin
+ *     MARK        request a pending lock on every node
+ *     CLOSE + g   take the replicated table lock in group g
+ *     CONFIRM     verify that every node kept the pending lock, after which the lock is held
  */
 #include "tests/model/schema_model_int.h"
 
 enum { MARK = 1, CLOSE = 2, CONFIRM = CLOSE + GROUPS };
 
-/* Only a mode that conflicts with weak locks has to ask the nodes. */
+/* Returns true if `mode` conflicts with weak locks, so that every node must be asked. */
 static bool needs_nodes(int mode)
 {
     return conflicts(mode) & 7;
 }
 
-/* A round of its own: what nodes answered to an earlier one does not count. */
+/* Starts a new round of pending lock requests, and invalidates the replies to earlier rounds. */
 static void begin_round(struct state *s, int i, int table)
 {
     for (int n = 0; n < NODES; n++) {
@@ -23,7 +27,8 @@ static void begin_round(struct state *s, int i, int table)
     s->t[i].clear = 0;
 }
 
-/* Its step once the gates before group g are closed. */
+/* Returns the step that locks the table's first group at or after g, or CONFIRM if there is none.
+ */
 static uint8_t next_close(const struct model *m, int table, int g)
 {
     while (g < GROUPS && m->table_of[g] != table)
@@ -130,7 +135,9 @@ static void move_confirm(struct moves *mv, int i, int table, int node)
         t->clear |= bit(node);
         if (t->clear == m->all_nodes)
             grant(m, &n, i, table);
-    } else { /* somebody may have begun to read before the gates closed */
+    } else {
+        /* The node lost the pending lock, so a reader may have started before the groups were
+         * locked. */
         for (int g = 0; g < GROUPS; g++)
             if (m->table_of[g] == table && !(t->held[table] & mode_bit(t->want)))
                 n.g[g].gate[i] &= (uint8_t)~mode_bit(t->want);
@@ -159,7 +166,7 @@ void moves_lock(struct moves *mv, int i)
             move_confirm(mv, i, table, n);
 }
 
-/* ---- and back ---- */
+/* ---- releasing the lock ---- */
 
 static bool conflict_still(const struct txn *a, const struct txn *b)
 {
@@ -170,7 +177,8 @@ static bool conflict_still(const struct txn *a, const struct txn *b)
     return false;
 }
 
-/* To a savepoint before its strong locks: it forgets them, then opens their gates one by one. */
+/* Models ROLLBACK TO a savepoint that precedes the transaction's strong locks. The transaction
+ * forgets the locks and then releases them in one group per step. */
 void move_rollback_to(struct moves *mv, int i)
 {
     struct state n = *mv->from;
@@ -178,8 +186,9 @@ void move_rollback_to(struct moves *mv, int i)
     int g = t->step;
     for (int k = 0; k < TABLES; k++)
         t->held[k] &= (uint8_t)~STRONG;
+    /* The work under the lock is undone, so the two transactions no longer overlap. */
     for (int o = 0; o < mv->model->txns; o++)
-        if (!conflict_still(t, &n.t[o])) { /* what it did under the lock never was */
+        if (!conflict_still(t, &n.t[o])) {
             t->overlaps &= (uint8_t)~bit(o);
             n.t[o].overlaps &= (uint8_t)~bit(i);
         }

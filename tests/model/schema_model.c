@@ -1,4 +1,5 @@
-/* schema_model.c: where it starts, whose turn it is, how transactions end, and the properties. */
+/* schema_model.c: the schema change model's initial state, step dispatch, transaction endings and
+ * safety properties. */
 #include "tests/model/schema_model.h"
 
 #include <stdarg.h>
@@ -185,7 +186,7 @@ void txn_commit(const struct model *m, struct state *s, int i)
 
 /* ---- the properties ---- */
 
-/* Do plans read the index of transaction i in the group? */
+/* Returns true if queries may read the index that transaction i built in `group`. */
 static bool is_usable(const struct model *m, const struct state *s, int i, int group)
 {
     const struct txn *t = &s->t[i];
@@ -230,7 +231,7 @@ static enum violation check(const struct model *m, const struct state *s)
     return !found && calm && victims > (calm < WITHOUT_VICTIM) ? NEEDLESS_ABORT : found;
 }
 
-/* ---- what is handed on ---- */
+/* ---- successor states ---- */
 
 static void normalize(const struct model *m, struct state *s)
 {

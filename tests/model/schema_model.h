@@ -1,22 +1,24 @@
-/* schema_model.h: schema changes and table locks as a finite machine.
+/* schema_model.h: schema changes and table locks as a finite state machine.
  *
- * One `struct state` is a small cluster at one instant: a table T whose rows lie in two groups (or
- * T in one and a second table U in the other), two or three nodes, up to three transactions.
- * schema_moves() hands on every instant that one step of anybody can lead to; search.c walks them.
+ * A `struct state` describes a small cluster at one instant. It has two or three nodes, up to three
+ * transactions, and a table T stored in two groups (or T in one group and a second table U in the
+ * other). schema_moves() generates every state that one step can lead to, and search.c explores
+ * them.
  *
- * What is deliberately coarse: each transaction writes one row a group, and a set of transactions
- * stands for a table's rows. A commit of rows is one step (txn_model.h searches that protocol); one
- * that changes a schema has its Prepares, its decision, and an apply for each group. A message is
- * `flight`: sent, and not yet arrived. A node's lease is a period; that it is over is known to
- * every leader at once.
+ * The model is deliberately coarse. Each transaction writes one row per group, so a set of
+ * transactions represents a table's rows. A commit of rows is one step, because txn_model.h checks
+ * that protocol. A commit that changes a schema has separate steps for each Prepare, the decision,
+ * and each group's apply. `flight` represents a message that was sent and has not arrived. A node's
+ * leases are numbered by period, and all leaders learn of a lease's expiry at the same time.
  *
- * Modes of table locks are PostgreSQL's, 1 (ACCESS SHARE) to 8 (ACCESS EXCLUSIVE); in sets mode m
- * is bit m - 1. A version is form * 16 + minor: a rewrite begins a form, an index or constraint a
- * minor.
+ * Table lock modes are PostgreSQL's, from 1 (ACCESS SHARE) to 8 (ACCESS EXCLUSIVE). In a set, mode
+ * m is bit m - 1. A schema version is major * 16 + minor. A table rewrite increments the major
+ * version, and a new index or constraint increments the minor version.
  *
- * Invariants
- * 1. A state that was handed on is normalized: bytes nobody can read any more are zero.
- * 2. Fields marked ghost are read by the properties only, never by the protocol.
+ * Invariants:
+ * 1. Every generated state is normalized, which means that bytes that can no longer be read are
+ *    zero.
+ * 2. Ghost fields are read only by the property checks, never by the protocol.
  */
 #ifndef CAIRN_TESTS_MODEL_SCHEMA_MODEL_H
 #define CAIRN_TESTS_MODEL_SCHEMA_MODEL_H
@@ -51,117 +53,137 @@ enum rule {
 
 enum phase { RUNNING, PREPARING, COMMITTED, ABORTED };
 
-/* A node's mark for who waits for a table: the low four bits are the mode he wants. */
+/* The encoding of a pending table lock ("mark") on a node. The low four bits are the requested
+ * mode. */
 enum {
     MARK_MODE = 0x0f,
     MARK_STATE = 0x30,
-    MARK_WAITS = 0x10, /* users of the table are in his way */
-    MARK_SOUND = 0x20, /* nobody was, and nobody came since */
-    MARK_STALE = 0x30  /* of an earlier round, of a late message, or left behind */
+    MARK_WAITS = 0x10, /* Users of the table block the request. */
+    MARK_SOUND = 0x20, /* The table had no conflicting users, and none has started since. */
+    MARK_STALE = 0x30  /* The mark is from an earlier round or a late message, or was abandoned. */
 };
 
 struct txn {
-    uint8_t op, step;            /* of its plan; within that operation */
-    uint8_t phase, victim, told; /* victim: of a deadlock; told: the client has its answer */
-    uint8_t orphan;              /* its gateway died: nobody speaks for it */
-    uint8_t period;              /* of its node's lease when it took its first lock, + 1 */
-    uint8_t weak[TABLES];        /* modes its node remembers */
-    uint8_t version;             /* its statement is planned under */
-    uint8_t flight;              /* a message of it is on its way */
-    uint8_t sees;                /* rows in its statement's snapshot */
+    uint8_t op, step; /* The current operation of the plan, and the step within that operation. */
+    /* `victim` marks a deadlock victim. `told` is set once the client has received the result. */
+    uint8_t phase, victim, told;
+    uint8_t orphan; /* The transaction's gateway has failed. */
+    /* One plus the node's lease period at the time of the transaction's first lock. */
+    uint8_t period;
+    uint8_t weak[TABLES]; /* The weak lock modes that the node has recorded for each table. */
+    uint8_t version;      /* The schema version that the current statement was planned with. */
+    uint8_t flight;       /* A message of this transaction is in flight. */
+    uint8_t sees;         /* The rows visible in the current statement's snapshot. */
     uint8_t wrote, wrote_version[GROUPS], epoch[GROUPS];
-    uint8_t want, clear; /* the strong lock asked for; nodes that are no hindrance */
-    uint8_t change;      /* the operation that changed a table: 'A', 'I', ... (struct plan) */
+    /* The requested strong lock mode, and the set of nodes that no longer block the request. */
+    uint8_t want, clear;
+    uint8_t change; /* The letter of the operation that changed a table (see struct plan). */
     uint8_t copy[GROUPS], bulk;
     uint8_t base[TABLES], new_version[TABLES];
     uint8_t prepared, applied, published;
     uint8_t snapshot[GROUPS], snapshot_version;
-    uint8_t held[TABLES], overlaps; /* ghost, but for the strong modes in `held` */
+    uint8_t held[TABLES], overlaps; /* Ghost fields, except for the strong modes in `held`. */
 };
 
 struct node {
-    uint8_t period, over; /* leases of periods below `over` are over */
-    uint8_t cut;          /* stands still, or nobody reaches it */
+    /* The current lease period. The leases of all periods below `over` have expired. */
+    uint8_t period, over;
+    uint8_t cut; /* The node is paused or unreachable. */
     uint8_t knows[TABLES];
     uint8_t mark[TABLES][TXNS];
 };
 
 struct group {
     uint8_t epoch, version, rows, bulk;
-    uint8_t writers;                   /* in the leader's memory: who has row locks here */
-    uint8_t closing[TXNS], gate[TXNS]; /* sets of modes: a place in the queue; in the log */
-    uint8_t renumbered;                /* whose gate is not the one its gateway was told of */
+    /* The transactions with row locks in this group. This set exists only in the leader's memory.
+     */
+    uint8_t writers;
+    /* For each transaction, the table lock modes that are queued, and those granted in the Raft
+     * log. */
+    uint8_t closing[TXNS], gate[TXNS];
+    /* The transactions whose table lock has a different number than their gateway received. */
+    uint8_t renumbered;
 };
 
 struct state {
     struct txn t[TXNS];
     struct node n[NODES];
     struct group g[GROUPS];
-    uint8_t catalog[TABLES]; /* versions */
-    uint8_t object[TABLES];  /* whose changes the table's row in the catalog holds */
+    uint8_t catalog[TABLES]; /* The committed schema version of each table. */
+    uint8_t object[TABLES];  /* The transactions whose changes the table's catalog row contains. */
     uint8_t object_lock[TABLES];
-    uint8_t told_version[TABLES]; /* ghost */
+    /* Ghost field: the newest schema version that was acknowledged to a client. */
+    uint8_t told_version[TABLES];
     uint8_t restarts, cuts, changes, quits, late;
     uint8_t violation;
 };
 
-/* What a transaction does: pairs of an operation and a digit.
- *   r w q   reads, writes, asks an older snapshot; in that group
- *   e       writes to a table that is not looked at
- *   s       takes a snapshot
- *   L M     locks T, U in that mode
- *   A I O   rewrites the table; builds an index or checks a constraint; changes the object alone
- *   W D F   a concurrent index: made empty; waits for old writers; filled
- *   U       rolls all that back to a savepoint */
+/* The script of one transaction. `ops` consists of pairs of an operation letter and a digit:
+ *
+ *     r w q   read, write, or read with the earlier snapshot; the digit is the group
+ *     e       write to a table outside the model
+ *     s       take a snapshot
+ *     L M     lock table T or U; the digit is the mode
+ *     A I O   rewrite the table; build an index or check a constraint; change only the catalog
+ *     W D F   concurrent index: create it empty; wait for old writers; backfill it
+ *     U       roll these changes back to a savepoint
+ */
 struct plan {
     const char *ops;
     uint8_t node;
     bool repeatable;
 };
 
-/* Whom nothing may refuse; one victim of a deadlock is no violation, unless nobody has to end. */
+/* Which aborts count as violations. STORMY allows all aborts, CALM_FOR_LOCKERS forbids aborting
+ * transactions that take strong locks, and CALM forbids aborting any. The two CALM levels allow one
+ * deadlock victim, and WITHOUT_VICTIM allows none. */
 enum calm { STORMY, CALM_FOR_LOCKERS, CALM, WITHOUT_VICTIM };
 
 struct scenario {
     const char *name, *about;
     struct plan plan[TXNS];
-    uint8_t restarts, cuts, changes, quits, late; /* faults, each so many times, at any step */
-    bool two;                                     /* group 1 is a table of its own, U */
+    /* How often each kind of fault may occur. A fault can occur at any step. */
+    uint8_t restarts, cuts, changes, quits, late;
+    bool two; /* Group 1 stores the separate table U. */
     enum calm calm;
-    bool clocks_wrong; /* leases prove nothing: rows, indexes and strong locks must still hold */
-    bool rows_only;    /* readers' locks are not looked at */
-    bool slow;         /* not for every test run */
-    uint32_t states;   /* reachable with all rules on, as last counted */
+    /* Leases are unreliable. Rows, indexes and strong locks must still be correct. */
+    bool clocks_wrong;
+    bool rows_only;  /* Conflicts with readers' locks are not checked. */
+    bool slow;       /* If true, `check` skips this scenario. */
+    uint32_t states; /* The expected number of reachable states with all rules enabled. */
 };
 
-/* A scenario with its rules and what follows from its plans. */
+/* A scenario, its enabled rules, and values derived from its plans. */
 struct model {
     const struct scenario *scenario;
     bool on[RULES];
     int txns, nodes;
     uint8_t all_nodes, table_of[GROUPS], groups_of[TABLES];
-    uint8_t strong[TXNS]; /* the last strong mode in its plan */
+    uint8_t strong[TXNS]; /* The last strong lock mode in each transaction's plan. */
 };
 
 extern const struct scenario scenarios[];
 extern const int scenario_count;
 
-/* All rules on, but those that a scenario with wrong clocks does without. */
+/* Initializes the model with all rules enabled, except for the lease rules if the scenario has
+ * wrong clocks. */
 void schema_init(struct model *model, const struct scenario *scenario);
 
-/* What search.h asks of a machine: `model` is a struct model, the states are struct state. */
+/* Callbacks for struct machine (search.h). `model` is a struct model, and each state is a struct
+ * state. */
 void schema_start(const void *model, void *state);
 void schema_moves(const void *model, const void *from, struct taker *taker);
-/* Every transaction has ended, and no gate, mark, place in a queue or row lock is left. */
+/* Returns true if every transaction has ended and no table lock, pending lock, queue entry or row
+ * lock remains. */
 bool schema_is_at_rest(const void *model, const void *state);
 int schema_violation(const void *state);
 
 extern const char *const schema_violations[VIOLATIONS];
-/* Searches one small world; on: [RULES], NULL: all rules. */
+/* Searches one scenario. `on` has one flag per rule, or is NULL to enable all rules. */
 void schema_search(const struct scenario *scenario, const bool *on, uint64_t states_max, bool live,
                    struct search_result *result);
-/* Every pair of some plans under each fault; only: those whose first is this; NULL: all. Returns 0
- * when all were good. */
+/* Checks every pair from a fixed list of plans under each kind of fault. If `only` is not NULL,
+ * checks only the pairs whose first plan is `only`. Returns 0 if no violation was found. */
 int schema_sweep(const char *only);
 
 #endif

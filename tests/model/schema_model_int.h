@@ -1,14 +1,14 @@
-/* schema_model_int.h: what the parts of the machine share.
+/* schema_model_int.h: declarations shared by the files of the schema change model.
  *
- * model    schema_model.c     what is handed on, how transactions end, the properties
- * way      schema_way.c       who stands in whose way, and deadlocks
- * rows     schema_rows.c      statements that read and write, commits of rows
- * lock     schema_lock.c      a strong lock: mark, close, confirm
- * change   schema_change.c    what is done under it, and its commit
- * trouble  schema_trouble.c   faults, and what is cleared up after them
+ *     schema_model.c     successor states, transaction endings, safety properties
+ *     schema_way.c       lock conflicts and deadlocks
+ *     schema_rows.c      statements that read and write, and commits of rows
+ *     schema_lock.c      acquiring a strong lock
+ *     schema_change.c    the work done under a strong lock, and its commit
+ *     schema_trouble.c   faults and the cleanup after them
  *
- * Parts called moves_* and move_* hand on successors; all others look, or change the state they are
- * given. Nothing here waits or fails.
+ * Functions named moves_* and move_* emit successor states. The others inspect or modify the state
+ * that they are given. No function blocks or fails.
  */
 #ifndef CAIRN_TESTS_MODEL_SCHEMA_MODEL_INT_H
 #define CAIRN_TESTS_MODEL_SCHEMA_MODEL_INT_H
@@ -17,12 +17,12 @@
 
 enum {
     ALL_GROUPS = (1 << GROUPS) - 1,
-    ELSEWHERE = 0x80, /* in `wrote`: a table that is not looked at */
-    STRONG = 0xf8,    /* SHARE UPDATE EXCLUSIVE and above */
+    ELSEWHERE = 0x80, /* The bit in `wrote` for a table outside the model. */
+    STRONG = 0xf8,    /* The strong lock modes, which are SHARE UPDATE EXCLUSIVE and above. */
 };
 enum { ACCESS_SHARE = 1, ROW_EXCLUSIVE = 3 };
 
-/* A state whose successors are handed to `taker`. */
+/* The state being expanded. Its successors are passed to `taker`. */
 struct moves {
     const struct model *model;
     const struct state *from;
@@ -54,28 +54,31 @@ static inline bool has_ended(const struct txn *t)
     return t->phase >= COMMITTED;
 }
 
-/* The operation it is at: two characters, or "" after the last. */
+/* Returns the two characters of transaction i's current operation, or "" after the last one. */
 static inline const char *op_of(const struct model *m, const struct state *s, int i)
 {
     return m->scenario->plan[i].ops + 2 * s->t[i].op;
 }
 
-/* model */
-/* Normalizes `next`, looks whether the properties hold, and hands it on. */
+/* ---- schema_model.c ---- */
+/* Normalizes `next`, checks the safety properties, and emits it as a successor state. */
 void moves_take(struct moves *mv, struct state *next, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 void txn_abort(struct state *s, int i);
 void txn_commit(const struct model *m, struct state *s, int i);
-/* It has the lock from now on: its access was let through, or a strong lock granted. */
+/* Records that transaction i holds the lock, because its access was admitted or its strong lock was
+ * granted. */
 void txn_get_lock(const struct model *m, struct state *s, int i, int mode, int table);
-/* Its node forgets its marks; one that is cut off does not hear of it. */
+/* Removes transaction i's pending locks from all nodes. On an unreachable node they become stale
+ * instead. */
 void txn_drop_marks(struct state *s, int i);
-/* Groups of the tables it has strong locks on; with those it wrote to. */
+/* Returns the groups of the tables on which `t` holds strong locks. txn_commit_groups() adds the
+ * groups that it wrote to. */
 uint8_t txn_locked_groups(const struct model *m, const struct txn *t);
 uint8_t txn_commit_groups(const struct model *m, const struct txn *t);
 
-/* way: sets of transactions */
-uint8_t conflicts(int mode); /* the modes it conflicts with */
+/* ---- schema_way.c: each way_* function returns the set of blocking transactions ---- */
+uint8_t conflicts(int mode); /* Returns the set of modes that conflict with `mode`. */
 uint8_t way_gates(const struct model *m, const struct state *s, int i, int mode, int group);
 uint8_t way_lockers(const struct model *m, const struct state *s, int i, int mode, int group);
 uint8_t way_writers(const struct state *s, int i, int mode, int group);
@@ -85,36 +88,40 @@ uint8_t way_users(const struct model *m, const struct state *s, int i, int mode,
                   int table);
 void move_deadlock(struct moves *mv);
 
-/* rows */
+/* ---- schema_rows.c ---- */
 int weak_mode(char op);
-/* Is the lease under which it took its locks over, so that every leader refuses it? */
+/* Returns true if the lease under which transaction i took its locks has expired, so that every
+ * leader rejects it. */
 bool lease_is_over(const struct model *m, const struct state *s, int i);
-/* Its node's own look at that lease; refuses the transaction if it finds a lapse. */
+/* Models the node's own check of its lease. If the lease has lapsed, emits a state in which
+ * transaction i aborts and returns true. */
 bool move_lapse(struct moves *mv, int i);
 bool may_start(const struct model *m, const struct state *s, int i);
 void move_statement(struct moves *mv, int i);
-/* It waits only for others that wait for the table, too, and goes ahead of them. False: it is not
- * so. */
+/* Lets transaction i overtake the requests that block it, if all of them are themselves still
+ * waiting for the table. Returns false if that does not apply. */
 bool move_pass(struct moves *mv, int i);
-/* It came before those whose marks are in its way, and has its turn (S2). */
+/* Lets transaction i proceed because it arrived before the pending locks that block it (S2). */
 void move_turn(struct moves *mv, int i);
 void move_commit_rows(struct moves *mv, int i);
 void index_row(const struct model *m, struct state *s, int i, int group);
 bool lost_gate(const struct model *m, const struct state *s, int i, int group);
 bool lost_rows(const struct state *s, int i, int group);
 
-/* lock */
+/* ---- schema_lock.c ---- */
 void moves_lock(struct moves *mv, int i);
 void move_rollback_to(struct moves *mv, int i);
 
-/* change */
-void moves_change(struct moves *mv, int i); /* an operation under the lock */
+/* ---- schema_change.c ---- */
+/* Emits the next step of an operation that runs under a strong lock. */
+void moves_change(struct moves *mv, int i);
 void move_write_object(struct moves *mv, int i);
 void moves_prepare(struct moves *mv, int i);
-void moves_settle(struct moves *mv, int i); /* once committed: apply, publish */
+/* Emits the steps after the commit, which apply the change in each group and notify each node. */
+void moves_settle(struct moves *mv, int i);
 int find_unfilled(const struct model *m, const struct state *s);
 
-/* trouble */
+/* ---- schema_trouble.c ---- */
 void moves_trouble(struct moves *mv);
 
 #endif

@@ -63,7 +63,8 @@ static void move_start(struct moves *mv, int i, char op, int group)
     leave(mv, &n, i, op, group);
 }
 
-/* Without their marks those who wait ask its node again, at CONFIRM the latest (S8). */
+/* Lets transaction i overtake the pending locks that block it, and returns true if it did. Their
+ * owners notice the loss at the CONFIRM step at the latest, and ask the node again (S8). */
 static bool go_ahead(struct moves *mv, int i, bool marks_stay)
 {
     const struct model *m = mv->model;
@@ -87,8 +88,9 @@ static bool go_ahead(struct moves *mv, int i, bool marks_stay)
     return way;
 }
 
-/* The model keeps no order, so it may at any time; the marks stay, under other numbers. Only
- * CONFIRM notices that, and locks without gates have none. */
+/* The model has no queue order, so a transaction may proceed at any time. The pending locks remain,
+ * but with new numbers. Only the CONFIRM step detects that, and it does not exist when RULE_GATE is
+ * off. */
 void move_turn(struct moves *mv, int i)
 {
     if (mv->model->on[RULE_GATE])
@@ -100,7 +102,7 @@ bool move_pass(struct moves *mv, int i)
     return go_ahead(mv, i, false);
 }
 
-/* ---- and arrives at the leader ---- */
+/* ---- a statement arrives at the leader ---- */
 
 static void move_refused(struct moves *mv, int i, int group)
 {
@@ -116,7 +118,7 @@ static void move_meets_gate(struct moves *mv, int i, int group)
     struct txn *t = &n.t[i];
     int k = mv->model->table_of[group];
     if (!mv->model->on[RULE_BEGIN_AGAIN])
-        return; /* it waits at the leader, with the lock it has noted */
+        return; /* Without this rule, the statement waits at the leader and keeps its weak lock. */
     t->flight = t->sees = 0;
     t->weak[k] &= t->held[k];
     moves_take(mv, &n, "g%d: T%d meets a gate, lets go, and will begin its statement again", group,
@@ -137,8 +139,8 @@ static void move_old_version(struct moves *mv, int i, int group)
                group, i + 1, is >> 4, is & 15, planned >> 4, planned & 15);
 }
 
-/* Does an older snapshot get rows that it cannot have, through an index or table younger than it?
- * *refuse: the statement is refused instead. */
+/* Returns true if a read with an old snapshot would see rows that are too new, through an index or
+ * table created after the snapshot. Sets *refuse if the statement is rejected instead. */
 static bool answers_wrong(const struct model *m, const struct state *s, int i, int group,
                           bool *refuse)
 {
@@ -181,7 +183,8 @@ static void let_pass(const struct model *m, struct state *n, int i, char op, int
     t->sees = 0;
 }
 
-/* Rows of those who kept the statement waiting and which its snapshot lacks. */
+/* Returns the rows that are missing from the statement's snapshot although they were committed by
+ * lock holders that blocked the statement. */
 static uint8_t find_missed(const struct model *m, const struct state *s, int i, int mode, int group)
 {
     uint8_t missed = 0;
@@ -195,7 +198,8 @@ static uint8_t find_missed(const struct model *m, const struct state *s, int i, 
     return missed;
 }
 
-/* Whose change is prepared there waits for nobody any more: it is waited for at the leader. */
+/* Returns `who` without the transactions that are prepared in `group`. A prepared transaction waits
+ * for no locks, so a statement can safely wait for it at the leader. */
 static uint8_t find_active(const struct model *m, const struct state *s, uint8_t who, int group)
 {
     for (int o = 0; o < m->txns; o++)
@@ -212,7 +216,7 @@ static void move_arrive(struct moves *mv, int i, char op, int group)
     int mode = weak_mode(op), k = m->table_of[group];
     uint8_t is = s->g[group].version;
     bool fits = op == 'w' ? is == t->version : is >> 4 == t->version >> 4;
-    bool own = t->change && t->held[k] & STRONG; /* it sees what it changed itself */
+    bool own = t->change && t->held[k] & STRONG; /* A transaction sees its own schema change. */
     if (m->on[RULE_LEASE_STAMP] && lease_is_over(m, s, i)) {
         move_refused(mv, i, group);
         return;
@@ -250,9 +254,9 @@ void move_statement(struct moves *mv, int i)
         move_start(mv, i, op[0], op[1] - '0');
 }
 
-/* ---- commits of those who change no schema ---- */
+/* ---- commits without a schema change ---- */
 
-/* Into each index that its writer knew of. */
+/* Adds transaction i's row to each index that existed in the schema version that it wrote with. */
 void index_row(const struct model *m, struct state *s, int i, int group)
 {
     for (int o = 0; o < m->txns; o++) {
@@ -268,7 +272,7 @@ static void install_row(const struct model *m, struct state *s, int i, int group
 {
     const struct txn *t = &s->t[i];
     if (!has(t->wrote, group) || t->wrote_version[group] >> 4 != s->g[group].version >> 4)
-        return; /* its storage is gone */
+        return; /* The physical table that the row was written to has been replaced. */
     s->g[group].rows |= bit(i);
     index_row(m, s, i, group);
 }
@@ -282,7 +286,8 @@ bool lost_gate(const struct model *m, const struct state *s, int i, int group)
            (m->on[RULE_GATE_NUMBER] && has(g->renumbered, i));
 }
 
-/* Its row locks are gone, or there was another leader since: the row may be another by now. */
+/* Returns true if transaction i has lost its row locks in `group`, or the leader has changed since
+ * it wrote. In both cases the row may have been modified. */
 bool lost_rows(const struct state *s, int i, int group)
 {
     const struct group *g = &s->g[group];

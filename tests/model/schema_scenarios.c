@@ -1,10 +1,10 @@
-/* schema_scenarios.c: the small worlds that are searched. Plans are spelled as struct plan says; a
- * plan's second member is its node. `states` is what a complete search last counted.
+/* schema_scenarios.c: the scenarios of the schema change model. struct plan explains the notation
+ * of the plans, whose second member is the node. `states` is the state count of a complete search.
  */
 #include "tests/model/schema_model.h"
 
 const struct scenario scenarios[] = {
-    /* ALTER TYPE beside ordinary use, one kind of fault at a time */
+    /* ALTER TYPE concurrent with reads and writes, with one kind of fault at a time. */
     {.name = "calm",
      .about = "ALTER TYPE, a writer, a reader; nothing fails and nobody is refused",
      .plan = {{"L8A0", 0}, {"w0", 1}, {"r1e0", 2}},
@@ -53,7 +53,7 @@ const struct scenario scenarios[] = {
      .rows_only = true,
      .states = 8127},
 
-    /* indexes and constraints */
+    /* Scenarios with indexes and constraints. */
     {.name = "index",
      .about = "CREATE INDEX or ADD CONSTRAINT, two writers; restart, cut, leader change",
      .plan = {{"L5I0", 0}, {"w0", 1}, {"w1", 1}},
@@ -82,7 +82,7 @@ const struct scenario scenarios[] = {
      .changes = 1,
      .states = 126539},
 
-    /* two tables */
+    /* Scenarios with two tables. */
     {.name = "drop-child",
      .about = "ALTER TYPE beside the DROP of a table that refers to this one, a writer; cut",
      .plan = {{"L8A0", 0}, {"L8O0", 1}, {"w0", 1}},
@@ -127,7 +127,7 @@ const struct scenario scenarios[] = {
      .slow = true,
      .states = 4675900},
 
-    /* several locks in one transaction */
+    /* Scenarios with several locks in one transaction. */
     {.name = "savepoint",
      .about = "ALTER TYPE, rolled back to a savepoint, then CREATE INDEX; cut, late message",
      .plan = {{"L8A0U0L5I0", 0}, {"w0", 1}},
@@ -158,7 +158,7 @@ const struct scenario scenarios[] = {
      .slow = true,
      .states = 667707},
 
-    /* snapshots older than what they ask */
+    /* Scenarios with a snapshot that is older than the table or index that it reads. */
     {.name = "snapshot-index",
      .about = "REPEATABLE READ asks through an index younger than its snapshot",
      .plan = {{"s0q0", 0}, {"w0", 1}, {"L5I0", 1}},
@@ -172,7 +172,7 @@ const struct scenario scenarios[] = {
      .plan = {{"s0L5I0", 0, true}, {"w0", 1}},
      .states = 523},
 
-    /* every kind of fault */
+    /* Scenarios that combine all kinds of faults. */
     {.name = "all-alter",
      .about = "ALTER TYPE, a writer, a reader; each fault once",
      .plan = {{"L8A0", 0}, {"w0", 1}, {"r1e0", 1}},

@@ -1,4 +1,4 @@
-/* schema_trouble.c: what goes wrong at any step, and what is cleared up afterwards (S3, S20). */
+/* schema_trouble.c: the faults that can occur at any step, and the cleanup after them (S3, S20). */
 #include <string.h>
 
 #include "tests/model/schema_model_int.h"
@@ -20,7 +20,7 @@ static void move_restart(struct moves *mv, int node)
         struct txn *t = &n.t[i];
         if (node_of(m, i) != node || t->phase == ABORTED || (has_ended(t) && t->told))
             continue;
-        t->orphan = 1; /* its last messages are still on their way */
+        t->orphan = 1; /* The transaction's last messages may still be in flight. */
         memset(t->weak, 0, sizeof t->weak);
     }
     moves_take(mv, &n, "node %d dies and comes back", node);
@@ -180,7 +180,8 @@ static void move_give_up(struct moves *mv, int i)
     moves_take(mv, &n, "T%d: gives up (time-out, cancel, or its client is gone)", i + 1);
 }
 
-/* What is left in a group of transactions that ended, or whose gateway is gone. */
+/* Emits the steps that remove transaction i's leftover locks from a group, after it has ended or
+ * lost its gateway. */
 static void moves_leftovers(struct moves *mv, int i, int group)
 {
     const struct model *m = mv->model;

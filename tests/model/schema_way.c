@@ -1,4 +1,4 @@
-/* schema_way.c: who stands in whose way; cycles of that are deadlocks (S21). */
+/* schema_way.c: computes which transactions block each other, and detects deadlocks (S21). */
 #include "tests/model/schema_model_int.h"
 
 uint8_t conflicts(int mode)
@@ -7,8 +7,9 @@ uint8_t conflicts(int mode)
     return with[mode];
 }
 
-/* Of a row's reader or writer. Who has written goes on until the gate is closed (S6); readers do so
- * too, for CONFIRM finds those whom nobody had counted. */
+/* Returns the transactions whose table locks in `group` block reader or writer i. A transaction
+ * that has already written may continue until the lock is granted (S6). Readers may too, because
+ * the CONFIRM step detects any that were missed. */
 uint8_t way_gates(const struct model *m, const struct state *s, int i, int mode, int group)
 {
     const struct group *g = &s->g[group];
@@ -19,13 +20,16 @@ uint8_t way_gates(const struct model *m, const struct state *s, int i, int mode,
         if (g->gate[o] & conflicts(mode) ||
             (g->closing[o] & conflicts(mode) && mode != ACCESS_SHARE && !has(g->writers, i)))
             who |= bit(o);
+        /* Even without replicated table locks, a prepared schema change blocks other transactions.
+         */
         if (!m->on[RULE_GATE] && has(s->t[o].prepared, group) && !has(s->t[o].applied, group))
-            who |= bit(o); /* without gates a prepared change of the table still keeps others out */
+            who |= bit(o);
     }
     return who;
 }
 
-/* Of who wants a strong lock: others that have one, or are before him in the queue. */
+/* Returns the transactions that hold, or are queued for, a table lock that conflicts with
+ * transaction i's strong lock request. */
 uint8_t way_lockers(const struct model *m, const struct state *s, int i, int mode, int group)
 {
     uint8_t who = 0;
@@ -41,7 +45,8 @@ uint8_t way_writers(const struct state *s, int i, int mode, int group)
     return conflict ? s->g[group].writers & (uint8_t)~bit(i) : 0;
 }
 
-/* Who wrote there under an older version and has not ended. */
+/* Returns the open transactions that wrote to `group` with a schema version older than `version`.
+ */
 uint8_t way_old_writers(const struct model *m, const struct state *s, int group, uint8_t version)
 {
     uint8_t who = 0;
@@ -51,7 +56,8 @@ uint8_t way_old_writers(const struct model *m, const struct state *s, int group,
     return who;
 }
 
-/* New users wait behind who waits for the table, unless what they hold is what he waits for. */
+/* Returns the transactions whose pending locks block transaction i on its node. A pending lock does
+ * not block a transaction that it is already waiting for. */
 uint8_t way_marks(const struct model *m, const struct state *s, int i, int mode, int table)
 {
     const struct node *n = &s->n[node_of(m, i)];
@@ -65,7 +71,7 @@ uint8_t way_marks(const struct model *m, const struct state *s, int i, int mode,
     return who;
 }
 
-/* Transactions of that node that use the table. */
+/* Returns the transactions on `node` whose weak locks on the table conflict with `mode`. */
 uint8_t way_users(const struct model *m, const struct state *s, int i, int mode, int node,
                   int table)
 {
@@ -92,9 +98,11 @@ static uint8_t lock_waits_for(const struct model *m, const struct state *s, int 
     for (int n = 0; n < m->nodes; n++)
         if (!s->n[n].cut && !has(t->clear, n))
             who |= way_users(m, s, i, t->want, n, table);
+    /* This transaction's first request is still in flight, and will either get the lock or release
+     * it. */
     for (int o = 0; o < m->txns && m->on[RULE_BEGIN_AGAIN]; o++)
         if (!(s->t[o].held[table] & conflicts(t->want)))
-            who &= (uint8_t)~bit(o); /* its first request is on its way: it will hold, or let go */
+            who &= (uint8_t)~bit(o);
     return who;
 }
 
@@ -107,7 +115,7 @@ static uint8_t waits_for(const struct model *m, const struct state *s, int i)
     if (t->phase != RUNNING || t->orphan)
         return 0;
     switch (op[0]) {
-    case 0: /* its change is to be written to the catalog */
+    case 0: /* The plan is finished, and the change must be written to the catalog. */
         for (int k = 0; k < TABLES; k++)
             if (t->change && t->held[k] & STRONG && s->object_lock[k])
                 who |= bit(s->object_lock[k] - 1);
@@ -127,7 +135,8 @@ static uint8_t waits_for(const struct model *m, const struct state *s, int i)
     }
 }
 
-/* The youngest of a cycle ends, nobody else; or one of it passes another, and nobody ends. */
+/* Resolves a deadlock. If possible, one transaction in the cycle overtakes another. Otherwise the
+ * youngest one aborts. */
 void move_deadlock(struct moves *mv)
 {
     const struct model *m = mv->model;

@@ -1,3 +1,4 @@
+/* search.c: the visited set, the breadth-first search, the liveness check and trace replay. */
 #include "tests/model/search.h"
 
 #include <assert.h>
@@ -8,7 +9,7 @@
 enum { NONE = UINT32_MAX, TABLE_FIRST = 1 << 16 };
 
 struct slot {
-    uint64_t hash; /* 0 = free */
+    uint64_t hash; /* The state's hash, or 0 if the slot is free. */
     uint32_t id;
 };
 
@@ -19,21 +20,22 @@ struct breadth {
 };
 
 struct search {
-    struct taker taker; /* first: meet_state() gets it */
+    /* This member must be first, because meet_state() casts it to struct search. */
+    struct taker taker;
     const struct machine *machine;
     struct slot *slots;
     uint64_t slots_size;
     uint32_t *parent;
-    uint16_t *step; /* number of the parent's move */
-    uint8_t *home;  /* leads to rest */
+    uint16_t *step; /* For each state, the index of the parent's move that produced it. */
+    uint8_t *home;  /* For each state, whether it can reach a terminal state. */
     uint64_t count, room;
     uint32_t *edge_from, *edge_to;
     uint64_t edges, edges_room;
     bool live;
     struct breadth now, next;
-    uint32_t at; /* state being expanded */
+    uint32_t at; /* The state being expanded. */
     uint16_t move;
-    uint32_t bad; /* state with a violation */
+    uint32_t bad; /* The state with a violation, or NONE. */
     int violation;
 };
 
@@ -186,7 +188,8 @@ static void trace_back(struct search *s, uint32_t id, struct search_result *resu
     }
 }
 
-/* Marks backwards from the states at rest; what stays unmarked is stuck. */
+/* Marks all states that can reach a terminal state, by searching backward. Returns the number of
+ * other states, and stores the first of them in *first. */
 static uint64_t count_stuck(struct search *s, uint32_t *first)
 {
     uint64_t n = s->count, top = 0, stuck = 0;
@@ -199,7 +202,7 @@ static uint64_t count_stuck(struct search *s, uint32_t *first)
         head[i + 1] += head[i];
     for (uint64_t i = s->edges; i-- > 0;)
         in[--head[s->edge_to[i] + 1]] = s->edge_from[i];
-    /* head[v + 1] is now where v's list starts; it ends where the next one starts */
+    /* The predecessors of state v now start at head[v + 1] and end where the next state's start. */
     for (uint32_t v = 0; v < n; v++)
         if (s->home[v])
             stack[top++] = v;

@@ -1,19 +1,20 @@
-/* search.h: breadth-first walk over every reachable state of a machine.
+/* search.h: breadth-first search of all reachable states of a state machine.
  *
- * A machine is whatever can say where it starts and what one step of anybody leads to: the commit
- * protocol (txn_model.h), schema changes (schema_model.h). Its state is plain bytes, so two equal
- * instants are equal memory.
+ * A machine provides an initial state and the successors of each state. Examples are the commit
+ * protocol (txn_model.h) and schema changes (schema_model.h). States are compared as plain bytes,
+ * so equal states must have identical representations.
  *
- * States met are remembered as 64-bit hashes (two states with one hash would hide one of them; at
- * 10 million states the chance is about 3e-6); only the current and the next breadth keep whole
- * states. Each state remembers its parent and the number of the step that led to it, so the trace
- * to a violation is found again by replaying, and breadth first makes it a shortest one.
+ * Visited states are stored as 64-bit hashes. A collision would hide a state, and has a probability
+ * of about 3e-6 at 10 million states. Only the current and the next level keep full states. Each
+ * state records its parent and the number of the step that produced it, so the trace to a violation
+ * can be rebuilt by replaying. Breadth-first order makes it a shortest trace.
  *
- * Liveness: with `live` the edges are kept, and after a complete walk without violation every state
- * is checked to still reach one where everything is at rest (backward reachability).
+ * With `live`, the search also stores the transitions and checks liveness. After a complete search
+ * without violations, it verifies by backward reachability that every state can reach a terminal
+ * state.
  *
- * Memory: about 30 bytes a state, 8 more an edge with `live`. Runs in the caller's thread;
- * allocation failure ends the program with a message.
+ * The search needs about 30 bytes per state, and 8 bytes per transition with `live`. It runs in the
+ * caller's thread, and exits with a message if memory runs out.
  */
 #ifndef CAIRN_TESTS_MODEL_SEARCH_H
 #define CAIRN_TESTS_MODEL_SEARCH_H
@@ -24,8 +25,8 @@
 
 enum { STEPS_MAX = 200, TEXT_MAX = 160, STATE_MAX = 1024 };
 
-/* Whom a machine hands each successor of a state to, always in the same order. `what` names the
- * step; it may be "" unless `describe`. */
+/* The callback that receives each successor of a state. A machine must always emit successors in
+ * the same order. `what` describes the step, and may be "" unless `describe` is set. */
 struct taker {
     bool describe;
     void (*take)(struct taker *taker, const void *next, const char *what);
@@ -36,8 +37,9 @@ struct machine {
     size_t state_size; /* at most STATE_MAX */
     void (*start)(const void *model, void *state);
     void (*moves)(const void *model, const void *from, struct taker *taker);
-    bool (*is_at_rest)(const void *model, const void *state); /* nothing is left to clear up */
-    int (*violation)(const void *state);                      /* 0: none */
+    /* Returns true for a terminal state, in which no work or cleanup remains. */
+    bool (*is_at_rest)(const void *model, const void *state);
+    int (*violation)(const void *state); /* 0: none */
 };
 
 struct search_result {
@@ -45,11 +47,14 @@ struct search_result {
     int depth;
     bool complete;
     int violation;
-    uint64_t stuck; /* states from which nothing leads to rest, with `live` */
+    uint64_t stuck; /* With `live`, the number of states that cannot reach a terminal state. */
     int steps;
-    char trace[STEPS_MAX][TEXT_MAX]; /* to the violation, or to the first stuck state */
+    /* The steps that lead to the violation or to the first stuck state. */
+    char trace[STEPS_MAX][TEXT_MAX];
 };
 
+/* Searches until all states are visited, a violation is found, or a level ends with more than
+ * `states_max` states. Stores the outcome in `result`. */
 void search_run(const struct machine *machine, uint64_t states_max, bool live,
                 struct search_result *result);
 

@@ -1,10 +1,11 @@
-/* serial_explorer: SERIALIZABLE (transactions.md, V1 to V9).
+/* serial_explorer.c: the model checker for SERIALIZABLE isolation (transactions.md, V1 to V9).
  *
- * Three transactions over keys that each lie in a group of their own. They take a snapshot, leave
- * their marks, draw a stamp, are judged group by group in any order, commit, and tell each group.
- * One leader may change. Those that have committed must have no circle of dependencies, and neither
- * may a DEFERRABLE reader with them. A commit is two steps here, prepared and resolved:
- * txn_explorer searches it. Records that are forgotten or joined for room are left out.
+ * Three transactions use keys that are each in a separate group. A transaction takes a snapshot,
+ * sets predicate locks, gets a stamp, is validated by each group in any order, commits, and
+ * notifies each group. One leader may change. The committed transactions must have no dependency
+ * cycle, even together with a DEFERRABLE reader. A commit is simplified to prepare and resolve,
+ * because txn_explorer checks that protocol. The model omits discarding and merging records to save
+ * memory.
  */
 #include <string.h>
 
@@ -38,7 +39,7 @@ struct scenario {
         uint8_t reads, writes;
         bool defers;
     } plan[TXNS];
-    uint8_t may_fail; /* the group whose leader may change */
+    uint8_t may_fail; /* The bit of the group whose leader may change, or 0. */
 };
 
 static const struct scenario scenarios[] = {
@@ -69,7 +70,7 @@ struct model {
 
 enum phase { NEW, BEGUN, MARKED, STAMPED, PREPARED, COMMITTED, GONE };
 
-/* Sets of groups are bits. */
+/* The state of one transaction. `known`, `stamped`, `judged` and `told` are bitmaps of groups. */
 struct txn {
     uint8_t phase, snapshot, stamp, end;
     uint8_t known, stamped, judged, told;
@@ -78,7 +79,9 @@ struct txn {
 
 struct state {
     uint8_t violation, clock;
-    uint8_t floor; /* of the group that may fail; 0: it has not */
+    /* The stamp floor that the new leader of group `may_fail` set, or 0 before the leader change.
+     */
+    uint8_t floor;
     struct txn txns[TXNS];
 };
 
@@ -111,7 +114,8 @@ static bool comes_before(const struct model *m, const struct state *s, int t, in
             (writes(m, t) & writes(m, u) && a->end < b->end));
 }
 
-/* Only the order of times counts: they are numbered anew, so that equal states are equal bytes. */
+/* Replaces each timestamp with its rank. Only their order matters, so equivalent states become
+ * byte-identical. */
 static void renumber(struct state *s)
 {
     uint8_t *times[2 + 6 * TXNS] = {&s->clock, &s->floor}, rank[2 + 6 * TXNS + 2] = {0};
@@ -252,7 +256,8 @@ static void begin(const struct model *m, const struct state *s, int t, struct ta
     take(m, taker, next, "one takes a snapshot");
 }
 
-/* Row locks, and the first committer wins (L2). */
+/* Performs transaction t's reads and writes. It waits for row locks, and the first committer wins
+ * (L2). */
 static void mark(const struct model *m, const struct state *s, int t, struct taker *taker)
 {
     struct state next = *s;

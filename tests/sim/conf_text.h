@@ -1,7 +1,7 @@
-/* conf_text.h: configurations as the golden scripts write them.
+/* conf_text.h: converts Raft configurations to and from the notation of the golden test scripts.
  *
- * "1 2o 3b 4l": 1 votes, 2 votes only on the outgoing side, 3 on both sides, 4 learns. A replica's
- * node has its number.
+ * In "1 2o 3b 4l", replica 1 is a voter, 2 votes only in the outgoing configuration, 3 votes in
+ * both, and 4 is a learner. A replica's node id equals its replica id.
  */
 #ifndef CAIRN_TESTS_SIM_CONF_TEXT_H
 #define CAIRN_TESTS_SIM_CONF_TEXT_H
@@ -14,7 +14,7 @@ struct conf_text {
     char text[RAFT_MEMBERS_MAX * 16];
 };
 
-/* Each member after a blank. */
+/* Formats a configuration, with a space before each member. */
 static inline struct conf_text conf_text_of(const struct raft_conf *conf)
 {
     static const char *const marks[] = {"?", "", "o", "b", "l"};
@@ -27,6 +27,7 @@ static inline struct conf_text conf_text_of(const struct raft_conf *conf)
     return out;
 }
 
+/* Parses a configuration whose member ids are single digits. */
 static inline struct raft_conf conf_text_parse(const char *text)
 {
     struct raft_conf conf = {0};

@@ -1,5 +1,6 @@
-/* The modelled store has no tablets outside its groups, and no workload makes a temporary storage:
- * unit/storage/test_temp_rows tries those. */
+/* kv_sim_temp.c: link-time stubs for temporary tables, which abort if called. The mock store has no
+ * tablets outside its groups, and no workload creates a temporary table.
+ * tests/unit/storage/test_temp_rows.c tests that code. */
 #include <stdlib.h>
 
 #include "storage/lsm/lsm_temp.h"

@@ -1,3 +1,4 @@
+/* kv_skew.c: the SERIALIZABLE workload and the search for dependency cycles. */
 #include "tests/sim/kv_skew.h"
 
 #include <stdlib.h>
@@ -55,7 +56,8 @@ int kv_skew_play(struct task *task, struct kv *kv, struct kv_txn *txn, struct kv
     return code;
 }
 
-/* Whose commit was not heard of has committed if somebody saw his rows. */
+/* Marks every transaction whose writes were read as committed, even if its commit was never
+ * acknowledged. */
 static void add_seen(struct kv_skew *skew)
 {
     for (uint32_t t = 1; t <= skew->n; t++)
@@ -68,7 +70,8 @@ struct edge {
     uint32_t from, to;
 };
 
-/* From the writer of what each saw, and to who wrote over it. */
+/* Lists the dependency edges and returns their number. Each read adds an edge from the value's
+ * writer to the reader, and one from the reader to the next writer. */
 static uint32_t list_edges(const struct kv_skew *skew, struct edge *edges)
 {
     uint32_t(*next)[SKEW_ROWS] = mem_zalloc(SKEW_TXNS, sizeof *next), n = 0;
@@ -96,7 +99,8 @@ uint32_t kv_skew_find_circle(struct kv_skew *skew)
     uint32_t n = list_edges(skew, edges);
     for (uint32_t i = 0; i < n; i++)
         before[edges[i].to]++;
-    for (uint32_t was = 0; n != was;) { /* who has nobody before him goes */
+    /* Repeatedly remove the edges of transactions that have no predecessors. */
+    for (uint32_t was = 0; n != was;) {
         was = n;
         n = 0;
         for (uint32_t i = 0; i < was; i++)

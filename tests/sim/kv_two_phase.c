@@ -1,3 +1,4 @@
+/* kv_two_phase.c: prepares simulated transactions and finishes them. */
 #include "tests/sim/kv_two_phase.h"
 
 #include "base/arena.h"
@@ -6,7 +7,7 @@
 
 #define MS UINT64_C(1000000)
 
-/* 0: none of those that were parked is any more. */
+/* Commits or rolls back every prepared transaction. Returns 0 if all that it found are finished. */
 static int end_all(struct task *task, struct kv *kv, const struct kv_schema *names, struct err *err)
 {
     struct kv_txn_options options = {.deadline_ns = env_mono_ns(task->env) + 3000 * MS};
@@ -30,7 +31,8 @@ int kv_two_phase(struct task *task, struct kv *kv, struct kv_txn *txn,
     struct kv_txn_id name = kv_txn_id_of(txn);
     uint8_t commits = prng_chance(prng, 0.8);
     int code = kv_park(task, txn, names, view_of(&name, sizeof name), view_of(&commits, 1), err);
-    if (code) /* one that has spilled is refused */
+    /* A transaction that has spilled cannot be prepared, which counts as a retryable failure. */
+    if (code)
         return code == ERR_FEATURE_NOT_SUPPORTED ? ERR_SERIALIZATION_FAILURE : code;
     if (task_sleep(task, prng_below(prng, 100 * MS), err) || end_all(task, kv, names, err))
         return commits ? ERR_STATEMENT_COMPLETION_UNKNOWN : ERR_SERIALIZATION_FAILURE;

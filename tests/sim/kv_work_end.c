@@ -1,4 +1,5 @@
-/* What must hold when the faults are over and the clients have stopped. */
+/* kv_work_end.c: the checks that run after fault injection has ended and the clients have stopped.
+ */
 #include <stdlib.h>
 
 #include "tests/sim/kv_work_int.h"
@@ -19,7 +20,8 @@ static int read_all(struct client *c, const struct kv_rows_table *t, struct kv_r
     }
 }
 
-/* Under faults a table lock may always be refused. When they are over it must be to be had. */
+/* Checks that a table lock can be acquired. During faults it may always be refused, but not
+ * afterwards. */
 static void check_lock(struct client *c)
 {
     for (uint32_t tries = 0; tries < 6; tries++) {

@@ -1,4 +1,5 @@
-/* kv_work_int.h: what the clients (kv_work.c) note, for the check at the end (kv_work_end.c). */
+/* kv_work_int.h: the history that the simulated clients (kv_work.c) record for the final checks
+ * (kv_work_end.c). */
 #ifndef CAIRN_TESTS_SIM_KV_WORK_INT_H
 #define CAIRN_TESTS_SIM_KV_WORK_INT_H
 
@@ -18,29 +19,29 @@ enum {
     MADE_MAX = 200,
     BULK_ROWS = 60,
     KEEPS = 2,
-    VOID_ID = 1000000, /* journal rows from here on were rolled back */
+    VOID_ID = 1000000, /* Journal rows with this id or higher are always rolled back. */
 };
 
 enum op_state { OP_OPEN, OP_COMMITTED, OP_ABORTED, OP_UNKNOWN };
 
 struct op {
     uint8_t state;
-    bool noted; /* left a row in a table of one group too */
+    bool noted; /* The transfer also wrote a row to a single-group table. */
     int64_t from, to, amount;
     hlc_time commit_ts;
 };
 
-/* A table made by the work itself, with bulk rows. */
+/* A table that the workload created and bulk-loaded. */
 struct made {
-    uint8_t state; /* enum op_state of its creation */
-    bool dropping; /* a drop was tried: it may be gone */
+    uint8_t state; /* The outcome of its creation (enum op_state). */
+    bool dropping; /* A drop was attempted, so the table may no longer exist. */
     storage_id id;
     uint32_t rows;
     hlc_time commit_ts;
     struct kv_rows_table table;
 };
 
-/* Who has a kept lock, and until when he may go by what he was told. */
+/* The holder of a session lock, and the time until which it may rely on the lock. */
 struct keep {
     uint32_t owner, node;
     uint64_t until_ns;
@@ -55,7 +56,7 @@ struct kv_work {
     uint32_t owner_next;
     struct keep keeps[KEEPS];
     bool ready, stop, checking, checked;
-    uint32_t last_acked; /* number of the last transfer a client was told of, + 1 */
+    uint32_t last_acked; /* One plus the number of the last acknowledged transfer. */
     uint32_t n_ops;
     struct op ops[OPS_MAX];
     int64_t counter_acked[COUNTERS], counter_unknown[COUNTERS];
@@ -68,11 +69,11 @@ struct client {
     struct core *core;
     struct prng *prng;
     struct kv_sim_result *result;
-    const bool *stop;  /* of the node; may be NULL */
-    uint32_t *running; /* the same */
+    const bool *stop;  /* Points to the node's stop flag, or is NULL. */
+    uint32_t *running; /* Points to the node's count of running clients, or is NULL. */
     struct task *task;
     struct err err;
-    hlc_time commit_ts; /* of the last commit */
+    hlc_time commit_ts; /* The timestamp of this client's last commit. */
 };
 
 void kv_work_check_end(struct client *c);

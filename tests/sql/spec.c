@@ -1,16 +1,16 @@
-/* spec.c: plays specifications in the form of PostgreSQL's isolation tests, and compares.
+/* spec.c runs specifications in the format of PostgreSQL's isolation tests and compares the output.
  *
- *   spec [--out DIR] --url URL[,URL...] FILE.spec...
+ *     spec [--out DIR] --url URL[,URL...] FILE.spec...
  *
- * Of a PostgreSQL's source, src/test/isolation/specs/NAME.spec is answered right if the outcome is
- * one of ../expected/NAME.out, NAME_1.out ..., blanks aside. Each file gets a database of its own.
- * --out keeps the outcomes. A line a file tells how many permutations agree; it ends with
- * "N passed, N failed".
+ * In a PostgreSQL source tree, src/test/isolation/specs/NAME.spec passes if its output matches one
+ * of ../expected/NAME.out, NAME_1.out and so on, ignoring whitespace. Each file runs in its own
+ * database. --out saves the output. The program prints the number of matching permutations for each
+ * file, and ends with "N passed, N failed".
  *
- * A file names sessions and their steps, then permutations of the steps, or none for all there are
- * (the README beside the specs has it whole). Session i goes through the i-th URL, modulo their
- * number. A step waits when pg_stat_activity says so; marks in brackets hold back when its end is
- * told.
+ * A file defines sessions and their steps, and then lists permutations of the steps. If it lists
+ * none, all permutations run. PostgreSQL's README for these tests describes the format. Session i
+ * connects to URL i, modulo the number of URLs. A step counts as blocked when pg_stat_activity
+ * shows a lock wait. Markers in parentheses delay the report of a step's completion.
  */
 #include <ctype.h>
 #include <libpq-fe.h>
@@ -29,11 +29,11 @@ struct step {
 };
 
 struct mark {
-    char *step; /* NULL: "*" */
+    char *step; /* The name of the step to wait for, or NULL for the marker "*". */
     int notices, target;
 };
 
-/* A step within a permutation. */
+/* One occurrence of a step in a permutation, with its markers. */
 struct use {
     const struct step *step;
     struct mark marks[MARKS_MAX];
@@ -69,7 +69,8 @@ static void stop(const char *what, const char *why)
 
 /* ---- reading -------------------------------------------------------------------------------- */
 
-/* Takes a name, a number, one of "(),*" or a block's text, without its braces; NULL at the end. */
+/* Consumes and returns the next token, or NULL at the end of the input. A token is a name, a
+ * number, one of "(),*", or the text of a block without its braces. */
 static char *take(char **rest)
 {
     char *p = *rest;
@@ -124,7 +125,7 @@ static void read_session(struct spec *spec, char **rest)
     spec->n_sessions++;
 }
 
-/* Up to the permutations. */
+/* Parses everything that precedes the permutations. */
 static void read_head(struct spec *spec, char **rest)
 {
     while (take_word(rest, "setup"))
@@ -189,7 +190,7 @@ static void print_result(const PGresult *res, FILE *out)
         fputs(PQresultErrorMessage(res), out);
 }
 
-/* Setup and teardown. */
+/* Runs a setup or teardown block and prints its result. Returns false if it fails. */
 static bool run(struct spec *spec, PGconn *conn, const char *sql, const char *what)
 {
     PGresult *res = PQexec(conn, sql);
@@ -221,7 +222,8 @@ static void cancel(PGconn *conn)
     PQfreeCancel(c);
 }
 
-/* True: there is an answer; false: it waits for a lock, if that may be. */
+/* Waits for the step's result and returns true. If `may_wait` is set, returns false as soon as the
+ * step is seen to be blocked on a lock. */
 static bool is_answered(struct spec *spec, const struct use *use, bool may_wait)
 {
     struct session *s = &spec->sessions[use->step->session];
@@ -273,7 +275,7 @@ static void print_notifications(struct spec *spec, const struct session *s)
     }
 }
 
-/* True: the step has ended, and that was told. */
+/* Tries to complete a step. Returns true if the step has finished and its result was printed. */
 static bool finish(struct spec *spec, const struct use *use, bool is_new, bool may_wait)
 {
     struct session *s = &spec->sessions[use->step->session];
@@ -294,7 +296,7 @@ static bool finish(struct spec *spec, const struct use *use, bool is_new, bool m
     return true;
 }
 
-/* Looks after the steps that wait, in their order, until none of them ends any more. */
+/* Tries to complete the blocked steps in order, and repeats until no more of them finish. */
 static void finish_others(struct spec *spec, const struct use **waiting, int *n, bool may_wait)
 {
     for (bool again = true; again;) {
@@ -374,7 +376,7 @@ static void play(struct spec *spec, struct use *uses, int n)
         run(spec, spec->control, spec->teardown, "teardown");
 }
 
-/* Every order that keeps each session's. */
+/* Runs every interleaving that preserves the order of the steps within each session. */
 static void play_all(struct spec *spec, int *taken, struct use *uses, int n)
 {
     if (n == spec->n_steps)
@@ -403,7 +405,7 @@ static char *read_file(const char *path)
     return data;
 }
 
-/* Without blanks; a part begins with "starting permutation". */
+/* Consumes the output up to the next "starting permutation" and returns it without whitespace. */
 static char *take_part(char **rest)
 {
     static const char head[] = "\nstarting permutation:";
@@ -415,7 +417,8 @@ static char *take_part(char **rest)
     return from ? strndup(from, (size_t)(to - from)) : NULL;
 }
 
-/* How many permutations agree; -1: there is no such file. */
+/* Returns the number of permutations whose output matches the expected file `path`, or -1 if that
+ * file does not exist. */
 static int compare(const char *path, const char *got, int *total)
 {
     char *want = read_file(path), *text = strdup(got), *w = want, *g = strstr(text, "\nstarting");
@@ -423,7 +426,7 @@ static int compare(const char *path, const char *got, int *total)
     if (!want)
         return -1;
     *total = 0;
-    free(take_part(&w)); /* what comes before the first permutation */
+    free(take_part(&w)); /* Skip the text before the first permutation. */
     for (char *a; (a = take_part(&w)); ++*total) {
         char *b = take_part(&g);
         same += b && strcmp(a, b) == 0;

@@ -1,3 +1,4 @@
+/* cluster_audit.c: consistency checks of a simulated node's catalog, tablets, locks and indexes. */
 #include "tests/sim/cluster/cluster_audit.h"
 
 #include <stdarg.h>
@@ -27,8 +28,9 @@ struct view {
     char *fault;
 };
 
-static void blame(struct view *v, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-static void blame(struct view *v, const char *fmt, ...)
+static void report_failure(struct view *v, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+static void report_failure(struct view *v, const char *fmt, ...)
 {
     if (*v->fault)
         return;
@@ -62,14 +64,14 @@ static void compare_catalogs(struct view *v, const struct catalog *known)
     for (const struct cat_object *o; (o = catalog_next(v->stored, &at));) {
         const struct cat_object *own = catalog_find(known, o->oid);
         if (!own)
-            blame(v, "it does not know %s", o->name);
+            report_failure(v, "it does not know %s", o->name);
         else if (!are_equal(o, own))
-            blame(v, "it knows another version of %s", o->name);
+            report_failure(v, "it knows another version of %s", o->name);
     }
     at = 0;
     for (const struct cat_object *o; (o = catalog_next(known, &at));)
         if (!catalog_find(v->stored, o->oid))
-            blame(v, "it knows %s, which was dropped", o->name);
+            report_failure(v, "it knows %s, which was dropped", o->name);
 }
 
 static bool lists(const struct cat_relation *r, uint32_t oid)
@@ -88,7 +90,8 @@ static bool refers(const struct cat_relation *r, uint32_t oid)
     return false;
 }
 
-/* Both ends of a foreign key know each other, and views have what they read. */
+/* Checks that both ends of each foreign key refer to each other, and that the tables of each view
+ * exist. */
 static void check_references(struct view *v)
 {
     uint64_t at = 0;
@@ -99,18 +102,18 @@ static void check_references(struct view *v)
                 continue;
             other = catalog_find(v->stored, r->constraints[k].ref_table);
             if (!other || !other->relation || !lists(other->relation, o->oid))
-                blame(v, "%s of %s refers to %s", r->constraints[k].name, o->name,
-                      other ? "a table that does not know it" : "no table");
+                report_failure(v, "%s of %s refers to %s", r->constraints[k].name, o->name,
+                               other ? "a table that does not know it" : "no table");
         }
         for (uint32_t k = 0; r && k < r->n_referenced_by; k++) {
             other = catalog_find(v->stored, r->referenced_by[k]);
             if (!other || !other->relation || !refers(other->relation, o->oid))
-                blame(v, "%s believes that %s refers to it", o->name,
-                      other ? other->name : "a dropped table");
+                report_failure(v, "%s believes that %s refers to it", o->name,
+                               other ? other->name : "a dropped table");
         }
         for (uint32_t k = 0; r && k < r->n_depends; k++)
             if (r->depends[k] >= CATALOG_OID_FIRST && !catalog_find(v->stored, r->depends[k]))
-                blame(v, "view %s reads a dropped table", o->name);
+                report_failure(v, "view %s reads a dropped table", o->name);
     }
 }
 
@@ -134,10 +137,11 @@ static void check_storage(struct view *v, const char *name, const struct kv_sche
                 continue;
             const struct store_tablet_status *t = find_tablet(g, schema->id, shard);
             if (!t)
-                blame(v, "%s has no tablet for shard %u in group %u", name, shard, g->group_id);
+                report_failure(v, "%s has no tablet for shard %u in group %u", name, shard,
+                               g->group_id);
             else if (t->version != schema->version)
-                blame(v, "%s has version %u in the catalog, its tablet in group %u has %u", name,
-                      schema->version, g->group_id, t->version);
+                report_failure(v, "%s has version %u in the catalog, its tablet in group %u has %u",
+                               name, schema->version, g->group_id, t->version);
         }
 }
 
@@ -169,35 +173,38 @@ static void check_tablets(struct view *v)
     for (size_t i = 0; i < v->n_groups; i++)
         for (uint32_t k = 0; k < v->groups[i].n_tablets; k++)
             if (!is_named(v, v->groups[i].tablets[k].storage))
-                blame(v, "group %u has a tablet of storage %llu, which nothing names",
-                      v->groups[i].group_id, (unsigned long long)v->groups[i].tablets[k].storage);
+                report_failure(v, "group %u has a tablet of storage %llu, which nothing names",
+                               v->groups[i].group_id,
+                               (unsigned long long)v->groups[i].tablets[k].storage);
 }
 
 /* ---- locks ---- */
 
-/* Nobody works any more: what is held belongs to nobody. The nodes share this thread. */
+/* Checks that no locks remain, since all clients are idle. Reading other cores' state is safe
+ * because the simulator is single-threaded. */
 static void check_locks(struct view *v)
 {
     struct sql_node *sql = &v->node->sql;
     if (object_marks_any(&sql->locks->marks))
-        blame(v, "a table is marked for somebody who has ended");
+        report_failure(v, "a table is marked for somebody who has ended");
     for (uint32_t i = 0; i < v->node->runtime->core_count; i++)
         list_each(struct session, s, &sql_core_of(v->node->runtime->cores[i])->sessions, link)
         {
             if (object_lock_count(s))
-                blame(v, "an idle session has %u table locks", object_lock_count(s));
+                report_failure(v, "an idle session has %u table locks", object_lock_count(s));
         }
     for (size_t i = 0; i < v->n_groups; i++) {
         const char *what = cluster_audit_group(sql->kv, v->groups[i].group_id);
         if (what)
-            blame(v, "group %u still has %s", v->groups[i].group_id, what);
+            report_failure(v, "group %u still has %s", v->groups[i].group_id, what);
     }
 }
 
 /* ---- rows ---- */
 
 struct rows {
-    uint64_t n, sum; /* of the rows' hashes: in any order */
+    /* The row count, and the sum of the row hashes, which does not depend on row order. */
+    uint64_t n, sum;
 };
 
 static void add_rows(const struct batch *b, struct buf *bytes, struct rows *rows)
@@ -236,7 +243,8 @@ static int read_rows(struct view *v, struct kv_txn *txn, const struct kv_read *r
     return rc;
 }
 
-/* Every column that the index keeps, from both. */
+/* Reads every column that the index stores from both the index and the table, and compares the
+ * rows. */
 static int compare_index(struct view *v, struct kv_txn *txn, const struct cat_object *table,
                          const struct cat_index *index, struct err *err)
 {
@@ -256,9 +264,9 @@ static int compare_index(struct view *v, struct kv_txn *txn, const struct cat_ob
     for (int i = 0; i < 2 && !rc; i++)
         rc = read_rows(v, txn, &read, both[i], columns, n, &rows[i], err);
     if (!rc && (rows[0].n != rows[1].n || rows[0].sum != rows[1].sum))
-        blame(v, "%s has %llu rows, its index %s %llu%s", table->name,
-              (unsigned long long)rows[0].n, index->name, (unsigned long long)rows[1].n,
-              rows[0].n == rows[1].n ? ", others" : "");
+        report_failure(v, "%s has %llu rows, its index %s %llu%s", table->name,
+                       (unsigned long long)rows[0].n, index->name, (unsigned long long)rows[1].n,
+                       rows[0].n == rows[1].n ? ", others" : "");
     return rc;
 }
 
@@ -274,7 +282,8 @@ static int check_indexes(struct view *v, struct kv_txn *txn, struct err *err)
     return rc;
 }
 
-/* Not of group 1, which the nodes write to by themselves. */
+/* Compares the local tablet replicas with those of other nodes. It skips the system group, which
+ * the nodes keep writing to. */
 static int check_copies(struct view *v, struct err *err)
 {
     struct store *store = v->node->store;
@@ -289,7 +298,7 @@ static int check_copies(struct view *v, struct err *err)
     return rc;
 }
 
-/* ---- one look ---- */
+/* ---- one pass of all checks ---- */
 
 static int look(struct view *v, struct err *err)
 {
@@ -321,7 +330,7 @@ static int look(struct view *v, struct err *err)
     catalog_unref(none);
     kv_abort(v->task, txn);
     if (rc)
-        blame(v, "%s", err->message);
+        report_failure(v, "%s", err->message);
     return rc;
 }
 

@@ -1,10 +1,15 @@
-/* cluster_audit.h: a look at a node of the simulated cluster from inside, everything being at rest.
+/* cluster_audit.h: checks the internal consistency of a simulated node once the cluster is idle.
  *
- * A fiber on the node's first core compares what it holds: the catalog in memory with the one that
- * is stored; each relation and index with its tablets, which have the catalog's form, and no tablet
- * is left that nothing names; the two ends of each foreign key; each index, read as a whole, with
- * its table; each copy of a tablet with those of the nodes before. Nobody holds a lock, mark or
- * gate any more, in memory or in a log. What a replica still has to catch up with gets some time.
+ * A fiber on the node's first core verifies the following:
+ * - The catalog in memory equals the stored catalog.
+ * - Each table and index has its tablets, with the catalog's schema version, and no tablet is
+ *   orphaned.
+ * - Both ends of each foreign key refer to each other.
+ * - Each index has the same rows as its table.
+ * - Each tablet replica equals the replicas on the nodes that were checked earlier.
+ * - No row lock, pending lock or table lock remains, in memory or in a Raft log.
+ *
+ * Failed checks are retried for a while, so that replicas can catch up.
  */
 #ifndef CAIRN_TESTS_SIM_CLUSTER_CLUSTER_AUDIT_H
 #define CAIRN_TESTS_SIM_CLUSTER_CLUSTER_AUDIT_H
@@ -19,17 +24,20 @@ struct store_tablet_status;
 
 struct cluster_audit {
     struct node *node;
-    struct intmap *sums; /* of the copies that were seen, by tablet */
+    struct intmap *sums; /* The checksums of the replicas checked so far, by tablet. */
     bool done;
-    char fault[300]; /* "": none */
+    char fault[300]; /* A description of the first failed check, or "" if all passed. */
     struct core_msg msg;
 };
 
-/* From the driver, between events; `done` tells the end. */
+/* Starts the checks on `node`. The simulation driver calls this between events, and audit->done is
+ * set when they have finished. */
 void cluster_audit_start(struct cluster_audit *audit, struct node *node, struct intmap *sums);
-/* cluster_audit_group.c. What transactions that ended have left behind there; NULL: nothing. */
+/* Returns a description of the state that finished transactions have left in group `id`, or NULL if
+ * there is none. */
 const char *cluster_audit_group(struct kv *kv, uint32_t id);
-/* cluster_audit_copy.c. Fails where it differs, or cannot be read. */
+/* Compares the local replica of a tablet with the checksum in `sums`, or records it if it is the
+ * first. Fails if the replica differs or cannot be read. */
 int cluster_audit_copy(struct task *task, struct store *store, uint32_t group,
                        const struct store_tablet_status *tablet, struct intmap *sums,
                        struct err *err) MUST_CHECK;

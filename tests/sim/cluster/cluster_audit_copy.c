@@ -1,5 +1,5 @@
-/* cluster_audit_copy.c: a node's copy of a tablet against the one that was looked at first. Clients
- * see leaders alone, and what lies wrong on a follower would wait for its day. */
+/* cluster_audit_copy.c: compares a node's replica of a tablet with the first replica checked.
+ * Clients read only from leaders, so they would not notice wrong data on a follower. */
 #include "base/hash.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
@@ -7,7 +7,8 @@
 #include "storage/tablet/store.h"
 #include "tests/sim/cluster/cluster_audit.h"
 
-/* Of keys and their timestamps: rows may have columns still that are dropped. Never 0. */
+/* Computes a nonzero checksum of the tablet's keys and timestamps. It omits the values, because
+ * rows may still contain dropped columns. */
 static int sum_up(struct task *task, struct lsm *lsm, uint64_t *sum, struct err *err)
 {
     struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
@@ -37,7 +38,8 @@ int cluster_audit_copy(struct task *task, struct store *store, uint32_t group,
         return err->code;
     uint64_t *first = intmap_get(sums, key);
     if (!first) {
-        first = mem_alloc(sizeof *first); /* a run is one process */
+        /* This is never freed, because each run has its own process. */
+        first = mem_alloc(sizeof *first);
         *first = sum;
         intmap_put(sums, key, first);
     }

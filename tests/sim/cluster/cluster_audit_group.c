@@ -1,4 +1,5 @@
-/* cluster_audit_group.c: one group's locks, in its leader's memory and in its log. */
+/* cluster_audit_group.c: finds leftover locks of a group, in its leader's memory and in its
+ * replicated state. */
 #include "storage/txn/group/txn_group.h"
 #include "tests/sim/cluster/cluster_audit.h"
 

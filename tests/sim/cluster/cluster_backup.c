@@ -1,7 +1,7 @@
-/* An operator who backs up all along, by single backups and by an archive, and begins again after
- * whatever ends one. When all is calm he restores the accounts and the journal beside themselves:
- * at drawn moments they must fit each other, and at the last they are what the tables are.
- */
+/* cluster_backup.c: a simulated operator that continuously takes backups or archives, and restarts
+ * them after failures. When the faults have ended, it restores the accounts and the journal under
+ * new names. The two must be consistent at random points in time, and must match the live tables at
+ * the latest one. */
 #include "tests/sim/cluster/cluster_backup_env.h"
 #include "tests/sim/env_sim.h"
 
@@ -15,7 +15,8 @@ static bool is_explained(int code)
            code == ERR_STATEMENT_COMPLETION_UNKNOWN || code == ERR_QUERY_CANCELED;
 }
 
-/* False: faults were in the way, or the run has failed. */
+/* Runs one backup command. Returns false if it failed, either because of an injected fault or with
+ * an error that fails the simulation. */
 static bool run_verb(struct client *cl, backup_verb *verb, struct backup_job job)
 {
     struct err err = {0};
@@ -38,12 +39,13 @@ static void insist(struct client *cl, backup_verb *verb, const struct backup_job
     for (int tries = 0; !cl->w->result->failed && !run_verb(cl, verb, *job); tries++) {
         if (tries == TRIES_MAX)
             cluster_work_fail(cl->w, "backing up or restoring never succeeds");
-        if (*job->as.table) /* it may have been committed all the same */
+        if (*job->as.table) /* The failed restore may still have committed, so drop its table. */
             work_insist(cl->task, cl->w, &cl->c, drop, "");
     }
 }
 
-/* Of a drawn file that has any; 0: the last. */
+/* Returns a random point in time within a random backup file. Returns 0, meaning the latest, if
+ * that file covers no time range. */
 static hlc_time draw_moment(struct client *cl)
 {
     struct backup_job job = {0};
@@ -101,12 +103,14 @@ void backup_operate(struct task *task, void *arg)
     struct err err;
     cl.c.answer_ns = 30 * SIM_SECOND;
     cl.c.log = w->verbose ? stderr : NULL;
-    (void)!task_sleep(task, SIM_SECOND / 2, &err); /* no moment is older than the tables */
+    /* Wait so that no recovery point predates the tables. */
+    (void)!task_sleep(task, SIM_SECOND / 2, &err);
     while (!w->stop && !w->result->failed)
         run_verb(&cl, client_chance(&cl, 0.6) ? backup_create : backup_archive, job);
     while (w->running > 1 && !w->result->failed)
         client_pause(&cl, 200);
-    (void)!task_sleep(task, 3 * SIM_SECOND, &err); /* commits may be ahead of the clocks */
+    /* Wait, because commit timestamps may be ahead of the clocks. */
+    (void)!task_sleep(task, 3 * SIM_SECOND, &err);
     insist(&cl, backup_create, &job);
     for (int i = 0; i <= DRAWN_MOMENTS && !w->result->failed; i++)
         restore(&cl, i < DRAWN_MOMENTS ? draw_moment(&cl) : 0);

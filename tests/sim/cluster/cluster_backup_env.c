@@ -1,3 +1,5 @@
+/* cluster_backup_env.c: the simulated connections, clock and in-memory files of the backup client.
+ */
 #include "tests/sim/cluster/cluster_backup_env.h"
 
 #include <assert.h>
@@ -16,7 +18,7 @@ static struct {
     struct cluster_work *w;
     struct pg_conn conn;
     volatile sig_atomic_t *stop_flag;
-    struct buf files[1 + FILES_MAX]; /* by number */
+    struct buf files[1 + FILES_MAX]; /* The contents of each file, indexed by file number. */
     uint64_t n_files;
 } world;
 

@@ -1,13 +1,14 @@
-/* cluster_change.h: schema changes beside the other work of a simulated cluster (cluster_work.h).
+/* cluster_change.h: schema changes that run concurrently with the simulated cluster's other
+ * workloads (cluster_work.h).
  *
- * Tables c0 and c1 are written, read, locked and changed at the same time, by every kind of change
- * in cluster_changes.def; rows of them refer to table keepers. spool is filled and truncated,
- * tickets begins its numbers anew; view mark is replaced; pa is a table with children and a view,
- * made, altered and dropped with CASCADE by whoever comes.
+ * Clients write, read, lock and alter the tables c0 and c1 at the same time, with every kind of
+ * change in cluster_changes.def. Their rows reference the table `keepers`. The table `spool` is
+ * filled and truncated, `tickets` restarts its sequence, and the view `mark` is replaced. `pa` is a
+ * table with children and a view, which any client may create, alter or drop with CASCADE.
  *
- * What a client was told is kept: rows, and the "things" that changes make (indexes, columns,
- * constraints). cluster_change_check.c compares both with what the tables and the catalog hold,
- * and cluster_audit.c the catalog with the tablets, and each index with its table.
+ * The workload records the outcome of every change to a row or to a "thing", which is an index,
+ * column or constraint. cluster_change_check.c compares these records with the tables and the
+ * catalog. cluster_audit.c compares the catalog with the tablets, and each index with its table.
  */
 #ifndef CAIRN_TESTS_SIM_CLUSTER_CLUSTER_CHANGE_H
 #define CAIRN_TESTS_SIM_CLUSTER_CLUSTER_CHANGE_H
@@ -21,34 +22,39 @@ enum change_kind {
     CHANGE_KINDS
 };
 
-/* "index,check", "all" or "none" as bits of enum change_kind; false: no such kind. */
+/* Parses a list such as "index,check", or "all" or "none", into a bitmap of enum change_kind.
+ * Returns false for an unknown kind. */
 bool change_parse(const char *text, uint32_t *kinds);
 
 enum {
     CHANGE_TABLES = 2,
-    CHANGE_ROWS = 4000,  /* each */
-    CHANGE_BAD = 100000, /* rows from here on may break a constraint; nobody keeps count of them */
+    CHANGE_ROWS = 4000, /* The maximum number of rows in each table. */
+    /* Rows with this id or higher may violate a constraint, and are not tracked. */
+    CHANGE_BAD = 100000,
     CHANGE_THINGS = 1000,
     CHANGE_TICKS = 4000,
     CHANGE_VALUES = 7,
     CHANGE_KEEPERS = 5,
 };
 
-/* Row i of c0 or c1: (id = i, v < CHANGE_VALUES, k a keeper, n). */
+/* The history of row i of c0 or c1. Its columns are id = i, v < CHANGE_VALUES, k (a key of
+ * `keepers`) and a counter n. */
 struct change_row {
-    uint8_t made, gone;     /* enum fate of its INSERT and DELETE */
-    uint16_t done, unknown; /* updates that added one to n */
+    uint8_t made, gone; /* The outcomes (enum fate) of the row's INSERT and DELETE. */
+    /* The numbers of increments of n that succeeded, and that have an unknown outcome. */
+    uint16_t done, unknown;
 };
 
-/* What a change made: its name ends in its number here. */
+/* An index, column or constraint that a schema change created. Its name ends in its position in
+ * `things`. */
 struct change_thing {
     uint8_t kind, table, made, gone;
 };
 
-/* Something done between two ticks: the INSERT of row i into spool, a TRUNCATE of it, or the
- * definition of view mark as i. */
+/* An operation and its interval in logical time. It is the INSERT of row i into `spool`, a TRUNCATE
+ * of `spool`, or the redefinition of the view `mark` as i. */
 struct change_tick {
-    uint32_t from, to; /* UINT32_MAX: nobody knows when it ended */
+    uint32_t from, to; /* The start and end ticks. `to` is UINT32_MAX if the end is unknown. */
     uint8_t fate;
     bool truncate;
 };
@@ -60,13 +66,14 @@ struct changes {
     struct change_tick ticks[CHANGE_TICKS], marks[CHANGE_TICKS];
 };
 
-/* Makes the tables. */
+/* Creates the tables of this workload. */
 void change_prepare(struct task *task, struct cluster_work *w, struct sql_client *c);
-/* One thing a client does: use them, or change them. */
+/* Performs one random client operation, which either uses or alters the tables. */
 void change_work(struct client *cl);
-/* Name of a thing as the catalog has it. */
+/* Writes the catalog name of ch->things[i] to `out`. */
 void change_thing_name(const struct changes *ch, uint32_t i, char *out, size_t size);
-/* What the node says of rows, things and constraints; and no table is locked any more. */
+/* Checks the rows, things and constraints that `node` returns against the recorded history, and
+ * checks that no table is still locked. */
 void change_check(struct task *task, struct cluster_work *w, struct sql_client *c, uint32_t node);
 
 #endif

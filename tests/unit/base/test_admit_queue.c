@@ -1,3 +1,4 @@
+/* Tests the admission queue, in which statements wait for CPU and memory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,7 +19,7 @@ struct world {
     int admitted_count;
 };
 
-/* A statement that asks for admission and then runs, or sleeps, until it is told to end. */
+/* A statement that requests admission and then runs or sleeps until it is canceled. */
 struct client {
     struct world *world;
     double cost_us;
@@ -27,7 +28,7 @@ struct client {
     struct task *task;
     struct admit_ticket ticket;
     struct mem_account account;
-    int position; /* In the order of admission, from 1. */
+    int position; /* The position in the order of admission, from 1, or 0 until admitted. */
     int code;
 };
 
@@ -62,7 +63,7 @@ static void open_world(struct world *world, uint32_t slot_count)
     world->queue = admit_queue_create(&world->pool, slot_count);
 }
 
-/* Returns when the client runs or waits. */
+/* Starts a client, and returns once it is admitted or waiting. */
 static void start(struct task *task, struct world *world, struct client *c)
 {
     c->world = world;

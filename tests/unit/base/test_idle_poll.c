@@ -1,3 +1,4 @@
+/* Tests when an idle core polls for the next request instead of sleeping. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +11,8 @@
 #define US UINT64_C(1000)
 #define SECOND (1000 * 1000 * US)
 
-/* n statements of 20 us, each after a pause. Returns when the last one ended. */
+/* Simulates n statements of 20 us, each after a pause. Returns the time at which the last one
+ * ended. */
 static mono_ns serve(struct idle_poll *idle, mono_ns now, int n, uint64_t pause_ns)
 {
     for (int i = 0; i < n; i++) {
@@ -25,7 +27,7 @@ static void test_few_requests_find_it_asleep(void **state)
     struct idle_poll idle = {0};
     mono_ns now = SECOND;
     assert_false(idle_poll_is_worthwhile(&idle, now));
-    for (int i = 0; i < 100; i++) { /* each takes two turns */
+    for (int i = 0; i < 100; i++) { /* Each request takes two event loop iterations. */
         now = serve(&idle, serve(&idle, now, 1, 1000 * US), 1, 10 * US);
         assert_false(idle_poll_is_worthwhile(&idle, now));
     }
@@ -37,7 +39,7 @@ static void test_it_follows_a_quick_client(void **state)
     mono_ns now = serve(&idle, SECOND, 10, 60 * US);
     assert_true(idle_poll_is_worthwhile(&idle, now + IDLE_POLL_NS - 1));
     assert_false(idle_poll_is_worthwhile(&idle, now + IDLE_POLL_NS));
-    for (int i = 0; i < 100; i++) { /* transactions whose sync is slow */
+    for (int i = 0; i < 100; i++) { /* Simulate transactions with a slow WAL sync. */
         now = serve(&idle, serve(&idle, now, 6, 60 * US), 1, 5000 * US);
         assert_true(idle_poll_is_worthwhile(&idle, now));
     }
@@ -58,7 +60,8 @@ static void test_it_leaves_the_cpu_to_others(void **state)
     now = serve(&idle, now, 1, 80 * US);
     assert_true(idle_poll_is_worthwhile(&idle, now));
 
-    idle_poll_note_offer(&idle, now, now + 3600 * SECOND); /* the process was stopped */
+    /* Simulate a process that was suspended for an hour. */
+    idle_poll_note_offer(&idle, now, now + 3600 * SECOND);
     now = serve(&idle, now + 3601 * SECOND, 10, 80 * US);
     assert_true(idle_poll_is_worthwhile(&idle, now));
 }

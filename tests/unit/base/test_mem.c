@@ -1,4 +1,4 @@
-/* test_mem.c: memory that is there, or the process ends and says so. */
+/* test_mem.c: tests that an allocation either succeeds or aborts the process with a message. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -39,7 +39,8 @@ static void test_taken(void **state)
     }
 }
 
-/* What the child says goes to `said`. */
+/* Allocates memory in a child process and captures its stderr in `said`. Returns the signal that
+ * killed the child, or 0. */
 static int run_out(size_t count, size_t bytes, char *said, size_t size)
 {
     int ends[2], status = 0;
@@ -64,7 +65,8 @@ static void test_refused(void **state)
     char said[200];
     assert_int_equal(run_out(1, SIZE_MAX / 2, said, sizeof said), SIGABRT);
     assert_non_null(strstr(said, "cairn: out of memory"));
-    assert_int_equal(run_out(SIZE_MAX / 4, 8, said, sizeof said), SIGABRT); /* more than size_t */
+    /* The total size overflows size_t. */
+    assert_int_equal(run_out(SIZE_MAX / 4, 8, said, sizeof said), SIGABRT);
 }
 
 int main(void)

@@ -1,4 +1,5 @@
-/* What a stranger can make a node keep, and what a node that has left can make it do. */
+/* Tests the limits on the resources that an unauthenticated peer can hold, and on the calls that a
+ * removed node can make. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +18,7 @@ static struct err err;
 struct server {
     struct tls *tls;
     struct listener *listener;
-    int outcome; /* of its first read */
+    int outcome; /* The result of the server's first read. */
 };
 
 static struct tls *make_tls(struct task *task)
@@ -50,7 +51,7 @@ static void read_once(struct task *task, void *arg)
     sock_close(sock);
 }
 
-/* ---- a client of TLS 1.2 that seals its own records: OpenSSL's gives up when refused ---- */
+/* ---- a TLS 1.2 client that builds its own records, since OpenSSL stops when refused ---- */
 
 static SSL *shake_hands(struct task *task, struct sock *sock)
 {
@@ -72,7 +73,7 @@ static SSL *shake_hands(struct task *task, struct sock *sock)
     return ssl;
 }
 
-/* RFC 5246, 6.3, for AES-128-GCM. */
+/* The key block of RFC 5246, section 6.3, for AES-128-GCM. */
 struct keys {
     uint8_t client[16], server[16], client_salt[4], server_salt[4];
 };
@@ -94,7 +95,7 @@ static struct keys derive_keys(const SSL *ssl)
     return keys;
 }
 
-/* RFC 5288. */
+/* Appends a TLS record that is encrypted with AES-GCM as in RFC 5288. */
 static void put_record(struct buf *out, const struct keys *keys, uint64_t number, uint8_t kind,
                        const char *data, uint8_t len)
 {
@@ -115,7 +116,8 @@ static void put_record(struct buf *out, const struct keys *keys, uint64_t number
     EVP_CIPHER_CTX_free(gcm);
 }
 
-/* So many hellos, then a byte of data; how the server's read ends. */
+/* Sends `times` renegotiation requests and then one byte of data. Returns the result of the
+ * server's read. */
 static int renegotiate(struct task *task, struct server *s, uint64_t times, bool is_damaged)
 {
     struct task *server = task_spawn_joinable(task->core, TASK_TXN, "server", read_once, s);
@@ -152,7 +154,7 @@ static void test_refusals_are_bounded(void **state)
     rt_test_run(ask_again_and_again, NULL);
 }
 
-/* ---- at the port of the nodes ---- */
+/* ---- the RPC port ---- */
 
 static void crowd_the_port(struct task *task, void *arg)
 {
@@ -222,7 +224,7 @@ static void leave_the_cluster(struct task *task, void *arg)
     tls_destroy(guard.tls);
 }
 
-static void test_who_is_gone_only_asks(void **state)
+static void test_removed_node_calls_are_restricted(void **state)
 {
     rt_test_run(leave_the_cluster, NULL);
 }
@@ -232,7 +234,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_refusals_are_bounded),
         cmocka_unit_test(test_strangers_are_bounded),
-        cmocka_unit_test(test_who_is_gone_only_asks),
+        cmocka_unit_test(test_removed_node_calls_are_restricted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* The map of versions beside a plain array, and what a change of one version copies. */
+/* Compares the copy-on-write trie with plain arrays, and checks how many nodes a change copies. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,14 +14,14 @@
 
 enum { KEYS = 400, VERSIONS = 8, STEPS = 20000 };
 
-/* A value counts who holds it. */
+/* A value with a reference count. */
 struct value {
     int held;
 };
 
 struct version {
     struct trie trie;
-    struct value *model[KEYS]; /* in the order of the keys */
+    struct value *model[KEYS]; /* The expected value for each key, in key order. */
 };
 
 static char keys[KEYS][24];
@@ -36,7 +36,8 @@ static int compare_keys(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-/* Names of all lengths that begin alike; their end mark belongs to them. */
+/* Generates keys of various lengths with common prefixes. The terminating NUL is part of each key.
+ */
 static void make_keys(struct prng *prng)
 {
     for (int i = 0; i < KEYS; i++) {
@@ -78,7 +79,7 @@ static void assert_seek(const struct version *v, size_t k)
     assert_int_equal(found, at < KEYS);
     if (found)
         assert_ptr_equal(e.value, v->model[at]);
-    found = trie_seek(&v->trie, keys[k], len_of(k) - 1, &e); /* without its end mark */
+    found = trie_seek(&v->trie, keys[k], len_of(k) - 1, &e); /* Seek without the terminating NUL. */
     assert_int_equal(found, at < KEYS);
     assert_int_equal(trie_find(&v->trie, keys[k], len_of(k), &e), v->model[k] != NULL);
 }
@@ -124,7 +125,8 @@ static void test_versions_against_arrays(void **state)
         assert_int_equal(values[i].held, 0);
 }
 
-/* What one change leaves as the new version's own, in maps of so many numbers. */
+/* Returns the largest number of nodes that one removal and one insertion copy in a shared trie with
+ * `entries` keys. */
 static size_t cost_of_change(uint32_t entries)
 {
     static struct value value;

@@ -1,5 +1,5 @@
-/* A backup's files without a cluster: a drawn history read at any time, every byte flipped, files
- * cut, lost and swapped; moments as they are typed. */
+/* Tests backup files without a cluster. It reads a random history at every point in time, corrupts
+ * every byte, truncates, removes and swaps files, and parses timestamps as users type them. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,7 +19,8 @@
 enum { KEYS = 20, STEP = 3, FILES = 2 * BACKUP_MERGE_WAYS + 5, STORAGE = 100 };
 
 static char dir[200];
-static uint8_t kinds[FILES * STEP + 1][KEYS]; /* by timestamp; 0: not written then */
+/* The kind of write for each timestamp and key, or 0 if there was none. */
+static uint8_t kinds[FILES * STEP + 1][KEYS];
 
 static void write_file(struct backup_chain *chain, struct prng *prng)
 {
@@ -168,7 +169,7 @@ static void test_tidied_under_a_writer(void **state)
         assert_int_equal(backup_chain_commit(&chain, &err), ERR_IO_ERROR);
         backup_chain_end(&chain);
         assert_int_equal(backup_chain_begin(&chain, &file, &err), ERR_IO_ERROR);
-        /* Without the lock it may be another writer's. */
+        /* Without the lock, the partial file may belong to another writer and must be kept. */
         assert_int_equal(unlink(path_of(&chain, "partial")) == 0, i == 2);
         remove_chain(&chain);
     }

@@ -1,5 +1,5 @@
-/* The forest, the trained model, its guards and plan memory, on pipelines whose true times are
- * known. */
+/* Tests the tree ensemble, the trained cost model, its safeguards and plan memory, on synthetic
+ * pipelines whose true times are known. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +16,8 @@ enum { LEARNED = 600, HELD = 300, TREES = 40, LEAVES = 8 };
 static struct cost_example examples[LEARNED + HELD], *const held = examples + LEARNED;
 static struct cost_model model, other;
 
-/* On this machine everything takes twice as long, and a probe of a large table eight times. */
+/* Generates examples for a machine on which all work takes twice the analytic estimate, and probing
+ * a large hash table takes eight times the estimate. */
 static int make_examples(void **state)
 {
     struct prng p;
@@ -29,7 +30,8 @@ static int make_examples(void **state)
         e->amounts[COST_SCAN_ROW] = (float)(scan_us / cost_constants[COST_SCAN_ROW].us);
         e->amounts[COST_HASH_FIND] = (float)(probe_us / cost_constants[COST_HASH_FIND].us);
         double us = 2 * scan_us + probe_us * (e->features[COST_FEATURE_TABLE_BYTES] > 2 ? 8 : 2);
-        e->cpu_us = (float)(us * (prng_below(&p, 50) ? 1 : 30)); /* some were disturbed */
+        /* One example in 50 is an outlier. */
+        e->cpu_us = (float)(us * (prng_below(&p, 50) ? 1 : 30));
     }
     cost_model_train(NULL, examples, LEARNED, TREES, LEAVES, &model);
     return 0;
@@ -105,7 +107,8 @@ static enum dispute_state settle(struct plan_memory *m, uint64_t name, double le
     for (int run = 0; run < 2 * TRIAL_RUNS; run++) {
         bool learned = plan_memory_wants_learned(m, name);
         assert_int_equal(learned, run % 2 == 0);
-        double us = run == 0 ? 1e6 : learned ? learned_us : 1000; /* the first finds cold blocks */
+        /* The first run is slow, as it would be with a cold cache. */
+        double us = run == 0 ? 1e6 : learned ? learned_us : 1000;
         const struct dispute *d = plan_memory_note(m, name, learned, us);
         assert_int_equal(d != NULL, run == 2 * TRIAL_RUNS - 1);
     }

@@ -1,4 +1,5 @@
-/* A table that is sent for a restore is refused unless its parts fit each other. */
+/* Tests that a restore rejects a table definition whose columns, indexes and schema are
+ * inconsistent. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
-/* test_catalog_store.c: reading the stored catalog costs what is news, however much there is. */
+/* test_catalog_store.c: tests that refreshing the catalog decodes only the changed objects, however
+ * large the catalog is. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -25,7 +26,8 @@ static void write_object(struct fixture *f, const struct cat_object *old,
     rt_ok(kv_commit(f->task, txn, NULL, &err), &err);
 }
 
-/* Learns what is stored; how many objects were decoded or found to be gone. */
+/* Refreshes f->known from the store. Returns the number of objects that were decoded or found to be
+ * deleted. */
 static uint32_t learn(struct fixture *f)
 {
     struct kv_txn_options options = {.isolation = KV_REPEATABLE_READ, .read_only = true};

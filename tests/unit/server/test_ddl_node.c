@@ -1,4 +1,4 @@
-/* What a node of the first version hears when it wants to lock a table (ddl_node.c). */
+/* Tests the reply to a table lock request from a node that runs the first version (ddl_node.c). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -25,7 +25,8 @@ static int note_unlock(struct task *task, void *ctx, const struct rpc_in *in, st
                        struct err *e)
 {
     struct old_node *old = ctx;
-    rt_check(in->msg_len == sizeof old->unlocked); /* else it is refused there */
+    /* A real first-version node would reject any other length. */
+    rt_check(in->msg_len == sizeof old->unlocked);
     memcpy(old->unlocked, in->msg, in->msg_len);
     old->unlocks++;
     return 0;
@@ -42,8 +43,8 @@ static void ask(struct task *task, struct old_node *old, uint16_t method, const 
     rpc_reply_done(&reply);
 }
 
-/* It is refused, and what it has locked at nodes like it is taken back there: nobody else waits for
- * the upgrade with it. */
+/* The request is refused, and the locks that the requester took on other old nodes are released, so
+ * that they do not block other sessions until the upgrade. */
 static void run_old_lock(struct task *task, void *arg)
 {
     struct runtime *runtime = task->core->runtime;
@@ -62,7 +63,8 @@ static void run_old_lock(struct task *task, void *arg)
         rt_ok(rpc_listen(task, old[i].rpc, "127.0.0.1", 0, &err), &err);
         rpc_peer_set(old[i].rpc, 1, "127.0.0.1", rpc_port(node.rpc));
         rpc_peer_set(node.rpc, (node_id)i + 2, "127.0.0.1", rpc_port(old[i].rpc));
-        ask(task, &old[i], UNLOCK, lock, 16, &granted); /* now they have met */
+        /* This call establishes the connection between the two nodes. */
+        ask(task, &old[i], UNLOCK, lock, 16, &granted);
     }
     ask(task, &old[0], LOCK, lock, sizeof lock, &granted);
     rt_check(!granted);

@@ -1,4 +1,5 @@
-/* Commands whose commit is lost with a leader: kv_commit is this test's (tests/rules.mk). */
+/* Tests commands whose commit is lost in a leader change. The linker redirects kv_commit to this
+ * file (tests/rules.mk). */
 #include <stdatomic.h>
 
 #include "tests/unit/server/wire_client.h"
@@ -6,7 +7,8 @@
 int __real_kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err);
 int __wrap_kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err);
 
-/* How many commits of sessions pass until one is lost; 0: none is. */
+/* Counts down the writing commits of sessions. The commit that finds 1 fails. 0 disables the fault.
+ */
 static _Atomic int until_lost;
 
 int __wrap_kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
@@ -18,7 +20,8 @@ int __wrap_kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts,
     return err_set(err, ERR_SERIALIZATION_FAILURE, "lost");
 }
 
-/* Each of its transactions may be lost, the last one too. */
+/* CREATE INDEX CONCURRENTLY must survive the loss of any of its transactions, including the last.
+ */
 static void test_create_index_concurrently(void **state)
 {
     struct client c;
@@ -38,7 +41,7 @@ static void test_create_index_concurrently(void **state)
     client_close(&c);
 }
 
-/* The session's own locks outlive the transaction: the command that took one is not repeated. */
+/* A session lock outlives its transaction, so a command that took one must not be retried. */
 static void test_advisory_lock(void **state)
 {
     struct client c;

@@ -1,4 +1,5 @@
-/* Marks on objects: whom they keep out, how they go, what their numbers say. */
+/* Tests pending locks ("marks") on catalog objects: whom they block, how they expire, and how they
+ * are numbered. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,7 +24,8 @@ static void test_modes(void **state)
     uint32_t share = 1 << KV_SHARE, writes = 1 << KV_ROW_EXCLUSIVE;
     assert_true(object_modes_cover(1 << KV_ACCESS_EXCLUSIVE, KV_SHARE));
     assert_true(object_modes_cover(writes, KV_ACCESS_SHARE));
-    assert_false(object_modes_cover(share, KV_ROW_EXCLUSIVE)); /* others' SHARE would let it pass */
+    /* Another transaction's SHARE lock conflicts with ROW EXCLUSIVE but not with SHARE. */
+    assert_false(object_modes_cover(share, KV_ROW_EXCLUSIVE));
     assert_false(object_modes_cover(share, KV_SHARE_UPDATE_EXCLUSIVE));
     assert_false(object_modes_cover(0, KV_ACCESS_SHARE));
     assert_true(object_modes_conflict(writes | 1 << KV_ACCESS_SHARE, KV_SHARE));
@@ -38,12 +40,13 @@ static void test_keeps_out(void **state)
     object_marks_put(&m, &a, TABLE, KV_SHARE, LIFE, 0);
     assert_int_equal(object_marks_any(&m), 1);
     assert_true(meets(&m, &b, KV_ROW_EXCLUSIVE, 0, 1));
-    assert_false(meets(&m, &b, KV_ACCESS_SHARE, 0, 1));  /* does not conflict */
-    assert_false(meets(&m, &a, KV_ROW_EXCLUSIVE, 0, 1)); /* its own */
-    /* Who has what the mark waits for goes on; who has something else does not. */
+    assert_false(meets(&m, &b, KV_ACCESS_SHARE, 0, 1));  /* The modes do not conflict. */
+    assert_false(meets(&m, &a, KV_ROW_EXCLUSIVE, 0, 1)); /* A mark does not block its owner. */
+    /* A transaction may continue only if it holds a lock that the mark is waiting for. */
     assert_false(meets(&m, &b, KV_ROW_EXCLUSIVE, 1 << KV_ROW_EXCLUSIVE, 1));
     assert_true(meets(&m, &b, KV_ROW_EXCLUSIVE, 1 << KV_ACCESS_SHARE, 1));
-    object_marks_drop(&m, &a, TABLE, KV_ACCESS_EXCLUSIVE); /* another one */
+    /* Dropping a different mode leaves the mark in place. */
+    object_marks_drop(&m, &a, TABLE, KV_ACCESS_EXCLUSIVE);
     assert_true(meets(&m, &b, KV_ROW_EXCLUSIVE, 0, 1));
     object_marks_drop(&m, &a, TABLE, KV_SHARE);
     assert_false(meets(&m, &b, KV_ROW_EXCLUSIVE, 0, 1));
@@ -58,11 +61,12 @@ static void test_goes_by_itself(void **state)
     mark.number = object_marks_put(&m, &a, TABLE, KV_ACCESS_EXCLUSIVE, LIFE, 0);
     assert_true(mark.number > 100);
     assert_int_equal(object_marks_put(&m, &a, TABLE, KV_ACCESS_EXCLUSIVE, LIFE + 500, 500),
-                     mark.number); /* renewed in time */
+                     mark.number); /* A timely renewal keeps the number. */
     assert_true(object_marks_stands(&m, &mark, LIFE + 499));
     assert_false(object_marks_stands(&m, &mark, LIFE + 500));
     assert_false(meets(&m, &b, KV_ACCESS_SHARE, 0, LIFE + 500));
-    /* Made again, it is another one: somebody may have begun in between. */
+    /* An expired mark gets a new number when it is set again, because a user may have started in
+     * between. */
     uint64_t again = object_marks_put(&m, &a, TABLE, KV_ACCESS_EXCLUSIVE, 3 * LIFE, 2 * LIFE);
     assert_true(again > mark.number);
     assert_false(object_marks_stands(&m, &mark, 2 * LIFE));
@@ -71,7 +75,7 @@ static void test_goes_by_itself(void **state)
     object_marks_done(&m);
 }
 
-/* Strong locks have their turns in order. Who passes takes marks away, but not who has the lock. */
+/* Strong locks are granted in order. Overtaking removes waiting marks, but not a granted one. */
 static void test_turns(void **state)
 {
     struct object_marks m;
@@ -84,15 +88,17 @@ static void test_turns(void **state)
     assert_true(object_txn_same(&before[0].owner, &a) && !before[0].granted);
     assert_true(object_marks_await(&m, &a, TABLE, 1 << KV_ACCESS_SHARE));
     assert_false(object_marks_await(&m, &b, TABLE, 1 << KV_ACCESS_SHARE));
-    assert_int_equal(object_marks_before(&m, &mark, LIFE, before, 4), 0); /* it was not renewed */
+    /* The earlier mark has expired. */
+    assert_int_equal(object_marks_before(&m, &mark, LIFE, before, 4), 0);
     struct object_mark first = before[0];
     assert_true(object_marks_stands(&m, &first, 1));
     assert_int_equal(object_marks_before(&m, &mark, 1, before, 4), 1);
     assert_true(before[0].granted);
     assert_false(object_marks_pass(&m, &b, TABLE, KV_SHARE));
     assert_true(meets(&m, &b, KV_ACCESS_SHARE, 0, 1));
-    assert_int_equal(object_marks_any(&m), 2);     /* c's went */
-    object_marks_before(&m, &first, 1, before, 4); /* it begins again, and has nothing */
+    assert_int_equal(object_marks_any(&m), 2); /* The mark of c was removed. */
+    /* The owner starts over, so its mark is no longer granted. */
+    object_marks_before(&m, &first, 1, before, 4);
     assert_true(object_marks_pass(&m, &b, TABLE, KV_SHARE));
     assert_false(meets(&m, &b, KV_ACCESS_SHARE, 0, 1));
     assert_false(object_marks_stands(&m, &first, 1));

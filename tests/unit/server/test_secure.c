@@ -1,4 +1,5 @@
-/* server/secure alone: SCRAM, rules, the pace of guesses, tokens, renewing a certificate. */
+/* Tests server/secure in isolation: SCRAM, access rules, login throttling, join tokens and
+ * certificate renewal. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +21,8 @@
 #define NONCES "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
 #define PROOF "dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
 
-/* The server's nonce there is no base 64, so the exchange is set up as after its first step. */
+/* Runs the final step of the RFC's example. Its server nonce is not base64, so the state after the
+ * first step is constructed directly. */
 static int finish_example(const char *password, bool is_real, const char *final, bool *proved,
                           struct buf *answer)
 {
@@ -72,7 +74,7 @@ static int begin(const char *mechanism, size_t binding_len, const char *first)
     return rc;
 }
 
-static void test_scram_is_not_talked_down(void **state)
+static void test_scram_rejects_downgrade(void **state)
 {
     assert_int_equal(begin(SCRAM_PLAIN, 0, "y,,n=,r=a"), 0);
     assert_int_equal(begin(SCRAM_PLAIN, 32, "n,,n=,r=a"), 0);
@@ -91,7 +93,8 @@ static bool is_of_staff(const void *role, const char *of)
     return strcmp(role, "ann") == 0 && strcmp(of, "staff") == 0;
 }
 
-/* 0: none fits; -1: the text is refused. */
+/* Returns the line number of the matching rule, 0 if no rule matches, or -1 if the text does not
+ * parse. */
 static int line_for(const char *text, const char *role, const char *address, bool has_tls)
 {
     struct rule_client client = {.role = role,
@@ -140,7 +143,7 @@ static void test_rules(void **state)
         assert_int_equal(line_for(faulty[i], "eve", "192.0.2.1", true), -1);
 }
 
-/* ---- guesses ---- */
+/* ---- login throttling ---- */
 
 static uint64_t key_of(const struct guesses *g, const char *role, const char *text)
 {
@@ -188,7 +191,7 @@ static void test_tokens(void **state)
     assert_false(token_complete(&secret, 1000, &read));
     assert_true(token_complete(&secret, 999, &read));
     assert_memory_equal(&made, &read, sizeof made);
-    read.name[0]++; /* a longer life is another key */
+    read.name[0]++; /* Changing the token's expiry time changes its key. */
     assert_true(token_complete(&secret, 999, &read));
     assert_memory_not_equal(made.key, read.key, sizeof made.key);
     word[20] = word[20] == '0' ? '1' : '0';
@@ -213,7 +216,8 @@ static uint64_t shifted_wall_us(struct env *env)
     return real_ops->wall_us(env) + (uint64_t)(shift_days * CERT_DAY_S * 1000000);
 }
 
-/* It begins in the past: OpenSSL goes by the real clock. */
+/* Simulates two months of a certificate's life. They start in the past, because OpenSSL uses the
+ * real clock. */
 static void live_two_months(struct task *task, void *arg)
 {
     static struct env_ops shifted;
@@ -246,7 +250,7 @@ static void test_certificate_is_renewed(void **state)
     rt_test_run(live_two_months, NULL);
 }
 
-static void adopt_misfit(struct task *task, void *arg)
+static void adopt_mismatched_key(struct task *task, void *arg)
 {
     struct credentials_config config = {.local = &env_uv_local, .store = ".", .hosts = ""};
     struct credentials *c;
@@ -265,9 +269,9 @@ static void adopt_misfit(struct task *task, void *arg)
     cert_pair_done(&second);
 }
 
-static void test_a_misfit_is_not_written(void **state)
+static void test_mismatched_key_is_not_written(void **state)
 {
-    rt_test_run(adopt_misfit, NULL);
+    rt_test_run(adopt_mismatched_key, NULL);
 }
 
 struct door {
@@ -276,7 +280,7 @@ struct door {
     bool took_token;
 };
 
-static void open_door(struct task *task, void *arg)
+static void accept_connection(struct task *task, void *arg)
 {
     struct door *d = arg;
     struct sock *sock;
@@ -288,7 +292,7 @@ static void open_door(struct task *task, void *arg)
     sock_close(sock);
 }
 
-/* Of a node that gets an authority of this age. */
+/* Returns true if a node whose CA is `age_s` seconds old accepts the initial join token. */
 static bool takes_first_token(struct task *task, const char *store, int64_t age_s)
 {
     struct token token;
@@ -308,7 +312,7 @@ static bool takes_first_token(struct task *task, const char *store, int64_t age_
     rt_ok(credentials_open(task, &config, &d.credentials, &err), &err);
     rt_ok(credentials_adopt(task, d.credentials, &authority, &err), &err);
     rt_ok(sock_listen(task, "127.0.0.1", 0, &d.listener, &err), &err);
-    struct task *door = task_spawn_joinable(task->core, TASK_TXN, "door", open_door, &d);
+    struct task *door = task_spawn_joinable(task->core, TASK_TXN, "door", accept_connection, &d);
     rt_ok(sock_connect(task, "127.0.0.1", listener_port(d.listener), &sock, &err), &err);
     rt_ok(tls_connect(task, newcomer, &token, &sock, &err), &err);
     task_join(task, door);
@@ -326,7 +330,7 @@ static void come_late(struct task *task, void *arg)
     rt_check(!takes_first_token(task, "late", TOKEN_LIFE_S + 1));
 }
 
-static void test_the_first_hour_is_not_begun_anew(void **state)
+static void test_initial_token_expires_with_ca_age(void **state)
 {
     rt_test_run(come_late, NULL);
 }
@@ -335,14 +339,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_scram_proof),
-        cmocka_unit_test(test_scram_is_not_talked_down),
+        cmocka_unit_test(test_scram_rejects_downgrade),
         cmocka_unit_test(test_rules),
         cmocka_unit_test(test_guessers_take_turns),
         cmocka_unit_test(test_tokens),
         cmocka_unit_test(test_serials),
         cmocka_unit_test(test_certificate_is_renewed),
-        cmocka_unit_test(test_a_misfit_is_not_written),
-        cmocka_unit_test(test_the_first_hour_is_not_begun_anew),
+        cmocka_unit_test(test_mismatched_key_is_not_written),
+        cmocka_unit_test(test_initial_token_expires_with_ca_age),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

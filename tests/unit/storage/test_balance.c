@@ -1,5 +1,5 @@
-/* Placement over drawn clusters: the invariants of balance.h after each step, even shares in the
- * end, and silence under noise. */
+/* Tests rebalancing on random clusters. The invariants of balance.h must hold after each step, the
+ * final shares must be even, and noise must not make replicas move back and forth. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,8 +16,10 @@
 static struct balance_view view;
 static struct balance_share shares[NODE_SET_MAX + 1];
 static struct balance_step step;
-static node_set left[2 + PLACE_DATA_GROUPS_MAX]; /* by group: the nodes that it has moved from */
-static uint32_t returns;                         /* of copies, to such a node */
+/* For each group, the nodes that a replica has moved away from. */
+static node_set left[2 + PLACE_DATA_GROUPS_MAX];
+/* The number of replicas that moved back to a node that their group had left. */
+static uint32_t returns;
 
 static uint32_t draw_node(struct prng *prng, node_set among)
 {
@@ -27,7 +29,7 @@ static uint32_t draw_node(struct prng *prng, node_set among)
     return node;
 }
 
-/* Groups on any three of `among`. */
+/* Creates groups whose replicas are on three random nodes of `among`. */
 static void draw_groups(struct prng *prng, node_set among, uint32_t n_data_groups, uint64_t bytes)
 {
     view = (struct balance_view){.nodes = among, .is_calm = true, .n_groups = 1 + n_data_groups};
@@ -47,7 +49,7 @@ static void note_move(uint32_t group, uint32_t from, uint32_t to)
     left[group] |= node_set_of(from);
 }
 
-/* Returns how many steps have moved bytes. */
+/* Applies rebalancing steps until none is left. Returns the number of steps that moved data. */
 static uint32_t settle(void)
 {
     uint32_t moved = 0;
@@ -91,16 +93,18 @@ static void test_nodes_join(void **state)
     for (uint32_t n = 3; n <= NODE_SET_MAX; n++) {
         draw_groups(&prng, node_set_upto(3), 3, GIB);
         view.nodes = node_set_upto(n);
-        assert_true(settle() <= 3 * PLACE_REPLICAS); /* no more than there was with bytes */
+        /* At most the replicas that contain data are moved. */
+        assert_true(settle() <= 3 * PLACE_REPLICAS);
         expect_three_copies_and_a_lead_each();
     }
     draw_groups(&prng, node_set_upto(3), 3, GIB);
     for (uint32_t n = 4; n <= 20; n++) {
         view.nodes = node_set_upto(n);
-        assert_true(settle() <= 2); /* one after the other: what the newcomer lacks */
+        /* When nodes join one at a time, only the new node's share is moved. */
+        assert_true(settle() <= 2);
         expect_three_copies_and_a_lead_each();
         for (uint32_t i = 0; i < view.n_groups; i++)
-            view.groups[i].bytes = GIB; /* tables follow */
+            view.groups[i].bytes = GIB; /* Simulate tables being resharded onto the new groups. */
     }
 }
 
@@ -118,7 +122,7 @@ static void test_nodes_have_left(void **state)
         }
 }
 
-/* Groups of which the largest has up to three times the bytes of the smallest. */
+/* Tests groups whose sizes differ by up to a factor of three. */
 static void test_bytes_even_out_and_stay(void **state)
 {
     for (uint64_t seed = 1; seed <= 1000; seed++) {
@@ -130,14 +134,15 @@ static void test_bytes_even_out_and_stay(void **state)
             view.groups[i].bytes = GIB + prng_below(&prng, 2 * GIB);
         settle();
         expect_three_copies_and_a_lead_each();
-        /* Of four groups each node lacks one: there is nothing to choose. */
+        /* With four nodes, each node lacks exactly one group, so no placement is better than
+         * another. */
         assert_true(balance_skew(&view) <= (n == 4 ? 1.25 : 1.2));
 
         struct balance_view before = view;
         memset(left, 0, sizeof left);
         returns = 0;
         for (int look = 0; look < 10; look++) {
-            for (uint32_t i = 1; i <= n; i++) /* compactions: two hundredths more or less */
+            for (uint32_t i = 1; i <= n; i++) /* Vary the sizes by up to 2%, as compactions do. */
                 view.groups[i].bytes =
                     before.groups[i].bytes / 1000 * (980 + prng_below(&prng, 41));
             settle();

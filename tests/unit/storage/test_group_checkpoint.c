@@ -1,5 +1,5 @@
-/* How far a checkpoint lets the log be shortened while a follower is away, and what of that a stop
- * waits for. */
+/* Tests how far a checkpoint truncates the Raft log while a follower is down, and that shutdown
+ * does not wait for the truncation. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 
 enum { RETAIN_BYTES = 1 << 20 };
 
-/* More than is kept for followers that are a little behind; then a checkpoint. */
+/* Writes n entries of RETAIN_BYTES / 16 bytes each, and then takes a checkpoint. */
 static void write_and_save(struct task *task, struct cluster *c, struct group *g, int n)
 {
     for (int i = 0; i < n; i++)
@@ -30,17 +30,18 @@ static void sent_body(struct task *task, void *arg)
     int away = (int)(store_node_id(g->store) % 3);
     stop_node(task, &c, away);
     g = wait_leader(task, &c);
-    while (store_node_alive(g->store, (uint32_t)away + 1)) /* no snapshots but the test's */
+    /* Wait until the node counts as dead, so that the leader sends no real snapshot. */
+    while (store_node_alive(g->store, (uint32_t)away + 1))
         rt_ok(task_sleep(task, 10 * MS, &err), &err);
     g->store->config.log_retain_bytes = RETAIN_BYTES;
-    /* A snapshot is on its way: what comes behind it stays, from the first checkpoint on. */
+    /* While a snapshot is in transit, every checkpoint must retain the entries after it. */
     struct group_sent sent = {(raft_replica_id)away + 1, g->complete};
     g->sent[0] = sent;
     write_and_save(task, &c, g, 1);
     rt_check(g->sent[0].to == sent.to);
     write_and_save(task, &c, g, 64);
     rt_check(g->log_cut <= sent.index);
-    /* It never arrived, and the log has been cut beyond it: nothing is kept for it any more. */
+    /* If the log was already truncated past a lost snapshot, no entries are retained for it. */
     g->sent[0].to = 0;
     write_and_save(task, &c, g, 1);
     raft_index cut = g->log_cut;
@@ -58,14 +59,14 @@ static void test_sent(void **state)
     rt_test_run(sent_body, NULL);
 }
 
-/* The last checkpoint is made; that the log may be shortened is no reason to stay. */
+/* After its final checkpoint, a node must stop without waiting to record the log truncation. */
 static void full_body(struct task *task, void *arg)
 {
     struct cluster c;
     start_cluster(task, &c, 1);
     struct group *g = wait_leader(task, &c);
     rt_check(set_register(task, &c, g, 1) == 1);
-    /* As if the log had no room: what is to be written waits. */
+    /* Delay the group's writes as if the WAL were full. */
     core_timer_start(g->sc->core, &g->write_timer, env_mono_ns(task->env) + 3600000 * MS);
     stop_node(task, &c, 0);
     start_node(task, &c, 0);

@@ -1,4 +1,5 @@
-/* Tables are hot and cold only after a while, and a pause or a burst changes neither. */
+/* Tests that a table becomes hot or cold only under sustained load, and not through a short pause
+ * or burst. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +23,8 @@ static int begin(void **state)
     return 0;
 }
 
-/* Two tablets share the requests. */
+/* Simulates a request rate, split between two tablets, for some seconds. Returns the table's load
+ * class. */
 static enum heat run(uint32_t seconds, uint64_t per_second)
 {
     for (uint32_t i = 0; i < seconds; i++) {

@@ -1,4 +1,4 @@
-/* test_kv_gate.c: table locks of storage/kv.h over real stores. */
+/* test_kv_gate.c: tests the table locks of storage/kv.h on real stores. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +22,8 @@ static struct kv_txn *begin(struct fixture *f, int node)
     return kv_txn_begin(f->c.nodes[node % f->c.n].kv, &(struct kv_txn_options){0});
 }
 
-/* A statement that uses the table in a mode; how it may be tried again. */
+/* Begins a statement that uses the table in `mode`. Returns the kind of retry needed, or
+ * KV_RETRY_NONE on success. */
 static enum kv_retry open_in(struct fixture *f, struct kv_txn *txn, uint8_t mode)
 {
     const struct kv_schema *schemas[] = {&f->t.schema};
@@ -69,21 +70,23 @@ static void stop(struct fixture *f)
     arena_done(&f->arena);
 }
 
-/* What another fiber does meanwhile. */
-struct doing {
+/* A blocking operation that runs in a separate fiber. */
+struct background_op {
     struct fixture *f;
     struct kv_txn *txn;
-    uint8_t mode; /* 0: waits for what its last statement met */
-    bool drains;  /* waits for who wrote under an older version */
+    /* The lock mode to take, or 0 to wait for the lock that blocked the last statement. */
+    uint8_t mode;
+    /* If set, wait instead for transactions that wrote with an older schema version. */
+    bool drains;
     struct task *task;
     int code;
     bool done;
     struct err err;
 };
 
-static void run_doing(struct task *task, void *arg)
+static void run_background_op(struct task *task, void *arg)
 {
-    struct doing *d = arg;
+    struct background_op *d = arg;
     if (d->drains)
         d->code = kv_gate_drain(task, d->txn, &d->f->t.schema, &d->err);
     else
@@ -92,18 +95,18 @@ static void run_doing(struct task *task, void *arg)
     d->done = true;
 }
 
-static void start_doing(struct doing *d)
+static void start_background_op(struct background_op *d)
 {
-    d->task = task_spawn_joinable(task_core(d->f->task), TASK_TXN, "doing", run_doing, d);
+    d->task = task_spawn_joinable(task_core(d->f->task), TASK_TXN, "doing", run_background_op, d);
 }
 
-static void finish_doing(struct doing *d)
+static void finish_background_op(struct background_op *d)
 {
     task_join(d->f->task, d->task);
     rt_ok(d->code, &d->err);
 }
 
-/* Until somebody else's wish for the lock keeps new writers out. */
+/* Waits until another transaction's lock request blocks new writers. */
 static void wait_until_asked(struct fixture *f)
 {
     for (bool asked = false; !asked; task_yield(f->task)) {
@@ -113,38 +116,39 @@ static void wait_until_asked(struct fixture *f)
     }
 }
 
-/* SHARE waits for who has written, who goes on; others wait for it; readers notice nothing. */
+/* A SHARE request waits for an existing writer, which may keep writing. New writers wait for the
+ * lock, and readers are unaffected. */
 static void check_share(struct fixture *f)
 {
     struct kv_txn *writer = begin(f, 1), *late = begin(f, 2), *reader = begin(f, 0);
-    struct doing locker = {.f = f, .txn = begin(f, 0), .mode = KV_SHARE};
+    struct background_op locker = {.f = f, .txn = begin(f, 0), .mode = KV_SHARE};
     rt_check(!open_in(f, writer, KV_ROW_EXCLUSIVE));
-    write_all(f, writer, 5); /* in each group */
+    write_all(f, writer, 5); /* This writes to every group. */
     rt_check(lock_now(f, reader, KV_SHARE) == ERR_LOCK_NOT_AVAILABLE);
     rt_check(!lock_now(f, reader, KV_SHARE_UPDATE_EXCLUSIVE));
     rt_ok(kv_commit(f->task, reader, NULL, &err), &err);
-    start_doing(&locker);
+    start_background_op(&locker);
     wait_until_asked(f);
     write_all(f, writer, 6);
     rt_check(!locker.done);
     rt_ok(kv_commit(f->task, writer, NULL, &err), &err);
-    finish_doing(&locker);
+    finish_background_op(&locker);
     reader = begin(f, 1);
     rt_check(!open_in(f, reader, KV_ACCESS_SHARE));
     kv_abort(f->task, reader);
     rt_check(open_in(f, late, KV_ROW_EXCLUSIVE) == KV_RETRY_GATE);
-    struct doing waiting = {.f = f, .txn = late};
-    start_doing(&waiting);
+    struct background_op waiting = {.f = f, .txn = late};
+    start_background_op(&waiting);
     rt_ok(task_sleep(f->task, 20 * MS, &err), &err);
     rt_check(!waiting.done);
     rt_ok(kv_commit(f->task, locker.txn, NULL, &err), &err);
-    finish_doing(&waiting);
+    finish_background_op(&waiting);
     rt_check(!open_in(f, late, KV_ROW_EXCLUSIVE));
     write_all(f, late, 7);
     rt_ok(kv_commit(f->task, late, NULL, &err), &err);
 }
 
-/* Whoever does not ask before his statement is turned away at the rows. */
+/* A statement that does not declare its lock mode up front is rejected when it accesses rows. */
 static void check_rows(struct fixture *f)
 {
     struct kv_txn *owner = begin(f, 0), *other = begin(f, 1);
@@ -162,7 +166,8 @@ static void check_rows(struct fixture *f)
     rt_check(kv_txn_retry(other) == KV_RETRY_GATE);
     write_all(f, owner, 8);
     rt_ok(kv_commit(f->task, owner, NULL, &err), &err);
-    rt_ok(lock_now(f, other, KV_ACCESS_EXCLUSIVE), &err); /* at once after the answer */
+    /* The lock must be free as soon as the commit returns. */
+    rt_ok(lock_now(f, other, KV_ACCESS_EXCLUSIVE), &err);
     kv_abort(f->task, other);
     other = begin(f, 2);
     rt_ok(lock_now(f, other, KV_ACCESS_EXCLUSIVE), &err);
@@ -187,28 +192,28 @@ static void check_savepoint(struct fixture *f)
     rt_ok(kv_commit(f->task, owner, NULL, &err), &err);
 }
 
-/* Two that hold SHARE and both want to write: one ends, the other goes on. */
+/* Two transactions hold SHARE and both try to write. One is aborted and the other continues. */
 static void check_deadlock(struct fixture *f)
 {
-    struct doing a = {.f = f, .txn = begin(f, 0)}, b = {.f = f, .txn = begin(f, 1)};
+    struct background_op a = {.f = f, .txn = begin(f, 0)}, b = {.f = f, .txn = begin(f, 1)};
     rt_ok(lock_now(f, a.txn, KV_SHARE), &err);
     rt_ok(lock_now(f, b.txn, KV_SHARE), &err);
     rt_check(open_in(f, a.txn, KV_ROW_EXCLUSIVE) == KV_RETRY_GATE);
     rt_check(open_in(f, b.txn, KV_ROW_EXCLUSIVE) == KV_RETRY_GATE);
-    start_doing(&a);
-    start_doing(&b);
+    start_background_op(&a);
+    start_background_op(&b);
     while (!a.done && !b.done)
         rt_ok(task_sleep(f->task, 5 * MS, &err), &err);
-    struct doing *victim = a.done ? &a : &b, *winner = a.done ? &b : &a;
+    struct background_op *victim = a.done ? &a : &b, *winner = a.done ? &b : &a;
     rt_check(victim->code == ERR_DEADLOCK_DETECTED);
     task_join(f->task, victim->task);
     kv_abort(f->task, victim->txn);
-    finish_doing(winner);
+    finish_background_op(winner);
     write_all(f, winner->txn, 11);
     rt_ok(kv_commit(f->task, winner->txn, NULL, &err), &err);
 }
 
-/* A lock that was taken away meanwhile. */
+/* Returns a transaction whose SHARE lock was removed without its knowledge. */
 static struct kv_txn *lose_lock(struct fixture *f)
 {
     struct kv_txn *owner = begin(f, 0), *other = begin(f, 1);
@@ -222,11 +227,12 @@ static struct kv_txn *lose_lock(struct fixture *f)
     return owner;
 }
 
-/* Whoever counted on it hears so at COMMIT, whatever was locked and given back since. */
+/* A transaction that lost a lock fails at COMMIT, whatever it has locked and released since. */
 static void check_lost(struct fixture *f)
 {
     struct kv_txn *owner = lose_lock(f);
-    rt_ok(lock_now(f, owner, KV_SHARE), &err); /* which it believes to have */
+    /* The transaction believes that it still holds this lock. */
+    rt_ok(lock_now(f, owner, KV_SHARE), &err);
     uint32_t savepoint = kv_savepoint(owner);
     rt_ok(kv_rollback_to(f->task, owner, savepoint, &err), &err);
     kv_unlock_since(f->task, owner, savepoint);
@@ -236,7 +242,7 @@ static void check_lost(struct fixture *f)
     kv_abort(f->task, owner);
 }
 
-/* Rows that were locked and are not any more: no statement can mend that by beginning again. */
+/* Lost row locks require a retry of the whole transaction, not only of the statement. */
 static void check_lost_rows(struct fixture *f)
 {
     struct kv_txn *owner = begin(f, 0);
@@ -253,8 +259,8 @@ static void check_lost_rows(struct fixture *f)
     kv_abort(f->task, owner);
 }
 
-/* A lock whose transaction is over, though nobody told the leaders: whoever waits for it is the
- * reason to ask. */
+/* A transaction ends without notifying the leaders. A waiter for its lock must trigger the cleanup.
+ */
 static void check_forgotten(struct fixture *f)
 {
     struct kv_txn *owner = begin(f, 0), *other = begin(f, 1);
@@ -281,7 +287,8 @@ static void check_change(struct fixture *f)
     rt_ok(kv_commit(f->task, other, NULL, &err), &err);
 }
 
-/* Groups asked at the same time: the first to refuse says why, the others are called off. */
+/* When several groups are called concurrently, the first refusal determines the error and cancels
+ * the other calls. */
 static void check_refused_together(struct fixture *f)
 {
     int64_t keys[ROWS];
@@ -296,14 +303,14 @@ static void check_refused_together(struct fixture *f)
     }
 }
 
-/* A commit of several groups is answered before their tablets have changed: whoever waited for
- * writers under the old version finds that no other comes. */
+/* A multi-group commit returns before the tablets have the new schema. Even so, no writer may use
+ * the old version once the wait for old writers has finished. */
 static void check_none_follows(struct fixture *f)
 {
-    struct doing drain = {.f = f, .txn = begin(f, 0), .drains = true};
+    struct background_op drain = {.f = f, .txn = begin(f, 0), .drains = true};
     struct kv_txn *late = begin(f, 2);
-    start_doing(&drain);
-    finish_doing(&drain);
+    start_background_op(&drain);
+    finish_background_op(&drain);
     f->t.schema.version--;
     for (int64_t key = 0; key < ROWS; key++)
         rt_check(try_write(f, late, key, 17) && kv_txn_retry(late) == KV_RETRY_SCHEMA);
@@ -313,18 +320,19 @@ static void check_none_follows(struct fixture *f)
     kv_abort(f->task, drain.txn);
 }
 
-/* Who knows the version before is waited for, who knows the new one is not. */
+/* A drain waits for writers that use the previous schema version, but not for those that use the
+ * new one. */
 static void check_drain(struct fixture *f)
 {
     struct kv_txn *old = begin(f, 0), *ddl = begin(f, 1), *fresh = begin(f, 2);
     write_all(f, old, 15);
     f->t.schema.version++;
-    struct doing drain = {.f = f, .txn = begin(f, 0), .drains = true};
-    start_doing(&drain);
+    struct background_op drain = {.f = f, .txn = begin(f, 0), .drains = true};
+    start_background_op(&drain);
     rt_ok(task_sleep(f->task, 20 * MS, &err), &err);
     rt_check(!drain.done);
     rt_ok(kv_commit(f->task, old, NULL, &err), &err);
-    finish_doing(&drain);
+    finish_background_op(&drain);
     kv_abort(f->task, drain.txn);
     rt_ok(kv_storage_alter(f->task, ddl, &f->t.schema, &err), &err);
     rt_ok(kv_commit(f->task, ddl, NULL, &err), &err);
@@ -332,14 +340,15 @@ static void check_drain(struct fixture *f)
     while (open_in(f, fresh, KV_ROW_EXCLUSIVE))
         rt_ok(kv_gate_wait(f->task, fresh, &err), &err);
     write_all(f, fresh, 16);
-    drain = (struct doing){.f = f, .txn = begin(f, 0), .drains = true};
-    start_doing(&drain);
-    finish_doing(&drain);
+    drain = (struct background_op){.f = f, .txn = begin(f, 0), .drains = true};
+    start_background_op(&drain);
+    finish_background_op(&drain);
     kv_abort(f->task, drain.txn);
     kv_abort(f->task, fresh);
 }
 
-/* Rows below every reading, in storages that a snapshot is too old for. */
+/* Bulk-loaded rows have a timestamp below every snapshot. A snapshot that predates their physical
+ * table must still not see them. */
 static void check_young(struct fixture *f)
 {
     struct kv_rows_table made, rewritten, index;
@@ -377,7 +386,7 @@ static void check_young(struct fixture *f)
     kv_rows_done(&rows);
 }
 
-/* The leaders of the table's groups change: the lock stands. */
+/* A table lock survives leader changes in the table's groups. */
 static void check_leaders_change(struct fixture *f)
 {
     if (f->c.n < 3)
@@ -438,8 +447,8 @@ static void test_spilled(void **state)
     rt_test_run(run_all, &(struct shape){1, 3, 1});
 }
 
-/* Nodes of the first version do not know these log entries, and would lose the new columns of rows
- * that are there already. */
+/* A cluster with first-version nodes must refuse table locks, whose log entries those nodes do not
+ * know. It must also refuse new columns for existing rows, which those nodes would lose. */
 static void run_first_version(struct task *task, void *arg)
 {
     struct fixture f = {.c.first_version = true};

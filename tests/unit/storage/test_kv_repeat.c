@@ -1,4 +1,5 @@
-/* test_kv_repeat.c: a write is not served twice by the leader that has done a part of it. */
+/* test_kv_repeat.c: tests that a leader does not execute a write again after it has executed part
+ * of it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +18,7 @@ struct fixture {
     struct cluster c;
     struct kv_rows_table t;
     struct arena arena;
-    int leader, absent, gateway; /* of c.nodes */
+    int leader, absent, gateway; /* Indexes into c.nodes. */
     struct txn_group *g;
 };
 
@@ -28,7 +29,8 @@ static struct kv_txn *begin(struct task *task, struct fixture *f, struct kv_read
     return txn;
 }
 
-/* ROWS rows from `first` on, of which none is in the way or has changed. */
+/* Writes ROWS rows starting at key `first`, and checks that none reports a conflict or a concurrent
+ * change. */
 static int write_rows(struct task *task, struct fixture *f, struct kv_txn *txn, uint8_t op,
                       int64_t first, hlc_time read_ts)
 {
@@ -69,7 +71,7 @@ static void find_leader(struct task *task, struct fixture *f)
     }
 }
 
-/* Every transaction is a big one, and one follower is down and behind. */
+/* Starts a cluster in which every transaction spills, and one follower is down and behind. */
 static void init_fixture(struct task *task, struct fixture *f)
 {
     struct kv_read read;
@@ -96,7 +98,8 @@ static void run_transfer(struct task *task, void *arg)
     rt_ok(group_transfer(task, f->g->group, (uint32_t)f->absent + 1, &moved, &e), &e);
 }
 
-/* The group takes no entries for a while, and then goes on with the same locks. */
+/* Writes during a leadership transfer to the stopped follower. The group accepts no entries until
+ * the transfer fails, and then continues with the same locks. */
 static int write_in_transfer(struct task *task, struct fixture *f, struct kv_txn *txn, uint8_t op,
                              int64_t first, hlc_time read_ts)
 {
@@ -112,7 +115,7 @@ static void run_failed_transfer(struct task *task, void *arg)
     struct fixture f = {0};
     int code = ERR_SERIALIZATION_FAILURE;
     init_fixture(task, &f);
-    /* On a busy machine the lead may move by itself. */
+    /* Retry, because on a busy machine the leadership may move spontaneously. */
     for (int tries = 0; code == ERR_SERIALIZATION_FAILURE && tries < TRIES; tries++) {
         struct kv_read read;
         find_leader(task, &f);
@@ -134,29 +137,32 @@ static void run_stopping_leader(struct task *task, void *arg)
     struct kv_read read;
     init_fixture(task, &f);
     find_leader(task, &f);
-    f.gateway = f.c.n - f.leader - f.absent; /* the third of 0, 1, 2 */
+    /* The gateway is the remaining one of the nodes 0, 1 and 2. */
+    f.gateway = f.c.n - f.leader - f.absent;
     struct kv_txn *txn = begin(task, &f, &read);
     kv_node_end_waits(task, f.c.nodes[f.leader].kv);
     int code = write_in_transfer(task, &f, txn, KV_INSERT, ROWS, 0);
-    rt_check(!code || code == ERR_SERIALIZATION_FAILURE); /* 0: it came after the transfer */
+    /* The write succeeds if it arrives after the transfer. */
+    rt_check(!code || code == ERR_SERIALIZATION_FAILURE);
     kv_abort(task, txn);
     stop_cluster(task, &f.c);
     arena_done(&f.arena);
 }
 
-/* Served again, it would find its own rows in the way. */
+/* If the insert ran twice, it would conflict with its own rows. */
 static void test_insert_in_failed_transfer(void **state)
 {
     rt_test_run(run_failed_transfer, &(uint8_t){KV_INSERT});
 }
 
-/* Served again, it would call the rows gone, and their index entries would stay. */
+/* If the delete ran twice, it would report the rows as already deleted, and their index entries
+ * would remain. */
 static void test_delete_in_failed_transfer(void **state)
 {
     rt_test_run(run_failed_transfer, &(uint8_t){KV_DELETE});
 }
 
-/* A node that is about to stop waits for nothing, and still serves. */
+/* A node that is shutting down still serves requests, but does not let them wait. */
 static void test_stopping_leader(void **state)
 {
     rt_test_run(run_stopping_leader, NULL);

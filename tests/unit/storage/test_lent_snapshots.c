@@ -1,4 +1,4 @@
-/* test_lent_snapshots.c: how long an imported snapshot keeps old versions. */
+/* test_lent_snapshots.c: tests how long an imported snapshot holds back garbage collection. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +22,8 @@ static void test_oldest_counts(void **state)
     assert_true(lent_snapshots_oldest(&lent, 2 * LENT_PERIOD_NS) == UINT64_MAX);
 }
 
-/* A snapshot's timestamp is the time of its lending here. */
+/* Continuous imports must not retain old versions forever. Here each snapshot's timestamp equals
+ * its import time. */
 static void test_lending_without_pause(void **state)
 {
     struct lent_snapshots lent = {0};

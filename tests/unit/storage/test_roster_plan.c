@@ -1,5 +1,5 @@
-/* The steward's decisions over drawn clusters: the invariants of membership_plan.h after each, and
- * rest in the end. */
+/* Tests the placement controller on random clusters. The invariants of membership_plan.h must hold
+ * after each decision, and the membership must converge. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -37,10 +37,11 @@ static void found(uint32_t n_nodes)
     }
     see(UINT64_MAX, 0);
     roster_tend(&id, &sight, &outcome);
-    assert_false(outcome.changed); /* so its stores keep format 1 */
+    assert_false(outcome.changed); /* The membership is unchanged, so the stores keep format 1. */
 }
 
-/* JOIN: `node` is the machine's number. */
+/* Applies an administrative command and returns its error code. For ROSTER_JOIN, `node` is the
+ * machine number in the address. */
 static int order(uint8_t verb, uint32_t node, uint64_t nonce)
 {
     struct roster_order o = {.verb = verb, .node = {.id = node, .nonce = nonce}, .dialled = "h1:1"};
@@ -75,7 +76,7 @@ static bool step(void)
     return outcome.changed;
 }
 
-static void come_to_rest(node_set alive, node_set dead)
+static void run_until_stable(node_set alive, node_set dead)
 {
     for (int steps = 0; see(alive, dead), step(); steps++)
         assert_true(steps < 4 * STORE_NODES_MAX);
@@ -100,7 +101,7 @@ static void test_drawn_clusters(void **state)
         }
         for (uint32_t machine = 100; machine < 103; machine++)
             assert_int_equal(order(ROSTER_JOIN, machine, machine), 0);
-        come_to_rest(UINT64_MAX, 0);
+        run_until_stable(UINT64_MAX, 0);
         assert_false(id.roster.leaving | id.roster.aside);
         for (uint32_t i = 0; i < GROUPS; i++)
             assert_int_equal(node_set_count(id.roster.holders[i]), PLACE_REPLICAS);
@@ -110,11 +111,11 @@ static void test_drawn_clusters(void **state)
 static void test_dead_node_returns(void **state)
 {
     found(4);
-    come_to_rest(0xb, 0);
+    run_until_stable(0xb, 0);
     assert_int_equal(id.roster.version, 0);
-    come_to_rest(0xb, 0x4);
+    run_until_stable(0xb, 0x4);
     assert_true(id.roster.spare == 0x4 && id.roster.holders[0] == 0xb && !id.roster.gone);
-    come_to_rest(0xf, 0);
+    run_until_stable(0xf, 0);
     assert_true(!id.roster.aside && id.roster.holders[0] == 0xb);
 }
 
@@ -134,18 +135,19 @@ static void test_disk_was_only_not_mounted(void **state)
     assert_int_equal(order(ROSTER_DECOMMISSION, 4, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), 0);
     assert_int_equal(order(ROSTER_DECOMMISSION, 4, 0), 0);
-    come_to_rest(0x7, 0);
+    run_until_stable(0x7, 0);
     assert_true(id.roster.gone == 0x8 && id.roster.holders[1] == 0x7);
 }
 
-/* Each as soon as the one before serves; also with a spare, whose own loss costs nothing. */
+/* Each node loses its disk as soon as the previous replacement is active. The test also runs with
+ * an extra node without replicas, whose own loss would be harmless. */
 static void test_disks_lost_in_turn(void **state)
 {
     for (int spares = 0; spares < 2; spares++) {
         node_set alive = UINT64_MAX;
         found(3);
         assert_int_equal(spares ? order(ROSTER_JOIN, 4, 4) : 0, 0);
-        come_to_rest(alive, 0);
+        run_until_stable(alive, 0);
         assert_true(store_identity_counted(&id) == 0x7);
         for (uint32_t lost = 3; lost >= 1; lost--) {
             see(alive &= ~node_set_of(lost), 0);
@@ -166,7 +168,7 @@ static void test_numbers_run_out(void **state)
     found(STORE_NODES_MAX - 1);
     assert_int_equal(order(ROSTER_JOIN, 100, 1), 0);
     assert_int_equal(order(ROSTER_JOIN, 101, 2), ERR_PROGRAM_LIMIT_EXCEEDED);
-    come_to_rest(UINT64_MAX, 0);
+    run_until_stable(UINT64_MAX, 0);
     assert_true(store_identity_serving(&id) == UINT64_MAX);
     found(3);
     sight.joined_lately = true;

@@ -1,5 +1,5 @@
-/* Files, log and manifest under a keyring: what was plain is still read, nothing plain stays after
- * a renewal, and keys that are wrong are not taken for damage. */
+/* Tests encryption of files, the WAL and the manifest. Existing plaintext stays readable, none
+ * remains after re-encryption, and a wrong key is not reported as corruption. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -26,7 +26,7 @@ static const uint8_t *some_text(void)
     return text;
 }
 
-/* As a new process would. */
+/* Reopens the keyring as a new process would. If `keys` is NULL, encryption is off. */
 static int restart(struct task *task, const struct operator_keys *keys)
 {
     struct err err;
@@ -52,7 +52,8 @@ static bool has_marker(struct task *task, const char *folder)
     for (size_t i = 0; i < n; i++) {
         char path[300];
         struct buf bytes = {0};
-        snprintf(path, sizeof path, "./%s/%s", folder, entries[i].name); /* past the keyring */
+        /* The "./" prefix bypasses the keyring, so the raw bytes are read. */
+        snprintf(path, sizeof path, "./%s/%s", folder, entries[i].name);
         rt_ok(file_read_all(task, path, &bytes, &result, &err), &err);
         found |= bytes.len && memmem(bytes.data, bytes.len, marker, strlen(marker));
         buf_done(&bytes);
@@ -82,7 +83,7 @@ static void write_at(struct task *task, const char *path, uint64_t at)
     file_close(task, file);
 }
 
-/* In odd pieces, synced and read in between. */
+/* Writes a file in unaligned pieces, with syncs and reads in between. */
 static void write_file(struct task *task, const char *path)
 {
     struct err err;
@@ -137,7 +138,8 @@ static void body_files(struct task *task, void *arg)
     keyring_remove(task->env);
 }
 
-/* Both were lost, a start has made new ones, and then one is put back. */
+/* Both key files are lost, a restart creates new ones, and then one of the old files is restored.
+ */
 static void body_one_put_back(struct task *task, void *arg)
 {
     const char *names[] = {"s/KEYS", "s/KEYS.copy"};
@@ -221,7 +223,8 @@ static void body_log(struct task *task, void *arg)
     restart(task, NULL);
     rt_ok(wal_open(task, "s/log", &config, &wal, &err), &err);
     append(task, wal, 1, 161);
-    rt_ok(wal_append_wait(task, wal, &cut, &err), &err); /* its first segment becomes a spare */
+    /* The truncation turns the first segment into a preallocated spare. */
+    rt_ok(wal_append_wait(task, wal, &cut, &err), &err);
     wal_close(task, wal);
     rt_check(restart(task, &old_key) == 0);
     rt_ok(wal_open(task, "s/log", &config, &wal, &err), &err);

@@ -1,4 +1,5 @@
-/* span_set and serial_table: what is coarse or forgotten must err towards a conflict. */
+/* Tests span_set and serial_table. When they merge or discard information, they may report false
+ * conflicts but must never miss one. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,7 +19,8 @@ static struct kv_span point(const void *key, uint32_t len)
     return (struct kv_span){.start = key, .start_len = len, .point = true};
 }
 
-/* Few different bytes, and lengths around those that matter. */
+/* Generates a key from few distinct bytes, with a length near zero or near SPAN_KEY_BYTES. Returns
+ * the length. */
 static uint32_t draw_key(struct prng *prng, uint8_t *key, bool is_long)
 {
     uint32_t len = (uint32_t)prng_below(prng, 4) + (is_long ? SPAN_KEY_BYTES - 1 : 0);
@@ -126,7 +128,9 @@ static void test_one_dependency_is_harmless(void **state)
     assert_true(commit(&w, slow));
     slow = begin(&w, 1, 2);
     assert_true(commit(&w, begin(&w, 1, 1)));
-    serial_table_raise(&w.table, w.clock); /* but somebody may have read what it writes */
+    /* After this, the table must assume that another transaction read the rows that `slow` writes.
+     */
+    serial_table_raise(&w.table, w.clock);
     assert_false(commit(&w, slow));
     serial_table_clear(&w.table);
 }

@@ -1,4 +1,5 @@
-/* When a node counts as starved of CPU, and how much patience it asks for. */
+/* Tests when a node counts as starved of CPU, and the timeout extension ("patience") that it
+ * requests. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Stores whose files were damaged while they were closed. */
+/* Tests stores whose files were corrupted while they were closed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,9 +11,10 @@
 #include "storage/wal/wal_format.h"
 #include "tests/unit/storage/store_cluster.h"
 
-/* ---- a log that lost every trace of a group ---- */
+/* ---- a WAL that lost all records of a group ---- */
 
-/* Stopping saves it first: what the others write then proves that its records were durable. */
+/* Shutdown saves group 1 first, so the other groups' later WAL records prove that its records were
+ * durable. */
 enum { FIRST = 1 };
 
 static void damage_header(struct task *task, struct file *file, uint8_t *data, uint64_t at)
@@ -94,7 +95,8 @@ static void test_forgotten(void **state)
     rt_test_run(forgotten_body, NULL);
 }
 
-/* The others know how far it was: it takes part again once it has heard them. */
+/* A replica that lost its Raft state is quarantined, and recovers once it has contacted the other
+ * replicas. */
 static void forgotten_of_three_body(struct task *task, void *arg)
 {
     struct cluster c;
@@ -129,9 +131,10 @@ static void test_forgotten_of_three(void **state)
     rt_test_run(forgotten_of_three_body, NULL);
 }
 
-/* ---- a log that was cut beyond the state ---- */
+/* ---- a log that was truncated beyond the checkpoint ---- */
 
-/* As in a directory that was copied while its node ran. */
+/* Truncates the Raft log past its last entry, as can happen when the directory of a running node is
+ * copied. */
 static void cut_log(struct task *task, const char *store)
 {
     char path[64];
@@ -169,7 +172,7 @@ static void test_cut(void **state)
     rt_test_run(cut_body, NULL);
 }
 
-/* ---- mending meets a snapshot ---- */
+/* ---- a repair concurrent with a snapshot ---- */
 
 static void damage_tables(struct task *task, const char *store)
 {
@@ -202,8 +205,9 @@ static void read_files(struct task *task, struct lsm *lsm)
     rt_check(lsm_is_damaged(lsm));
 }
 
-/* The tablet's copy is ahead of the replica, which waits to catch up: in vain, once a snapshot is
- * put in place. That in turn waits for the tablet. */
+/* A repair fetches a tablet that is ahead of the replica, and waits for the replica to catch up. A
+ * snapshot installation stops that progress and itself waits for the tablet. The two must not
+ * deadlock. */
 static void overtaken_body(struct task *task, void *arg)
 {
     struct cluster c;
@@ -217,7 +221,7 @@ static void overtaken_body(struct task *task, void *arg)
     struct group *g = wait_leader(task, &c);
     start_node(task, &c, 0);
     struct group *late = store_group(c.nodes[0].store, GROUP);
-    late->applying = true; /* it falls behind */
+    late->applying = true; /* Block the apply loop so that the replica falls behind. */
     rt_check(set_register(task, &c, g, 5) == 2);
     struct lsm *lsm = late->tablets[0]->lsm;
     read_files(task, lsm);
@@ -228,7 +232,8 @@ static void overtaken_body(struct task *task, void *arg)
     while (lsm->compacting)
         rt_ok(task_sleep(task, 10 * MS, &err), &err);
     late->installing = false;
-    wait_queue_wake_all(&late->checkpointed); /* a true snapshot may wait by now */
+    /* A real snapshot installation may be waiting by now. */
+    wait_queue_wake_all(&late->checkpointed);
     rt_check(set_register(task, &c, wait_leader(task, &c), 5) == 3);
     while (lsm_is_damaged(lsm))
         rt_ok(task_sleep(task, 10 * MS, &err), &err);

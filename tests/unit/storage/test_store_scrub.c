@@ -1,4 +1,5 @@
-/* Every file's minute comes once a week, however the weeks are cut. */
+/* Tests that each file is due for scrubbing exactly once a week, however time is divided into
+ * intervals. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
-/* A temporary storage against a model: writes, savepoints, rollbacks, other columns and readings
- * that stay open, with memtables so small that versions are flushed and compacted meanwhile. */
+/* Compares a temporary table with a reference model under writes, savepoints, rollbacks, column
+ * changes and long-lived snapshots. The memtables are so small that flushes and compactions happen
+ * throughout. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,9 +15,10 @@
 
 enum { KEYS = 6000, STEPS = 250, MARKS_MAX = 6, ID_KEY = 1, ID_VALUE = 2 };
 
-/* Each form has one column beside key and value, with an id of its own and `extra` for absent. */
+/* The expected contents of the table. Each major schema version (`form`) has a third column with
+ * its own id, whose value is `extra` in rows that predate it. */
 struct state {
-    int64_t values[KEYS]; /* 0: no row */
+    int64_t values[KEYS]; /* The value for each key, or 0 if the row does not exist. */
     int64_t extras[KEYS];
     uint32_t form;
     int64_t extra;
@@ -33,7 +35,7 @@ struct world {
     struct temp_rows rows;
     uint32_t seq, n_marks;
     struct state now;
-    struct mark marks[MARKS_MAX]; /* the first: the transaction's start */
+    struct mark marks[MARKS_MAX]; /* The savepoints. The first is the start of the transaction. */
     struct kv_column columns[3];
     struct kv_key_part key;
     uint32_t group;
@@ -144,7 +146,8 @@ static void check_reading(struct world *w, uint32_t read_seq, const struct state
     lsm_snapshot_release(snapshot);
 }
 
-/* After a rollback the same column id comes again, with another value for older rows. */
+/* Replaces the third column. After a rollback, the same column id is reused with a different
+ * default for older rows. */
 static void alter(struct world *w)
 {
     struct err err;
@@ -185,7 +188,7 @@ static void step(struct world *w)
         alter(w);
     } else if (what == 16) {
         end_transaction(w, draw(w, 3));
-    } else if (what == 17) { /* a cursor as old as the savepoint */
+    } else if (what == 17) { /* Read like a cursor that was opened at the savepoint. */
         check_reading(w, w->marks[at].seq, &w->marks[at].state);
     } else {
         check_reading(w, ++w->seq, &w->now);

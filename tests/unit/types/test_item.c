@@ -1,4 +1,5 @@
-/* Items are stored, and computed again to remove them: they must stay what they are. */
+/* The keys of an inverted index are stored on disk and are recomputed to delete them, so they must
+ * never change. This table pins their checksums. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -59,7 +60,8 @@ static void test_items_stay(void **state)
     assert_int_equal(changed, 0);
 }
 
-/* A part that the index cannot tell about widens an OR to all rows, and makes an AND inexact. */
+/* A condition that the index cannot evaluate makes an OR match all rows, and makes an AND inexact.
+ */
 static void test_unknown_parts(void **state)
 {
     struct arena arena;

@@ -1,4 +1,5 @@
-/* Whatever plain_in takes, type_in and type_store make the same of. */
+/* Tests that every input that the fast path plain_in accepts gets the same value from type_in and
+ * type_store. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
