@@ -10,8 +10,6 @@
 
 #include "tests/model/explorer.h"
 
-#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
-
 enum { WRITERS = 3, ROUNDS = 3, DELETED = 0, FIRST_VALUE = WRITERS + 1 };
 
 enum rule { NOTED, AWAITED, DELETES, RISING, KEPT, LAST_ROUND, RULES };
@@ -156,22 +154,9 @@ static bool is_at_rest(const void *model, const void *state)
     return ((const struct state *)state)->copier == SWAPPED;
 }
 
-static int violation_of(const void *state)
-{
-    return ((const struct state *)state)->violation;
-}
-
 static struct world world_at(int i)
 {
     return world;
-}
-
-static void search(int i, const bool *on, uint64_t states_max, bool live,
-                   struct search_result *result)
-{
-    struct machine machine = {on,         sizeof(struct state), start,
-                              make_moves, is_at_rest,           violation_of};
-    search_run(&machine, states_max, live, result);
 }
 
 static const struct planted planted[] = {
@@ -180,17 +165,15 @@ static const struct planted planted[] = {
     {"copy", {"kept"}, DIFFERS},    {"copy", {"last-round"}, DIFFERS},
 };
 
-int main(int argc, char **argv)
-{
-    const struct protocol protocol = {.program = "copy_explorer",
-                                      .rules = rules,
-                                      .n_rules = RULES,
-                                      .n_worlds = 1,
-                                      .n_planted = COUNT(planted),
-                                      .violations = violations,
-                                      .stuck = STUCK,
-                                      .planted = planted,
-                                      .world = world_at,
-                                      .search = search};
-    return explorer_main(&protocol, argc, argv);
-}
+const struct protocol protocol = {
+    .program = "copy_explorer",
+    .rules = rules,
+    .n_rules = RULES,
+    .n_worlds = &(const int){1},
+    .n_planted = COUNT(planted),
+    .violations = violations,
+    .stuck = STUCK,
+    .planted = planted,
+    .world = world_at,
+    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
+};

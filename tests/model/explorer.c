@@ -19,7 +19,7 @@ struct run {
 
 static int find_world(const struct protocol *p, const char *name)
 {
-    for (int i = 0; i < p->n_worlds; i++)
+    for (int i = 0; i < *p->n_worlds; i++)
         if (strcmp(p->world(i).name, name) == 0)
             return i;
     fprintf(stderr, "%s: there is no scenario %s; `list` names them\n", p->program, name);
@@ -45,9 +45,11 @@ static void begin(struct run *r, const struct protocol *p, int world)
 static void search(struct run *r, uint64_t states_max, bool live)
 {
     clock_t start = clock();
-    r->protocol->search(r->world, r->on, states_max, live, &r->result);
+    const struct protocol *p = r->protocol;
+    const void *model = p->make_model ? p->make_model(r->world, r->on) : r->on;
+    search_run(&p->machine, model, states_max, live, &r->result);
     if (r->result.stuck)
-        r->result.violation = r->protocol->stuck;
+        r->result.violation = p->stuck;
     r->seconds = (double)(clock() - start) / CLOCKS_PER_SEC;
 }
 
@@ -105,7 +107,7 @@ static bool check_planted(const struct protocol *p, const struct planted *bug, u
 static int check(const struct protocol *p, bool all, uint64_t states_max)
 {
     int passed = 0, failed = 0;
-    for (int i = 0; i < p->n_worlds; i++)
+    for (int i = 0; i < *p->n_worlds; i++)
         if (all || p->world(i).quick)
             *(check_world(p, i, states_max) ? &passed : &failed) += 1;
     for (int i = 0; i < p->n_planted; i++)
@@ -120,7 +122,7 @@ static int matrix(const struct protocol *p, uint64_t states_max)
     static struct run r;
     for (int rule = 0; rule < p->n_rules; rule++) {
         printf("%s:\n", p->rules[rule].name);
-        for (int i = 0; i < p->n_worlds; i++) {
+        for (int i = 0; i < *p->n_worlds; i++) {
             begin(&r, p, i);
             r.on[rule] = false;
             search(&r, states_max, p->world(i).live);
@@ -136,7 +138,7 @@ static int matrix(const struct protocol *p, uint64_t states_max)
 static int list(const struct protocol *p)
 {
     printf("scenarios\n");
-    for (int i = 0; i < p->n_worlds; i++)
+    for (int i = 0; i < *p->n_worlds; i++)
         printf("  %-17s %s\n", p->world(i).name, p->world(i).about);
     printf("rules (transactions.md; V SERIALIZABLE, M moved keys)\n");
     for (int i = 0; i < p->n_rules; i++)
@@ -156,13 +158,16 @@ static int usage(const struct protocol *p)
     return 2;
 }
 
-int explorer_main(const struct protocol *p, int argc, char **argv)
+int main(int argc, char **argv)
 {
+    const struct protocol *p = &protocol;
     static struct run r;
     uint64_t states_max = UINT32_MAX - 1;
     const char *what = argc > 1 ? argv[1] : "";
     bool one = strcmp(what, "run") == 0 && argc > 2, live = false;
     setvbuf(stdout, NULL, _IOLBF, 0);
+    if (p->sweep && strcmp(what, "sweep") == 0)
+        return p->sweep(argv[2]);
     if (one)
         begin(&r, p, find_world(p, argv[2]));
     for (int i = one ? 3 : 2; i < argc; i++) {

@@ -10,6 +10,8 @@
 
 #include "tests/model/search.h"
 
+#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
+
 enum { OFF_MAX = 4 };
 
 struct rule_words {
@@ -35,18 +37,23 @@ struct planted {
 struct protocol {
     const char *program;
     const struct rule_words *rules;
-    int n_rules, n_worlds, n_planted;
+    int n_rules, n_planted;
+    /* Points to the number of scenarios, which another file may define. */
+    const int *n_worlds;
     const char *const *violations; /* The name of each violation. Index 0 means no violation. */
     int stuck; /* The violation to report for a state that cannot reach a terminal state. */
     const struct planted *planted;
     struct world (*world)(int i);
-    /* Searches scenario i, with each rule r disabled for which on[r] is false. */
-    void (*search)(int i, const bool *on, uint64_t states_max, bool live,
-                   struct search_result *result);
+    struct machine machine;
+    /* Returns the model for scenario i, with each rule r disabled for which on[r] is false. The
+     * model is valid until the next call. If this member is NULL, `on` itself is the model. */
+    const void *(*make_model)(int i, const bool *on);
+    /* Implements the optional `sweep` command, and returns the exit status. */
+    int (*sweep)(const char *only);
 };
 
-/* Parses the command line and runs the requested checks. Returns the exit status, which is 0 if
- * every result was as expected. */
-int explorer_main(const struct protocol *protocol, int argc, char **argv);
+/* Each model checker defines this variable, and main() in explorer.c checks it. The exit status is
+ * 0 if every result was as expected. */
+extern const struct protocol protocol;
 
 #endif

@@ -12,8 +12,6 @@
 
 #include "tests/model/explorer.h"
 
-#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
-
 enum { PEERS_MAX = 4 };
 
 enum rule { COUNTED, RECHECK, BOOT_EPOCH, MAJORITY, RULES };
@@ -186,23 +184,16 @@ static bool is_at_rest(const void *model, const void *state)
     return true;
 }
 
-static int violation_of(const void *state)
-{
-    return ((const struct state *)state)->violation;
-}
-
 static struct world world_at(int i)
 {
     return scenarios[i].world;
 }
 
-static void search(int i, const bool *on, uint64_t states_max, bool live,
-                   struct search_result *result)
+static const void *make_model(int i, const bool *on)
 {
-    struct model m = {on, &scenarios[i]};
-    struct machine machine = {&m,         sizeof(struct state), start,
-                              make_moves, is_at_rest,           violation_of};
-    search_run(&machine, states_max, live, result);
+    static struct model model;
+    model = (struct model){on, &scenarios[i]};
+    return &model;
 }
 
 static const struct planted planted[] = {
@@ -212,17 +203,16 @@ static const struct planted planted[] = {
     {"five", {"majority"}, IGNORED_LOCKS},
 };
 
-int main(int argc, char **argv)
-{
-    const struct protocol protocol = {.program = "lease_explorer",
-                                      .rules = rules,
-                                      .n_rules = RULES,
-                                      .n_worlds = COUNT(scenarios),
-                                      .n_planted = COUNT(planted),
-                                      .violations = violations,
-                                      .stuck = STUCK,
-                                      .planted = planted,
-                                      .world = world_at,
-                                      .search = search};
-    return explorer_main(&protocol, argc, argv);
-}
+const struct protocol protocol = {
+    .program = "lease_explorer",
+    .rules = rules,
+    .n_rules = RULES,
+    .n_worlds = &(const int){COUNT(scenarios)},
+    .n_planted = COUNT(planted),
+    .violations = violations,
+    .stuck = STUCK,
+    .planted = planted,
+    .world = world_at,
+    .make_model = make_model,
+    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
+};

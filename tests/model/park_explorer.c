@@ -10,8 +10,6 @@
 
 #include "tests/model/explorer.h"
 
-#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
-
 enum { ANCHOR, ROWS, GROUPS };
 enum { FINISHERS = 2 };
 
@@ -162,22 +160,9 @@ static bool is_at_rest(const void *model, const void *state)
     return held == s->groups[ROWS].held && (held == FREE || held == PARKED);
 }
 
-static int violation_of(const void *state)
-{
-    return ((const struct state *)state)->violation;
-}
-
 static struct world world_at(int i)
 {
     return world;
-}
-
-static void search(int i, const bool *on, uint64_t states_max, bool live,
-                   struct search_result *result)
-{
-    struct machine machine = {on,         sizeof(struct state), start,
-                              make_moves, is_at_rest,           violation_of};
-    search_run(&machine, states_max, live, result);
 }
 
 static const struct planted planted[] = {
@@ -186,17 +171,15 @@ static const struct planted planted[] = {
     {"park", {"one-heir"}, TWICE},    {"park", {"heir-reloaded"}, TWICE},
 };
 
-int main(int argc, char **argv)
-{
-    const struct protocol protocol = {.program = "park_explorer",
-                                      .rules = rules,
-                                      .n_rules = RULES,
-                                      .n_worlds = 1,
-                                      .n_planted = COUNT(planted),
-                                      .violations = violations,
-                                      .stuck = STUCK,
-                                      .planted = planted,
-                                      .world = world_at,
-                                      .search = search};
-    return explorer_main(&protocol, argc, argv);
-}
+const struct protocol protocol = {
+    .program = "park_explorer",
+    .rules = rules,
+    .n_rules = RULES,
+    .n_worlds = &(const int){1},
+    .n_planted = COUNT(planted),
+    .violations = violations,
+    .stuck = STUCK,
+    .planted = planted,
+    .world = world_at,
+    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
+};

@@ -13,8 +13,6 @@
 
 #include "tests/model/explorer.h"
 
-#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
-
 enum { NODES = 4, ROSTERS_MAX = 8, CHANGER = 0, SERVER = 1 };
 
 enum rule {
@@ -219,24 +217,17 @@ static bool is_at_rest(const void *model, const void *state)
     return ((const struct state *)state)->committed + 1 == ((const struct model *)model)->n_rosters;
 }
 
-static int violation_of(const void *state)
-{
-    return ((const struct state *)state)->violation;
-}
-
 static struct world world_at(int i)
 {
     return scripts[i].world;
 }
 
-static void search(int i, const bool *on, uint64_t states_max, bool live,
-                   struct search_result *result)
+static const void *make_model(int i, const bool *on)
 {
-    struct model m = {.on = on};
-    struct machine machine = {&m,         sizeof(struct state), start,
-                              make_moves, is_at_rest,           violation_of};
-    read_script(&scripts[i], &m);
-    search_run(&machine, states_max, live, result);
+    static struct model model;
+    model = (struct model){.on = on};
+    read_script(&scripts[i], &model);
+    return &model;
 }
 
 static const struct planted planted[] = {
@@ -246,17 +237,16 @@ static const struct planted planted[] = {
     {"shrink", {"strict"}, TAKEN_FOR_OUT},  {"group", {"closed-first"}, UNSEEN},
 };
 
-int main(int argc, char **argv)
-{
-    const struct protocol protocol = {.program = "roster_explorer",
-                                      .rules = rules,
-                                      .n_rules = RULES,
-                                      .n_worlds = COUNT(scripts),
-                                      .n_planted = COUNT(planted),
-                                      .violations = violations,
-                                      .stuck = STUCK,
-                                      .planted = planted,
-                                      .world = world_at,
-                                      .search = search};
-    return explorer_main(&protocol, argc, argv);
-}
+const struct protocol protocol = {
+    .program = "roster_explorer",
+    .rules = rules,
+    .n_rules = RULES,
+    .n_worlds = &(const int){COUNT(scripts)},
+    .n_planted = COUNT(planted),
+    .violations = violations,
+    .stuck = STUCK,
+    .planted = planted,
+    .world = world_at,
+    .make_model = make_model,
+    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
+};

@@ -1,7 +1,5 @@
 /* schema_explorer.c: the entry point and injected bugs of the model checker for schema changes. See
  * README.md and explorer.h. */
-#include <string.h>
-
 #include "tests/model/explorer.h"
 #include "tests/model/schema_model.h"
 
@@ -70,41 +68,34 @@ static struct world get_world(int i)
     return (struct world){s->name, s->about, s->states <= LIVE_MAX, !s->slow, s->states};
 }
 
-void schema_search(const struct scenario *scenario, const bool *on, uint64_t states_max, bool live,
+void schema_search(const struct scenario *scenario, uint64_t states_max, bool live,
                    struct search_result *result)
 {
     struct model model;
     schema_init(&model, scenario);
-    for (int rule = 0; on && rule < RULES; rule++)
+    search_run(&protocol.machine, &model, states_max, live, result);
+}
+
+static const void *make_model(int i, const bool *on)
+{
+    static struct model model;
+    schema_init(&model, &scenarios[i]);
+    for (int rule = 0; rule < RULES; rule++)
         model.on[rule] &= on[rule];
-    search_run(&(struct machine){.model = &model,
-                                 .state_size = sizeof(struct state),
-                                 .start = schema_start,
-                                 .moves = schema_moves,
-                                 .is_at_rest = schema_is_at_rest,
-                                 .violation = schema_violation},
-               states_max, live, result);
+    return &model;
 }
 
-static void search(int i, const bool *on, uint64_t states_max, bool live,
-                   struct search_result *result)
-{
-    schema_search(&scenarios[i], on, states_max, live, result);
-}
-
-int main(int argc, char **argv)
-{
-    if (argc > 1 && strcmp(argv[1], "sweep") == 0)
-        return schema_sweep(argv[2]);
-    return explorer_main(&(struct protocol){.program = "schema_explorer",
-                                            .rules = rules,
-                                            .n_rules = RULES,
-                                            .n_worlds = scenario_count,
-                                            .violations = schema_violations,
-                                            .stuck = STUCK,
-                                            .planted = planted,
-                                            .n_planted = sizeof planted / sizeof *planted,
-                                            .world = get_world,
-                                            .search = search},
-                         argc, argv);
-}
+const struct protocol protocol = {
+    .program = "schema_explorer",
+    .rules = rules,
+    .n_worlds = &scenario_count,
+    .n_rules = RULES,
+    .violations = schema_violations,
+    .stuck = STUCK,
+    .planted = planted,
+    .n_planted = COUNT(planted),
+    .world = get_world,
+    .make_model = make_model,
+    .sweep = schema_sweep,
+    .machine = MACHINE(struct state, schema_start, schema_moves, schema_is_at_rest),
+};

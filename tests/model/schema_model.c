@@ -122,11 +122,6 @@ bool schema_is_at_rest(const void *model, const void *state)
     return !s->object_lock[0] && !s->object_lock[1];
 }
 
-int schema_violation(const void *state)
-{
-    return ((const struct state *)state)->violation;
-}
-
 /* ---- transactions ---- */
 
 uint8_t txn_locked_groups(const struct model *m, const struct txn *t)

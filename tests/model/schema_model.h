@@ -176,11 +176,10 @@ void schema_moves(const void *model, const void *from, struct taker *taker);
 /* Returns true if every transaction has ended and no table lock, pending lock, queue entry or row
  * lock remains. */
 bool schema_is_at_rest(const void *model, const void *state);
-int schema_violation(const void *state);
 
 extern const char *const schema_violations[VIOLATIONS];
-/* Searches one scenario. `on` has one flag per rule, or is NULL to enable all rules. */
-void schema_search(const struct scenario *scenario, const bool *on, uint64_t states_max, bool live,
+/* Searches one scenario with the rules that schema_init() enables. */
+void schema_search(const struct scenario *scenario, uint64_t states_max, bool live,
                    struct search_result *result);
 /* Checks every pair from a fixed list of plans under each kind of fault. If `only` is not NULL,
  * checks only the pairs whose first plan is `only`. Returns 0 if no violation was found. */

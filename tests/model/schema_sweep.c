@@ -30,7 +30,7 @@ static void search_world(struct sum *sum, const char *one, const char *two, cons
                          .changes = fault == 2,
                          .quits = fault == 3,
                          .late = fault == 4};
-    schema_search(&s, NULL, STATES_MAX, true, &r);
+    schema_search(&s, STATES_MAX, true, &r);
     sum->worlds++;
     sum->states += r.states;
     if (!r.violation && !r.stuck) {

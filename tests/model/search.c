@@ -23,6 +23,7 @@ struct search {
     /* This member must be first, because meet_state() casts it to struct search. */
     struct taker taker;
     const struct machine *machine;
+    const void *model;
     struct slot *slots;
     uint64_t slots_size;
     uint32_t *parent;
@@ -108,7 +109,7 @@ static uint32_t add_state(struct search *s, const void *state, uint32_t parent, 
     }
     s->parent[s->count] = parent;
     s->step[s->count] = step;
-    s->home[s->count] = s->live && s->machine->is_at_rest(s->machine->model, state);
+    s->home[s->count] = s->live && s->machine->is_at_rest(s->model, state);
     return (uint32_t)s->count++;
 }
 
@@ -137,7 +138,7 @@ static void meet_state(struct taker *taker, const void *next, const char *what)
     struct slot *slot = find_slot(s, hash);
     if (!slot->hash) {
         *slot = (struct slot){hash, add_state(s, next, s->at, move)};
-        s->violation = s->machine->violation(next);
+        s->violation = ((const uint8_t *)next)[s->machine->violation_offset];
         if (s->violation)
             s->bad = slot->id;
         else
@@ -175,7 +176,7 @@ static void trace_back(struct search *s, uint32_t id, struct search_result *resu
         steps[count++] = s->step[id];
     }
     _Alignas(8) unsigned char from[STATE_MAX], to[STATE_MAX];
-    m->start(m->model, from);
+    m->start(s->model, from);
     result->steps = count;
     for (int i = 0; i < count; i++) {
         struct replay r = {.taker = {true, replay_move},
@@ -183,7 +184,7 @@ static void trace_back(struct search *s, uint32_t id, struct search_result *resu
                            .size = m->state_size,
                            .state = to,
                            .text = result->trace[i]};
-        m->moves(m->model, from, &r.taker);
+        m->moves(s->model, from, &r.taker);
         memcpy(from, to, m->state_size);
     }
 }
@@ -233,7 +234,7 @@ static void walk(struct search *s, uint64_t states_max, struct search_result *re
         for (uint64_t i = 0; i < s->now.count && s->bad == NONE; i++) {
             s->at = s->now.ids[i];
             s->move = 0;
-            m->moves(m->model, s->now.states + i * m->state_size, &s->taker);
+            m->moves(s->model, s->now.states + i * m->state_size, &s->taker);
         }
         struct breadth done = s->now;
         s->now = s->next;
@@ -244,14 +245,18 @@ static void walk(struct search *s, uint64_t states_max, struct search_result *re
     result->complete = s->bad == NONE && !s->now.count;
 }
 
-void search_run(const struct machine *machine, uint64_t states_max, bool live,
+void search_run(const struct machine *machine, const void *model, uint64_t states_max, bool live,
                 struct search_result *result)
 {
-    struct search s = {.taker = {false, meet_state}, .machine = machine, .live = live, .bad = NONE};
+    struct search s = {.taker = {false, meet_state},
+                       .machine = machine,
+                       .model = model,
+                       .live = live,
+                       .bad = NONE};
     _Alignas(8) unsigned char start[STATE_MAX];
     assert(machine->state_size <= STATE_MAX);
     memset(result, 0, sizeof *result);
-    machine->start(machine->model, start);
+    machine->start(model, start);
     grow_table(&s);
     uint32_t first = add_state(&s, start, NONE, 0);
     uint64_t hash = hash_state(start, machine->state_size);

@@ -33,14 +33,19 @@ struct taker {
 };
 
 struct machine {
-    const void *model;
     size_t state_size; /* at most STATE_MAX */
     void (*start)(const void *model, void *state);
     void (*moves)(const void *model, const void *from, struct taker *taker);
     /* Returns true for a terminal state, in which no work or cleanup remains. */
     bool (*is_at_rest)(const void *model, const void *state);
-    int (*violation)(const void *state); /* 0: none */
+    size_t violation_offset; /* The offset of the state's violation byte, which is 0 if none. */
 };
+
+/* Initializes a struct machine whose states have type `type`, with a uint8_t member `violation`. */
+#define MACHINE(type, start, moves, is_at_rest)                                                    \
+    {                                                                                              \
+        sizeof(type), start, moves, is_at_rest, offsetof(type, violation)                          \
+    }
 
 struct search_result {
     uint64_t states, edges;
@@ -54,8 +59,8 @@ struct search_result {
 };
 
 /* Searches until all states are visited, a violation is found, or a level ends with more than
- * `states_max` states. Stores the outcome in `result`. */
-void search_run(const struct machine *machine, uint64_t states_max, bool live,
+ * `states_max` states. `model` is passed to the callbacks of the machine. Stores the outcome in `result`. */
+void search_run(const struct machine *machine, const void *model, uint64_t states_max, bool live,
                 struct search_result *result);
 
 #endif

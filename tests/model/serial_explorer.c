@@ -11,8 +11,6 @@
 
 #include "tests/model/explorer.h"
 
-#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
-
 enum { TXNS = 3, GROUPS = 3, NEVER = 255, RUNNING = 254, X = 1, Y = 2, Z = 4 };
 
 enum rule { PIVOT, AHEAD, SEEN, AWAITED, LATE, TICKET, FLOOR, INHERITED, SAFE, UNHEARD, RULES };
@@ -336,23 +334,16 @@ static bool is_at_rest(const void *model, const void *state)
     return true;
 }
 
-static int violation_of(const void *state)
-{
-    return ((const struct state *)state)->violation;
-}
-
 static struct world world_at(int i)
 {
     return scenarios[i].world;
 }
 
-static void search(int i, const bool *on, uint64_t states_max, bool live,
-                   struct search_result *result)
+static const void *make_model(int i, const bool *on)
 {
-    struct model model = {&scenarios[i], on};
-    struct machine machine = {&model,     sizeof(struct state), start,
-                              make_moves, is_at_rest,           violation_of};
-    search_run(&machine, states_max, live, result);
+    static struct model model;
+    model = (struct model){&scenarios[i], on};
+    return &model;
 }
 
 static const struct planted planted[] = {
@@ -363,17 +354,16 @@ static const struct planted planted[] = {
     {"defer", {"safe"}, CIRCLE},  {"defer-read", {"unheard"}, CIRCLE},
 };
 
-int main(int argc, char **argv)
-{
-    const struct protocol protocol = {.program = "serial_explorer",
-                                      .rules = rules,
-                                      .n_rules = RULES,
-                                      .n_worlds = COUNT(scenarios),
-                                      .n_planted = COUNT(planted),
-                                      .violations = violations,
-                                      .stuck = STUCK,
-                                      .planted = planted,
-                                      .world = world_at,
-                                      .search = search};
-    return explorer_main(&protocol, argc, argv);
-}
+const struct protocol protocol = {
+    .program = "serial_explorer",
+    .rules = rules,
+    .n_rules = RULES,
+    .n_worlds = &(const int){COUNT(scenarios)},
+    .n_planted = COUNT(planted),
+    .violations = violations,
+    .stuck = STUCK,
+    .planted = planted,
+    .world = world_at,
+    .make_model = make_model,
+    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
+};

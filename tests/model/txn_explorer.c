@@ -69,33 +69,25 @@ static struct world get_world(int i)
     return (struct world){s->name, s->about, s->live, s->live, s->states};
 }
 
-static void search(int i, const bool *on, uint64_t states_max, bool live,
-                   struct search_result *result)
+static const void *make_model(int i, const bool *on)
 {
-    struct model model;
+    static struct model model;
     model_init(&model, &scenarios[i]);
     memcpy(model.on, on, sizeof model.on);
     model_refresh(&model);
-    search_run(&(struct machine){.model = &model,
-                                 .state_size = sizeof(struct state),
-                                 .start = model_start,
-                                 .moves = model_moves,
-                                 .is_at_rest = model_is_at_rest,
-                                 .violation = model_violation},
-               states_max, live, result);
+    return &model;
 }
 
-int main(int argc, char **argv)
-{
-    return explorer_main(&(struct protocol){.program = "txn_explorer",
-                                            .rules = rules,
-                                            .n_rules = RULES,
-                                            .n_worlds = scenario_count,
-                                            .violations = violation_names,
-                                            .stuck = STUCK,
-                                            .planted = planted,
-                                            .n_planted = sizeof planted / sizeof *planted,
-                                            .world = get_world,
-                                            .search = search},
-                         argc, argv);
-}
+const struct protocol protocol = {
+    .program = "txn_explorer",
+    .rules = rules,
+    .n_worlds = &scenario_count,
+    .n_rules = RULES,
+    .violations = violation_names,
+    .stuck = STUCK,
+    .planted = planted,
+    .n_planted = COUNT(planted),
+    .world = get_world,
+    .make_model = make_model,
+    .machine = MACHINE(struct state, model_start, model_moves, model_is_at_rest),
+};

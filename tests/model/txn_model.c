@@ -67,11 +67,6 @@ bool model_is_at_rest(const void *model, const void *state)
     return true;
 }
 
-int model_violation(const void *state)
-{
-    return ((const struct state *)state)->violation;
-}
-
 /* Zeroes what a dead or finished gateway left and nobody reads any more. */
 static void normalize_txn(const struct model *m, struct txn *x)
 {

@@ -250,6 +250,5 @@ void model_start(const void *model, void *state);
 void model_moves(const void *model, const void *from, struct taker *taker);
 /* No row or lock is prepared anywhere, and no rows flushed early are left. */
 bool model_is_at_rest(const void *model, const void *state);
-int model_violation(const void *state);
 
 #endif
