@@ -1,18 +1,19 @@
-/* bucket.c: as much of an S3 store as a backup needs, over a directory.
+/* bucket.c: a mock S3 server, backed by a directory, with the features that backups need.
  *
  *     bucket DIR KEY_ID SECRET       listens on a free loopback port, and prints it
  *
- * A bucket is a directory in DIR, an object a file, an upload in parts a directory in DIR/uploads.
- * It checks every signature and the sum of every body, and lists two objects a page. While one of
- * these files is in DIR, it misbehaves:
+ * A bucket is a directory in DIR, an object is a file, and a multipart upload is a directory in
+ * DIR/uploads. The server verifies every signature and body checksum, and lists two objects per
+ * page. Creating one of these files in DIR injects a fault:
  *
- *     flaky     every fifth request gets 503, every seventh is carried out and not answered
- *     out       every request is turned away with 503
+ *     flaky     every fifth request gets 503; every seventh is executed but gets no response
+ *     out       every request gets 503
  *     old       If-None-Match is not implemented
- *     once      has "METHOD STATUS CODE": the next such request gets that error, and the file goes
- *     expire    the next HEAD renames it to `expired`
- *     expired   has a session token, which gets 400 ExpiredToken from then on
- *     slow      completing an upload sends blanks for a while before its answer
+ *     once      contains "METHOD STATUS CODE"; the next such request gets that error, and
+ *               the file is removed
+ *     expire    the next HEAD request renames this file to `expired`
+ *     expired   contains a session token, which gets 400 ExpiredToken from then on
+ *     slow      completing an upload sends blanks for a while before the response
  *     equal     all parts of an upload but the last must have the size of the first
  *
  * Like a bucket with Object Lock, it requires Content-MD5 with every PUT. It also acts as the HTTP
@@ -41,11 +42,11 @@ static atomic_uint requests, uploads;
 
 struct exchange {
     char head[HEAD_MAX], method[8], target[4 * NAME_BYTES];
-    const char *query;     /* as it came */
-    char path[NAME_BYTES]; /* bucket/key */
+    const char *query;     /* The query string, still URL-encoded. */
+    char path[NAME_BYTES]; /* The decoded path, as "bucket/key". */
     struct buf body, answer;
     int status;
-    long long size_bytes; /* of HEAD */
+    long long size_bytes; /* The object size to report in a HEAD response. */
     time_t written;
 };
 
@@ -58,7 +59,8 @@ static bool exists(const char *path)
     return access(path, F_OK) == 0;
 }
 
-/* What follows `start` in `in`, up to one of `ends`; "" without it. */
+/* Returns the text that follows `start` in `in`, up to any character of `ends`. Returns "" if
+ * `start` does not occur. */
 static struct text find(const char *in, const char *start, const char *ends)
 {
     struct text text = {""};
@@ -114,7 +116,8 @@ static struct text sum_of(const struct buf *bytes)
     return to_hex(SHA256(bytes->len ? bytes->data : sum, bytes->len, sum));
 }
 
-/* A store sorts the query itself: the signature of one in another order does not match. */
+/* Returns true if the query parameters are in canonical order. S3 sorts them before it checks the
+ * signature, so a signature over another order would not match. */
 static bool is_sorted(const char *query)
 {
     const char *next = strchr(query, '&');
@@ -173,9 +176,9 @@ static bool check_md5(struct exchange *x)
     return x->status == 200;
 }
 
-/* ---- faults on order ---- */
+/* ---- injected faults ---- */
 
-static struct text read_order(const char *path)
+static struct text read_fault_file(const char *path)
 {
     struct text text = {""};
     FILE *file = fopen(path, "re");
@@ -187,14 +190,14 @@ static struct text read_order(const char *path)
     return text;
 }
 
-static bool check_orders(struct exchange *x)
+static bool check_injected_faults(struct exchange *x)
 {
-    struct text once = read_order("once");
+    struct text once = read_fault_file("once");
     size_t method_len = strlen(x->method);
     char *code;
     if (strcmp(x->method, "HEAD") == 0)
         rename("expire", "expired");
-    struct text expired = read_order("expired");
+    struct text expired = read_fault_file("expired");
     if (*expired.s && strcmp(find_header(x, "x-amz-security-token").s, expired.s) == 0) {
         refuse(x, 400, "ExpiredToken");
     } else if (strncmp(once.s, x->method, method_len) == 0 && unlink("once") == 0) {
@@ -255,7 +258,7 @@ static void get_object(struct exchange *x)
         load(x->path, first, end - first, &x->answer);
 }
 
-/* The prefix ends with a slash. */
+/* Lists one page of objects. The requested prefix must end with a slash. */
 static void list_objects(struct exchange *x)
 {
     struct text prefix = find_parameter(x, "prefix="), after = find_parameter(x, "token=");
@@ -285,7 +288,7 @@ static void list_objects(struct exchange *x)
     free(entries);
 }
 
-/* ---- uploads in parts: their id is the sum of the object's name ---- */
+/* ---- multipart uploads, identified by a hash of the object name ---- */
 
 static struct text name_upload(const char *bucket, const char *key)
 {
@@ -354,7 +357,7 @@ static void list_uploads(struct exchange *x)
 static void serve(struct exchange *x)
 {
     bool is_bucket = !strchr(x->path, '/');
-    if (!check_orders(x) || !check_signature(x) || !check_md5(x))
+    if (!check_injected_faults(x) || !check_signature(x) || !check_md5(x))
         return;
     if (strstr(x->path, "..") || !exists(find(x->path, "", "/").s))
         refuse(x, 404, "NoSuchBucket");
@@ -372,7 +375,8 @@ static void serve(struct exchange *x)
         get_object(x);
 }
 
-/* A request to a proxy has a whole URL as its target. Only the path is left in x->target. */
+/* Sets x->path from the request target. A proxy request has a full URL as its target, which is
+ * reduced to its path. */
 static void find_object(struct exchange *x)
 {
     struct text host = find(x->target, "http://", "/");

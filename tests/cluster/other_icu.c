@@ -1,8 +1,8 @@
-/* other_icu.c: preloaded into cairnd, it stands for another version of ICU.
+/* other_icu.c: a library that is preloaded into cairnd to simulate another version of ICU.
  *
  * OTHER_ICU is a version number and an order, such as "1f" or "2r". The order is that of the ASCII
- * characters, forward or reversed. The sort keys do not depend on the ICU that is installed, so a
- * store that was written with them can be kept as a test input.
+ * characters, forward or reversed. The sort keys do not depend on the installed ICU, so a store
+ * that was written with them can be kept as a test input.
  */
 #include <stdlib.h>
 #include <string.h>

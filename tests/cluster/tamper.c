@@ -1,10 +1,10 @@
-/* tamper.c: changes the rows of a table file and gives them a valid checksum, as a fault of the
- * memory or of the program would.
+/* tamper.c: modifies the rows of a table file and recomputes the checksum, to simulate a memory
+ * fault or a software bug.
  *
- *     tamper FILE OLD NEW     replaces a text by another of the same length
- *     tamper FILE COLUMN      takes a column away from the rows, so that it reads as null
+ *     tamper FILE OLD NEW     replaces a string with another of the same length
+ *     tamper FILE COLUMN      removes a column from the rows, so that it reads as NULL
  *
- * It works on the file's first block, which must not be compressed.
+ * It modifies only the file's first block, which must not be compressed.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +25,8 @@ static bool replace_text(uint8_t *body, size_t len, const char *old, const char 
     return true;
 }
 
-/* The column gets the next id, which its table does not have. */
+/* Hides a column by changing its id to id + 1, which the table does not have. Returns false if the
+ * block lacks the column. */
 static bool hide_column(uint8_t *body, uint32_t id)
 {
     for (size_t c = 0; c < load_le16(body + 4); c++) {

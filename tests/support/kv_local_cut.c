@@ -1,4 +1,5 @@
-/* Rows in memory are one core's: no scan of them is cut. */
+/* The in-memory store keeps its rows on one core, so it never splits a scan for parallel workers.
+ */
 #include "storage/kv_scan_split.h"
 
 int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,

@@ -1,4 +1,5 @@
-/* kv_write_unchanged in memory: as in a cluster that is not finalised, rows are locked first. */
+/* The in-memory store does not support kv_write_unchanged. Callers must lock rows first, as in a
+ * cluster whose upgrade is not finalized. */
 #include "storage/kv.h"
 
 bool kv_may_write_unchanged(const struct kv_txn *txn, const struct kv_read *read)

@@ -1,12 +1,14 @@
-/* tidy_circle.c: which files and folders need each other in a circle: these can only be read,
- * tested and changed together. Folders never do, files in small circles only.
+/* tidy_circle.c: finds dependency cycles between files and between folders. The members of a cycle
+ * can only be read, tested and changed together. Folders must have no cycles, and file cycles must
+ * be small.
  *
- * A file needs another when it names a function defined there; x.h and x.c are one file here. What
- * is found so is what the text says: names that macros make are not seen, nor what a table (*.def)
- * dispatches to.
+ * A file depends on another if it mentions a function that is defined there. Between folders, an
+ * #include is a dependency too. x.h and x.c count as one file. The analysis is textual, so it
+ * misses names that macros build and calls through tables (*.def).
  *
- * Names are kept once, with the file that defines them; a file keeps the names it uses. Circles are
- * the strongly connected parts of that graph (Tarjan), with files or with folders as its points.
+ * Each name is stored once, with the file that defines it, and each file lists the names that it
+ * uses. Cycles are the strongly connected components of the file graph or folder graph, found with
+ * Tarjan's algorithm.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -19,16 +21,18 @@ enum { NAMES = 1 << 19, NOBODY = -1, SEVERAL = -2, FILES_MAX = 10, PARAMETERS_MA
 
 struct name {
     char *text;
-    /* Files. Hidden: the name is the file's own there. The last two count for the file being read.
-     */
+    /* File indexes. `hidden_in` is a file in which the name is a static function or a variable.
+     * `hidden_in` and `used_in` are meaningful only for the file being read. */
     int defined_in, hidden_in, used_in;
 };
 
-struct unit { /* a file, or a folder */
+struct unit { /* A node of the dependency graph, which is a file or a folder. */
     char path[PATH_SIZE];
-    int *uses, n_uses; /* names; for the search: units */
-    int order, low;    /* Tarjan's */
-    int circle;        /* number of its circle, of one if nobody is in it with it */
+    /* Indexes of the names used. resolve() replaces them with indexes of units. */
+    int *uses, n_uses;
+    int order, low; /* The discovery index and low-link value of Tarjan's algorithm. */
+    /* The number of the unit's strongly connected component, which may have only this member. */
+    int circle;
     bool on_stack;
 };
 
@@ -41,14 +45,14 @@ struct inclusion {
 };
 
 struct circles {
-    struct name *names;             /* NAMES slots by hash */
-    struct definition *definitions; /* [n_functions] */
+    struct name *names;             /* A hash table with NAMES slots. */
+    struct definition *definitions; /* An array of n_functions entries. */
     struct unit *files;
     int n_files;
     struct inclusion *inclusions;
     int n_inclusions;
-    int *lengths, n_functions; /* lines of each */
-    int n_many;                /* with PARAMETERS_MANY or more */
+    int *lengths, n_functions; /* The length of each function in lines. */
+    int n_many; /* The number of functions with at least PARAMETERS_MANY parameters. */
 };
 
 struct circles *circles_create(void)
@@ -92,7 +96,8 @@ static int find_file(struct circles *c, const char *path)
     return c->n_files++;
 }
 
-/* From the first parenthesis of a signature on; lines are one text with ends of strings between. */
+/* Counts the parameters of a signature, which may span lines. `at` points to its opening
+ * parenthesis. */
 static int count_parameters(const struct source *s, int line, const char *at)
 {
     int depth = 0, n = 1;
@@ -108,8 +113,8 @@ static int count_parameters(const struct source *s, int line, const char *at)
     }
 }
 
-/* A body stands between braces in column 1, the function's name before the first parenthesis of the
- * last line that begins there. */
+/* Records the functions that a file defines. A body is delimited by braces in column 1. Its name
+ * precedes the first parenthesis of the last unindented line before it. */
 static void add_definitions(struct circles *c, const struct source *s, int file)
 {
     int head = NOBODY, start = NOBODY;
@@ -138,7 +143,8 @@ static void add_definitions(struct circles *c, const struct source *s, int file)
     }
 }
 
-/* The next name at or after p, its end in *end; NULL: no more in the line. */
+/* Returns the next identifier at or after p and stores its end in *end. Returns NULL at the end of
+ * the line. */
 static const char *next_name(const char *p, const char **end)
 {
     while (*p && !isalpha((unsigned char)*p) && *p != '_')
@@ -148,8 +154,8 @@ static const char *next_name(const char *p, const char **end)
     return *p ? p : NULL;
 }
 
-/* "int x", "struct y *x": behind a type's name or a star, and no call. Such a name is a variable's
- * in this file, whatever function has it elsewhere. */
+/* Returns true if the identifier looks like a declared variable, as in "int x" or "struct y *x". In
+ * this file, the name then does not refer to a function defined elsewhere. */
 static bool is_declared(const char *line, const char *start, const char *end)
 {
     const char *p = start;
@@ -168,7 +174,8 @@ static void add_uses(struct circles *c, const struct source *s, int file)
         for (const char *p = s->code_line[i]; (p = next_name(p, &end)); p = end)
             if (is_declared(s->code_line[i], p, end))
                 c->names[find_name(c, p, (size_t)(end - p))].hidden_in = file;
-    bool body = !s->is_header; /* what a header declares it does not need */
+    /* In a header, only function bodies create dependencies. Declarations do not. */
+    bool body = !s->is_header;
     for (int i = 0; i < s->lines; i++) {
         if (s->is_header && (s->code_line[i][0] == '{' || s->code_line[i][0] == '}'))
             body = s->code_line[i][0] == '{';
@@ -261,7 +268,7 @@ static void find_circles(struct unit *units, int n)
     free(s.stack);
 }
 
-/* From names to the files that define them. */
+/* Replaces the names that each file uses with the files that define them. */
 static void resolve(struct circles *c)
 {
     for (int i = 0; i < c->n_files; i++) {

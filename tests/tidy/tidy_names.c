@@ -1,12 +1,14 @@
-/* tidy_names.c: files that comments and documents name are there, and so are the functions that a
- * walk through the code names beside their files, and the rules that comments cite.
+/* tidy_names.c: checks that the files, functions and rules mentioned in comments and documents
+ * exist.
  *
- * A name is a whole path, or the end of one ("txn_apply.c", "entry/txn_apply.c"); a star stands for
- * anything. Somebody else's is said to be so in its line: "PostgreSQL's analyze.c". Of no file are
- * x.c, NAME.c, _int.h, ./mine.sh, what build/ holds and what the grammar is made into.
+ * A file is mentioned by its path or a suffix of it ("txn_apply.c", "entry/txn_apply.c"), and a
+ * star is a wildcard. Another project's file needs a possessive on its line, as in "PostgreSQL's
+ * analyze.c". The check ignores placeholders such as x.c, NAME.c, _int.h and ./mine.sh, files in
+ * build/, and files generated from a grammar.
  *
- * A rule is cited as "transactions.md, S5 to S7, S11": a paragraph there begins with each. A
- * walk is a table with rows "| 3 | its/NAME.c, NAME.c | `function`, `another` | ...".
+ * A rule is cited as "transactions.md, S5 to S7, S11", and each number must begin a paragraph of
+ * that document. Functions are checked in code walkthroughs, which are tables with rows such as "|
+ * 3 | its/NAME.c, NAME.c | `function`, `another` | ...".
  */
 #include <ctype.h>
 #include <fnmatch.h>
@@ -20,7 +22,9 @@ enum mentioned { A_FILE, A_FUNCTION, A_RULE };
 
 struct mention {
     enum mentioned kind;
-    char path[PATH_SIZE], file[PATH_SIZE], name[NAME_SIZE]; /* name: of a function or rule there */
+    /* `path` contains the mention, `file` is the file mentioned, and `name` is a function or rule
+     * in it. */
+    char path[PATH_SIZE], file[PATH_SIZE], name[NAME_SIZE];
     int line;
 };
 
@@ -58,7 +62,8 @@ static bool is_of_path(char c)
     return isalnum((unsigned char)c) || (c && strchr("_*./-", c));
 }
 
-/* The next word that ends as a file of ours does; NULL: no more. */
+/* Copies the next word with a source or document file extension to `file`. Returns the position
+ * after it, or NULL if there is none. */
 static const char *next_file(const char *p, char *file)
 {
     static const char *const kinds[] = {".c", ".h", ".def", ".y", ".sh", ".md"};
@@ -88,7 +93,7 @@ static bool is_example(const char *file)
            strchr("_.", last[0]) || last[1] == '.' || strstr(file, "NAME") || strstr(file, "ROOT");
 }
 
-/* Comments alone: what is blanked in the code and no literal. */
+/* Copies a line to `out` with everything except comments replaced by spaces. */
 static void copy_comment(const struct source *s, int line, char *out, size_t size)
 {
     const char *text = s->line[line], *code = s->code_line[line];
@@ -101,7 +106,7 @@ static void copy_comment(const struct source *s, int line, char *out, size_t siz
     out[n] = 0;
 }
 
-/* | number | files | functions | ... */
+/* Records the functions named in a walkthrough table row, "| number | files | functions | ...". */
 static void add_walk(struct names *n, const struct source *s, int line)
 {
     const char *files = strchr(s->line[line] + 1, '|'), *functions, *end;
@@ -121,7 +126,7 @@ static void add_walk(struct names *n, const struct source *s, int line)
     }
 }
 
-/* "S5": its length, or 0. */
+/* Returns the length of the rule number, such as "S5", at p, or 0 if there is none. */
 static int rule_length(const char *p)
 {
     int n = isupper((unsigned char)p[0]) ? 1 : 0;
@@ -130,7 +135,7 @@ static int rule_length(const char *p)
     return n > 1 ? n : 0;
 }
 
-/* What follows "x.md, ", perhaps on the next line. */
+/* Records the rule numbers that follow "x.md, ". They may start on the next line. */
 static void add_cited(struct names *n, const struct source *s, int line, const char *file,
                       const char *p)
 {

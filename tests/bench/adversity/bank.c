@@ -1,15 +1,16 @@
-/* bank.c: clients that move money between accounts all the time, and keep a book (book.h).
+/* bank.c: clients that continuously transfer money between accounts and record the outcomes
+ * (book.h).
  *
  *     bank CLIENTS ACCOUNTS URL...
  *
- * A transfer changes two accounts and adds a row to the ledger. A client does what a driver with a
- * list of hosts does: where a node fails it, it goes to the next; every few seconds it tries its
- * own again. One more client adds all balances up twice a second, and a thread measures
- * the machine (probe.h) with a file among the temporary ones.
+ * A transfer updates two accounts and adds a row to the ledger. Like a driver with a host list, a
+ * client moves to the next node after a failure, and retries its preferred node every few seconds.
+ * An additional client sums all balances twice a second. Another thread measures the machine's
+ * speed (probe.h) using a temporary file.
  *
- * Lines on the standard input: "state NAME", "step TEXT", "majority TEXT". At its end the ledger is
- * compared with the book and the accounts, and the figures are printed. Exit status 1: something is
- * wrong, not only slow.
+ * Standard input accepts the lines "state NAME", "step TEXT" and "majority TEXT". At end of input,
+ * the program compares the ledger with the recorded outcomes and the accounts, and prints the
+ * results. It exits with 1 for incorrect behavior, but not for slowness.
  */
 #include <libpq-fe.h>
 #include <pthread.h>
@@ -39,7 +40,7 @@ static struct bank {
 struct client {
     pthread_t thread;
     int home, at;
-    PGconn *conn; /* NULL: none */
+    PGconn *conn; /* The current connection, or NULL. */
     uint64_t moved_us;
     struct prng prng;
 };
@@ -61,7 +62,8 @@ static size_t add_entry(void)
 
 /* ---- connections ---- */
 
-/* By the first result: after a node's goodbye, libpq adds that the connection is gone. */
+/* Returns true if the command succeeded, and otherwise stores its SQLSTATE in `e`. Only the first
+ * result counts, because libpq adds a connection error after a node's shutdown message. */
 static bool is_fine(PGconn *conn, bool was_sent, struct entry *e)
 {
     PGresult *result = was_sent ? PQgetResult(conn) : NULL;
@@ -136,7 +138,8 @@ static bool run_prepared(PGconn *conn, const char *name, const long long *number
     return is_fine(conn, PQsendQueryPrepared(conn, name, n, values, NULL, NULL, 0), e);
 }
 
-/* The lower account first: no deadlocks. */
+/* Runs one transfer and returns its outcome. It updates the lower account id first to avoid
+ * deadlocks. */
 static enum outcome transfer(struct client *c, size_t id, struct entry *e)
 {
     long long a = 1 + (long long)prng_below(&c->prng, bank.n_accounts);
@@ -174,7 +177,8 @@ static void *run_client(void *arg)
     return NULL;
 }
 
-/* NULL: that node did not answer; the next one is asked next time. */
+/* Runs a query and returns its result. On failure, returns NULL and moves the client to the next
+ * node. */
 static PGresult *ask(struct client *c, const char *query)
 {
     PGresult *result = find_node(c) ? PQexec(c->conn, query) : NULL;
@@ -217,7 +221,7 @@ static void *run_prober(void *arg)
     return NULL;
 }
 
-/* ---- the end ---- */
+/* ---- final checks ---- */
 
 static PGresult *ask_patiently(struct client *c, const char *query)
 {
@@ -230,7 +234,8 @@ static PGresult *ask_patiently(struct client *c, const char *query)
     exit(1);
 }
 
-/* Each account has what the ledger says: no transfer is there by half. */
+/* Marks the transfers that are in the ledger. Returns false if the ledger has unknown rows, or if a
+ * balance disagrees with it, which would reveal a partial transfer. */
 static bool read_ledger(struct client *c)
 {
     PGresult *ids = ask_patiently(c, "SELECT id FROM ledger");
@@ -281,8 +286,8 @@ int main(int argc, char **argv)
     bank.urls = argv + 3;
     bank.n_urls = argc - 3;
     bank.began_us = clock_us();
-    bank.book.entries =
-        mem_zalloc(ENTRIES_MAX, sizeof(struct entry)); /* untouched, it costs nothing */
+    /* Untouched pages of this array use no memory. */
+    bank.book.entries = mem_zalloc(ENTRIES_MAX, sizeof(struct entry));
     for (int i = 0; i <= n_clients; i++) {
         clients[i].home = clients[i].at = i % bank.n_urls;
         prng_init(&clients[i].prng, (uint64_t)i + 1);

@@ -1,3 +1,4 @@
+/* book.c: computes throughput, latency and correctness for each state and step of a run. */
 #include "tests/bench/adversity/book.h"
 
 #include <stdio.h>
@@ -10,8 +11,9 @@ enum { SHARE_PERCENT_MIN = 70, GAP_MS_MAX = 1500, RECOVERY_MS_MAX = 5000, SQLSTA
 
 struct figures {
     double tps, p99_ms, gap_ms;
-    double work_us, sync_us, stolen_percent; /* of the machine */
-    uint64_t first_commit_us;                /* 0: none */
+    /* The machine's speed during the interval (probe.h). */
+    double work_us, sync_us, stolen_percent;
+    uint64_t first_commit_us; /* The time of the first commit, or 0 if there was none. */
     size_t unknown, not_to_retry, unreachable, missing, ghosts, audits, wrong_sums;
     struct {
         char sqlstate[6];
@@ -62,7 +64,8 @@ static void measure_machine(const struct book *book, uint64_t from_us, uint64_t 
                         (double)(end[-1].ticks - first->ticks);
 }
 
-/* A time without commits counts whole where it begins, also if it reaches beyond. */
+/* Computes the figures for an interval. A gap without commits that starts in the interval counts in
+ * full, even if it ends later. */
 static struct figures measure(const struct book *book, uint64_t from_us, uint64_t to_us)
 {
     struct figures f = {0};
@@ -125,7 +128,8 @@ static void report_steps(const struct book *book, double calm_tps)
     }
 }
 
-/* From the state's mark up to `end`. */
+/* Prints the result line for the interval from `state` to `end`. Returns false if the cluster
+ * behaved incorrectly. */
 static bool report_state(const struct book *book, const struct mark *state, const struct mark *end,
                          double calm_tps)
 {
@@ -142,7 +146,7 @@ static bool report_state(const struct book *book, const struct mark *state, cons
         snprintf(recovery, sizeof recovery, "%llu", (unsigned long long)ms);
         is_right = is_right && first_us;
         is_quick = ms <= RECOVERY_MS_MAX;
-        excused = f.unreachable; /* which is how a lost majority is told */
+        excused = f.unreachable; /* Error 58000 is expected while the quorum is lost. */
     }
     is_right = is_right && f.not_to_retry == excused;
     printf("%-9s %7.0f %7.0f %5.0f %7.1f %7.0f %8s %5zu %8zu %-6s %-7s", state->text,

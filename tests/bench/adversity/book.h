@@ -1,6 +1,5 @@
-/* book.h: what the clients were told, and the figures made of it. Times are microseconds since the
- * run began.
- */
+/* book.h: the outcomes that the clients observed, and the report computed from them. Times are in
+ * microseconds since the start of the run. */
 #ifndef CAIRN_TESTS_BENCH_ADVERSITY_BOOK_H
 #define CAIRN_TESTS_BENCH_ADVERSITY_BOOK_H
 
@@ -11,25 +10,26 @@
 #include "tests/bench/adversity/probe.h"
 
 enum outcome {
-    OUTCOME_COMMITTED, /* its row must be in the ledger */
-    OUTCOME_REFUSED,   /* must not be */
-    OUTCOME_UNKNOWN,   /* no answer to COMMIT */
-    OUTCOME_AUDITED,   /* no transfer: the balances added up to 0 */
+    OUTCOME_COMMITTED, /* The transfer must be in the ledger. */
+    OUTCOME_REFUSED,   /* The transfer must not be in the ledger. */
+    OUTCOME_UNKNOWN,   /* The outcome of COMMIT is unknown. */
+    OUTCOME_AUDITED,   /* The entry is an audit in which the balances summed to 0. */
     OUTCOME_WRONG_SUM,
 };
 
-/* A transfer's id in the ledger is its place in the book. */
+/* One transfer attempt or audit. A transfer's ledger id is its index in book.entries. */
 struct entry {
-    uint64_t began_us, ended_us; /* began: its first try, if others were refused before it */
+    /* If earlier attempts failed, `began_us` is the start of the first one. */
+    uint64_t began_us, ended_us;
     uint8_t outcome;
-    char sqlstate[6]; /* "lost": the connection broke */
+    char sqlstate[6]; /* The SQLSTATE of a failure, or "lost" if the connection broke. */
     bool is_in_ledger;
 };
 
 enum mark_kind {
-    MARK_STATE, /* the last one ends the run */
+    MARK_STATE, /* Starts a state. The last mark of this kind ends the run. */
     MARK_STEP,
-    MARK_MAJORITY, /* it is back: the state is judged by how soon commits follow */
+    MARK_MAJORITY, /* The quorum is restored. The state is rated by how soon commits resume. */
 };
 
 struct mark {
@@ -43,12 +43,12 @@ struct book {
     size_t n_entries;
     struct mark marks[256];
     size_t n_marks;
-    struct probe *probes; /* ascending */
+    struct probe *probes; /* The machine speed samples, in time order. */
     size_t n_probes;
 };
 
-/* A line a state to the standard output, a line a step to the standard error. The first state is
- * the calm one. False: something is wrong, not only slow. */
+/* Prints one line per state to standard output and one per step to standard error. The first state
+ * is the baseline. Returns false for incorrect behavior, but not for slowness. */
 bool book_report(const struct book *book);
 
 #endif

@@ -1,16 +1,16 @@
-/* network.c: one process is the network between the nodes.
+/* network.c: a process that emulates the network between the nodes.
  *
- *     network N      makes the tun devices wire1 .. wireN, says "up", and carries packets between
- *     them
+ *     network N   creates the tun devices wire1 to wireN, prints "up", and forwards packets
  *
- * Whoever has wire n has an IPv4 address that ends with n. Lines on the standard input:
+ * The host on wire n must have an IPv4 address that ends in n. Standard input accepts these
+ * commands:
  *
- *     delay US       each packet takes so much longer
- *     loss PERMILLE  so many are dropped
- *     cut A B        all from A to B are dropped; 0 stands for everybody
- *     mend           none of this any more
+ *     delay US       delays each packet by US microseconds
+ *     loss PERMILLE  drops that share of the packets
+ *     cut A B        drops all packets from A to B, where 0 means any node
+ *     mend           removes all faults
  *
- * It ends with its input, and the devices with it.
+ * The process exits at end of input, which removes the devices.
  */
 #include <fcntl.h>
 #include <linux/if_tun.h>
@@ -42,10 +42,10 @@ struct faults {
 
 struct network {
     int n_wires;
-    struct pollfd fds[WIRES_MAX + 1]; /* 0: the standard input */
+    struct pollfd fds[WIRES_MAX + 1]; /* Entry 0 is standard input, and entry n is wire n. */
     struct faults faults;
     struct prng prng;
-    struct packet queue[QUEUE]; /* in the order of arrival: none overtakes */
+    struct packet queue[QUEUE]; /* Delayed packets in arrival order. They are never reordered. */
     size_t first, count;
 };
 
@@ -68,7 +68,8 @@ static int open_wire(int n)
     return fd;
 }
 
-/* A wire that is down or full loses it, as any network may. */
+/* Writes a packet to a wire. If the wire is down or full, the packet is lost, as on a real network.
+ */
 static bool deliver(const struct network *net, int to, const uint8_t *bytes, size_t len)
 {
     return write(net->fds[to].fd, bytes, len) > 0;
@@ -94,7 +95,8 @@ static void carry_from(struct network *net, int from)
     }
 }
 
-/* Returns how long nothing else is due. */
+/* Delivers the packets that are due. Returns the microseconds until the next one, or one second if
+ * the queue is empty. */
 static uint64_t deliver_due(struct network *net)
 {
     for (; net->count; net->first = (net->first + 1) % QUEUE, net->count--) {
@@ -108,7 +110,7 @@ static uint64_t deliver_due(struct network *net)
     return 1000000;
 }
 
-static bool obey(struct faults *f)
+static bool run_command(struct faults *f)
 {
     char line[80], *rest;
     if (!fgets(line, sizeof line, stdin))
@@ -138,7 +140,7 @@ int main(int argc, char **argv)
     prng_init(&net.prng, 1);
     for (int n = 0; n <= net.n_wires; n++)
         net.fds[n] = (struct pollfd){.fd = n ? open_wire(n) : STDIN_FILENO, .events = POLLIN};
-    setvbuf(stdin, NULL, _IONBF, 0); /* what poll sees is all there is */
+    setvbuf(stdin, NULL, _IONBF, 0); /* Disable buffering so that poll() sees all pending input. */
     puts("up");
     fflush(stdout);
     do {
@@ -148,6 +150,6 @@ int main(int argc, char **argv)
         for (int n = 1; n <= net.n_wires; n++)
             if (net.fds[n].revents)
                 carry_from(&net, n);
-    } while (!net.fds[0].revents || obey(&net.faults));
+    } while (!net.fds[0].revents || run_command(&net.faults));
     return 0;
 }

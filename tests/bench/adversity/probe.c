@@ -1,3 +1,4 @@
+/* probe.c: samples disk sync time, CPU speed and steal time. */
 #include "tests/bench/adversity/probe.h"
 
 #include <stdio.h>
@@ -20,7 +21,8 @@ static void fail(const char *what)
     exit(1);
 }
 
-/* /proc/stat begins with "cpu", then user, nice, system, idle, iowait, irq, softirq, steal */
+/* Reads the CPU ticks from the first line of /proc/stat, whose fields are "cpu", user, nice,
+ * system, idle, iowait, irq, softirq and steal. */
 static void read_ticks(struct probe *probe)
 {
     char line[256], *at = line + sizeof "cpu";

@@ -1,7 +1,7 @@
-/* probe.h: how fast the machine itself is at the moment.
+/* probe.h: measures the current speed of the machine itself.
  *
- * A rented machine changes its speed severalfold within minutes. Work that is always the same, and
- * none of Cairn's, tells a slow state from a slow machine.
+ * The speed of a cloud machine can vary severalfold within minutes. Timing a fixed workload that
+ * does not involve Cairn distinguishes a slow cluster from a slow machine.
  */
 #ifndef CAIRN_TESTS_BENCH_ADVERSITY_PROBE_H
 #define CAIRN_TESTS_BENCH_ADVERSITY_PROBE_H
@@ -10,12 +10,14 @@
 
 struct probe {
     uint64_t at_us;
-    uint64_t work_ns;             /* CPU time of some system calls and copying */
-    uint64_t sync_ns;             /* writing and syncing one block */
-    uint64_t ticks, stolen_ticks; /* of all CPUs since the boot; stolen: by the hypervisor */
+    uint64_t work_ns; /* The CPU time of a fixed series of reads. */
+    uint64_t sync_ns; /* The time to write and sync one block. */
+    /* The ticks of all CPUs since boot, and those that the hypervisor stole. */
+    uint64_t ticks, stolen_ticks;
 };
 
-/* fd: a file on the disk that the nodes' own lie on. Leaves at_us to the caller. */
+/* Takes one sample. `fd` must be a file on the disk that holds the nodes' stores. The caller sets
+ * at_us. */
 void probe_take(struct probe *probe, int fd);
 
 #endif

@@ -1,12 +1,15 @@
-/* train.c: recorded pipelines to the constants of cost.def, to the shipped model, and to figures.
+/* train.c: fits the constants of cost.def and trains the default cost model from recorded
+ * pipelines.
  *
- *     train constants <PIPELINES   prints NAME VALUE of the fitted constants
+ *     train constants <PIPELINES   prints NAME VALUE for each fitted constant
  *     train model <PIPELINES       prints default_model.def
- *     train judge <PIPELINES       errors on templates and data sets that were held out
- *     train inputs <PIPELINES      what the trees see, for another learner
+ *     train judge <PIPELINES       prints predictions for held-out templates and data sets
+ *     train inputs <PIPELINES      prints the inputs of the trees, for use by another learner
  *
- * A line of PIPELINES: number of the data set, of the template, microseconds, then PLACE:VALUE for
- * each feature and amount that is not zero, as cairn_pipelines has them one after the other. */
+ * Each input line has the data set number, the template number and the time in microseconds.
+ * INDEX:VALUE pairs follow for the nonzero features and amounts, numbered in the order of
+ * cairn_pipelines.
+ */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,8 +52,8 @@ static double add_up(const struct cost_example *e, const double *us)
     return sum;
 }
 
-/* Least error of the logarithm, by steps that multiply: no constant gets negative, and one that
- * the pipelines say little about stays near what it was. */
+/* Fits and prints the constants by minimizing the logarithmic error. Multiplicative updates keep
+ * them positive, and a prior keeps a constant with little data near its old value. */
 static void fit_constants(void)
 {
     enum { ROUNDS = 400, PRIOR_ROWS = 2 };
@@ -104,7 +107,8 @@ static void divide(bool by_set, uint32_t part)
     }
 }
 
-/* Each pipeline with what a model predicts that has not seen it. */
+/* Prints each pipeline's measured time, its analytic estimate, and the prediction of a model
+ * trained without its data set or template. */
 static void print_held_out(bool by_set)
 {
     for (uint32_t part = 0; part < (by_set ? SETS_MAX : FOLDS); part++) {

@@ -1,3 +1,4 @@
+/* cluster_change.c: the simulated clients that use and alter tables concurrently. */
 #include "tests/sim/cluster/cluster_change.h"
 
 #include <stdio.h>
@@ -29,9 +30,10 @@ bool change_parse(const char *text, uint32_t *kinds)
     return true;
 }
 
-/* ---- answers ---- */
+/* ---- statement outcomes ---- */
 
-/* `also`: errors that this statement may meet besides those that faults explain. */
+/* Returns true if the statement failed with one of the SQLSTATEs in `also`, which are expected in
+ * addition to those that faults cause. */
 static bool is_expected(const struct client *cl, enum sql_result result, const char *also)
 {
     return result == SQL_REFUSED && also && strstr(also, cl->c.sqlstate);
@@ -55,7 +57,8 @@ static bool step(struct client *cl, const char *also, const char *text)
     return did(cl, sql_run(cl->task, &cl->c, "%s", text), also, text);
 }
 
-/* A change by itself, or in a block that goes on for a while and may be rolled back. */
+/* Runs a schema change and returns its outcome (enum fate). The change either autocommits or runs
+ * in a transaction block that stays open for a while and may be rolled back. */
 static uint8_t run_change(struct client *cl, const char *also, const char *text)
 {
     struct sql_client *c = &cl->c;
@@ -67,11 +70,11 @@ static uint8_t run_change(struct client *cl, const char *also, const char *text)
         return FATE_NOT;
     client_pause(cl, 300);
     if (client_chance(cl, 0.1))
-        return FATE_NOT; /* client_end_block() takes it back */
+        return FATE_NOT; /* client_end_block() rolls the transaction back. */
     return fate(cl, sql_run(cl->task, c, "COMMIT"), also, text);
 }
 
-/* Several statements that commit together. */
+/* Runs n statements in one transaction and returns its outcome (enum fate). */
 static uint8_t run_block(struct client *cl, const char *also, uint32_t n, char text[][160])
 {
     cl->w->result->changes++;
@@ -85,7 +88,7 @@ static uint8_t run_block(struct client *cl, const char *also, uint32_t n, char t
     return fate(cl, sql_run(cl->task, &cl->c, "COMMIT"), also, text[0]);
 }
 
-/* ---- who uses the tables ---- */
+/* ---- reads and writes ---- */
 
 static void insert_row(struct client *cl, uint32_t t)
 {
@@ -94,14 +97,16 @@ static void insert_row(struct client *cl, uint32_t t)
         return;
     uint32_t id = ch->n_rows[t]++;
     ch->rows[t][id].made = FATE_UNKNOWN;
+    /* 23503 is expected because the referenced row of `keepers` may be temporarily deleted. */
     ch->rows[t][id].made =
         fate(cl,
              sql_run(cl->task, &cl->c, "INSERT INTO c%u (id, v, k, n) VALUES (%u, %u, %u, 0)", t,
                      id, id % CHANGE_VALUES, id % CHANGE_KEEPERS),
-             "23503", "insert into a changed table"); /* its keeper may be away */
+             "23503", "insert into a changed table");
 }
 
-/* One that some constraint forbids, if it stands. */
+/* Inserts a row that violates a CHECK, foreign key or NOT NULL constraint, if that constraint
+ * currently exists. */
 static void insert_bad_row(struct client *cl, uint32_t t)
 {
     static const char *const values[] = {"-1, 0", "1, 99", "1, NULL"};
@@ -112,7 +117,8 @@ static void insert_bad_row(struct client *cl, uint32_t t)
          "23514 23503 23502", "insert of a row that may be forbidden");
 }
 
-/* An acknowledged row that nobody deletes; false: there is none. */
+/* Picks a random row id. Returns true if the row's insert was acknowledged and no client is
+ * deleting it. */
 static bool choose_row(struct client *cl, uint32_t t, uint32_t *id)
 {
     struct changes *ch = cl->w->changed;
@@ -152,7 +158,7 @@ static void delete_row(struct client *cl, uint32_t t)
     row->gone = what == FATE_NOT ? FATE_OPEN : what;
 }
 
-/* Both tables and what they refer to, in any order. */
+/* Updates one row in each of the two tables, in random order, within one transaction. */
 static void write_many(struct client *cl)
 {
     uint32_t t = (uint32_t)client_draw(cl, CHANGE_TABLES), id[2];
@@ -195,7 +201,8 @@ static void move_keeper(struct client *cl)
     uint8_t what = fate(cl, sql_run(cl->task, &cl->c, "DELETE FROM keepers WHERE id = %u", k),
                         "23503", "delete of a keeper");
     struct err err;
-    while (what != FATE_NOT && !cl->w->stop && !cl->w->result->failed) { /* others need it */
+    /* Reinsert the row, because other clients reference it. */
+    while (what != FATE_NOT && !cl->w->stop && !cl->w->result->failed) {
         if (cl->c.sock || client_change_node(cl))
             what = fate(cl, sql_run(cl->task, &cl->c, "INSERT INTO keepers VALUES (%u)", k),
                         "23505", "insert of a keeper");
@@ -247,7 +254,7 @@ static void use_tables(struct client *cl)
         fill_spool(cl);
 }
 
-/* ---- changes that make a thing, and take it back ---- */
+/* ---- creating and dropping indexes, columns and constraints ---- */
 
 static const char *const prefixes[CHANGE_KINDS] = {[CHANGE_COLUMN] = "x",
                                                    [CHANGE_INDEX] = "i",
@@ -260,7 +267,7 @@ void change_thing_name(const struct changes *ch, uint32_t i, char *out, size_t s
     snprintf(out, size, "%s%u", prefixes[ch->things[i].kind], i);
 }
 
-/* Rows that would forbid the constraint. */
+/* Deletes the rows that would make adding a constraint fail. */
 static void clear_bad(struct client *cl, uint32_t t, const char *where)
 {
     char text[120];
@@ -279,7 +286,7 @@ static void write_index(struct client *cl, uint32_t t, const char *name, bool co
              unique ? "id, v" : columns[client_draw(cl, 5)]);
 }
 
-/* Through a node that has not made it. */
+/* Checks the default value of a newly added column. The caller has switched to another node. */
 static void read_new_column(struct client *cl, uint32_t i)
 {
     const struct change_thing *thing = &cl->w->changed->things[i];
@@ -321,7 +328,9 @@ static void make_thing(struct client *cl, enum change_kind kind)
     default:
         write_index(cl, t, name, kind == CHANGE_CONCURRENT, text, sizeof text);
     }
-    if (kind == CHANGE_CONCURRENT) { /* not in a block; what fails may leave an invalid index */
+    /* A concurrent index build cannot run in a transaction block, and may leave an invalid index if
+     * it fails. */
+    if (kind == CHANGE_CONCURRENT) {
         cl->w->result->changes++;
         thing->made = client_fate(cl, sql_run(cl->task, &cl->c, "%s", text), text);
         if (thing->made == FATE_NOT)
@@ -376,7 +385,7 @@ static void retype(struct client *cl, uint32_t t)
     run_change(cl, NULL, text);
 }
 
-static void spread(struct client *cl, uint32_t t)
+static void reshard(struct client *cl, uint32_t t)
 {
     char text[120];
     uint32_t n = (uint32_t)client_draw(cl, 8);
@@ -396,7 +405,8 @@ static void change_key(struct client *cl, uint32_t t)
     run_block(cl, NULL, 2, text);
 }
 
-/* There and back: nobody else may see the other name. */
+/* Renames a table or column and renames it back in one transaction. Other sessions must never see
+ * the temporary name. */
 static void rename_back(struct client *cl, uint32_t t)
 {
     char text[2][160];
@@ -410,7 +420,7 @@ static void rename_back(struct client *cl, uint32_t t)
     run_block(cl, NULL, 2, text);
 }
 
-/* Under a lock that keeps writers out, two statements find the same. */
+/* Locks a table in a mode that blocks writers, and checks that two reads return the same result. */
 static void lock_table(struct client *cl, uint32_t t)
 {
     static const char *const modes[] = {"SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE",
@@ -435,7 +445,8 @@ static void lock_table(struct client *cl, uint32_t t)
     client_did(cl, sql_run(cl->task, &cl->c, "COMMIT"), "end of a lock");
 }
 
-/* Numbers begin anew with the table's rows, for everybody at once. */
+/* Inserts into `tickets` or restarts its identity. The restart must take effect on all nodes
+ * together with the TRUNCATE. */
 static void restart_identity(struct client *cl)
 {
     if (client_chance(cl, 0.6)) {
@@ -447,7 +458,8 @@ static void restart_identity(struct client *cl)
     run_block(cl, NULL, 2, text);
 }
 
-/* What a view says is as old as the reader, whatever node he asks. */
+/* Checks that the view `mark` reflects every redefinition that was acknowledged before the read
+ * began, on any node. */
 static void read_mark(struct client *cl)
 {
     struct changes *ch = cl->w->changed;
@@ -482,7 +494,8 @@ static void replace_view(struct client *cl)
         mark->to = ch->now++;
 }
 
-/* A table, its children and a view, by whoever comes: somebody else may have been faster. */
+/* Creates, uses, alters or drops the table `pa`, its children and its view, racing with other
+ * clients. */
 static void change_family(struct client *cl)
 {
     static const char *const texts[] = {
@@ -503,7 +516,8 @@ static void change_family(struct client *cl)
         "DROP TABLE pa",
         "DROP TABLE pa CASCADE",
     };
-    /* it is there, it is not, a row is, others refer to it */
+    /* These errors are expected from races: an object exists or is missing, a row violates a
+     * constraint, or dependent objects remain. */
     const char *also = "42P07 42710 42P01 42701 42703 23505 23503 23502 2BP01";
     char text[160];
     snprintf(text, sizeof text, texts[client_draw(cl, sizeof texts / sizeof *texts)],
@@ -511,7 +525,7 @@ static void change_family(struct client *cl)
     run_change(cl, also, text);
 }
 
-/* ---- what a client does ---- */
+/* ---- choosing the next operation ---- */
 
 static enum change_kind choose_kind(struct client *cl)
 {
@@ -550,7 +564,7 @@ void change_work(struct client *cl)
         change_key(cl, t);
         break;
     case CHANGE_TABLETS:
-        spread(cl, t);
+        reshard(cl, t);
         break;
     case CHANGE_RENAME:
         rename_back(cl, t);

@@ -1,4 +1,5 @@
-/* cluster_change_check.c: what one node says of the tables that were changed (cluster_change.h). */
+/* cluster_change_check.c: checks the altered tables through one node against the recorded history
+ * (cluster_change.h). */
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +38,7 @@ static void check_rows(struct task *task, struct cluster_work *w, struct sql_cli
         cluster_work_fail(w, "node %u: c%u has %u rows nobody wrote", node + 1, t, c->n_rows - at);
 }
 
-/* ---- what changes made ---- */
+/* ---- indexes, columns and constraints ---- */
 
 static bool has_cell(const struct sql_client *c, const char *text)
 {
@@ -48,7 +49,8 @@ static bool has_cell(const struct sql_client *c, const char *text)
     return false;
 }
 
-/* Indexes, columns and constraints of a table, by name. Constraints that stand hold. */
+/* Checks that table t has the expected indexes, columns and constraints, and that its rows satisfy
+ * the existing constraints. */
 static void check_things(struct task *task, struct cluster_work *w, struct sql_client *c,
                          uint32_t node, uint32_t t)
 {
@@ -94,7 +96,7 @@ static void check_things(struct task *task, struct cluster_work *w, struct sql_c
             sql_number(c, 3) ? sql_cell(c, 2) : "0");
 }
 
-/* Whatever refers to table pa has no row without its parent. */
+/* Checks that no table with a foreign key to `pa` has an orphaned row. */
 static void check_family(struct task *task, struct cluster_work *w, struct sql_client *c,
                          uint32_t node)
 {

@@ -1,12 +1,12 @@
-/* One machine is frail for a whole run, and only its disk is ever emptied: two whole copies of
- * everything are left, so no damage may cost a row. */
+/* cluster_damage.c: injects disk corruption. Only one machine per run is corrupted or loses its
+ * disk. Two intact replicas of everything remain, so no row may be lost. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/sim/cluster/cluster_world.h"
 
-/* NULL: there is none. Not IDENTITY, and one of the manifest's two copies: without those a node
- * stays out. */
+/* Returns a random file to corrupt, or NULL if there is none of the chosen kind. It never returns
+ * IDENTITY or the second manifest copy, because the node could then not start. */
 static const char *draw_file(struct prng *prng, char **paths, size_t n)
 {
     static const char *const kinds[] = {".sst", ".sst", ".sst", ".log", ".log", ".a"};
@@ -19,7 +19,8 @@ static const char *draw_file(struct prng *prng, char **paths, size_t n)
     return drawn;
 }
 
-/* Most of a log's segment is room. */
+/* Returns the length of a file without its trailing zeros. Most of a WAL segment is preallocated
+ * space. */
 static size_t count_written(struct world *w, const char *path)
 {
     struct buf bytes = {0};
@@ -46,7 +47,8 @@ void damage_disk(struct world *w)
         world_say(w, "a bit flips on node %u: %s at %llu", i + 1, path, (unsigned long long)at);
         w->result->flips += sim_disk_flip(w->sim, i, path, at, (int)prng_below(prng, 8));
     }
-    if (len && prng_chance(prng, 0.15)) /* its caches hide it otherwise */
+    /* Sometimes crash the node, because its caches would otherwise hide the corruption. */
+    if (len && prng_chance(prng, 0.15))
         world_crash(w, i, prng_below(prng, 500) * SIM_MS);
     while (n)
         free(paths[--n]);

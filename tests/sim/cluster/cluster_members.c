@@ -1,3 +1,5 @@
+/* cluster_members.c: the simulated operator's membership commands, and the checks for a stable
+ * cluster. */
 #include "tests/sim/cluster/cluster_members.h"
 
 #include <string.h>
@@ -6,8 +8,8 @@
 #include "tests/sim/cluster/cluster_work.h"
 #include "tests/sim/env_sim.h"
 
-/* A node that was to be replaced, came back and has no successor waits for the operator's word; so
- * does one that is only drained. */
+/* Recommissions a node that would otherwise wait for the operator forever. That is a drained node,
+ * or one that was marked for replacement and returned before it had a successor. */
 static void take_back(struct client *cl, uint32_t node)
 {
     if (client_change_node(cl))
@@ -33,7 +35,9 @@ void members_operate(struct task *task, void *arg)
     cl.c.log = w->verbose ? stderr : NULL;
     for (; !w->stop && !w->result->failed; client_pause(&cl, 2500)) {
         const char *verb = verbs[client_draw(&cl, sizeof verbs / sizeof *verbs)];
-        if (strcmp(verb, "recommission") != 0) /* that takes the last order back, midway */
+        /* A recommission reuses the previous node, to cancel the last command while it is in
+         * progress. */
+        if (strcmp(verb, "recommission") != 0)
             node = 1 + (uint32_t)client_draw(&cl, w->n_nodes + w->result->wipes);
         if (client_change_node(&cl) &&
             sql_run(task, &cl.c, "SELECT cairn_node_%s(%u)", verb, node) == SQL_REFUSED &&
@@ -100,7 +104,7 @@ bool members_have_share(const struct store *store)
     uint32_t copies = 0;
     for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
         if (store_node_drains(store, node))
-            return true; /* nothing is evened out meanwhile */
+            return true; /* Rebalancing is suspended while a node is drained. */
     for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + n_groups; group++) {
         if (node_set_has(store_group_holders(store, group), store_node_id(store)))
             copies++;

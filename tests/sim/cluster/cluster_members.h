@@ -1,20 +1,23 @@
-/* cluster_members.h: an operator for the simulated cluster, and what must become of his orders. */
+/* cluster_members.h: a simulated operator that changes the cluster membership, and checks of the
+ * result. */
 #ifndef CAIRN_TESTS_SIM_CLUSTER_CLUSTER_MEMBERS_H
 #define CAIRN_TESTS_SIM_CLUSTER_CLUSTER_MEMBERS_H
 
 #include "storage/tablet/store.h"
 
-/* A fiber beside the clients; arg: struct cluster_work. Drains, decommissions, replaces and
- * recommissions any node at any time: what would do harm is for the cluster to refuse. */
+/* A fiber that drains, decommissions, replaces and recommissions random nodes at random times. The
+ * cluster must refuse unsafe commands. `arg` is the struct cluster_work. */
 void members_operate(struct task *task, void *arg);
-/* Another such fiber, for a run in which every request is also served a second time, later. It
- * drains and recommissions a node again and again, and no copy of an order may undo a later one. */
+/* A fiber for runs in which every request is delivered again later. It repeatedly drains and
+ * recommissions a node, and checks that no duplicate undoes a later command. `arg` is the struct
+ * cluster_work. */
 void members_take_orders_back(struct task *task, void *arg);
-/* How many nodes this store knows, if they all serve and stay and its groups have come to rest on
- * three of them; else 0. */
+/* Returns the number of nodes that this store knows if the membership is stable, and otherwise 0.
+ * Stable means that all nodes are active, none is leaving, and every group has three replicas and
+ * is not moving. */
 uint32_t members_settled(const struct store *store);
-/* Has this node its share of the data groups' copies, are there enough and do all take tablets, and
- * is nothing left here of those that have moved away? */
+/* Returns true if this node has its fair share of data replicas and no tablets of groups that moved
+ * away, and if there are enough groups and all accept tablets. */
 bool members_have_share(const struct store *store);
 
 #endif

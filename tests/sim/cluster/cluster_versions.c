@@ -1,7 +1,10 @@
-/* The older program is this one with a lower level and another build: it cannot misread anything,
- * but all that depends on who knows what takes its other way. The cluster is born at that level.
- * Machines go there and back as they restart, but for the holdout, which stays behind until its
- * time has come. An operator orders finalising again and again, too early at first.
+/* cluster_versions.c: simulates rolling upgrades. The old version is this same program with a lower
+ * supported version and another build id. It cannot misread new formats, but it exercises all code
+ * that depends on versions.
+ *
+ * The cluster starts at the old version. Machines switch between versions as they restart, except
+ * for the holdout, which stays old until `upgrade_at`. An operator keeps trying to finalize the
+ * upgrade, at first too early.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +57,8 @@ void versions_watch(struct world *w)
         return;
     bool is_due = sim_now(w->sim) >= w->upgrade_at;
     w->result->finalised = is_any_finalised(w);
-    /* Where nodes come and go, the holdout may have been given up. */
+    /* With membership changes, the holdout may have been removed, which allows early finalization.
+     */
     if (w->result->finalised && !is_due && !w->config->members)
         cluster_work_fail(w->work, "finalised, though node %u was never upgraded",
                           w->holdout->i + 1);

@@ -1,6 +1,7 @@
-/* cluster_world.h: the machines of a simulated cluster, for what befalls them (cluster_sim.h).
+/* cluster_world.h: the machines of a simulated cluster, and the faults injected into them
+ * (cluster_sim.h).
  *
- * All of it is called by the driver, between events.
+ * The simulation driver calls all of these functions between events.
  */
 #ifndef CAIRN_TESTS_SIM_CLUSTER_CLUSTER_WORLD_H
 #define CAIRN_TESTS_SIM_CLUSTER_CLUSTER_WORLD_H
@@ -10,7 +11,7 @@
 
 struct world;
 
-/* One machine that serves; `node` is made anew at every start. */
+/* A machine that runs a server. `node` is re-created at every start. */
 struct machine {
     struct world *w;
     uint32_t i;
@@ -26,36 +27,40 @@ struct world {
     struct cluster_result *result;
     struct cluster_work *work;
     struct machine machines[CLUSTER_NODES_MAX];
-    uint32_t n;                       /* of them; the clients are on the one after the last */
-    char founders[80], everybody[80]; /* lists to join */
-    uint32_t lost;                    /* the node whose disk was emptied last */
+    uint32_t n; /* The number of server machines. The clients run on machine n. */
+    char founders[80], everybody[80]; /* Address lists for --join. */
+    uint32_t lost;                    /* The node whose disk was wiped most recently. */
     struct sim_disk_faults disk;
-    struct machine *slow; /* its disk, as long as the load lasts */
+    struct machine *slow; /* The machine whose disk is slow while the workload runs. */
     uint64_t memtable_bytes, segment_bytes;
     bool calm, evens_out;
-    struct machine *frail;   /* whose disk flips bits; NULL: none does */
-    struct machine *holdout; /* runs the older program until upgrade_at; NULL: none does */
+    struct machine *frail;   /* The machine whose disk gets bit flips, or NULL. */
+    struct machine *holdout; /* The machine that runs the old version until upgrade_at, or NULL. */
     uint64_t upgrade_at;
-    bool has_copies; /* three of everything were seen once: a cluster may begin as one node */
+    /* Set once every group has had three replicas. A cluster may start as a single node. */
+    bool has_copies;
 };
 
 void world_say(struct world *w, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-/* Machine i, if it is up; it starts again after down_ns. */
-/* The scenario of cluster_starve.c. It leaves one node down. */
+/* Runs the CPU starvation scenario of cluster_starve.c, which leaves one node down. */
 void world_starve(struct world *w);
+/* Crashes machine i if it is up, and restarts it after down_ns. */
 void world_crash(struct world *w, uint32_t i, uint64_t down_ns);
+/* Shuts machine i down cleanly if it is up, and restarts it after down_ns. */
 void world_stop(struct world *w, uint32_t i, uint64_t down_ns);
-/* How many nodes there are, if all agree that everything is on three of them; else 0. */
+/* Returns the number of nodes if all of them agree that every group has three replicas, and
+ * otherwise 0. */
 uint32_t world_count_settled(const struct world *w);
 
-/* cluster_damage.c: flips a bit in a table file, the log or the manifest of the frail machine. */
+/* Flips a bit in a table file, the WAL or the manifest of the machine w->frail. */
 void damage_disk(struct world *w);
 
-/* cluster_versions.c. The level of the program that the machine is about to start. */
+/* Returns the supported version of the program that machine `m` is about to start. */
 uint32_t versions_choose(struct world *w, const struct machine *m);
-/* Now and then: nobody has finalised too early; who is too old now is restarted. */
+/* Checks that the upgrade was not finalized too early. Once the upgrade is due, also restarts a
+ * random machine if it is outdated. The driver calls this periodically. */
 void versions_watch(struct world *w);
-/* All are upgraded. */
+/* Upgrades all machines that still run the old version. */
 void versions_end(struct world *w);
 
 #endif
