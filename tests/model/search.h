@@ -59,7 +59,8 @@ struct search_result {
 };
 
 /* Searches until all states are visited, a violation is found, or a level ends with more than
- * `states_max` states. `model` is passed to the callbacks of the machine. Stores the outcome in `result`. */
+ * `states_max` states. `model` is passed to the callbacks of the machine. Stores the outcome in
+ * `result`. */
 void search_run(const struct machine *machine, const void *model, uint64_t states_max, bool live,
                 struct search_result *result);
 
