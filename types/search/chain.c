@@ -1,3 +1,4 @@
+/* Loads user-defined dictionary chains and applies the unaccent filter. */
 #include "types/search/chain.h"
 
 #include <string.h>

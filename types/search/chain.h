@@ -1,8 +1,9 @@
-/* chain.h: configurations and dictionaries that users have made.
+/* chain.h: user-defined text search configurations and dictionaries.
  *
- * A configuration gives each kind of token a chain of dictionaries. The first that knows the word
- * makes its lexeme; one that filters changes the word for those behind it. Kernels have no catalog:
- * they ask the host for the steps once a call site, so such a call stays at the gateway.
+ * A configuration maps each token type to a chain of dictionaries. The first dictionary that
+ * recognizes a word produces its lexeme. A filtering dictionary instead changes the word and passes
+ * it to the next dictionary. Kernels have no catalog access, so they fetch the chains from the
+ * expression host once per call site. Such a call must therefore run on the gateway node.
  */
 #ifndef CAIRN_TYPES_SEARCH_CHAIN_H
 #define CAIRN_TYPES_SEARCH_CHAIN_H
@@ -12,18 +13,20 @@
 
 enum { CHAIN_STEPS_MAX = 8 };
 
-/* What cairn_search_steps(oid) answers is these, one after the other. */
+/* One dictionary in a chain. cairn_search_steps(oid) returns a sequence of these structs. */
 struct chain_step {
-    uint32_t dictionary; /* OID */
-    uint8_t kind;        /* enum token_kind; TOKEN_NONE: the step is all of a dictionary */
-    uint8_t stemmer;     /* enum language_id; simple: none */
-    uint8_t stop_words;  /* likewise */
-    uint8_t manner;      /* enum chain_manner */
+    uint32_t dictionary; /* The OID of the dictionary. */
+    /* An enum token_kind, or TOKEN_NONE if the step describes a standalone dictionary. */
+    uint8_t kind;
+    uint8_t stemmer; /* The enum language_id of the stemmer. LANGUAGE_simple means no stemming. */
+    /* The enum language_id of the stop word list. LANGUAGE_simple means no stop words. */
+    uint8_t stop_words;
+    uint8_t manner; /* An enum chain_manner value. */
 };
 enum chain_manner {
-    CHAIN_ACCEPTS,  /* knows every word */
-    CHAIN_SCREENS,  /* knows its stop words alone */
-    CHAIN_UNACCENTS /* filters */
+    CHAIN_ACCEPTS,  /* The dictionary recognizes every word. */
+    CHAIN_SCREENS,  /* The dictionary recognizes only its stop words. */
+    CHAIN_UNACCENTS /* The dictionary is a filter that removes accents. */
 };
 
 struct chain {
@@ -31,9 +34,10 @@ struct chain {
     struct chain_step steps[CHAIN_STEPS_MAX];
 };
 
-/* chains: [TOKEN_COUNT]. 42704: there is no such object. */
+/* Loads the dictionary chains of configuration or dictionary `oid` into `chains`, which has
+ * TOKEN_COUNT entries. Fails with undefined_object (42704) if the object does not exist. */
 int chain_load(struct kern_row *r, uint32_t oid, struct chain *chains, struct err *err) MUST_CHECK;
-/* *word loses its accents; what it then points at lies in r->arena. */
+/* Removes the accents from *word. If the word changes, the new text is allocated in r->arena. */
 int chain_unaccent(struct kern_row *r, struct bytes_view *word, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,16 +1,17 @@
+/* Text search dictionaries: stop words, stemming and a cache of recent lexemes. */
 #include "types/search/dictionary.h"
 
 #include <libstemmer.h>
 
-#include "types/search/stop_words.h" /* generated */
+#include "types/search/stop_words.h" /* This header is generated at build time. */
 #include "types/type/scalar/text.h"
 
-enum { STEMMED_BYTES_MAX = 1000 }; /* what is longer is no word of any language */
+enum { STEMMED_BYTES_MAX = 1000 }; /* Longer tokens are not real words and are not stemmed. */
 
 #define STOP_WORDS(name)                                                                           \
     [LANGUAGE_##name] = {stop_words_##name, sizeof stop_words_##name / sizeof(char *)}
 static const struct {
-    const char *const *words; /* in the order of their bytes */
+    const char *const *words; /* The stop words, sorted in byte order. */
     size_t n;
 } stop_words[LANGUAGE_COUNT] = {STOP_WORDS(danish),     STOP_WORDS(dutch),   STOP_WORDS(english),
                                 STOP_WORDS(finnish),    STOP_WORDS(french),  STOP_WORDS(german),
@@ -18,27 +19,32 @@ static const struct {
                                 STOP_WORDS(portuguese), STOP_WORDS(russian), STOP_WORDS(spanish),
                                 STOP_WORDS(swedish)};
 
-/* Few words make most of any text, and stemming one takes as long as all else that is done with
- * it. So the last lexeme of each hash is remembered, in the more places the more words come. */
+/* Sizes for the lexeme cache. A few words make up most of any text, and stemming a word costs as
+ * much as all its other processing. The cache keeps the last lexeme for each hash slot and grows as
+ * misses accumulate. */
 enum { KNOWN_BYTES = 16, KNOWN_FIRST = 256, KNOWN_MAX = 16384 };
 
-struct known_word {
-    uint64_t word[2]; /* its bytes, zeros, and in the last byte its language's number + 1 */
+struct cached_word {
+    /* The cache key: the word's bytes, zero padding, and the language id + 1 in the last byte. */
+    uint64_t word[2];
     uint8_t lexeme[KNOWN_BYTES - 1], len;
 };
 
 struct dictionary {
     struct func_state state;
-    uint32_t oid;                    /* of the row's configuration or dictionary */
-    const struct language *language; /* NULL: a user's, or unaccent */
-    struct chain *chains;            /* [TOKEN_COUNT] of chains_of; NULL until one is needed */
+    uint32_t oid; /* The OID of the configuration or dictionary that the current row uses. */
+    /* The built-in language, or NULL for a user-defined object or unaccent. */
+    const struct language *language;
+    /* The TOKEN_COUNT chains of the object whose OID is `chains_of`, or NULL until first needed. */
+    struct chain *chains;
     uint32_t chains_of;
-    struct chain built_in; /* dictionary_chain's answer */
+    /* Storage for the chain that dictionary_chain returns for a built-in language. */
+    struct chain built_in;
     struct kern_row *row;
-    struct sb_stemmer *stemmers[LANGUAGE_COUNT]; /* made when first needed */
+    struct sb_stemmer *stemmers[LANGUAGE_COUNT]; /* Each stemmer is created on first use. */
     struct buf word;
     struct arena *keep;
-    struct known_word *known;
+    struct cached_word *known;
     uint32_t n_known, n_missed;
 };
 
@@ -141,7 +147,8 @@ static bool is_stop_word(enum language_id id, const char *word)
     return false;
 }
 
-/* The lexeme is good until the next one. */
+/* Converts a word to lower case, checks it against the stop words and stems it. The lexeme in *out
+ * is valid until the next call. */
 static int find_lexeme(struct dictionary *d, const struct chain_step *step, const uint8_t *word,
                        size_t len, struct ts_lexeme *out, struct err *err)
 {
@@ -163,13 +170,14 @@ static int find_lexeme(struct dictionary *d, const struct chain_step *step, cons
     return compute_check(3, err);
 }
 
-/* Where the word would be remembered, and *key as what. NULL: nowhere. */
-static struct known_word *find_known(struct dictionary *d, const struct chain_step *step,
-                                     const uint8_t *word, size_t len, uint64_t key[2])
+/* Returns the cache slot for a word and fills `key` with the word's cache key. Returns NULL if the
+ * word cannot be cached. Grows the cache after many misses. */
+static struct cached_word *find_cache_slot(struct dictionary *d, const struct chain_step *step,
+                                           const uint8_t *word, size_t len, uint64_t key[2])
 {
     if (d->n_missed > d->n_known / 2 + KNOWN_FIRST / 4 && d->n_known < KNOWN_MAX) {
         d->n_known = d->n_known ? 8 * d->n_known : KNOWN_FIRST;
-        d->known = arena_array(d->keep, struct known_word, d->n_known);
+        d->known = arena_array(d->keep, struct cached_word, d->n_known);
         d->n_missed = 0;
     }
     if (!d->known || len >= KNOWN_BYTES || step->stemmer != step->stop_words)
@@ -186,7 +194,7 @@ static int lexize(struct dictionary *d, const struct chain_step *step, const uin
                   size_t len, struct arena *arena, struct ts_lexeme *out, struct err *err)
 {
     uint64_t key[2] = {0};
-    struct known_word *known = find_known(d, step, word, len, key);
+    struct cached_word *known = find_cache_slot(d, step, word, len, key);
     if (known && known->word[0] == key[0] && known->word[1] == key[1]) {
         *out = (struct ts_lexeme){NULL, known->len};
         if (known->len)
@@ -197,7 +205,7 @@ static int lexize(struct dictionary *d, const struct chain_step *step, const uin
     int rc = find_lexeme(d, step, word, len, out, err);
     d->n_missed++;
     if (!rc && known && out->len <= sizeof known->lexeme) {
-        *known = (struct known_word){{key[0], key[1]}, .len = (uint8_t)out->len};
+        *known = (struct cached_word){{key[0], key[1]}, .len = (uint8_t)out->len};
         if (out->len)
             memcpy(known->lexeme, out->text, out->len);
     }
@@ -247,7 +255,7 @@ int lexeme_reader_next(struct lexeme_reader *r, struct err *err)
             word = made;
         } else if (knows) {
             r->position += r->position < TS_POSITION_MAX;
-            if (made.len <= TS_LEXEME_BYTES_MAX) /* some letters take more bytes in lower case */
+            if (made.len <= TS_LEXEME_BYTES_MAX) /* Some letters need more bytes in lower case. */
                 r->lexeme = made;
             break;
         }

@@ -1,7 +1,8 @@
-/* dictionary.h: from a text's tokens to its lexemes, by one configuration.
+/* dictionary.h: converts the tokens of a text to lexemes according to a text search configuration.
  *
- * A word is put in lower case, dropped if it is a stop word, and stemmed by Snowball's libstemmer.
- * Indexes hold the results, so the library is linked in: every node of one build stems alike.
+ * Each word is converted to lower case, dropped if it is a stop word, and stemmed by Snowball's
+ * libstemmer. Indexes store the results, so the library is linked in to ensure that all nodes of
+ * one build produce the same stems.
  */
 #ifndef CAIRN_TYPES_SEARCH_DICTIONARY_H
 #define CAIRN_TYPES_SEARCH_DICTIONARY_H
@@ -10,31 +11,36 @@
 #include "types/type/module/language.h"
 #include "types/type/module/tsvector.h"
 
-struct dictionary; /* the stemmers of one call site; lives as long as it */
+struct dictionary; /* The stemmers of one call site. They live as long as the call site. */
 
-/* What a function's row is read by: its first argument if that is a regconfig or regdictionary,
- * which it takes off the arguments; else default_text_search_config. */
+/* Sets *out to the dictionary state for the current row of a text search function. If the first
+ * argument is a regconfig or regdictionary, it selects the configuration and is removed from the
+ * row's arguments. Otherwise default_text_search_config is used. */
 int dictionary_of_row(struct kern_row *r, struct dictionary **out, struct err *err) MUST_CHECK;
 uint32_t dictionary_oid(const struct dictionary *d);
-/* What reads tokens of this kind; TOKEN_NONE where the row names a dictionary. Good until the next
- * call. */
+/* Returns the dictionary chain for tokens of type `kind`. Pass TOKEN_NONE if the row names a
+ * dictionary rather than a configuration. The result is valid until the next call. */
 const struct chain *dictionary_chain(struct dictionary *d, enum token_kind kind);
 bool dictionary_has_stop_words(const struct language *language);
-/* In a built-in configuration: whose words tokens of this kind are; NULL: they are dropped. */
+/* Returns the language whose dictionary handles tokens of type `kind` in the built-in configuration
+ * for `language`, or NULL if such tokens are dropped. */
 const struct language *dictionary_for(const struct language *language, enum token_kind kind);
-/* If the step *knows the word, what it makes of it, in the arena; of length 0 for a stop word. */
+/* Looks up `word` in one dictionary and sets *knows to whether the dictionary recognizes it. If so,
+ * *out is the lexeme, allocated in `arena`. A stop word yields a lexeme of length 0. */
 int dictionary_ask(struct dictionary *d, const struct chain_step *step, struct ts_lexeme word,
                    struct arena *arena, struct ts_lexeme *out, bool *knows,
                    struct err *err) MUST_CHECK;
 
-/* Goes through a text. */
+/* An iterator over the tokens of a text and their lexemes. */
 struct lexeme_reader {
     struct dictionary *dictionary;
     struct arena *arena;
     struct tokenizer tokens;
-    struct token token;      /* TOKEN_NONE at the end */
-    struct ts_lexeme lexeme; /* of length 0: the token has none */
-    uint32_t position;       /* of the last word, stop words counted; at most TS_POSITION_MAX */
+    struct token token; /* The current token. Its kind is TOKEN_NONE at the end of the text. */
+    /* The lexeme of the current token. Its length is 0 if the token has no lexeme. */
+    struct ts_lexeme lexeme;
+    /* The position of the last word read, counting stop words, capped at TS_POSITION_MAX. */
+    uint32_t position;
 };
 struct lexeme_reader lexeme_reader_open(struct dictionary *d, const uint8_t *text, size_t len,
                                         struct arena *arena);

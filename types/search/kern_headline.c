@@ -1,7 +1,10 @@
-/* ts_headline: the part of a text that shows best why it matched, the query's words marked.
+/* ts_headline, which returns the part of a text that best matches a query, with the query's words
+ * highlighted.
  *
- * A cover is a shortest stretch of words that satisfies the query. One excerpt is the best cover,
- * lengthened or cut to the wanted number of words; fragments are the best pieces of all covers. */
+ * A cover is a minimal range of words that satisfies the query. By default the result is one
+ * excerpt, which is the best cover extended or truncated to the requested number of words. With
+ * MaxFragments, the result consists of the best fragments of all covers.
+ */
 #include <strings.h>
 
 #include "types/search/dictionary.h"
@@ -19,12 +22,12 @@ struct piece {
     struct token token;
     struct ts_lexeme lexeme;
     uint32_t position;
-    bool asked; /* the query has its lexeme */
+    bool asked; /* True if the query contains this token's lexeme. */
     bool shown;
 };
 
-/* From one piece to another, both in it. */
-struct stretch {
+/* A range of tokens. Both `from` and `to` are inclusive. */
+struct token_range {
     int64_t from, to;
     int64_t words, asked;
 };
@@ -36,7 +39,7 @@ struct headline {
     struct buf list;
     struct piece *pieces;
     int64_t n;
-    struct stretch cover;
+    struct token_range cover;
 };
 
 /* ---- options: name = value, ... -------------------------------------------------------------- */
@@ -69,7 +72,8 @@ static int set_option(struct options *o, const char *name, const char *value, st
     return 0;
 }
 
-/* A word, or what stands in quotes, in which a quote is doubled. NULL: the quote is not closed. */
+/* Parses a bare word or a quoted string at *at and advances *at. Inside quotes, a doubled quote
+ * stands for one quote. Returns NULL if the closing quote is missing. */
 static const char *take_option_word(const char **at, const char *stops, struct buf *word,
                                     struct arena *arena)
 {
@@ -113,9 +117,9 @@ static int read_options(struct kern_row *r, struct options *o, struct err *err)
     return fault ? err_set(err, ERR_INVALID_PARAMETER_VALUE, "%s", fault) : 0;
 }
 
-/* ---- pieces and covers ----------------------------------------------------------------------- */
+/* ---- tokens and covers ---- */
 
-static bool is_asked_by(const struct piece *piece, const struct ts_node *node)
+static bool matches_query_node(const struct piece *piece, const struct ts_node *node)
 {
     uint32_t len = piece->lexeme.len;
     return node->kind == TS_LEXEME && (node->prefix ? len >= node->len : len == node->len) &&
@@ -131,7 +135,7 @@ static int read_pieces(struct headline *h, const uint8_t *text, size_t len, stru
     while (!(rc = lexeme_reader_next(&words, err)) && words.token.kind) {
         struct piece piece = {words.token, words.lexeme, words.position};
         for (uint32_t i = 0; piece.lexeme.len && !piece.asked && i < q->n; i++)
-            piece.asked = is_asked_by(&piece, &q->nodes[i]);
+            piece.asked = matches_query_node(&piece, &q->nodes[i]);
         buf_put(&h->list, &piece, sizeof piece);
         compute_tick(q->n / 16);
         if ((rc = form_room(words.arena, h->list.len, err)))
@@ -148,7 +152,8 @@ static bool is_word(const struct headline *h, int64_t i)
     return kind != TOKEN_BLANK && kind != TOKEN_TAG && !token_is_whole(kind);
 }
 
-/* No excerpt begins or ends with a short word, a number or a sign that is not asked for. */
+/* Returns true if an excerpt should not begin or end with token i, because it is a short word, a
+ * number or punctuation that does not appear in the query. */
 static bool is_poor_end(const struct headline *h, int64_t i)
 {
     const uint32_t poor = 1 << TOKEN_SCIENTIFIC | 1 << TOKEN_VERSION | 1 << TOKEN_DECIMAL |
@@ -159,8 +164,9 @@ static bool is_poor_end(const struct headline *h, int64_t i)
            (!is_word(h, i) || poor >> p->token.kind & 1 || p->token.len <= h->o.short_bytes);
 }
 
-/* sign: 1 when the piece joins the stretch, -1 when it leaves. */
-static void count(const struct headline *h, struct stretch *s, int64_t i, int64_t sign)
+/* Updates the word counts of range `s` for token i. `sign` is 1 when the token is added to the
+ * range and -1 when it is removed. */
+static void count(const struct headline *h, struct token_range *s, int64_t i, int64_t sign)
 {
     s->words += sign * is_word(h, i);
     s->asked += sign * h->pieces[i].asked;
@@ -175,7 +181,7 @@ static enum ts_answer find_in_cover(const void *ctx, const struct ts_node *node,
     enum ts_answer answer = TS_NO;
     compute_tick((uint32_t)(h->cover.to - h->cover.from) / 32);
     for (int64_t i = h->cover.from; i <= h->cover.to; i++) {
-        if (!h->pieces[i].asked || !is_asked_by(&h->pieces[i], node))
+        if (!h->pieces[i].asked || !matches_query_node(&h->pieces[i], node))
             continue;
         if (!places)
             return TS_YES;
@@ -185,13 +191,14 @@ static enum ts_answer find_in_cover(const void *ctx, const struct ts_node *node,
     return answer;
 }
 
-/* The first cover that begins behind h->cover's beginning and is of a length worth showing. */
+/* Advances h->cover to the next cover that starts after the current one and is short enough to
+ * show. Sets *found to false if there is none. */
 static int next_cover(struct headline *h, bool *found, struct err *err)
 {
     int64_t longest = h->o.words_max > 10 ? 10 * h->o.words_max : 100;
     if (h->o.fragments_max > 0)
         longest = (longest < INT32_MAX ? longest : INT32_MAX) * h->o.fragments_max;
-    struct stretch *c = &h->cover;
+    struct token_range *c = &h->cover;
     *found = false;
     while (++c->from < h->n) {
         if (!h->pieces[c->from].asked)
@@ -208,16 +215,18 @@ static int next_cover(struct headline *h, bool *found, struct err *err)
     return 0;
 }
 
-static void show(struct headline *h, struct stretch s)
+static void show(struct headline *h, struct token_range s)
 {
     for (int64_t i = s.from; i <= s.to; i++)
         h->pieces[i].shown = true;
 }
 
-/* As many words from `from` on as there are up to `to`, but not more than `most`. */
-static struct stretch take_words(const struct headline *h, int64_t from, int64_t to, int64_t most)
+/* Returns the range that starts at token `from` and extends to token `to`, stopping early once it
+ * has `most` words. */
+static struct token_range take_words(const struct headline *h, int64_t from, int64_t to,
+                                     int64_t most)
 {
-    struct stretch s = {from, from - 1};
+    struct token_range s = {from, from - 1};
     while (s.to < to && s.words < most)
         count(h, &s, ++s.to, 1);
     return s;
@@ -225,10 +234,10 @@ static struct stretch take_words(const struct headline *h, int64_t from, int64_t
 
 /* ---- one excerpt ----------------------------------------------------------------------------- */
 
-static struct stretch fit_cover(const struct headline *h)
+static struct token_range fit_cover(const struct headline *h)
 {
     const struct options *o = &h->o;
-    struct stretch s = take_words(h, h->cover.from, h->cover.to, o->words_max);
+    struct token_range s = take_words(h, h->cover.from, h->cover.to, o->words_max);
     if (s.words == o->words_max) {
         for (int64_t i = s.to + (s.to < h->cover.to); s.words > o->words_min && is_poor_end(h, i);
              s.to = --i)
@@ -247,12 +256,12 @@ static struct stretch fit_cover(const struct headline *h)
 
 static int show_excerpt(struct headline *h, struct err *err)
 {
-    struct stretch best = take_words(h, 0, h->n - 1, h->o.words_min);
+    struct token_range best = take_words(h, 0, h->n - 1, h->o.words_min);
     int64_t best_score = -1;
     bool found;
     int rc;
     while (!(rc = next_cover(h, &found, err)) && found) {
-        struct stretch s = fit_cover(h);
+        struct token_range s = fit_cover(h);
         int64_t score = (s.to >= h->cover.to ? 4 * h->n : 0) + 2 * s.asked + !is_poor_end(h, s.to);
         if (score > best_score) {
             best = s;
@@ -265,13 +274,14 @@ static int show_excerpt(struct headline *h, struct err *err)
 
 /* ---- fragments ------------------------------------------------------------------------------- */
 
-/* Cuts the cover into stretches of at most MaxWords that begin and end with asked words. */
-static void cut_cover(const struct headline *h, struct buf *out)
+/* Splits the current cover into fragments of at most MaxWords words, each of which begins and ends
+ * with a query word, and appends them to `out`. */
+static void split_cover(const struct headline *h, struct buf *out)
 {
     for (int64_t from = h->cover.from; from <= h->cover.to;) {
         while (!h->pieces[from].asked)
             from++;
-        struct stretch s = take_words(h, from, h->cover.to, h->o.words_max);
+        struct token_range s = take_words(h, from, h->cover.to, h->o.words_max);
         s.to += s.to < h->cover.to;
         for (; !h->pieces[s.to].asked; s.to--)
             s.words -= is_word(h, s.to);
@@ -280,9 +290,9 @@ static void cut_cover(const struct headline *h, struct buf *out)
     }
 }
 
-static struct stretch widen(const struct headline *h, struct stretch s)
+static struct token_range widen(const struct headline *h, struct token_range s)
 {
-    const struct stretch core = s;
+    const struct token_range core = s;
     int64_t half = s.words + (h->o.words_max - s.words) / 2;
     while (s.from > 0 && s.words < half && !h->pieces[s.from - 1].shown)
         count(h, &s, --s.from, 1);
@@ -301,15 +311,15 @@ static int show_fragments(struct headline *h, struct err *err)
     bool found;
     int rc = 0;
     while (!rc && !(rc = next_cover(h, &found, err)) && found) {
-        cut_cover(h, &list);
+        split_cover(h, &list);
         rc = form_room(h->matcher.arena, list.len, err);
     }
-    struct stretch *all = (struct stretch *)list.data;
+    struct token_range *all = (struct token_range *)list.data;
     size_t n = list.len / sizeof *all;
     if (!n)
         show(h, take_words(h, 0, h->n - 1, h->o.words_min));
     for (int64_t shown = 0; !rc && n && shown < h->o.fragments_max; shown++) {
-        struct stretch best = all[0];
+        struct token_range best = all[0];
         for (size_t i = 1; i < n; i++)
             if (all[i].asked > best.asked ||
                 (all[i].asked == best.asked && all[i].words < best.words))
@@ -327,7 +337,7 @@ static int show_fragments(struct headline *h, struct err *err)
     return rc;
 }
 
-/* ---- the text -------------------------------------------------------------------------------- */
+/* ---- output ---- */
 
 static int put_headline(struct headline *h, const uint8_t *text, size_t len, struct buf *out,
                         struct err *err)
@@ -336,7 +346,7 @@ static int put_headline(struct headline *h, const uint8_t *text, size_t len, str
     bool any = false;
     h->cover.from = -1;
     if (!rc && h->o.all && !h->o.fragments_max)
-        show(h, (struct stretch){0, h->n - 1});
+        show(h, (struct token_range){0, h->n - 1});
     else if (!rc)
         rc = h->o.fragments_max ? show_fragments(h, err) : show_excerpt(h, err);
     for (int64_t i = 0; !rc && i < h->n; i++) {
@@ -357,7 +367,8 @@ static int put_headline(struct headline *h, const uint8_t *text, size_t len, str
     return rc;
 }
 
-/* The document without blanks between its parts, each string replaced by its headline. */
+/* Writes the JSON document to `out` without whitespace between tokens, replacing each string value
+ * with its headline. */
 static int put_json(struct headline *h, const struct buf *document, struct buf *out,
                     struct err *err)
 {
@@ -386,7 +397,7 @@ static int put_json(struct headline *h, const struct buf *document, struct buf *
     return rc;
 }
 
-/* ([language,] text or json or jsonb, query [, options]) */
+/* ts_headline([config,] text or json or jsonb, query [, options]). */
 ROW_KERNEL(ts_headline)
 {
     struct headline h = {.list = compute_buf()};

@@ -1,6 +1,6 @@
-/* ts_rank, by how often and how near a query's lexemes occur, and ts_rank_cd, by the density of the
- * stretches that satisfy it (Clarke, Cormack and Tudhope). Where a sum is float and where double is
- * PostgreSQL's choice: applications see the last digit. */
+/* Text search ranking. ts_rank scores by the frequency and proximity of the query's lexemes.
+ * ts_rank_cd scores by cover density (Clarke, Cormack and Tudhope). Each sum uses float or double
+ * exactly as in PostgreSQL, because applications can see the last digit. */
 #include <math.h>
 
 #include "types/func/kern_row.h"
@@ -19,7 +19,8 @@ enum normalization {
 struct ranking {
     float weights[4];
     const struct bytes_view *vector, *query;
-    uint32_t n_lexemes, length; /* of the vector; the length counts each position */
+    /* The tsvector's number of distinct lexemes, and its length counting every position. */
+    uint32_t n_lexemes, length;
     int32_t method;
     struct arena *arena;
 };
@@ -44,7 +45,7 @@ static int read_weights(const struct bytes_view *v, float *weights, struct err *
     return 0;
 }
 
-/* ([weights,] vector, query [, method]) */
+/* Reads the arguments of a ranking function, ([weights,] vector, query [, method]), into *k. */
 static int read_arguments(struct kern_row *r, struct ranking *k, struct err *err)
 {
     uint32_t at = r->call->info->args[0] == TYPE_FLOAT4_ARRAY;
@@ -69,7 +70,7 @@ static int compare_nodes(const void *a, const void *b, void *ctx)
     return ts_compare_text(x->text, x->len, y->text, y->len);
 }
 
-/* Leaves the query's lexemes, each once. */
+/* Reduces the query's nodes to its distinct lexemes, sorted, and drops the operators. */
 static void keep_lexemes(struct tsquery *q)
 {
     uint32_t n = 0;
@@ -83,13 +84,14 @@ static void keep_lexemes(struct tsquery *q)
             q->nodes[q->n++] = q->nodes[i];
 }
 
-/* A lexeme without positions counts as one at the last place, of the least weight. */
-static const uint8_t nowhere[] = {TS_POSITION_MAX & 0xff, TS_POSITION_MAX >> 8};
+/* The position list used for a lexeme that has no positions. It holds one occurrence at the maximum
+ * position with the lowest weight. */
+static const uint8_t default_position[] = {TS_POSITION_MAX & 0xff, TS_POSITION_MAX >> 8};
 
 static struct ts_lexeme placed_lexeme(const struct ranking *k, uint32_t i)
 {
     struct ts_lexeme l = tsvector_lexeme(k->vector, i);
-    return l.n_positions ? l : (struct ts_lexeme){.n_positions = 1, .positions = nowhere};
+    return l.n_positions ? l : (struct ts_lexeme){.n_positions = 1, .positions = default_position};
 }
 
 static float weight_at(const struct ranking *k, const struct ts_lexeme *l, uint32_t i)
@@ -97,7 +99,9 @@ static float weight_at(const struct ranking *k, const struct ts_lexeme *l, uint3
     return k->weights[ts_position(l, i) >> TS_WEIGHT_SHIFT];
 }
 
-/* The n-th occurrence counts 1/n^2, but the heaviest fully; the sum of all 1/n^2 is pi^2/6. */
+/* Ranks by lexeme frequency. The nth occurrence contributes its weight times 1/n^2, except that the
+ * occurrence with the highest weight counts in full. The result is divided by pi^2/6, the sum of
+ * all 1/n^2. */
 static float rank_occurrences(const struct ranking *k, const struct tsquery *q)
 {
     float rank = 0;
@@ -128,7 +132,7 @@ static float add_pairs(const struct ranking *k, const struct ts_lexeme *a,
             int apart =
                 (ts_position(a, i) & TS_POSITION_MAX) - (ts_position(b, j) & TS_POSITION_MAX);
             apart = apart < 0 ? -apart : apart;
-            if (!apart && a->positions != nowhere && b->positions != nowhere)
+            if (!apart && a->positions != default_position && b->positions != default_position)
                 continue;
             float nearness =
                 !apart || apart > 100 ? 1e-30F : (float)(1 / (1.005 + 0.05 * exp(apart / 1.5 - 2)));
@@ -179,18 +183,19 @@ ROW_KERNEL(ts_rank)
 
 /* ---- ts_rank_cd ------------------------------------------------------------------------------ */
 
-/* A lexeme of the vector, at one of its positions, that the query asks for. */
+/* One occurrence in the tsvector of a lexeme that appears in the query. */
 struct hit {
-    uint16_t position; /* with its weight */
+    uint16_t position; /* The position, including its weight bits. */
     uint32_t lexeme;
 };
 
 struct covering {
     struct ts_matcher matcher;
-    uint32_t *first, *count; /* [node] the lexemes it stands for */
-    struct hit *hits;        /* by position */
+    /* For each query node, the range of tsvector lexemes that it matches. */
+    uint32_t *first, *count;
+    struct hit *hits; /* The occurrences, sorted by position. */
     uint32_t n_hits;
-    uint32_t from, to; /* the stretch that is looked at, both in it */
+    uint32_t from, to; /* The inclusive range of `hits` that is being tested. */
 };
 
 static uint32_t place_of(const struct hit *hit)
@@ -234,8 +239,8 @@ static int gather_hits(const struct ranking *k, struct covering *c, struct buf *
     return 0;
 }
 
-static enum ts_answer find_in_stretch(const void *ctx, const struct ts_node *node, uint32_t i,
-                                      struct buf *places)
+static enum ts_answer find_in_range(const void *ctx, const struct ts_node *node, uint32_t i,
+                                    struct buf *places)
 {
     const struct covering *c = ctx;
     enum ts_answer answer = TS_NO;
@@ -251,10 +256,11 @@ static enum ts_answer find_in_stretch(const void *ctx, const struct ts_node *nod
     return answer;
 }
 
-/* The shortest stretch that satisfies the query and ends first, from hit `start` on. */
+/* Finds the cover that ends first among those that begin at or after hit `start`. A cover is a
+ * minimal range of hits that satisfies the query. The range is left in c->from and c->to. */
 static int find_cover(struct covering *c, uint32_t start, bool *found, struct err *err)
 {
-    const struct ts_document stretch = {find_in_stretch, c};
+    const struct ts_document stretch = {find_in_range, c};
     int rc = 0;
     *found = false;
     c->from = start;

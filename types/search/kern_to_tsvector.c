@@ -1,5 +1,5 @@
-/* From texts to vectors and queries: to_tsvector, the to_tsquery family, and the functions that
- * show what parser and dictionaries do. */
+/* Functions that convert text to tsvector and tsquery (to_tsvector and the to_tsquery family), and
+ * the debugging functions for the parser and dictionaries. */
 #include <strings.h>
 
 #include "types/search/dictionary.h"
@@ -18,11 +18,13 @@ struct indexing {
 static struct indexing begin_indexing(struct dictionary *d, struct arena *arena)
 {
     struct indexing x = {d, tsvector_begin(arena)};
-    x.vector.positions_max = TS_POSITIONS_MAX - 1; /* as many as PostgreSQL keeps of a text */
+    /* PostgreSQL keeps this many positions per lexeme when it parses a text. */
+    x.vector.positions_max = TS_POSITIONS_MAX - 1;
     return x;
 }
 
-/* A place is left out behind it, so that no phrase reaches into the next text. */
+/* Adds the lexemes of a text to the tsvector being built. One position is skipped after the text,
+ * so that a phrase cannot match across two texts. */
 static int index_text(struct indexing *x, const uint8_t *text, size_t len, struct err *err)
 {
     struct lexeme_reader words = lexeme_reader_open(x->dictionary, text, len, x->vector.arena);
@@ -54,7 +56,8 @@ ROW_KERNEL(to_tsvector)
     return rc ? rc : make_vector(r, d, &r->out, err);
 }
 
-/* "string", ["key", "numeric"] and their like, as bits by enum json_event. */
+/* Parses the filter argument of json_to_tsvector, such as "string" or ["key", "numeric"], into a
+ * bit mask indexed by enum json_event. */
 static int read_json_filter(struct jsonb filter, uint32_t *events, struct err *err)
 {
     static const struct {
@@ -89,7 +92,7 @@ static int read_json_filter(struct jsonb filter, uint32_t *events, struct err *e
     return 0;
 }
 
-/* Of json or jsonb, with or without a filter. */
+/* Converts a json or jsonb document to a tsvector, with an optional filter on value types. */
 ROW_KERNEL(json_to_tsvector)
 {
     struct dictionary *d;
@@ -118,7 +121,8 @@ ROW_KERNEL(json_to_tsvector)
 
 /* ---- queries --------------------------------------------------------------------------------- */
 
-/* Adds a text as one operand: its lexemes, made like `like`, with `kind` between them. */
+/* Adds a text to the query as one operand. Its lexemes copy the weights and prefix flag of `like`
+ * and are joined by the operator `kind`. */
 static int add_text(struct dictionary *d, struct tsquery_builder *b, const uint8_t *text,
                     size_t len, const struct ts_node *like, enum ts_kind kind, struct err *err)
 {
@@ -183,7 +187,8 @@ ROW_KERNEL(phraseto_tsquery)
     return rc ? rc : make_query(r, d, 0, TS_PHRASE, &r->out, err);
 }
 
-/* What people type into a search box: words, "a phrase", -not, or. No text is an error. */
+/* A cursor over the input of websearch_to_tsquery, which consists of words, "quoted phrases",
+ * -negations and "or". No input causes a syntax error. */
 struct web_text {
     const uint8_t *p, *end;
 };
@@ -254,7 +259,7 @@ ROW_KERNEL(websearch_to_tsquery)
     return tsquery_end(rc, &b, &r->out, err);
 }
 
-/* text @@ text, text @@ tsquery */
+/* Implements the operators text @@ text and text @@ tsquery. */
 ROW_KERNEL(ts_match_text)
 {
     struct dictionary *d;
@@ -267,7 +272,7 @@ ROW_KERNEL(ts_match_text)
     return rc ? rc : ts_match_vector(&vector.u.bytes, &query.u.bytes, r->arena, &r->out.u.b, err);
 }
 
-/* ---- a look at the parts --------------------------------------------------------------------- */
+/* ---- inspection and debugging functions ---- */
 
 ROW_KERNEL(get_current_ts_config)
 {
@@ -276,11 +281,11 @@ ROW_KERNEL(get_current_ts_config)
     return rc ? rc : give_i64(r, dictionary_oid(d));
 }
 
-/* What the first of the chain's dictionaries that knows the word makes of it, and which that is;
- * both null if none does. */
-static int ask_chain(struct dictionary *d, const struct chain *chain, struct ts_lexeme word,
-                     struct arena *arena, struct datum *dictionary, struct datum *lexemes,
-                     struct err *err)
+/* Finds the first dictionary in `chain` that recognizes `word`. Sets *dictionary to its OID and
+ * *lexemes to its result. Both are NULL if no dictionary recognizes the word. */
+static int lookup_in_chain(struct dictionary *d, const struct chain *chain, struct ts_lexeme word,
+                           struct arena *arena, struct datum *dictionary, struct datum *lexemes,
+                           struct err *err)
 {
     struct ts_lexeme made;
     bool knows = false;
@@ -309,7 +314,8 @@ ROW_KERNEL(ts_lexize)
     if (dictionary_of_row(r, &d, err))
         return err->code;
     struct ts_lexeme word = {row_data(r, 0), row_len(r, 0)};
-    return ask_chain(d, dictionary_chain(d, TOKEN_NONE), word, r->arena, &which, &r->out, err);
+    return lookup_in_chain(d, dictionary_chain(d, TOKEN_NONE), word, r->arena, &which, &r->out,
+                           err);
 }
 
 static int check_parser(const struct kern_row *r, struct err *err)
@@ -384,7 +390,7 @@ ROW_KERNEL(ts_debug)
                                   datum_bytes(token.text, token.len),
                                   list_dictionaries(chain, r->arena)};
         struct ts_lexeme word = {token.text, token.len};
-        rc = ask_chain(d, chain, word, r->arena, &values[4], &values[5], err);
+        rc = lookup_in_chain(d, chain, word, r->arena, &values[4], &values[5], err);
         kern_row_add_record(r, &rows, values);
         if (!rc)
             rc = form_room(r->arena, rows.bytes.len, err);

@@ -1,4 +1,5 @@
-/* Functions and operators of tsvector and tsquery that need no language. */
+/* Functions and operators on tsvector and tsquery that do not depend on a text search
+ * configuration. */
 #include "types/func/kern_row.h"
 #include "types/search/match.h"
 
@@ -20,7 +21,8 @@ ROW_KERNEL(ts_match_qv)
 
 enum { OWN_WEIGHT = -1, ALL_WEIGHTS = 15 };
 
-/* Adds a lexeme with those of its positions whose weight is in `kept`, moved and weighted anew. */
+/* Adds a lexeme to the builder with those positions whose weight is in the mask `kept`. Each
+ * position is increased by `shift` and gets `weight`, or keeps its weight if that is OWN_WEIGHT. */
 static void add_lexeme(struct tsvector_builder *b, const struct ts_lexeme *l, uint32_t kept,
                        uint32_t shift, int weight)
 {
@@ -37,7 +39,8 @@ static void add_lexeme(struct tsvector_builder *b, const struct ts_lexeme *l, ui
     compute_tick(1 + l->n_positions / 16);
 }
 
-/* Which lexemes of the first argument a text, or an array of texts, names. */
+/* Returns one flag for each lexeme of the tsvector in argument 0. A flag is true if argument `arg`,
+ * a text or a text array, contains that lexeme. */
 static const bool *find_named(struct kern_row *r, uint32_t arg)
 {
     bool *named = arena_array(r->arena, bool, tsvector_count(view_at(r, 0)) + 1);
@@ -98,7 +101,9 @@ ROW_KERNEL(tsvector_delete)
 ROW_KERNEL(tsvector_filter)
 {
     struct array a;
-    uint32_t kept = ALL_WEIGHTS + 1; /* never all: what has no positions goes */
+    /* The extra bit keeps the mask from equaling ALL_WEIGHTS, so lexemes without positions are
+     * dropped. */
+    uint32_t kept = ALL_WEIGHTS + 1;
     bool opened = array_open(view_at(r, 1), &a);
     for (struct datum d = {0}; opened && array_next(&a, &d);) {
         if (d.null)
@@ -117,7 +122,8 @@ ROW_KERNEL(tsvector_filter)
     return tsvector_end(0, &b, &r->out, err);
 }
 
-/* The second's positions follow the first's. */
+/* Concatenates two tsvectors. Positions in the second are offset by the largest position in the
+ * first. */
 ROW_KERNEL(tsvector_concat)
 {
     struct tsvector_builder b = tsvector_begin(r->arena);
@@ -199,7 +205,8 @@ ROW_KERNEL(tsvector_unnest)
 
 /* ---- tsquery --------------------------------------------------------------------------------- */
 
-/* An operator over the first arguments; an empty query drops out. */
+/* Combines the tsquery arguments with the operator `kind`. If an operand is empty, the operator is
+ * omitted. */
 static int join_queries(struct kern_row *r, enum ts_kind kind, int32_t distance, struct err *err)
 {
     bool whole = true;
@@ -241,7 +248,8 @@ ROW_KERNEL(tsquery_numnode)
     return give_i32(r, (int32_t)tsquery_open(view_at(r, 0), r->arena).n);
 }
 
-/* The part of a query that an index can look for: without what NOT makes true of anything. */
+/* querytree(tsquery): returns the part of a query that can be used to search an index. It removes
+ * negations, and OR branches that a negation makes unrestricted. */
 ROW_KERNEL(tsquerytree)
 {
     struct tsquery q = tsquery_open(view_at(r, 0), r->arena);
@@ -266,7 +274,8 @@ ROW_KERNEL(tsquerytree)
     return rc ? rc : give_text(r);
 }
 
-/* Has the one query every lexeme of the other? */
+/* Sets the result to true if the tsquery in argument `outer` contains every lexeme of the other
+ * argument. */
 static int give_contains(struct kern_row *r, uint32_t outer, struct err *err)
 {
     struct tsquery has = tsquery_open(view_at(r, outer), r->arena);

@@ -1,14 +1,16 @@
+/* Evaluation of a tsquery against a document. */
 #include "types/search/match.h"
 
 #include "base/runtime/compute.h"
 #include "types/type/sort.h"
 
-/* Its places lie in the matcher's, from `first` on; those of an operator replace its operands'. */
+/* The value of one query node. Its `n` positions are stored in the matcher's `places` buffer
+ * starting at index `first`. The positions of an operator overwrite those of its operands. */
 struct ts_value {
     enum ts_answer answer;
-    bool inverse; /* it matches everywhere but at its places */
+    bool inverse; /* True if the node matches at every position except the listed ones. */
     uint32_t first, n;
-    uint32_t width; /* from a match's first lexeme to its last */
+    uint32_t width; /* The distance from the first lexeme of a match to its last. */
 };
 
 struct ts_matcher ts_matcher_open(const struct bytes_view *query, struct arena *arena)
@@ -61,7 +63,8 @@ static struct ts_value invert(struct ts_value v)
     return v;
 }
 
-/* Puts the places where `is_or` or AND holds of the two, moved by their shifts, into out's. */
+/* Merges the position sets of `l` and `r`, each offset by its entry in `shift`, into `out`.
+ * Computes the union if `is_or` is true and the intersection otherwise. */
 static void merge(struct ts_matcher *m, const struct ts_value *l, const struct ts_value *r,
                   const uint32_t shift[2], bool is_or, struct ts_value *out)
 {

@@ -1,3 +1,4 @@
+/* The default text search parser, which splits a text into tokens. */
 #include "types/search/tokenizer.h"
 
 #include <strings.h>
@@ -19,8 +20,8 @@ const struct token_info token_infos[TOKEN_COUNT] = {
 enum {
     ASCII = 1,
     DIGIT = 2,
-    FOREIGN = 4, /* any other letter */
-    MARK = 8,    /* an accent or sign that belongs to the letter before it */
+    FOREIGN = 4, /* A letter outside ASCII. */
+    MARK = 8,    /* A combining mark, such as an accent, that belongs to the preceding letter. */
     SPACE = 16,
     OTHER = 32,
     LETTER = ASCII | FOREIGN,
@@ -45,7 +46,7 @@ static uint32_t class_of_foreign(const struct tokenizer *t, const uint8_t *p)
     return text_is_alnum_char(c) ? FOREIGN : is_mark(c) ? MARK : OTHER;
 }
 
-/* 0 at the end. */
+/* Returns the class of the character at p, or 0 at the end of the text. */
 static inline uint32_t class_at(const struct tokenizer *t, const uint8_t *p)
 {
     if (p >= t->end)
@@ -57,12 +58,12 @@ static inline uint32_t class_at(const struct tokenizer *t, const uint8_t *p)
                                                 : OTHER;
 }
 
-static inline const uint8_t *behind(const struct tokenizer *t, const uint8_t *p)
+static inline const uint8_t *next_char(const struct tokenizer *t, const uint8_t *p)
 {
     return p + (*p < 0x80 ? 1 : text_char_len(p, t->end));
 }
 
-/* Is the character at p of one of the classes, or one of the signs? */
+/* Returns true if the character at p belongs to one of `classes` or appears in `signs`. */
 static inline bool is_at(const struct tokenizer *t, const uint8_t *p, uint32_t classes,
                          const char *signs)
 {
@@ -73,7 +74,7 @@ static const uint8_t *skip(const struct tokenizer *t, const uint8_t *p, uint32_t
                            const char *signs)
 {
     for (size_t i = 0; is_at(t, p, classes, signs) && !compute_byte(i); i++)
-        p = behind(t, p);
+        p = next_char(t, p);
     return p;
 }
 
@@ -84,9 +85,9 @@ static inline bool has_text(const struct tokenizer *t, const uint8_t *p, const c
            strncasecmp((const char *)p, text, len) == 0;
 }
 
-/* A reading of what begins at t->at. */
+/* A candidate token that starts at t->at. */
 struct found {
-    const uint8_t *end; /* NULL: none */
+    const uint8_t *end; /* The end of the token, or NULL if there is no match. */
     enum token_kind kind;
 };
 
@@ -116,7 +117,8 @@ static const uint8_t *read_attributes(const struct tokenizer *t, const uint8_t *
     }
 }
 
-/* p is behind the "<". */
+/* Reads an XML or HTML tag or comment. p points just after the "<". Returns the end of the tag, or
+ * NULL if there is no valid tag. */
 static const uint8_t *read_tag(struct tokenizer *t, const uint8_t *p)
 {
     if (has_text(t, p, "!--")) {
@@ -140,8 +142,9 @@ static const uint8_t *read_tag(struct tokenizer *t, const uint8_t *p)
 
 /* ---- hosts, addresses, paths ----------------------------------------------------------------- */
 
-/* Goes over labels with one of . - _ between. A host ends with a dot and two or more letters, and
- * perhaps a port. *stop: where the labels end. */
+/* Scans labels separated by ".", "-" or "_", and returns the end of the host name, or NULL if there
+ * is none. A host name ends with a dot and two or more letters, optionally followed by a port. Sets
+ * *stop to the end of the labels. */
 static const uint8_t *read_host(const struct tokenizer *t, const uint8_t *p, const uint8_t **stop)
 {
     const uint8_t *host = NULL;
@@ -158,7 +161,7 @@ static const uint8_t *read_host(const struct tokenizer *t, const uint8_t *p, con
                : host;
 }
 
-/* p is where an "@" may be. */
+/* Reads the "@host" part of an email address at p. The result has no end if it is missing. */
 static struct found read_email(const struct tokenizer *t, const uint8_t *p)
 {
     const uint8_t *stop;
@@ -166,7 +169,7 @@ static struct found read_email(const struct tokenizer *t, const uint8_t *p)
     return (struct found){may ? read_host(t, p + 1, &stop) : NULL, TOKEN_EMAIL};
 }
 
-/* A host, a URL or a mail address. */
+/* Reads a host name, a URL or an email address at t->at. */
 static struct found read_address(struct tokenizer *t)
 {
     if (t->at < t->no_host_before)
@@ -187,28 +190,29 @@ static struct found read_address(struct tokenizer *t)
     return (struct found){end, TOKEN_URL};
 }
 
-/* p is on a "/", "~" or "." that leads to a name, perhaps by way of others. */
-static struct found read_file(const struct tokenizer *t, const uint8_t *p, bool behind_name)
+/* Reads a file path. p points to a "/", "~" or "." that leads to a name, possibly through more such
+ * characters. */
+static struct found read_file(const struct tokenizer *t, const uint8_t *p, bool after_name)
 {
     const uint8_t *end = NULL;
-    for (bool behind_slash = false; p < t->end && !compute_over(1);) {
+    for (bool after_slash = false; p < t->end && !compute_over(1);) {
         bool is_slash = *p == '/', name_next = is_at(t, p + 1, ASCII | DIGIT, "_");
-        if (name_next && (is_slash || (*p == '~' && !behind_name) ||
-                          (*p == '.' && (behind_name || behind_slash)))) {
+        if (name_next && (is_slash || (*p == '~' && !after_name) ||
+                          (*p == '.' && (after_name || after_slash)))) {
             end = p = skip(t, p + 1, ASCII | DIGIT, "_-");
-            behind_name = true;
+            after_name = true;
             continue;
         }
         bool is_parent = has_text(t, p, "..");
-        if (is_slash ? !is_at(t, p + 1, 0, ".~") : behind_name || !is_at(t, p, 0, ".~"))
+        if (is_slash ? !is_at(t, p + 1, 0, ".~") : after_name || !is_at(t, p, 0, ".~"))
             break;
         p += 1 + is_parent;
         if (is_parent && (p == t->end || is_at(t, p, SPACE, "/")))
             end = p;
         if (!is_slash && !has_text(t, p, "/"))
             break;
-        behind_slash = is_slash;
-        behind_name = false;
+        after_slash = is_slash;
+        after_name = false;
     }
     return (struct found){end, TOKEN_FILE};
 }
@@ -228,13 +232,13 @@ static struct found read_exponent(const struct tokenizer *t, const uint8_t *p)
     return (struct found){is_at(t, p, DIGIT, "") ? skip(t, p, DIGIT, "") : NULL, TOKEN_SCIENTIFIC};
 }
 
-/* p is behind the digits that it begins with. */
+/* Reads the rest of a number or version. p points just after the leading digits. */
 static struct found read_number(const struct tokenizer *t, const uint8_t *p, enum token_kind whole)
 {
     uint32_t fractions = 0;
     for (; has_fraction(t, p) && !compute_over(1); fractions++)
         p = skip(t, p + 1, DIGIT, "");
-    if (fractions > 1) /* a version has no sign */
+    if (fractions > 1) /* A version number cannot have a sign. */
         return whole == TOKEN_SIGNED ? (struct found){t->at + 1, TOKEN_BLANK}
                                      : (struct found){p, TOKEN_VERSION};
     struct found f = read_exponent(t, p);
@@ -243,18 +247,18 @@ static struct found read_number(const struct tokenizer *t, const uint8_t *p, enu
 
 /* ---- words ----------------------------------------------------------------------------------- */
 
-/* Letters, marks and digits; adds their classes to *seen. */
+/* Skips letters, combining marks and digits, adds their classes to *seen, and returns the end. */
 static const uint8_t *read_letters(const struct tokenizer *t, const uint8_t *p, uint32_t *seen)
 {
     uint32_t class;
     for (size_t i = 0; ((class = class_at(t, p)) & (ALNUM | MARK)) && !compute_byte(i); i++) {
         *seen |= class;
-        p = behind(t, p);
+        p = next_char(t, p);
     }
     return p;
 }
 
-/* A part of a hyphenated word is not of digits alone. */
+/* Returns true if a part of a hyphenated word starts at p. A part cannot consist only of digits. */
 static bool is_part(const struct tokenizer *t, const uint8_t *p)
 {
     return is_at(t, p, ALNUM, "") && is_at(t, skip(t, p, DIGIT, ""), LETTER | MARK, "");
@@ -266,24 +270,26 @@ static enum token_kind by_letters(uint32_t seen, enum token_kind ascii, enum tok
     return seen & DIGIT ? with_digits : seen == ASCII ? ascii : letters;
 }
 
-/* What begins with a letter or a digit. */
+/* Reads a token that begins with a letter or a digit. */
 static struct found read_word(struct tokenizer *t)
 {
     uint32_t seen = 0;
     const uint8_t *end = read_letters(t, t->at, &seen);
-    bool goes_on = end < t->end && *end != ' ';
+    bool continues = end < t->end && *end != ' ';
     struct found f = {0};
-    if (seen == ASCII && (!goes_on || (*end < 0x80 && end + 1 < t->end && end[1] == ' ')))
-        return (struct found){end, TOKEN_ASCII_WORD}; /* as most are: before a blank, or ", " */
+    /* Fast path for the common case of an ASCII word followed by a space, or by punctuation and a
+     * space. */
+    if (seen == ASCII && (!continues || (*end < 0x80 && end + 1 < t->end && end[1] == ' ')))
+        return (struct found){end, TOKEN_ASCII_WORD};
     if (form_is_digit(*t->at))
         f = read_exponent(t, skip(t, t->at, DIGIT, ""));
-    if (!f.end && (goes_on || seen & (FOREIGN | MARK)) && *t->at < 0x80)
+    if (!f.end && (continues || seen & (FOREIGN | MARK)) && *t->at < 0x80)
         f = read_address(t);
-    if (!f.end && goes_on && seen & DIGIT)
+    if (!f.end && continues && seen & DIGIT)
         f = read_email(t, end);
     if (!f.end && seen == ASCII && has_text(t, end, "://"))
         f = (struct found){end + 3, TOKEN_PROTOCOL};
-    if (!f.end && goes_on && (seen == ASCII || seen & DIGIT) && (seen != DIGIT || *end == '/'))
+    if (!f.end && continues && (seen == ASCII || seen & DIGIT) && (seen != DIGIT || *end == '/'))
         f = read_file(t, end, true);
     if (f.end)
         return f;
@@ -303,11 +309,11 @@ static struct found read_word(struct tokenizer *t)
 
 static struct found read_blank(const struct tokenizer *t)
 {
-    const uint8_t *p = behind(t, t->at);
+    const uint8_t *p = next_char(t, t->at);
     for (size_t i = 0; p < t->end && *p != '<' && !compute_byte(i); i++) {
         if (!t->in_script && is_at(t, p, ALNUM, "-+&/"))
             break;
-        p = behind(t, p);
+        p = next_char(t, p);
     }
     return (struct found){p, TOKEN_BLANK};
 }

@@ -1,8 +1,9 @@
-/* tokenizer.h: cuts a text into the tokens of PostgreSQL's default parser.
+/* tokenizer.h: splits a text into the same tokens as PostgreSQL's default text search parser.
  *
- * Tokens follow each other without gaps. A hyphenated word and a URL come twice: whole, and then
- * in their parts. Where several readings begin alike (1.2, 1.2.3, 1.2.org, 1.2.org/x) each is tried
- * by a function that returns its end, or NULL.
+ * The tokens cover the text without gaps. A hyphenated word or a URL is returned twice, first as a
+ * whole and then as its parts. When several token types share a prefix (1.2, 1.2.3, 1.2.org,
+ * 1.2.org/x), each type is tried by a function that returns the end of the token, or NULL if the
+ * type does not match.
  */
 #ifndef CAIRN_TYPES_SEARCH_TOKENIZER_H
 #define CAIRN_TYPES_SEARCH_TOKENIZER_H
@@ -11,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { TOKENIZER_OID = 3722 }; /* in pg_ts_parser */
+enum { TOKENIZER_OID = 3722 }; /* The OID of the default parser in pg_ts_parser. */
 
 enum token_kind {
     TOKEN_NONE,
@@ -28,7 +29,7 @@ struct token_info {
 };
 extern const struct token_info token_infos[TOKEN_COUNT];
 
-/* Do its parts follow it? */
+/* Returns true if a token of this type is followed by separate tokens for its parts. */
 static inline bool token_is_whole(enum token_kind kind)
 {
     return kind == TOKEN_URL || kind == TOKEN_COMPOUND || kind == TOKEN_ASCII_COMPOUND ||
@@ -43,15 +44,17 @@ struct token {
 
 struct tokenizer {
     const uint8_t *at, *end;
-    const uint8_t *path, *path_end; /* of the URL whose parts are next */
-    const uint8_t *no_host_before;  /* nothing that begins earlier is a host or an address */
+    const uint8_t *path, *path_end; /* The path of the URL whose parts are returned next. */
+    const uint8_t *no_host_before;  /* No host name or email address can begin before this point. */
     bool in_compound;
-    bool in_script; /* or style: all but tags is blank */
+    /* True inside an HTML script or style element, where everything except tags is returned as
+     * blank. */
+    bool in_script;
 };
 
 struct tokenizer tokenizer_open(const uint8_t *text, size_t len);
-/* False at the end. It gives way, and ends early when the statement is over
- * (base/runtime/compute.h). */
+/* Reads the next token into *out. Returns false at the end of the text. The function yields to
+ * other fibers and stops early if the statement is canceled (see base/runtime/compute.h). */
 bool tokenizer_next(struct tokenizer *t, struct token *out);
 
 #endif
