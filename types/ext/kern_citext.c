@@ -1,11 +1,12 @@
-/* citext's own functions of strings: those of text, told to ignore case. */
+/* The string functions of the citext extension, which call the text functions in case-insensitive
+ * mode. */
 #include "types/func/hash.h"
 #include "types/func/kern_row.h"
 #include "types/func/string/regex_matches.h"
 #include "types/type/scalar/text.h"
 #include "types/type/type_module.h"
 
-enum { /* of text */
+enum { /* The OIDs of the text functions. */
        STRPOS = 868,
        LOWER = 870,
        UPPER = 871,
@@ -25,7 +26,8 @@ ROW_KERNEL(citext_hash)
     return r->n_args == 2 ? give_i64(r, (int64_t)hash) : give_i32(r, (int32_t)hash);
 }
 
-/* Of two letters that contradict each other the later counts, so a user's c does. */
+/* Prepends `first` to the regular expression flags in argument `arg`. Of two conflicting flags the
+ * later one wins, so a user's 'c' overrides the added 'i'. */
 static void set_flags(struct kern_row *r, uint32_t arg, const char *first)
 {
     buf_put_text(r->text, first);

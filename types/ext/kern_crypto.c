@@ -1,4 +1,4 @@
-/* pgcrypto: digests, ciphers, passwords, random bytes. */
+/* The pgcrypto functions for digests, ciphers, password hashing and random bytes. */
 #include <crypt.h>
 #include <openssl/evp.h>
 #include <strings.h>
@@ -7,7 +7,8 @@
 #include "types/func/kern_row.h"
 #include "types/type/type_module.h"
 
-enum { PIECE_BYTES = 65536 }; /* between two of them others run */
+/* Input is processed in chunks of this size, and the fiber can yield between chunks. */
+enum { CHUNK_BYTES = 65536 };
 
 static int refuse_library(struct err *err)
 {
@@ -16,10 +17,10 @@ static int refuse_library(struct err *err)
 
 /* ---- digest(data, kind), hmac(data, key, kind) ----------------------------------------------- */
 
-static int sum_pieces(struct kern_row *r, uint32_t arg, EVP_MD_CTX *ctx, struct err *err)
+static int digest_chunks(struct kern_row *r, uint32_t arg, EVP_MD_CTX *ctx, struct err *err)
 {
-    for (size_t at = 0, len = row_len(r, arg); at < len; at += PIECE_BYTES) {
-        size_t n = len - at < PIECE_BYTES ? len - at : PIECE_BYTES;
+    for (size_t at = 0, len = row_len(r, arg); at < len; at += CHUNK_BYTES) {
+        size_t n = len - at < CHUNK_BYTES ? len - at : CHUNK_BYTES;
         if (!EVP_DigestUpdate(ctx, row_data(r, arg) + at, n))
             return refuse_library(err);
         if (compute_check(COMPUTE_BYTES(4 * n), err))
@@ -28,14 +29,15 @@ static int sum_pieces(struct kern_row *r, uint32_t arg, EVP_MD_CTX *ctx, struct 
     return 0;
 }
 
-/* HMAC takes the digest of a long key for the key. The library would make it in one go. */
+/* Replaces a long HMAC key with its digest, as HMAC specifies. OpenSSL would do this in one call
+ * that cannot yield. */
 static int shorten_key(struct kern_row *r, const EVP_MD *md, struct err *err)
 {
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     uint8_t *sum = arena_alloc(r->arena, EVP_MAX_MD_SIZE);
     unsigned len = 0;
-    int rc =
-        ctx && EVP_DigestInit_ex(ctx, md, NULL) ? sum_pieces(r, 1, ctx, err) : refuse_library(err);
+    int rc = ctx && EVP_DigestInit_ex(ctx, md, NULL) ? digest_chunks(r, 1, ctx, err)
+                                                     : refuse_library(err);
     if (!rc && !EVP_DigestFinal(ctx, sum, &len))
         rc = refuse_library(err);
     r->arg[1] = datum_bytes(sum, len);
@@ -50,7 +52,7 @@ ROW_KERNEL(pg_digest)
     if (!md)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "Cannot use \"%s\": No such hash algorithm", name);
-    if (r->n_args == 3 && row_len(r, 1) > PIECE_BYTES && shorten_key(r, md, err)) {
+    if (r->n_args == 3 && row_len(r, 1) > CHUNK_BYTES && shorten_key(r, md, err)) {
         EVP_MD_free(md);
         return err->code;
     }
@@ -62,7 +64,7 @@ ROW_KERNEL(pg_digest)
     size_t signed_len = EVP_MAX_MD_SIZE;
     bool begun = ctx && (r->n_args == 3 ? key && EVP_DigestSignInit(ctx, NULL, md, NULL, key)
                                         : EVP_DigestInit_ex(ctx, md, NULL));
-    int rc = begun ? sum_pieces(r, 0, ctx, err) : refuse_library(err);
+    int rc = begun ? digest_chunks(r, 0, ctx, err) : refuse_library(err);
     if (!rc &&
         !(key ? EVP_DigestSignFinal(ctx, sum, &signed_len) : EVP_DigestFinal(ctx, sum, NULL)))
         rc = refuse_library(err);
@@ -83,7 +85,8 @@ static bool take_word(const char **p, const char *word)
     return found;
 }
 
-/* AES has as many bits as the key needs. */
+/* Parses a cipher specification such as 'aes-cbc/pad:pkcs'. For AES, it picks the smallest key size
+ * that holds the key. */
 static int choose_cipher(const char *kind, size_t key_len, const EVP_CIPHER **out, bool *padded,
                          struct err *err)
 {
@@ -112,8 +115,8 @@ static int run_cipher(struct kern_row *r, EVP_CIPHER_CTX *ctx, struct err *err)
     size_t len = row_len(r, 0), made = 0;
     int n = 0, rc = form_room(r->arena, len, err);
     uint8_t *out = rc ? NULL : arena_alloc(r->arena, len + 2 * (size_t)EVP_MAX_BLOCK_LENGTH);
-    for (size_t at = 0; !rc && at < len; at += PIECE_BYTES, made += (size_t)n) {
-        int piece = len - at < PIECE_BYTES ? (int)(len - at) : PIECE_BYTES;
+    for (size_t at = 0; !rc && at < len; at += CHUNK_BYTES, made += (size_t)n) {
+        int piece = len - at < CHUNK_BYTES ? (int)(len - at) : CHUNK_BYTES;
         rc = EVP_CipherUpdate(ctx, out + made, &n, row_data(r, 0) + at, piece)
                  ? compute_check(COMPUTE_BYTES(8 * piece), err)
                  : refuse_library(err);
@@ -125,7 +128,8 @@ static int run_cipher(struct kern_row *r, EVP_CIPHER_CTX *ctx, struct err *err)
     return rc ? rc : give_bytes(r, out, made + (size_t)n);
 }
 
-/* Key and vector are cut, or filled with zeros. */
+/* Encrypts or decrypts the first argument. The key and the initialization vector are truncated or
+ * zero-padded to the required length. */
 static int crypt_bytes(struct kern_row *r, bool encrypts, struct err *err)
 {
     uint8_t key[32] = {0}, iv[16] = {0};
@@ -156,7 +160,8 @@ ROW_KERNEL(pg_decrypt)
 
 /* ---- passwords ------------------------------------------------------------------------------- */
 
-/* The library cannot be interrupted, and each step doubles its time: this one takes seconds. */
+/* The highest Blowfish cost accepted. libcrypt cannot be interrupted, each increment doubles its
+ * run time, and this cost already takes seconds. */
 enum { BLOWFISH_COST_MAX = 17 };
 
 struct hashing {
@@ -180,7 +185,8 @@ ROW_KERNEL(pg_crypt)
                        BLOWFISH_COST_MAX);
     if (bug_if(!r->call->task, err))
         return err->code;
-    /* Blowfish reads 72 bytes, DES 8; the library refuses more than 511. */
+    /* Blowfish uses only the first 72 bytes of a password and DES the first 8, but libcrypt rejects
+     * passwords longer than 511 bytes. */
     if (is_blowfish && row_len(r, 0) > 72)
         h.password = arena_strndup(r->arena, h.password, 72);
     h.state = arena_new(r->arena, struct crypt_data);

@@ -1,10 +1,11 @@
-/* fuzzystrmatch: Levenshtein's distance and Soundex. */
+/* The fuzzystrmatch extension: Levenshtein distance and Soundex. */
 #include "types/func/kern_row.h"
 #include "types/type/scalar/text.h"
 
 enum { CHARS_MAX = 255, SOUNDEX_LEN = 4 };
 
-/* Returns how many; more than CHARS_MAX when the text is too long. */
+/* Decodes text argument `arg` into code points and returns their number. The result exceeds
+ * CHARS_MAX if the text is too long. */
 static uint32_t decode_all(const struct kern_row *r, uint32_t arg, uint32_t *chars)
 {
     const uint8_t *p = row_data(r, arg), *end = p + row_len(r, arg);
@@ -14,8 +15,8 @@ static uint32_t decode_all(const struct kern_row *r, uint32_t arg, uint32_t *cha
     return n;
 }
 
-/* (from, to [, costs of an insertion, a deletion, a substitution] [, a bound]). Beyond the bound
- * any greater number is a right answer. */
+/* levenshtein(from, to [, insertion cost, deletion cost, substitution cost] [, bound]). If the
+ * distance exceeds the bound, any number greater than the bound is a valid result. */
 ROW_KERNEL(levenshtein)
 {
     uint32_t from[CHARS_MAX + 1], to[CHARS_MAX + 1];
@@ -53,7 +54,8 @@ static uint8_t sound_of(uint8_t c)
     return is_letter(c) ? (uint8_t) "01230120022455012623010202"[(c | 32) - 'a'] : c;
 }
 
-/* Returns its length: 0 for a text without letters. */
+/* Writes the Soundex code of argument `arg` to `code` and returns its length, which is 0 if the
+ * text has no letters. */
 static uint32_t make_soundex(const struct kern_row *r, uint32_t arg, uint8_t *code)
 {
     const uint8_t *text = row_data(r, arg);

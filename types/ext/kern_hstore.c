@@ -1,4 +1,4 @@
-/* Those functions of hstore that are not jsonb's (type/module/hstore.h). */
+/* The hstore functions that are not implemented by jsonb kernels (see type/module/hstore.h). */
 #include "types/func/kern_row.h"
 #include "types/type/module/hstore.h"
 #include "types/type/record.h"
@@ -14,7 +14,7 @@ static bool find(struct jsonb h, const struct datum *key, uint32_t *at)
     return !key->null && jsonb_find(h, view_data(&key->u.bytes), key->u.bytes.len, at);
 }
 
-/* A null array has no elements. */
+/* Opens the array in argument `arg`. A NULL argument is treated as an empty array. */
 static struct array array_at(const struct kern_row *r, uint32_t arg)
 {
     struct array a = {0};
@@ -32,7 +32,7 @@ static int refuse_array(const char *message, struct err *err)
     return err_set(err, ERR_ARRAY_SUBSCRIPT_ERROR, "%s", message);
 }
 
-/* ---- making ---------------------------------------------------------------------------------- */
+/* ---- constructors ---- */
 
 ROW_KERNEL(hstore_from_text)
 {
@@ -99,7 +99,8 @@ ROW_KERNEL(hstore_from_record)
     return hstore_end(rc, &b, &r->out, err);
 }
 
-/* A field of a row's text; nothing stands for null. */
+/* Appends one quoted field of a record literal. For a NULL field, the caller writes nothing
+ * instead. */
 static void put_field(const uint8_t *text, size_t len, struct buf *out)
 {
     buf_put_u8(out, '"');
@@ -110,8 +111,9 @@ static void put_field(const uint8_t *text, size_t len, struct buf *out)
     buf_put_u8(out, '"');
 }
 
-/* The row with the fields that the hstore names set to its texts. It is read from the text of the
- * whole, so lengths and domains are checked as for any input. */
+/* populate_record(row, hstore) returns the row with the fields named in the hstore replaced. It
+ * builds and parses a record literal, so length limits and domain constraints are checked as for
+ * any input. */
 ROW_KERNEL(hstore_populate_record)
 {
     const struct user_type_names *names;
@@ -186,7 +188,7 @@ ROW_KERNEL(hstore_slice_to_hstore)
     return hstore_end(rc, &b, &r->out, err);
 }
 
-/* Without the pairs that the second has too. */
+/* hstore - hstore: removes the key/value pairs that also appear in the second argument. */
 ROW_KERNEL(hstore_delete_hstore)
 {
     struct jsonb h = store_at(r, 0), other = store_at(r, 1);
@@ -258,7 +260,8 @@ ROW_KERNEL(hstore_to_json)
     return rc ? rc : give_text(r);
 }
 
-/* t and f become booleans, and what reads as a number becomes one. */
+/* Writes an hstore value as JSON for hstore_to_json_loose. "t" and "f" become booleans, and a valid
+ * JSON number is written without quotes. */
 static void put_loose(const struct datum *value, struct buf *out)
 {
     const uint8_t *p = view_data(&value->u.bytes);

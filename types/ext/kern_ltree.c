@@ -3,7 +3,8 @@
 #include "types/type/module/ltree.h"
 #include "types/type/scalar/text.h"
 
-/* Label i is the text from starts[i] to the dot before starts[i + 1]. */
+/* An ltree split into its n labels. Label i runs from offset starts[i] to the dot before starts[i +
+ * 1]. */
 struct path {
     const char *text;
     uint32_t *starts;
@@ -58,7 +59,8 @@ ROW_KERNEL(subltree)
     struct path p = path_at(r, 0);
     return give_labels(r, &p, r->arg[1].u.i32, r->arg[2].u.i32, err);
 }
-/* What is negative counts from the end. */
+/* subpath(ltree, offset [, length]). A negative offset or length counts from the end of the path.
+ */
 ROW_KERNEL(subpath)
 {
     struct path p = path_at(r, 0);
@@ -87,7 +89,7 @@ ROW_KERNEL(text2ltree)
                    row_len(r, 0), r->arena, &r->out, err);
 }
 
-/* Either may be a text. */
+/* Concatenates two paths. Either argument may be of type text. */
 ROW_KERNEL(ltree_addltree)
 {
     buf_put(r->text, row_data(r, 0), row_len(r, 0));
@@ -97,7 +99,8 @@ ROW_KERNEL(ltree_addltree)
                    err);
 }
 
-/* Goes through the elements of an argument that is an array, or gives the one value it is. */
+/* An iterator over the elements of an array argument, or over the single value of a scalar
+ * argument. */
 struct values {
     struct array array;
     struct datum at;
@@ -124,7 +127,7 @@ static int refuse_null(struct err *err)
     return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "array must not contain nulls");
 }
 
-/* How many of a path's first labels are above the other path, and not it. */
+/* Returns the number of leading labels of `p` that form a proper ancestor of the path `other`. */
 static int64_t count_above(const struct path *p, const struct bytes_view *other)
 {
     const uint8_t *text = view_data(other);
@@ -137,7 +140,7 @@ static int64_t count_above(const struct path *p, const struct bytes_view *other)
     return n;
 }
 
-/* The longest path that is above all. */
+/* lca() returns the longest path that is a proper ancestor of all its arguments. */
 ROW_KERNEL(lca)
 {
     struct datum first;
@@ -162,7 +165,8 @@ struct piece {
     const char *at, *end;
 };
 
-/* Takes what stands before the next separator. False: nothing is left. */
+/* Splits the text before the next separator off `all` and stores it in *out. Returns false if `all`
+ * is empty. */
 static bool cut_piece(struct piece *all, char separator, struct piece *out)
 {
     if (all->at >= all->end)
@@ -185,7 +189,8 @@ static bool is_alike(struct piece word, struct piece label, bool any_case, bool 
     return word.at == word.end && (is_prefix || label.at == label.end);
 }
 
-/* Flags: @ in any case, * as a prefix, % each part between underscores is among the label's. */
+/* Returns true if an lquery word matches a label. The word's trailing flags are @ (ignore case), *
+ * (match a prefix) and % (each underscore-separated part must match a part of the label). */
 static bool word_matches(struct piece word, struct piece label)
 {
     bool any_case = false, is_prefix = false, by_parts = false;
@@ -216,8 +221,10 @@ static bool level_matches(const struct lquery_level *level, const struct path *p
     return level->negated || !level->words;
 }
 
-/* reached[i]: the levels so far can take exactly the first i labels. Each level is one pass:
- * `begun` is the last such place that lies far enough back and from which all labels fit. */
+/* Returns true if an ltree path matches an lquery pattern. reached[i] is true if the pattern levels
+ * processed so far can consume exactly the first i labels. Each level takes one pass over the
+ * labels. `begun` is the last reached position that is at least the level's minimum count before i,
+ * and all labels from there to i must match the level. */
 static bool path_matches(const struct bytes_view *path, const struct bytes_view *pattern,
                          struct arena *arena)
 {
@@ -240,11 +247,12 @@ static bool path_matches(const struct bytes_view *path, const struct bytes_view 
     return reached[p.n];
 }
 
-/* ---- tests, of which either side may be an array: true of some pair -------------------------- */
+/* ---- operators that accept an array on either side ---- */
 
-enum relation { IS_ABOVE, IS_BELOW, MATCHES };
+enum relation { IS_ANCESTOR, IS_DESCENDANT, MATCHES };
 
-/* A function that gives a path gives the first element for which the test holds. */
+/* Tests whether `relation` holds for any pair of values from the two arguments. A function that
+ * returns ltree rather than boolean returns the first matching element. */
 static int test_pairs(struct kern_row *r, enum relation relation, uint32_t first, struct err *err)
 {
     for (struct values a = open_values(r, first); next_value(&a);) {
@@ -252,9 +260,9 @@ static int test_pairs(struct kern_row *r, enum relation relation, uint32_t first
             const struct bytes_view *x = &a.at.u.bytes, *y = &b.at.u.bytes;
             if (a.at.null || b.at.null)
                 return refuse_null(err);
-            if (relation == MATCHES    ? path_matches(x, y, r->arena)
-                : relation == IS_ABOVE ? is_ancestor(x, y)
-                                       : is_ancestor(y, x))
+            if (relation == MATCHES       ? path_matches(x, y, r->arena)
+                : relation == IS_ANCESTOR ? is_ancestor(x, y)
+                                          : is_ancestor(y, x))
                 return r->out.kind == PHYS_BOOL ? give_bool(r, true) : give(r, a.at);
             arena_reset(r->arena);
         }
@@ -263,11 +271,11 @@ static int test_pairs(struct kern_row *r, enum relation relation, uint32_t first
 }
 ROW_KERNEL(ltree_isparent)
 {
-    return test_pairs(r, IS_ABOVE, 0, err);
+    return test_pairs(r, IS_ANCESTOR, 0, err);
 }
 ROW_KERNEL(ltree_risparent)
 {
-    return test_pairs(r, IS_BELOW, 0, err);
+    return test_pairs(r, IS_DESCENDANT, 0, err);
 }
 ROW_KERNEL(ltq_regex)
 {

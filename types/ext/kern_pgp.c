@@ -1,7 +1,10 @@
-/* pgcrypto's OpenPGP messages under a password (RFC 4880), and their armor.
+/* pgcrypto's password-based OpenPGP encryption (RFC 4880) and ASCII armor. A message has two
+ * packets:
  *
- *     packet 3    cipher, and how the key comes from the password; perhaps another key under it
- *     packet 18   enciphered: noise, packet 11 (data) or 8 (that, compressed), packet 19 (SHA-1)
+ *     packet 3    the cipher, the key derivation parameters, and optionally an encrypted
+ *                 session key
+ *     packet 18   encrypted: a random prefix, packet 11 (literal data) or packet 8
+ *                 (compressed packet 11), and packet 19 (SHA-1 of the preceding bytes)
  */
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -14,11 +17,12 @@
 #include "types/type/scalar/text.h"
 #include "types/type/type_module.h"
 
-enum { TAG_KEY = 3, TAG_COMPRESSED = 8, TAG_DATA = 11, TAG_SEALED = 18, TAG_SUM = 19 };
-enum { PIECE_BYTES = 65536, SALT_BYTES = 8, SUM_BYTES = 20, KEY_BYTES_MAX = 32 };
+enum { TAG_KEY = 3, TAG_COMPRESSED = 8, TAG_DATA = 11, TAG_ENCRYPTED = 18, TAG_SUM = 19 };
+enum { CHUNK_BYTES = 65536, SALT_BYTES = 8, SUM_BYTES = 20, KEY_BYTES_MAX = 32 };
 enum { CIPHER_3DES = 2, CIPHER_AES128 = 7, CIPHER_AES192, CIPHER_AES256, DIGEST_SHA1 = 2 };
 
-/* The key is a digest over salt and password, repeated to a coded number of bytes in mode 3. */
+/* The string-to-key (S2K) parameters. The key is a digest of the salt and the password. In mode 3
+ * they are repeated up to the number of bytes that `count` encodes. */
 struct stretching {
     uint8_t mode, digest, salt[SALT_BYTES], count;
 };
@@ -52,7 +56,8 @@ static int refuse_data(struct err *err)
     return refuse("Wrong key or corrupt data", err);
 }
 
-/* Of `zeros` zero bytes, then `total` bytes of the data over and over. */
+/* Computes the digest of `zeros` zero bytes followed by `total` bytes of `data`, which is repeated
+ * as often as necessary. */
 static int digest_repeated(const EVP_MD *md, size_t zeros, const uint8_t *data, size_t len,
                            size_t total, uint8_t *out, struct err *err)
 {
@@ -61,7 +66,7 @@ static int digest_repeated(const EVP_MD *md, size_t zeros, const uint8_t *data, 
     int rc = 0;
     for (size_t done = 0, n; fine && !rc && done < total; done += n) {
         n = len - done % len < total - done ? len - done % len : total - done;
-        n = n < PIECE_BYTES ? n : PIECE_BYTES;
+        n = n < CHUNK_BYTES ? n : CHUNK_BYTES;
         fine = EVP_DigestUpdate(ctx, data + done % len, n);
         rc = compute_check(COMPUTE_BYTES(2 * n), err);
     }
@@ -95,7 +100,7 @@ static int derive_key(struct kern_row *r, const struct stretching *s, uint8_t *k
     return rc;
 }
 
-/* In place. */
+/* Encrypts or decrypts `data` in place with the OpenPGP cipher `number`. */
 static int run_cipher(uint8_t number, const uint8_t *key, bool enciphers, uint8_t *data, size_t len,
                       struct err *err)
 {
@@ -105,8 +110,8 @@ static int run_cipher(uint8_t number, const uint8_t *key, bool enciphers, uint8_
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     bool fine = ctx && EVP_CipherInit_ex(ctx, cipher_of(number), NULL, key, iv, enciphers);
     int rc = 0;
-    for (size_t at = 0; fine && !rc && at < len; at += PIECE_BYTES) {
-        int n = len - at < PIECE_BYTES ? (int)(len - at) : PIECE_BYTES;
+    for (size_t at = 0; fine && !rc && at < len; at += CHUNK_BYTES) {
+        int n = len - at < CHUNK_BYTES ? (int)(len - at) : CHUNK_BYTES;
         fine = EVP_CipherUpdate(ctx, data + at, &n, data + at, n);
         rc = compute_check(COMPUTE_BYTES(8 * n), err);
     }
@@ -159,7 +164,7 @@ static int set_option(struct options *o, const char *name, const char *value, st
 static int read_options(struct kern_row *r, struct options *o, struct err *err)
 {
     *o = (struct options){.cipher = CIPHER_AES128, .level = 6, .stretching = {3, DIGEST_SHA1}};
-    o->stretching.count = 96; /* 65536 bytes */
+    o->stretching.count = 96; /* This code stands for 65536 bytes. */
     const char *given = kern_row_options(r, 2, err);
     if (!given)
         return err->code;
@@ -187,7 +192,8 @@ static void put_head(struct buf *out, uint8_t tag, size_t len)
         buf_put_be32(out, (uint32_t)len);
 }
 
-/* A length of the new format; *more: another piece follows this one. */
+/* Reads a new-format packet length. Sets *more if it is a partial body length, meaning that another
+ * chunk follows. */
 static size_t take_length(struct buf_reader *r, bool *more)
 {
     size_t first = buf_take_u8(r);
@@ -198,7 +204,8 @@ static size_t take_length(struct buf_reader *r, bool *more)
                          : buf_take_be32(r);
 }
 
-/* Returns the tag, 0 for what is no packet; its pieces are joined in `body`. */
+/* Reads one packet and concatenates its chunks in `body`. Returns the packet's tag, or 0 if the
+ * input is not a valid packet. */
 static uint8_t take_packet(struct buf_reader *r, struct buf *body)
 {
     uint8_t head = buf_take_u8(r), size = head & 3;
@@ -216,11 +223,13 @@ static uint8_t take_packet(struct buf_reader *r, struct buf *body)
     return r->bad || !(head & 0x80) ? 0 : is_new ? head & 0x3f : head >> 2 & 15;
 }
 
-/* Appends the bytes deflated (level >= 0) or inflated; method 1 is bare, 2 has zlib's frame. */
+/* Compresses (level >= 0) or decompresses (level < 0) the data and appends the result to `out`.
+ * Method 1 is raw deflate, and method 2 is the zlib format. */
 static int run_zlib(struct kern_row *r, uint8_t method, int level, const uint8_t *data, size_t len,
                     struct buf *out, struct err *err)
 {
-    enum { STEP_BYTES = 4096 }; /* in and out: either may stand for a thousand times as many */
+    /* Limits both input and output per step, because the compression ratio can reach 1000 to 1. */
+    enum { STEP_BYTES = 4096 };
     z_stream z = {.next_in = (uint8_t *)data};
     int bits = method == 1 ? -MAX_WBITS : MAX_WBITS, rc = 0;
     int state = level >= 0 ? deflateInit2(&z, level, Z_DEFLATED, bits, 8, Z_DEFAULT_STRATEGY)
@@ -244,7 +253,7 @@ static int put_data(struct kern_row *r, const struct options *o, struct buf *out
     struct buf plain = compute_buf(), packed = compute_buf(), *to = compresses ? &plain : out;
     put_head(to, TAG_DATA, 6 + (size_t)row_len(r, 0));
     buf_put_u8(to, r->call->info->args[0] == TYPE_BYTEA ? 'b' : o->utf8 ? 'u' : 't');
-    buf_put(to, "\0\0\0\0", 5); /* no file name, no time */
+    buf_put(to, "\0\0\0\0", 5); /* An empty file name and a zero timestamp. */
     buf_put(to, row_data(r, 0), row_len(r, 0));
     int rc = 0;
     if (compresses) {
@@ -258,7 +267,8 @@ static int put_data(struct kern_row *r, const struct options *o, struct buf *out
     return rc;
 }
 
-static int seal(struct kern_row *r, const struct options *o, struct buf *out, struct err *err)
+static int encrypt_body(struct kern_row *r, const struct options *o, struct buf *out,
+                        struct err *err)
 {
     size_t block = block_bytes(o->cipher);
     uint8_t key[KEY_BYTES_MAX], noise[16], sum[SUM_BYTES];
@@ -284,17 +294,17 @@ ROW_KERNEL(pgp_sym_encrypt)
     if (read_options(r, &o, err) || kern_row_random(r, s->salt, SALT_BYTES, err) ||
         form_room(r->arena, 2 * (size_t)row_len(r, 0), err))
         return err->code;
-    struct buf sealed = compute_buf();
-    int rc = seal(r, &o, &sealed, err);
+    struct buf encrypted = compute_buf();
+    int rc = encrypt_body(r, &o, &encrypted, err);
     const uint8_t head[] = {4, o.cipher, s->mode, s->digest};
     put_head(r->text, TAG_KEY, sizeof head + (s->mode ? SALT_BYTES : 0) + (s->mode == 3));
     buf_put(r->text, head, sizeof head);
     buf_put(r->text, s->salt, s->mode ? SALT_BYTES : 0);
     buf_put(r->text, &s->count, s->mode == 3);
-    put_head(r->text, TAG_SEALED, 1 + sealed.len);
+    put_head(r->text, TAG_ENCRYPTED, 1 + encrypted.len);
     buf_put_u8(r->text, 1);
-    buf_put(r->text, sealed.data, sealed.len);
-    buf_done(&sealed);
+    buf_put(r->text, encrypted.data, encrypted.len);
+    buf_done(&encrypted);
     return rc ? rc : give_text(r);
 }
 
@@ -322,8 +332,9 @@ static int read_key(struct kern_row *r, struct buf *packet, uint8_t *cipher, uin
     return cipher_of(*cipher) ? 0 : refuse_data(err);
 }
 
-/* Leaves the packet of the data in r->text. Nothing is looked into before its sum is right. */
-static int unseal(struct kern_row *r, struct buf *work, struct err *err)
+/* Decrypts the message and leaves the body of its literal data packet in r->text. The plaintext is
+ * not parsed until its SHA-1 checksum has been verified. */
+static int decrypt_message(struct kern_row *r, struct buf *work, struct err *err)
 {
     struct buf_reader in = buf_reader_of(row_data(r, 0), row_len(r, 0));
     uint8_t cipher = 0, key[KEY_BYTES_MAX], sum[SUM_BYTES];
@@ -332,7 +343,7 @@ static int unseal(struct kern_row *r, struct buf *work, struct err *err)
     if (read_key(r, work, &cipher, key, err))
         return err->code;
     size_t noise = block_bytes(cipher) + 2;
-    if (take_packet(&in, work) != TAG_SEALED || work->len < 1 + noise + 2 + SUM_BYTES)
+    if (take_packet(&in, work) != TAG_ENCRYPTED || work->len < 1 + noise + 2 + SUM_BYTES)
         return refuse_data(err);
     size_t summed = work->len - 1 - SUM_BYTES;
     if (run_cipher(cipher, key, false, work->data + 1, work->len - 1, err) ||
@@ -358,7 +369,7 @@ ROW_KERNEL(pgp_sym_decrypt)
     struct buf work = compute_buf();
     if (read_options(r, &o, err) || form_room(r->arena, row_len(r, 0), err))
         return err->code;
-    int rc = unseal(r, &work, err);
+    int rc = decrypt_message(r, &work, err);
     buf_done(&work);
     if (rc)
         return rc;
@@ -372,11 +383,11 @@ ROW_KERNEL(pgp_sym_decrypt)
     return rc ? rc : give_bytes(r, data.at, buf_reader_left(&data));
 }
 
-/* ---- armor: base64 between two lines, with a CRC of 24 bits ---------------------------------- */
+/* ---- ASCII armor: base64 between a header and a footer line, with a CRC-24 ---- */
 
 enum { ENCODE = 1946, DECODE = 1947 };
 
-static void armor_sum(const struct bytes_view *v, char out[5])
+static void armor_crc(const struct bytes_view *v, char out[5])
 {
     uint32_t crc = 0xb704ce;
     uint8_t bytes[4];
@@ -396,7 +407,7 @@ ROW_KERNEL(pg_armor)
     int rc = kern_row_call(r, ENCODE, args, &text, err);
     if (rc)
         return rc;
-    armor_sum(&r->arg[0].u.bytes, sum);
+    armor_crc(&r->arg[0].u.bytes, sum);
     buf_put_text(r->text, "-----BEGIN PGP MESSAGE-----\n\n");
     buf_put(r->text, view_data(&text.u.bytes), text.u.bytes.len);
     buf_put(r->text, "\n", r->text->data[r->text->len - 1] != '\n');
@@ -408,7 +419,7 @@ ROW_KERNEL(pg_dearmor)
 {
     const uint8_t *stop = row_data(r, 0) + row_len(r, 0);
     const uint8_t *line = kern_find(row_data(r, 0), stop, "-----BEGIN ", 11);
-    /* Headers, up to an empty line. */
+    /* Skip the armor headers, which end at an empty line. */
     while (line && line < stop && *line != '\n' && *line != '\r' && !compute_over(1))
         line = (line = kern_find(line, stop, "\n", 1)) ? line + 1 : NULL;
     const uint8_t *end = line ? kern_find(line, stop, "\n-----END ", 10) : NULL;
@@ -418,6 +429,6 @@ ROW_KERNEL(pg_dearmor)
     char sum[5];
     if (!given || kern_row_call(r, DECODE, args, &r->out, err))
         return refuse("Corrupt ascii-armor", err);
-    armor_sum(&r->out.u.bytes, sum);
+    armor_crc(&r->out.u.bytes, sum);
     return memcmp(given + 1, sum, 4) == 0 ? 0 : refuse("Corrupt ascii-armor", err);
 }

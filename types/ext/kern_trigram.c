@@ -1,20 +1,22 @@
-/* pg_trgm: how alike two texts are, by the share of trigrams that both have. */
+/* The pg_trgm functions, which measure the similarity of two texts by the fraction of trigrams that
+ * they share. */
 #include "types/ext/trigram.h"
 #include "types/func/kern_row.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/sort.h"
 #include "types/type/type_module.h"
 
-enum measure { WHOLE_TEXTS, ANY_STRETCH, WHOLE_WORDS };
+enum measure { WHOLE_TEXTS, ANY_EXTENT, WHOLE_WORDS };
 
 static const struct {
     const char *name;
     double otherwise;
 } thresholds[] = {[WHOLE_TEXTS] = {"pg_trgm.similarity_threshold", 0.3},
-                  [ANY_STRETCH] = {"pg_trgm.word_similarity_threshold", 0.6},
+                  [ANY_EXTENT] = {"pg_trgm.word_similarity_threshold", 0.6},
                   [WHOLE_WORDS] = {"pg_trgm.strict_word_similarity_threshold", 0.5}};
 
-/* Of distinct trigrams: how many a text or stretch has, and how many of them the other has too. */
+/* The number of distinct trigrams in a text or an extent of it, and how many of those the other
+ * text also has. */
 struct tally {
     uint32_t own, shared;
 };
@@ -24,7 +26,7 @@ static float share(struct tally t, uint32_t n_other)
     return t.shared ? (float)t.shared / (float)(t.own + n_other - t.shared) : 0;
 }
 
-/* Its place, or n where it is not there. */
+/* Returns the index of `trigram` in the sorted list, or sorted->n if it is not there. */
 static uint32_t find(const struct trigrams *sorted, uint32_t trigram)
 {
     uint32_t lo = 0, hi = sorted->n;
@@ -38,18 +40,20 @@ static uint32_t find(const struct trigrams *sorted, uint32_t trigram)
     return lo < sorted->n && sorted->items[lo] == trigram ? lo : sorted->n;
 }
 
-/* A stretch of a text's trigrams that grows at its end, and drops its beginning where that makes it
- * more like what is sought. */
-struct stretch {
+/* A sliding window over a text's trigrams, used for word similarity. It grows at the end, and drops
+ * leading trigrams when that increases its similarity to the search text. */
+struct window {
     const struct trigrams *text;
-    uint32_t *kinds; /* [place in the text] which of its distinct trigrams */
-    bool *shared;    /* [kind] */
-    uint32_t *last;  /* [kind] its last place in the text so far, plus 1 */
+    /* For each position in the text, the index of its trigram among the text's distinct trigrams.
+     */
+    uint32_t *kinds;
+    bool *shared;   /* For each distinct trigram, whether the search text has it too. */
+    uint32_t *last; /* For each distinct trigram, its last position in the text so far, plus 1. */
     uint32_t from;
     struct tally tally;
 };
 
-static float shorten(struct stretch *s, uint32_t to, uint32_t n_sought, bool whole_words)
+static float shorten(struct window *s, uint32_t to, uint32_t n_sought, bool whole_words)
 {
     struct tally rest = s->tally;
     float best = share(rest, n_sought);
@@ -68,8 +72,8 @@ static float shorten(struct stretch *s, uint32_t to, uint32_t n_sought, bool who
     return best;
 }
 
-static int best_stretch(const struct trigrams *sought, const struct trigrams *text,
-                        bool whole_words, struct arena *arena, float *best, struct err *err)
+static int best_window(const struct trigrams *sought, const struct trigrams *text, bool whole_words,
+                       struct arena *arena, float *best, struct err *err)
 {
     size_t bytes = text->n * sizeof *text->items;
     int rc = form_room(arena, bytes, err);
@@ -78,8 +82,8 @@ static int best_stretch(const struct trigrams *sought, const struct trigrams *te
     struct trigrams kinds = {arena_alloc(arena, bytes), text->n};
     compute_copy(kinds.items, text->items, bytes);
     trigrams_sort(&kinds);
-    struct stretch s = {text, arena_alloc(arena, bytes), arena_array(arena, bool, kinds.n),
-                        arena_array(arena, uint32_t, kinds.n)};
+    struct window s = {text, arena_alloc(arena, bytes), arena_array(arena, bool, kinds.n),
+                       arena_array(arena, uint32_t, kinds.n)};
     for (uint32_t i = 0; i < text->n && !(rc = compute_check(1, err)); i++) {
         uint32_t trigram = text->items[i] & TRIGRAM_MASK, kind = s.kinds[i] = find(&kinds, trigram);
         s.shared[kind] = find(sought, trigram) < sought->n;
@@ -101,11 +105,12 @@ static int best_stretch(const struct trigrams *sought, const struct trigrams *te
     return rc;
 }
 
-/* The functions are named [strict_][word_]similarity[_dist][_commutator][_op]. */
+/* Returns the similarity measure that the function name selects. Names have the form
+ * [strict_][word_]similarity[_dist][_commutator][_op]. */
 static enum measure measure_of(const struct kern_row *r)
 {
     const char *name = r->call->info->name;
-    return strstr(name, "strict") ? WHOLE_WORDS : strstr(name, "word") ? ANY_STRETCH : WHOLE_TEXTS;
+    return strstr(name, "strict") ? WHOLE_WORDS : strstr(name, "word") ? ANY_EXTENT : WHOLE_TEXTS;
 }
 
 static int compute_similarity(struct kern_row *r, float *out, struct err *err)
@@ -121,7 +126,7 @@ static int compute_similarity(struct kern_row *r, float *out, struct err *err)
     if (rc || !a.n || !b.n)
         return rc;
     if (measure != WHOLE_TEXTS)
-        return best_stretch(&a, &b, measure == WHOLE_WORDS, r->arena, out, err);
+        return best_window(&a, &b, measure == WHOLE_WORDS, r->arena, out, err);
     struct tally t = {.own = b.n};
     for (uint32_t i = 0; i < b.n && !compute_byte(i); i++)
         t.shared += find(&a, b.items[i]) < a.n;
@@ -191,7 +196,8 @@ ROW_KERNEL(set_limit)
     return give(r, r->arg[0]);
 }
 
-/* As PostgreSQL lists them, whose bytes have a sign. */
+/* Compares trigrams as signed bytes, which is the order in which PostgreSQL's show_trgm lists them.
+ */
 static int compare_shown(const void *a, const void *b, void *ctx)
 {
     return (int)(*(const uint32_t *)a ^ 0x808080) - (int)(*(const uint32_t *)b ^ 0x808080);

@@ -1,4 +1,5 @@
-/* unaccent: Latin and Greek letters without their marks, and signs as ASCII has them. */
+/* The unaccent extension, which removes diacritics from Latin and Greek letters and replaces
+ * symbols with ASCII equivalents. */
 #include "types/func/kern_row.h"
 #include "types/type/extension.h"
 #include "types/type/scalar/text.h"
@@ -24,7 +25,8 @@ static bool is_plain_letter(uint32_t c)
            (c >= 0x3b1 && c <= 0x3c9);
 }
 
-/* Ligatures, letters in other shapes, Roman numbers, units: what their parts spell in ASCII. */
+/* Returns true for characters that are replaced by their ASCII compatibility decomposition, such as
+ * ligatures, letter variants, Roman numerals and unit symbols. */
 static bool is_spelled_out(uint32_t c)
 {
     static const uint32_t ranges[][2] = {
@@ -37,7 +39,9 @@ static bool is_spelled_out(uint32_t c)
     return false;
 }
 
-/* False, and nothing is appended: the character is not made of letters and accents. */
+/* Appends the Unicode decomposition of one character without its accents. Returns false and appends
+ * nothing if the decomposition contains anything but plain letters (any ASCII if `spelled_out`) and
+ * accents. */
 static bool put_decomposed(const uint8_t *text, uint32_t len, bool spelled_out, struct arena *arena,
                            struct buf *out)
 {
@@ -75,7 +79,7 @@ static void put_character(const uint8_t *text, uint32_t len, uint32_t c, struct 
     buf_put(out, text, len);
 }
 
-/* ([dictionary,] text) */
+/* unaccent([dictionary,] text). */
 ROW_KERNEL(unaccent_dict)
 {
     const uint8_t *p = row_data(r, r->n_args - 1), *end = p + row_len(r, r->n_args - 1);

@@ -1,4 +1,5 @@
-/* uuid-ossp: UUIDs of RFC 4122 from a time or a name. Those of version 4 are gen_random_uuid's. */
+/* The uuid-ossp extension: time-based and name-based UUIDs as defined by RFC 4122. Version 4 UUIDs
+ * use the implementation of gen_random_uuid. */
 #include "base/runtime/env.h"
 #include "types/func/kern_row.h"
 
@@ -37,10 +38,12 @@ ROW_KERNEL(uuid_ns_x500)
     return give_namespace(r, 0x6ba7b814);
 }
 
-/* Clock sequence and node are drawn anew each time, so no two cores or nodes need to agree. */
+/* Generates a time-based UUID. The clock sequence and node id are random on every call, so cores
+ * and nodes need no coordination. */
 ROW_KERNEL(uuid_generate_v1)
 {
-    const uint64_t ticks_before_1970 = 0x01b21dd213814000; /* of 100 ns, from 1582 on */
+    /* In units of 100 ns since the UUID epoch in 1582. */
+    const uint64_t ticks_before_1970 = 0x01b21dd213814000;
     uint8_t *uuid = buf_extend(r->text, 16);
     int rc = kern_row_random(r, uuid + 8, 8, err);
     if (rc)
@@ -49,13 +52,14 @@ ROW_KERNEL(uuid_generate_v1)
     store_be32(uuid, (uint32_t)ticks);
     store_be16(uuid + 4, (uint16_t)(ticks >> 32));
     store_be16(uuid + 6, (uint16_t)(ticks >> 48));
-    uuid[10] |= 3; /* multicast, locally administered: no card has this address */
+    /* Set the multicast and locally administered bits, so the address matches no network card. */
+    uuid[10] |= 3;
     return give_uuid(r, uuid, 1);
 }
 
 static int give_named(struct kern_row *r, const char *digest, uint8_t version, struct err *err)
 {
-    enum { DIGEST = 8002 }; /* pgcrypto's */
+    enum { DIGEST = 8002 }; /* The OID of pgcrypto's digest(). */
     buf_put(r->text, row_data(r, 0), row_len(r, 0));
     buf_put(r->text, row_data(r, 1), row_len(r, 1));
     struct datum sum, args[] = {datum_bytes(r->text->data, (uint32_t)r->text->len),

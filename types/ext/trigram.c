@@ -1,3 +1,4 @@
+/* Extracts trigrams from texts and LIKE patterns. */
 #include "types/ext/trigram.h"
 
 #include <stdlib.h>
@@ -8,7 +9,7 @@
 #include "types/type/scalar/text.h"
 #include "types/type/sort.h"
 
-/* The last characters of a word, blanks included. */
+/* The last three characters read from the current word, including its padding spaces. */
 struct window {
     uint32_t chars[3];
     uint32_t n;
@@ -31,7 +32,8 @@ static void slide(struct window *w, uint32_t c, struct trigrams *out)
                            (c == ' ' ? TRIGRAM_ENDS_WORD : 0);
 }
 
-/* Beside a wildcard it is not known whether a word begins or ends. */
+/* Extracts the trigrams of a text or LIKE pattern in order. No padding is added next to a wildcard,
+ * because it is unknown whether a word begins or ends there. */
 static int gather(const uint8_t *p, size_t len, bool is_pattern, struct arena *arena,
                   struct trigrams *out, struct err *err)
 {
@@ -65,7 +67,7 @@ static int compare_trigrams(const void *a, const void *b, void *ctx)
     return (int)*(const uint32_t *)a - (int)*(const uint32_t *)b;
 }
 
-/* Many are ticked off in a table of all that there can be. */
+/* Sorts and deduplicates a large list using a bitmap of all possible trigrams. */
 static void sort_many(struct trigrams *t)
 {
     enum { WORDS = TRIGRAM_MASK / 64 + 1 };
