@@ -1,3 +1,4 @@
+/* The tables of index access methods and inverted index operator classes. */
 #include "types/index/index_class.h"
 
 #include <string.h>
@@ -6,7 +7,7 @@
 #include "types/type/module/range.h"
 
 static const struct index_method_info methods[] = {
-    /*                          unique order several include exclude */
+    /* The flags are can_unique, can_order, can_several, can_include and can_exclude. */
     {INDEX_BTREE, 330, "btree", true, true, true, true, true},
     {INDEX_HASH, 331, "hash", false, false, false, false, true},
     {INDEX_GIST, 332, "gist", false, false, true, true, true},
@@ -15,7 +16,8 @@ static const struct index_method_info methods[] = {
     {INDEX_SPGIST, 334, "spgist", false, false, false, true, true},
 };
 
-/* Their OIDs are stored. Those below 10000 are of extensions (types/type/extension.def). */
+/* The operator classes. Their OIDs are stored on disk and must not change. OIDs below 10000 belong
+ * to extensions (see types/type/extension.def). */
 static const struct item_class classes[] = {
     {8170, 8172, "gin_trgm_ops", INDEX_GIN, TYPE_TEXT, false, &item_way_trigram},
     {8171, 8173, "gist_trgm_ops", INDEX_GIST, TYPE_TEXT, false, &item_way_trigram},

@@ -1,14 +1,15 @@
-/* index_class.h: access methods, and the operator classes of inverted indexes.
+/* index_class.h: index access methods, and the operator classes of inverted indexes.
  *
- * A type that has no class of its own under gin, gist or spgist but is ordered is its own one item
- * there (item_way_scalar): what btree_gin and btree_gist are for.
+ * An ordered type that has no operator class of its own for gin, gist or spgist is indexed with the
+ * value itself as its only index key (item_way_scalar). This provides what the btree_gin and
+ * btree_gist extensions do in PostgreSQL.
  */
 #ifndef CAIRN_TYPES_INDEX_INDEX_CLASS_H
 #define CAIRN_TYPES_INDEX_INDEX_CLASS_H
 
 #include "types/index/item.h"
 
-enum index_method { /* pg_am */
+enum index_method { /* The values are the OIDs in pg_am. */
                     INDEX_BTREE = 403,
                     INDEX_HASH = 405,
                     INDEX_GIST = 783,
@@ -23,8 +24,10 @@ struct index_method_info {
     bool can_unique, can_order, can_several, can_include, can_exclude;
 };
 const struct index_method_info *index_method_table(uint32_t *count);
-const struct index_method_info *index_method_info(uint32_t oid);      /* NULL = none */
-const struct index_method_info *index_method_named(const char *name); /* NULL = none */
+/* Returns NULL if no access method has this OID. */
+const struct index_method_info *index_method_info(uint32_t oid);
+/* Returns NULL if no access method has this name. */
+const struct index_method_info *index_method_named(const char *name);
 
 struct item_class {
     uint32_t oid, family;
@@ -34,18 +37,22 @@ struct item_class {
     const struct item_way *way;
 };
 const struct item_class *item_class_table(uint32_t *count);
-const struct item_class *item_class_by_oid(uint32_t oid); /* NULL = none */
+/* Returns NULL if no operator class has this OID. */
+const struct item_class *item_class_by_oid(uint32_t oid);
 bool item_class_accepts(const struct item_class *class, uint32_t type);
-const struct item_class *item_class_default(uint32_t method, uint32_t type); /* NULL = none */
-/* Of the class with this OID; 0: a scalar's. */
+/* Returns NULL if the access method has no default class for the type. */
+const struct item_class *item_class_default(uint32_t method, uint32_t type);
+/* Returns the support functions of the operator class with this OID. OID 0 selects those for plain
+ * scalar values. */
 const struct item_way *item_way_of(uint32_t class_oid);
 
 extern const struct item_way item_way_scalar, item_way_array, item_way_jsonb, item_way_jsonb_path;
 extern const struct item_way item_way_range, item_way_inet, item_way_tsvector, item_way_trigram;
 extern const struct item_way item_way_ltree, item_way_shape;
 
-/* Numbers for the first and the last value of a range: ranges that overlap have one between them in
- * common, and those that only touch seldom. False: it is empty. */
+/* Maps the first and last value of a range to integers. The intervals [*low, *high] of overlapping
+ * ranges always intersect, and those of merely adjacent ranges rarely do. Returns false if the
+ * range is empty. */
 bool item_range_places(uint32_t type, const struct datum *value, struct arena *arena, uint64_t *low,
                        uint64_t *high);
 

@@ -1,3 +1,4 @@
+/* Builds lists of inverted index keys and search trees over them. */
 #include "types/index/item.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* item_array.c: items of arrays and of plain values: key bytes of each element, of the value. */
+/* item_array.c: inverted index keys for arrays and scalars. The key is the sortable key encoding of
+ * each array element, or of the scalar value. */
 #include <string.h>
 
 #include "base/runtime/compute.h"
@@ -42,7 +43,8 @@ static int add_elements(const struct datum *value, struct item_list *out, bool *
     return rc;
 }
 
-/* An array of nulls or of nothing has an item too: every other contains the empty one. */
+/* Adds the index keys of an array. An array that is empty or has only NULLs gets a special key,
+ * because a <@ search must find the empty array, which every array contains. */
 static int add_array(uint32_t type, const struct datum *value, struct item_list *out,
                      struct err *err)
 {

@@ -1,11 +1,13 @@
-/* item_inet.c: the item of a network: the whole hexadecimal digits of its address. Networks that
- * overlap lie one within the other, so the item of one begins with the other's. */
+/* item_inet.c: the inverted index key of an inet or cidr value, which is the complete hexadecimal
+ * digits of its network prefix. If two networks overlap, one contains the other, so one key is a
+ * prefix of the other. */
 #include "types/index/index_class.h"
 #include "types/type/module/inet.h"
 
 enum { DIGITS_MAX = 32 };
 
-/* *tag: the family's. */
+/* Stores the complete hexadecimal digits of the network prefix in `digits` and returns their
+ * number. Sets *tag to the key tag of the address family. */
 static uint32_t read_digits(const struct datum *value, uint8_t *tag, uint8_t digits[DIGITS_MAX])
 {
     struct inet ip = inet_load(value);

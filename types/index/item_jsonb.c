@@ -1,8 +1,8 @@
-/* item_jsonb.c: items of documents.
+/* item_jsonb.c: inverted index keys for jsonb documents.
  *
- * Each scalar gives a hash of itself and of the keys that lead to it; arrays on the way do not
- * count. That is all of jsonb_path_ops. jsonb_ops has the keys of the top level too, which ? asks
- * for.
+ * Each scalar yields a hash of its value and of the object keys on the path to it. Arrays on the
+ * path are ignored. jsonb_path_ops indexes only these hashes. jsonb_ops also indexes the top-level
+ * keys, which the ? operator searches for.
  */
 #include <string.h>
 
@@ -25,7 +25,7 @@ static void add_scalar(struct jsonb scalar, uint64_t path, struct buf *bytes, st
     item_add(out, TAG_PATH, item, sizeof item);
 }
 
-/* A container that is being gone through. */
+/* The traversal state of one array or object. */
 struct level {
     struct jsonb node;
     uint64_t path;
@@ -70,7 +70,8 @@ static void add_string(struct jsonb node, struct item_list *out)
     item_add_value(out, TAG_KEY, &text);
 }
 
-/* ? finds an object's keys, an array's strings, and a string itself. */
+/* Adds the strings that the ? operator can match: the keys of a top-level object, the string
+ * elements of a top-level array, or a top-level string. */
 static void add_keys(struct jsonb top, struct item_list *out)
 {
     add_string(top, out);

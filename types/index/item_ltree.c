@@ -1,5 +1,5 @@
-/* item_ltree.c: the item of a path: itself, with a dot behind each label, so that the items of a
- * subtree are those that begin with its root's. */
+/* item_ltree.c: the inverted index key of an ltree, which is the path with a dot after each label.
+ * The keys of a subtree are then exactly those prefixed by the key of its root. */
 #include "base/runtime/compute.h"
 #include "types/index/index_class.h"
 

@@ -1,9 +1,11 @@
-/* item_range.c: the item of a range: the smallest cell of a tree that holds it.
+/* item_range.c: the inverted index key of a range, which is the smallest cell of a prefix tree that
+ * contains the range.
  *
- * A bound becomes a place, the first 64 bits of its key bytes. A cell is the places that begin with
- * the same hexadecimal digits, and is written as those. The cells that meet the places a to b are
- * the ones above a and the span from a to b: 16 look-ups and one scan, which find few ranges that
- * do not overlap, since a range lies in a cell only if it crosses a border within it.
+ * Each bound is mapped to a position, the first 64 bits of its key encoding. A cell is the set of
+ * positions that share a prefix of hexadecimal digits, and its key is that prefix. The cells that
+ * intersect the positions a to b are the ancestors of a and the keys from a to b, so a search takes
+ * 16 lookups and one scan. It finds few ranges that do not overlap, because a range is assigned to
+ * a cell only if it crosses a boundary between that cell's children.
  */
 #include <string.h>
 
@@ -27,7 +29,8 @@ static void put_place(uint32_t type, const struct datum *value, uint8_t unbounde
         digits[i] = (uint8_t)(view_data(&key)[i / 2] >> (i % 2 ? 0 : 4) & 0xf);
 }
 
-/* Of a range, a multirange or one value; bounds count as included. False: it is empty. */
+/* Computes the first and last position of a range, a multirange or a single value, treating all
+ * bounds as inclusive. Returns false if the range is empty. */
 static bool read_extent(uint32_t type, const struct datum *value, struct extent *out,
                         struct arena *arena)
 {
@@ -52,7 +55,7 @@ static int add_cell(uint32_t type, const struct datum *value, struct item_list *
     return 0;
 }
 
-static struct item_search *search_meeting(const struct item_condition *c)
+static struct item_search *search_intersecting(const struct item_condition *c)
 {
     struct item_search **parts = arena_array(c->arena, struct item_search *, DIGITS + 2);
     struct extent e;
@@ -75,14 +78,15 @@ static int search_range(const struct item_condition *c, struct item_search **out
     struct item_list own = {.arena = c->arena};
     bool equal = strcmp(c->oper, "=") == 0;
     int rc = equal ? add_cell(c->type, &c->operand, &own, err) : 0;
-    *out = equal ? item_search_list(ITEM_AND, &own) : search_meeting(c);
+    *out = equal ? item_search_list(ITEM_AND, &own) : search_intersecting(c);
     (*out)->exact = false;
     return rc;
 }
 
 const struct item_way item_way_range = {" && @> <@ -|- = ", add_cell, search_range};
 
-/* Times count by the second, which keeps the trees over them small. */
+/* Maps a range bound to an order-preserving 64-bit number. Timestamps are truncated to seconds,
+ * which keeps the trees built over these numbers small. */
 static uint64_t number_bound(uint32_t type, const struct range_bound *b, struct arena *arena)
 {
     enum { SECOND_US = 1000000 };

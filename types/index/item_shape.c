@@ -1,7 +1,8 @@
-/* item_shape.c: the item of a geometric value: the smallest cell of a quadtree that holds its box.
+/* item_shape.c: the inverted index key of a geometric value, which is the smallest quadtree cell
+ * that contains its bounding box.
  *
- * A coordinate becomes a place, the first 32 bits of its ordered form. A cell is written as one
- * digit a level, which holds a bit of x and one of y.
+ * Each coordinate is mapped to a position, the first 32 bits of its order-preserving encoding. The
+ * key of a cell has one digit per level, which holds one bit of x and one bit of y.
  */
 #include <math.h>
 
@@ -9,7 +10,11 @@
 #include "types/index/index_class.h"
 #include "types/type/module/geometry.h"
 
-enum { TAG_CELL = 'q', LEVELS = 32, CELLS_MAX = 16 /* of one level that a search asks for */ };
+enum {
+    TAG_CELL = 'q',
+    LEVELS = 32,
+    CELLS_MAX = 16 /* The most cells of one level that a search looks up. */
+};
 
 struct area {
     uint32_t low[2], high[2];
@@ -18,12 +23,13 @@ struct area {
 static uint32_t place_of(double number)
 {
     uint64_t bits;
-    number += 0.0; /* -0 is 0 */
+    number += 0.0; /* Adding 0.0 turns -0 into 0. */
     memcpy(&bits, &number, sizeof bits);
     return (uint32_t)((bits >> 63 ? ~bits : bits | UINT64_C(1) << 63) >> 32);
 }
 
-/* What has a NaN may be anywhere. */
+/* Returns the bounding box of a value as quadtree positions, widened by `margin`. A value with a
+ * NaN coordinate covers the whole plane. */
 static struct area area_of(uint32_t type, const struct datum *value, double margin)
 {
     struct shape s = shape_of(type, &value->u.bytes);
@@ -51,7 +57,7 @@ static uint64_t count_cells(const struct area *a, uint32_t level)
            (cell_at(a->high[1], level) - cell_at(a->low[1], level) + 1);
 }
 
-/* The last level at which the area touches no more than so many cells. */
+/* Returns the deepest quadtree level at which the area intersects at most `cells` cells. */
 static uint32_t find_level(const struct area *a, uint32_t cells)
 {
     uint32_t level = 0;
@@ -77,7 +83,8 @@ static int add_cell(uint32_t type, const struct datum *value, struct item_list *
     return 0;
 }
 
-/* The cells that the operand's box touches, and from some level on all that lies within them. */
+/* Builds a search for all cells that intersect the operand's bounding box. At the last level
+ * searched, it also includes all descendants of those cells. */
 static int search_area(const struct item_condition *c, struct item_search **out, struct err *err)
 {
     if (c->type != TYPE_POINT && c->type != TYPE_BOX && c->type != TYPE_CIRCLE &&

@@ -1,4 +1,4 @@
-/* item_trigram.c: items of texts under pg_trgm: their trigrams. */
+/* item_trigram.c: inverted index keys for pg_trgm, which are the trigrams of a text. */
 #include <ctype.h>
 #include <math.h>
 #include <stdlib.h>
@@ -46,11 +46,13 @@ static int search_like(const uint8_t *pattern, size_t len, struct arena *arena,
 
 /* ---- regular expressions ---- */
 
-/* Each branch becomes a LIKE pattern that matches all it does: what is no plain character is %. */
+/* State for converting each top-level branch of a regular expression to a LIKE pattern that matches
+ * at least the same strings. Everything except literal characters becomes %. */
 struct regex_reader {
     const uint8_t *at, *end;
     struct buf like;
-    bool unknown; /* it has something whose extent only the real parser can tell */
+    /* True if the pattern has a construct that only the full regex parser can delimit. */
+    bool unknown;
 };
 
 static void skip_class(struct regex_reader *r)
@@ -64,7 +66,8 @@ static void skip_class(struct regex_reader *r)
 
 static void skip_group(struct regex_reader *r)
 {
-    r->unknown |= r->at + 1 < r->end && r->at[0] == '?' && r->at[1] != ':'; /* options, perhaps */
+    /* This may be an embedded option. */
+    r->unknown |= r->at + 1 < r->end && r->at[0] == '?' && r->at[1] != ':';
     for (uint32_t depth = 1; depth && r->at < r->end && !compute_over(1);) {
         uint8_t c = *r->at++;
         if (c == '[')
@@ -90,7 +93,8 @@ static void read_branch(struct regex_reader *r)
         buf_put_u8(&r->like, '%');
     while (r->at < r->end && *r->at != '|' && !compute_over(1)) {
         uint8_t c = *r->at++;
-        if (strchr("*?{", c) && r->like.len) /* the character before may be missing */
+        /* The quantifier makes the preceding character optional. */
+        if (strchr("*?{", c) && r->like.len)
             r->like.len = utf8_cut(r->like.data, r->like.len, r->like.len - 1);
         while (c == '{' && r->at < r->end && (isdigit(*r->at) || *r->at == ',') &&
                !compute_byte((size_t)(r->end - r->at)))
@@ -136,7 +140,7 @@ static int read_threshold(const struct item_condition *c, double *out, struct er
     } settings[] = {{"pg_trgm.similarity_threshold", 0.3},
                     {"pg_trgm.word_similarity_threshold", 0.6},
                     {"pg_trgm.strict_word_similarity_threshold", 0.5}};
-    size_t which = strlen(c->oper) - 1; /* %, %>, %>> */
+    size_t which = strlen(c->oper) - 1; /* The operator is %, %> or %>>. */
     struct datum text = datum_null(PHYS_BYTES),
                  args[2] = {
                      datum_bytes(settings[which].name, (uint32_t)strlen(settings[which].name)),
@@ -153,7 +157,9 @@ static int read_threshold(const struct item_condition *c, double *out, struct er
     return rc;
 }
 
-/* By every measure a text is no more similar than the share of the operand's trigrams it has. */
+/* Builds the search for a similarity operator. Under every measure, a text's similarity is at most
+ * the fraction of the operand's trigrams that it contains, so the threshold gives a minimum number
+ * of matching trigrams. */
 static int search_similar(const struct item_condition *c, struct item_search **out, struct err *err)
 {
     struct item_list list = {.arena = c->arena};
@@ -163,7 +169,8 @@ static int search_similar(const struct item_condition *c, struct item_search **o
         rc = add_trigrams(c->type, &c->operand, &list, err);
     if (rc)
         return rc;
-    double least = ceil((threshold - 1e-6) * list.n); /* similarities are rounded to float4 */
+    /* The margin allows for similarities being rounded to float4. */
+    double least = ceil((threshold - 1e-6) * list.n);
     *out = least >= 1 ? item_search_list(ITEM_OR, &list) : item_search_every(c->arena);
     if ((*out)->kind == ITEM_OR)
         (*out)->least = least < list.n ? (uint32_t)least : list.n;

@@ -1,5 +1,6 @@
-/* item_tsvector.c: items of documents for text search: their lexemes. Positions and weights are not
- * kept, so a phrase or a weight is asked of the rows that have the words. */
+/* item_tsvector.c: inverted index keys for tsvector, which are its lexemes. Positions and weights
+ * are not indexed, so phrase and weight conditions are rechecked on the rows that contain the
+ * lexemes. */
 #include "base/runtime/compute.h"
 #include "types/index/index_class.h"
 #include "types/type/module/tsquery.h"
@@ -31,11 +32,13 @@ static uint8_t kind_of(const struct ts_node *node)
     return node->kind == TS_PHRASE ? TS_AND : node->kind;
 }
 
-/* a & b & c is one intersection of three. */
+/* Per-node state for flattening chains of the same operator, so that a & b & c becomes one
+ * three-way intersection. */
 struct chain {
-    struct item_search *search; /* of a node that is no part of a longer chain */
+    /* The search for this node. Set only if the node is not merged into its parent's chain. */
+    struct item_search *search;
     uint32_t n_parts;
-    bool goes_on; /* in its parent */
+    bool goes_on; /* True if the node is merged into its parent's chain. */
 };
 
 static struct item_search *join_chain(const struct tsquery *q, const struct chain *chains,
