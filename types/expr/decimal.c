@@ -1,3 +1,4 @@
+/* Numeric arithmetic, rounding and comparison on single values, using 128-bit integers. */
 #include "types/expr/decimal.h"
 
 #include <string.h>
@@ -6,7 +7,7 @@
 
 enum { DIGITS_MAX = NUMERIC_DEC128_DIGITS, NUM_HEAD_BYTES = 3 };
 
-/* value * 10^-scale */
+/* Represents the number value * 10^-scale. */
 struct decimal {
     int128 value;
     int32_t scale;
@@ -19,7 +20,7 @@ struct decimal {
 static const int128 powers[DIGITS_MAX + 1] = {TEN_POWERS((int128)1), TEN_POWERS(TEN_TO_13),
                                               TEN_POWERS(TEN_TO_13 *TEN_TO_13)};
 
-/* ---- forms ---- */
+/* ---- conversion from and to datums ---- */
 
 static bool read_long(const struct datum *d, struct decimal *out)
 {
@@ -57,7 +58,7 @@ static inline bool give(int128 value, int32_t scale, struct datum *out)
     out->kind = value < INT64_MAX && value > -INT64_MAX ? PHYS_INT64 : PHYS_INT128;
     out->null = false;
     out->dec_scale = (int16_t)scale;
-    out->u.i128 = value; /* little endian: its first half is the narrower form */
+    out->u.i128 = value; /* On a little-endian machine, this also sets the 64-bit member. */
     return true;
 }
 
@@ -67,7 +68,8 @@ static inline bool give_plain(enum phys_kind kind, int64_t value, struct datum *
     return true;
 }
 
-/* To a scale that is not below its own. */
+/* Rescales x to `scale`, which must not be less than its current scale. Returns false on overflow.
+ */
 static inline bool widen(struct decimal *x, int32_t scale)
 {
     int32_t more = scale - x->scale;
@@ -83,13 +85,14 @@ static inline bool read_alike(const struct datum *a, const struct datum *b, stru
            (x->scale < y->scale ? widen(x, y->scale) : widen(y, x->scale));
 }
 
-/* Towards zero. A short division is several times as fast. */
+/* Divides, truncating toward zero. Uses 64-bit division when possible, which is several times
+ * faster. */
 static inline int128 divide(int128 x, int128 y)
 {
     return ((uint128)x | (uint128)y) >> 64 ? x / y : (int128)((uint64_t)x / (uint64_t)y);
 }
 
-/* Half away from zero. */
+/* Divides, rounding half away from zero. */
 static inline int128 divide_rounding(int128 x, int128 y)
 {
     int128 over = magnitude_of(x), under = magnitude_of(y), whole = divide(over, under);
@@ -130,7 +133,8 @@ static bool multiply(const struct datum *a, const struct datum *b, struct datum 
            give(x.value, x.scale + y.scale, out);
 }
 
-/* The place of the first digit in base 10,000, and that digit; of zero both are 0. */
+/* Returns the weight of x's leading base-10000 digit and stores that digit in *digit. Both are 0 if
+ * x is zero. */
 static int32_t find_first_digit(struct decimal x, int128 *digit)
 {
     int128 magnitude = *digit = magnitude_of(x.value);
@@ -142,7 +146,7 @@ static int32_t find_first_digit(struct decimal x, int128 *digit)
     return weight;
 }
 
-/* The scale is that of numeric_div_result_scale. */
+/* Divides a by b, choosing the same result scale as numeric_div_result_scale. */
 static bool take_quotient(const struct datum *a, const struct datum *b, struct datum *out)
 {
     struct decimal x, y;

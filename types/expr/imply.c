@@ -1,3 +1,4 @@
+/* The prover for implication between predicates. */
 #include "types/expr/imply.h"
 
 #include <string.h>
@@ -5,21 +6,25 @@
 #include "base/runtime/compute.h"
 #include "types/type/array.h"
 
-/* Beyond them a proof is given up. */
+/* The prover gives up when it exceeds one of these limits. */
 enum { DEPTH_MAX = 12, STEPS_MAX = 20000, VALUES_MAX = 1000 };
 
 /* ---- an expression compared with constants ---- */
 
-/* How a value lies to a constant; a comparison allows some of the three. */
+/* Bit flags for how a value compares with a constant. A comparison operator allows a subset of the
+ * three. */
 enum { BELOW = 1, SAME = 2, ABOVE = 4, ANYWHERE = 7 };
 
-/* `subject` lies in an allowed way to one of the values (or, `all`, to each). */
+/* A normalized condition. It states that `subject` compares in one of the `allowed` ways with at
+ * least one of the values, or with every value if `all` is set. */
 struct comparison {
     const struct expr *subject;
     uint8_t allowed;
     bool all;
     uint32_t type, n_values;
-    struct expr *const *values; /* constants; NULL: the elements of `array`, or `truth` */
+    /* The constants. If NULL, the values are the elements of `array`, or else the boolean `truth`.
+     */
+    struct expr *const *values;
     const struct expr *array;
     bool truth;
 };
@@ -121,7 +126,7 @@ static bool read_plain(const struct expr *e, struct comparison *out)
     return e->op == EXPR_FUNC && read_operator(e, out);
 }
 
-/* Every condition is one, at the least as "it is true". */
+/* Converts any condition to a comparison. A condition of no recognized form becomes "e = true". */
 static void read_comparison(const struct expr *e, struct comparison *out)
 {
     if (e->op == EXPR_NOT && read_plain(e->args[0], out)) {
@@ -148,8 +153,9 @@ static struct datum value_at(const struct comparison *c, uint32_t at)
     return d;
 }
 
-/* How a lies to b; 0: they are not to be compared. */
-static uint8_t place_value(uint32_t a_type, struct datum a, uint32_t b_type, struct datum b)
+/* Returns BELOW, SAME or ABOVE for how a compares with b, or 0 if their types are not comparable.
+ */
+static uint8_t compare_constants(uint32_t a_type, struct datum a, uint32_t b_type, struct datum b)
 {
     struct datum x, y;
     bool texts = (a_type == TYPE_TEXT || a_type == TYPE_VARCHAR) &&
@@ -165,8 +171,9 @@ static uint8_t place_value(uint32_t a_type, struct datum a, uint32_t b_type, str
     return order < 0 ? BELOW : order > 0 ? ABOVE : SAME;
 }
 
-/* The ways in which x may lie to b when it lies to a in one of `allowed`. */
-static uint8_t ways_beside(uint8_t allowed, uint8_t a_to_b)
+/* Returns the possible orderings of a value x relative to b, given that its ordering relative to a
+ * is in `allowed` and that a relates to b as `a_to_b`. */
+static uint8_t possible_orderings(uint8_t allowed, uint8_t a_to_b)
 {
     if (a_to_b == SAME)
         return allowed;
@@ -185,7 +192,8 @@ static bool take_step(struct proof *p)
     return true;
 }
 
-/* Does the known comparison with its value `at` make the claimed one true? */
+/* Returns true if the known comparison, restricted to its value number `at`, implies the claimed
+ * comparison. */
 static bool value_implies(struct proof *p, const struct comparison *known, uint32_t at,
                           const struct comparison *claim)
 {
@@ -193,15 +201,16 @@ static bool value_implies(struct proof *p, const struct comparison *known, uint3
     for (uint32_t i = 0; i < claim->n_values; i++) {
         if (!take_step(p))
             return false;
-        uint8_t place = place_value(known->type, value, claim->type, value_at(claim, i));
-        bool holds = !(ways_beside(known->allowed, place) & ~claim->allowed);
+        uint8_t place = compare_constants(known->type, value, claim->type, value_at(claim, i));
+        bool holds = !(possible_orderings(known->allowed, place) & ~claim->allowed);
         if (holds != claim->all)
             return holds;
     }
     return claim->all;
 }
 
-/* NOT IN within NOT IN: each value that the claim keeps out is kept out by one of the known. */
+/* Proves an implication between two comparisons that apply to all their values, such as two NOT IN
+ * lists. Each value that the claim excludes must be excluded by one of the known values. */
 static bool all_imply_all(struct proof *p, const struct comparison *known,
                           const struct comparison *claim)
 {
@@ -209,8 +218,8 @@ static bool all_imply_all(struct proof *p, const struct comparison *known,
         struct datum value = value_at(claim, i);
         bool holds = false;
         for (uint32_t k = 0; k < known->n_values && !holds && take_step(p); k++) {
-            uint8_t place = place_value(known->type, value_at(known, k), claim->type, value);
-            holds = !(ways_beside(known->allowed, place) & ~claim->allowed);
+            uint8_t place = compare_constants(known->type, value_at(known, k), claim->type, value);
+            holds = !(possible_orderings(known->allowed, place) & ~claim->allowed);
         }
         if (!holds)
             return false;
@@ -233,7 +242,7 @@ static bool comparison_implies(struct proof *p, const struct comparison *known,
 
 /* ---- nulls ---- */
 
-/* Is e null whenever `subject` is? */
+/* Returns true if `e` is NULL whenever `subject` is NULL. */
 static bool is_strict_in(const struct expr *e, const struct expr *subject, uint32_t depth)
 {
     e = expr_bare(e);
@@ -257,7 +266,8 @@ static bool implies_value(const struct expr *term, const struct expr *subject)
         (term->op == EXPR_IS_NULL && term->sub) ||
         (term->op == EXPR_BOOL_TEST && (term->sub == EXPR_IS_TRUE || term->sub == EXPR_IS_FALSE)) ||
         (term->op == EXPR_ANY_ARRAY && !term->sub && allowed_by(term->oper));
-    /* A row IS NOT NULL when all its fields are. */
+    /* Only base types qualify, because IS NOT NULL on a row value requires all its fields to be
+     * non-NULL. */
     return type_info(subject->type) && type_info(subject->type)->kind == 'b' &&
            is_strict_in(of_first ? term->args[0] : term, subject, 0);
 }

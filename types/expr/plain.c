@@ -1,3 +1,4 @@
+/* Recognizes and runs programs that only pass an input through. */
 #include "types/expr/plain.h"
 
 #include "types/expr/program_int.h"

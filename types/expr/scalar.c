@@ -1,4 +1,4 @@
-/* scalar.c: binding a tree to the places of its values. */
+/* scalar.c: binds an expression tree to the addresses of its values, for single-row evaluation. */
 #include "types/expr/scalar.h"
 
 #include <string.h>
@@ -8,7 +8,8 @@
 #include "types/expr/word.h"
 #include "types/type/user_type.h"
 
-enum { DEPTH_MAX = 48, COMPARED_MAX = 8 }; /* a longer list of IN is a program's set */
+/* An IN list longer than COMPARED_MAX is evaluated by a program, as a set lookup. */
+enum { DEPTH_MAX = 48, COMPARED_MAX = 8 };
 
 struct let {
     uint32_t index;
@@ -50,7 +51,7 @@ static bool is_integer(uint32_t type)
     return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
 }
 
-/* text || text, or with a number on one side. */
+/* Returns true if `e` is text || text, or a concatenation of text with an integer or numeric. */
 static bool is_concat(const struct expr *e)
 {
     if (!calls(e, "sql_2003") && !calls(e, "sql_2004"))
@@ -81,8 +82,8 @@ static bool is_shallow(const struct expr *e, uint32_t depth)
     return true;
 }
 
-/* x IN (a, b) as x = a OR x = b. */
-static struct expr *spell_out(struct expr *e, void *arena, struct err *err)
+/* Rewrites a short x IN (a, b) as x = a OR x = b. Returns other expressions unchanged. */
+static struct expr *expand_in_list(struct expr *e, void *arena, struct err *err)
 {
     if (e->op != EXPR_IN || e->n_args > COMPARED_MAX + 1)
         return e;
@@ -107,7 +108,7 @@ static struct expr *spell_out(struct expr *e, void *arena, struct err *err)
     return let;
 }
 
-/* NULL: a program has to do it. */
+/* Returns the function that evaluates node `e`, or NULL if the node must be run as a program. */
 static scalar_step *step_of(const struct expr *e)
 {
     const struct func_info *f = e->op == EXPR_FUNC && !e->sub ? func_info(e->func) : NULL;
@@ -213,7 +214,8 @@ static void make_arguments(struct maker *m, struct expr *e, struct scalar_node *
         node->table = m->inputs[node->args[0]->e->index].table;
 }
 
-/* a || b || c is one node. With node->args NULL its parts are only counted. */
+/* Flattens a || b || c into the arguments of one node. If node->args is NULL, it only counts the
+ * parts. */
 static void add_parts(struct maker *m, struct expr *e, struct scalar_node *node)
 {
     if (is_concat(e)) {
@@ -247,7 +249,8 @@ struct columns {
     struct scalar_node *node;
 };
 
-/* Parameters would be bound anew for each run; columns are just read. */
+/* Adds `e` as an argument of the node and returns a column reference to it. Inputs are passed as
+ * columns because program parameters would have to be rebound on every run. */
 static struct expr *make_column(struct columns *c, struct expr *e)
 {
     c->node->args[c->node->n_args] = make_node(c->m, e, true);
@@ -269,7 +272,8 @@ static bool count_parameter(const struct expr *e, void *count, bool *stop)
     return true;
 }
 
-/* Of this node alone, whose arguments are nodes; or of all the tree. */
+/* Makes the node run as a one-row program. If `all` is set, the program evaluates the whole tree.
+ * Otherwise it evaluates only `e`, whose arguments become child nodes. */
 static void make_program(struct maker *m, struct expr *e, bool all, struct scalar_node *node)
 {
     struct columns columns = {m, node};
@@ -310,7 +314,8 @@ static struct scalar_node *begin_node(struct maker *m, const struct expr *e)
     return node;
 }
 
-/* whole: of an array more is looked at than its dimensions and single elements. */
+/* Builds the bound node for `e`. `whole` is false if the parent reads only the dimensions or single
+ * elements of an array value. */
 static struct scalar_node *make_node(struct maker *m, struct expr *e, bool whole)
 {
     e = skip_relabels(e);
@@ -350,7 +355,7 @@ int expr_scalar_create(struct expr *e, struct expr_input *inputs, struct expr_ho
     x->host = host;
     if (!OPTIMIZATION(scalar_expressions) || !is_shallow(e, 0))
         make_program(&m, e, true, x->root = begin_node(&m, e));
-    else if (!(m.rc = expr_rewrite(arena, e, spell_out, arena, &e, err)))
+    else if (!(m.rc = expr_rewrite(arena, e, expand_in_list, arena, &e, err)))
         x->root = make_node(&m, e, true);
     if (m.rc) {
         expr_scalar_destroy(x);
@@ -388,7 +393,7 @@ struct expr *expr_appended(struct expr *e, struct arena *arena, uint32_t *param)
         *param = e->args[0]->index;
         return e->args[1];
     }
-    const struct expr *one = calls(e, "array_cat") ? e->args[1] : NULL; /* a || ARRAY[x] */
+    const struct expr *one = calls(e, "array_cat") ? e->args[1] : NULL; /* Matches a || ARRAY[x]. */
     if (one && e->args[0]->op == EXPR_PARAM && one->op == EXPR_ARRAY && one->n_args == 1) {
         *param = e->args[0]->index;
         return one->args[0];

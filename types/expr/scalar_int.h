@@ -1,4 +1,4 @@
-/* scalar_int.h: the bound tree that scalar.c makes and scalar_run.c walks. */
+/* scalar_int.h: the bound expression tree that scalar.c builds and scalar_run.c evaluates. */
 #ifndef CAIRN_TYPES_EXPR_SCALAR_INT_H
 #define CAIRN_TYPES_EXPR_SCALAR_INT_H
 
@@ -7,21 +7,25 @@
 
 struct scalar_node;
 
-/* Computes the node's arguments, as far as it needs them, and its value. */
+/* Evaluates the arguments that a node needs and then computes the node's value. */
 typedef int scalar_step(struct expr_scalar *x, struct scalar_node *node);
 
 struct scalar_node {
     struct datum value;
-    scalar_step *run;       /* NULL: a constant, an input or a LET's value */
-    const struct datum *at; /* `value`, or where such a one lies */
+    /* The evaluation function, or NULL for a constant, an input or a LET variable. */
+    scalar_step *run;
+    /* Points to the node's result, which is `value`, or the datum of an input or LET variable. */
+    const struct datum *at;
     struct scalar_node **args;
     uint32_t n_args;
-    uint8_t kind; /* enum phys_kind of its type */
+    uint8_t kind; /* The enum phys_kind of the node's type. */
     const struct expr *e;
     struct scalar_call *call;
     struct scalar_program *program;
-    struct array_table *table; /* of the array that is subscripted */
-    /* What is tried first, and what runs when that gives up. */
+    /* The element lookup table of the array being subscripted, if any. */
+    struct array_table *table;
+    /* `word` and `decimal` are fast paths that are tried first. `otherwise` runs when the word code
+     * cannot compute the result. */
     const struct word_code *word;
     decimal_fn *decimal;
     scalar_step *otherwise;
@@ -31,12 +35,14 @@ struct scalar_call {
     struct func_call call;
     struct vec *args, out;
     struct func_state *state;
-    bool is_plain; /* strict, and no argument changes its form: `args` stay as they are */
+    /* True if the function is strict and no argument can change representation, so `args` need no
+     * update between runs. */
+    bool is_plain;
     bool has_long_values;
     struct scalar_call *next;
 };
 
-/* Its columns are the node's arguments. */
+/* A one-row program whose input columns are the node's arguments. */
 struct scalar_program {
     struct expr_exec *exec;
     struct batch row;
@@ -48,11 +54,11 @@ struct expr_scalar {
     struct scalar_call *calls;
     struct scalar_program *programs;
     struct expr_host *host;
-    /* Of the run. */
+    /* The context of the current run. */
     struct task *task;
     struct arena *arena;
     struct err *err;
-    uint64_t no_rows; /* the validity of a null */
+    uint64_t no_rows; /* An all-zero validity bitmap, used to pass a NULL argument. */
 };
 
 int scalar_run_word(struct expr_scalar *x, struct scalar_node *node);

@@ -1,4 +1,4 @@
-/* scalar_run.c: a step for each kind of node of a bound tree. */
+/* scalar_run.c: the evaluation function for each node type of a bound expression tree. */
 #include <string.h>
 
 #include "base/runtime/compute.h"
@@ -82,7 +82,8 @@ static void show_arguments(struct expr_scalar *x, const struct scalar_node *node
     }
 }
 
-/* The kernel has made a null, or a vector of its own. */
+/* Copies the result into the node after the kernel returned NULL or replaced the output vector, and
+ * restores that vector for the next run. */
 static void take_result(struct scalar_node *node, bool failed)
 {
     struct vec *out = &node->call->out;
@@ -105,7 +106,8 @@ static inline int call_kernel(struct expr_scalar *x, struct scalar_node *node, b
     c->call.arena = x->arena;
     c->call.task = f->flags & FUNC_WAITS ? x->task : NULL;
     int rc = f->kernel(&c->call, x->err);
-    /* Only work on long values breaks off when the statement is over. */
+    /* Only kernels that process variable-length values can stop early when the statement is
+     * canceled. */
     if (c->has_long_values && compute_check(0, x->err))
         rc = x->err->code;
     if (c->out.data != &node->value.u || c->out.valid || c->out.kind != node->kind)
@@ -235,7 +237,8 @@ int scalar_run_subscript(struct expr_scalar *x, struct scalar_node *node)
                     : array_element(array, at, n, &node->value))
         return 0;
     give_null(node);
-    return compute_check(0, x->err); /* or the search broke off */
+    /* The lookup may also have failed because the statement was canceled. */
+    return compute_check(0, x->err);
 }
 
 /* ---- texts and casts ---- */
@@ -259,7 +262,8 @@ int scalar_run_concat(struct expr_scalar *x, struct scalar_node *node)
         len += node->args[i]->at->u.bytes.len;
     if (len > TYPE_BYTES_MAX)
         return err_set(x->err, ERR_PROGRAM_LIMIT_EXCEEDED, "requested length too large");
-    /* A short part is moved with all the room it has in its view. */
+    /* Inline parts are copied as VIEW_INLINE bytes regardless of their length, so the buffers have
+     * extra room. */
     uint8_t small[2 * VIEW_INLINE];
     uint8_t *all = len <= VIEW_INLINE ? small : arena_try_alloc(x->arena, len + VIEW_INLINE);
     if (!all)

@@ -1,3 +1,5 @@
+/* The compiler and interpreter for word code, the fast path for integer, boolean and float8
+ * expressions. */
 #include "types/expr/word.h"
 
 #include <math.h>
@@ -8,8 +10,8 @@
 
 enum { STEPS_MAX = 96, STACK_MAX = 16 };
 
-/* A step combines the accumulator with an operand. The order within the first two groups is that of
- * `operators`. */
+/* The opcodes. Each combines the accumulator with an operand. The INT_ and REAL_ operators at the
+ * start must be in the same order as the `operators` array. */
 // clang-format off
 #define OPS(X) \
     X(INT_ADD) X(INT_SUB) X(INT_MUL) X(INT_DIV) X(INT_EQ) X(INT_NE) X(INT_LT) X(INT_LE) X(INT_GT) \
@@ -21,7 +23,8 @@ enum { STEPS_MAX = 96, STACK_MAX = 16 };
 enum op { OPS(NAME) IS_NULL, PUSH, JUMP, JUMP_IF, JUMP_UNLESS, END };
 #undef NAME
 // clang-format on
-/* POPPED: the accumulator becomes the operand, and what was pushed the accumulator. */
+/* The source of an instruction's operand. With POPPED, the accumulator becomes the operand and the
+ * top of the stack becomes the accumulator. */
 enum operand { CONSTANT, POPPED, INPUT_NARROW, INPUT_INT32, INPUT_WORD, OPERAND_COUNT };
 static const char *const operators[] = {
     "+", "-", "*", "/", "=", "<>", "<", "<=", ">", ">=", "%", "&", "|", "#", "<<", ">>"};
@@ -32,10 +35,10 @@ union word {
 };
 
 struct step {
-    uint8_t code;       /* op * OPERAND_COUNT + operand: one jump finds what to do */
-    uint8_t spare_bits; /* of the word, that the result's type has not */
-    uint8_t width;      /* of an element */
-    uint32_t to;        /* the step to jump to */
+    uint8_t code; /* op * OPERAND_COUNT + operand, so that a single jump dispatches on both. */
+    uint8_t spare_bits; /* The number of high bits of the word that the result type does not use. */
+    uint8_t width;      /* The width of an array element in bytes. */
+    uint32_t to;        /* The index of the jump target. */
     union {
         union word constant;
         const struct datum *input;
@@ -54,7 +57,7 @@ struct compiler {
     word_place_fn *place;
     const void *ctx;
     uint32_t n, n_pushed;
-    struct step steps[STEPS_MAX + 1]; /* the last takes what is too much */
+    struct step steps[STEPS_MAX + 1]; /* The extra last slot absorbs steps beyond the limit. */
 };
 
 static bool is_integer(uint32_t type)
@@ -104,9 +107,10 @@ static struct step *emit_with(struct compiler *c, enum op op, const struct expr 
     return step;
 }
 
-/* All of these give their last step, or NULL. */
-static struct step *emit_behind(struct compiler *c, enum op op, const struct expr *right,
-                                uint32_t depth)
+/* Emits code that applies `op` to the accumulator and the expression `right`. Returns the last step
+ * emitted, or NULL if the expression cannot be compiled. */
+static struct step *emit_with_right(struct compiler *c, enum op op, const struct expr *right,
+                                    uint32_t depth)
 {
     if (op != ELEMENT_2D && is_leaf(c, right))
         return emit_with(c, op, right);
@@ -138,7 +142,8 @@ static struct step *compile_of_real(struct compiler *c, const struct expr *e, co
     return step;
 }
 
-/* A cast, a sign, a function of one number. */
+/* Compiles a cast, a unary minus or a one-argument math function. Returns the last step emitted, or
+ * NULL if it is unsupported. */
 static struct step *compile_unary(struct compiler *c, const struct expr *e, uint32_t depth)
 {
     const char *name = e->oper ? oper_info(e->oper)->name : func_info(e->func)->name;
@@ -166,7 +171,7 @@ static struct step *compile_binary(struct compiler *c, const struct expr *e, uin
         op++;
     if (op == n || real != (right->type == TYPE_FLOAT8) || !compile(c, left, depth))
         return NULL;
-    return emit_behind(c, op + (real ? REAL_ADD : 0), right, depth);
+    return emit_with_right(c, op + (real ? REAL_ADD : 0), right, depth);
 }
 
 static bool compile_call(struct compiler *c, const struct expr *e, uint32_t depth)
@@ -184,7 +189,7 @@ static bool compile_extreme(struct compiler *c, const struct expr *e, uint32_t d
 {
     bool can = is_integer(e->type) && compile(c, e->args[0], depth);
     for (uint32_t i = 1; can && i < e->n_args; i++)
-        can = emit_behind(c, e->op == EXPR_LEAST ? INT_LEAST : INT_GREATEST, e->args[i], depth);
+        can = emit_with_right(c, e->op == EXPR_LEAST ? INT_LEAST : INT_GREATEST, e->args[i], depth);
     return can;
 }
 
@@ -196,7 +201,7 @@ static bool compile_subscript(struct compiler *c, const struct expr *e, uint32_t
         e->args[e->n_args - 1]->type != TYPE_INT4 || !compile(c, e->args[1], depth))
         return false;
     struct step *step =
-        e->n_args == 2 ? emit(c, ELEMENT) : emit_behind(c, ELEMENT_2D, e->args[2], depth);
+        e->n_args == 2 ? emit(c, ELEMENT) : emit_with_right(c, ELEMENT_2D, e->args[2], depth);
     if (step) {
         step->input = array;
         step->width = phys_width[type_info(e->type)->phys];
@@ -213,8 +218,9 @@ static bool compile_is_null(struct compiler *c, const struct expr *e)
     return !e->sub || emit(c, INT_EQ);
 }
 
-/* Jumps to the end are chained by `to` until it is known. */
-static void land_jumps(struct compiler *c, uint32_t last)
+/* Patches a list of forward jumps to target the next step. Until then, the jumps are linked through
+ * their `to` fields, starting at `last`. */
+static void patch_jumps(struct compiler *c, uint32_t last)
 {
     while (last != UINT32_MAX && c->n < STEPS_MAX) {
         uint32_t before = c->steps[last].to;
@@ -239,7 +245,7 @@ static bool compile_logic(struct compiler *c, const struct expr *e, uint32_t dep
         if (i + 1 < e->n_args)
             to_end = emit_jump(c, e->op == EXPR_OR ? JUMP_IF : JUMP_UNLESS, to_end);
     }
-    land_jumps(c, to_end);
+    patch_jumps(c, to_end);
     return true;
 }
 
@@ -253,11 +259,11 @@ static bool compile_case(struct compiler *c, const struct expr *e, uint32_t dept
         if (!compile(c, e->args[i + 1], depth))
             return false;
         to_end = emit_jump(c, JUMP, to_end);
-        land_jumps(c, to_next);
+        patch_jumps(c, to_next);
     }
     if (e->n_args % 2 == 0 || !compile(c, e->args[e->n_args - 1], depth))
         return false;
-    land_jumps(c, to_end);
+    patch_jumps(c, to_end);
     return true;
 }
 
@@ -272,7 +278,8 @@ static bool compile(struct compiler *c, const struct expr *e, uint32_t depth)
         return compile_subscript(c, e, depth);
     case EXPR_IS_NULL:
         return compile_is_null(c, e);
-    case EXPR_COALESCE: /* a null gives up */
+    /* If the first argument is NULL, the run falls back to the general evaluator. */
+    case EXPR_COALESCE:
         return compile(c, e->args[0], depth);
     case EXPR_GREATEST:
     case EXPR_LEAST:
@@ -309,14 +316,15 @@ static inline bool divide(enum op op, int64_t *r, int64_t s)
         return false;
     if (*r >= 0 && !(s & (s - 1)))
         *r = op == INT_DIV ? *r >> __builtin_ctzll((uint64_t)s) : *r & (s - 1);
-    else if (((uint64_t)*r | (uint64_t)s) >> 32) /* a short division is several times as fast */
+    else if (((uint64_t)*r | (uint64_t)s) >> 32) /* 32-bit division is several times faster. */
         *r = op == INT_DIV ? *r / s : *r % s;
     else
         *r = op == INT_DIV ? (uint32_t)*r / (uint32_t)s : (uint32_t)*r % (uint32_t)s;
     return true;
 }
 
-/* Only of a dense array (array_table.h). */
+/* Loads an array element into *r. Returns false unless the element exists and the array is dense
+ * (see array_table.h). */
 static inline __attribute__((always_inline)) bool
 load_element(const struct step *step, const int32_t *at, uint32_t n, union word *r)
 {
@@ -335,7 +343,8 @@ load_element(const struct step *step, const int32_t *at, uint32_t n, union word 
     return true;
 }
 
-/* Beyond the type's width a shift is the processor's own affair. */
+/* Shifts *r by s bits. Returns false if s is outside the type's width, where the result depends on
+ * the processor. */
 static inline bool shift(enum op op, const struct step *step, int64_t *r, int64_t s)
 {
     if ((uint64_t)s >= 64u - step->spare_bits)
@@ -344,7 +353,8 @@ static inline bool shift(enum op op, const struct step *step, int64_t *r, int64_
     return true;
 }
 
-/* NaN and the infinities have rules of their own, and so has a product that vanishes. */
+/* Stores a float8 result. Returns false for NaN, infinity and underflow to zero, which the general
+ * evaluator must handle. */
 static inline bool take_real(union word *r, double result, bool may_be_zero)
 {
     r->f = result;
@@ -413,7 +423,8 @@ struct stack {
     uint32_t n;
 };
 
-/* With constants for its first two arguments little is left of it. */
+/* Executes one step and returns false if the run must give up. Callers pass constants for `op` and
+ * `operand`, so inlining removes most of the code. */
 static inline __attribute__((always_inline)) bool take_step(enum op op, enum operand operand,
                                                             const struct step *step, union word *r,
                                                             struct stack *stack)
@@ -440,7 +451,7 @@ static inline __attribute__((always_inline)) bool take_step(enum op op, enum ope
 
 #define TAKE(op, operand)                                                                          \
     case (op)*OPERAND_COUNT + (operand):                                                           \
-        goes_on = take_step(op, operand, step, &r, &stack);                                        \
+        ok = take_step(op, operand, step, &r, &stack);                                             \
         break;
 #define TAKE_EACH(op)                                                                              \
     TAKE(op, CONSTANT)                                                                             \
@@ -451,8 +462,8 @@ bool word_run(const struct word_code *code, int64_t *out)
 {
     union word r = {0}, pushed[STACK_MAX];
     struct stack stack = {pushed, 0};
-    bool goes_on = true;
-    for (const struct step *step = code->steps; goes_on; step++) {
+    bool ok = true;
+    for (const struct step *step = code->steps; ok; step++) {
         switch (step->code) {
             OPS(TAKE_EACH)
         case IS_NULL *OPERAND_COUNT:
