@@ -1,3 +1,4 @@
+/* Calls set-returning kernels and iterates over their rows. */
 #include "types/func/func_rows.h"
 
 #include "base/runtime/compute.h"

@@ -1,7 +1,8 @@
-/* func_rows.h: set-returning functions that have a kernel.
+/* func_rows.h: set-returning functions that are implemented by a kernel.
  *
- * Their sets are no larger than a small multiple of their arguments, so the kernel gives all rows
- * at once, as an array; with several OUT parameters, one of records.
+ * The result set of such a function is at most a small multiple of the size of its arguments, so
+ * the kernel returns all rows at once as an array. If the function has several OUT parameters, the
+ * array's elements are records.
  */
 #ifndef CAIRN_TYPES_FUNC_FUNC_ROWS_H
 #define CAIRN_TYPES_FUNC_FUNC_ROWS_H
@@ -9,14 +10,17 @@
 #include "types/func/func.h"
 #include "types/type/array.h"
 
-enum { FUNC_ROWS_VALUES_MAX = 6 }; /* of one row */
+enum { FUNC_ROWS_VALUES_MAX = 6 }; /* The maximum number of columns in a result row. */
 
+/* Returns true if `func` is a set-returning function that has a kernel. */
 bool func_rows_is(uint32_t func);
-/* No argument is null. The rows lie in the arena. */
+/* Calls the set-returning function `func` and opens `rows` on its result, which is allocated in
+ * `arena`. No argument may be NULL. */
 int func_rows_open(struct array *rows, uint32_t func, const struct type_env *env,
                    struct expr_host *host, const struct datum *args, uint32_t n,
                    struct arena *arena, struct err *err) MUST_CHECK;
-/* The next row's values, copied into the arena; false at the end. */
+/* Stores the column values of the next row in `out`, copying them into `arena`. Returns false when
+ * there are no more rows. */
 bool func_rows_next(struct array *rows, struct arena *arena, struct datum *out);
 
 #endif

@@ -1,10 +1,11 @@
-/* The geometric types: making them, their measures, and how points, boxes and circles lie to each
- * other and to polygons. One kernel serves all types that func.def gives it. */
+/* Functions on geometric types: constructors, measurements, and the position of points, boxes and
+ * circles relative to each other and to polygons. One kernel handles all the argument types for
+ * which func.def lists it. */
 #include "types/func/kern_shape_int.h"
 
-/* ---- making ---------------------------------------------------------------------------------- */
+/* ---- constructors ---- */
 
-/* Of its points and numbers, in the order of the arguments. */
+/* Builds a geometric value by concatenating the point and float8 arguments in order. */
 ROW_KERNEL(shape_construct)
 {
     for (uint32_t i = 0; i < r->n_args; i++)
@@ -64,8 +65,8 @@ ROW_KERNEL(path_poly)
     return give_bytes(r, s.numbers, shape_points(&s) * sizeof(struct point));
 }
 
-/* These note in *lost, as float8's own operators refuse it, a result that became infinite or zero
- * of operands that are not. */
+/* add, multiply and divide set *lost to "overflow" or "underflow" when the result becomes infinite
+ * or zero although the operands are not. The float8 operators reject the same cases. */
 static double add(double a, double b, const char **lost)
 {
     *lost = isinf(a + b) && !isinf(a) && !isinf(b) ? "overflow" : *lost;
@@ -88,7 +89,7 @@ static double divide(double a, double b, const char **lost)
     return a / b;
 }
 
-static struct point turn(struct point p, struct point by, const char **lost)
+static struct point complex_multiply(struct point p, struct point by, const char **lost)
 {
     return (struct point){add(multiply(p.x, by.x, lost), -multiply(p.y, by.y, lost), lost),
                           add(multiply(p.x, by.y, lost), multiply(p.y, by.x, lost), lost)};
@@ -100,13 +101,14 @@ static struct point apply(struct point p, char sign, struct point by, const char
         return (struct point){add(p.x, sign == '+' ? by.x : -by.x, lost),
                               add(p.y, sign == '+' ? by.y : -by.y, lost)};
     if (sign == '*')
-        return turn(p, by, lost);
+        return complex_multiply(p, by, lost);
     double square = add(multiply(by.x, by.x, lost), multiply(by.y, by.y, lost), lost);
-    p = turn(p, (struct point){by.x, -by.y}, lost);
+    p = complex_multiply(p, (struct point){by.x, -by.y}, lost);
     return (struct point){divide(p.x, square, lost), divide(p.y, square, lost)};
 }
 
-/* Each point with the second argument, as complex numbers: moved, or turned and scaled. */
+/* Applies the operator `sign` to each point of the first argument and the second argument, treated
+ * as complex numbers. + and - translate the shape, and * and / rotate and scale it. */
 static int transform(struct kern_row *r, char sign, struct err *err)
 {
     struct shape s = shape_at(r, 0), other = shape_at(r, 1);
@@ -225,16 +227,17 @@ ROW_KERNEL(shape_area)
     return s.type == TYPE_PATH && !shape_last(&s) ? give_null(r) : give_f64(r, area_of(&s));
 }
 
-/* = of boxes and circles is about their areas. */
+/* The = operator for boxes and circles, which compares their areas. */
 ROW_KERNEL(shape_area_eq)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);
     return give_bool(r, is_near(area_of(&a), area_of(&b)));
 }
 
-/* ---- how two lie to each other --------------------------------------------------------------- */
+/* ---- relative position ---- */
 
-/* Of any shape from a point or a circle; negative within a circle. */
+/* Returns the distance between shape `s` and `round`, which is a point or a circle. The result is
+ * negative inside a circle. */
 static double gap_between(const struct shape *s, const struct shape *round)
 {
     struct point p = shape_point(round, 0);
@@ -252,7 +255,7 @@ static bool is_round(const struct shape *s)
     return s->type == TYPE_POINT || s->type == TYPE_CIRCLE;
 }
 
-/* Two boxes are as far apart as their centres. */
+/* The <-> distance operator. The distance between two boxes is that between their centers. */
 ROW_KERNEL(shape_distance)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);
@@ -262,7 +265,8 @@ ROW_KERNEL(shape_distance)
     return give_f64(r, gap < 0 ? 0 : gap);
 }
 
-/* A point in anything, a box in a box, a circle in a circle. */
+/* Returns true if `outer` contains `inner`. Handles a point in any shape, a box in a box, and a
+ * circle in a circle. */
 static bool contains(struct shape outer, struct shape inner)
 {
     struct extent o = extent_of(&outer), i = extent_of(&inner);
@@ -284,7 +288,7 @@ ROW_KERNEL(shape_contained)
     return give_bool(r, contains(shape_at(r, 1), shape_at(r, 0)));
 }
 
-/* Of two boxes or two circles. */
+/* The && (overlaps) operator for two boxes or two circles. */
 ROW_KERNEL(shape_overlaps)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);
@@ -314,7 +318,8 @@ ROW_KERNEL(shape_not_same)
     return give_bool(r, !is_same(r));
 }
 
-/* Does all of the one argument lie left of the other, or below it? */
+/* Sets the result to true if argument `first` is strictly left of the other argument, or strictly
+ * below it if `upwards` is set. */
 static int give_before(struct kern_row *r, uint32_t first, bool upwards)
 {
     struct shape a = shape_at(r, first), b = shape_at(r, 1 - first);

@@ -1,6 +1,6 @@
-/* Geometry of lines and edges: where shapes meet and come nearest, and comparisons of their sizes.
- * A kernel that serves several functions tells them apart by their types, or the end of their name.
- */
+/* Geometric functions on lines and edges: intersections, closest points, distances and size
+ * comparisons. A kernel that implements several SQL functions distinguishes them by their argument
+ * types or by the suffix of the function name. */
 #include <string.h>
 
 #include "types/func/kern_shape_int.h"
@@ -13,7 +13,7 @@ static bool is_named(const struct kern_row *r, const char *end)
 
 static int give_point(struct kern_row *r, struct point p)
 {
-    p = (struct point){p.x + 0.0, p.y + 0.0}; /* no -0 */
+    p = (struct point){p.x + 0.0, p.y + 0.0}; /* Adding 0.0 turns -0 into 0. */
     buf_put(r->text, &p, sizeof p);
     return give_text(r);
 }
@@ -40,7 +40,8 @@ ROW_KERNEL(shape_compare)
                                             : is_near(a, b));
 }
 
-/* &< and its kin: the first does not reach beyond the second. */
+/* The operators &<, &>, &<|, |&>, <^ and >^, which test that the first shape does not extend beyond
+ * a side of the second. */
 ROW_KERNEL(shape_within_side)
 {
     struct shape x = shape_at(r, 0), y = shape_at(r, 1);
@@ -53,7 +54,7 @@ ROW_KERNEL(shape_within_side)
                                                    : is_at_most(b.high.y, a.low.y));
 }
 
-/* ---- one shape of another ---- */
+/* ---- conversions and derived shapes ---- */
 
 ROW_KERNEL(box_intersect)
 {
@@ -67,7 +68,8 @@ ROW_KERNEL(box_intersect)
     return give_text(r);
 }
 
-/* Around a box; of a polygon's centre and the mean distance of its points. */
+/* Converts a box or polygon to a circle. A box yields its circumscribed circle. For a polygon, the
+ * radius is the mean distance of the vertices from their center. */
 ROW_KERNEL(shape_circle)
 {
     struct shape s = shape_at(r, 0);
@@ -145,7 +147,7 @@ static struct line line_of_edge(struct edge e)
     return line_through(e.from, slope_of(e.from, e.to));
 }
 
-/* Of a line or a segment. */
+/* Returns the line equation of `s`, which is a line or a line segment. */
 static struct line line_of(const struct shape *s)
 {
     return s->type == TYPE_LINE
@@ -158,7 +160,7 @@ static double steepness(struct line l)
     return is_near(l.a, 0) ? 0 : is_near(l.b, 0) ? INFINITY : l.a / -l.b;
 }
 
-/* False: they are parallel. */
+/* Stores the intersection of two lines in *out. Returns false if they are parallel. */
 static bool cross(struct line l, struct line m, struct point *out)
 {
     if (is_near(l.b, 0)) {
@@ -178,7 +180,7 @@ static struct line line_across(struct line l, struct point p)
     return line_through(p, is_near(l.a, 0) ? INFINITY : is_near(l.b, 0) ? 0 : l.b / l.a);
 }
 
-/* The point of the line that is nearest; not a number if there is none. */
+/* Returns the point on line `l` that is closest to `p`, or NaN coordinates if there is none. */
 static struct point foot_on(struct line l, struct point p)
 {
     struct point foot = {NAN, NAN};
@@ -192,7 +194,8 @@ ROW_KERNEL(point_slope)
     return give_f64(r, slope_of(shape_point(&a, 0), shape_point(&b, 0)));
 }
 
-/* Horizontal or vertical: a line, a segment, or two points. */
+/* Tests whether a line, a line segment or a pair of points is horizontal or vertical, depending on
+ * the function name. */
 ROW_KERNEL(shape_level)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, r->n_args - 1);
@@ -243,15 +246,16 @@ static struct edge edge_at(const struct shape *s, size_t i)
                          i < 2 ? (struct point){low.x, high.y} : (struct point){high.x, low.y}};
 }
 
-static bool lies_on(struct edge e, struct point p)
+static bool is_on_edge(struct edge e, struct point p)
 {
     return is_near(apart(p, e.from) + apart(p, e.to), apart(e.from, e.to));
 }
 
-/* An end of the edge is given as it is written. */
+/* Stores the intersection of edge `e` and line `l` in *out, or returns false if there is none. An
+ * intersection at an endpoint is returned with the endpoint's exact coordinates. */
 static bool cross_line(struct edge e, struct line l, struct point *out)
 {
-    if (!cross(line_of_edge(e), l, out) || !lies_on(e, *out))
+    if (!cross(line_of_edge(e), l, out) || !is_on_edge(e, *out))
         return false;
     *out = is_near(apart(*out, e.from), 0) ? e.from : is_near(apart(*out, e.to), 0) ? e.to : *out;
     return true;
@@ -259,10 +263,11 @@ static bool cross_line(struct edge e, struct line l, struct point *out)
 
 static bool cross_edge(struct edge e, struct edge f, struct point *out)
 {
-    return cross_line(e, line_of_edge(f), out) && lies_on(f, *out);
+    return cross_line(e, line_of_edge(f), out) && is_on_edge(f, *out);
 }
 
-/* The best so far of the search for a point of one shape that is nearest to another. */
+/* The best candidate so far in the search for the point of one shape that is closest to another
+ * shape. */
 struct nearest {
     struct point at;
     double gap;
@@ -284,7 +289,7 @@ static struct point nearest_on_edge(struct edge e, struct point p)
                                                                                        : e.to;
 }
 
-/* Offers points of e. */
+/* Updates *best with the point of edge `e` that is closest to edge `other`. */
 static void approach_edge(struct edge e, struct edge other, struct nearest *best)
 {
     struct point at;
@@ -311,7 +316,7 @@ static void approach_line(struct edge e, struct line l, struct nearest *best)
     offer(best, e.from, apart(foot_on(l, e.from), e.from));
 }
 
-static bool holds_point(const struct shape *s, struct point p)
+static bool contains_point(const struct shape *s, struct point p)
 {
     if (s->type == TYPE_BOX)
         return p.x >= shape_point(s, 1).x && p.x <= shape_point(s, 0).x &&
@@ -320,16 +325,16 @@ static bool holds_point(const struct shape *s, struct point p)
     return (closed && encloses(s, p)) || is_near(apart_from_edges(s, p), 0);
 }
 
-/* The point of `s`, which has edges, that is nearest to the other, of any kind but a circle. A box
- * and a polygon have an inside. */
+/* Returns the point of `s` that is closest to `other`, and its distance. `s` must have edges, and
+ * `other` can be any shape except a circle. Boxes and polygons include their interior. */
 static struct nearest approach(const struct shape *s, const struct shape *other)
 {
     struct nearest best = {{NAN, NAN}, NAN};
     struct point first = shape_point(other, 0);
     if (other->type != TYPE_LINE && (s->type == TYPE_BOX || s->type == TYPE_POLYGON) &&
-        holds_point(s, first))
+        contains_point(s, first))
         return (struct nearest){first, 0};
-    if (other->type == TYPE_POLYGON && holds_point(other, shape_point(s, 0)))
+    if (other->type == TYPE_POLYGON && contains_point(other, shape_point(s, 0)))
         return (struct nearest){shape_point(s, 0), 0};
     for (size_t i = 0; i < edges_in(s) && best.gap != 0 && !compute_over(1); i++) {
         struct edge e = edge_at(s, i);
@@ -369,8 +374,8 @@ ROW_KERNEL(shape_gap)
     return give_f64(r, gap_of(a, b));
 }
 
-/* ##: the point of the second that is nearest to the first. Parallels have none, nor have
- * those whose distance is no number. */
+/* The ## operator, which returns the point of the second shape that is closest to the first. The
+ * result is NULL if the shapes are parallel or their distance is NaN. */
 ROW_KERNEL(shape_nearest)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);
@@ -385,7 +390,7 @@ ROW_KERNEL(shape_nearest)
     return has_gap ? give_point(r, at) : give_null(r);
 }
 
-/* # of two lines or two segments. */
+/* The # operator, which returns the intersection point of two lines or two line segments. */
 ROW_KERNEL(shape_crossing)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);
@@ -395,7 +400,8 @@ ROW_KERNEL(shape_crossing)
     return meet ? give_point(r, at) : give_null(r);
 }
 
-/* ?# and &&. Lines and edges that run along each other do not cross. */
+/* The ?# (intersects) and && (overlaps) operators. Collinear lines and edges do not count as
+ * intersecting. */
 ROW_KERNEL(shape_meets)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);
@@ -415,15 +421,16 @@ ROW_KERNEL(shape_meets)
     return give_bool(r, meet);
 }
 
-/* ---- one within another ---- */
+/* ---- containment ---- */
 
 static struct point between(struct point p, struct point q)
 {
     return (struct point){(p.x + q.x) / 2, (p.y + q.y) / 2};
 }
 
-/* The edge is followed from crossing to crossing: each piece is inside or outside as a whole. */
-static bool holds_edge(const struct shape *polygon, struct edge e)
+/* Returns true if the polygon contains all of edge `e`. The edge is split where it crosses the
+ * polygon's boundary, so that each piece is entirely inside or entirely outside. */
+static bool contains_edge(const struct shape *polygon, struct edge e)
 {
     for (struct point from = e.from, to; !compute_over(1); from = to) {
         to = e.to;
@@ -434,7 +441,7 @@ static bool holds_edge(const struct shape *polygon, struct edge e)
                 apart(e.from, at) < apart(e.from, to))
                 to = at;
         }
-        if (!holds_point(polygon, from) || !holds_point(polygon, between(from, to)))
+        if (!contains_point(polygon, from) || !contains_point(polygon, between(from, to)))
             return false;
         if (to.x == e.to.x && to.y == e.to.y)
             break;
@@ -451,14 +458,15 @@ ROW_KERNEL(shape_inside)
         struct point p = shape_point(&inner, i);
         struct line l = outer.type == TYPE_LINE ? line_of(&outer) : (struct line){0};
         inside = outer.type == TYPE_LINE ? is_near(l.a * p.x + l.b * p.y + l.c, 0)
-                                         : holds_point(&outer, p);
+                                         : contains_point(&outer, p);
     }
     for (size_t i = 0; inside && inner.type == TYPE_POLYGON && i < count_edges(&inner); i++)
-        inside = holds_edge(&outer, edge_at(&inner, i)) && !compute_over(1);
+        inside = contains_edge(&outer, edge_at(&inner, i)) && !compute_over(1);
     return give_bool(r, inside);
 }
 
-/* The same points, from any of them on and either way round. */
+/* The ~= operator for polygons. They are the same if they have the same sequence of vertices,
+ * starting at any vertex and in either direction. */
 ROW_KERNEL(poly_same)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);

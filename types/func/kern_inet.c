@@ -17,8 +17,9 @@ static uint32_t common_bits(const struct inet *a, const struct inet *b)
     return 8u * a->size;
 }
 
-/* Does argument `outer` hold the other, whose network is at least `longer` bits longer? */
-static bool holds(const struct kern_row *r, uint32_t outer, uint32_t longer)
+/* Returns true if the network in argument `outer` contains the other argument, and the other
+ * argument's netmask is at least `longer` bits longer. */
+static bool network_contains(const struct kern_row *r, uint32_t outer, uint32_t longer)
 {
     struct inet a = inet_load(&r->arg[outer]), b = inet_load(&r->arg[1 - outer]);
     return a.size == b.size && b.bits >= a.bits + longer && common_bits(&a, &b) >= a.bits;
@@ -26,23 +27,23 @@ static bool holds(const struct kern_row *r, uint32_t outer, uint32_t longer)
 
 ROW_KERNEL(network_sub)
 {
-    return give_bool(r, holds(r, 1, 1));
+    return give_bool(r, network_contains(r, 1, 1));
 }
 ROW_KERNEL(network_subeq)
 {
-    return give_bool(r, holds(r, 1, 0));
+    return give_bool(r, network_contains(r, 1, 0));
 }
 ROW_KERNEL(network_sup)
 {
-    return give_bool(r, holds(r, 0, 1));
+    return give_bool(r, network_contains(r, 0, 1));
 }
 ROW_KERNEL(network_supeq)
 {
-    return give_bool(r, holds(r, 0, 0));
+    return give_bool(r, network_contains(r, 0, 0));
 }
 ROW_KERNEL(network_overlap)
 {
-    return give_bool(r, holds(r, 0, 0) || holds(r, 1, 0));
+    return give_bool(r, network_contains(r, 0, 0) || network_contains(r, 1, 0));
 }
 
 /* ---- parts ----------------------------------------------------------------------------------- */
@@ -214,7 +215,7 @@ ROW_KERNEL(inetmi)
     return give_i64(r, difference);
 }
 
-/* ---- hardware addresses: they lie inside their views ----------------------------------------- */
+/* ---- MAC addresses, whose bytes are stored inline in the bytes_view ---- */
 
 ROW_KERNEL(macaddr_not)
 {

@@ -1,7 +1,8 @@
-/* The six comparisons for any type that type_compare orders. */
+/* The six comparison operators for any type that type_compare can order. */
 #include "types/func/kern.h"
 
-/* less, equal, greater: what the operator answers then. */
+/* Compares the two arguments in each row. `less`, `equal` and `greater` are the operator's result
+ * for each outcome of the comparison. */
 static int order_rows(struct func_call *call, bool less, bool equal, bool greater)
 {
     for (uint32_t i = 0; i < call->n; i++) {

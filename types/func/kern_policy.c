@@ -1,7 +1,8 @@
-/* kern_policy.c: how a row that a policy does not let be written fails its statement. */
+/* kern_policy.c: raises the error for a written row that violates a row-level security policy. */
 #include "types/func/kern.h"
 
-/* (what the policy says of the row, the message) */
+/* cairn_policy_check(passes, message) fails with insufficient_privilege (42501) and `message` if
+ * the policy's result `passes` is false or NULL. Otherwise it returns true. */
 KERNEL(cairn_policy_check)
 {
     for (uint32_t i = 0; i < call->n; i++) {

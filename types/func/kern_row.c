@@ -1,3 +1,4 @@
+/* The loop that runs row-at-a-time kernels, and helper functions for those kernels. */
 #include "types/func/kern_row.h"
 
 #include "base/runtime/env.h"
@@ -14,7 +15,8 @@ static int put_result(struct kern_row *r, uint32_t row, struct err *err)
         vec_set_null(call->out, row, call->arena);
         return 0;
     }
-    if (call->result_type == TYPE_NUMERIC) { /* the rows' forms may differ; the vector has one */
+    /* Rows may use different numeric representations, but the output vector has only one. */
+    if (call->result_type == TYPE_NUMERIC) {
         struct numeric n;
         numeric_open(&r->out, r->arena, &n);
         r->out = numeric_close_num(&n, r->arena);

@@ -1,4 +1,5 @@
-/* kern_shape_int.h: the plane geometry that kern_geometry.c and kern_geometry_distance.c share. */
+/* kern_shape_int.h: plane geometry helpers shared by kern_geometry.c and kern_geometry_distance.c.
+ */
 #ifndef CAIRN_TYPES_FUNC_KERN_SHAPE_INT_H
 #define CAIRN_TYPES_FUNC_KERN_SHAPE_INT_H
 
@@ -12,7 +13,8 @@ static inline struct shape shape_at(const struct kern_row *r, uint32_t arg)
     return shape_of(r->call->info->args[arg], &r->arg[arg].u.bytes);
 }
 
-/* By the formula that gives PostgreSQL's last digit; hypot's differs. */
+/* Returns the length of the vector (x, y). The formula reproduces PostgreSQL's result to the last
+ * digit, which hypot does not. */
 static inline double length_of(double x, double y)
 {
     double longer = fmax(fabs(x), fabs(y)), ratio = fmin(fabs(x), fabs(y)) / longer;
@@ -39,7 +41,7 @@ static inline double radius_of(const struct shape *s)
     return s->type == TYPE_CIRCLE ? shape_last(s) : 0;
 }
 
-/* The least box around it. */
+/* The bounding box of a shape. */
 struct extent {
     struct point high, low;
 };
@@ -65,7 +67,8 @@ static inline struct point center_of(const struct shape *s)
     return (struct point){sum.x / (double)shape_points(s), sum.y / (double)shape_points(s)};
 }
 
-/* Edge i goes from point i to the next, the last one's back to the first. */
+/* Returns the number of edges. Edge i runs from point i to the next point. In a closed shape, the
+ * last edge returns to the first point. */
 static inline size_t count_edges(const struct shape *s)
 {
     bool closed = s->type == TYPE_POLYGON || (s->type == TYPE_PATH && shape_last(s));
@@ -77,7 +80,7 @@ static inline struct point edge_end(const struct shape *s, size_t i)
     return shape_point(s, (i + 1) % shape_points(s));
 }
 
-/* Of a box, a circle or a closed path. */
+/* Returns the area of a box, a circle or a closed path. */
 static inline double area_of(const struct shape *s)
 {
     struct extent e = extent_of(s);
@@ -103,7 +106,7 @@ static inline double apart_from_edges(const struct shape *s, struct point p)
     return least;
 }
 
-/* By how often its edges wind around the point. */
+/* Returns true if the polygon contains point `p`, using the winding number. */
 static inline bool encloses(const struct shape *polygon, struct point p)
 {
     int64_t turns = 0;
@@ -115,7 +118,8 @@ static inline bool encloses(const struct shape *polygon, struct point p)
     return turns != 0;
 }
 
-/* From the point that ## gives. s: a line, or what has edges. */
+/* Returns the distance from `point` to the closest point of `s`, as found by the ## operator. `s`
+ * must be a line or a shape with edges. */
 double shape_gap_to_point(const struct shape *s, const struct shape *point);
 
 #endif

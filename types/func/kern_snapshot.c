@@ -1,4 +1,4 @@
-/* What a pg_snapshot or txid_snapshot says. */
+/* Accessor functions for pg_snapshot and txid_snapshot values. */
 #include "types/func/kern_row.h"
 #include "types/type/module/snapshot.h"
 

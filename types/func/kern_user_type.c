@@ -1,4 +1,4 @@
-/* Functions of enums, and what a conversion to a domain calls. */
+/* Enum support functions, and the constraint checks that a cast to a domain calls. */
 #include <stdio.h>
 
 #include "base/runtime/compute.h"
@@ -103,7 +103,9 @@ static int refuse_value(const struct func_call *call, uint32_t row, struct err *
     return err->code;
 }
 
-/* (passes, the domain as shown, its schema, its name, the constraint or '' for NOT NULL) */
+/* Raises a domain constraint violation if the first argument is false. The other arguments are the
+ * domain's display name, its schema, its name, and the constraint name, which is '' for NOT NULL.
+ */
 KERNEL(cairn_domain_check)
 {
     for (uint32_t i = 0; i < call->n; i++) {
@@ -137,7 +139,8 @@ static int check_items(struct func_call *call, uint32_t row, struct err *err)
                                n, err);
 }
 
-/* (an array, the domain of its items) */
+/* Checks each element of an array against a domain's constraints. The arguments are the array and
+ * the OID of the domain. */
 KERNEL(cairn_domain_check_items)
 {
     for (uint32_t i = 0; i < call->n; i++) {

@@ -1,4 +1,5 @@
-/* Making XML. SQL's own forms are calls of these, with names as texts (parser/build_xml.c). */
+/* Functions that produce XML. The parser rewrites SQL/XML syntax into calls of these functions and
+ * passes XML names as text arguments (see parser/build_xml.c). */
 #include <string.h>
 #include <strings.h>
 
@@ -20,14 +21,15 @@ static int check_arg(struct kern_row *r, enum xml_kind kind, struct err *err)
     return xml_check(chars_of(&r->arg[0]), row_len(r, 0), kind, r->arena, err);
 }
 
-/* The second argument, if there is one: is it to be a document? */
+/* XMLPARSE. The optional second argument is true if the text must be a document rather than
+ * content. */
 ROW_KERNEL(xmlparse)
 {
     bool whole = r->n_args == 2 && r->arg[1].u.b;
     return check_arg(r, whole ? XML_DOCUMENT : XML_CONTENT, err) ? err->code : give(r, r->arg[0]);
 }
 
-static int give_soundness(struct kern_row *r, enum xml_kind kind, struct err *err)
+static int give_well_formed(struct kern_row *r, enum xml_kind kind, struct err *err)
 {
     int rc = check_arg(r, kind, err);
     bool malformed = rc == ERR_INVALID_XML_CONTENT || rc == ERR_INVALID_XML_DOCUMENT;
@@ -36,12 +38,12 @@ static int give_soundness(struct kern_row *r, enum xml_kind kind, struct err *er
 
 ROW_KERNEL(xml_is_document)
 {
-    return give_soundness(r, XML_DOCUMENT, err);
+    return give_well_formed(r, XML_DOCUMENT, err);
 }
 
 ROW_KERNEL(xml_is_content)
 {
-    return give_soundness(r, XML_CONTENT, err);
+    return give_well_formed(r, XML_CONTENT, err);
 }
 
 ROW_KERNEL(xml_is_well_formed)
@@ -50,7 +52,7 @@ ROW_KERNEL(xml_is_well_formed)
     if (kern_row_setting(r, "xmloption", &option, err))
         return err->code;
     bool whole = option && strcasecmp(option, "document") == 0;
-    return give_soundness(r, whole ? XML_DOCUMENT : XML_CONTENT, err);
+    return give_well_formed(r, whole ? XML_DOCUMENT : XML_CONTENT, err);
 }
 
 ROW_KERNEL(xmlserialize)
@@ -61,7 +63,7 @@ ROW_KERNEL(xmlserialize)
     return rc ? rc : give(r, r->arg[0]);
 }
 
-/* XMLTABLE's NOT NULL. */
+/* Enforces NOT NULL on an XMLTABLE column. The arguments are the value and the column name. */
 ROW_KERNEL(xml_present)
 {
     return r->arg[0].null
@@ -106,7 +108,8 @@ ROW_KERNEL(xmlpi)
     return give_text(r);
 }
 
-/* The value, its version, and 'yes', 'no', 'no value' or '' to leave standalone as it is. */
+/* XMLROOT. The arguments are the XML value, the version, and the standalone option, which is 'yes',
+ * 'no', 'no value', or '' to leave it unchanged. */
 ROW_KERNEL(xmlroot)
 {
     struct xml_head head;
@@ -127,7 +130,8 @@ ROW_KERNEL(xmlroot)
     return give_text(r);
 }
 
-/* The whole says what all its parts say. */
+/* XMLCONCAT. The XML declaration of the result has a version only if all parts have the same one,
+ * and a standalone option only if all parts have one. */
 ROW_KERNEL(xmlconcat)
 {
     struct array parts = {0};
@@ -177,12 +181,12 @@ static int put_bytes(struct kern_row *r, const struct datum *value, struct buf *
     return 0;
 }
 
-/* As XML Schema writes it, not yet escaped. */
+/* Writes a value to `out` in its XML Schema format, without escaping it. */
 static int put_plain(struct kern_row *r, uint32_t type, const struct datum *value, struct buf *out,
                      struct err *err)
 {
     struct type_env iso = *r->call->env;
-    bool is_moment = type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ;
+    bool is_timestamp = type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ;
     iso.date_style = TYPE_STYLE_ISO;
     if (type == TYPE_BYTEA)
         return put_bytes(r, value, out, err);
@@ -190,10 +194,10 @@ static int put_plain(struct kern_row *r, uint32_t type, const struct datum *valu
         buf_put_text(out, value->u.b ? "true" : "false");
     else if (type_out(&iso, type, value, out, err))
         return err->code;
-    if ((is_moment || type == TYPE_DATE) && strstr(buf_text(out), "infinity"))
+    if ((is_timestamp || type == TYPE_DATE) && strstr(buf_text(out), "infinity"))
         return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "XML does not support infinite %s values",
-                       is_moment ? "timestamp" : "date");
-    uint8_t *blank = is_moment ? memchr(out->data, ' ', out->len) : NULL;
+                       is_timestamp ? "timestamp" : "date");
+    uint8_t *blank = is_timestamp ? memchr(out->data, ' ', out->len) : NULL;
     if (blank)
         *blank = 'T';
     if (type == TYPE_TIMESTAMPTZ && strchr("+-", out->data[out->len - 3]))
@@ -234,7 +238,7 @@ static int put_content(struct kern_row *r, uint32_t type, const struct datum *va
     return rc;
 }
 
-/* The arguments of one row, of which there may be more than a struct kern_row has. */
+/* The arguments of one row of a variadic call, which may be more than struct kern_row can hold. */
 struct arguments {
     struct kern_row *r;
     uint32_t row, n;
@@ -257,7 +261,7 @@ static int put_name(const struct arguments *a, uint32_t i, const char *before, c
     return 0;
 }
 
-/* name, value, ... */
+/* Writes the result of XMLFOREST. The arguments are pairs of an element name and a value. */
 static int put_forest(const struct arguments *a, struct err *err)
 {
     for (uint32_t i = 0; i + 1 < a->n; i += 2) {
@@ -270,7 +274,8 @@ static int put_forest(const struct arguments *a, struct err *err)
     return 0;
 }
 
-/* Its name, how many attributes it has, their names and values, its content. */
+/* Writes the result of XMLELEMENT. The arguments are the element name, the number of attributes, a
+ * name and a value for each attribute, and then the content. */
 static int put_element(const struct arguments *a, struct err *err)
 {
     const uint32_t *types = a->r->call->arg_types;

@@ -1,4 +1,4 @@
-/* XPath 1.0 by libxml2: xpath, xpath_exists and the rows of XMLTABLE. */
+/* XPath 1.0 functions implemented with libxml2: xpath, xpath_exists and XMLTABLE. */
 #include <libxml/xpath.h>
 #include <libxml/xpathInternals.h>
 #include <stdio.h>
@@ -9,8 +9,8 @@
 #include "types/type/module/xml.h"
 #include "types/type/module/xml_library.h"
 
-/* The library cannot give way within one expression: it may take so many steps, and its recursion
- * needs so much stack at the depth where it stops by itself. */
+/* Limits on one XPath evaluation. libxml2 cannot yield within an expression, so the number of steps
+ * is capped. STACK_BYTES is enough stack for the library to reach its own recursion limit. */
 enum { STEPS_MAX = 5000000, PATH_BYTES_MAX = 16 << 10, STACK_BYTES = 4 << 20 };
 
 struct search {
@@ -35,7 +35,7 @@ static const xmlChar *text_of(const struct search *s, const struct datum *d)
                                           d->u.bytes.len);
 }
 
-/* {{prefix, uri}, ...} */
+/* Registers the namespace mappings in `list`, an array of the form {{prefix, uri}, ...}. */
 static int add_namespaces(struct search *s, const struct datum *list)
 {
     struct array pairs = {0};
@@ -53,7 +53,8 @@ static int add_namespaces(struct search *s, const struct datum *list)
     return 0;
 }
 
-/* NULL: the error is set. */
+/* Evaluates the XPath expression `path` with `at` as the context node. On failure, sets s->err and
+ * returns NULL. */
 static xmlXPathObject *evaluate(struct search *s, const struct datum *path, xmlNode *at)
 {
     if (path->null || !path->u.bytes.len || path->u.bytes.len > PATH_BYTES_MAX) {
@@ -65,7 +66,7 @@ static xmlXPathObject *evaluate(struct search *s, const struct datum *path, xmlN
         return NULL;
     s->context->node = at;
     s->context->opCount = 0;
-    xmlSetGenericErrorFunc(NULL, ignore_message); /* this thread's */
+    xmlSetGenericErrorFunc(NULL, ignore_message); /* The handler is set per thread. */
     xmlXPathObject *found = xmlXPathEval(text_of(s, path), s->context);
     if (!found && s->context->opCount >= STEPS_MAX)
         err_set(s->err, ERR_PROGRAM_LIMIT_EXCEEDED, "XPath expression takes more than %d steps",
@@ -89,7 +90,8 @@ static int run_search(void *arg)
     return rc;
 }
 
-/* The arguments begin with the path, the document and perhaps the namespaces. */
+/* Parses the document, evaluates the path and passes the result to `answer`. The row's first
+ * arguments are the path, the document and optionally the namespace mappings. */
 static int search(struct kern_row *r, int (*answer)(struct search *, xmlXPathObject *),
                   struct err *err)
 {
@@ -106,7 +108,7 @@ static int search(struct kern_row *r, int (*answer)(struct search *, xmlXPathObj
     return rc;
 }
 
-/* ---- what is found, into r->text ---- */
+/* ---- writing XPath results to r->text ---- */
 
 static uint32_t count_nodes(const xmlXPathObject *found)
 {
@@ -124,7 +126,8 @@ static void put_string(struct search *s, xmlChar *take_text, bool escapes)
     xmlFree(take_text);
 }
 
-/* A copy declares the namespaces that the node has from around it. */
+/* Serializes a node to r->text. An element is copied first, because the copy declares the
+ * namespaces that the node inherits from its ancestors. */
 static int put_node(struct search *s, xmlNode *node)
 {
     if (node->type == XML_ATTRIBUTE_NODE || node->type == XML_TEXT_NODE ||
@@ -193,7 +196,8 @@ ROW_KERNEL(xpath_exists)
 
 /* ---- XMLTABLE ---- */
 
-/* kind: 'x' for a column of type xml, 'n' for a number. */
+/* Appends an XPath result to `cells` as the text of one XMLTABLE column. `kind` is 'x' for a column
+ * of type xml and 'n' for a numeric column. */
 static int add_cell(struct search *s, xmlXPathObject *found, uint8_t kind,
                     struct array_builder *cells)
 {
@@ -248,8 +252,8 @@ static int answer_rows(struct search *s, xmlXPathObject *found)
     return give_array(s->r, &rows, rc);
 }
 
-/* Behind the three arguments of xpath: the columns' paths, and a letter for each. A row is the
- * array of its cells. */
+/* XMLTABLE. The three arguments of xpath are followed by an array of column paths and a string with
+ * one type letter per column. Each result row is a text array of its column values. */
 ROW_KERNEL(xmltable)
 {
     return search(r, answer_rows, err);

@@ -1,3 +1,4 @@
+/* PostgreSQL-compatible partition hashing, and the function satisfies_hash_partition. */
 #include "types/func/partition_hash.h"
 
 #include <string.h>
@@ -74,7 +75,8 @@ bool partition_hash_knows(uint32_t type)
     return false;
 }
 
-/* Integers of all widths hash alike where they are equal. */
+/* Returns the hash of one non-NULL value. Equal integers have the same hash regardless of their
+ * width. */
 static uint64_t hash_value(uint32_t type, const struct datum *d)
 {
     if (d->kind == PHYS_BYTES) {

@@ -1,6 +1,8 @@
-/* partition_hash.h: which hash partition a row belongs to. The answers are PostgreSQL's, for a dump
- * puts each partition's rows back into that partition: Jenkins's lookup3 with its seed, over the
- * bytes that it hashes for each type.
+/* partition_hash.h: the hash function that assigns rows to hash partitions.
+ *
+ * The results must equal PostgreSQL's, because a dump restores each partition's rows directly into
+ * that partition. The function is Jenkins's lookup3 with PostgreSQL's seed, applied to the same
+ * bytes that PostgreSQL hashes for each type.
  */
 #ifndef CAIRN_TYPES_FUNC_PARTITION_HASH_H
 #define CAIRN_TYPES_FUNC_PARTITION_HASH_H
@@ -10,8 +12,10 @@
 
 struct datum;
 
+/* Returns true if hash partitioning supports key columns of this type. */
 bool partition_hash_knows(uint32_t type);
-/* Combines the hash of a key's earlier parts (0 at first) with its next part, unless it is null. */
+/* Combines `hash`, the hash of the preceding key columns (0 for the first), with the next column's
+ * value and returns the result. A NULL value leaves the hash unchanged. */
 uint64_t partition_hash_add(uint64_t hash, uint32_t type, const struct datum *value);
 
 #endif

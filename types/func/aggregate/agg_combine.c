@@ -1,3 +1,4 @@
+/* In-process merging of aggregate states. */
 #include "types/func/aggregate/agg_combine.h"
 
 #include "base/runtime/compute.h"
@@ -12,7 +13,8 @@ bool agg_may_combine(const struct agg_call *call)
            agg->step == agg_step_boolean || agg->step == agg_step_bits;
 }
 
-/* False: it takes the long way. */
+/* Adds two numeric sums directly in 128 bits. Returns false if that is not possible, in which case
+ * the caller must serialize and merge the state. */
 static bool combine_sums(struct agg_nsum *to, const struct agg_nsum *from)
 {
     int128 sum;

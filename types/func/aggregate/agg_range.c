@@ -1,5 +1,7 @@
-/* range_agg and range_intersect_agg. A state is a value of type/module/range.h; that of range_agg
- * is put in order only at the end. It is also what travels, so merging is one more step. */
+/* The aggregates range_agg and range_intersect_agg. A state is a range value in the format of
+ * type/module/range.h. The state of range_agg is normalized only by the final function. The state
+ * is also its own serialized form, so merging a partial state is the same as adding one input
+ * value. */
 #include "types/func/aggregate/agg_int.h"
 
 #include "base/runtime/compute.h"

@@ -1,5 +1,5 @@
-/* xmlagg: the values one behind another, without their declarations. A state begins with a byte
- * that tells it from none. */
+/* The xmlagg aggregate, which concatenates values without their XML declarations. A state begins
+ * with a marker byte that distinguishes an empty result from no input. */
 #include "types/func/aggregate/agg_int.h"
 #include "types/type/module/xml.h"
 

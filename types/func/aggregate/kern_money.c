@@ -1,4 +1,4 @@
-/* Arithmetic, casts and the sum of money. */
+/* Arithmetic, casts and sum() for the money type. */
 #include <math.h>
 
 #include "types/func/aggregate/agg_int.h"
@@ -41,7 +41,7 @@ ROW_KERNEL(cash_mi)
     return give_cents(r, (int128)r->arg[0].u.i64 - r->arg[1].u.i64, err);
 }
 
-/* With any integer or float, on either side. */
+/* Multiplies money by any integer or float type, with the operands in either order. */
 ROW_KERNEL(cash_mul)
 {
     if (is_float(&r->arg[0]) || is_float(&r->arg[1]))
@@ -81,7 +81,7 @@ ROW_KERNEL(numeric_cash)
     return give_cents(r, numeric_to_i128(&rounded, 2, &cents) ? cents : (int128)1 << 100, err);
 }
 
-/* Cents are summed as bigints are: exactly. */
+/* The final function of sum(money). Cents are summed exactly, like bigint values. */
 int agg_final_money(const struct agg_call *call, uint8_t *const *states, uint32_t at, uint32_t n,
                     struct vec *out, struct arena *arena, struct err *err)
 {

@@ -1,5 +1,5 @@
-/* The steps of PostgreSQL's own aggregates as functions, on which users build theirs. Those of
- * agg.def do not go through them. */
+/* The transition functions of PostgreSQL's built-in aggregates, provided as SQL functions for use
+ * in user-defined aggregates. The built-in aggregates of agg.def do not call them. */
 #include <math.h>
 
 #include "types/func/kern_row.h"
@@ -68,7 +68,7 @@ static int give_state(struct kern_row *r, uint32_t type, const struct datum *sta
     return give_array(r, &made, 0);
 }
 
-/* {count, sum} */
+/* The transition function of avg for integers. The state is the array {count, sum}. */
 ROW_KERNEL(integer_avg_accum)
 {
     struct datum s[2] = {0};
@@ -93,8 +93,10 @@ ROW_KERNEL(int8_avg)
     return kern_row_call(r, FUNC_NUMERIC_DIV, both, &r->out, err);
 }
 
-/* {N, Sx, Sxx} or {N, Sx, Sxx, Sy, Syy, Sxy}, the squares being those of the distances from the
- * mean (Youngs and Cramer). A single value is a state of its own, so adding is combining. */
+/* Combines the state in argument 0 with state `b` and sets the result. A state is {N, Sx, Sxx} or
+ * {N, Sx, Sxx, Sy, Syy, Sxy}, where the squared terms are sums of deviations from the mean (the
+ * Youngs-Cramer algorithm). A single input value is represented as a state, so this function also
+ * accumulates. */
 static int give_combined(struct kern_row *r, const double *b, uint32_t n, struct err *err)
 {
     struct datum s[STATE_MAX] = {0};
@@ -116,8 +118,9 @@ static int give_combined(struct kern_row *r, const double *b, uint32_t n, struct
     return give_state(r, TYPE_FLOAT8, s, n);
 }
 
-/* Of one value from itself. */
-static double no_distance(double x)
+/* Returns the deviation of a single value from its own mean, which is 0, or NaN if x is not finite.
+ */
+static double self_deviation(double x)
 {
     return isfinite(x) ? 0 : NAN;
 }
@@ -125,13 +128,14 @@ static double no_distance(double x)
 ROW_KERNEL(float_accum)
 {
     double x = r->arg[1].kind == PHYS_FLOAT32 ? r->arg[1].u.f32 : r->arg[1].u.f64;
-    return give_combined(r, (double[STATE_MAX]){1, x, no_distance(x)}, 3, err);
+    return give_combined(r, (double[STATE_MAX]){1, x, self_deviation(x)}, 3, err);
 }
 
 ROW_KERNEL(float8_regr_accum)
 {
     double y = r->arg[1].u.f64, x = r->arg[2].u.f64;
-    const double one[] = {1, x, no_distance(x), y, no_distance(y), no_distance(x) + no_distance(y)};
+    const double one[] = {
+        1, x, self_deviation(x), y, self_deviation(y), self_deviation(x) + self_deviation(y)};
     return give_combined(r, one, STATE_MAX, err);
 }
 

@@ -1,11 +1,13 @@
-/* What assigning to a part makes of the whole: a[i] = x, a[i:j] = b, j['key'] = v. */
+/* Subscripted assignment: a[i] = x, a[i:j] = b and j['key'] = v. Each function returns the whole
+ * updated value. */
 #include "types/func/json/kern_json.h"
 #include "types/func/kern.h"
 #include "types/func/kern_row.h"
 
 /* ---- arrays ---- */
 
-/* Bounds, inclusive. In a slice INT32_MIN and INT32_MAX stand for ones that are left out. */
+/* Inclusive subscript bounds for each dimension. In a slice, INT32_MIN and INT32_MAX represent
+ * omitted bounds. */
 struct box {
     uint32_t n_dims;
     int64_t from[ARRAY_DIMS_MAX], to[ARRAY_DIMS_MAX];
@@ -29,7 +31,7 @@ static int read_bounds(const struct datum *list, int64_t *bounds, uint32_t *n, s
     return 0;
 }
 
-/* Fills in what a slice leaves out. */
+/* Fills in the omitted bounds and dimensions of slice `part` from the existing array. */
 static int complete_slice(const struct array *old, struct box *part, struct err *err)
 {
     for (uint32_t k = 0; k < part->n_dims || k < old->n_dims; k++) {
@@ -50,7 +52,8 @@ static int complete_slice(const struct array *old, struct box *part, struct err 
     return 0;
 }
 
-/* Beyond ARRAY_ELEMENTS_MAX: just that. */
+/* Returns the number of elements within the bounds. Counting stops once it exceeds
+ * ARRAY_ELEMENTS_MAX, so a larger result is not exact. */
 static int64_t count_box(const struct box *box)
 {
     int64_t n = 1;
@@ -59,7 +62,8 @@ static int64_t count_box(const struct box *box)
     return n;
 }
 
-/* An array of one dimension grows to hold the part. */
+/* Computes the bounds of the array after an assignment to `part`. Only a one-dimensional array can
+ * grow to include the assigned elements. */
 static int find_whole(const struct array *old, const struct box *part, struct box *whole,
                       struct err *err)
 {
@@ -83,7 +87,8 @@ static int find_whole(const struct array *old, const struct box *part, struct bo
     return 0;
 }
 
-/* The part gets `one`, or the items of `source`. */
+/* Sets the result to a copy of `old` in which the elements within `part` are replaced by `one`, or
+ * by the elements of `source`. */
 static int give_changed(struct kern_row *r, struct array *old, const struct box *part,
                         const struct datum *one, struct array *source, struct err *err)
 {
@@ -119,7 +124,7 @@ static int give_changed(struct kern_row *r, struct array *old, const struct box 
     return give_array(r, &b, rc);
 }
 
-/* Null is as good as empty. */
+/* Opens the array in argument `arg`. A NULL argument is treated as an empty array. */
 static int open_old(const struct kern_row *r, uint32_t arg, struct array *out, struct err *err)
 {
     *out = (struct array){0};
@@ -128,7 +133,7 @@ static int open_old(const struct kern_row *r, uint32_t arg, struct array *out, s
     return err_set(err, ERR_DATA_CORRUPTED, "malformed array");
 }
 
-/* (array, item, subscripts) */
+/* Assigns to one array element. The arguments are the array, the new element and the subscripts. */
 ROW_KERNEL(cairn_array_assign)
 {
     struct array old;
@@ -140,7 +145,8 @@ ROW_KERNEL(cairn_array_assign)
     return rc ? rc : give_changed(r, &old, &part, &r->arg[1], NULL, err);
 }
 
-/* (array, items, lower bounds, upper bounds) */
+/* Assigns to an array slice. The arguments are the array, the new elements, the lower bounds and
+ * the upper bounds. */
 ROW_KERNEL(cairn_array_assign_slice)
 {
     struct array old, source;
@@ -165,9 +171,10 @@ ROW_KERNEL(cairn_array_assign_slice)
 
 /* ---- jsonb ---- */
 
-/* A container on the way, and the place in it that the way goes on from. */
-struct stop {
-    struct jsonb v; /* at NULL: it is to be made */
+/* One level of the subscript path: a jsonb container and the position in it that the subscript
+ * selects. */
+struct path_level {
+    struct jsonb v; /* The container. v.at is NULL if it must be created. */
     bool is_array, found;
     uint32_t at;
     struct jsonb key;
@@ -179,7 +186,8 @@ static int refuse_scalar(struct err *err)
     return err_detail(err, "The path assumes key is a composite object, but it is a scalar value.");
 }
 
-static int find_stop(struct stop *s, const struct bytes_view *step, uint32_t level, struct err *err)
+static int resolve_subscript(struct path_level *s, const struct bytes_view *step, uint32_t level,
+                             struct err *err)
 {
     int32_t index;
     bool is_number = json_path_index(step, &index);
@@ -206,9 +214,10 @@ static int find_stop(struct stop *s, const struct bytes_view *step, uint32_t lev
     return 0;
 }
 
-/* *value goes into the container, and becomes it. An array is filled up with nulls. */
-static int wrap_value(struct kern_row *r, const struct stop *s, const struct jsonb_value *null,
-                      struct jsonb_value *value, struct err *err)
+/* Stores *value at the selected position of container `s`, and replaces *value with the updated
+ * container. An array is padded with JSON nulls up to that position. */
+static int wrap_value(struct kern_row *r, const struct path_level *s,
+                      const struct jsonb_value *null, struct jsonb_value *value, struct err *err)
 {
     uint32_t had = s->v.at ? jsonb_count(s->v) : 0, width = s->is_array ? 1 : 2;
     uint32_t n = s->found ? had : s->is_array ? s->at + 1 : had + 1;
@@ -232,7 +241,8 @@ static int wrap_value(struct kern_row *r, const struct stop *s, const struct jso
     return rc;
 }
 
-/* (whole, value, path, whether null begins as an array) */
+/* Assigns to a jsonb subscript. The arguments are the jsonb value, the new value, the subscript
+ * path, and whether a NULL jsonb value starts out as an array rather than an object. */
 ROW_KERNEL(cairn_jsonb_assign)
 {
     struct array path;
@@ -242,27 +252,27 @@ ROW_KERNEL(cairn_jsonb_assign)
         rc = jsonb_in("null", 4, r->arena, &null, err);
     if (rc)
         return rc;
-    struct stop *stops = arena_try_alloc(r->arena, ((size_t)path.n + 1) * sizeof *stops);
+    struct path_level *levels = arena_try_alloc(r->arena, ((size_t)path.n + 1) * sizeof *levels);
     struct jsonb v = r->arg[0].null ? (struct jsonb){0} : jsonb_of(&r->arg[0].u.bytes);
     uint32_t n = 0;
-    if (!stops)
+    if (!levels)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     for (; !rc && n < path.n && array_next(&path, &step); n++) {
         if (step.null)
             return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED,
                            "jsonb subscript in assignment must not be null");
         const struct bytes_view *key = &step.u.bytes;
-        stops[n] = (struct stop){
+        levels[n] = (struct path_level){
             .v = v,
             .is_array = !r->arg[3].null && r->arg[3].u.b,
             .key = {(uint8_t *)arena_strndup(r->arena, (const char *)view_data(key), key->len),
                     key->len}};
-        rc = find_stop(&stops[n], key, n, err);
-        v = !rc && stops[n].found ? jsonb_item(v, stops[n].at) : (struct jsonb){0};
+        rc = resolve_subscript(&levels[n], key, n, err);
+        v = !rc && levels[n].found ? jsonb_item(v, levels[n].at) : (struct jsonb){0};
     }
     struct jsonb_value none = jsonb_value_of(jsonb_of(&null.u.bytes));
     struct jsonb_value value = r->arg[1].null ? none : jsonb_value_of(jsonb_of(&r->arg[1].u.bytes));
     while (!rc && n)
-        rc = wrap_value(r, &stops[--n], &none, &value, err);
+        rc = wrap_value(r, &levels[--n], &none, &value, err);
     return rc ? rc : give(r, jsonb_write(&value, r->arena));
 }

@@ -1,5 +1,6 @@
-/* Functions and operators of ranges. Both kinds have one form (type/module/range.h), so one kernel
- * serves every pairing of a range and a multirange. */
+/* Functions and operators on ranges and multiranges. Both share one representation (see
+ * type/module/range.h), so one kernel handles every combination of range and multirange arguments.
+ */
 #include "types/func/kern_row.h"
 #include "types/type/module/range.h"
 
@@ -18,7 +19,7 @@ static void put_entries(struct buf *out, const struct bytes_view *v)
     buf_put(out, view_data(v) + RANGE_HEAD_BYTES, v->len - RANGE_HEAD_BYTES);
 }
 
-/* ---- making ---------------------------------------------------------------------------------- */
+/* ---- constructors ---- */
 
 ROW_KERNEL(range_constructor)
 {
@@ -43,7 +44,7 @@ ROW_KERNEL(multirange_constructor1)
     return give(r, r->arg[0]);
 }
 
-/* Of an array of ranges, or of nothing. */
+/* Builds a multirange from an array of ranges, or an empty multirange if there is no argument. */
 ROW_KERNEL(multirange_constructor2)
 {
     struct array ranges = {0};
@@ -114,9 +115,10 @@ ROW_KERNEL(range_upper_inf)
     return give_flag(r, RANGE_NO_UPPER);
 }
 
-/* ---- how two lie to each other --------------------------------------------------------------- */
+/* ---- relative position ---- */
 
-/* Moves on to the first entry that does not end before `inner`; does that one hold it? */
+/* Advances *at to the first range that does not end before `inner` ends. Returns true if that range
+ * contains `inner`. */
 static bool seek_holder(struct range_reader *reader, struct range *at, const struct range *inner)
 {
     while (range_bound_compare(reader->subtype, &at->upper, &inner->upper) < 0)
@@ -164,7 +166,8 @@ ROW_KERNEL(range_overlaps)
     return give_bool(r, range_overlaps(view_at(r, 0), view_at(r, 1)));
 }
 
-/* False: one of the two arguments is empty. */
+/* Stores the overall bounds of the two arguments in *a and *b. Returns false if either argument is
+ * empty. */
 static bool load_extents(const struct kern_row *r, struct range *a, struct range *b)
 {
     return range_extent(view_at(r, 0), a) && range_extent(view_at(r, 1), b);
@@ -202,9 +205,10 @@ ROW_KERNEL(range_adjacent)
                              range_bounds_touch(subtype_of(r), &b.upper, &a.lower)));
 }
 
-/* ---- sets ------------------------------------------------------------------------------------ */
+/* ---- set operations ---- */
 
-/* What is in r->text; a range cannot be of two pieces. */
+/* Sets the result to the value in r->text. Fails if the result type is a range and the value is not
+ * contiguous. */
 static int give_result(struct kern_row *r, const char *operation, struct err *err)
 {
     struct bytes_view v = view_of(r->text->data, (uint32_t)r->text->len);
@@ -250,7 +254,7 @@ ROW_KERNEL(range_intersect)
     return give_text(r);
 }
 
-/* The bound of what lies on the other side of this one. */
+/* Returns the complementary bound, which delimits the values on the other side of `b`. */
 static struct range_bound facing(struct range_bound b)
 {
     return (struct range_bound){b.value, !b.inclusive, !b.is_lower};
@@ -260,7 +264,7 @@ ROW_KERNEL(range_minus)
 {
     struct range_reader reader = range_open(view_at(r, 1));
     struct range gap = {.lower = {.value.null = true, .is_lower = true}};
-    struct buf rest = compute_buf(); /* all that the second does not hold */
+    struct buf rest = compute_buf(); /* The complement of the second argument. */
     bool open = true;
     range_begin(&rest, reader.subtype);
     for (struct range range; range_next(&reader, &range);) {

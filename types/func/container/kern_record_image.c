@@ -1,5 +1,5 @@
-/* *= and its kin: rows compared by how their fields are written, so that 1.0 is not 1.00. The
- * order is of no meaning but to be one. */
+/* The record image operators (*=, *< and so on). They compare rows by the representation of their
+ * fields, so 1.0 differs from 1.00. The ordering is consistent but has no other meaning. */
 #include <string.h>
 
 #include "types/func/kern_row.h"
@@ -20,7 +20,8 @@ static uint64_t bits_of(const struct datum *d)
     }
 }
 
-/* Values that are not of one word have several forms in memory, but one text. */
+/* Compares the images of two fields. Numeric and variable-length values can have several in-memory
+ * representations, so they are compared by their text output. */
 static int compare_images(struct kern_row *r, const struct record_field *a,
                           const struct record_field *b, int *cmp, struct err *err)
 {
@@ -46,7 +47,8 @@ static int compare_images(struct kern_row *r, const struct record_field *a,
     return 0;
 }
 
-/* The function's name ends in eq, ne, lt, le, gt or ge. */
+/* Implements all six record_image functions. The suffix of the function name (eq, ne, lt, le, gt or
+ * ge) selects the comparison. */
 ROW_KERNEL(record_image)
 {
     const char *asks = r->call->info->name + strlen("record_image_");

@@ -1,4 +1,5 @@
-/* Stored rows spell out their fields: what one becomes when its type has got other fields. */
+/* Converts stored composite values after the fields of their type have changed. This is needed
+ * because each stored value includes its own field names and types. */
 #include "types/func/kern_row.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
@@ -6,8 +7,8 @@
 struct reshaping {
     struct arena *arena;
     uint32_t type;
-    struct user_field *fields; /* as they are now */
-    int32_t *sources;          /* of each its place in the old row, -1 for a new one */
+    struct user_field *fields; /* The current fields of the type. */
+    int32_t *sources; /* For each field, its index in the old row, or -1 if the field is new. */
     uint32_t n;
 };
 
@@ -72,7 +73,8 @@ static int reshape_row(const struct reshaping *s, uint32_t type, struct datum *v
     return rc;
 }
 
-/* As deep as records nest (RECORD_DEPTH_MAX). */
+/* Converts every row of the altered type within *value, recursing into arrays and nested rows. The
+ * recursion is bounded by RECORD_DEPTH_MAX. */
 static int reshape(const struct reshaping *s, uint32_t type, struct datum *value, struct err *err)
 {
     if (value->null || !(type & USER_TYPE_ROW))
@@ -80,7 +82,8 @@ static int reshape(const struct reshaping *s, uint32_t type, struct datum *value
     return type & USER_TYPE_ARRAY ? reshape_array(s, value, err) : reshape_row(s, type, value, err);
 }
 
-/* (a value that holds such rows, their type, the old place of each of its fields) */
+/* Converts a value to the current definition of a composite type. The arguments are a value that
+ * contains rows of that type, the type's OID, and the old index of each current field. */
 ROW_KERNEL(cairn_row_reshape)
 {
     struct reshaping s = {.arena = r->arena, .type = (uint32_t)r->arg[1].u.i64};

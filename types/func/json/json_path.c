@@ -1,11 +1,13 @@
+/* Evaluation of jsonpath steps, filters and predicates. */
 #include "types/func/json/json_path.h"
 
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
 #include "types/type/numeric/numeric.h"
 
-static int follow(struct path_search *s, const struct path_node *node, struct path_items *out);
-static int decide(struct path_search *s, const struct path_node *node, enum path_truth *out);
+static int eval_path(struct path_search *s, const struct path_node *node, struct path_items *out);
+static int eval_predicate(struct path_search *s, const struct path_node *node,
+                          enum path_truth *out);
 
 bool path_error_is_soft(int rc)
 {
@@ -17,7 +19,7 @@ static int add_value(struct path_search *s, struct path_items *out, struct jsonb
     return path_items_add(s, out, (struct path_item){value});
 }
 
-/* An array's items, an object's values. */
+/* Appends the elements of an array, or the values of an object, to `out`. */
 static int add_parts(struct path_search *s, struct path_items *out, struct jsonb value)
 {
     int rc = 0;
@@ -26,19 +28,20 @@ static int add_parts(struct path_search *s, struct path_items *out, struct jsonb
     return rc;
 }
 
-static int misfit(struct path_search *s, enum err_code code, const char *accessor, const char *kind)
+static int accessor_type_error(struct path_search *s, enum err_code code, const char *accessor,
+                               const char *kind)
 {
     return s->lenient ? 0
                       : err_set(s->err, code, "jsonpath %s accessor can only be applied to an %s",
                                 accessor, kind);
 }
 
-/* The operand of an operator: in lax mode an array stands for its items. */
-static int follow_operand(struct path_search *s, const struct path_node *node,
-                          struct path_items *out)
+/* Evaluates the operand of an operator. In lax mode, each array in the result is replaced by its
+ * elements. */
+static int eval_operand(struct path_search *s, const struct path_node *node, struct path_items *out)
 {
     struct path_items found = {0};
-    int rc = follow(s, node, &found);
+    int rc = eval_path(s, node, &found);
     if (s->path->strict || (found.n == 1 && jsonb_kind(found.at->value) != JSON_ARRAY)) {
         *out = found;
         return rc;
@@ -51,13 +54,14 @@ static int follow_operand(struct path_search *s, const struct path_node *node,
 
 /* ---- predicates ------------------------------------------------------------------------------ */
 
-/* True of some pair. In strict mode a pair that cannot be compared outweighs that. */
+/* Evaluates a binary predicate, which is true if it holds for any pair of left and right items. In
+ * strict mode, one incomparable pair makes the result unknown even if another pair matches. */
 static int test_pairs(struct path_search *s, const struct path_node *node, enum path_truth *out)
 {
     struct path_items left = {0}, right = {0};
-    int rc = follow_operand(s, node->left, &left);
+    int rc = eval_operand(s, node->left, &left);
     if (!rc && node->right)
-        rc = (node->kind == PATH_STARTS_WITH ? follow : follow_operand)(s, node->right, &right);
+        rc = (node->kind == PATH_STARTS_WITH ? eval_path : eval_operand)(s, node->right, &right);
     enum path_truth decisive = s->path->strict ? PATH_UNKNOWN : PATH_TRUE;
     *out = PATH_FALSE;
     for (size_t i = 0; !rc && i < left.n; i++) {
@@ -73,23 +77,23 @@ static int test_pairs(struct path_search *s, const struct path_node *node, enum 
 static int join_truths(struct path_search *s, const struct path_node *node, enum path_truth *out)
 {
     enum path_truth decisive = node->kind == PATH_OR ? PATH_TRUE : PATH_FALSE, right = decisive;
-    int rc = decide(s, node->left, out);
+    int rc = eval_predicate(s, node->left, out);
     if (!rc && *out != decisive)
-        rc = decide(s, node->right, &right);
+        rc = eval_predicate(s, node->right, &right);
     if (right == decisive || right == PATH_UNKNOWN)
         *out = right;
     return rc;
 }
 
-struct deciding {
+struct predicate_eval_args {
     struct path_search *s;
     const struct path_node *node;
     enum path_truth truth;
 };
 
-static int decide_node(void *arg)
+static int eval_predicate_node(void *arg)
 {
-    struct deciding *d = arg;
+    struct predicate_eval_args *d = arg;
     struct path_items found = {0};
     int rc;
     switch (d->node->kind) {
@@ -97,15 +101,15 @@ static int decide_node(void *arg)
     case PATH_OR:
         return join_truths(d->s, d->node, &d->truth);
     case PATH_NOT:
-        rc = decide(d->s, d->node->left, &d->truth);
+        rc = eval_predicate(d->s, d->node->left, &d->truth);
         d->truth = d->truth == PATH_UNKNOWN ? PATH_UNKNOWN : !d->truth;
         return rc;
     case PATH_IS_UNKNOWN:
-        rc = decide(d->s, d->node->left, &d->truth);
+        rc = eval_predicate(d->s, d->node->left, &d->truth);
         d->truth = d->truth == PATH_UNKNOWN;
         return rc;
     case PATH_EXISTS:
-        rc = follow(d->s, d->node->left, &found);
+        rc = eval_path(d->s, d->node->left, &found);
         d->truth = found.n > 0;
         return found.n && !d->s->path->strict && path_error_is_soft(rc) ? 0 : rc;
     default:
@@ -113,10 +117,10 @@ static int decide_node(void *arg)
     }
 }
 
-static int decide(struct path_search *s, const struct path_node *node, enum path_truth *out)
+static int eval_predicate(struct path_search *s, const struct path_node *node, enum path_truth *out)
 {
-    struct deciding d = {s, node};
-    int rc = stack_call(decide_node, &d, s->err);
+    struct predicate_eval_args d = {s, node};
+    int rc = stack_call(eval_predicate_node, &d, s->err);
     *out = rc ? PATH_UNKNOWN : d.truth;
     if (!rc || !path_error_is_soft(rc))
         return rc;
@@ -129,7 +133,7 @@ static int decide(struct path_search *s, const struct path_node *node, enum path
 static int find_subscript(struct path_search *s, const struct path_node *node, int64_t *out)
 {
     struct path_items found = {0};
-    int rc = follow(s, node, &found);
+    int rc = eval_path(s, node, &found);
     if (rc)
         return rc;
     if (found.n != 1 || jsonb_kind(found.at->value) != JSON_NUMBER)
@@ -145,13 +149,14 @@ static int find_subscript(struct path_search *s, const struct path_node *node, i
     return 0;
 }
 
-/* In lax mode what is no array is an array of itself. */
+/* Applies array subscripts to `item`. In lax mode, a value that is not an array is treated as a
+ * one-element array. */
 static int take_subscripts(struct path_search *s, const struct path_node *node,
                            struct path_item item, struct path_items *out)
 {
     bool is_array = jsonb_kind(item.value) == JSON_ARRAY;
     if (!is_array && s->path->strict)
-        return misfit(s, ERR_SQL_JSON_ARRAY_NOT_FOUND, "array", "array");
+        return accessor_type_error(s, ERR_SQL_JSON_ARRAY_NOT_FOUND, "array", "array");
     int64_t outer_last = s->last;
     int rc = 0;
     s->last = is_array ? (int64_t)jsonb_count(item.value) - 1 : 0;
@@ -172,7 +177,8 @@ static int take_subscripts(struct path_search *s, const struct path_node *node,
     return rc;
 }
 
-/* .** takes the value and all in it, of the levels asked for; {last} the scalars. */
+/* Implements the .** accessor, which returns the value and everything nested in it at the requested
+ * levels. .**{last} returns the scalars. */
 static int descend(struct path_search *s, const struct path_node *node, struct path_item item,
                    struct path_items *out)
 {
@@ -198,7 +204,7 @@ static int take_member(struct path_search *s, const struct path_node *node, stru
 {
     uint32_t at;
     if (jsonb_kind(value) != JSON_OBJECT)
-        return misfit(s, ERR_SQL_JSON_MEMBER_NOT_FOUND, "member", "object");
+        return accessor_type_error(s, ERR_SQL_JSON_MEMBER_NOT_FOUND, "member", "object");
     if (jsonb_find(value, node->text, node->len, &at))
         return add_value(s, out, jsonb_item(value, at));
     return s->lenient ? 0
@@ -209,14 +215,15 @@ static int take_member(struct path_search *s, const struct path_node *node, stru
 static int filter(struct path_search *s, const struct path_node *node, struct path_item item,
                   struct path_items *out)
 {
-    /* What the condition computes is of no use afterwards. */
+    /* The filter condition uses a scratch arena, because its intermediate values are not needed
+     * afterwards. */
     struct path_search inner = *s;
     struct arena scratch;
     enum path_truth truth;
     arena_init(&scratch, s->arena->account);
     inner.arena = &scratch;
     inner.current = item;
-    int rc = decide(&inner, node->left, &truth);
+    int rc = eval_predicate(&inner, node->left, &truth);
     arena_done(&scratch);
     return rc || truth != PATH_TRUE ? rc : path_items_add(s, out, item);
 }
@@ -229,14 +236,15 @@ static int take_step(struct path_search *s, const struct path_node *node, struct
     case PATH_KEY:
         return take_member(s, node, item.value, out);
     case PATH_ANY_KEY:
-        return kind == JSON_OBJECT
-                   ? add_parts(s, out, item.value)
-                   : misfit(s, ERR_SQL_JSON_OBJECT_NOT_FOUND, "wildcard member", "object");
+        return kind == JSON_OBJECT ? add_parts(s, out, item.value)
+                                   : accessor_type_error(s, ERR_SQL_JSON_OBJECT_NOT_FOUND,
+                                                         "wildcard member", "object");
     case PATH_ANY_ITEM:
         if (kind == JSON_ARRAY)
             return add_parts(s, out, item.value);
-        return s->path->strict ? misfit(s, ERR_SQL_JSON_ARRAY_NOT_FOUND, "wildcard array", "array")
-                               : path_items_add(s, out, item);
+        return s->path->strict
+                   ? accessor_type_error(s, ERR_SQL_JSON_ARRAY_NOT_FOUND, "wildcard array", "array")
+                   : path_items_add(s, out, item);
     case PATH_SUBSCRIPTS:
         return take_subscripts(s, node, item, out);
     case PATH_DESCEND:
@@ -248,7 +256,8 @@ static int take_step(struct path_search *s, const struct path_node *node, struct
     }
 }
 
-/* In lax mode a step that is not about arrays is taken for each item of one. */
+/* Applies one path step to every item of `in`. In lax mode, a step that does not itself operate on
+ * arrays is applied to each element of an array item. */
 static int take_steps(struct path_search *s, const struct path_node *node,
                       const struct path_items *in, struct path_items *out)
 {
@@ -286,7 +295,8 @@ static int begin_path(struct path_search *s, const struct path_node *node, struc
     case PATH_LAST:
         return path_items_add_int(s, out, s->last);
     case PATH_VARIABLE:
-        if (!s->variables.len) /* the operators have none: all are null */
+        /* The @? and @@ operators take no variables, so every variable is null. */
+        if (!s->variables.len)
             return add_value(s, out, (struct jsonb){&truths[PATH_UNKNOWN], 1});
         if (jsonb_find(s->variables, node->text, node->len, &at))
             return add_value(s, out, jsonb_item(s->variables, at));
@@ -296,24 +306,24 @@ static int begin_path(struct path_search *s, const struct path_node *node, struc
         break;
     }
     if (path_is_predicate(node->kind)) {
-        rc = decide(s, node, &truth);
+        rc = eval_predicate(s, node, &truth);
         return rc ? rc : add_value(s, out, (struct jsonb){&truths[truth], 1});
     }
-    rc = follow_operand(s, node->left, &left);
+    rc = eval_operand(s, node->left, &left);
     if (!rc && node->right)
-        rc = follow_operand(s, node->right, &right);
+        rc = eval_operand(s, node->right, &right);
     return rc ? rc : path_compute(s, node->kind, &left, node->right ? &right : NULL, out);
 }
 
-struct following {
+struct path_eval_args {
     struct path_search *s;
     const struct path_node *node;
     struct path_items items;
 };
 
-static int follow_steps(void *arg)
+static int eval_steps(void *arg)
 {
-    struct following *f = arg;
+    struct path_eval_args *f = arg;
     struct path_search *s = f->s;
     struct err *err = s->err, *later = NULL;
     bool lenient = s->lenient;
@@ -321,7 +331,7 @@ static int follow_steps(void *arg)
     for (const struct path_node *step = f->node->next; step && f->items.n; step = step->next) {
         if (rc && !path_error_is_soft(rc))
             break;
-        if (rc && !later) /* predicates of later steps must not clear this error */
+        if (rc && !later) /* Predicates in later steps must not clear this error. */
             s->err = later = arena_new(s->arena, struct err);
         struct path_items next = {0};
         int step_rc = take_steps(s, step, &f->items, &next);
@@ -336,10 +346,10 @@ static int follow_steps(void *arg)
     return rc;
 }
 
-static int follow(struct path_search *s, const struct path_node *node, struct path_items *out)
+static int eval_path(struct path_search *s, const struct path_node *node, struct path_items *out)
 {
-    struct following f = {s, node};
-    int rc = stack_call(follow_steps, &f, s->err);
+    struct path_eval_args f = {s, node};
+    int rc = stack_call(eval_steps, &f, s->err);
     *out = f.items;
     return rc;
 }
@@ -347,5 +357,5 @@ static int follow(struct path_search *s, const struct path_node *node, struct pa
 int path_search_run(struct path_search *s, struct path_items *out)
 {
     s->lenient = !s->path->strict;
-    return follow(s, s->path->root, out);
+    return eval_path(s, s->path->root, out);
 }

@@ -1,11 +1,12 @@
-/* json_path.h: follows a path (type/module/jsonpath.h) through a jsonb value.
+/* json_path.h: evaluates a jsonpath (see type/module/jsonpath.h) against a jsonb value.
  *
- * Each step turns a list of items into the next list, so only nested expressions recurse. When a
- * step fails for an item, what it made of the items before goes on through the later steps: the
- * result is what a search in depth would have found before its first error, which is what `silent`
- * and the lax `exists` are defined by.
+ * Each step transforms a list of items into the next list, so only nested expressions recurse. If a
+ * step fails for an item, the results for the preceding items still pass through the remaining
+ * steps. The output is therefore what a depth-first search would have found before its first error,
+ * which is how the `silent` flag and `exists` in lax mode are defined.
  *
- * json_path.c has the steps, json_path_value.c the arithmetic, methods and comparisons.
+ * json_path.c implements the steps. json_path_value.c implements arithmetic, methods and
+ * comparisons.
  */
 #ifndef CAIRN_TYPES_FUNC_JSON_JSON_PATH_H
 #define CAIRN_TYPES_FUNC_JSON_JSON_PATH_H
@@ -15,10 +16,12 @@
 
 struct path_item {
     struct jsonb value;
-    uint32_t time_type; /* .datetime() made it, of this SQL type; the value is its ISO text */
+    /* The SQL type of an item produced by .datetime(), or 0. The value of such an item is its ISO
+     * text. */
+    uint32_t time_type;
 };
 
-/* A list in the search's arena. */
+/* A growable list of items, allocated in the search's arena. */
 struct path_items {
     struct path_item *at;
     size_t n, cap;
@@ -26,23 +29,28 @@ struct path_items {
 
 struct path_search {
     const struct jsonpath *path;
-    struct regex *
-        *regexes; /* [path->n_regexes], compiled when first needed; the caller closes them */
+    /* The path's n_regexes regular expressions, compiled on first use. The caller must close them.
+     */
+    struct regex **regexes;
     struct jsonb root;
-    struct jsonb variables; /* an object, or no bytes */
-    bool uses_zone;         /* times without a zone may be compared with times that have one */
+    /* A jsonb object with the path variables, or a value of length 0 if there are none. */
+    struct jsonb variables;
+    /* True if values without a time zone may be compared with values that have one. */
+    bool uses_zone;
     const struct type_env *env;
     struct arena *arena;
     struct err *err;
-    /* Its own: */
-    struct path_item current; /* @ */
-    int64_t last;             /* of the innermost array */
-    bool lenient;             /* what lacks or is of the wrong kind gives no item, and no error */
+    /* The remaining fields are private to the evaluator. */
+    struct path_item current; /* The value of @ in a filter. */
+    int64_t last; /* The value of `last`, which is the last index of the innermost array. */
+    /* If true, a missing item or an item of the wrong type yields no result instead of an error. */
+    bool lenient;
 };
 
-/* `out` has what was found also when it fails. */
+/* Evaluates the path and stores the resulting items in `out`. On failure, `out` holds the items
+ * found before the error. */
 int path_search_run(struct path_search *s, struct path_items *out) MUST_CHECK;
-/* Is it an error that `silent` and predicates swallow? */
+/* Returns true if `rc` is an error that the `silent` flag and predicates suppress. */
 bool path_error_is_soft(int rc);
 
 /* ---- json_path_value.c ----------------------------------------------------------------------- */
@@ -52,18 +60,22 @@ enum path_truth { PATH_FALSE, PATH_TRUE, PATH_UNKNOWN };
 int path_items_add(struct path_search *s, struct path_items *list,
                    struct path_item item) MUST_CHECK;
 int path_items_add_int(struct path_search *s, struct path_items *list, int64_t n) MUST_CHECK;
-/* An operator of numbers; a sign has no `right`. */
+/* Applies an arithmetic operator and appends the result to `out`. `right` is NULL for unary plus
+ * and minus. */
 int path_compute(struct path_search *s, enum path_kind kind, const struct path_items *left,
                  const struct path_items *right, struct path_items *out) MUST_CHECK;
+/* Applies an item method, such as .size() or .abs(), to `item` and appends the results to `out`. */
 int path_call_method(struct path_search *s, const struct path_node *node, struct path_item item,
                      struct path_items *out) MUST_CHECK;
-/* A comparison, `starts with` or like_regex, which does not look at b. */
+/* Evaluates a comparison, `starts with` or like_regex on items `a` and `b`. like_regex ignores `b`.
+ */
 int path_test(struct path_search *s, const struct path_node *node, struct path_item a,
               struct path_item b, enum path_truth *out) MUST_CHECK;
 
 /* ---- json_path_time.c ------------------------------------------------------------------------ */
 
-/* template NULL: one of ISO's forms. */
+/* Parses `text` for the .datetime() method according to `template`, or as one of the ISO formats if
+ * `template` is NULL. */
 int path_read_time(struct path_search *s, const char *template, const char *text,
                    struct path_item *out) MUST_CHECK;
 

@@ -1,4 +1,5 @@
-/* json_path_time.c: what a path's .datetime() reads: ISO's forms, or that of a template. */
+/* json_path_time.c: parsing for the jsonpath .datetime() method, using ISO formats or a template.
+ */
 #include <strings.h>
 
 #include "base/runtime/compute.h"
@@ -6,13 +7,14 @@
 
 enum part { YEAR, MONTH, DAY, HOUR, MINUTE, SECOND, MICROS, ZONE_HOUR, ZONE_MINUTE, PART_COUNT };
 
-struct moment {
+struct datetime_parts {
     int parts[PART_COUNT];
-    uint32_t seen; /* bits by enum part */
-    bool west;     /* of Greenwich */
+    uint32_t seen; /* A bit mask of the parts that were parsed, indexed by enum part. */
+    bool west;     /* True if the time zone offset is negative (west of Greenwich). */
 };
 
-/* Longer names first. `unit`: a fraction, of which a first digit is worth this much. */
+/* The template fields, with longer names first. For fractional seconds, `unit` is the value of the
+ * first digit in microseconds. */
 static const struct field {
     const char *name;
     enum part part;
@@ -30,7 +32,7 @@ static const struct field *find_field(const char *template)
     return NULL;
 }
 
-static bool read_field(const struct field *f, const char **p, struct moment *m)
+static bool read_field(const struct field *f, const char **p, struct datetime_parts *m)
 {
     *p += strspn(*p, " ");
     if (f->part == ZONE_HOUR && (**p == '+' || **p == '-'))
@@ -43,11 +45,12 @@ static bool read_field(const struct field *f, const char **p, struct moment *m)
     return n > 0;
 }
 
-/* *fits false: the text is not of this form. */
-static int read_by(const char *template, const char *p, struct moment *m, bool *fits,
+/* Parses the text at `p` into *m according to `template`. Sets *fits to false if the text does not
+ * match. Fails if the template has an unsupported field. */
+static int read_by(const char *template, const char *p, struct datetime_parts *m, bool *fits,
                    struct err *err)
 {
-    *m = (struct moment){.parts = {[YEAR] = 1, [MONTH] = 1, [DAY] = 1}};
+    *m = (struct datetime_parts){.parts = {[YEAR] = 1, [MONTH] = 1, [DAY] = 1}};
     *fits = true;
     for (bool quoted = false; *fits && *template && !compute_over(1);) {
         const struct field *f = quoted ? NULL : find_field(template);
@@ -66,8 +69,9 @@ static int read_by(const char *template, const char *p, struct moment *m, bool *
     return 0;
 }
 
-/* As JSON has it. Returns its SQL type; 0: a zone without a time, or nothing at all. */
-static uint32_t put_iso(const struct moment *m, struct buf *out)
+/* Writes the value in the ISO format used in JSON and returns its SQL type. Returns 0 if it has a
+ * time zone without a time, or no fields at all. */
+static uint32_t put_iso(const struct datetime_parts *m, struct buf *out)
 {
     const int *n = m->parts;
     bool dated = m->seen % (1U << HOUR), zoned = m->seen >> ZONE_HOUR;
@@ -86,8 +90,8 @@ static uint32_t put_iso(const struct moment *m, struct buf *out)
     return dated ? zoned ? TYPE_TIMESTAMPTZ : TYPE_TIMESTAMP : zoned ? TYPE_TIMETZ : TYPE_TIME;
 }
 
-/* A date, a time or both, with or without a fraction and a zone. */
-static int read_iso(struct path_search *s, const char *text, struct moment *m, bool *fits)
+/* Parses an ISO date, time or timestamp, with optional fractional seconds and time zone. */
+static int read_iso(struct path_search *s, const char *text, struct datetime_parts *m, bool *fits)
 {
     const char *colon = strchr(text, ':'), *zone = colon ? strpbrk(colon, "+-") : NULL;
     const char *date = colon && colon - text <= 2 ? "" : "yyyy-mm-dd";
@@ -106,7 +110,7 @@ static int read_iso(struct path_search *s, const char *text, struct moment *m, b
 int path_read_time(struct path_search *s, const char *template, const char *text,
                    struct path_item *out)
 {
-    struct moment m;
+    struct datetime_parts m;
     struct datum checked;
     struct buf iso = {0};
     bool fits;

@@ -1,4 +1,5 @@
-/* json_path_value.c: what a path does with single items: arithmetic, methods, comparisons. */
+/* json_path_value.c: jsonpath operations on individual items, namely arithmetic, methods and
+ * comparisons. */
 #include <math.h>
 
 #include "base/runtime/compute.h"
@@ -49,7 +50,7 @@ static bool open_number(struct path_search *s, struct path_item item, struct num
     return true;
 }
 
-/* A string's characters lie behind its first byte. */
+/* Returns the characters of a jsonb string, which follow its one-byte header. */
 static struct jsonb characters(struct path_item item)
 {
     return (struct jsonb){item.value.at + 1, item.value.len - 1};
@@ -126,7 +127,7 @@ static bool is_clock(uint32_t type)
     return type == TYPE_TIME || type == TYPE_TIMETZ;
 }
 
-/* Both are read as the type that holds the two. */
+/* Compares two .datetime() items after converting both to their common type. */
 static int compare_times(struct path_search *s, struct path_item a, struct path_item b, int *out)
 {
     bool zoned = has_zone(a.time_type) || has_zone(b.time_type);
@@ -177,7 +178,8 @@ static int call_double(struct path_search *s, struct path_item item, struct path
     return add_number(s, out, &n);
 }
 
-/* The id tells objects apart: it is where the object lies, counted from the document's start. */
+/* Implements the .keyvalue() method. The "id" member identifies the object by its byte offset from
+ * the start of the document. */
 static int call_keyvalue(struct path_search *s, struct jsonb object, struct path_items *out)
 {
     if (jsonb_kind(object) != JSON_OBJECT)
@@ -247,7 +249,7 @@ int path_call_method(struct path_search *s, const struct path_node *node, struct
     return add_number(s, out, &result);
 }
 
-/* ---- tests ----------------------------------------------------------------------------------- */
+/* ---- comparisons and other predicates ---- */
 
 static bool has_flag(const struct path_node *node, char letter)
 {
@@ -270,7 +272,7 @@ static int match_regex(struct path_search *s, const struct path_node *node, stru
     return rc ? rc : regex_find(*re, text.at, text.len, 0, NULL, 0, found, s->err);
 }
 
-/* Of two scalars; *comparable false: they are of different kinds. */
+/* Compares two scalar items. Sets *comparable to false if their types cannot be compared. */
 static int compare_items(struct path_search *s, struct path_item a, struct path_item b,
                          bool *comparable, int *out)
 {

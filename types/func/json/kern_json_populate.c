@@ -1,4 +1,5 @@
-/* json_populate_record and jsonb_populate_record: a JSON object as a row of a named type. */
+/* json_populate_record and jsonb_populate_record, which convert a JSON object to a row of a
+ * composite type. */
 #include "base/runtime/stack.h"
 #include "types/func/json/json_rows.h"
 #include "types/func/kern_row.h"
@@ -37,7 +38,8 @@ static enum json_event kind_of(const struct source *s, const struct datum *json)
                           : JSON_NUMBER;
 }
 
-/* By the type's own input: a string without its quotes, unless JSON is what is wanted. */
+/* Converts a JSON value with the input function of the field's type. A JSON string is unquoted
+ * first, unless the field is of type json or jsonb. */
 static int read_text(const struct source *s, const struct user_field *f, const struct datum *json,
                      struct datum *out, struct err *err)
 {
@@ -56,7 +58,8 @@ static int read_text(const struct source *s, const struct user_field *f, const s
     return rc;
 }
 
-/* *value is what it was before, and may be null. */
+/* Converts `json` to the type of field `f`. On entry, *value holds the field's previous value,
+ * which may be NULL. */
 static int read_value(const struct source *s, const struct user_field *f, const struct datum *json,
                       struct datum *value, struct err *err);
 
@@ -66,7 +69,8 @@ static int refuse_array(const struct user_field *f, struct err *err)
     return err_hint(err, "See the value of key \"%s\".", f->name);
 }
 
-/* An array whose first item is one has a dimension more. */
+/* Converts a JSON array to an SQL array. If the first element is itself an array, the result has an
+ * additional dimension. */
 static int read_array(const struct source *s, const struct user_field *f, const struct datum *json,
                       struct datum *out, struct err *err)
 {
@@ -101,7 +105,8 @@ static int read_array(const struct source *s, const struct user_field *f, const 
     return rc;
 }
 
-/* given[i]: the last member that has field i's name; its `null` if none has. */
+/* Sets given[i] to the value of the last object member named like field i. given[i].null is true if
+ * there is no such member. */
 static int find_members(const struct source *s, const struct datum *json,
                         const struct user_field *fields, uint32_t n, struct datum *given,
                         struct err *err)
@@ -124,7 +129,8 @@ static int find_members(const struct source *s, const struct datum *json,
     return rc;
 }
 
-/* A row without a type has those of its own fields. */
+/* Derives the field names and types of an anonymous record from the value itself. Returns the
+ * number of fields. */
 static uint32_t fields_of_value(const struct source *s, const struct datum *row,
                                 struct user_field **out)
 {
@@ -195,7 +201,8 @@ static int read_value(const struct source *s, const struct user_field *f, const 
     return read_text(s, f, json, value, err);
 }
 
-/* Gives the row of the first argument with what the object has. */
+/* Sets the result to the row in the first argument, with its fields replaced by the matching
+ * members of the JSON object. */
 static int populate(struct kern_row *r, const struct datum *json, struct err *err)
 {
     uint32_t type = r->call->arg_types[0];
@@ -223,7 +230,7 @@ ROW_KERNEL(json_populate_record)
     return populate(r, &r->arg[1], err);
 }
 
-/* The rows of json_populate_recordset, as an array for unnest. */
+/* Returns the rows of json_populate_recordset as an array, to be expanded by unnest. */
 ROW_KERNEL(json_populate_rows)
 {
     bool more, binary = r->call->arg_types[1] == TYPE_JSONB;

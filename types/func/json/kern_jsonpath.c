@@ -1,20 +1,20 @@
-/* jsonb_path_query and its kin: (target, path, vars, silent); the operators @? and @@, which have
- * no variables and are silent. */
+/* jsonb_path_query and related functions, which take (target, path, vars, silent), and the
+ * operators @? and @@, which take no variables and are always silent. */
 #include "types/func/json/json_path.h"
 #include "types/func/kern_row.h"
 
-/* The path of the last row, parsed. */
-struct kept_path {
+/* A per-call-site cache of the most recently parsed path. */
+struct cached_path {
     struct func_state state;
     struct arena arena;
-    struct datum text; /* null: none */
+    struct datum text; /* The text of the cached path, or a NULL datum if the cache is empty. */
     struct jsonpath path;
     struct regex **regexes;
 };
 
-static void forget_path(struct func_state *state)
+static void clear_cached_path(struct func_state *state)
 {
-    struct kept_path *k = (struct kept_path *)state;
+    struct cached_path *k = (struct cached_path *)state;
     for (uint32_t i = 0; k->regexes && i < k->path.n_regexes; i++)
         regex_close(k->regexes[i]);
     k->regexes = NULL;
@@ -22,19 +22,19 @@ static void forget_path(struct func_state *state)
     arena_done(&k->arena);
 }
 
-static int keep_path(struct kern_row *r, struct kept_path **out, struct err *err)
+static int get_cached_path(struct kern_row *r, struct cached_path **out, struct err *err)
 {
-    struct kept_path *k = (struct kept_path *)*r->call->state;
+    struct cached_path *k = (struct cached_path *)*r->call->state;
     if (!k) {
-        k = arena_new(r->call->keep, struct kept_path);
-        k->state.done = forget_path;
+        k = arena_new(r->call->keep, struct cached_path);
+        k->state.done = clear_cached_path;
         k->text.null = true;
         *r->call->state = &k->state;
     }
     *out = k;
     if (!k->text.null && view_equal(&k->text.u.bytes, &r->arg[1].u.bytes))
         return 0;
-    forget_path(&k->state);
+    clear_cached_path(&k->state);
     arena_init(&k->arena, r->call->keep->account);
     int rc = jsonpath_parse((const char *)row_data(r, 1), row_len(r, 1), &k->arena, &k->path, err);
     if (rc)
@@ -47,14 +47,15 @@ static int keep_path(struct kern_row *r, struct kept_path **out, struct err *err
 struct outcome {
     struct path_items items;
     bool silent;
-    bool failed; /* with an error that was swallowed */
+    bool failed; /* True if the evaluation ended with an error that was suppressed. */
 };
 
-/* first_suffices: in lax mode an error behind the first item does not count. */
+/* Evaluates the row's path against its target. If `first_suffices` is set and the path is lax, an
+ * error after the first result item is ignored. */
 static int search(struct kern_row *r, bool first_suffices, struct outcome *out, struct err *err)
 {
-    struct kept_path *k;
-    int rc = keep_path(r, &k, err);
+    struct cached_path *k;
+    int rc = get_cached_path(r, &k, err);
     if (rc)
         return rc;
     struct path_search s = {.path = &k->path,

@@ -1,11 +1,11 @@
-/* What the binder makes of collations (type/collator.h). The rules are each function's second
- * argument. */
+/* The internal functions that the binder inserts to implement collations (see type/collator.h). The
+ * second argument of each function is the collation's rules. */
 #include <string.h>
 
 #include "types/func/kern_row.h"
 #include "types/type/collator.h"
 
-/* A call site keeps its collator open. */
+/* The state of one call site, which keeps its collator open between rows. */
 struct site {
     struct func_state state;
     struct collator collator;
@@ -93,7 +93,8 @@ ROW_KERNEL(collated_text)
     return give_text(r);
 }
 
-/* The binder answers a call that is written out; nothing else knows. */
+/* The binder resolves direct calls of pg_collation_for. The collation is unknown at run time, so
+ * any other call fails. */
 ROW_KERNEL(collation_for)
 {
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "pg_collation_for is not supported here");

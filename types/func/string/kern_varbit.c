@@ -7,7 +7,8 @@ static struct bits bits_arg(const struct kern_row *r, uint32_t arg)
     return bits_of(&r->arg[arg].u.bytes);
 }
 
-/* Bits [from, to) of a string, as far as it has them; of none, that many zeros. */
+/* The bits [from, to) of a bit string, clipped to its length. If `of` has no bytes, this stands for
+ * that many zero bits. */
 struct cut {
     struct bits of;
     int64_t from, to;
@@ -79,7 +80,7 @@ ROW_KERNEL(bitshiftright)
     return shift_left(r, -(int64_t)r->arg[1].u.i32, err);
 }
 
-/* The name's first letter says how: AND, OR, XOR, NOT. */
+/* Applies the bitwise operation `name`, which is "AND", "OR", "XOR" or "NOT". */
 static int combine(struct kern_row *r, const char *name, struct err *err)
 {
     struct bits a = bits_arg(r, 0), b = bits_arg(r, r->n_args - 1);
@@ -171,7 +172,8 @@ ROW_KERNEL(bitsetbit)
     return give_text(r);
 }
 
-/* The lowest bits of an integer, its sign repeated in front. */
+/* Casts an integer to bit(n). The result is the n lowest bits, sign-extended if n exceeds the
+ * integer's width. */
 ROW_KERNEL(bitfromint)
 {
     int64_t value = r->arg[0].kind == PHYS_INT32 ? r->arg[0].u.i32 : r->arg[0].u.i64;
