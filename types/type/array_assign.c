@@ -1,9 +1,11 @@
+/* Assignment to one array element. */
 #include "types/type/array_assign.h"
 
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 
-/* Makes room for the subscript; *before: nulls to put in front of what there is. */
+/* Extends the bounds of a one-dimensional array to include subscript `at`. Sets *before to the
+ * number of elements added in front of the existing ones. */
 static int extend(struct array *a, int32_t at, const struct arena *arena, uint32_t *before,
                   struct err *err)
 {

@@ -1,10 +1,11 @@
+/* The element lookup table for array variables. */
 #include "types/type/array_table.h"
 
 #include "base/runtime/compute.h"
 #include "types/type/numeric/numeric.h"
 
 enum {
-    WALKED_MAX = 4, /* so many elements are passed by sooner than a table is made */
+    WALKED_MAX = 4, /* Scanning past this many elements is cheaper than building a table. */
     SLACK_BYTES = 64 * 1024,
 };
 
@@ -44,7 +45,7 @@ void array_table_forget(struct array_table *t)
 static bool make_cells(struct array_table *t, const struct bytes_view *flat)
 {
     struct array a;
-    array_table_forget(t); /* what an attempt before has left */
+    array_table_forget(t); /* Free any memory left by an earlier failed attempt. */
     t->was_asked = true;
     if (!array_open(flat, &a))
         return false;
@@ -80,7 +81,7 @@ bool array_table_get(struct array_table *t, const struct bytes_view *flat, const
     uint8_t kind = type ? type->phys : PHYS_BYTES;
     size_t dense = kind == PHYS_BYTES ? 0 : array_dense_offset(flat, &place, phys_width[kind]);
     if (!dense && !t->cells) {
-        /* Who asks once pays for no table. */
+        /* The table is not built on the first access, so a single lookup does not pay for it. */
         if (place.number < WALKED_MAX || !t->was_asked || !make_cells(t, flat)) {
             t->was_asked = true;
             return array_element(flat, at, n, out);

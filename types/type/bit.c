@@ -1,3 +1,4 @@
+/* Input, output and key encoding for bit and bit varying. */
 #include "types/type/bit.h"
 
 #include "base/runtime/compute.h"
@@ -55,7 +56,7 @@ int bits_fit(uint32_t type, int32_t typmod, bool explicit_cast, const struct dat
     return 0;
 }
 
-/* 0101, b0101 or x5 */
+/* Parses a bit string written as 0101, b0101 or, in hexadecimal, x5. */
 static int bit_in(const struct form_input *in, struct datum *out, struct err *err)
 {
     const uint8_t *p = (const uint8_t *)in->text, *end = p + in->len;
@@ -111,7 +112,7 @@ static int bit_send(const struct type_env *env, uint32_t type, const struct datu
     return 0;
 }
 
-/* By the bytes that both have, then by length. */
+/* Appends a key that orders bit strings by their common bytes first and then by length. */
 static void bit_key_append(const struct bytes_view *v, struct buf *out)
 {
     struct bits b = bits_of(v);

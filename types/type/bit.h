@@ -1,8 +1,10 @@
-/* bit.h: bit and bit varying: strings of bits.
+/* bit.h: the bit and bit varying types. A value is stored as follows:
  *
- *     +--------+---------------------------------+
- *     | unused | bits, the first the highest one |     unused: bits of the last byte, which are 0
- *     +--------+---------------------------------+
+ *     +--------+----------------------------------+
+ *     | unused | bits, most significant bit first |
+ *     +--------+----------------------------------+
+ *
+ * The first byte is the number of unused bits in the last byte. Unused bits are always 0.
  */
 #ifndef CAIRN_TYPES_TYPE_BIT_H
 #define CAIRN_TYPES_TYPE_BIT_H
@@ -22,15 +24,17 @@ static inline bool bits_at(struct bits b, size_t i)
     return b.bytes[i / 8] >> (7 - i % 8) & 1;
 }
 
-/* Makes a value of n zeros in the arena, whose bits the caller sets before bits_value. NULL with
- * the error set. */
+/* Allocates a bit string of n zero bits in the arena. The caller sets the bits and then calls
+ * bits_value. On failure, sets `err` and returns NULL. */
 uint8_t *bits_begin(size_t n, struct arena *arena, struct err *err);
-/* ORs n bits, from `first` on, into `bytes` at `to`. */
+/* ORs n bits of `from`, starting at bit `first`, into `bytes` at bit position `to`. */
 void bits_move(uint8_t *bytes, size_t to, struct bits from, size_t first, size_t n);
-/* Clears what is set behind the last bit. */
+/* Returns the datum for n bits allocated by bits_begin, clearing any bits set after the last one.
+ */
 struct datum bits_value(uint8_t *bytes, size_t n);
 
-/* As type_coerce_length. */
+/* Coerces a bit string to the length given by `typmod`. This implements type_coerce_length for bit
+ * types. */
 int bits_fit(uint32_t type, int32_t typmod, bool explicit_cast, const struct datum *value,
              struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
 

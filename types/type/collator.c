@@ -1,3 +1,4 @@
+/* ICU collation keys, collation versions and case conversion. */
 #include "types/type/collator.h"
 
 #include <stdatomic.h>
@@ -11,7 +12,10 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 
-enum { UNITS_FEW = 256, GROWTH_MAX = 3 /* of a text whose case changes, in UTF-16 units */ };
+enum {
+    UNITS_FEW = 256,
+    GROWTH_MAX = 3 /* The largest factor by which case conversion grows a text, in UTF-16 units. */
+};
 
 static int report(UErrorCode status, const char *what, struct err *err)
 {
@@ -79,8 +83,9 @@ static uint32_t compute_sample_hash(const struct collator *c)
     return hash ? hash : 1;
 }
 
-/* The hash depends only on the rules and on the library that the process has loaded, so all nodes
- * and threads of the process share the results. A slot holds a tag of the rules and the hash. */
+/* Returns the sample hash for `rules` from a cache. The hash depends only on the rules and the
+ * loaded ICU library, so all nodes and threads of the process share the cache. Each slot holds a
+ * tag derived from the rules, and the hash. */
 static uint32_t sample_hash(const struct collator *c, const char *rules)
 {
     enum { SLOTS = 1024 };
@@ -127,7 +132,7 @@ const char *collator_version_text(uint32_t version, struct arena *arena)
     return arena_strdup(arena, text);
 }
 
-/* ---- UTF-16, which the library works on ---- */
+/* ---- conversion to UTF-16, which ICU requires ---- */
 
 struct units {
     UChar *at;
@@ -182,7 +187,7 @@ int collator_put_key(const struct collator *c, uint32_t type, const struct bytes
         if (need == 0)
             rc = report(U_INTERNAL_PROGRAM_ERROR, "make a sort key", err);
         if (need <= room) {
-            out->len += (size_t)need; /* with its zero */
+            out->len += (size_t)need; /* The length includes the terminating zero byte. */
             break;
         }
     }
@@ -224,7 +229,7 @@ int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t ty
 
 /* ---- TYPE_COLLATED ---- */
 
-/* Of the bytes from `at` on, those before a zero. */
+/* Returns the number of bytes from offset `at` to the next zero byte or the end of the value. */
 static uint32_t piece_length(const struct bytes_view *v, uint32_t at)
 {
     const uint8_t *zero = at < v->len ? memchr(view_data(v) + at, 0, v->len - at) : NULL;
@@ -274,7 +279,7 @@ const struct type_form collated_form = {.in = collated_in,
                                         .compare = collated_compare,
                                         .key_append = collated_key_append};
 
-/* ---- case ---- */
+/* ---- case conversion ---- */
 
 int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
                       struct buf *out, struct err *err)

@@ -1,25 +1,29 @@
-/* collator.h: texts in the order of a language, by ICU, and the type that carries that order.
+/* collator.h: language-specific text ordering using ICU, and the internal type that carries that
+ * order.
  *
- * Nothing below the binder knows collations. A text that is compared under one is first made a
- * value of TYPE_COLLATED, which sorts, hashes and groups by its key and still has the text:
+ * The layers below the binder know nothing about collations. Before a text is compared under a
+ * collation, it is converted to a TYPE_COLLATED value, which sorts, hashes and groups by its key
+ * and also retains the text:
  *
  *     +----------+---+-----------+- - -+- - - - - +
  *     | sort key | 0 | tie break |  0  : original :
  *     +----------+---+-----------+- - -+- - - - - +
  *     |<--------- key ---------->|
  *
- * Neither ICU's sort keys nor texts have a zero byte. The tie break is the text under a
- * deterministic collation, and empty under another; `original` is left out where it is the same.
+ * Neither ICU sort keys nor texts contain a zero byte. The tie break is the text for a
+ * deterministic collation and is empty for a nondeterministic one. `original` is omitted if it
+ * equals the tie break.
  *
- * *Rules* are all that a node needs to make such values, and travel in plans: 'd' (deterministic)
- * or 'n', then ICU's name of the locale.
+ * A collation's "rules" string is all that a node needs to build such values, and it is included in
+ * plans. It is 'd' (deterministic) or 'n' (nondeterministic) followed by the ICU locale name.
  */
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_H
 #define CAIRN_TYPES_TYPE_COLLATOR_H
 
 #include "types/type/type_module.h"
 
-/* The library cannot be interrupted within one text: longer ones are 54000. */
+/* ICU cannot be interrupted within one text, so texts longer than COLLATOR_TEXT_MAX fail with
+ * program_limit_exceeded (54000). */
 enum { COLLATOR_TEXT_MAX = 4 << 20, COLLATOR_RULES_MAX = 256 };
 
 struct collator {
@@ -27,37 +31,42 @@ struct collator {
     bool is_deterministic;
 };
 
-/* 22023 for rules that ICU refuses. */
+/* Opens a collator for `rules`. Fails with invalid_parameter_value (22023) if ICU rejects them. */
 int collator_open(struct collator *c, const char *rules, struct err *err) MUST_CHECK;
 void collator_close(struct collator *c);
-/* The version that ICU reports for these rules, or 0 if it refuses them. */
+/* Returns the collator version that ICU reports for these rules, or 0 if ICU rejects them. */
 uint32_t collator_version(const char *rules);
-/* Identifies the sort keys that this process makes for these rules, or is 0 if ICU refuses them.
- * The low half is collator_version. The high half is a nonzero hash of the sort key of a fixed
- * text, because ICU has changed its order without changing the version (from 72 to 73). */
+/* Returns a value that identifies the sort keys this process generates for these rules, or 0 if ICU
+ * rejects them. The low half is collator_version. The high half is a nonzero hash of the sort key
+ * of a fixed text, because ICU has changed its order without changing the version (from 72 to 73).
+ */
 uint64_t collator_key_version(const char *rules);
-/* Whether keys that were stored under `key_version` can be searched and extended here. Earlier
- * releases recorded no hash. For their keys only the version is compared. */
+/* Returns true if this process can search and extend an index whose keys were stored under
+ * `key_version`. Earlier releases recorded no hash, so for their keys only the version is compared.
+ */
 bool collator_accepts(const char *rules, uint64_t key_version);
-/* "153.120", as pg_collation.collversion has it. */
+/* Formats a collator version as in pg_collation.collversion, for example "153.120". */
 const char *collator_version_text(uint32_t version, struct arena *arena);
 
-/* Appends the key of a value of a text type; char(n)'s trailing blanks do not count. */
+/* Appends the collation key of a text value to `out`. Trailing spaces of char(n) are ignored. */
 int collator_put_key(const struct collator *c, uint32_t type, const struct bytes_view *text,
                      struct buf *out, struct err *err) MUST_CHECK;
-/* Appends the whole value of TYPE_COLLATED. */
+/* Appends the complete TYPE_COLLATED value for a text to `out`. */
 int collator_put_value(const struct collator *c, uint32_t type, const struct bytes_view *text,
                        struct buf *out, struct err *err) MUST_CHECK;
-/* The text of such a value, which stays where it is. */
+/* Returns the original text of a TYPE_COLLATED value, without allocating. */
 struct bytes_view collated_text(const struct bytes_view *value);
-/* Appends one key of an index. Fails with 55000 unless collator_accepts(rules, key_version). */
+/* Appends the collation key for an index entry. Fails with object_not_in_prerequisite_state (55000)
+ * unless collator_accepts(rules, key_version). */
 int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t type,
                             const struct bytes_view *text, struct buf *out,
                             struct err *err) MUST_CHECK;
 
-/* How a plan has rules for a stored key: right behind its struct plan_key_part. */
+/* The collation of a stored key column as it appears in a plan, directly after its struct
+ * plan_key_part. */
 struct collator_stamp {
-    uint32_t version, hash; /* the halves of the key version; plans align to four bytes */
+    /* The two halves of the key version, split because plans are only 4-byte aligned. */
+    uint32_t version, hash;
     char rules[COLLATOR_RULES_MAX];
 };
 
@@ -70,7 +79,8 @@ static inline bool collator_takes(uint32_t type)
     return type == TYPE_TEXT || type == TYPE_VARCHAR || type == TYPE_BPCHAR || type == TYPE_NAME;
 }
 
-/* In the OID of every collation of ICU; the others order bytes. */
+/* The COLLATION_ICU bit is set in the OID of every ICU collation. All other collations use byte
+ * order. */
 enum { COLLATION_ICU = 1 << 27, COLLATION_BUILTIN_ICU = COLLATION_ICU | 1 << 30 };
 
 static inline bool collation_is_icu(uint32_t oid)

@@ -1,3 +1,4 @@
+/* Lookup of compiled-in extensions by OID and by name. */
 #include "types/type/extension.h"
 
 #include <string.h>

@@ -1,8 +1,9 @@
-/* extension.h: which compiled-in objects belong to an extension.
+/* extension.h: maps compiled-in objects to the extensions that own them.
  *
- * They are lines of type.def, func.def and the other tables like all others, with OIDs that
- * PostgreSQL gives to nothing. Values and programs need no more than that. Only names do: an object
- * is found where its extension was created, in that schema (planner/catalog/catalog_extension.h).
+ * Extension objects are ordinary entries in type.def, func.def and the other tables, with OIDs that
+ * PostgreSQL does not use. Values and programs treat them like any built-in object. Only name
+ * lookup differs: an object is visible only where its extension was created, in the extension's
+ * schema (see planner/catalog/catalog_extension.h).
  */
 #ifndef CAIRN_TYPES_TYPE_EXTENSION_H
 #define CAIRN_TYPES_TYPE_EXTENSION_H
@@ -30,7 +31,8 @@ static inline bool extension_has(uint32_t oid)
 }
 
 const struct extension *extension_table(uint32_t *count);
-/* The one that has this number, or an object with this OID; NULL = none. */
+/* Returns the extension that has this number or owns the object with this OID, or NULL if there is
+ * none. */
 const struct extension *extension_of(uint32_t oid);
 const struct extension *extension_named(const char *name);
 

@@ -1,3 +1,4 @@
+/* Fast parsers for the canonical formats of common types. */
 #include "types/type/plain_in.h"
 
 #include "base/buf.h"
@@ -7,7 +8,8 @@
 
 enum { DIGITS_MAX = 18, TEXT_BYTES_MAX = 4096, DATE_BYTES = 10, TIMESTAMP_BYTES = 19 };
 
-/* Appends n digits to *value; n <= DIGITS_MAX in all. */
+/* Appends n decimal digits to *value, or returns false on a non-digit. The total must not exceed
+ * DIGITS_MAX digits. */
 static bool take_digits(const char *text, size_t n, int64_t *value)
 {
     int64_t v = *value;
@@ -20,7 +22,8 @@ static bool take_digits(const char *text, size_t n, int64_t *value)
     return true;
 }
 
-/* [-]digits[.digits], times 10 to the scale, where that needs no rounding. */
+/* Parses [-]digits[.digits] and stores the value times 10^scale in *out. Returns false if the
+ * format differs or rounding would be needed. */
 static bool read_number(const char *text, size_t len, size_t whole_max, size_t scale, int64_t *out)
 {
     size_t sign = len && text[0] == '-', point = sign;
@@ -46,7 +49,7 @@ static bool read_decimal(const char *text, size_t len, int32_t typmod, int64_t *
            read_number(text, len, (size_t)(precision - scale), (size_t)scale, out);
 }
 
-/* YYYY-MM-DD, which every DateStyle reads so. */
+/* Parses YYYY-MM-DD, which has the same meaning under every DateStyle. */
 static bool read_date(const char *text, int64_t *days)
 {
     int64_t year = 0, month = 0, day = 0;
@@ -58,7 +61,7 @@ static bool read_date(const char *text, int64_t *days)
     return true;
 }
 
-/* YYYY-MM-DD HH:MM:SS */
+/* Parses a timestamp in the format YYYY-MM-DD HH:MM:SS. */
 static bool read_timestamp(const char *text, int64_t *us)
 {
     int64_t days = 0, hour = 0, minute = 0, second = 0;
@@ -70,7 +73,7 @@ static bool read_timestamp(const char *text, int64_t *us)
     return true;
 }
 
-/* Bytes from 1 to 127. */
+/* Returns true if every byte is between 1 and 127. */
 static bool is_ascii(const char *text, size_t len)
 {
     const uint64_t ones = UINT64_MAX / 0xff;

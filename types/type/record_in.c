@@ -1,4 +1,4 @@
-/* record_in.c: the text and binary forms of rows of a named type (user_type.h). */
+/* record_in.c: text input and binary input and output for composite types (see user_type.h). */
 #include <string.h>
 
 #include "base/runtime/compute.h"
@@ -85,7 +85,8 @@ static bool take_char(struct row_text *t, char c)
     return there;
 }
 
-/* Up to the comma or bracket that ends the field, without quotes and escapes. */
+/* Reads one field of a record literal into `field`, up to the comma or parenthesis that ends it,
+ * and removes quotes and escapes. */
 static int read_field(struct row_text *t, struct buf *field, struct err *err)
 {
     buf_reset(field);
@@ -157,7 +158,8 @@ static int receive_field(struct row_reader *r, const struct user_field *f, struc
     const uint8_t *data = buf_take(in, len == UINT32_MAX ? 0 : len);
     if (in->bad)
         return err_set(err, ERR_INVALID_BINARY_REPRESENTATION, "insufficient data left in message");
-    /* As in PostgreSQL, OIDs of users' types may be those of another database. */
+    /* As in PostgreSQL, OIDs of user-defined types are not checked, because they may come from
+     * another database. */
     if (type != f->type && type_info(type) && !type_is_user(type) && !type_is_user(f->type))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "binary data has type %u instead of expected %u in record column %u", type,

@@ -1,3 +1,4 @@
+/* Helper functions shared by the type modules. */
 #include "types/type/type_module.h"
 
 #include "base/mem.h"

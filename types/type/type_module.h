@@ -1,32 +1,35 @@
-/* type_module.h: types that are a module of their own: what type.h's functions ask of them.
+/* type_module.h: the interface between type.h and the types that are implemented as separate
+ * modules.
  *
- * Numbers, strings and times are cases of type_in, type_out and their kin. Every other type gives
- * one `struct type_form` here, and with it has text and binary forms, arrays, order and key bytes.
+ * Numbers, strings and date/time types are handled directly in type_in, type_out and related
+ * functions. Every other type provides one `struct type_form`, which gives it text and binary I/O,
+ * arrays, ordering and a key encoding.
  *
- * A type with TYPE_PHYS_ORDER needs no `compare` and no `key_append`; without `compare` keys are
- * compared. One without `recv` and `send` travels as its text, behind the byte `wire_version`
- * if that is not 0.
+ * A type with TYPE_PHYS_ORDER needs neither `compare` nor `key_append`. If `compare` is missing,
+ * the key encodings are compared. A type without `recv` and `send` uses its text as the binary
+ * format, preceded by the byte `wire_version` unless that is 0.
  */
 #ifndef CAIRN_TYPES_TYPE_TYPE_MODULE_H
 #define CAIRN_TYPES_TYPE_TYPE_MODULE_H
 
 #include "types/type/type.h"
 
-/* What is being read. */
+/* The arguments of a type's text or binary input function. */
 struct form_input {
     const struct type_env *env;
     uint32_t type;
     int32_t typmod;
-    const char *text; /* or the binary form; no NUL behind it */
+    const char *text; /* The input in text or binary format. It is not NUL-terminated. */
     size_t len;
-    struct arena *arena; /* holds the value */
+    struct arena *arena; /* The arena in which the resulting value is allocated. */
 };
 
 struct type_form {
     int (*in)(const struct form_input *in, struct datum *out, struct err *err);
     int (*out)(const struct type_env *env, uint32_t type, const struct datum *value,
                struct buf *out, struct err *err);
-    /* What it leaves of the reader, or lacks, is the caller's to refuse. */
+    /* Parses the binary format. The caller reports an error if this leaves bytes unread or reads
+     * past the end. */
     int (*recv)(const struct form_input *in, struct buf_reader *r, struct datum *out,
                 struct err *err);
     int (*send)(const struct type_env *env, uint32_t type, const struct datum *value,
@@ -36,36 +39,43 @@ struct type_form {
     uint8_t wire_version;
 };
 
-/* NULL: no type of this kind. */
+/* Returns the module that implements `type`, or NULL if the type is not implemented by a module. */
 const struct type_form *type_form(uint32_t type);
-/* Is it, or an array of it, unknown to nodes below KV_LEVEL_OBJECTS? */
+/* Returns true if `type`, or its element type if it is an array, is unknown to nodes below cluster
+ * version KV_LEVEL_OBJECTS. */
 bool type_is_recent(uint32_t type);
 
-/* Of a type that has `key_append`. */
+/* Compares two values of a type that has `key_append`. Returns a negative, zero or positive result.
+ */
 int form_compare(const struct type_form *form, const struct bytes_view *a,
                  const struct bytes_view *b);
 
-/* ---- for the modules ------------------------------------------------------------------------- */
+/* ---- helpers for type modules ---- */
 
-/* A value with a copy of these bytes. */
+/* Returns a datum that holds a copy of the bytes, allocated in `arena`. */
 struct datum form_bytes(const void *data, size_t len, struct arena *arena);
-/* Frees the buffer; if rc is 0 its bytes are the value. Returns rc, or 54000 or 53200. */
+/* Frees the buffer. If `rc` is 0, first copies its contents to *out. Returns `rc`, or an error from
+ * form_room. */
 int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datum *out,
                 struct err *err) MUST_CHECK;
-/* Whether `bytes` more may be held beside the arena: gives way; 54000, 53200, or the statement's
- * end. For each step of a loop whose result can be much larger than what it reads. */
+/* Checks that `bytes` more bytes can be held in addition to the arena, and may yield. Fails with
+ * program_limit_exceeded (54000), out_of_memory (53200), or the error that canceled the statement.
+ * Call it in each iteration of a loop whose output can be much larger than its input. */
 int form_room(const struct arena *arena, size_t bytes, struct err *err) MUST_CHECK;
-/* Zeroed memory, as large as form_room allows; NULL with its error. Gives way. */
+/* Allocates zeroed memory after checking the size with form_room, and may yield. On failure, sets
+ * `err` and returns NULL. */
 void *form_zeros(struct arena *arena, size_t bytes, struct err *err);
-/* What a form's function returned, unless the statement is over: then its loops may have broken
- * off, and neither its result nor its error counts. */
+/* Returns `rc`, the result of a module function, unless the statement was canceled. In that case it
+ * returns the cancellation error, because the function's loops may have stopped early and neither
+ * its result nor its error is reliable. */
 int form_outcome(int rc, struct err *err) MUST_CHECK;
-/* `out` of a type whose values are their text. */
+/* The `out` function for types that are stored as their text. */
 int form_out_text(const struct type_env *env, uint32_t type, const struct datum *value,
                   struct buf *out, struct err *err) MUST_CHECK;
-/* 22P02: invalid input syntax for type `name`. */
+/* Sets and returns invalid_text_representation (22P02), "invalid input syntax for type `name`". */
 int form_bad_syntax(const struct form_input *in, const char *name, struct err *err);
-/* Text within a binary form, from and to the client's encoding. What is read is valid UTF-8. */
+/* form_recv_text and form_send_text convert text inside a binary value from and to the client
+ * encoding. Received text is validated as UTF-8. */
 int form_recv_text(const struct type_env *env, const void *data, size_t len, struct buf *out,
                    struct err *err) MUST_CHECK;
 int form_send_text(const struct type_env *env, const void *text, size_t len, struct buf *out,
@@ -79,11 +89,11 @@ static inline bool form_is_digit(int c)
 {
     return c >= '0' && c <= '9';
 }
-/* The first place from p on where no blank is, or none of `signs`. They give way; `end` when the
- * statement is over. */
+/* Return the first position at or after p that is not whitespace, or not one of `signs`. Both
+ * functions may yield, and return `end` if the statement is canceled. */
 const char *form_skip_spaces(const char *p, const char *end);
 const char *form_skip_signs(const char *p, const char *end, const char *signs);
-/* -1: no hexadecimal digit. */
+/* Returns the value of a hexadecimal digit, or -1 if c is not one. */
 static inline int form_hex_digit(int c)
 {
     return form_is_digit(c)                     ? c - '0'

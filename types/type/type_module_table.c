@@ -1,4 +1,4 @@
-/* type_module_table.c: which module serves which type. */
+/* type_module_table.c: maps each type to the module that implements it. */
 #include "types/type/array.h"
 #include "types/type/bit.h"
 #include "types/type/collator.h"

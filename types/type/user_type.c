@@ -1,3 +1,4 @@
+/* Type information for user-defined types, and enum input and output. */
 #include "types/type/user_type.h"
 
 #include <stdlib.h>
@@ -154,7 +155,7 @@ int enum_check_usable(const struct type_env *env, uint32_t type, const struct us
     return ERR_UNSAFE_NEW_ENUM_VALUE_USAGE;
 }
 
-/* As type_env_stored writes it. */
+/* Returns the label for a text of the form \x01<place>, as written by type_env_stored, or NULL. */
 static const struct user_label *find_stored(const struct user_labels *labels, const char *text,
                                             size_t len)
 {

@@ -1,3 +1,4 @@
+/* Input, comparison and key encoding for citext. */
 #include "types/type/module/citext.h"
 
 #include "base/runtime/compute.h"
@@ -9,7 +10,8 @@ static int citext_in(const struct form_input *in, struct datum *out, struct err 
     return 0;
 }
 
-/* Code points order as their UTF-8 does. */
+/* Compares two values by their lowercased code points. This agrees with the key encoding, because
+ * UTF-8 preserves code point order. */
 static int citext_compare(const struct bytes_view *a, const struct bytes_view *b)
 {
     const uint8_t *p = view_data(a), *p_end = p + a->len, *q = view_data(b), *q_end = q + b->len;

@@ -1,4 +1,5 @@
-/* citext.h: citext: text as it was written, compared, hashed and indexed in lower case. */
+/* citext.h: the citext type. Values are stored as written, but compared, hashed and indexed in
+ * lower case. */
 #ifndef CAIRN_TYPES_TYPE_MODULE_CITEXT_H
 #define CAIRN_TYPES_TYPE_MODULE_CITEXT_H
 

@@ -1,3 +1,4 @@
+/* Text and binary input and output for the geometric types. */
 #include "types/type/module/geometry.h"
 
 #include <math.h>
@@ -30,7 +31,8 @@ int shape_put_line(struct point a, struct point b, struct buf *out, struct err *
     return 0;
 }
 
-/* Takes the numbers over, and makes them a value of the type if they are one. */
+/* Validates the parsed numbers, converts them to a value of the input type and frees the buffer.
+ * Clears *fits if they do not form a valid value. */
 static int finish(const struct form_input *in, struct buf *numbers, bool as_points, bool *fits,
                   struct datum *out, struct err *err)
 {
@@ -86,7 +88,8 @@ static int read_number(struct reading *r, struct err *err)
     return r->fits ? rc : 0;
 }
 
-/* Numbers with commas between, of which a pair may stand in parentheses and needs none. */
+/* Parses a comma-separated list of numbers. A pair of numbers may be enclosed in parentheses, and
+ * the comma before such a pair is optional. */
 static int read_list(struct reading *r, const struct arena *arena, struct err *err)
 {
     int rc;
@@ -104,7 +107,8 @@ static int read_list(struct reading *r, const struct arena *arena, struct err *e
     return rc;
 }
 
-/* Takes the bracket around it all and returns the one that closes it; 0: there is none. */
+/* Consumes the bracket that encloses the whole value and returns the matching closing bracket, or 0
+ * if there is none. */
 static char take_opening(struct reading *r, uint32_t type)
 {
     bool may_be_open = type == TYPE_LSEG || type == TYPE_PATH || type == TYPE_LINE;
@@ -160,7 +164,7 @@ static int shape_out(const struct type_env *env, uint32_t type, const struct dat
     return 0;
 }
 
-/* ---- binary: the numbers; before a list's how many points, before that if it is closed ---- */
+/* ---- binary format: closed flag (path), point count (path, polygon), then the numbers ---- */
 
 static int shape_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
                       struct err *err)

@@ -1,3 +1,4 @@
+/* Construction, input and output of hstore values. */
 #include "types/type/module/hstore.h"
 
 #include <strings.h>
@@ -30,7 +31,8 @@ int hstore_add(struct hstore_builder *b, struct datum key, struct datum value, s
     return form_room(b->arena, b->pairs.len, err);
 }
 
-/* Backwards: in jsonb the last of several counts. */
+/* The pairs are added in reverse order, because jsonb keeps the last duplicate key and hstore must
+ * keep the first. */
 int hstore_end(int rc, struct hstore_builder *b, struct datum *out, struct err *err)
 {
     static const uint8_t null_node = JSON_NULL;
@@ -147,7 +149,7 @@ static int hstore_out(const struct type_env *env, uint32_t type, const struct da
     return 0;
 }
 
-/* ---- binary: how many pairs, then each text behind its length, -1 for null ------------------- */
+/* ---- binary format: pair count, then each text preceded by its length (-1 for NULL) ---- */
 
 static int recv_text(const struct form_input *in, struct buf_reader *r, struct datum *out,
                      struct err *err)

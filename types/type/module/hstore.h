@@ -1,7 +1,7 @@
-/* hstore.h: hstore: keys with texts or nulls.
+/* hstore.h: the hstore type, which maps text keys to text values or NULL.
  *
- * A value is the jsonb object of the same members, whose keys even have hstore's order. So the
- * kernels of jsonb look into it, join it and compare it.
+ * A value is stored as the jsonb object with the same members, and jsonb orders keys the same way
+ * as hstore. The jsonb kernels can therefore search, concatenate and compare hstore values.
  */
 #ifndef CAIRN_TYPES_TYPE_MODULE_HSTORE_H
 #define CAIRN_TYPES_TYPE_MODULE_HSTORE_H
@@ -9,19 +9,21 @@
 #include "types/type/jsonb.h"
 #include "types/type/type_module.h"
 
-/* Pairs of texts in any order. Of those with one key the first counts. */
+/* Collects key/value pairs in any order. If a key occurs more than once, the first pair is kept. */
 struct hstore_builder {
     struct arena *arena;
     struct buf pairs;
 };
 struct hstore_builder hstore_begin(struct arena *arena);
-/* Long bytes must stay where they are. 22004 for a null key. */
+/* Adds a pair. Out-of-line bytes are not copied and must stay valid until hstore_end. Fails with
+ * null_value_not_allowed (22004) for a NULL key. */
 int hstore_add(struct hstore_builder *b, struct datum key, struct datum value,
                struct err *err) MUST_CHECK;
-/* Frees the builder. Makes the value unless rc is an error, which it returns. */
+/* Frees the builder. If `rc` is 0, stores the finished value in *out. Otherwise returns `rc`. */
 int hstore_end(int rc, struct hstore_builder *b, struct datum *out, struct err *err) MUST_CHECK;
 
 struct datum hstore_key(struct jsonb h, uint32_t i);
-struct datum hstore_value(struct jsonb h, uint32_t i); /* may be null */
+/* Returns the value of pair i, which may be NULL. */
+struct datum hstore_value(struct jsonb h, uint32_t i);
 
 #endif

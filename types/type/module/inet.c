@@ -1,3 +1,4 @@
+/* Text and binary input and output for inet and cidr. */
 #include "types/type/module/inet.h"
 
 enum { WIRE_IPV4 = 2, WIRE_IPV6 = 3, NO_BITS = -1 };
@@ -36,7 +37,8 @@ static bool has_host_bits(const struct inet *ip)
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* Digits at *p, as a number up to `max`; -1: none, or more. */
+/* Parses a decimal number at *p and advances *p. Returns -1 if there are no digits or the number
+ * exceeds `max`. */
 static int read_decimal(const char **p, const char *end, int max)
 {
     const char *start = *p;
@@ -50,7 +52,7 @@ static int read_decimal(const char **p, const char *end, int max)
     return value;
 }
 
-/* Up to four numbers with dots between: how many, 0 for anything else. */
+/* Parses up to four dot-separated octets. Returns their number, or 0 on a syntax error. */
 static int read_octets(const char *p, const char *end, bool last_dot_fine, uint8_t *out)
 {
     for (int n = 0; n < 4;) {
@@ -80,7 +82,8 @@ static int read_nibbles(const char *p, const char *end, uint8_t *out)
     return (n + 1) / 2;
 }
 
-/* A network without a length has that of its class, or of the octets written. */
+/* Returns the default netmask length for a cidr value written without one. It is that of the
+ * address class, extended to cover all octets given. */
 static int class_bits(uint8_t first, int octets)
 {
     int bits = first >= 240 ? 32 : first >= 224 ? 8 : first >= 192 ? 24 : first >= 128 ? 16 : 8;
@@ -179,7 +182,8 @@ static void put_octets(const uint8_t *p, uint32_t n, struct buf *out)
         buf_printf(out, i ? ".%u" : "%u", p[i]);
 }
 
-/* The first n words; the longest run of at least `run_min` zeros becomes "::". */
+/* Prints the first n 16-bit groups of an IPv6 address, replacing the longest run of at least
+ * `run_min` zero groups with "::". */
 static void put_words(const uint8_t *p, size_t n, size_t run_min, struct buf *out)
 {
     size_t gap = n, gap_len = 0;
@@ -233,7 +237,7 @@ static int inet_out(const struct type_env *env, uint32_t type, const struct datu
     return 0;
 }
 
-/* ---- the binary form: family, bits, whether cidr, size, address ------------------------------ */
+/* ---- binary format: family, netmask length, cidr flag, address size, address ---- */
 
 static int inet_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
                      struct err *err)

@@ -1,3 +1,4 @@
+/* Input and canonical printing of jsonpath values. */
 #include "types/type/module/jsonpath.h"
 
 #include "base/runtime/compute.h"
@@ -16,7 +17,7 @@ struct printer {
     int rc;
 };
 
-/* enclosed: an operator is put in parentheses. */
+/* Prints a path. If `enclosed` is set and the node is an operator, it is put in parentheses. */
 static void put_path(struct printer *p, const struct path_node *node, bool enclosed);
 
 static void put_operand(struct printer *p, const struct path_node *node,
@@ -46,7 +47,8 @@ static void put_like_regex(struct printer *p, const struct path_node *node)
     buf_put_u8(&p->text, '"');
 }
 
-/* What is written behind the kind's own text. */
+/* Prints the part of a node that follows the fixed text of its kind, such as subscripts or
+ * operands. */
 static void put_details(struct printer *p, const struct path_node *node)
 {
     struct buf *out = &p->text;

@@ -1,9 +1,11 @@
-/* jsonpath.h: paths of SQL/JSON: their syntax.
+/* jsonpath.h: the syntax of SQL/JSON path expressions.
  *
- * A value of the type is its text as PostgreSQL prints it, which reads back to the same tree. Who
- * follows a path (func/json/json_path.h) parses it once for all the rows it is the same for.
+ * A jsonpath value is stored as the text that PostgreSQL would print for it, which parses back to
+ * the same tree. The evaluator (func/json/json_path.h) parses a path once and reuses the tree for
+ * all rows with the same path.
  *
- * A tree is a node and the steps that follow it: `$.a[1]` is ROOT, KEY, SUBSCRIPTS by `next`.
+ * A path is a node followed by a list of steps. For example, `$.a[1]` is the nodes ROOT, KEY and
+ * SUBSCRIPTS, linked through `next`.
  */
 #ifndef CAIRN_TYPES_TYPE_MODULE_JSONPATH_H
 #define CAIRN_TYPES_TYPE_MODULE_JSONPATH_H
@@ -17,7 +19,8 @@ enum path_kind {
 #undef PATH
     PATH_KIND_COUNT
 };
-/* What a kind is; those up to PATH_IS_SIGN are operators, which bind closer in this order. */
+/* The syntactic class of a node kind. The classes up to PATH_IS_SIGN are operators, in order of
+ * increasing precedence. */
 enum path_class {
     PATH_IS_OR,
     PATH_IS_AND,
@@ -36,26 +39,29 @@ struct path_kind_info {
 };
 extern const struct path_kind_info path_kinds[PATH_KIND_COUNT];
 
-/* Is its value true, false or unknown? */
+/* Returns true if nodes of this kind evaluate to true, false or unknown. */
 static inline bool path_is_predicate(enum path_kind kind)
 {
     return path_kinds[kind].class <= PATH_IS_COMPARISON ||
            path_kinds[kind].class == PATH_IS_PREDICATE;
 }
 
-#define PATH_REGEX_FLAGS "ismxq" /* bit i of `flags` is letter i */
+#define PATH_REGEX_FLAGS "ismxq" /* Bit i of path_node.flags stands for letter i of this string. */
 #define PATH_LAST_LEVEL UINT32_MAX
 
 struct path_node {
     enum path_kind kind;
-    struct path_node *left, *right; /* operands; one alone is `left`. Of a RANGE: from, to */
-    struct path_node *next;         /* the next step; of a RANGE the next of its SUBSCRIPTS */
-    struct jsonb value;             /* of a LITERAL */
-    const char *text;               /* a key, variable, pattern or template */
+    /* The operands. A unary node uses only `left`. For a RANGE, they are the lower and upper
+     * subscript. */
+    struct path_node *left, *right;
+    /* The next step. For a RANGE, the next range of the same SUBSCRIPTS node. */
+    struct path_node *next;
+    struct jsonb value; /* The value of a LITERAL. */
+    const char *text;   /* The key, variable name, regex pattern or datetime template. */
     uint32_t len;
-    uint32_t first, last; /* the levels of DESCEND */
-    uint32_t flags;       /* of LIKE_REGEX */
-    uint32_t number;      /* of LIKE_REGEX, among the path's */
+    uint32_t first, last; /* The range of levels for DESCEND (the .** accessor). */
+    uint32_t flags;       /* The regex flags of a LIKE_REGEX node. */
+    uint32_t number;      /* The index of a LIKE_REGEX node among the path's regular expressions. */
 };
 
 struct jsonpath {
@@ -64,7 +70,8 @@ struct jsonpath {
     uint32_t n_regexes;
 };
 
-/* The tree lies in the arena. 42601 in PostgreSQL's words; 54001. */
+/* Parses a jsonpath into a tree allocated in `arena`. Fails with syntax_error (42601), using
+ * PostgreSQL's messages, or with statement_too_complex (54001). */
 int jsonpath_parse(const char *text, size_t len, struct arena *arena, struct jsonpath *out,
                    struct err *err) MUST_CHECK;
 

@@ -1,3 +1,4 @@
+/* The lexer for jsonpath expressions. */
 #include "types/type/module/jsonpath_lex.h"
 
 #include "base/runtime/compute.h"
@@ -25,7 +26,8 @@ static bool is_at_word(const struct path_lexer *l)
     return l->at < l->end && !strchr("?%$.[]{}()|&!=<>@#,*:-+/\" \t\n\r\f", *l->at);
 }
 
-/* -1: fewer digits than `least`. */
+/* Consumes up to `most` hexadecimal digits and returns their value, or -1 if there are fewer than
+ * `least`. */
 static int32_t take_hex(struct path_lexer *l, int least, int most)
 {
     int32_t value = 0;
@@ -35,7 +37,7 @@ static int32_t take_hex(struct path_lexer *l, int least, int most)
     return n < least ? -1 : value;
 }
 
-/* Behind "\u". */
+/* Parses the XXXX or {X...} that follows "\u". Returns the code point, or -1 if it is malformed. */
 static int32_t take_code(struct path_lexer *l)
 {
     if (!take(l, "{"))

@@ -1,4 +1,4 @@
-/* jsonpath_lex.h: the tokens of a path. */
+/* jsonpath_lex.h: the lexer for jsonpath expressions. */
 #ifndef CAIRN_TYPES_TYPE_MODULE_JSONPATH_LEX_H
 #define CAIRN_TYPES_TYPE_MODULE_JSONPATH_LEX_H
 
@@ -9,13 +9,14 @@ enum path_token { PATH_END, PATH_SIGN, PATH_WORD, PATH_STRING, PATH_NAMED, PATH_
 struct path_lexer {
     const char *at, *end;
     enum path_token token;
-    const char *start; /* the token stands from here to `at` */
-    struct buf value;  /* its characters, without quotes, escapes or the $ of a variable */
+    const char *start; /* The start of the current token, which ends at `at`. */
+    /* The token's text with escapes resolved, and without quotes or the $ of a variable. */
+    struct buf value;
 };
 
-/* Goes on to the next token. */
+/* Advances to the next token. */
 int path_lex(struct path_lexer *l, struct err *err) MUST_CHECK;
-/* 42601: `what` at or near the token. */
+/* Sets and returns a syntax_error (42601) of the form "`what` at or near" the current token. */
 int path_lex_error(const struct path_lexer *l, const char *what, struct err *err);
 
 #endif

@@ -1,5 +1,6 @@
-/* jsonpath_parse.c: from tokens to a tree, by the operators' precedence. A parenthesis may hold a
- * value or a predicate, so both are parsed alike, and each operator checks what it was given. */
+/* jsonpath_parse.c: an operator precedence parser for jsonpath. Parentheses can contain either a
+ * value or a predicate, so both are parsed the same way and each operator then checks the kind of
+ * its operands. */
 #include <strings.h>
 
 #include "base/runtime/compute.h"
@@ -9,13 +10,15 @@
 #include "types/type/numeric/numeric.h"
 #include "types/type/scalar/scalar_io.h"
 
-/* After an error the token is PATH_END and nothing is taken any more, so callers need not ask. */
+/* The parser state. After an error, the current token stays PATH_END and no more input is consumed,
+ * so the parsing functions need not check for errors. */
 struct parser {
     struct path_lexer lex;
     struct arena *arena;
     struct err *err;
     int rc;
-    uint32_t filters, subscripts; /* that the place is inside of */
+    /* The number of filters and subscripts that enclose the current position. */
+    uint32_t filters, subscripts;
     uint32_t n_regexes;
 };
 
@@ -48,7 +51,7 @@ static void advance(struct parser *p)
         check(p, form_room(p->arena, 0, p->err));
 }
 
-/* A sign, or a key word in any case. */
+/* Returns true if the current token is the punctuation or keyword `text`, ignoring case. */
 static bool is_at(struct parser *p, const char *text)
 {
     return (p->lex.token == PATH_SIGN || p->lex.token == PATH_WORD) &&
@@ -70,7 +73,7 @@ static struct path_node *make(struct parser *p, enum path_kind kind, struct path
     return node;
 }
 
-/* The token's characters become the node's. */
+/* Copies the current token's text into `node`, advances to the next token and returns `node`. */
 static struct path_node *take_text(struct parser *p, struct path_node *node)
 {
     node->len = (uint32_t)p->lex.value.len;
@@ -108,7 +111,7 @@ static uint32_t parse_level(struct parser *p)
     return (uint32_t)level;
 }
 
-static struct path_node *parse_behind_dot(struct parser *p)
+static struct path_node *parse_after_dot(struct parser *p)
 {
     if (take(p, "*"))
         return make(p, PATH_ANY_KEY, NULL);
@@ -152,11 +155,11 @@ static struct path_node *parse_subscripts(struct parser *p)
     return node;
 }
 
-/* NULL: no step follows. */
+/* Parses one accessor or filter step. Returns NULL if no step follows. */
 static struct path_node *parse_step(struct parser *p)
 {
     if (take(p, "."))
-        return parse_behind_dot(p);
+        return parse_after_dot(p);
     if (take(p, "["))
         return parse_subscripts(p);
     if (!take(p, "?"))
@@ -220,7 +223,7 @@ static struct path_node *parse_primary(struct parser *p)
     return make(p, PATH_IS_UNKNOWN, as_predicate(p, node, true));
 }
 
-/* A number takes its sign in. */
+/* Parses the operand of a unary plus or minus. The sign is folded into a numeric literal. */
 static struct path_node *parse_signed(struct parser *p, enum path_kind sign)
 {
     struct path_node *node = as_predicate(p, parse_operators(p, PATH_IS_SIGN), false);
@@ -249,7 +252,7 @@ static struct path_node *parse_operand(struct parser *p)
     if (node)
         return negated ? make(p, PATH_NOT, node) : node;
     node = parse_primary(p);
-    /* A parenthesis comes with steps of its own. */
+    /* Append the following steps. A parenthesized expression may already have steps of its own. */
     for (struct path_node *last = node; last && !compute_over(1); last = last->next)
         if (!last->next)
             last->next = parse_step(p);
@@ -281,7 +284,7 @@ static struct path_node *parse_like_regex(struct parser *p, struct path_node *le
     return node;
 }
 
-/* PATH_PLUS: no operator between two operands stands here. */
+/* Returns the binary operator at the current token, or PATH_PLUS if there is none. */
 static enum path_kind find_operator(struct parser *p)
 {
     enum path_kind kind = PATH_OR;
@@ -321,7 +324,7 @@ static int parse_from_level(void *arg)
     }
 }
 
-/* Operands joined by operators that bind at least as closely as `least`. Never NULL. */
+/* Parses an expression whose operators have precedence `least` or higher. Never returns NULL. */
 static struct path_node *parse_operators(struct parser *p, enum path_class least)
 {
     struct level l = {p, least};

@@ -1,3 +1,4 @@
+/* Input and output for regconfig and regdictionary. */
 #include "types/type/module/language.h"
 
 #include <strings.h>
@@ -19,7 +20,8 @@ const struct language *language_of(uint32_t oid)
     return NULL;
 }
 
-/* Does the text spell this name, in quotes or in any case? */
+/* Returns true if the text is the identifier `name`, either double-quoted or unquoted in any case.
+ */
 static bool spells(const char *p, const char *end, const char *name)
 {
     size_t len = strlen(name);

@@ -1,7 +1,8 @@
-/* language.h: the configurations and dictionaries of text search: regconfig and regdictionary.
+/* language.h: the regconfig and regdictionary types, which name text search configurations and
+ * dictionaries.
  *
- * The names of those that are compiled in (language.def) are read and printed without a catalog, on
- * whichever node a part of a plan runs. For those of users, type_env.names is asked.
+ * The names of built-in ones (language.def) are parsed and printed without a catalog, so this works
+ * on any node that runs a plan fragment. User-defined ones are resolved through type_env.names.
  */
 #ifndef CAIRN_TYPES_TYPE_MODULE_LANGUAGE_H
 #define CAIRN_TYPES_TYPE_MODULE_LANGUAGE_H
@@ -17,14 +18,15 @@ enum language_id {
 
 struct language {
     enum language_id id;
-    const char *name; /* of its configuration, and of its stemmer */
+    const char *name; /* The name of both the configuration and the Snowball stemmer. */
     uint32_t config, dictionary;
     const char *dictionary_name;
     bool ascii_is_english;
 };
 
 extern const struct language languages[LANGUAGE_COUNT];
-/* By the OID of its configuration or of its dictionary; NULL = none. */
+/* Returns the built-in language whose configuration or dictionary has this OID, or NULL if there is
+ * none. */
 const struct language *language_of(uint32_t oid);
 
 #endif

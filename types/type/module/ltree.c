@@ -1,3 +1,4 @@
+/* Parsing and validation of ltree and lquery values. */
 #include "types/type/module/ltree.h"
 
 #include "base/runtime/compute.h"
@@ -12,7 +13,8 @@ static bool take(const char **p, const char *end, const char *signs)
     return found;
 }
 
-/* Returns its characters; one more than a label may have ends it. */
+/* Consumes a label and returns its length in characters. It stops at LABEL_CHARS_MAX + 1 if the
+ * label is too long. */
 static uint32_t take_label(const char **p, const char *end)
 {
     uint32_t n = 0;

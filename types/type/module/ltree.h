@@ -1,7 +1,8 @@
-/* ltree.h: ltree, a path of labels (top.science.astronomy), and lquery, a pattern for paths.
+/* ltree.h: the types ltree, a path of labels such as top.science.astronomy, and lquery, a pattern
+ * for such paths.
  *
- * Values of both are their text. A dot sorts before every character of a label, so the order of the
- * bytes is that of the tree, and a subtree is one span of an index.
+ * Both are stored as their text. A dot sorts before every label character, so byte order equals
+ * tree order and a subtree is a contiguous range of an index.
  */
 #ifndef CAIRN_TYPES_TYPE_MODULE_LTREE_H
 #define CAIRN_TYPES_TYPE_MODULE_LTREE_H
@@ -10,13 +11,15 @@
 
 enum { LTREE_LEVELS_MAX = 65535 };
 
-/* One level of a pattern: `*{1,2}`, `!a|b@*%{2}`. */
+/* One level of an lquery pattern, such as `*{1,2}` or `!a|b@*%{2}`. */
 struct lquery_level {
-    const char *words, *words_end; /* with their flags, between bars; none: any label */
+    /* The alternatives with their flags, separated by "|". NULL means that any label matches. */
+    const char *words, *words_end;
     bool negated;
-    uint32_t least, most; /* labels that it takes */
+    uint32_t least, most; /* The minimum and maximum number of labels that the level matches. */
 };
-/* Reads the level at *p and the dot behind it. False: the text is no pattern, from *p on. */
+/* Parses the lquery level at *p and the dot after it, and advances *p. On a syntax error, returns
+ * false with *p at the error. */
 bool lquery_next(const char **p, const char *end, struct lquery_level *out);
 
 #endif

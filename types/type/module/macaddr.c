@@ -1,3 +1,4 @@
+/* Text and binary input and output for macaddr and macaddr8. */
 #include "types/type/module/macaddr.h"
 
 #include "base/runtime/compute.h"
@@ -8,7 +9,8 @@ struct datum macaddr_widen(const uint8_t six[6])
     return datum_bytes(eight, sizeof eight);
 }
 
-/* In a layout `b` is a byte of one or two digits, `B` one of two; all else stands for itself. */
+/* Parses an address according to `layout`, in which `b` is a byte of one or two hex digits, `B` is
+ * a byte of exactly two, and other characters must match literally. */
 static bool read_layout(const char *layout, const char *p, const char *end, uint8_t *out)
 {
     for (; *layout; layout++) {
@@ -37,7 +39,8 @@ static size_t read_six(const char *p, const char *end, uint8_t *out)
     return 0;
 }
 
-/* Pairs of digits; between any two of them one kind of separator. */
+/* Parses pairs of hex digits, optionally separated by ':', '-' or '.'. All separators must be the
+ * same. Returns the number of bytes, or 0 on a syntax error. */
 static size_t read_pairs(const char *p, const char *end, uint8_t *out)
 {
     size_t n = 0;

@@ -1,3 +1,4 @@
+/* Text and binary input and output for money. */
 #include "types/type/module/money.h"
 
 #include <inttypes.h>
@@ -6,7 +7,8 @@
 
 #define FILLERS " \t\n\v\f\r$"
 
-/* The digit behind the cents rounds them; what is too large stays too large. */
+/* Parses an amount and returns it in cents, rounded at the third decimal. Digits that could
+ * overflow are ignored, which still leaves the result out of range for the caller to reject. */
 static int128 read_cents(const char **at, const char *end)
 {
     const char *p = *at;

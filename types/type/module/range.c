@@ -1,3 +1,4 @@
+/* Reading, comparing and building range and multirange values. */
 #include "types/type/module/range.h"
 
 #include "base/runtime/compute.h"
@@ -72,7 +73,7 @@ bool range_next(struct range_reader *reader, struct range *out)
     out->lower.value = flags & RANGE_NO_LOWER ? datum_null(PHYS_BYTES) : take_value(reader);
     out->upper.value = flags & RANGE_NO_UPPER ? datum_null(PHYS_BYTES) : take_value(reader);
     if (buf_reader_left(&reader->r) && compute_over(1))
-        reader->r.at = reader->r.end; /* nobody will look at the result */
+        reader->r.at = reader->r.end; /* The statement was canceled, so the result is discarded. */
     return !reader->r.bad;
 }
 
@@ -88,7 +89,8 @@ bool range_extent(const struct bytes_view *v, struct range *out)
 
 /* ---- comparing ------------------------------------------------------------------------------- */
 
-/* Where the bound lies beside its value, or with none beside all values. */
+/* Returns -1, 0 or 1 if the bound is just below, at or just above its value. For an infinite bound,
+ * returns -1 or 1 for below or above all values. */
 static int side_of(const struct range_bound *b)
 {
     if (b->value.null)
@@ -167,7 +169,7 @@ void range_key_append(const struct bytes_view *v, struct buf *out)
     buf_put_u8(out, 0);
 }
 
-/* ---- making ---------------------------------------------------------------------------------- */
+/* ---- building ---- */
 
 void range_begin(struct buf *out, uint32_t subtype)
 {

@@ -1,19 +1,22 @@
-/* range.h: ranges and multiranges: one flat form, a list of the ranges that are not empty.
+/* range.h: range and multirange values. Both are stored as a flat list of non-empty ranges, called
+ * entries:
  *
  *     0         2
  *     +---------+-------+-------------+-------------+-------+-- - -
  *     | subtype | flags | lower bound | upper bound | flags | ...
  *     +---------+-------+-------------+-------------+-------+-- - -
  *
- * subtype: the OID of the bounds' type, little endian. flags: 2 lower and 4 upper inclusive, 8 no
- * lower and 16 no upper bound. A bound is a number's bytes, or a varint length and bytes.
- * A range has at most one entry and the empty one none, so one function serves both kinds.
+ * `subtype` is the little-endian OID of the bounds' type. The flag bits are 2 (lower bound
+ * inclusive), 4 (upper bound inclusive), 8 (no lower bound) and 16 (no upper bound). A bound is
+ * either the bytes of a fixed-width number, or a varint length followed by bytes. A range has one
+ * entry, or none if it is empty, so the same functions handle ranges and multiranges.
  *
- * Invariants
- * 1. Entries ascend, and neither overlap nor touch.
- * 2. Built-in ranges of integers and dates include their lower bound and not their upper one.
+ * Invariants:
+ * 1. Entries are in ascending order, and are neither overlapping nor adjacent.
+ * 2. Built-in integer and date ranges include their lower bound and exclude their upper bound.
  *
- * Key bytes order as PostgreSQL does: empty first, then by lower bound, then by upper.
+ * The key encoding sorts as PostgreSQL does, with empty values first and the rest by lower bound
+ * and then upper bound.
  */
 #ifndef CAIRN_TYPES_TYPE_MODULE_RANGE_H
 #define CAIRN_TYPES_TYPE_MODULE_RANGE_H
@@ -24,46 +27,55 @@ struct range_type {
     uint32_t range, multirange, subtype;
 };
 const struct range_type *range_type_table(uint32_t *count);
-/* The line that has `type` as its range or multirange, a user's too; else the built-in one that has
- * it as its subtype; else zeros. */
+/* Returns the range, multirange and subtype OIDs for `type`. It can be any range or multirange
+ * type, including a user-defined one, or the subtype of a built-in range. Returns zeros for other
+ * types. */
 struct range_type range_type_of(uint32_t type);
 
 struct range_bound {
-    struct datum value; /* null: no bound */
+    struct datum value; /* The bound's value, or a NULL datum if this side is unbounded. */
     bool inclusive, is_lower;
 };
 struct range {
     struct range_bound lower, upper;
 };
 
-/* Goes through the entries of a value, which must stay where it is. */
+/* An iterator over the entries of a value. It points into the value, which must stay valid and must
+ * not move. */
 struct range_reader {
     uint32_t subtype;
-    uint8_t kind; /* enum phys_kind of a bound */
+    uint8_t kind; /* The enum phys_kind of the bounds. */
     struct buf_reader r;
 };
 struct range_reader range_open(const struct bytes_view *v);
 bool range_next(struct range_reader *reader, struct range *out);
-/* From the first entry's lower bound to the last one's upper; false: the value is empty. */
+/* Sets *out to the span from the first entry's lower bound to the last entry's upper bound. Returns
+ * false if the value is empty. */
 bool range_extent(const struct bytes_view *v, struct range *out);
 
-/* Any two bounds, by where they cut the line of values: "[1" and "1]" are equal. */
+/* Compares any two bounds, lower or upper, by their position among the values. For example, "[1"
+ * and "1]" compare equal. */
 int range_bound_compare(uint32_t subtype, const struct range_bound *a, const struct range_bound *b);
-/* Is there neither a gap nor an overlap between an upper bound and a lower one? */
+/* Returns true if an upper bound and a lower bound are adjacent, with neither a gap nor an overlap.
+ */
 bool range_bounds_touch(uint32_t subtype, const struct range_bound *upper,
                         const struct range_bound *lower);
 bool range_overlaps(const struct bytes_view *a, const struct bytes_view *b);
 
-/* Making a value in an empty buffer: begin, then the entries. */
+/* Starts a value in an empty buffer. The caller then adds entries with range_add or
+ * range_add_checked. */
 void range_begin(struct buf *out, uint32_t subtype);
-/* An entry whose bounds come from other ranges; nothing if no value lies between them. */
+/* Appends an entry whose bounds come from existing ranges and need no validation. Appends nothing
+ * if the entry is empty. */
 void range_add(struct buf *out, const struct range *range);
-/* The same for a user's bounds, which it makes canonical. 22000 for lower > upper. */
+/* Appends an entry with user-supplied bounds, after converting them to canonical form. Fails with
+ * data_exception (22000) if the lower bound exceeds the upper bound. */
 int range_add_checked(struct buf *out, uint32_t type, struct range range,
                       struct err *err) MUST_CHECK;
-/* Restores invariant 1 after entries were added in any order. */
+/* Sorts the entries and merges overlapping and adjacent ones. Call it after adding entries in
+ * arbitrary order. */
 int range_normalize(struct buf *value, struct arena *arena, struct err *err) MUST_CHECK;
-/* What both hold, into an empty buffer. */
+/* Writes the intersection of a and b to the empty buffer `out`. */
 void range_intersect(const struct bytes_view *a, const struct bytes_view *b, struct buf *out);
 
 int range_compare(const struct bytes_view *a, const struct bytes_view *b);
@@ -71,7 +83,7 @@ void range_key_append(const struct bytes_view *v, struct buf *out);
 
 enum { RANGE_HEAD_BYTES = 2 };
 enum range_flags {
-    RANGE_EMPTY = 1, /* on the wire only */
+    RANGE_EMPTY = 1, /* Used only in the binary wire format. */
     RANGE_LOWER_INCLUSIVE = 2,
     RANGE_UPPER_INCLUSIVE = 4,
     RANGE_NO_LOWER = 8,

@@ -1,4 +1,4 @@
-/* range_io.c: text and binary forms of ranges and multiranges. */
+/* range_io.c: text and binary input and output for ranges and multiranges. */
 #include <strings.h>
 
 #include "base/runtime/compute.h"
@@ -46,7 +46,7 @@ static void skip_spaces(struct reading *r)
     r->p = form_skip_spaces(r->p, r->end);
 }
 
-/* Takes the next character if it is one of these. */
+/* Consumes the next character and returns true if it is in `set`. */
 static bool take_one_of(struct reading *r, const char *set)
 {
     bool found = r->p < r->end && *r->p && strchr(set, *r->p);
@@ -61,7 +61,8 @@ static bool take_empty(struct reading *r)
     return found;
 }
 
-/* Adds a bound's text to r->bound. *len: its length, or -1 where nothing stands. */
+/* Appends the unquoted text of a bound to r->bound. Sets *len to its length, or to -1 if the bound
+ * is omitted. */
 static int read_bound(struct reading *r, int64_t *len, struct err *err)
 {
     const char *start = r->p;
@@ -200,7 +201,7 @@ static int range_out(const struct type_env *env, uint32_t type, const struct dat
     return rc;
 }
 
-/* ---- binary: flags, then each bound there is behind its length ------------------------------- */
+/* ---- binary format: flags, then each finite bound preceded by its length ---- */
 
 static int recv_bound(struct reading *r, struct buf_reader *wire, bool absent, struct datum *out,
                       struct err *err)

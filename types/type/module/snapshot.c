@@ -1,8 +1,10 @@
+/* Text and binary input and output for pg_snapshot and txid_snapshot. */
 #include "types/type/module/snapshot.h"
 
 #include "base/runtime/compute.h"
 
-/* Appends the next number; false: it may not follow those before it. One said twice counts once. */
+/* Appends the next transaction id of a snapshot. Returns false if it is out of order or out of
+ * range. A repeated running id is stored once. */
 static bool add_word(struct buf *words, uint64_t id)
 {
     size_t n = words->len / 8;
@@ -19,7 +21,8 @@ static bool add_word(struct buf *words, uint64_t id)
     return true;
 }
 
-/* NULL: no number of 64 bits stands there. */
+/* Parses an unsigned 64-bit number and returns the position after it, or NULL if there is no valid
+ * number. */
 static const char *read_id(const char *p, const char *end, uint64_t *id)
 {
     enum { DIGITS_MAX = 40 };

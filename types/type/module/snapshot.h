@@ -1,6 +1,8 @@
-/* snapshot.h: pg_snapshot and txid_snapshot: which transactions had ended at some moment.
+/* snapshot.h: the pg_snapshot and txid_snapshot types, which record which transactions had finished
+ * at a point in time.
  *
- *     value := xmin, xmax, n x running      u64 each, little endian; xmin <= running < xmax, rising
+ * A value is a sequence of little-endian 64-bit words: xmin, xmax, and then the ids of the running
+ * transactions in ascending order. Each running id satisfies xmin <= id < xmax.
  */
 #ifndef CAIRN_TYPES_TYPE_MODULE_SNAPSHOT_H
 #define CAIRN_TYPES_TYPE_MODULE_SNAPSHOT_H

@@ -1,10 +1,12 @@
+/* Text and binary input and output for tid. */
 #include "types/type/module/tid.h"
 
 #include "base/runtime/compute.h"
 
 enum { PLAIN_BYTES = 6, DIGITS_MAX = 18 };
 
-/* A number and the sign that ends it; NULL: they are not there. */
+/* Parses an integer followed by the delimiter `sign`. Returns the position after the delimiter, or
+ * NULL on a syntax error. */
 static const char *read_number(const char *p, const char *end, char sign, int64_t *out)
 {
     p = form_skip_spaces(p, end);
@@ -75,7 +77,8 @@ static int tid_recv(const struct form_input *in, struct buf_reader *r, struct da
     return 0;
 }
 
-/* Drivers would take the first six bytes for the whole, and so name another row, or none. */
+/* Only six-byte values have a binary format. Drivers would truncate a longer value to six bytes,
+ * which would identify the wrong row or none. */
 static int tid_send(const struct type_env *env, uint32_t type, const struct datum *value,
                     struct buf *out, struct err *err)
 {

@@ -1,3 +1,4 @@
+/* Decoding and building tsquery values. */
 #include "types/type/module/tsquery.h"
 
 #include "base/runtime/compute.h"
@@ -74,9 +75,10 @@ int tsquery_check_size(const struct buf *bytes, struct err *err)
     return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "tsquery is too large");
 }
 
-/* ---- making ---------------------------------------------------------------------------------- */
+/* ---- building ---- */
 
-/* before, after: the places that vanished gaps took at its ends. Of a gap both are its width. */
+/* An entry of the builder's operand stack. `before` and `after` are the numbers of positions that
+ * removed stop words occupied at its start and end. For a gap, both equal its width. */
 struct operand {
     bool is_gap;
     uint32_t before, after;
@@ -97,7 +99,8 @@ static uint32_t add_places(uint32_t a, uint32_t b, uint32_t c)
     return a + b + c < TS_DISTANCE_MAX ? a + b + c : TS_DISTANCE_MAX;
 }
 
-/* Of two operands of which at least one is a gap. */
+/* Returns the operand that results from applying operator `node` to `l` and `r`, at least one of
+ * which is a gap. */
 static struct operand close_gap(struct operand l, struct operand r, const struct ts_node *node)
 {
     if (node->kind != TS_PHRASE)

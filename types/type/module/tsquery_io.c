@@ -1,12 +1,12 @@
-/* tsquery_io.c: text and binary forms of tsquery, and its order. */
+/* tsquery_io.c: text and binary input and output for tsquery, and its sort order. */
 #include "base/runtime/compute.h"
 #include "types/type/module/tsquery.h"
 
-enum { OPENED = 5 }; /* beside enum ts_kind: a parenthesis */
-static const uint8_t binding[] = {
+enum { OPENED = 5 }; /* A pseudo-kind, in addition to enum ts_kind, for an opening parenthesis. */
+static const uint8_t precedence[] = {
     [TS_LEXEME] = 5, [TS_NOT] = 4, [TS_PHRASE] = 3, [TS_AND] = 2, [TS_OR] = 1, [OPENED] = 0};
 
-/* ---- reading: operators wait on a stack until one comes that binds no closer ----------------- */
+/* ---- parsing, with a stack of pending operators (shunting-yard algorithm) ---- */
 
 struct reading {
     const struct form_input *in;
@@ -16,11 +16,11 @@ struct reading {
     struct buf waiting, word;
 };
 
-static void release(struct reading *r, uint8_t least_binding)
+static void release(struct reading *r, uint8_t min_precedence)
 {
     for (; r->waiting.len; compute_tick(1)) {
         const struct ts_node *top = (struct ts_node *)(r->waiting.data + r->waiting.len) - 1;
-        if (binding[top->kind] < least_binding)
+        if (precedence[top->kind] < min_precedence)
             return;
         tsquery_add(&r->query, top);
         r->waiting.len -= sizeof *top;
@@ -48,7 +48,7 @@ static int read_operand(struct reading *r, struct err *err)
     return 0;
 }
 
-/* <-> or <3>, behind its first character. */
+/* Parses the rest of a phrase operator such as <-> or <3>. The "<" has already been consumed. */
 static int read_distance(struct reading *r, uint16_t *out, struct err *err)
 {
     const char *start = r->p;
@@ -72,7 +72,7 @@ static int read_operator(struct reading *r, bool *wants_operand, struct err *err
 {
     char c = *r->p++;
     if (c == ')') {
-        release(r, binding[TS_OR]);
+        release(r, precedence[TS_OR]);
         if (!r->waiting.len)
             return ts_syntax_error(r->in, err);
         r->waiting.len -= sizeof(struct ts_node);
@@ -82,7 +82,7 @@ static int read_operator(struct reading *r, bool *wants_operand, struct err *err
     int rc = c == '<'                 ? read_distance(r, &node.distance, err)
              : node.kind == TS_PHRASE ? ts_syntax_error(r->in, err)
                                       : 0;
-    release(r, binding[node.kind]);
+    release(r, precedence[node.kind]);
     buf_put(&r->waiting, &node, sizeof node);
     *wants_operand = true;
     return rc;
@@ -113,7 +113,7 @@ int tsquery_read(const struct form_input *in, const struct tsquery_words *words,
         rc = err_set(err, ERR_SYNTAX_ERROR, "no operand in tsquery: \"%.*s\"", err_shown(in->len),
                      in->text);
     if (!rc)
-        release(&r, binding[TS_OR]);
+        release(&r, precedence[TS_OR]);
     if (!rc && r.waiting.len)
         rc = ts_syntax_error(in, err);
     buf_done(&r.waiting);
@@ -130,7 +130,7 @@ static int tsquery_in(const struct form_input *in, struct datum *out, struct err
 
 struct visit {
     uint32_t node;
-    uint8_t step; /* 0: before its operands, 1: between them, 2: behind them */
+    uint8_t step; /* 0 before the node's operands, 1 between them, and 2 after them. */
     bool enclosed;
 };
 
@@ -172,14 +172,14 @@ static int tsquery_out(const struct type_env *env, uint32_t type, const struct d
             uint8_t kind = q.nodes[operand].kind;
             bool regroups = step && kind == TS_PHRASE && node->kind == TS_PHRASE;
             path[depth++] =
-                (struct visit){operand, 0, binding[kind] < binding[node->kind] || regroups};
+                (struct visit){operand, 0, precedence[kind] < precedence[node->kind] || regroups};
         }
     }
     arena_done(&arena);
     return 0;
 }
 
-/* ---- binary: how many nodes, then those from the last to the first --------------------------- */
+/* ---- binary format: the node count, then the nodes in reverse order ---- */
 
 enum { WIRE_LEXEME = 1, WIRE_OPERATOR = 2 };
 
@@ -250,7 +250,7 @@ static int tsquery_send(const struct type_env *env, uint32_t type, const struct 
     return rc;
 }
 
-/* ---- order: PostgreSQL's: by size, then by nodes; weights and prefixes do not count ---------- */
+/* ---- sort order as in PostgreSQL: by size, then nodes, ignoring weights and prefixes ---- */
 
 uint32_t ts_legacy_sum(const uint8_t *text, uint32_t len)
 {

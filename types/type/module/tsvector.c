@@ -1,3 +1,4 @@
+/* Reading, building, input, output and sort order of tsvector values. */
 #include "types/type/module/tsvector.h"
 
 #include "base/runtime/compute.h"
@@ -53,11 +54,12 @@ uint32_t tsvector_find(const struct bytes_view *v, const uint8_t *text, uint32_t
     return lo - *first;
 }
 
-/* ---- making ---------------------------------------------------------------------------------- */
+/* ---- building ---- */
 
 struct word {
     const uint8_t *text;
-    uint32_t head; /* its first bytes, as a number that decides most comparisons */
+    /* The first four bytes of the text as an integer, which decides most comparisons. */
+    uint32_t head;
     uint16_t len, position;
 };
 
@@ -74,7 +76,8 @@ void tsvector_add(struct tsvector_builder *b, const uint8_t *text, uint32_t len,
     buf_put(&b->words, &word, sizeof word);
 }
 
-/* Of two at one place the heavier comes first, and stays. */
+/* Orders occurrences by text and then by position. At equal positions the higher weight sorts
+ * first, so it is the one that is kept. */
 static int compare_words(const void *a, const void *b, void *ctx)
 {
     const struct word *x = a, *y = b;
@@ -86,7 +89,8 @@ static int compare_words(const void *a, const void *b, void *ctx)
     return cmp ? cmp : y->position - x->position;
 }
 
-/* One lexeme with all its positions; returns how many words it was. */
+/* Writes the lexeme of words[0] with all its positions. Returns the number of entries of `words`
+ * consumed. */
 static size_t put_lexeme(const struct word *words, size_t n, uint32_t positions_max,
                          struct buf *body)
 {
@@ -162,7 +166,7 @@ int ts_read_word(const struct form_input *in, const char **at, const char *stops
     return out->len ? 0 : ts_syntax_error(in, err);
 }
 
-/* 1A,5: *at is on the colon before them. */
+/* Parses a position list such as 1A,5. *at points to the colon before the list. */
 static int read_positions(const struct form_input *in, const char **at, struct tsvector_builder *b,
                           const uint8_t *text, uint32_t len, struct err *err)
 {
@@ -239,7 +243,7 @@ static int tsvector_out(const struct type_env *env, uint32_t type, const struct 
     return 0;
 }
 
-/* ---- binary: how many, then each lexeme, the number of its positions, and those -------------- */
+/* ---- binary format: lexeme count, then each lexeme with its position count and positions ---- */
 
 int ts_recv_word(const struct form_input *in, struct buf_reader *r, struct ts_lexeme *out,
                  struct err *err)
@@ -291,7 +295,7 @@ static int tsvector_send(const struct type_env *env, uint32_t type, const struct
     return rc;
 }
 
-/* ---- order: PostgreSQL's, which goes first by the bytes a value takes there ------------------ */
+/* ---- sort order as in PostgreSQL, which first compares its own storage size of the values ---- */
 
 static void tsvector_key_append(const struct bytes_view *v, struct buf *out)
 {

@@ -1,3 +1,4 @@
+/* Parsing, escaping, input and output of XML values. */
 #include "types/type/module/xml.h"
 
 #include <libxml/SAX2.h>
@@ -14,13 +15,14 @@
 
 enum {
     CHUNK_BYTES = 32 << 10,
-    TREE_BYTES_PER_BYTE = 40, /* <a/> becomes a node of 120 bytes and its bookkeeping */
+    TREE_BYTES_PER_BYTE = 40, /* The 4 bytes of <a/> become a node of 120 bytes plus overhead. */
     PARSER_STACK_BYTES = 512 << 10
 };
 
 /* ---- the declaration ---- */
 
-/* name="value" at *p, behind blanks. */
+/* Parses whitespace followed by name="value" at *p and advances *p. Returns false if that is not
+ * there. */
 static bool take_pair(const char **p, const char *end, const char *name, const char **value,
                       size_t *len)
 {
@@ -82,7 +84,7 @@ void xml_head_put(const struct xml_head *head, struct buf *out)
 
 struct parsing {
     const char *text, *end;
-    bool wraps; /* content is read as that of one element */
+    bool wraps; /* True if the text is content, which is parsed inside a dummy root element. */
     xmlDoc *doc;
     bool is_sound, has_sound_names;
     char problem[160];
@@ -146,7 +148,8 @@ static int run_parser(void *arg)
     return rc;
 }
 
-/* Content may be a whole document, with its DOCTYPE behind comments and instructions. */
+/* Returns true if the text has a DOCTYPE after any leading comments and processing instructions.
+ * Such content is parsed as a whole document. */
 static bool has_doctype(const char *p, const char *end)
 {
     while ((p = form_skip_spaces(p, end)) + 4 < end && *p == '<') {
@@ -165,16 +168,16 @@ static int parse(const char *text, size_t len, enum xml_kind kind, struct arena 
                  struct err *err)
 {
     struct xml_head head;
-    bool has_sound_head = xml_head_read(text, len, &head);
+    bool has_valid_declaration = xml_head_read(text, len, &head);
     struct parsing p = {.text = text + head.len, .end = text + len, .err = err};
     p.wraps = kind == XML_CONTENT && !has_doctype(p.text, p.end);
     if (!mem_has_room(arena->account, (uint64_t)len * TREE_BYTES_PER_BYTE))
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for XML of %zu bytes", len);
-    int rc = has_sound_head ? stack_call_roomy(PARSER_STACK_BYTES, run_parser, &p, err) : 0;
+    int rc = has_valid_declaration ? stack_call_roomy(PARSER_STACK_BYTES, run_parser, &p, err) : 0;
     if (!rc && (!p.is_sound || (out && !p.has_sound_names))) {
         err_set(err, kind == XML_CONTENT ? ERR_INVALID_XML_CONTENT : ERR_INVALID_XML_DOCUMENT,
                 "invalid XML %s", kind == XML_CONTENT ? "content" : "document");
-        rc = err_detail(err, "%s", has_sound_head ? p.problem : "Malformed declaration.");
+        rc = err_detail(err, "%s", has_valid_declaration ? p.problem : "Malformed declaration.");
     }
     if (rc || !out)
         xmlFreeDoc(p.doc);
@@ -244,7 +247,8 @@ static int xml_in(const struct form_input *in, struct datum *out, struct err *er
     return rc;
 }
 
-/* The declaration's encoding is not true of what the client gets. */
+/* Prints an xml value without the encoding in its declaration, which need not match the client
+ * encoding. */
 static int xml_out(const struct type_env *env, uint32_t type, const struct datum *value,
                    struct buf *out, struct err *err)
 {

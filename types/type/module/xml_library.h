@@ -12,7 +12,8 @@
 #define XML_ERROR_CONST
 #endif
 
-/* Returns whether the parser gave up before the end of its input, for example at a limit. */
+/* Returns true if the parser stopped before the end of its input, for example because it hit a
+ * limit. */
 static inline bool xml_parser_is_stopped(xmlParserCtxt *parser)
 {
 #if LIBXML_VERSION >= 21400

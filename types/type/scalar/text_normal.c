@@ -1,3 +1,4 @@
+/* Unicode normalization to NFC, NFD, NFKC and NFKD. */
 #include "types/type/scalar/text_normal.h"
 
 #include <string.h>
@@ -18,7 +19,7 @@ struct pair {
     uint32_t a, b, to;
 };
 
-/* text_normal.def, one of its four tables at a time. */
+/* text_normal.def is included four times, once for each of its tables. */
 #define COMPAT(from, to)
 #define CLASS(first, last, class)
 #define PAIR(a, b, to)
@@ -50,12 +51,13 @@ static const struct pair pairs[] = {
 
 #define COUNT(table) ((uint32_t)(sizeof(table) / sizeof *(table)))
 
-/* Hangul syllables are computed: a leading consonant, a vowel, perhaps a trailing consonant. */
+/* Constants for composing and decomposing Hangul syllables, which consist of a leading consonant, a
+ * vowel and an optional trailing consonant. */
 enum {
     SYLLABLE = 0xac00,
     LEAD = 0x1100,
     VOWEL = 0x1161,
-    TRAIL = 0x11a7, /* one before the first: none */
+    TRAIL = 0x11a7, /* One less than the first trailing consonant, so offset 0 means none. */
     N_LEADS = 19,
     N_VOWELS = 21,
     N_TRAILS = 28,
@@ -88,7 +90,7 @@ static uint8_t class_of(uint32_t c)
     return lo < COUNT(classes) && classes[lo].first <= c ? classes[lo].class : 0;
 }
 
-/* 0: they stay two. */
+/* Returns the composition of code points a and b, or 0 if they do not compose. */
 static uint32_t join(uint32_t a, uint32_t b)
 {
     if (a >= LEAD && a < LEAD + N_LEADS && b >= VOWEL && b < VOWEL + N_VOWELS)
@@ -113,7 +115,8 @@ struct chars {
     struct arena *arena;
 };
 
-/* Behind those it follows: marks stand in the order of their classes. */
+/* Appends a code point in canonical order, moving a combining mark before any preceding marks of a
+ * higher combining class. */
 static void put_char(struct chars *out, uint32_t c)
 {
     if (out->n == out->cap) {
@@ -130,7 +133,7 @@ static void put_char(struct chars *out, uint32_t c)
     out->items[at] = c;
 }
 
-static void take_apart(struct chars *out, uint32_t c, bool compat)
+static void decompose(struct chars *out, uint32_t c, bool compat)
 {
     if (c >= SYLLABLE && c < SYLLABLE + N_SYLLABLES) {
         uint32_t i = c - SYLLABLE;
@@ -152,8 +155,9 @@ static void take_apart(struct chars *out, uint32_t c, bool compat)
         put_char(out, text_decode(p, end, &n));
 }
 
-/* Each character with the last base before it, unless one of its class or a higher one between. */
-static void put_together(struct chars *s)
+/* Performs canonical composition in place. Each character is combined with the last base character,
+ * unless a character of the same or a higher combining class is between them. */
+static void compose(struct chars *s)
 {
     size_t kept = 0, base = SIZE_MAX;
     uint8_t last = 0;
@@ -200,11 +204,11 @@ void text_normalize(const uint8_t *data, size_t len, enum text_normal form, stru
     s.items = arena_alloc(scratch, s.cap * sizeof *s.items);
     for (const uint8_t *p = data, *end = data + len; p < end && !compute_over(1);) {
         uint32_t n, c = text_decode(p, end, &n);
-        take_apart(&s, c, form == TEXT_NFKC || form == TEXT_NFKD);
+        decompose(&s, c, form == TEXT_NFKC || form == TEXT_NFKD);
         p += n;
     }
     if (form == TEXT_NFC || form == TEXT_NFKC)
-        put_together(&s);
+        compose(&s);
     for (size_t i = 0; i < s.n && !compute_over(1); i++) {
         uint8_t utf8[4];
         buf_put(out, utf8, text_encode(s.items[i], utf8));

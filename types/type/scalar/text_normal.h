@@ -1,6 +1,6 @@
-/* text_normal.h: Unicode's normal forms. "e" with an accent behind it and "é" look alike and are
- * other bytes; in one form they are the same. NFC puts together, NFD takes apart, the K forms also
- * replace what only looks different ("ﬁ" by "fi").
+/* text_normal.h: Unicode normalization. An "e" followed by a combining accent looks like "é" but
+ * has different bytes, and normalization makes the two equal. NFC composes characters and NFD
+ * decomposes them. NFKC and NFKD also replace compatibility characters, for example "ﬁ" with "fi".
  */
 #ifndef CAIRN_TYPES_TYPE_SCALAR_TEXT_NORMAL_H
 #define CAIRN_TYPES_TYPE_SCALAR_TEXT_NORMAL_H
@@ -10,9 +10,9 @@
 
 enum text_normal { TEXT_NFC, TEXT_NFD, TEXT_NFKC, TEXT_NFKD };
 
-/* False: no form is called so. */
+/* Looks up a normalization form by name, ignoring case. Returns false if the name is unknown. */
 bool text_normal_form(const char *name, size_t len, enum text_normal *out);
-/* Appends valid UTF-8's normal form. */
+/* Appends the normalized form of `data`, which must be valid UTF-8, to `out`. */
 void text_normalize(const uint8_t *data, size_t len, enum text_normal form, struct arena *scratch,
                     struct buf *out);
 

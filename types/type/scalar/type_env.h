@@ -13,20 +13,23 @@ enum type_oid {
 #undef TYPE
 };
 
-struct tz; /* tz.h */
+struct tz; /* Defined in tz.h. */
 struct user_type_names;
 
-/* reg* types: names to OIDs and back, from the catalog in memory. */
+/* Callbacks that convert between object names and OIDs for the reg* types, using the in-memory
+ * catalog. */
 struct type_names {
-    /* text is what the user wrote; reg is the type (TYPE_REGCLASS...). Error: undefined object. */
+    /* Resolves `text`, as the user wrote it, to an OID. `reg` is the reg* type, such as
+     * TYPE_REGCLASS. Fails if the object does not exist. */
     int (*oid_of)(void *ctx, uint32_t reg, const char *text, size_t len, uint32_t *oid,
                   struct err *err);
-    /* Appends the name (qualified and quoted where needed); false = no such object (the number is
-     * printed). */
+    /* Appends the object's name, qualified and quoted where needed. Returns false if there is no
+     * such object, in which case the caller prints the OID. */
     bool (*name_of)(void *ctx, uint32_t reg, uint32_t oid, struct buf *out);
-    /* A zone by name, NULL = no such zone. */
+    /* Returns the time zone with this name, or NULL if there is none. */
     const struct tz *(*zone_of)(void *ctx, const char *name, size_t len);
-    const struct user_type_names *user; /* user_type.h; NULL = none are known */
+    /* Callbacks for user-defined types (see user_type.h), or NULL. */
+    const struct user_type_names *user;
 };
 
 enum type_bytea_output { TYPE_BYTEA_HEX, TYPE_BYTEA_ESCAPE };
@@ -39,16 +42,22 @@ enum type_interval_style {
     TYPE_INTERVAL_ISO_8601
 };
 
-/* A zeroed one is: UTC, ISO/MDY, hex, shortest floats, names unknown. Borrowed everywhere; constant
- * for a statement. */
+/* The session settings that type input and output depend on. A zeroed struct means UTC, DateStyle
+ * ISO/MDY, hex bytea output, shortest float output and no catalog. Callers only borrow it, and it
+ * is constant during a statement. */
 struct type_env {
-    const struct tz *zone; /* NULL = UTC */
+    const struct tz *zone; /* The session time zone, or NULL for UTC. */
     uint8_t date_style, date_order, interval_style, bytea_output;
-    int8_t float_digits_less; /* extra_float_digits = 1 - this; 0 (default) = shortest round trip */
-    uint8_t client_charset;   /* of text in binary forms (types/charset); 0 = as it is */
-    int64_t now_us;           /* transaction start, for 'now', 'today', ... */
-    bool *read_now;           /* set when a value read hangs on now_us; may be NULL */
-    const struct type_names *names; /* NULL = no catalog: reg* print and read as numbers */
+    /* 1 - extra_float_digits. The default of 0 prints the shortest text that reads back exactly. */
+    int8_t float_digits_less;
+    /* The client encoding of text inside binary values (see types/charset), or 0 for no conversion.
+     */
+    uint8_t client_charset;
+    /* The start time of the transaction, used for inputs such as 'now' and 'today'. */
+    int64_t now_us;
+    bool *read_now; /* If not NULL, *read_now is set when a parsed value depends on now_us. */
+    /* Catalog callbacks. If NULL, reg* values are read and printed as numbers. */
+    const struct type_names *names;
     void *names_ctx;
 };
 
