@@ -24,7 +24,7 @@ check 'one port for two' 'exit 1: are one port' \
 check 'a name and an address for one port' 'exit 1: are one port' \
     "$(refusal 'are one port' "$DIR/new" --http "localhost:$PORT")"
 check 'loopback for others' 'exit 1: from this machine alone' \
-    "$(refusal 'from this machine alone' "$DIR/new" --join "10.77.0.1:7500,10.77.0.2:7500")"
+    "$(refusal 'from this machine alone' "$DIR/new" --join "0.0.0.0:$((PORT + 101)),0.0.0.0:$((PORT + 102))")"
 check 'an option of the other command' 'exit 1: --dir does nothing here: it is an option of cairnd demo' \
     "$(refusal '--dir does nothing here: it is an option of cairnd demo' "$DIR/new" --dir x --rpc "127.0.0.1:$PORT")"
 
