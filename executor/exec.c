@@ -218,9 +218,9 @@ static int pull_here(void *arg)
         if (op->ended)
             return 0;
         struct batch *b = NULL;
-        int rc = op->drained && !op->lanes_tried ? lanes_try(op, err) : 0;
+        int rc = op->drained && !op->lanes_tried ? parallel_try(op, err) : 0;
         if (!rc)
-            rc = op->lanes ? lanes_next(op, &b, err) : op->vt->next(op, rows_max, &b, err);
+            rc = op->lanes ? parallel_next(op, &b, err) : op->vt->next(op, rows_max, &b, err);
         if (rc) {
             batch_destroy(b);
             op->ended = true;
@@ -325,7 +325,7 @@ void op_rewind(struct op *op)
 {
     batch_destroy(op->pending);
     op->pending = NULL;
-    lanes_close(op);
+    parallel_close(op);
     op->ended = op->failed = op->started = op->lanes_tried = false;
     op->actual.loops++;
     if (op->vt->rewind)
@@ -341,7 +341,7 @@ void op_close(struct op *op)
         return;
     batch_destroy(op->pending);
     op->pending = NULL;
-    lanes_close(op);
+    parallel_close(op);
     if (op->vt->close)
         op->vt->close(op);
     op_close(op->child[0]);

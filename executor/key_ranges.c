@@ -73,7 +73,7 @@ static void make_run(const struct kv_span *asked, const struct point *points, ui
         run->points[points[i].key - run->first] = (int32_t)points[i].ordinal;
 }
 
-static void add_key_column(struct near_keys *near, uint32_t id, struct arena *arena)
+static void add_key_column(struct key_ranges *near, uint32_t id, struct arena *arena)
 {
     uint32_t n = near->n_columns = near->spec.n_columns;
     uint32_t *ids = arena_array(arena, uint32_t, n + 1);
@@ -87,7 +87,8 @@ static void add_key_column(struct near_keys *near, uint32_t id, struct arena *ar
     near->spec.n_columns += near->key_column == n;
 }
 
-bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, struct arena *arena)
+bool key_ranges_init(struct key_ranges *near, const struct kv_scan_spec *points,
+                     struct arena *arena)
 {
     const struct kv_schema *schema = points->schema;
     const struct kv_column *key = &schema->columns[schema->key->column];
@@ -100,9 +101,9 @@ bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, s
         return false;
     struct kv_span *spans = arena_alloc(arena, n * sizeof *spans);
     uint64_t sign = (uint64_t)1 << (8 * phys_width[key->kind] - 1);
-    *near = (struct near_keys){.spec = *points,
-                               .runs = arena_alloc(arena, n * sizeof *near->runs),
-                               .flip = schema->key->desc ? sign - 1 : sign};
+    *near = (struct key_ranges){.spec = *points,
+                                .runs = arena_alloc(arena, n * sizeof *near->runs),
+                                .flip = schema->key->desc ? sign - 1 : sign};
     for (uint32_t from = 0, to; from < n; from = to, n_runs++) {
         for (to = from + 1; to < n && sorted[to].key - sorted[to - 1].key <= GAP_MAX;)
             to++;
@@ -118,7 +119,7 @@ bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, s
                                 (uint64_t)n_runs * RUN_MEAN * schema->n_shards <= n);
 }
 
-void near_keys_pick(const struct near_keys *near, struct batch *b)
+void key_ranges_filter_batch(const struct key_ranges *near, struct batch *b)
 {
     struct vec *keys = &b->cols[near->key_column], *spans = &b->cols[b->n_cols - 1], ordinals;
     uint32_t live = batch_count(b), n = 0;

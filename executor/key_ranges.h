@@ -9,7 +9,7 @@
 
 #include "storage/kv.h"
 
-struct near_keys {
+struct key_ranges {
     struct kv_scan_spec spec; /* The range scan to run instead of the point lookups. */
     struct near_run *runs;    /* One run of keys for each span of `spec`. */
     uint32_t key_column;      /* The position of the key column among the columns of `spec`. */
@@ -21,8 +21,9 @@ struct near_keys {
 /* Builds near->spec from the point lookups in `points`. Returns false if the point lookups should
  * be run unchanged. The lookups must not take locks or run under SERIALIZABLE, because the rows
  * between the keys would count as read. */
-bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, struct arena *arena);
+bool key_ranges_init(struct key_ranges *near, const struct kv_scan_spec *points,
+                     struct arena *arena);
 /* Converts a batch read with near->spec into the result of the original point lookups. */
-void near_keys_pick(const struct near_keys *near, struct batch *b);
+void key_ranges_filter_batch(const struct key_ranges *near, struct batch *b);
 
 #endif

@@ -14,16 +14,16 @@
 enum {
     /* The free memory that the statement needs for each worker. With less, it starts fewer workers
      * or runs serially. */
-    LANE_BYTES_MIN = 4 * 1024 * 1024,
+    WORKER_BYTES_MIN = 4 * 1024 * 1024,
     /* How much a worker's memory may grow in one round. A worker that feeds a consumer and already
      * uses more than this may double its memory instead. */
     GRANT_BYTES_FIRST = 4 * 1024 * 1024,
     PART_ROWS = 32 * 1024,
-    PARTS_A_LANE_MIN = 8,
+    PARTS_A_WORKER_MIN = 8,
     PARTS_MAX = 1 << 14,
 };
 
-struct exec_lane {
+struct exec_worker {
     struct lanes *all;
     uint32_t index;
     struct core *core;
@@ -42,7 +42,7 @@ struct exec_lane {
 /* One morsel of the scan and its result rows. During a round, only the worker that runs the morsel
  * writes this struct. The statement's fiber reads it between rounds. */
 struct part {
-    struct exec_lane *lane; /* The worker that took the morsel, or NULL if none has yet. */
+    struct exec_worker *lane; /* The worker that took the morsel, or NULL if none has yet. */
     struct batch_list rows;
     uint32_t taken;
     bool done;
@@ -51,14 +51,14 @@ struct part {
 struct lanes {
     struct op *top, *scan;
     uint32_t n, n_parts;
-    struct exec_lane **lanes;
+    struct exec_worker **lanes;
     struct part *parts;
     /* A copy of the statement's type environment, without the callbacks that only the statement's
      * core may call. */
     struct type_env types;
     struct type_names names;
-    uint32_t at_part;    /* The first morsel that is unfinished or still has rows to return. */
-    lanes_take_fn *take; /* The consumer's callback, or NULL if rows are gathered. */
+    uint32_t at_part;       /* The first morsel that is unfinished or still has rows to return. */
+    parallel_take_fn *take; /* The consumer's callback, or NULL if rows are gathered. */
     void *ctx;
     _Atomic uint32_t next_part;
     _Atomic bool pause;  /* Tells all workers to end the current round. */
@@ -67,7 +67,7 @@ struct lanes {
 
 /* ---- running one worker ---- */
 
-static bool begin_part(struct exec_lane *lane)
+static bool begin_part(struct exec_worker *lane)
 {
     struct lanes *all = lane->all;
     if (atomic_load(&all->failed) || atomic_load(&all->next_part) >= all->n_parts)
@@ -80,7 +80,7 @@ static bool begin_part(struct exec_lane *lane)
     return lane->in_part = true;
 }
 
-static int keep_batch(struct exec_lane *lane, struct batch *take_batch, struct err *err)
+static int keep_batch(struct exec_worker *lane, struct batch *take_batch, struct err *err)
 {
     struct batch_list *rows = &lane->all->parts[lane->part].rows;
     uint64_t before = rows->bytes;
@@ -91,7 +91,7 @@ static int keep_batch(struct exec_lane *lane, struct batch *take_batch, struct e
     return rc;
 }
 
-static int step_lane(struct task *task, struct exec_lane *lane, bool *enough, struct err *err)
+static int step_worker(struct task *task, struct exec_worker *lane, bool *enough, struct err *err)
 {
     struct lanes *all = lane->all;
     struct batch *b;
@@ -112,7 +112,7 @@ static int step_lane(struct task *task, struct exec_lane *lane, bool *enough, st
  * one step even if another worker has ended the round, which guarantees progress. */
 static void run_lane(struct task *task, void *arg)
 {
-    struct exec_lane *lane = arg;
+    struct exec_worker *lane = arg;
     struct lanes *all = lane->all;
     uint64_t before = lane->account.used_bytes;
     bool computes = compute_open(task), enough = false;
@@ -120,7 +120,7 @@ static void run_lane(struct task *task, void *arg)
     while (!lane->err.code && lane->kept_bytes < lane->grant_bytes &&
            (lane->in_part || begin_part(lane))) {
         struct err err = {0};
-        if (step_lane(task, lane, &enough, &err) || compute_check(0, &err)) {
+        if (step_worker(task, lane, &enough, &err) || compute_check(0, &err)) {
             lane->err = err;
             atomic_store(&all->failed, true);
         }
@@ -133,9 +133,9 @@ static void run_lane(struct task *task, void *arg)
     compute_close(task, computes);
 }
 
-static void call_lane(struct task *task, void *arg)
+static void call_worker(struct task *task, void *arg)
 {
-    struct exec_lane *lane = arg;
+    struct exec_worker *lane = arg;
     core_call_cancelable(task, lane->core, TASK_ANALYTICS, run_lane, lane);
 }
 
@@ -147,7 +147,7 @@ static uint64_t find_free_bytes(const struct exec *x)
     return room < admitted ? room : admitted;
 }
 
-static void charge_statement(struct exec_lane *lane)
+static void charge_statement(struct exec_worker *lane)
 {
     struct mem_account *account = lane->all->top->x->env.account;
     mem_release(account, lane->charged_bytes);
@@ -155,7 +155,7 @@ static void charge_statement(struct exec_lane *lane)
     mem_charge_always(account, lane->charged_bytes);
 }
 
-static void grant_memory(struct lanes *all, struct exec_lane *lane, uint64_t share)
+static void grant_memory(struct lanes *all, struct exec_worker *lane, uint64_t share)
 {
     uint64_t used = lane->account.used_bytes;
     uint64_t wanted = all->take && used > GRANT_BYTES_FIRST ? used : GRANT_BYTES_FIRST;
@@ -163,7 +163,7 @@ static void grant_memory(struct lanes *all, struct exec_lane *lane, uint64_t sha
     lane->grant_bytes = (wanted < share / 8 ? wanted : share / 8) + 1;
 }
 
-uint64_t lanes_bytes(const struct lanes *lanes)
+uint64_t parallel_bytes(const struct lanes *lanes)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < lanes->n; i++)
@@ -186,8 +186,8 @@ static int run_round(struct lanes *all, struct err *err)
     task_group_init(&group, task_core(x->env.task));
     /* Start worker 0 last, so that the other cores are notified before this core gets busy. */
     for (uint32_t i = all->n; i-- > 0;) {
-        grant_memory(all, all->lanes[i], share > LANE_BYTES_MIN ? share : LANE_BYTES_MIN);
-        task_group_spawn(&group, TASK_ANALYTICS, "lane", call_lane, all->lanes[i]);
+        grant_memory(all, all->lanes[i], share > WORKER_BYTES_MIN ? share : WORKER_BYTES_MIN);
+        task_group_spawn(&group, TASK_ANALYTICS, "lane", call_worker, all->lanes[i]);
     }
     admit_set_delegating(x->env.task, true);
     int rc = task_group_wait(x->env.task, &group, err);
@@ -199,7 +199,7 @@ static int run_round(struct lanes *all, struct err *err)
     return rc;
 }
 
-static int raise_error(struct lanes *all, const struct exec_lane *lane, struct err *err)
+static int raise_error(struct lanes *all, const struct exec_worker *lane, struct err *err)
 {
     struct exec *x = all->top->x;
     if (lane->err.code == ERR_OUT_OF_MEMORY) {
@@ -227,7 +227,8 @@ static int skip_finished_parts(struct lanes *all, struct err *err)
     return 0;
 }
 
-int lanes_feed(struct lanes *lanes, lanes_take_fn *take, void *ctx, bool *ended, struct err *err)
+int parallel_feed(struct lanes *lanes, parallel_take_fn *take, void *ctx, bool *ended,
+                  struct err *err)
 {
     lanes->take = take;
     lanes->ctx = ctx;
@@ -244,7 +245,7 @@ int lanes_feed(struct lanes *lanes, lanes_take_fn *take, void *ctx, bool *ended,
 static struct batch *take_batch(struct lanes *all, struct part *part)
 {
     struct batch *b = part->rows.batches[part->taken];
-    struct exec_lane *lane = part->lane;
+    struct exec_worker *lane = part->lane;
     part->rows.batches[part->taken++] = NULL;
     lane->kept_bytes -= b->arena->total_bytes;
     lane->charged_bytes -= b->arena->total_bytes;
@@ -253,7 +254,7 @@ static struct batch *take_batch(struct lanes *all, struct part *part)
     return b;
 }
 
-int lanes_next(struct op *op, struct batch **out, struct err *err)
+int parallel_next(struct op *op, struct batch **out, struct err *err)
 {
     struct lanes *all = op->lanes;
     int rc;
@@ -267,21 +268,21 @@ int lanes_next(struct op *op, struct batch **out, struct err *err)
         if (rc)
             break;
     }
-    lanes_close(op);
+    parallel_close(op);
     return rc;
 }
 
 /* ---- per-worker instances of the consumer ---- */
 
-uint32_t lanes_count(const struct lanes *lanes)
+uint32_t parallel_worker_count(const struct lanes *lanes)
 {
     return lanes->n;
 }
 
-int lanes_open_twin(struct lanes *lanes, uint32_t lane, const struct op *consumer, struct op **out,
-                    struct err *err)
+int parallel_open_instance(struct lanes *lanes, uint32_t lane, const struct op *consumer,
+                           struct op **out, struct err *err)
 {
-    struct exec_lane *l = lanes->lanes[lane];
+    struct exec_worker *l = lanes->lanes[lane];
     const uint8_t *plan = l->x->plan->plan.data;
     l->x->fed = consumer->plan;
     int rc = op_create(l->x, (plan_off)((const uint8_t *)consumer->plan - plan), &l->twin, err);
@@ -289,9 +290,9 @@ int lanes_open_twin(struct lanes *lanes, uint32_t lane, const struct op *consume
     return rc;
 }
 
-void lanes_close_twin(struct lanes *lanes, uint32_t lane)
+void parallel_close_instance(struct lanes *lanes, uint32_t lane)
 {
-    struct exec_lane *l = lanes->lanes[lane];
+    struct exec_worker *l = lanes->lanes[lane];
     if (!l->twin)
         return;
     l->x->ops[l->twin->plan->id] = NULL;
@@ -367,11 +368,11 @@ static int build_joins(struct op *top, bool *shared, struct err *err)
     return rc;
 }
 
-static uint32_t count_lanes(const struct exec *x)
+static uint32_t count_workers(const struct exec *x)
 {
     const struct core *core = task_core(x->env.task);
     uint64_t n = core ? core->runtime->core_count : 1;
-    uint64_t fitting = find_free_bytes(x) / LANE_BYTES_MIN;
+    uint64_t fitting = find_free_bytes(x) / WORKER_BYTES_MIN;
     n = n < x->env.lanes.count_max ? n : x->env.lanes.count_max;
     return (uint32_t)(n < fitting ? n : fitting);
 }
@@ -381,7 +382,7 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     struct exec *x = all->top->x;
     struct core *own = task_core(x->env.task);
     uint32_t cores = own->runtime->core_count;
-    struct exec_lane *lane = all->lanes[index] = mem_zalloc_apart(sizeof *lane);
+    struct exec_worker *lane = all->lanes[index] = mem_zalloc_apart(sizeof *lane);
     lane->all = all;
     lane->index = index;
     lane->core = own->runtime->cores[(own->index + cores - index) % cores];
@@ -417,14 +418,14 @@ static void copy_types(struct lanes *all, const struct type_env *types)
     all->types.names = &all->names;
 }
 
-static int open_lanes(struct op *top, struct op *scan, struct err *err)
+static int open_workers(struct op *top, struct op *scan, struct err *err)
 {
-    uint32_t n = count_lanes(top->x), n_parts;
+    uint32_t n = count_workers(top->x), n_parts;
     double by_rows = (double)scan->plan->work.scanned / PART_ROWS;
     uint32_t wanted = by_rows < PARTS_MAX ? (uint32_t)by_rows : PARTS_MAX;
     if (n < 2)
         return 0;
-    int rc = scan->vt->cut(scan, wanted > n * PARTS_A_LANE_MIN ? wanted : n * PARTS_A_LANE_MIN,
+    int rc = scan->vt->cut(scan, wanted > n * PARTS_A_WORKER_MIN ? wanted : n * PARTS_A_WORKER_MIN,
                            &n_parts, err);
     if (rc || n_parts < 2)
         return rc;
@@ -433,7 +434,7 @@ static int open_lanes(struct op *top, struct op *scan, struct err *err)
     all->scan = scan;
     all->n_parts = n_parts;
     all->parts = mem_zalloc(n_parts, sizeof *all->parts);
-    all->lanes = mem_zalloc(n, sizeof(struct exec_lane *));
+    all->lanes = mem_zalloc(n, sizeof(struct exec_worker *));
     copy_types(all, top->x->expr_env.env);
     /* Do not record timings for the cost model, which describes serial execution. */
     top->x->recorded = false;
@@ -456,14 +457,14 @@ static void drain_sources(struct op *op)
         op->child[1]->drained = true;
 }
 
-int lanes_try(struct op *op, struct err *err)
+int parallel_try(struct op *op, struct err *err)
 {
     struct exec *x = op->x;
     bool shared = false, tried = op->lanes_tried;
     op->lanes_tried = true;
     if (tried ||
         !OPTIMIZATION_CHOOSES(parallel_scan, (double)op->plan->cost_est >= x->env.lanes.cost_min) ||
-        count_lanes(x) < 2 || x->sees_writes)
+        count_workers(x) < 2 || x->sees_writes)
         return 0;
     struct op *scan = find_scan(op);
     if (!scan) {
@@ -471,10 +472,10 @@ int lanes_try(struct op *op, struct err *err)
         return 0;
     }
     int rc = build_joins(op, &shared, err);
-    return rc || !shared ? rc : open_lanes(op, scan, err);
+    return rc || !shared ? rc : open_workers(op, scan, err);
 }
 
-static void add_actuals(const struct lanes *all, const struct exec_lane *lane)
+static void add_actuals(const struct lanes *all, const struct exec_worker *lane)
 {
     const struct exec *x = all->top->x;
     for (uint32_t id = 0; id < x->n_ops; id++) {
@@ -504,19 +505,19 @@ static void add_actuals(const struct lanes *all, const struct exec_lane *lane)
  * have a request in progress there. */
 static void leave_part(struct task *task, void *arg)
 {
-    struct exec_lane *lane = arg;
+    struct exec_worker *lane = arg;
     exec_set_task(lane->x, task);
     op_rewind(lane->x->root);
 }
 
-static void close_lane(struct lanes *all, struct exec_lane *lane)
+static void close_lane(struct lanes *all, struct exec_worker *lane)
 {
     struct task *task = all->top->x->env.task;
     if (lane->x) {
         if (lane->in_part)
             core_call(task, lane->core, TASK_TXN, leave_part, lane);
         exec_set_task(lane->x, task);
-        lanes_close_twin(all, lane->index);
+        parallel_close_instance(all, lane->index);
         add_actuals(all, lane);
         exec_close(lane->x);
     }
@@ -524,7 +525,7 @@ static void close_lane(struct lanes *all, struct exec_lane *lane)
     free(lane);
 }
 
-void lanes_close(struct op *op)
+void parallel_close(struct op *op)
 {
     struct lanes *all = op->lanes;
     if (!all)

@@ -17,8 +17,8 @@
  * statement's fiber owns all state. No queues or locks are needed, a portal can be suspended, and
  * cancellation works through a task_group.
  *
- * Rows are either gathered (lanes_next) or fed to a per-worker instance of the consumer
- * (lanes_feed). In the second case, the consumer merges the results of its instances.
+ * Rows are either gathered (parallel_next) or fed to a per-worker instance of the consumer
+ * (parallel_feed). In the second case, the consumer merges the results of its instances.
  *
  * Invariants:
  * 1. Gathered rows, and any error that follows them, are the same and in the same order as in a
@@ -40,29 +40,29 @@ struct lanes;
 /* Decides whether an operator whose rows will all be read (op->drained) runs in parallel, and sets
  * op->lanes if so. Otherwise marks its streaming input as drained, so that the input may run in
  * parallel. The decision is made before the first row is requested and holds until a rewind. */
-MUST_CHECK int lanes_try(struct op *op, struct err *err);
+MUST_CHECK int parallel_try(struct op *op, struct err *err);
 /* Returns the next batch gathered from the workers, replacing the operator's own `next` function.
  * Closes the workers after the last batch. */
-MUST_CHECK int lanes_next(struct op *op, struct batch **out, struct err *err);
+MUST_CHECK int parallel_next(struct op *op, struct batch **out, struct err *err);
 /* Closes the operator's parallel workers. Does nothing if it has none. */
-void lanes_close(struct op *op);
+void parallel_close(struct op *op);
 
-uint32_t lanes_count(const struct lanes *lanes);
-uint64_t lanes_bytes(const struct lanes *lanes);
+uint32_t parallel_worker_count(const struct lanes *lanes);
+uint64_t parallel_bytes(const struct lanes *lanes);
 /* Opens a per-worker instance of the operator `consumer`, without children, in the execution of
- * worker `lane`. The instance is closed by lanes_close_twin, or otherwise when the workers are
- * closed. */
-MUST_CHECK int lanes_open_twin(struct lanes *lanes, uint32_t lane, const struct op *consumer,
-                               struct op **out, struct err *err);
-void lanes_close_twin(struct lanes *lanes, uint32_t lane);
+ * worker `lane`. The instance is closed by parallel_close_instance, or otherwise when the workers
+ * are closed. */
+MUST_CHECK int parallel_open_instance(struct lanes *lanes, uint32_t lane, const struct op *consumer,
+                                      struct op **out, struct err *err);
+void parallel_close_instance(struct lanes *lanes, uint32_t lane);
 
 /* The callback that consumes a worker's batch and takes ownership of it. It runs in the worker's
  * fiber, and can set *enough to end the round. */
-typedef int lanes_take_fn(struct task *task, void *ctx, uint32_t lane, struct batch *take_batch,
-                          bool *enough, struct err *err);
+typedef int parallel_take_fn(struct task *task, void *ctx, uint32_t lane, struct batch *take_batch,
+                             bool *enough, struct err *err);
 /* Runs one round and passes the workers' batches to `take`. The remaining rows can be gathered with
- * lanes_next afterward, but lanes_feed must not be called once gathering has begun. */
-MUST_CHECK int lanes_feed(struct lanes *lanes, lanes_take_fn *take, void *ctx, bool *ended,
-                          struct err *err);
+ * parallel_next afterward, but parallel_feed must not be called once gathering has begun. */
+MUST_CHECK int parallel_feed(struct lanes *lanes, parallel_take_fn *take, void *ctx, bool *ended,
+                             struct err *err);
 
 #endif

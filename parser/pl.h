@@ -204,7 +204,7 @@ enum pl_trigger_var {
 
 /* How to resolve a name that is both a column and a variable (#variable_conflict). */
 enum pl_conflict {
-    PL_CONFLICT_UNSAID,
+    PL_CONFLICT_UNSPECIFIED,
     PL_CONFLICT_ERROR,
     PL_CONFLICT_VARIABLE,
     PL_CONFLICT_COLUMN

@@ -83,7 +83,7 @@ static void put_token(const char *at, size_t len, struct buf *out)
     buf_put_text(out, kept < len && *at == '"' ? "\"" : "");
 }
 
-bool blank_constants(const char *text, size_t len, size_t out_max, struct buf *out)
+bool redact_constants(const char *text, size_t len, size_t out_max, struct buf *out)
 {
     bool has_gap = false;
     for (const char *at = text, *end = text + len, *next; at < end; at = next) {
@@ -123,7 +123,7 @@ static char *find_word(char *text, const char *word)
     return text;
 }
 
-void blank_passwords(char *text)
+void redact_passwords(char *text)
 {
     static const char word[] = "password", hidden[] = " ?", blanks[] = " \t\r\n\f";
     for (char *at = text; (at = find_word(at, word));) {

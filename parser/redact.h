@@ -12,9 +12,9 @@
 /* Appends `text` to `out` with each string and number replaced by `?`. Each run of white space and
  * comments becomes one space, so that padding cannot push the statement out of the `out_max` bytes
  * that are written. Returns false if the result did not fit. */
-bool blank_constants(const char *text, size_t len, size_t out_max, struct buf *out);
+bool redact_constants(const char *text, size_t len, size_t out_max, struct buf *out);
 /* Truncates `text` in place at the first string that follows the word PASSWORD, at any depth of
  * quoting, and ends it with `?`. */
-void blank_passwords(char *text);
+void redact_passwords(char *text);
 
 #endif

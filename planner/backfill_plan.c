@@ -17,7 +17,7 @@ static const struct cat_object *copy_with_only_index(const struct cat_object *ta
     return copy;
 }
 
-int plan_fill(const struct fill_wish *wish, const struct planner_options *options,
+int plan_fill(const struct fill_request *wish, const struct planner_options *options,
               struct arena *arena, struct plan *out, struct err *err)
 {
     struct binder b;

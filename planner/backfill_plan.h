@@ -5,7 +5,7 @@
 
 #include "planner/planner.h"
 
-struct fill_wish {
+struct fill_request {
     /* The table as it will be afterwards. The catalog view may still have the old definition. */
     const struct cat_object *table;
     /* The index to fill, or NULL to fill the table and all its indexes. */
@@ -18,7 +18,7 @@ struct fill_wish {
 
 /* Builds the backfill plan in `out`. The child of its root is a PLAN_OP_SOURCE that supplies all
  * columns of each row. Returns 0 or an error code. */
-int plan_fill(const struct fill_wish *wish, const struct planner_options *options,
+int plan_fill(const struct fill_request *wish, const struct planner_options *options,
               struct arena *arena, struct plan *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -52,7 +52,7 @@ static int plan_here(void *arg)
     struct planner p = {.b = b, .opt = b->opt, .arena = a->arena};
     if (p.opt->judge)
         p.opt->judge->choice = (struct cost_choice){0};
-    int rc = bind_access_settle(b, err);
+    int rc = bind_access_check_all(b, err);
     if (rc == 0)
         rc = bind_check_rels(b, err);
     if (rc == 0)
@@ -64,7 +64,7 @@ static int plan_here(void *arg)
     p.statement_traits = query_traits(b, q);
     alloc_used(&p);
     mark_used(&p, q);
-    while (drop_unused_columns(&p) || drop_unread_joins(&p)) {
+    while (drop_unused_columns(&p) || remove_useless_left_joins(&p)) {
         alloc_used(&p);
         mark_used(&p, q);
     }

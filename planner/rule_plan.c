@@ -187,7 +187,7 @@ int plan_with_rules(struct binder *b, struct query *q, const struct ast_node *st
     bind_use(b, b->rels[q->target_rel]->object->oid, KV_ROW_EXCLUSIVE);
     /* The privileges of the original statement are required even if the rules replace it with
      * nothing. */
-    if (bind_access_settle(b, err) || expand(&e, &(struct derivation){0}, err))
+    if (bind_access_check_all(b, err) || expand(&e, &(struct derivation){0}, err))
         return err->code;
     if (q->shares && whole.n_steps > 1)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,

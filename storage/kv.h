@@ -108,7 +108,7 @@ enum kv_retry {
     KV_RETRY_SCHEMA,    /* a schema version was refused: refresh the catalog, plan again */
     KV_RETRY_TXN,       /* the transaction is lost (40001); may be run again from its start */
     KV_RETRY_GATE,      /* a table lock of another transaction is in the way: roll the statement
-                           back, give its locks back, kv_gate_wait; then as KV_RETRY_SCHEMA */
+                           back, give its locks back, kv_table_lock_wait; then as KV_RETRY_SCHEMA */
 };
 
 struct kv_txn_id {
@@ -355,7 +355,8 @@ struct kv_lock_request {
     const struct kv_read *read;
     uint8_t mode; /* enum kv_lock_mode */
     uint8_t wait;
-    bool without_row; /* the key alone; every node has to know that (kv_gates_known) */
+    /* the key alone; every node has to know that (kv_table_locks_check_version) */
+    bool without_row;
     bool same_row;    /* a row that was deleted or moved is GONE or MOVED even if its key is back */
     uint32_t n_rows;
     const struct bytes_view *keys;

@@ -16,7 +16,7 @@
 #include "storage/kv.h"
 
 enum {
-    KV_LEVEL_GATES = 2, /* Table locks are replicated as Raft log entries. */
+    KV_LEVEL_TABLE_LOCKS = 2, /* Table locks are replicated as Raft log entries. */
     /* The catalog can hold types, routines, triggers and expression indexes. */
     KV_LEVEL_OBJECTS = 6,
     /* Privileges, and the other features that base/rpc/rpc.h lists for this version. */

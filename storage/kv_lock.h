@@ -41,7 +41,7 @@ static inline bool kv_table_locks_conflict(uint8_t a, uint8_t b)
 
 /* Returns 0 unless some node is known to run a release without replicated table locks. In that case
  * it fails with object_not_in_prerequisite_state (55000) and names the node to upgrade. */
-int kv_gates_known(struct kv *kv, struct err *err) MUST_CHECK;
+int kv_table_locks_check_version(struct kv *kv, struct err *err) MUST_CHECK;
 /* Locks the table that `schema` belongs to, including its indexes, in each of the table's Raft
  * groups. Once the lock is held, conflicting requests of other transactions are blocked until `txn`
  * ends.
@@ -53,16 +53,16 @@ int kv_gates_known(struct kv *kv, struct err *err) MUST_CHECK;
  * No request is sent if the transaction already holds the lock or created the table. To copy, index
  * or validate rows under the lock, the caller must read them with kv_read_latest.
  */
-int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                  uint8_t mode, uint8_t wait, struct err *err) MUST_CHECK;
+int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                          uint8_t mode, uint8_t wait, struct err *err) MUST_CHECK;
 /* Waits until no table lock blocks the tables and modes that were passed to the last kv_stmt_begin.
  * Call it after a request has failed with KV_RETRY_GATE. */
-int kv_gate_wait(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
+int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* Waits for the end of every transaction that wrote to the table under a schema version older than
  * that of `schema`. Other transactions are not blocked, because they already follow the new version
  * (transactions.md, S17). */
-int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                  struct err *err) MUST_CHECK;
+int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                        struct err *err) MUST_CHECK;
 
 /* ---- session locks ---- */
 
@@ -70,18 +70,18 @@ int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema 
  * transaction must not have written anything. The lock is written to the Raft log of its group, so
  * it survives a change of leader.
  *
- * Afterwards the caller may only call kv_kept and kv_abort. kv_abort releases the lock
- * asynchronously. Fails with serialization_failure (40001) if the leader changed before the lock
- * was replicated. The caller must then start over.
+ * Afterwards the caller may only call kv_session_locks_check and kv_abort. kv_abort releases the
+ * lock asynchronously. Fails with serialization_failure (40001) if the leader changed before the
+ * lock was replicated. The caller must then start over.
  */
-int kv_keep(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
-/* kv_kept checks whether the session locks of the `n` transactions are still held, and stores the
- * answers in held[0] to held[n - 1]. A lock is lost if the other nodes have declared this node
- * dead. All the locks must be in the same Raft group. The caller may rely on an answer for
- * KV_KEPT_MS milliseconds. */
-enum { KV_KEPT_MS = 1000 };
-int kv_kept(struct task *task, struct kv_txn *const *txns, uint32_t n, bool *held,
-            struct err *err) MUST_CHECK;
+int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
+/* kv_session_locks_check checks whether the session locks of the `n` transactions are still held,
+ * and stores the answers in held[0] to held[n - 1]. A lock is lost if the other nodes have declared
+ * this node dead. All the locks must be in the same Raft group. The caller may rely on an answer
+ * for KV_SESSION_LOCK_CHECK_MS milliseconds. */
+enum { KV_SESSION_LOCK_CHECK_MS = 1000 };
+int kv_session_locks_check(struct task *task, struct kv_txn *const *txns, uint32_t n, bool *held,
+                           struct err *err) MUST_CHECK;
 
 /* ---- lock waits and deadlocks ---- */
 
@@ -104,14 +104,15 @@ bool kv_client_waits(const struct kv_client *client);
  * example "AccessExclusiveLock on relation 16384 of database 5", and may be NULL. The function must
  * be called on the transaction's core. No message is sent until kv_txn_victim is called.
  */
-enum kv_hope {
-    KV_HOPE,      /* The blocking transactions are expected to end. */
-    KV_HOPE_TURN, /* The blockers do not hold the lock. They are only ahead in its wait queue. */
+enum kv_wait_kind {
+    KV_WAIT_FOR_HOLDERS, /* The blocking transactions are expected to end. */
+    /* The blockers do not hold the lock. They are only ahead in its wait queue. */
+    KV_WAIT_IN_QUEUE,
     /* A blocker waits for a lock of this transaction, so deadlock detection runs at once. */
-    KV_HOPE_NONE,
+    KV_WAIT_LIKELY_DEADLOCK,
 };
 void kv_txn_waits_for(struct kv_txn *txn, const struct kv_txn_id *others, uint32_t n,
-                      const char *what, enum kv_hope hope);
+                      const char *what, enum kv_wait_kind hope);
 /* Fails with deadlock_detected (40P01) if the transaction was chosen as a deadlock victim, and
  * returns 0 otherwise. During a wait reported with kv_txn_waits_for, the caller must call this at
  * least ten times per second. */
@@ -119,7 +120,7 @@ int kv_txn_victim(struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* Returns true if the transaction should move ahead of earlier waiters in the lock queue, because
  * that resolves a deadlock. Call it after kv_txn_victim. Each such decision is returned only once.
  */
-bool kv_txn_passes(struct kv_txn *txn);
+bool kv_txn_may_jump_queue(struct kv_txn *txn);
 
 /* ---- locking rows and writing them in one request ------------------------------------------- */
 

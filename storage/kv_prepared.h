@@ -13,11 +13,13 @@
 
 #include "storage/kv.h"
 
-enum { KV_PARKED_MAX = 1000 }; /* The maximum number of prepared transactions in a cluster. */
+/* The maximum number of prepared transactions in a cluster. */
+enum { KV_PREPARED_XACTS_MAX = 1000 };
 
-struct kv_parked {
+struct kv_prepared_xact {
     struct kv_txn_id txn;
-    struct bytes_view name, note; /* `note` is opaque data that the caller passed to kv_park. */
+    /* `note` is opaque data that the caller passed to kv_prepare_transaction. */
+    struct bytes_view name, note;
     uint32_t n_groups;
     /* The participating Raft groups. The first is the group of the `names` table. */
     const uint32_t *groups;
@@ -30,17 +32,18 @@ struct kv_parked {
  * group, or does not fit into one log entry per group. After statement_completion_unknown (40003)
  * the transaction may or may not be prepared. After any other error it is aborted.
  */
-int kv_park(struct task *task, struct kv_txn *txn, const struct kv_schema *names,
-            struct bytes_view name, struct bytes_view note, struct err *err) MUST_CHECK;
+int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct kv_schema *names,
+                           struct bytes_view name, struct bytes_view note,
+                           struct err *err) MUST_CHECK;
 /* Lists the prepared transactions of the cluster. The array is allocated in `arena`. */
-int kv_parked_list(struct task *task, struct kv *kv, const struct kv_schema *names,
-                   struct arena *arena, struct kv_parked **out, uint32_t *n,
-                   struct err *err) MUST_CHECK;
+int kv_prepared_xact_list(struct task *task, struct kv *kv, const struct kv_schema *names,
+                          struct arena *arena, struct kv_prepared_xact **out, uint32_t *n,
+                          struct err *err) MUST_CHECK;
 /* Commits a prepared transaction, or rolls it back if `commits` is false. Sets *found to false if
  * another session has already ended it. After any error other than statement_completion_unknown
  * (40003), the transaction remains prepared. */
-int kv_unpark(struct task *task, struct kv *kv, const struct kv_txn_options *options,
-              const struct kv_parked *parked, bool commits, bool *found,
-              struct err *err) MUST_CHECK;
+int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_options *options,
+                       const struct kv_prepared_xact *parked, bool commits, bool *found,
+                       struct err *err) MUST_CHECK;
 
 #endif

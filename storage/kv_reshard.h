@@ -17,17 +17,17 @@
 
 /* The cluster version needed for resharding and for tables whose first shard is in an arbitrary
  * group (kv_cluster_version.h). */
-enum { KV_LEVEL_SPREAD = 7 };
+enum { KV_LEVEL_RESHARD = 7 };
 
-/* New tablets may be placed in kv_spread_groups() consecutive Raft groups, starting with
+/* New tablets may be placed in kv_data_group_count() consecutive Raft groups, starting with
  * KV_GROUP_FIRST. */
 enum { KV_GROUP_FIRST = 2 };
-uint32_t kv_spread_groups(struct kv *kv);
+uint32_t kv_data_group_count(struct kv *kv);
 /* Fills schema->groups for kv_storage_create by assigning the shards to the data groups
  * round-robin, starting with group `first`. If `first` is beyond the last group, it wraps around.
  */
-void kv_spread_lay_out(struct kv *kv, struct kv_schema *schema, uint32_t first,
-                       struct arena *arena);
+void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, uint32_t first,
+                            struct arena *arena);
 
 struct kv_copy {
     /* The source and the target. They have the same columns and key. */

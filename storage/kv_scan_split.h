@@ -15,7 +15,7 @@
 
 #include "base/err.h"
 
-struct kv_cut;
+struct kv_scan_parts;
 struct kv_scan;
 struct task;
 
@@ -26,11 +26,11 @@ struct task;
  * happens if a shard has its leader on another node or holds uncommitted rows of this transaction,
  * or if the scan merges shards, locks rows or runs backward.
  */
-MUST_CHECK int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
-                           const struct kv_cut **out, uint32_t *n_parts, struct err *err);
+MUST_CHECK int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
+                             const struct kv_scan_parts **out, uint32_t *n_parts, struct err *err);
 /* Opens one part of a split scan. May be called from any core. Errors of the part are not recorded
  * in the transaction, so the caller must pass them to kv_txn_note_error. */
-MUST_CHECK int kv_cut_open(struct task *task, const struct kv_cut *cut, uint32_t part,
-                           struct kv_scan **out, struct err *err);
+MUST_CHECK int kv_scan_part_open(struct task *task, const struct kv_scan_parts *cut, uint32_t part,
+                                 struct kv_scan **out, struct err *err);
 
 #endif

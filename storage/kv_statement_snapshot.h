@@ -7,9 +7,10 @@
 
 /* Acts as kv_stmt_begin, but acquires a snapshot that is valid for every table, including those not
  * in `schemas`. It contacts all Raft groups, as REPEATABLE READ does. */
-int kv_stmt_begin_whole(struct task *task, struct kv_txn *txn,
-                        const struct kv_schema *const *schemas, uint32_t n_schemas,
-                        const uint8_t *modes, struct kv_read *read, struct err *err) MUST_CHECK;
+int kv_stmt_begin_all_groups(struct task *task, struct kv_txn *txn,
+                             const struct kv_schema *const *schemas, uint32_t n_schemas,
+                             const uint8_t *modes, struct kv_read *read,
+                             struct err *err) MUST_CHECK;
 /* Makes `read` see the same changes of other transactions as `whole`. Both must belong to the same
  * transaction. */
 void kv_read_share(struct kv_read *read, const struct kv_read *whole);

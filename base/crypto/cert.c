@@ -104,7 +104,7 @@ static void list_hosts(const X509 *cert, char *out, size_t size)
     GENERAL_NAMES_free(names);
 }
 
-bool cert_describe(const struct buf *pem, uint32_t index, struct cert_facts *out)
+bool cert_describe(const struct buf *pem, uint32_t index, struct cert_info *out)
 {
     X509 *cert = cert_read(pem, index);
     if (!cert)
@@ -174,7 +174,7 @@ static bool add_name(GENERAL_NAMES *names, int kind, const char *text)
     return false;
 }
 
-static bool add_names(X509 *cert, const struct cert_wish *wish)
+static bool add_names(X509 *cert, const struct cert_request *wish)
 {
     GENERAL_NAMES *names = GENERAL_NAMES_new();
     bool ok = names && add_name(names, GEN_URI, wish->uri);
@@ -192,7 +192,7 @@ static bool add_names(X509 *cert, const struct cert_wish *wish)
 
 /* Creates a certificate without extensions or a signature. If `issuer` is NULL, the certificate is
  * its own issuer. Returns NULL on failure. */
-static X509 *begin_cert(EVP_PKEY *key, const X509 *issuer, const struct cert_wish *wish)
+static X509 *begin_cert(EVP_PKEY *key, const X509 *issuer, const struct cert_request *wish)
 {
     X509 *cert = X509_new();
     BIGNUM *serial = BN_new();
@@ -240,7 +240,7 @@ int cert_make_authority(int64_t now_s, struct cert_pair *out, struct err *err)
 {
     char name[64];
     snprintf(name, sizeof name, "Cairn authority %lld", (long long)now_s);
-    struct cert_wish wish = {.common_name = name, .now_s = now_s, .days = CERT_AUTHORITY_DAYS};
+    struct cert_request wish = {.common_name = name, .now_s = now_s, .days = CERT_AUTHORITY_DAYS};
     EVP_PKEY *key = EVP_EC_gen("P-256");
     X509 *cert = key ? begin_cert(key, NULL, &wish) : NULL;
     bool ok = cert && add_extension(cert, cert, NID_basic_constraints, "critical,CA:TRUE") &&
@@ -264,7 +264,7 @@ static X509 *find_issuer(const struct buf *pem, const EVP_PKEY *key)
     return cert;
 }
 
-int cert_issue(const struct cert_pair *authority, const struct cert_wish *wish,
+int cert_issue(const struct cert_pair *authority, const struct cert_request *wish,
                struct cert_pair *out, struct err *err)
 {
     EVP_PKEY *signer = cert_read_key(&authority->key);

@@ -39,7 +39,7 @@ struct cert_pair {
 };
 void cert_pair_done(struct cert_pair *pair);
 
-struct cert_wish {
+struct cert_request {
     const char *common_name;
     const char *uri;   /* The node's URI, or NULL for a client certificate. */
     const char *hosts; /* For a node, a comma-separated list of host names and IP addresses. */
@@ -51,17 +51,17 @@ struct cert_wish {
 MUST_CHECK int cert_make_authority(int64_t now_s, struct cert_pair *out, struct err *err);
 /* Creates a new key and a certificate for it. The issuer is the certificate in authority->cert that
  * matches the CA's private key. */
-MUST_CHECK int cert_issue(const struct cert_pair *authority, const struct cert_wish *wish,
+MUST_CHECK int cert_issue(const struct cert_pair *authority, const struct cert_request *wish,
                           struct cert_pair *out, struct err *err);
 
-struct cert_facts {
+struct cert_info {
     char subject[200], hosts[400], serial[CERT_SERIAL_BYTES];
     int64_t from_s, until_s;
     bool is_authority;
 };
 /* Describes the certificate at position `index`, counted from 0, in the PEM text. Returns false if
  * there is no such certificate. */
-bool cert_describe(const struct buf *pem, uint32_t index, struct cert_facts *out);
+bool cert_describe(const struct buf *pem, uint32_t index, struct cert_info *out);
 
 /* These functions validate and search a list of certificate serial numbers. The numbers are
  * decimal, as in pg_stat_ssl, and are separated by commas or white space. */

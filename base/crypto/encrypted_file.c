@@ -10,26 +10,26 @@
 enum { PIECE_BYTES = 1 << 20, PATH_BYTES = 640 };
 
 struct writing {
-    struct seal_writer writer;
-    uint8_t head[SEAL_HEAD_BYTES];
+    struct aead_writer writer;
+    uint8_t head[AEAD_HEAD_BYTES];
     bool has_head; /* The header has been written to the underlying file. */
     bool has_tail;
     struct err failure;
 };
 
-struct sealed_file {
+struct encrypted_file {
     struct file base;
     struct env env; /* A stub env that only directs the operations on `base` to this module. */
     struct file *below;
     char *path;
-    struct seal_key key;
+    struct aead_key key;
     uint32_t key_number;
     struct writing *writing; /* The write state, or NULL if the file was opened for reading. */
 };
 
-static struct sealed_file *sealed_of(struct file *file)
+static struct encrypted_file *encrypted_of(struct file *file)
 {
-    return (struct sealed_file *)file;
+    return (struct encrypted_file *)file;
 }
 
 static size_t least(uint64_t a, uint64_t b)
@@ -43,7 +43,7 @@ static int fail_damaged(const char *path, uint64_t offset, struct err *err)
                    (unsigned long long)offset);
 }
 
-int sealed_fail_key(const char *what, struct err *err)
+int encrypted_fail_key(const char *what, struct err *err)
 {
     err_set(err, ERR_CONFIG_FILE_ERROR, "%s is encrypted with a key that this store's KEYS lacks",
             what);
@@ -53,14 +53,14 @@ int sealed_fail_key(const char *what, struct err *err)
 
 /* ---- reading ---- */
 
-static int read_frames(struct task *task, struct sealed_file *f, uint8_t *out, size_t len,
+static int read_frames(struct task *task, struct encrypted_file *f, uint8_t *out, size_t len,
                        uint64_t at, size_t *got, struct err *err)
 {
-    size_t span_len = seal_span_bytes(at, len);
+    size_t span_len = aead_span_bytes(at, len);
     uint8_t *span = mem_alloc(span_len);
-    int rc = file_pread(task, f->below, span, span_len, seal_frame_offset(at), &span_len, err);
-    if (!rc && !seal_span_open(&f->key, span, span_len, at, out, len, got))
-        rc = fail_damaged(f->path, seal_frame_offset(at + *got), err);
+    int rc = file_pread(task, f->below, span, span_len, aead_frame_offset(at), &span_len, err);
+    if (!rc && !aead_span_open(&f->key, span, span_len, at, out, len, got))
+        rc = fail_damaged(f->path, aead_frame_offset(at + *got), err);
     free(span);
     return rc;
 }
@@ -68,9 +68,9 @@ static int read_frames(struct task *task, struct sealed_file *f, uint8_t *out, s
 static int read_text(struct task *task, struct file *file, void *out, size_t len, uint64_t at,
                      size_t *got, struct err *err)
 {
-    struct sealed_file *f = sealed_of(file);
-    const struct seal_writer *w = f->writing ? &f->writing->writer : NULL;
-    uint64_t framed = w ? w->size_bytes - w->size_bytes % SEAL_FRAME_BYTES : UINT64_MAX;
+    struct encrypted_file *f = encrypted_of(file);
+    const struct aead_writer *w = f->writing ? &f->writing->writer : NULL;
+    uint64_t framed = w ? w->size_bytes - w->size_bytes % AEAD_FRAME_BYTES : UINT64_MAX;
     size_t done = 0;
     while (done < len && at + done < framed) {
         size_t want = least(least(len - done, PIECE_BYTES), framed - at - done), some = 0;
@@ -92,11 +92,11 @@ static int read_text(struct task *task, struct file *file, void *out, size_t len
 
 static int measure(struct task *task, struct file *file, uint64_t *out, struct err *err)
 {
-    struct sealed_file *f = sealed_of(file);
+    struct encrypted_file *f = encrypted_of(file);
     uint64_t bytes = 0;
     if (!f->writing && file_size(task, f->below, &bytes, err))
         return err->code;
-    *out = f->writing ? f->writing->writer.size_bytes : seal_text_bytes(bytes);
+    *out = f->writing ? f->writing->writer.size_bytes : aead_text_bytes(bytes);
     return 0;
 }
 
@@ -104,18 +104,18 @@ static int measure(struct task *task, struct file *file, uint64_t *out, struct e
 
 /* Encrypts `text` and writes the frames that it completes. If `len` is 0, writes the incomplete
  * last frame instead. */
-static void write_frames(struct task *task, struct sealed_file *f, const void *text, size_t len)
+static void write_frames(struct task *task, struct encrypted_file *f, const void *text, size_t len)
 {
     struct writing *w = f->writing;
     struct buf frames = {0};
-    uint64_t offset = w->has_head ? seal_frame_offset(w->writer.size_bytes) : 0;
-    buf_reserve(&frames, SEAL_HEAD_BYTES + seal_span_bytes(w->writer.size_bytes, len + 1));
+    uint64_t offset = w->has_head ? aead_frame_offset(w->writer.size_bytes) : 0;
+    buf_reserve(&frames, AEAD_HEAD_BYTES + aead_span_bytes(w->writer.size_bytes, len + 1));
     if (!w->has_head)
         buf_put(&frames, w->head, sizeof w->head);
     if (len)
-        seal_writer_put(&w->writer, text, len, &frames);
+        aead_writer_put(&w->writer, text, len, &frames);
     else
-        seal_writer_flush(&w->writer, &frames);
+        aead_writer_flush(&w->writer, &frames);
     w->has_head = true;
     w->has_tail = !len;
     if (frames.len) /* A write error is kept in w->failure and reported by the caller. */
@@ -133,7 +133,7 @@ static int report_failure(const struct writing *w, struct err *err)
 static int write_text(struct task *task, struct file *file, const struct file_iov *iov,
                       int iov_count, uint64_t at, struct err *err)
 {
-    struct sealed_file *f = sealed_of(file);
+    struct encrypted_file *f = encrypted_of(file);
     struct writing *w = f->writing;
     /* Writing anywhere but at the end would reuse a nonce. */
     assert(w && (w->failure.code || at == w->writer.size_bytes));
@@ -144,13 +144,13 @@ static int write_text(struct task *task, struct file *file, const struct file_io
     return report_failure(w, err);
 }
 
-static void write_tail(struct task *task, struct sealed_file *f)
+static void write_tail(struct task *task, struct encrypted_file *f)
 {
     if (f->writing && !f->writing->failure.code && !f->writing->has_tail)
         write_frames(task, f, NULL, 0);
 }
 
-static int finish_text(struct task *task, struct sealed_file *f, struct err *err)
+static int finish_text(struct task *task, struct encrypted_file *f, struct err *err)
 {
     write_tail(task, f);
     return f->writing ? report_failure(f->writing, err) : 0;
@@ -158,7 +158,7 @@ static int finish_text(struct task *task, struct sealed_file *f, struct err *err
 
 static int sync_text(struct task *task, struct file *file, struct err *err)
 {
-    struct sealed_file *f = sealed_of(file);
+    struct encrypted_file *f = encrypted_of(file);
     int rc = finish_text(task, f, err);
     return rc ? rc : file_sync(task, f->below, err);
 }
@@ -166,41 +166,41 @@ static int sync_text(struct task *task, struct file *file, struct err *err)
 static int refuse_size(struct task *task, struct file *file, uint64_t size, struct err *err)
 {
     return err_set(err, ERR_INTERNAL_ERROR, "encrypted file \"%s\" grows only by writing",
-                   sealed_of(file)->path);
+                   encrypted_of(file)->path);
 }
 
 /* ---- opening ---- */
 
 static void close_file(struct task *task, struct file *file)
 {
-    struct sealed_file *f = sealed_of(file);
+    struct encrypted_file *f = encrypted_of(file);
     write_tail(task, f);
     file_close(task, f->below);
     if (f->writing)
-        sealer_destroy(f->writing->writer.sealer);
-    seal_wipe(&f->key, sizeof f->key);
+        aead_destroy(f->writing->writer.aead);
+    aead_wipe(&f->key, sizeof f->key);
     free(f->writing);
     free(f->path);
     free(f);
 }
 
-static const struct env_ops sealed_ops = {.file_close = close_file,
-                                          .file_pread = read_text,
-                                          .file_pwritev = write_text,
-                                          .file_sync = sync_text,
-                                          .file_truncate = refuse_size,
-                                          .file_allocate = refuse_size,
-                                          .file_size = measure};
+static const struct env_ops encrypted_ops = {.file_close = close_file,
+                                             .file_pread = read_text,
+                                             .file_pwritev = write_text,
+                                             .file_sync = sync_text,
+                                             .file_truncate = refuse_size,
+                                             .file_allocate = refuse_size,
+                                             .file_size = measure};
 
-int sealed_file_finish(struct task *task, struct file *file, struct err *err)
+int encrypted_file_finish(struct task *task, struct file *file, struct err *err)
 {
-    return file->env->ops == &sealed_ops ? finish_text(task, sealed_of(file), err) : 0;
+    return file->env->ops == &encrypted_ops ? finish_text(task, encrypted_of(file), err) : 0;
 }
 
-static struct sealed_file *wrap(struct file *take_file, const char *path, uint32_t key_number)
+static struct encrypted_file *wrap(struct file *take_file, const char *path, uint32_t key_number)
 {
-    struct sealed_file *f = mem_zalloc(1, sizeof *f);
-    f->env.ops = &sealed_ops;
+    struct encrypted_file *f = mem_zalloc(1, sizeof *f);
+    f->env.ops = &encrypted_ops;
     f->base.env = &f->env;
     f->below = take_file;
     f->path = mem_strdup(path);
@@ -208,36 +208,36 @@ static struct sealed_file *wrap(struct file *take_file, const char *path, uint32
     return f;
 }
 
-struct file *sealed_file_create(struct file *take_file, const char *path,
-                                const struct seal_key *key, uint32_t key_number)
+struct file *encrypted_file_create(struct file *take_file, const char *path,
+                                   const struct aead_key *key, uint32_t key_number)
 {
-    struct sealed_file *f = wrap(take_file, path, key_number);
-    uint8_t salt[SEAL_SALT_BYTES];
+    struct encrypted_file *f = wrap(take_file, path, key_number);
+    uint8_t salt[AEAD_SALT_BYTES];
     env_random(take_file->env, salt, sizeof salt);
     f->writing = mem_zalloc(1, sizeof *f->writing);
-    f->key = seal_head_write(key, key_number, salt, f->writing->head);
-    f->writing->writer.sealer = sealer_create(&f->key);
+    f->key = aead_head_write(key, key_number, salt, f->writing->head);
+    f->writing->writer.aead = aead_create(&f->key);
     return &f->base;
 }
 
-int sealed_file_open(struct task *task, struct file *take_file, const char *path,
-                     const struct seal_key *keys, uint32_t n_keys, struct file **out,
-                     struct err *err)
+int encrypted_file_open(struct task *task, struct file *take_file, const char *path,
+                        const struct aead_key *keys, uint32_t n_keys, struct file **out,
+                        struct err *err)
 {
-    uint8_t head[SEAL_HEAD_BYTES];
+    uint8_t head[AEAD_HEAD_BYTES];
     uint32_t number = 0;
     size_t got = 0;
     int rc = file_pread(task, take_file, head, sizeof head, 0, &got, err);
-    enum seal_head found = rc ? SEAL_HEAD_DAMAGED : seal_head_read(head, got, &number);
-    if (found == SEAL_HEAD_NONE) {
+    enum aead_head found = rc ? AEAD_HEAD_DAMAGED : aead_head_read(head, got, &number);
+    if (found == AEAD_HEAD_NONE) {
         *out = take_file;
         return 0;
     }
-    struct sealed_file *f = wrap(take_file, path, number);
-    if (found == SEAL_HEAD_DAMAGED)
+    struct encrypted_file *f = wrap(take_file, path, number);
+    if (found == AEAD_HEAD_DAMAGED)
         rc = rc ? rc : fail_damaged(path, 0, err);
-    else if (number >= n_keys || !seal_head_open(head, &keys[number], &f->key))
-        rc = sealed_fail_key(path, err);
+    else if (number >= n_keys || !aead_head_open(head, &keys[number], &f->key))
+        rc = encrypted_fail_key(path, err);
     if (rc)
         close_file(task, &f->base);
     else
@@ -249,11 +249,11 @@ int sealed_file_open(struct task *task, struct file *take_file, const char *path
 
 static uint32_t key_of(struct file *file)
 {
-    return file->env->ops == &sealed_ops ? sealed_of(file)->key_number : 0;
+    return file->env->ops == &encrypted_ops ? encrypted_of(file)->key_number : 0;
 }
 
-int sealed_file_key(struct task *task, const char *path, enum fs_result *result,
-                    uint32_t *key_number, struct err *err)
+int encrypted_file_key(struct task *task, const char *path, enum fs_result *result,
+                       uint32_t *key_number, struct err *err)
 {
     struct file *file = NULL;
     if (file_open(task, path, FILE_READ, result, &file, err))
@@ -287,7 +287,7 @@ static int copy_text(struct task *task, struct file *from, const char *path, str
     return rc;
 }
 
-int sealed_file_renew(struct task *task, const char *path, uint32_t current, struct err *err)
+int encrypted_file_reencrypt(struct task *task, const char *path, uint32_t current, struct err *err)
 {
     char beside[PATH_BYTES];
     struct file *file = NULL;

@@ -16,27 +16,27 @@
 #include "base/runtime/env.h"
 
 /* Wraps the empty file `take_file` for encrypted writing, and takes ownership of it. */
-struct file *sealed_file_create(struct file *take_file, const char *path,
-                                const struct seal_key *key, uint32_t key_number);
+struct file *encrypted_file_create(struct file *take_file, const char *path,
+                                   const struct aead_key *key, uint32_t key_number);
 /* Wraps `take_file` for reading, and takes ownership of it. `keys` is indexed by key number. A file
  * that is not encrypted is returned unchanged. */
-int sealed_file_open(struct task *task, struct file *take_file, const char *path,
-                     const struct seal_key *keys, uint32_t n_keys, struct file **out,
-                     struct err *err) MUST_CHECK;
+int encrypted_file_open(struct task *task, struct file *take_file, const char *path,
+                        const struct aead_key *keys, uint32_t n_keys, struct file **out,
+                        struct err *err) MUST_CHECK;
 /* Writes the last incomplete frame and reports errors, which file_close would ignore. Does nothing
  * for a file that is not encrypted. */
-int sealed_file_finish(struct task *task, struct file *file, struct err *err) MUST_CHECK;
+int encrypted_file_finish(struct task *task, struct file *file, struct err *err) MUST_CHECK;
 /* Sets *key_number to the number of the key that encrypts the file at `path`, or to 0 if the file
  * is not encrypted or does not exist. */
-int sealed_file_key(struct task *task, const char *path, enum fs_result *result,
-                    uint32_t *key_number, struct err *err) MUST_CHECK;
+int encrypted_file_key(struct task *task, const char *path, enum fs_result *result,
+                       uint32_t *key_number, struct err *err) MUST_CHECK;
 /* Re-encrypts the file at `path` with the current key by replacing it with a copy, unless it
  * already uses that key. The file must not be written or deleted meanwhile. Existing readers can
  * continue to read it. The function can be canceled. */
-int sealed_file_renew(struct task *task, const char *path, uint32_t current,
-                      struct err *err) MUST_CHECK;
+int encrypted_file_reencrypt(struct task *task, const char *path, uint32_t current,
+                             struct err *err) MUST_CHECK;
 /* Sets a config_file_error (F0000) that says that `what` is encrypted with a key that the store
  * does not have. Returns the error code. */
-int sealed_fail_key(const char *what, struct err *err);
+int encrypted_fail_key(const char *what, struct err *err);
 
 #endif

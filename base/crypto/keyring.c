@@ -11,7 +11,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 
-enum { PATH_BYTES = 512, COPIES = 2, AT_NONCE = 4 + SEAL_SALT_BYTES, AT_TEXT = AT_NONCE + 8 };
+enum { PATH_BYTES = 512, COPIES = 2, AT_NONCE = 4 + AEAD_SALT_BYTES, AT_TEXT = AT_NONCE + 8 };
 /* The maximum number of records per derived key, which stays far below the usage limits of GCM. */
 #define RUN_RECORDS_MAX (UINT64_C(1) << 24)
 
@@ -20,13 +20,13 @@ struct keyring {
     const struct env_ops *below;
     struct env *env;
     char store[PATH_BYTES];
-    struct seal_key operator_key;
+    struct aead_key operator_key;
     /* The number of the newest key, or 0 until the keyring is opened. Keys up to this number never
      * change. */
     _Atomic uint32_t current;
     _Atomic uint32_t renewed;
     /* The store keys by number. Key 0 encrypts temporary files and is never stored. */
-    struct seal_key keys[1 + KEYRING_KEYS_MAX];
+    struct aead_key keys[1 + KEYRING_KEYS_MAX];
 };
 
 /* ---- intercepting the env's file_open ---- */
@@ -55,11 +55,11 @@ static int open_file(struct task *task, struct env *env, const char *path, unsig
         return 0;
     }
     if (!(flags & FILE_WRITE))
-        return sealed_file_open(task, file, path, ring->keys, current + 1, out, err);
+        return encrypted_file_open(task, file, path, ring->keys, current + 1, out, err);
     /* An encrypted file can only be written once, from its start. */
     assert(flags & (FILE_TRUNCATE | FILE_EXCLUSIVE));
     uint32_t number = is_temp ? 0 : current;
-    *out = sealed_file_create(file, path, &ring->keys[number], number);
+    *out = encrypted_file_create(file, path, &ring->keys[number], number);
     return 0;
 }
 
@@ -79,7 +79,7 @@ void keyring_remove(struct env *env)
     if (!ring)
         return;
     env->ops = ring->below;
-    seal_wipe(ring, sizeof *ring);
+    aead_wipe(ring, sizeof *ring);
     free(ring);
 }
 
@@ -110,21 +110,21 @@ int keyring_exists(struct task *task, const char *store, bool *exists, struct er
     return 0;
 }
 
-static int write_keys(struct task *task, const struct keyring *ring, const struct seal_key *under,
+static int write_keys(struct task *task, const struct keyring *ring, const struct aead_key *under,
                       uint32_t n, uint32_t renewed, struct err *err)
 {
     struct buf bytes = {0};
-    uint8_t salt[SEAL_SALT_BYTES], number[4];
+    uint8_t salt[AEAD_SALT_BYTES], number[4];
     env_random(ring->env, salt, sizeof salt);
-    struct seal_key key = seal_head_write(under, 0, salt, buf_extend(&bytes, SEAL_HEAD_BYTES));
-    struct seal_writer writer = {.sealer = sealer_create(&key)};
+    struct aead_key key = aead_head_write(under, 0, salt, buf_extend(&bytes, AEAD_HEAD_BYTES));
+    struct aead_writer writer = {.aead = aead_create(&key)};
     store_le32(number, renewed);
-    seal_writer_put(&writer, number, sizeof number, &bytes);
-    seal_writer_put(&writer, ring->keys + 1, n * sizeof *ring->keys, &bytes);
-    seal_writer_flush(&writer, &bytes);
-    sealer_destroy(writer.sealer);
-    seal_wipe(&writer, sizeof writer);
-    seal_wipe(&key, sizeof key);
+    aead_writer_put(&writer, number, sizeof number, &bytes);
+    aead_writer_put(&writer, ring->keys + 1, n * sizeof *ring->keys, &bytes);
+    aead_writer_flush(&writer, &bytes);
+    aead_destroy(writer.aead);
+    aead_wipe(&writer, sizeof writer);
+    aead_wipe(&key, sizeof key);
     buf_put_le32(&bytes, crc32c(0, bytes.data, bytes.len));
     int rc = 0;
     for (int copy = 0; copy < COPIES && !rc; copy++) {
@@ -145,21 +145,21 @@ struct copy {
     uint32_t store_crc;
 };
 
-static void take_text(struct keyring *ring, const struct seal_key *key, struct buf *bytes,
+static void take_text(struct keyring *ring, const struct aead_key *key, struct buf *bytes,
                       struct copy *copy)
 {
-    size_t len = seal_text_bytes(bytes->len), got = 0;
+    size_t len = aead_text_bytes(bytes->len), got = 0;
     uint8_t *text = mem_alloc(len + 1);
-    if (len % SEAL_KEY_BYTES == 4 && len > 4 && len / SEAL_KEY_BYTES <= KEYRING_KEYS_MAX &&
-        seal_span_open(key, bytes->data + SEAL_HEAD_BYTES, bytes->len - SEAL_HEAD_BYTES, 0, text,
+    if (len % AEAD_KEY_BYTES == 4 && len > 4 && len / AEAD_KEY_BYTES <= KEYRING_KEYS_MAX &&
+        aead_span_open(key, bytes->data + AEAD_HEAD_BYTES, bytes->len - AEAD_HEAD_BYTES, 0, text,
                        len, &got)) {
         copy->state = COPY_OPEN;
         copy->renewed = load_le32(text);
-        copy->n = (uint32_t)(len / SEAL_KEY_BYTES);
-        copy->store_crc = crc32c(0, text + 4, SEAL_KEY_BYTES);
+        copy->n = (uint32_t)(len / AEAD_KEY_BYTES);
+        copy->store_crc = crc32c(0, text + 4, AEAD_KEY_BYTES);
         memcpy(ring->keys + 1, text + 4, len - 4);
     }
-    seal_wipe(text, len);
+    aead_wipe(text, len);
     free(text);
 }
 
@@ -178,18 +178,18 @@ static struct copy read_copy(struct task *task, struct keyring *ring, int which,
     int rc = file_read_all(task, path, &bytes, &result, &unread);
     if (!rc && result != FS_OK)
         copy.state = COPY_MISSING;
-    if (!rc && bytes.len > SEAL_HEAD_BYTES + 4 &&
+    if (!rc && bytes.len > AEAD_HEAD_BYTES + 4 &&
         load_le32(bytes.data + bytes.len - 4) == crc32c(0, bytes.data, bytes.len - 4) &&
-        seal_head_read(bytes.data, bytes.len, &number) == SEAL_HEAD_GOOD) {
+        aead_head_read(bytes.data, bytes.len, &number) == AEAD_HEAD_GOOD) {
         copy.state = COPY_LOCKED;
         bytes.len -= 4;
     }
     for (uint32_t i = 0; i < keys->n && copy.state == COPY_LOCKED; i++) {
-        struct seal_key key;
+        struct aead_key key;
         copy.is_under_first = i == 0;
-        if (seal_head_open(bytes.data, &keys->keys[i], &key))
+        if (aead_head_open(bytes.data, &keys->keys[i], &key))
             take_text(ring, &key, &bytes, &copy);
-        seal_wipe(&key, sizeof key);
+        aead_wipe(&key, sizeof key);
     }
     buf_done(&bytes);
     return copy;
@@ -282,23 +282,23 @@ int keyring_note_renewed(struct task *task, struct keyring *ring, uint32_t key_n
 
 /* ---- records ---- */
 
-static struct sealer *create_sealer(const struct keyring *ring, uint32_t key_number,
-                                    const uint8_t *salt)
+static struct aead *create_aead(const struct keyring *ring, uint32_t key_number,
+                                const uint8_t *salt)
 {
-    struct seal_key key = seal_key_derive(&ring->keys[key_number], salt);
-    struct sealer *sealer = sealer_create(&key);
-    seal_wipe(&key, sizeof key);
-    return sealer;
+    struct aead_key key = aead_key_derive(&ring->keys[key_number], salt);
+    struct aead *aead = aead_create(&key);
+    aead_wipe(&key, sizeof key);
+    return aead;
 }
 
 void record_run_done(struct record_run *run)
 {
-    sealer_destroy(run->sealer);
+    aead_destroy(run->aead);
     *run = (struct record_run){0};
 }
 
-void keyring_seal(struct keyring *ring, struct record_run *run, const void *context,
-                  size_t context_len, const void *text, size_t len, struct buf *out)
+void keyring_encrypt(struct keyring *ring, struct record_run *run, const void *context,
+                     size_t context_len, const void *text, size_t len, struct buf *out)
 {
     uint32_t current = keyring_current(ring);
     assert(current);
@@ -306,29 +306,29 @@ void keyring_seal(struct keyring *ring, struct record_run *run, const void *cont
         record_run_done(run);
         run->key_number = current;
         env_random(ring->env, run->salt, sizeof run->salt);
-        run->sealer = create_sealer(ring, current, run->salt);
+        run->aead = create_aead(ring, current, run->salt);
     }
     uint8_t *record = buf_extend(out, KEYRING_RECORD_BYTES + len);
     store_le32(record, current);
     memcpy(record + 4, run->salt, sizeof run->salt);
     store_le64(record + AT_NONCE, run->nonce);
-    sealer_seal(run->sealer, (struct seal_label){run->nonce++, context, context_len}, text, len,
-                record + AT_TEXT);
+    aead_encrypt(run->aead, (struct aead_label){run->nonce++, context, context_len}, text, len,
+                 record + AT_TEXT);
 }
 
-int keyring_unseal(const struct keyring *ring, const void *context, size_t context_len,
-                   const uint8_t *record, size_t len, const char *what, struct buf *out,
-                   struct err *err)
+int keyring_decrypt(const struct keyring *ring, const void *context, size_t context_len,
+                    const uint8_t *record, size_t len, const char *what, struct buf *out,
+                    struct err *err)
 {
     uint32_t number = len >= KEYRING_RECORD_BYTES ? load_le32(record) : 0;
     bool opens = ring && number && number <= keyring_current(ring);
     if (opens) {
-        struct sealer *sealer = create_sealer(ring, number, record + 4);
-        struct seal_label label = {load_le64(record + AT_NONCE), context, context_len};
+        struct aead *aead = create_aead(ring, number, record + 4);
+        struct aead_label label = {load_le64(record + AT_NONCE), context, context_len};
         len -= KEYRING_RECORD_BYTES;
-        opens = sealer_open(sealer, label, record + AT_TEXT, len, buf_extend(out, len));
+        opens = aead_decrypt(aead, label, record + AT_TEXT, len, buf_extend(out, len));
         out->len -= opens ? 0 : len;
-        sealer_destroy(sealer);
+        aead_destroy(aead);
     }
-    return opens ? 0 : sealed_fail_key(what, err);
+    return opens ? 0 : encrypted_fail_key(what, err);
 }

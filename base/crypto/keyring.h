@@ -27,7 +27,7 @@
 #include "base/crypto/aead.h"
 #include "base/runtime/env.h"
 
-enum { KEYRING_KEYS_MAX = 1024, KEYRING_RECORD_BYTES = 12 + SEAL_SALT_BYTES + SEAL_TAG_BYTES };
+enum { KEYRING_KEYS_MAX = 1024, KEYRING_RECORD_BYTES = 12 + AEAD_SALT_BYTES + AEAD_TAG_BYTES };
 
 struct keyring;
 
@@ -61,21 +61,21 @@ int keyring_note_renewed(struct task *task, struct keyring *ring, uint32_t key_n
 
 /* The encryption state of one writer of records. A zeroed struct is ready for use. */
 struct record_run {
-    struct sealer *sealer;
+    struct aead *aead;
     uint32_t key_number;
-    uint8_t salt[SEAL_SALT_BYTES];
+    uint8_t salt[AEAD_SALT_BYTES];
     uint64_t nonce;
 };
 void record_run_done(struct record_run *run);
 /* Encrypts a record and appends its len + KEYRING_RECORD_BYTES bytes to `out`. `context` identifies
  * the record. It is authenticated but not stored. */
-void keyring_seal(struct keyring *ring, struct record_run *run, const void *context,
-                  size_t context_len, const void *text, size_t len, struct buf *out);
+void keyring_encrypt(struct keyring *ring, struct record_run *run, const void *context,
+                     size_t context_len, const void *text, size_t len, struct buf *out);
 /* Decrypts a record and appends its plaintext to `out`. Fails with config_file_error (F0000) if
  * `ring` is NULL or the record cannot be decrypted. `what` names the data in the error, such as
  * "the log". */
-int keyring_unseal(const struct keyring *ring, const void *context, size_t context_len,
-                   const uint8_t *record, size_t len, const char *what, struct buf *out,
-                   struct err *err) MUST_CHECK;
+int keyring_decrypt(const struct keyring *ring, const void *context, size_t context_len,
+                    const uint8_t *record, size_t len, const char *what, struct buf *out,
+                    struct err *err) MUST_CHECK;
 
 #endif

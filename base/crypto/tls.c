@@ -338,18 +338,18 @@ static void find_uri(const X509 *cert, char *out, size_t size)
     GENERAL_NAMES_free(names);
 }
 
-void tls_describe(const struct sock *sock, struct tls_facts *out)
+void tls_describe(const struct sock *sock, struct tls_connection_info *out)
 {
     SSL *ssl = ssl_of(sock);
     const X509 *peer = find_peer(sock);
     const unsigned char *protocol;
     unsigned protocol_len;
     SSL_get0_alpn_selected(ssl, &protocol, &protocol_len);
-    *out = (struct tls_facts){.version = SSL_get_version(ssl),
-                              .cipher = SSL_get_cipher_name(ssl),
-                              .bits = SSL_get_cipher_bits(ssl, NULL),
-                              .has_protocol = protocol_len > 0,
-                              .has_peer = peer != NULL};
+    *out = (struct tls_connection_info){.version = SSL_get_version(ssl),
+                                        .cipher = SSL_get_cipher_name(ssl),
+                                        .bits = SSL_get_cipher_bits(ssl, NULL),
+                                        .has_protocol = protocol_len > 0,
+                                        .has_peer = peer != NULL};
     if (!peer)
         return;
     find_common_name(peer, out->peer_name, sizeof out->peer_name);

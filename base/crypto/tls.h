@@ -74,11 +74,11 @@ bool tls_error_is_refused_certificate(const struct err *err);
 
 bool tls_is_on(const struct sock *sock);
 /* Returns the socket underneath a TLS socket, or `sock` itself if it does not use TLS. */
-const struct sock *tls_carrier(const struct sock *sock);
+const struct sock *tls_underlying_sock(const struct sock *sock);
 /* Returns true if the handshake used a join token, which proves that both sides know the token. */
 bool tls_came_by_token(const struct sock *sock);
 
-struct tls_facts {
+struct tls_connection_info {
     const char *version, *cipher; /* The protocol version and cipher name, as static strings. */
     int bits;
     bool has_protocol; /* The client named the application protocol with ALPN. */
@@ -86,7 +86,7 @@ struct tls_facts {
     char peer_name[64], peer_dn[128], issuer_dn[128], serial[CERT_SERIAL_BYTES];
     char peer_uri[80]; /* The certificate's first URI that begins with "cairn:". */
 };
-void tls_describe(const struct sock *sock, struct tls_facts *out);
+void tls_describe(const struct sock *sock, struct tls_connection_info *out);
 /* Returns true if `host` is among the subject alternative names of the peer's certificate. */
 bool tls_peer_names(const struct sock *sock, const char *host);
 /* Computes the tls-server-end-point channel binding (RFC 5929) of the certificate that this

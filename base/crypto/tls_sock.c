@@ -394,7 +394,7 @@ bool tls_is_on(const struct sock *sock)
     return sock->env->ops == &sock_ops;
 }
 
-const struct sock *tls_carrier(const struct sock *sock)
+const struct sock *tls_underlying_sock(const struct sock *sock)
 {
     return tls_is_on(sock) ? sock_of(sock)->below : sock;
 }

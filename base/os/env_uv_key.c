@@ -119,7 +119,7 @@ static int run_command(const char *line, struct text *text, struct err *err)
     return 0;
 }
 
-static bool take_key(const char *line, size_t len, struct seal_key *key)
+static bool take_key(const char *line, size_t len, struct aead_key *key)
 {
     if (len != 2 * sizeof key->bytes)
         return false;
@@ -162,6 +162,6 @@ int key_source_read(const char *source, struct operator_keys *out, struct err *e
                     : err_set(err, ERR_CONFIG_FILE_ERROR, "a key is file:PATH or command:LINE");
     if (!rc)
         rc = take_keys(&text, out, err);
-    seal_wipe(&text, sizeof text);
+    aead_wipe(&text, sizeof text);
     return rc;
 }

@@ -127,7 +127,7 @@ static bool certificate_matches_hello(const struct rpc_conn *conn, const char *u
 int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs, struct err *err)
 {
     const struct rpc_guard *guard = conn->rc->rpc->guard;
-    struct tls_facts facts;
+    struct tls_connection_info facts;
     if (!guard)
         return 0;
     if (!tls_is_on(conn->sock))
@@ -156,7 +156,7 @@ void rpc_guard_set_gone(struct rpc *rpc, uint64_t nodes)
 
 node_id rpc_guard_bearer(const struct rpc_conn *conn)
 {
-    struct tls_facts facts = {0};
+    struct tls_connection_info facts = {0};
     if (!conn->rc->rpc->guard)
         return 0;
     if (tls_is_on(conn->sock))
@@ -181,7 +181,7 @@ static void review_core(struct task *task, void *arg)
     struct rpc *rpc = arg;
     list_each_safe(struct rpc_conn, conn, &rpc_core_of(rpc, task->core)->conns, link)
     {
-        struct tls_facts facts;
+        struct tls_connection_info facts;
         if (!conn->sock || !tls_is_on(conn->sock))
             continue;
         tls_describe(conn->sock, &facts);
@@ -190,7 +190,7 @@ static void review_core(struct task *task, void *arg)
     }
 }
 
-void rpc_guard_review(struct task *task, struct rpc *rpc)
+void rpc_guard_close_revoked(struct task *task, struct rpc *rpc)
 {
     for (uint32_t i = 0; i < rpc->runtime->core_count; i++)
         core_call(task, rpc->runtime->cores[i], TASK_TXN, review_core, rpc);

@@ -44,7 +44,7 @@ void rpc_guard_set(struct rpc *rpc, const struct rpc_guard *guard);
  */
 void rpc_guard_set_gone(struct rpc *rpc, uint64_t nodes);
 /* Closes all connections whose peer certificate is now revoked. Call this after revoking one. */
-void rpc_guard_review(struct task *task, struct rpc *rpc);
+void rpc_guard_close_revoked(struct task *task, struct rpc *rpc);
 
 enum { RPC_URI_BYTES = 64 };
 /* Writes the URI that identifies a node in its certificate. `id` is 0 for a node without an ID yet.

@@ -21,7 +21,7 @@ struct local_peer {
 
 struct env_local {
     /* Identifies the peer of a socket by asking the kernel, without waiting. `sock` must be a plain
-     * socket of the env, so use tls_carrier for a TLS socket. */
+     * socket of the env, so use tls_underlying_sock for a TLS socket. */
     void (*peer)(const struct sock *sock, struct local_peer *out);
     /* Stores the name of a user ID in `out`, or "" if it has none. Waits for the system's user
      * database. */

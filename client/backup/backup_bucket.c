@@ -320,7 +320,7 @@ static void close_bucket(struct backup_store *s)
         buf_done(&o->front);
         buf_done(&o->back);
     }
-    s3_lease_give(b->lease);
+    s3_lease_release(b->lease);
     s3_close(b->s3);
     buf_done(&b->mark);
     intmap_done(&b->objects);

@@ -70,7 +70,7 @@ static int ask_open(struct round *r, struct err *err)
      * handshake, and the snapshot may then contain the new formats. */
     struct buf opened = r->job->link.answer;
     r->job->link.answer = (struct buf){0};
-    int rc = backup_link_greet(&r->job->link, err);
+    int rc = backup_link_handshake(&r->job->link, err);
     buf_done(&r->job->link.answer);
     r->job->link.answer = opened;
     return rc;
@@ -300,7 +300,7 @@ static void report(const struct round *r, size_t first)
     if (job->json)
         printf("{\"as_of\":\"%s\",\"from\":\"%s\",\"incremental\":%s,\"tables\":%u,\"rows\":%llu,"
                "\"bytes\":%llu,\"dry_run\":%s}\n",
-               backup_text_moment(r->file.ts).s, backup_text_moment(r->file.from).s,
+               backup_text_timestamp(r->file.ts).s, backup_text_timestamp(r->file.from).s,
                first ? "true" : "false", r->n_tables, rows, bytes, job->dry_run ? "true" : "false");
     else if (job->dry_run)
         printf("would back up %s of %u tables of cluster %.8s to %s\n",
@@ -308,7 +308,7 @@ static void report(const struct round *r, size_t first)
                job->chain.store->place);
     else
         printf("whole as of %s: %u tables, %llu %srows, %s written\n",
-               backup_text_moment(r->file.ts).s, r->n_tables, rows, first ? "changed " : "",
+               backup_text_timestamp(r->file.ts).s, r->n_tables, rows, first ? "changed " : "",
                backup_text_size(bytes).s);
     fflush(stdout);
 }
@@ -361,7 +361,7 @@ int backup_archive(struct backup_job *job, struct err *err)
             fprintf(stderr, "cairnctl: %s; beginning the round again\n", err->message);
         else if (last && r.file.from > last->ts)
             fprintf(stderr, "cairnctl: moments between %s and %s cannot be restored\n",
-                    backup_text_moment(last->ts).s, backup_text_moment(r.file.from).s);
+                    backup_text_timestamp(last->ts).s, backup_text_timestamp(r.file.from).s);
         if (!rc && (job->json || !has_begun || is_last))
             report(&r, first);
         if (!rc && !job->json && !has_begun)

@@ -14,7 +14,7 @@
 
 /* Wraps `take_store` and takes ownership of it. If `keys` is NULL, uses a random key that only this
  * process knows. That mode is for a scratch file, which is appended to without calling `begin`. */
-struct backup_store *backup_sealed_open(struct backup_store *take_store,
-                                        const struct operator_keys *keys);
+struct backup_store *backup_encrypted_open(struct backup_store *take_store,
+                                           const struct operator_keys *keys);
 
 #endif

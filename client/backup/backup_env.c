@@ -50,14 +50,14 @@ static int expect(struct backup_link *l, ExecStatusType status, struct err *err)
     return rc;
 }
 
-int backup_world_call(struct backup_link *l, struct err *err)
+int backup_env_call(struct backup_link *l, struct err *err)
 {
     if (PQstatus(l->conn) != CONNECTION_OK || !PQsendQuery(l->conn, "CALL cairn_backup()"))
         return fail_connection(l, err);
     return 0;
 }
 
-int backup_world_send(struct backup_link *l, struct err *err)
+int backup_env_send(struct backup_link *l, struct err *err)
 {
     if (expect(l, PGRES_COPY_IN, err))
         return err->code;
@@ -69,7 +69,7 @@ int backup_world_send(struct backup_link *l, struct err *err)
     return PQputCopyEnd(l->conn, NULL) == 1 ? 0 : fail_connection(l, err);
 }
 
-int backup_world_receive(struct backup_link *l, struct err *err)
+int backup_env_receive(struct backup_link *l, struct err *err)
 {
     char *data;
     int n;
@@ -84,18 +84,18 @@ int backup_world_receive(struct backup_link *l, struct err *err)
     return n == -1 ? 0 : fail_connection(l, err);
 }
 
-int backup_world_finish(struct backup_link *l, struct err *err)
+int backup_env_finish(struct backup_link *l, struct err *err)
 {
     return expect(l, PGRES_COMMAND_OK, err);
 }
 
-void backup_world_hang_up(struct backup_link *l)
+void backup_env_disconnect(struct backup_link *l)
 {
     PQfinish(l->conn);
     l->conn = NULL;
 }
 
-void backup_world_peer(const struct backup_link *l, char *out, size_t size)
+void backup_env_peer(const struct backup_link *l, char *out, size_t size)
 {
     snprintf(out, size, "%s:%s", PQhost(l->conn), PQport(l->conn));
 }

@@ -14,16 +14,16 @@
 #include "client/backup/backup_link.h"
 
 /* Starts the backup protocol (base/encoding/backup_wire.h) on the new connection l->conn. */
-int backup_world_call(struct backup_link *l, struct err *err) MUST_CHECK;
-int backup_world_send(struct backup_link *l, struct err *err) MUST_CHECK; /* Sends l->request. */
+int backup_env_call(struct backup_link *l, struct err *err) MUST_CHECK;
+int backup_env_send(struct backup_link *l, struct err *err) MUST_CHECK; /* Sends l->request. */
 /* Receives a response into l->answer. */
-int backup_world_receive(struct backup_link *l, struct err *err) MUST_CHECK;
+int backup_env_receive(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Waits for the CALL statement to end and returns its error, if any. */
-int backup_world_finish(struct backup_link *l, struct err *err) MUST_CHECK;
+int backup_env_finish(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Closes the connection, if there is one. */
-void backup_world_hang_up(struct backup_link *l);
+void backup_env_disconnect(struct backup_link *l);
 /* Writes the connected node's address to `out` as host:port. */
-void backup_world_peer(const struct backup_link *l, char *out, size_t size);
+void backup_env_peer(const struct backup_link *l, char *out, size_t size);
 
 uint64_t backup_clock_us(void); /* Returns the monotonic time. */
 void backup_sleep_us(uint64_t us);

@@ -93,7 +93,7 @@ static int check_head(const struct backup_file *f, struct buf *bytes, struct err
         return fail_damaged(f->path, "end", f->size_bytes, err);
     if (read_at(f, bytes, HEAD_BYTES, 0, err))
         return err->code;
-    if (memcmp(bytes->data, SEAL_MAGIC, MAGIC_BYTES) == 0)
+    if (memcmp(bytes->data, AEAD_MAGIC, MAGIC_BYTES) == 0)
         return err_set(err, ERR_CONFIG_FILE_ERROR, "%s is encrypted: give its key with --key",
                        f->path);
     if (memcmp(bytes->data, head, MAGIC_BYTES) != 0)

@@ -48,11 +48,11 @@ int backup_list(struct backup_job *job, struct err *err)
     for (size_t at = 0, n = 0; next_restorable_range(c, &at, &s); n++) {
         if (job->json)
             printf("%s{\"from\":\"%s\",\"to\":\"%s\",\"files\":%llu,\"rows\":%llu,\"bytes\":%llu}",
-                   n ? "," : "", backup_text_moment(s.from).s, backup_text_moment(s.to).s, s.files,
-                   s.rows, s.bytes);
+                   n ? "," : "", backup_text_timestamp(s.from).s, backup_text_timestamp(s.to).s,
+                   s.files, s.rows, s.bytes);
         else
-            printf("%-29s  %-29s  %6llu  %12llu  %9s\n", backup_text_moment(s.from).s,
-                   s.to > s.from ? backup_text_moment(s.to).s : "", s.files, s.rows,
+            printf("%-29s  %-29s  %6llu  %12llu  %9s\n", backup_text_timestamp(s.from).s,
+                   s.to > s.from ? backup_text_timestamp(s.to).s : "", s.files, s.rows,
                    backup_text_size(s.bytes).s);
     }
     if (job->json)
@@ -86,16 +86,16 @@ int backup_verify(struct backup_job *job, struct err *err)
         good = c->files[i]->from ? c->files[i]->ts : good;
     backup_progress_clear();
     if (err->code && good)
-        return err_detail(err, "The backup is good up to %s.", backup_text_moment(good).s);
+        return err_detail(err, "The backup is good up to %s.", backup_text_timestamp(good).s);
     if (err->code)
         return err->code;
     if (!good)
         return err_set(err, ERR_SERIALIZATION_FAILURE, "the first backup was not finished");
     if (job->json)
-        printf("{\"as_of\":\"%s\",\"files\":%zu,\"bytes\":%llu}\n", backup_text_moment(good).s,
+        printf("{\"as_of\":\"%s\",\"files\":%zu,\"bytes\":%llu}\n", backup_text_timestamp(good).s,
                c->n_files, count_bytes(c));
     else
         printf("whole up to %s: every byte of %zu files is as it was written, %s\n",
-               backup_text_moment(good).s, c->n_files, backup_text_size(count_bytes(c)).s);
+               backup_text_timestamp(good).s, c->n_files, backup_text_size(count_bytes(c)).s);
     return 0;
 }

@@ -21,12 +21,12 @@ static int receive(struct backup_link *l, struct err *err)
 {
     l->awaits = false;
     buf_reset(&l->answer);
-    return backup_world_receive(l, err);
+    return backup_env_receive(l, err);
 }
 
-int backup_link_tell(struct backup_link *l, struct err *err)
+int backup_link_send(struct backup_link *l, struct err *err)
 {
-    if ((l->awaits && receive(l, err)) || backup_world_send(l, err))
+    if ((l->awaits && receive(l, err)) || backup_env_send(l, err))
         return err->code;
     l->awaits = true;
     return 0;
@@ -34,19 +34,19 @@ int backup_link_tell(struct backup_link *l, struct err *err)
 
 int backup_link_ask(struct backup_link *l, struct err *err)
 {
-    return backup_link_tell(l, err) ? err->code : receive(l, err);
+    return backup_link_send(l, err) ? err->code : receive(l, err);
 }
 
 int backup_link_finish(struct backup_link *l, struct err *err)
 {
-    return backup_world_finish(l, err);
+    return backup_env_finish(l, err);
 }
 
-int backup_link_greet(struct backup_link *l, struct err *err)
+int backup_link_handshake(struct backup_link *l, struct err *err)
 {
     size_t len;
     char peer[300];
-    backup_world_peer(l, peer, sizeof peer);
+    backup_env_peer(l, peer, sizeof peer);
     backup_link_request(l, BACKUP_ASK_HELLO);
     int rc = backup_link_ask(l, err);
     if (rc == ERR_FEATURE_NOT_SUPPORTED)
@@ -65,10 +65,10 @@ int backup_link_greet(struct backup_link *l, struct err *err)
 
 static int connect_next(struct backup_link *l, struct err *err)
 {
-    backup_world_hang_up(l);
+    backup_env_disconnect(l);
     l->awaits = false;
     l->conn = l->connect(l->ctx, l->turn++ % l->n_nodes);
-    return backup_world_call(l, err) ? err->code : backup_link_greet(l, err);
+    return backup_env_call(l, err) ? err->code : backup_link_handshake(l, err);
 }
 
 int backup_link_connect(struct backup_link *l, struct err *err)
@@ -81,7 +81,7 @@ int backup_link_connect(struct backup_link *l, struct err *err)
 
 void backup_link_done(struct backup_link *l)
 {
-    backup_world_hang_up(l);
+    backup_env_disconnect(l);
     buf_done(&l->request);
     buf_done(&l->answer);
 }

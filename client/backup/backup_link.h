@@ -32,7 +32,7 @@ struct backup_link {
 
 int backup_link_connect(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Repeats the HELLO handshake, which checks the cluster ID and refreshes `level` and `boot_ts`. */
-int backup_link_greet(struct backup_link *l, struct err *err) MUST_CHECK;
+int backup_link_handshake(struct backup_link *l, struct err *err) MUST_CHECK;
 void backup_link_done(struct backup_link *l);
 
 /* Starts a new request of the given type. The caller appends the arguments to the returned buffer.
@@ -42,7 +42,7 @@ struct buf *backup_link_request(struct backup_link *l, enum backup_request reque
 int backup_link_ask(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Sends l->request without waiting for the response. If the request fails, the next request reports
  * the error. */
-int backup_link_tell(struct backup_link *l, struct err *err) MUST_CHECK;
+int backup_link_send(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Waits for the CALL statement to end, as it does after COMMIT, and returns its error, if any. */
 int backup_link_finish(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Returns true if the error is transient, so that a retry on the same or another node may succeed.

@@ -68,7 +68,7 @@ static int open_scratch(struct backup_merge *m, struct err *err)
     if (backup_scratch_open(&m->scratch.store, err))
         return err->code;
     /* Encrypt the scratch file, because it holds table data. */
-    m->scratch.store = backup_sealed_open(m->scratch.store, NULL);
+    m->scratch.store = backup_encrypted_open(m->scratch.store, NULL);
     m->scratch.path = m->scratch.store->place;
     m->scratch.ts = m->moment;
     return 0;

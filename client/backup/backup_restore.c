@@ -40,10 +40,10 @@ static const struct backup_file *find_moment(const struct backup_job *job, struc
         *err = job->chain.broken;
     else
         err_set(err, ERR_INVALID_PARAMETER_VALUE, "the backup does not have the moment %s",
-                job->as_of ? backup_text_moment(job->as_of).s : "it was begun for");
+                job->as_of ? backup_text_timestamp(job->as_of).s : "it was begun for");
     err_hint(err, "Nearest for --as-of: %s before, %s after. \"cairnctl backup ls\" lists all.",
-             before ? backup_text_moment(before->ts).s : "none",
-             after ? backup_text_moment(after->from).s : "none");
+             before ? backup_text_timestamp(before->ts).s : "none",
+             after ? backup_text_timestamp(after->from).s : "none");
     return NULL;
 }
 
@@ -69,7 +69,7 @@ static int send_shard(struct restoring *r, const struct backup_table *table, uin
             r->n_rows += *table->name != 0;
         }
         if (!rc && (is_objects || !r->job->dry_run))
-            rc = backup_link_tell(link, err);
+            rc = backup_link_send(link, err);
         backup_progress(&r->shown_us, "%llu rows; at %s", r->n_rows, table->name);
     }
     backup_merge_close(merge);
@@ -135,7 +135,7 @@ int backup_restore(struct backup_job *job, struct err *err)
         return err->code;
     backup_progress_clear();
     const char *done = job->dry_run ? "would restore" : "restored";
-    struct backup_text moment = backup_text_moment(r.moment);
+    struct backup_text moment = backup_text_timestamp(r.moment);
     if (job->json)
         printf("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s}\n", moment.s,
                r.n_tables, r.n_rows, job->dry_run ? "true" : "false");

@@ -11,7 +11,7 @@
 
 enum { SECOND_US = 1000000 };
 
-struct backup_text backup_text_moment(hlc_time ts)
+struct backup_text backup_text_timestamp(hlc_time ts)
 {
     struct backup_text text;
     struct tm tm;
@@ -33,7 +33,7 @@ struct backup_text backup_text_size(uint64_t bytes)
     return text;
 }
 
-hlc_time backup_text_parse_moment(const char *text)
+hlc_time backup_text_parse_timestamp(const char *text)
 {
     struct tm tm = {0}, zone = {0};
     uint64_t micros = 0;

@@ -12,11 +12,11 @@ struct backup_text {
 };
 
 /* Formats a timestamp like "2026-12-19 19:30:04.000000+00". */
-struct backup_text backup_text_moment(hlc_time ts);
+struct backup_text backup_text_timestamp(hlc_time ts);
 struct backup_text backup_text_size(uint64_t bytes);
 /* Parses a time with a time zone in PostgreSQL's or RFC 3339 format. Returns the last HLC timestamp
  * within that microsecond, or 0 if the text is invalid. */
-hlc_time backup_text_parse_moment(const char *text);
+hlc_time backup_text_parse_timestamp(const char *text);
 /* Prints `text` to standard output as a quoted JSON string. */
 void backup_text_print_json(const char *text);
 

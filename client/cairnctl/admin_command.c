@@ -50,11 +50,11 @@ static enum ctl_exit fail(struct answer *a, const char *sqlstate, const char *me
     return is_refusal ? CTL_REFUSED : CTL_UNAVAILABLE;
 }
 
-static enum ctl_exit call(PGconn *conn, const struct ctl_order *order, bool dry_run,
+static enum ctl_exit call(PGconn *conn, const struct ctl_command *order, bool dry_run,
                           struct answer *a)
 {
     char sql[120], node[16] = "";
-    const char *last = order->only_looks ? "" : dry_run ? "true" : "false";
+    const char *last = order->is_read_only ? "" : dry_run ? "true" : "false";
     if (order->has_node)
         snprintf(node, sizeof node, "%u, ", order->node);
     snprintf(sql, sizeof sql, "SELECT pg_catalog.cairn_%s_%s(%s%s)", order->noun, order->verb, node,
@@ -86,7 +86,7 @@ static bool is_answer(enum ctl_exit status)
 /* Runs the command on one node. A dry run comes first to check the cluster ID, because an address
  * such as 127.0.0.1 may lead to a different cluster from this machine. */
 static enum ctl_exit ask_node(const struct ctl_cluster *c, const struct ctl_node *node,
-                              const struct ctl_order *order, bool dry_run, struct answer *a)
+                              const struct ctl_command *order, bool dry_run, struct answer *a)
 {
     char id[sizeof c->id], why[200];
     PGconn *conn = ctl_sql_connect(c, node, NULL);
@@ -95,7 +95,7 @@ static enum ctl_exit ask_node(const struct ctl_cluster *c, const struct ctl_node
         snprintf(why, sizeof why, "%s is a node of another cluster from here", node->sql);
         status = fail(a, "08006", why);
     }
-    if (is_answer(status) && !dry_run && !order->only_looks)
+    if (is_answer(status) && !dry_run && !order->is_read_only)
         status = call(conn, order, false, a);
     PQfinish(conn);
     return status;
@@ -108,7 +108,7 @@ static bool lacks_function(enum ctl_exit status, const struct answer *a)
 
 /* Tries the live nodes until one answers. The node that the command targets is tried last, because
  * it may be leaving the cluster. */
-static enum ctl_exit ask_any(const struct ctl_cluster *c, const struct ctl_order *order,
+static enum ctl_exit ask_any(const struct ctl_cluster *c, const struct ctl_command *order,
                              bool dry_run, struct answer *a)
 {
     enum ctl_exit status = fail(a, "08006", "no node is up");
@@ -153,14 +153,14 @@ static void print_keys(const char *nodes)
 }
 
 /* Prints the result as text, unless its status text equals `last`, the one printed before. */
-static void print_text(const struct ctl_order *order, const char *answer, char last[ANSWER_MAX])
+static void print_text(const struct ctl_command *order, const char *answer, char last[ANSWER_MAX])
 {
     char text[ANSWER_MAX];
     if (order->json || strcmp(json_text(answer, "text", text, sizeof text), last) == 0)
         return;
-    if (order->only_looks && json_member(answer, "level"))
+    if (order->is_read_only && json_member(answer, "level"))
         print_levels(answer);
-    if (order->only_looks && json_member(answer, "encryption"))
+    if (order->is_read_only && json_member(answer, "encryption"))
         print_keys(json_member(answer, "encryption"));
     if (json_member(answer, "data_groups"))
         ctl_rebalance_print(answer);
@@ -171,7 +171,7 @@ static void print_text(const struct ctl_order *order, const char *answer, char l
 
 /* Polls until the command is complete or the deadline passes. It polls with dry runs, so that it
  * does not reissue a command that an operator has canceled meanwhile. */
-static enum ctl_exit wait_until_done(const struct ctl_cluster *c, const struct ctl_order *order,
+static enum ctl_exit wait_until_done(const struct ctl_cluster *c, const struct ctl_command *order,
                                      struct answer *a, char last[ANSWER_MAX])
 {
     enum ctl_exit status = CTL_NOT_YET;
@@ -193,14 +193,14 @@ static enum ctl_exit wait_until_done(const struct ctl_cluster *c, const struct c
     return status;
 }
 
-enum ctl_exit ctl_order_give(const struct ctl_cluster *c, const struct ctl_order *order)
+enum ctl_exit ctl_command_run(const struct ctl_cluster *c, const struct ctl_command *order)
 {
     struct answer a;
     char last[ANSWER_MAX] = "";
     enum ctl_exit status = ask_any(c, order, order->dry_run, &a);
     if (is_answer(status))
         print_text(order, a.text, last);
-    if (status == CTL_NOT_YET && order->dry_run && !order->only_looks)
+    if (status == CTL_NOT_YET && order->dry_run && !order->is_read_only)
         status = CTL_DONE;
     if (status == CTL_NOT_YET && order->wait)
         status = wait_until_done(c, order, &a, last);

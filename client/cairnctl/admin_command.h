@@ -10,9 +10,9 @@
 #include "client/cairnctl/cairnctl_cluster.h"
 #include "client/cairnctl/cairnctl_exit.h"
 
-struct ctl_order {
+struct ctl_command {
     const char *noun, *verb;
-    bool has_node, only_looks;
+    bool has_node, is_read_only;
     uint32_t node;
     bool dry_run, wait, json;
     uint64_t until_ms; /* The deadline for `wait`, in the time of ctl_clock_ms. */
@@ -22,7 +22,7 @@ uint64_t ctl_clock_ms(void);
 void ctl_sleep_ms(uint32_t ms);
 /* Runs the command on a live node, waits for its completion if requested, and prints the result or
  * the error. Returns the exit status. */
-enum ctl_exit ctl_order_give(const struct ctl_cluster *c, const struct ctl_order *order);
+enum ctl_exit ctl_command_run(const struct ctl_cluster *c, const struct ctl_command *order);
 /* Prints an error to standard error. If `json` is true, also prints it as a JSON object to standard
  * output. */
 void ctl_print_error(const char *message, const char *hint, const char *sqlstate, bool json);

@@ -165,7 +165,7 @@ static void print_index(const struct advised *x, bool tried, bool json)
     printf(json ? "}" : "\n");
 }
 
-enum ctl_exit ctl_index_advise(const struct ctl_cluster *c, const struct ctl_order *order)
+enum ctl_exit ctl_index_advise(const struct ctl_cluster *c, const struct ctl_command *order)
 {
     bool tries = strcmp(order->verb, "try") == 0 && !order->dry_run;
     struct advisor a = {.json = order->json};

@@ -9,6 +9,6 @@
 
 #include "client/cairnctl/admin_command.h"
 
-enum ctl_exit ctl_index_advise(const struct ctl_cluster *c, const struct ctl_order *order);
+enum ctl_exit ctl_index_advise(const struct ctl_cluster *c, const struct ctl_command *order);
 
 #endif

@@ -198,7 +198,7 @@ static int read_values(const char *const *values, const struct verb *verb, struc
     if (values[ADDRESSING] && strcmp(values[ADDRESSING], "path") != 0 &&
         strcmp(values[ADDRESSING], "virtual") != 0)
         return complain("--addressing takes path or virtual, not", values[ADDRESSING]);
-    if (values[AS_OF] && !(job->as_of = backup_text_parse_moment(values[AS_OF])))
+    if (values[AS_OF] && !(job->as_of = backup_text_parse_timestamp(values[AS_OF])))
         return complain("--as-of takes date, time and zone, as '2026-12-19 14:31:07.811+01', not",
                         values[AS_OF]);
     if (values[TABLE] && !read_name(values[TABLE], "public", &job->table))
@@ -317,8 +317,8 @@ static int run(const struct verb *verb, const char *dir, const char *const *valu
         open_store(dir, values, &store, err))
         return err->code;
     if (values[KEY])
-        store = backup_sealed_open(store, &keys);
-    seal_wipe(&keys, sizeof keys);
+        store = backup_encrypted_open(store, &keys);
+    aead_wipe(&keys, sizeof keys);
     if (verb->kind & WRITES && !job->dry_run && lock_store(store, job->lock_wait_us, err)) {
         store->ops->close(store);
         return err->code;

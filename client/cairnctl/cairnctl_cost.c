@@ -70,7 +70,7 @@ static enum ctl_exit check_cluster(PGconn *conn, const struct ctl_cluster *c, bo
     return status;
 }
 
-static enum ctl_exit send_statement(PGconn *conn, const struct ctl_order *order)
+static enum ctl_exit send_statement(PGconn *conn, const struct ctl_command *order)
 {
     const char *sql = choose_statement(order->verb);
     char done[64];
@@ -109,7 +109,7 @@ enum ctl_exit ctl_connect_node(const struct ctl_cluster *c, uint32_t id, bool js
                                             : ctl_report_failure(*conn, NULL, json);
 }
 
-enum ctl_exit ctl_cost_model(const struct ctl_cluster *c, const struct ctl_order *order)
+enum ctl_exit ctl_cost_model(const struct ctl_cluster *c, const struct ctl_command *order)
 {
     PGconn *conn;
     enum ctl_exit status = ctl_connect_node(c, order->node, order->json, &conn);

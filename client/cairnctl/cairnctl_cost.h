@@ -5,7 +5,7 @@
 
 #include "client/cairnctl/admin_command.h"
 
-enum ctl_exit ctl_cost_model(const struct ctl_cluster *c, const struct ctl_order *order);
+enum ctl_exit ctl_cost_model(const struct ctl_cluster *c, const struct ctl_command *order);
 
 struct pg_conn;
 struct pg_result;

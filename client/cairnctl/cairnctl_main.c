@@ -83,7 +83,7 @@ struct options {
     bool plain, json, dry_run, wait;
     const char *timeout;
     uint64_t until_ms;      /* of --wait */
-    struct ctl_order order; /* of `node` and `upgrade` */
+    struct ctl_command order; /* of `node` and `upgrade` */
 };
 
 /* ---- asking ---- */
@@ -734,7 +734,7 @@ static int run(const struct options *o, bool tablets)
     else if (o->order.verb && strcmp(o->order.noun, "index") == 0)
         rc = ctl_index_advise(&l.cluster, &o->order);
     else if (o->order.verb)
-        rc = ctl_order_give(&l.cluster, &o->order);
+        rc = ctl_command_run(&l.cluster, &o->order);
     else if (!tablets)
         rc = run_status(&l.cluster, l.first, o);
     else
@@ -745,15 +745,15 @@ static int run(const struct options *o, bool tablets)
 }
 
 /* The commands that are SQL functions. */
-static const struct ctl_order orders[] = {
+static const struct ctl_command orders[] = {
     {"node", "drain", .has_node = true},      {"node", "decommission", .has_node = true},
     {"node", "replace", .has_node = true},    {"node", "recommission", .has_node = true},
-    {"upgrade", "check", .only_looks = true}, {"upgrade", "finalize"},
-    {"rebalance", "status", .only_looks = true}, {"rebalance", "plan", .only_looks = true},
+    {"upgrade", "check", .is_read_only = true}, {"upgrade", "finalize"},
+    {"rebalance", "status", .is_read_only = true}, {"rebalance", "plan", .is_read_only = true},
     {"cost-model", "show", .has_node = true},    {"cost-model", "train", .has_node = true},
     {"cost-model", "promote", .has_node = true}, {"cost-model", "rollback", .has_node = true},
-    {"index", "advise", .only_looks = true},     {"index", "try"},
-    {"encryption", "status", .only_looks = true}, {"encryption", "rotate"},
+    {"index", "advise", .is_read_only = true},     {"index", "try"},
+    {"encryption", "status", .is_read_only = true}, {"encryption", "rotate"},
     {"encryption", "rewrite"},
 };
 

@@ -390,7 +390,7 @@ static int set_rules(struct command *c)
 
 static void print_certificates(const struct buf *pem)
 {
-    struct cert_facts f;
+    struct cert_info f;
     for (uint32_t i = 0; cert_describe(pem, i, &f); i++) {
         char day[16];
         struct tm calendar;
@@ -435,7 +435,7 @@ static int create_authority(struct command *c)
     return rc;
 }
 
-static int sign_here(struct command *c, struct cert_wish *wish, const char *name)
+static int sign_here(struct command *c, struct cert_request *wish, const char *name)
 {
     struct cert_pair authority = {0}, made = {0};
     struct err err;
@@ -460,7 +460,7 @@ static int sign_here(struct command *c, struct cert_wish *wish, const char *name
 
 static int create_node(struct command *c)
 {
-    struct cert_wish wish = {
+    struct cert_request wish = {
         .common_name = "Cairn node", .uri = "cairn:node", .hosts = c->argument};
     return sign_here(c, &wish, "node");
 }
@@ -468,7 +468,7 @@ static int create_node(struct command *c)
 static int create_client(struct command *c)
 {
     if (c->certs)
-        return sign_here(c, &(struct cert_wish){.common_name = c->argument}, c->argument);
+        return sign_here(c, &(struct cert_request){.common_name = c->argument}, c->argument);
     struct buf path = {0};
     struct cert_pair made = {0};
     buf_put_text(&path, "/cert/client?");
@@ -490,7 +490,7 @@ static int create_client(struct command *c)
 static int find_serial(const char *argument, char out[CERT_SERIAL_BYTES])
 {
     struct buf pem = {0};
-    struct cert_facts facts = {0};
+    struct cert_info facts = {0};
     bool is_number = !argument[strspn(argument, "0123456789")];
     int rc = is_number ? 0 : read_file(argument, &pem);
     if (is_number && strlen(argument) < sizeof facts.serial)

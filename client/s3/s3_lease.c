@@ -121,7 +121,7 @@ int s3_lease_check(struct s3_lease *lease, bool *is_held, struct err *err)
 }
 
 /* Makes only a few quick attempts to delete the object. If they all fail, the lease expires. */
-void s3_lease_give(struct s3_lease *lease)
+void s3_lease_release(struct s3_lease *lease)
 {
     enum { TRIES = 4 };
     if (!lease)

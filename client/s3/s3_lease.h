@@ -21,6 +21,6 @@ struct s3_lease;
 int s3_lease_take(struct s3 *s3, const struct s3_config *config, const char *key,
                   struct s3_lease **out, char holder[S3_HOLDER_MAX], struct err *err) MUST_CHECK;
 int s3_lease_check(struct s3_lease *lease, bool *is_held, struct err *err) MUST_CHECK;
-void s3_lease_give(struct s3_lease *lease); /* Releases the lease. Accepts NULL. */
+void s3_lease_release(struct s3_lease *lease); /* Releases the lease. Accepts NULL. */
 
 #endif

@@ -484,32 +484,32 @@ static int merge_twin(struct agg_op *a, const struct agg_op *twin, struct err *e
 /* Could the lanes' groups still be merged if they doubled? */
 static bool has_room_to_merge(const struct agg_op *a, const struct lanes *lanes)
 {
-    uint64_t bytes = held_bytes(a) + lanes_bytes(lanes);
+    uint64_t bytes = held_bytes(a) + parallel_bytes(lanes);
     if (a->plan->mode == PLAN_AGG_PARTIAL &&
         bytes > (uint64_t)OPTIMIZATION(partial_aggregate_bytes))
         return false;
-    return !is_short(a, true) && !spill_wanted(a->op.x, bytes, 2 * lanes_bytes(lanes));
+    return !is_short(a, true) && !spill_wanted(a->op.x, bytes, 2 * parallel_bytes(lanes));
 }
 
 static int fill_in_lanes(struct agg_op *a, struct err *err)
 {
     struct op *child = a->op.child[0];
-    int rc = lanes_try(child, err);
+    int rc = parallel_try(child, err);
     if (rc || !child->lanes || !may_merge(a))
         return rc;
-    uint32_t n = lanes_count(child->lanes);
+    uint32_t n = parallel_worker_count(child->lanes);
     struct op **twins = arena_array(&a->arena, struct op *, n);
     twins[0] = &a->op;
     for (uint32_t i = 1; !rc && i < n; i++) {
-        rc = lanes_open_twin(child->lanes, i, &a->op, &twins[i], err);
+        rc = parallel_open_instance(child->lanes, i, &a->op, &twins[i], err);
         if (!rc && !a->n_keys)
             start_group((struct agg_op *)twins[i]);
     }
     for (bool ended = false; !rc && !ended && has_room_to_merge(a, child->lanes);)
-        rc = lanes_feed(child->lanes, take_in_lane, twins, &ended, err);
+        rc = parallel_feed(child->lanes, take_in_lane, twins, &ended, err);
     for (uint32_t i = 1; !rc && i < n; i++) {
         rc = merge_twin(a, (const struct agg_op *)twins[i], err);
-        lanes_close_twin(child->lanes, i);
+        parallel_close_instance(child->lanes, i);
     }
     return rc;
 }

@@ -325,8 +325,8 @@ static int next_fill(struct op *op, uint32_t rows_max, struct batch **out, struc
     if (!rc)
         rc = write_run(f, false, err);
     return rc ? rc
-              : exclusion_settle(&f->target, only_checks ? EXCLUSION_DEFERRED : EXCLUSION_BUILD,
-                                 err);
+              : exclusion_check_written(&f->target,
+                                        only_checks ? EXCLUSION_DEFERRED : EXCLUSION_BUILD, err);
 }
 
 static void close_fill(struct op *op)

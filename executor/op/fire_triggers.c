@@ -92,7 +92,7 @@ static int next_fire(struct op *op, uint32_t rows_max, struct batch **out, struc
         rc = pull(f, op->by_row || op->x->sees_writes, &in, err);
         f->done = !rc && !in;
         if (f->done)
-            rc = writers_settle(&f->target, f->plan->role, err);
+            rc = writers_finish_target(&f->target, f->plan->role, err);
         else if (!rc && f->plan->instead)
             rc = write_instead(f, in, out, err);
         else

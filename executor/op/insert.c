@@ -467,7 +467,7 @@ static int run_insert(struct insert_op *ins, struct err *err)
     }
     if (target_write_gathered(&ins->target, ins->bulk, err))
         return err->code;
-    return ins->done ? writers_settle(&ins->target, ins->plan->role, err) : 0;
+    return ins->done ? writers_finish_target(&ins->target, ins->plan->role, err) : 0;
 }
 
 static int next_insert(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)

@@ -609,15 +609,15 @@ static int mark_in_lane(struct task *task, void *ctx, uint32_t lane, struct batc
 static int mark_in_lanes(struct join_op *j, struct err *err)
 {
     struct op *left = j->op.child[LEFT];
-    int rc = lanes_try(left, err);
+    int rc = parallel_try(left, err);
     if (rc || !left->lanes || j->op.stays)
         return rc;
-    uint32_t n = lanes_count(left->lanes);
+    uint32_t n = parallel_worker_count(left->lanes);
     struct op **twins = arena_array(&j->probe, struct op *, n);
     for (uint32_t i = 0; !rc && i < n; i++)
-        rc = lanes_open_twin(left->lanes, i, &j->op, &twins[i], err);
+        rc = parallel_open_instance(left->lanes, i, &j->op, &twins[i], err);
     for (bool ended = false; !rc && !ended;)
-        rc = lanes_feed(left->lanes, mark_in_lane, twins, &ended, err);
+        rc = parallel_feed(left->lanes, mark_in_lane, twins, &ended, err);
     return rc;
 }
 

@@ -25,14 +25,14 @@ struct key_scan_op {
     uint32_t n_wanted;
     struct arena arena; /* Memory for the current storage request. */
     struct kv_scan_spec spec;
-    struct near_keys near;
+    struct key_ranges near;
     bool by_runs;
     struct kv_scan *scan;
 };
 
 /* ---- searching ---- */
 
-static int search_each(const struct item_way *way, struct item_condition c,
+static int search_each(const struct item_support *way, struct item_condition c,
                        struct item_search **out, struct err *err)
 {
     struct array a;
@@ -54,7 +54,7 @@ static int search_items(struct key_scan_op *k, struct search *s, struct key_stre
                         struct err *err)
 {
     struct exec *x = k->op.x;
-    const struct item_way *way = item_way_of(s->plan->class_oid);
+    const struct item_support *way = item_support_of(s->plan->class_oid);
     struct item_search *items = NULL;
     struct item_condition c = {.oper = plan_str(&x->plan->plan, s->plan->oper),
                                .type = s->plan->operand_type,
@@ -137,7 +137,7 @@ static int ask_for_rows(struct key_scan_op *k, struct err *err)
     if (rc || (k->keys && k->spec.n_spans == 0))
         return rc;
     k->by_runs =
-        x->read.isolation != KV_SERIALIZABLE && near_keys_init(&k->near, &k->spec, &k->arena);
+        x->read.isolation != KV_SERIALIZABLE && key_ranges_init(&k->near, &k->spec, &k->arena);
     return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read,
                         k->by_runs ? &k->near.spec : &k->spec, &k->scan, err);
 }
@@ -178,7 +178,7 @@ static int next_key_scan(struct op *op, uint32_t rows_max, struct batch **out, s
     if (rc || !*out)
         return rc;
     if (k->by_runs)
-        near_keys_pick(&k->near, *out);
+        key_ranges_filter_batch(&k->near, *out);
     *out = batch_charged(op->x, *out);
     if (batch_count(*out))
         recheck_rows(k, *out, err);

@@ -131,9 +131,9 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
 {
     struct exec *x = l->op.x;
     struct kv_scan *scan;
-    struct near_keys near;
+    struct key_ranges near;
     /* Under SERIALIZABLE the rows between would count as read. */
-    bool by_runs = x->read.isolation != KV_SERIALIZABLE && near_keys_init(&near, spec, &l->arena);
+    bool by_runs = x->read.isolation != KV_SERIALIZABLE && key_ranges_init(&near, spec, &l->arena);
     int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, by_runs ? &near.spec : spec,
                           &scan, err);
     if (rc)
@@ -144,7 +144,7 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
         if (rc || !b)
             break;
         if (by_runs)
-            near_keys_pick(&near, b);
+            key_ranges_filter_batch(&near, b);
         if (out == &l->found) /* an index's entry and the row it leads to are one */
             l->op.actual.scanned += batch_count(b);
         rc = batch_count(b) ? batch_list_add(x, out, b, "a lookup join", err) : 0;

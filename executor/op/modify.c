@@ -174,8 +174,8 @@ static int follow_table(struct modify_op *m, struct batch *old, struct batch *ne
 {
     struct target *t = &m->target;
     t->first_index = 1;
-    int rc =
-        new_rows ? target_replace(t, old, new_rows, err) : removals_add(&m->removals, t, old, err);
+    int rc = new_rows ? target_replace(t, old, new_rows, err)
+                      : index_delete_batch_add(&m->removals, t, old, err);
     t->first_index = 0;
     return rc ? rc : report_rows(m, old, new_rows, err);
 }
@@ -274,7 +274,7 @@ static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
 
 static int finish_modify(struct modify_op *m, struct err *err)
 {
-    int rc = removals_write(&m->removals, &m->target, err);
+    int rc = index_delete_batch_flush(&m->removals, &m->target, err);
     while (rc == 0 && !batch_queue_is_empty(&m->postponed)) {
         struct batch *old = NULL, *new_rows = NULL;
         if (batch_queue_pop(m->op.x, &m->postponed, &old, err) ||
@@ -285,7 +285,7 @@ static int finish_modify(struct modify_op *m, struct err *err)
         batch_destroy(old);
     }
     m->done = true;
-    return rc ? rc : writers_settle(&m->target, m->plan->role, err);
+    return rc ? rc : writers_finish_target(&m->target, m->plan->role, err);
 }
 
 /* Columns of the row that a DELETE has no use for; NULL: none. A row that has changed is read anew.
@@ -394,7 +394,7 @@ static int delete_together(struct modify_op *m, struct batch **batches, uint32_t
 
 /* Batches that wait to be deleted by one request. */
 struct delete_group {
-    struct batch *batches[REMOVALS_REQUEST_ROWS / 64];
+    struct batch *batches[INDEX_DELETE_REQUEST_ROWS / 64];
     uint32_t count, row_count;
 };
 
@@ -425,7 +425,7 @@ static int modify_all(struct modify_op *m, struct err *err)
     while (!rc && !(rc = batch_queue_pop(m->op.x, &m->in, &rows, err)) && rows) {
         bool may_group = !m->update && !m->may_repeat && may_write_at_once(m, rows);
         if (!may_group || group.count == sizeof group.batches / sizeof(struct batch *) ||
-            group.row_count + rows->n_rows > REMOVALS_REQUEST_ROWS)
+            group.row_count + rows->n_rows > INDEX_DELETE_REQUEST_ROWS)
             rc = flush_group(m, &group, err);
         group.batches[group.count++] = rows;
         group.row_count += rows->n_rows;
@@ -465,7 +465,7 @@ static void close_modify(struct op *op)
 {
     struct modify_op *m = (struct modify_op *)op;
     rewind_modify(op);
-    removals_done(&m->removals);
+    index_delete_batch_done(&m->removals);
     row_table_done(&m->touched);
     arena_done(&m->arena);
 }

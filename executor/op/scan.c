@@ -45,7 +45,7 @@ struct scan_op {
     struct batch *held; /* filtered up to some row only */
     struct scan_filter filters[KEY_FILTERS_MAX];
     uint32_t n_filters;
-    const struct kv_cut *cut; /* of its own scan; in a lane, of its original's */
+    const struct kv_scan_parts *cut; /* of its own scan; in a lane, of its original's */
     uint32_t part;
 };
 
@@ -317,7 +317,7 @@ static int open_scan(struct scan_op *s, struct err *err)
 {
     struct exec *x = s->op.x;
     if (x->env.lane_of)
-        return kv_cut_open(x->env.task, s->cut, s->part, &s->scan, err);
+        return kv_scan_part_open(x->env.task, s->cut, s->part, &s->scan, err);
     arena_reset(&s->arena);
     buf_reset(&s->bytes);
     s->empty = false;
@@ -338,7 +338,7 @@ static int cut_scan(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct 
     *n_parts = 0;
     if (rc || s->empty)
         return rc;
-    return kv_scan_cut(op->x->env.task, s->scan, n_wanted, &s->cut, n_parts, err);
+    return kv_scan_split(op->x->env.task, s->scan, n_wanted, &s->cut, n_parts, err);
 }
 
 static void set_part(struct op *op, uint32_t part)

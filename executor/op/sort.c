@@ -37,7 +37,7 @@ struct sort_op {
     struct key_ref *order; /* once the rows are sorted */
     uint32_t at;
     uint64_t keep; /* top-N: rows that can matter; 0 = all */
-    struct sort_bar bar;
+    struct topn_threshold bar;
     const struct bytes_view *last; /* no row matters whose key is not below it; NULL: all may */
     struct arena arena;            /* of one start */
     struct runs runs;
@@ -248,13 +248,13 @@ static int write_run(struct sort_op *s, struct err *err)
 static int fill_sort(struct sort_op *s, struct err *err)
 {
     int rc = learn_keep(s, err);
-    sort_bar_init(&s->bar, key_at(s, 0), s->keep, &s->arena);
+    topn_threshold_init(&s->bar, key_at(s, 0), s->keep, &s->arena);
     while (rc == 0) {
         struct batch *b;
         rc = op_next(s->op.child[0], BATCH_ROWS, &b, err);
         if (rc || !b)
             break;
-        sort_bar_apply(&s->bar, b);
+        topn_threshold_apply(&s->bar, b);
         rc = add_rows(s, b, err);
         batch_destroy(b);
         if (rc == 0)

@@ -8,10 +8,10 @@
 
 enum { KEEP_MAX = 1 << 16 };
 
-void sort_bar_init(struct sort_bar *bar, const struct plan_sort_key *key, uint64_t keep,
-                   struct arena *arena)
+void topn_threshold_init(struct topn_threshold *bar, const struct plan_sort_key *key, uint64_t keep,
+                         struct arena *arena)
 {
-    *bar = (struct sort_bar){.key = key, .keep = (uint32_t)keep};
+    *bar = (struct topn_threshold){.key = key, .keep = (uint32_t)keep};
     if (OPTIMIZATION(top_n_threshold) && keep && keep <= KEEP_MAX)
         bar->heap = arena_alloc(arena, keep * sizeof *bar->heap);
 }
@@ -66,7 +66,7 @@ static uint64_t rank_value(const struct vec *v, uint32_t row)
     }
 }
 
-static void add_rank(struct sort_bar *bar, uint64_t rank)
+static void add_rank(struct topn_threshold *bar, uint64_t rank)
 {
     uint64_t *heap = bar->heap;
     uint32_t at = 0;
@@ -84,7 +84,7 @@ static void add_rank(struct sort_bar *bar, uint64_t rank)
     heap[at] = rank;
 }
 
-void sort_bar_apply(struct sort_bar *bar, struct batch *b)
+void topn_threshold_apply(struct topn_threshold *bar, struct batch *b)
 {
     struct vec *v = &b->cols[bar->key->column];
     if (!bar->heap || !has_ranks(bar->key->type_oid, v) ||

@@ -11,7 +11,7 @@
 #include "base/column.h"
 #include "planner/plan/plan_op.h"
 
-struct sort_bar {
+struct topn_threshold {
     const struct plan_sort_key *key;
     uint64_t *heap; /* A max-heap of the lowest ranks, or NULL if the threshold is disabled. */
     uint32_t n, keep;
@@ -22,9 +22,9 @@ struct sort_bar {
 
 /* Initializes a threshold that retains the first `keep` rows. If `keep` is 0, no row is discarded.
  */
-void sort_bar_init(struct sort_bar *bar, const struct plan_sort_key *key, uint64_t keep,
-                   struct arena *arena);
+void topn_threshold_init(struct topn_threshold *bar, const struct plan_sort_key *key, uint64_t keep,
+                         struct arena *arena);
 /* Narrows the selection of `b` to the rows that may be among the first N. */
-void sort_bar_apply(struct sort_bar *bar, struct batch *b);
+void topn_threshold_apply(struct topn_threshold *bar, struct batch *b);
 
 #endif

@@ -29,7 +29,7 @@ struct check {
     struct target *t;
     uint32_t index;
     struct exclusion *e;
-    enum exclusion_turn phase;
+    enum exclusion_phase phase;
     const uint32_t *ids; /* The IDs of all columns of the table. */
     struct kv_read read;
     struct arena arena;
@@ -191,13 +191,14 @@ static int search_items(struct check *c, uint32_t row, struct key_streams *all,
     uint32_t n = 0;
     int rc = 0;
     for (uint32_t k = 0; !rc && k < c->e->plan->keys.n; k++) {
-        const struct item_way *way = item_way_of(c->e->keys[k]->class_oid);
+        const struct item_support *way = item_support_of(c->e->keys[k]->class_oid);
         struct item_search *search = NULL;
         struct item_condition condition = {.oper = plan_str(bytes, c->e->keys[k]->oper),
                                            .type = c->e->keys[k]->type_oid,
                                            .operand = vec_datum(&c->in.exprs[k], row),
                                            .arena = &all->arena};
-        if (item_way_knows(way, condition.oper) && !(rc = way->search(&condition, &search, err)))
+        if (item_support_has_operator(way, condition.oper) &&
+            !(rc = way->search(&condition, &search, err)))
             rc = key_stream_of_items(all, x->schema, (uint8_t)k, search, &parts[n++], err);
     }
     return rc ? rc : key_stream_intersect(all, parts, n, out, err);
@@ -373,7 +374,7 @@ static int report(struct check *c, struct err *err)
 }
 
 static void begin_check(struct check *c, struct target *t, uint32_t index,
-                        enum exclusion_turn phase)
+                        enum exclusion_phase phase)
 {
     *c = (struct check){.t = t, .index = index, .e = t->indexes[index].exclusion, .phase = phase};
     if (!t->ids)
@@ -404,7 +405,7 @@ int exclusion_probe(struct target *t, uint32_t index, struct batch *row, bool *c
 
 /* Checks the current versions of the rows with the given keys. A version that has since been
  * updated or deleted is not checked. */
-static int check_written(struct target *t, uint32_t index, enum exclusion_turn phase,
+static int check_written(struct target *t, uint32_t index, enum exclusion_phase phase,
                          const struct bytes_view *keys, uint32_t n, struct err *err)
 {
     struct check c;
@@ -443,7 +444,7 @@ static int defer(struct target *t, struct exclusion *e, bool *deferred, struct e
     return rc;
 }
 
-int exclusion_settle(struct target *t, enum exclusion_turn phase, struct err *err)
+int exclusion_check_written(struct target *t, enum exclusion_phase phase, struct err *err)
 {
     int rc = 0;
     for (uint32_t index = 1; index < t->n_indexes && !rc; index++) {
@@ -463,5 +464,5 @@ int exclusion_settle(struct target *t, enum exclusion_turn phase, struct err *er
 
 int exclusion_end_statement(struct target *t, struct err *err)
 {
-    return exclusion_settle(t, EXCLUSION_STATEMENT, err);
+    return exclusion_check_written(t, EXCLUSION_STATEMENT, err);
 }

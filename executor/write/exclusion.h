@@ -17,14 +17,15 @@
  * another execution of the same statement. */
 void exclusion_take_over(struct target *t, const struct target *before);
 
-enum exclusion_turn {
+enum exclusion_phase {
     EXCLUSION_STATEMENT, /* At the end of a statement. Deferred checks are handed to the session. */
     EXCLUSION_DEFERRED,  /* When the deferred checks are due. */
     EXCLUSION_BUILD,     /* While the index is built. No other transaction writes the table. */
 };
 /* Checks all rows that were recorded as written against the target's exclusion constraints and
  * deferrable keys. Fails with exclusion_violation (23P01) or unique_violation (23505). */
-int exclusion_settle(struct target *t, enum exclusion_turn phase, struct err *err) MUST_CHECK;
+int exclusion_check_written(struct target *t, enum exclusion_phase phase,
+                            struct err *err) MUST_CHECK;
 int exclusion_end_statement(struct target *t, struct err *err) MUST_CHECK;
 /* Sets *conflicts if the single row in `row`, which has not been written yet, would conflict with
  * an existing row in the given index. ON CONFLICT uses this function. */

@@ -7,7 +7,7 @@
 
 enum { REMOVALS_BYTES_MAX = 64 << 20 };
 
-void removals_done(struct removals *r)
+void index_delete_batch_done(struct removals *r)
 {
     if (r->keys)
         arena_done(&r->arena);
@@ -23,15 +23,15 @@ static bool can_buffer(const struct target_index *x)
     return !x->plan->items.n && !x->plan->partial;
 }
 
-int removals_add(struct removals *r, struct target *t, struct batch *old, struct err *err)
+int index_delete_batch_add(struct removals *r, struct target *t, struct batch *old, struct err *err)
 {
     if (t->n_indexes == 1)
         return 0;
     if (!r->keys) {
         arena_init(&r->arena, t->x->env.account);
         r->keys = arena_array(&r->arena, struct bytes_view *,
-                              (size_t)t->n_indexes * REMOVALS_BATCHES_MAX);
-        r->n_rows = arena_array(&r->arena, uint32_t, REMOVALS_BATCHES_MAX);
+                              (size_t)t->n_indexes * INDEX_DELETE_BATCHES_MAX);
+        r->n_rows = arena_array(&r->arena, uint32_t, INDEX_DELETE_BATCHES_MAX);
     }
     int rc = 0;
     for (uint32_t index = 1; index < t->n_indexes && !rc; index++) {
@@ -40,20 +40,20 @@ int removals_add(struct removals *r, struct target *t, struct batch *old, struct
             continue;
         }
         struct bytes_view *keys = arena_array(&r->arena, struct bytes_view, old->n_rows + 1);
-        r->keys[index * REMOVALS_BATCHES_MAX + r->n_batches] = keys;
+        r->keys[index * INDEX_DELETE_BATCHES_MAX + r->n_batches] = keys;
         rc = target_keys(t, index, old, NULL, keys, &r->arena, err);
     }
     r->n_rows[r->n_batches++] = old->n_rows;
     uint64_t bytes = r->arena.total_bytes;
-    bool is_full = r->n_batches == REMOVALS_BATCHES_MAX || bytes > REMOVALS_BYTES_MAX ||
+    bool is_full = r->n_batches == INDEX_DELETE_BATCHES_MAX || bytes > REMOVALS_BYTES_MAX ||
                    spill_wanted(t->x, bytes, bytes);
-    return rc || !is_full ? rc : removals_write(r, t, err);
+    return rc || !is_full ? rc : index_delete_batch_flush(r, t, err);
 }
 
 static int write_index(const struct removals *r, struct target *t, uint32_t index,
                        struct arena *arena, struct err *err)
 {
-    struct bytes_view *const *keys = r->keys + (size_t)index * REMOVALS_BATCHES_MAX;
+    struct bytes_view *const *keys = r->keys + (size_t)index * INDEX_DELETE_BATCHES_MAX;
     size_t n = 0, most = 1;
     for (uint32_t b = 0; b < r->n_batches; b++)
         most += r->n_rows[b];
@@ -64,7 +64,7 @@ static int write_index(const struct removals *r, struct target *t, uint32_t inde
                 refs[n++] = (struct key_ref){.batch = b, .row = i};
         compute_tick(r->n_rows[b] / 16);
     }
-    size_t request_rows = most < REMOVALS_REQUEST_ROWS ? most : REMOVALS_REQUEST_ROWS;
+    size_t request_rows = most < INDEX_DELETE_REQUEST_ROWS ? most : INDEX_DELETE_REQUEST_ROWS;
     struct bytes_view *some = arena_array(arena, struct bytes_view, request_rows);
     uint8_t *results = arena_array(arena, uint8_t, request_rows);
     struct kv_write write = {
@@ -79,7 +79,7 @@ static int write_index(const struct removals *r, struct target *t, uint32_t inde
     return rc;
 }
 
-int removals_write(struct removals *r, struct target *t, struct err *err)
+int index_delete_batch_flush(struct removals *r, struct target *t, struct err *err)
 {
     int rc = 0;
     for (uint32_t index = 1; r->keys && index < t->n_indexes && !rc; index++) {
@@ -88,6 +88,6 @@ int removals_write(struct removals *r, struct target *t, struct err *err)
         rc = can_buffer(&t->indexes[index]) ? write_index(r, t, index, &arena, err) : 0;
         arena_done(&arena);
     }
-    removals_done(r);
+    index_delete_batch_done(r);
     return rc;
 }

@@ -10,16 +10,17 @@
 
 #include "executor/write/write_int.h"
 
-enum { REMOVALS_BATCHES_MAX = 512 };
+enum { INDEX_DELETE_BATCHES_MAX = 512 };
 
 /* The number of keys per delete request. It exceeds a batch because keys are short and each request
  * of a large transaction waits for the Raft log. */
-enum { REMOVALS_REQUEST_ROWS = 4 * BATCH_ROWS };
+enum { INDEX_DELETE_REQUEST_ROWS = 4 * BATCH_ROWS };
 
 /* The buffered index keys of one target table. A zeroed struct is empty and ready for use. */
 struct removals {
     struct arena arena;
-    /* The key arrays, at [index * REMOVALS_BATCHES_MAX + batch]. NULL if nothing is buffered. */
+    /* The key arrays, at [index * INDEX_DELETE_BATCHES_MAX + batch]. NULL if nothing is buffered.
+     */
     struct bytes_view **keys;
     uint32_t *n_rows; /* The number of rows in each buffered batch. */
     uint32_t n_batches;
@@ -27,10 +28,10 @@ struct removals {
 
 /* Removes the secondary index entries of the rows in `old`, buffering them where possible. Unlike
  * target_remove, it does not delete the rows from the table itself. */
-int removals_add(struct removals *r, struct target *t, struct batch *old,
-                 struct err *err) MUST_CHECK;
+int index_delete_batch_add(struct removals *r, struct target *t, struct batch *old,
+                           struct err *err) MUST_CHECK;
 /* Deletes all buffered entries. Call this before anything reads the indexes. */
-int removals_write(struct removals *r, struct target *t, struct err *err) MUST_CHECK;
-void removals_done(struct removals *r);
+int index_delete_batch_flush(struct removals *r, struct target *t, struct err *err) MUST_CHECK;
+void index_delete_batch_done(struct removals *r);
 
 #endif

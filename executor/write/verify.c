@@ -153,7 +153,7 @@ static int verify_exclusion(struct verifier *v, struct batch *rows, struct err *
     e->written = (struct item_list){.arena = &v->arena};
     int rc = target_note_rows(&v->target, v->index, rows, NULL, err);
     if (!rc)
-        rc = exclusion_settle(&v->target, EXCLUSION_BUILD, err);
+        rc = exclusion_check_written(&v->target, EXCLUSION_BUILD, err);
     if (rc != ERR_EXCLUSION_VIOLATION && rc != ERR_UNIQUE_VIOLATION)
         return rc;
     result->has_conflict = true;

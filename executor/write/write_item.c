@@ -25,7 +25,7 @@ static int add_entries(struct entry_maker *m, const struct plan_item_source *sou
 {
     arena_reset(m->items.arena);
     m->items = (struct item_list){.arena = m->items.arena};
-    int rc = item_way_of(source->class_oid)->items(source->type_oid, value, &m->items, err);
+    int rc = item_support_of(source->class_oid)->items(source->type_oid, value, &m->items, err);
     if (m->keys)
         item_list_sort(&m->items);
     for (uint32_t i = 0; !rc && i < m->items.n; i++) {

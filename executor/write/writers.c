@@ -79,7 +79,7 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
     }
 }
 
-int writers_settle(struct target *t, struct plan_role role, struct err *err)
+int writers_finish_target(struct target *t, struct plan_role role, struct err *err)
 {
     if (after_queue_add_statement(t, err))
         return err->code;

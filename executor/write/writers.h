@@ -29,7 +29,7 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
 /* Called when an operator has written its last row. Queues the operator's AFTER STATEMENT triggers.
  * If the statement has other writers, constraint checks are postponed to the end of the execution.
  * Otherwise they run now. */
-int writers_settle(struct target *t, struct plan_role role, struct err *err) MUST_CHECK;
+int writers_finish_target(struct target *t, struct plan_role role, struct err *err) MUST_CHECK;
 /* Returns whether a writer in WITH must return each row before it writes the next one, so that its
  * row triggers and those of its reader are queued alternately. */
 bool writers_interleave(const struct target *t, struct plan_role role);

@@ -97,7 +97,7 @@ bool bind_view_is_barrier(const struct cat_object *view)
     return has_option(view, "security_barrier");
 }
 
-bool bind_view_is_invokers(const struct cat_object *view)
+bool bind_view_is_security_invoker(const struct cat_object *view)
 {
     return has_option(view, "security_invoker");
 }
@@ -105,7 +105,7 @@ bool bind_view_is_invokers(const struct cat_object *view)
 uint32_t bind_access_enter_view(struct binder *b, const struct cat_object *view)
 {
     uint32_t before = b->as_role;
-    b->as_role = bind_view_is_invokers(view) ? b->view->role_oid : view->owner;
+    b->as_role = bind_view_is_security_invoker(view) ? b->view->role_oid : view->owner;
     return before;
 }
 
@@ -157,7 +157,7 @@ void bind_access_refuse(struct binder *b, uint32_t role, const struct acl_subjec
     b->refusal = refusal;
 }
 
-int bind_access_verdict(const struct binder *b, struct err *err)
+int bind_access_raise_denial(const struct binder *b, struct err *err)
 {
     if (!b->refusal || !acl_is_enforced(b->view))
         return 0;

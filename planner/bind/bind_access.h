@@ -2,7 +2,7 @@
  *
  * While the binder resolves names, it records for each relation how the statement uses it: as which
  * role (the current user, or the owner of the view that names the relation), with which commands,
- * and which columns are read and written. When the whole statement is bound, bind_access_settle
+ * and which columns are read and written. When the whole statement is bound, bind_access_check_all
  * checks the privileges and adds the policies.
  *
  * A missing privilege is not a planning error, so PREPARE succeeds as it does in PostgreSQL. The
@@ -74,7 +74,7 @@ void bind_access_leave_view(struct binder *b, struct rel *view, uint32_t as_role
 /* Returns true if the view has the security_barrier option. */
 bool bind_view_is_barrier(const struct cat_object *view);
 /* Returns true if the view has the security_invoker option. */
-bool bind_view_is_invokers(const struct cat_object *view);
+bool bind_view_is_security_invoker(const struct cat_object *view);
 
 /* Records that the statement reads the column. Does nothing if `column` is not a column reference.
  */
@@ -109,9 +109,9 @@ int bind_access_finish_write(struct binder *b, const struct ast_node *stmt, stru
                              struct err *err) MUST_CHECK;
 /* Fails with the saved "permission denied" error, if there is one and privileges are enforced. Used
  * for expressions that are evaluated without a plan, since the plan normally carries that error. */
-int bind_access_verdict(const struct binder *b, struct err *err) MUST_CHECK;
+int bind_access_raise_denial(const struct binder *b, struct err *err) MUST_CHECK;
 /* Checks the privileges on all relations and adds the row security policies of those that are
  * scanned. Call it after the whole statement is bound. */
-int bind_access_settle(struct binder *b, struct err *err) MUST_CHECK;
+int bind_access_check_all(struct binder *b, struct err *err) MUST_CHECK;
 
 #endif

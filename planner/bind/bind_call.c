@@ -796,7 +796,7 @@ static int bind_stored_aggregate(struct binder *b, struct scope *s, const struct
 {
     struct resolved rows = {r->call, NULL, array_type_of(TYPE_RECORD), 1,
                             arena_array(b->arena, struct expr *, 1)};
-    rows.func = bind_gathering(b, r->args, r->n, rows.args);
+    rows.func = bind_collecting_aggregate(b, r->args, r->n, rows.args);
     int rc = r->call->over ? bind_window_call(b, s, &rows, out, err)
                            : bind_aggregate(b, s, &rows, params, out, err);
     if (rc || ((*out)->op != EXPR_AGG && (*out)->op != EXPR_WINDOW)) /* an outer query's */

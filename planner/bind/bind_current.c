@@ -36,8 +36,8 @@ static uint32_t list_keys(struct binder *b, struct rel *rel, struct expr *out[KE
         out[n++] = find_column(b, rel, CATALOG_ROWID);
     /* A child table need not have its parent's primary key, and may contain nulls in those columns.
      */
-    bool has_heirs = rel->partitioned && !r->partition_key.n;
-    for (uint32_t i = 0; key && !has_heirs && i < key->n_keys && n < KEYS_MAX; i++)
+    bool inherit_has_children = rel->partitioned && !r->partition_key.n;
+    for (uint32_t i = 0; key && !inherit_has_children && i < key->n_keys && n < KEYS_MAX; i++)
         out[n++] = find_column(b, rel, key->keys[i].attnum);
     return n;
 }

@@ -145,7 +145,7 @@ int bind_conversion(const struct planner_options *options, uint32_t from, uint32
     bind_init(&b, options, arena);
     struct expr *value = expr_new(arena, EXPR_PARAM, from, -1, 0);
     int rc = coerce_to(&b, value, declared, -1, COERCE_ASSIGNMENT, out, err);
-    return rc ? rc : bind_access_verdict(&b, err);
+    return rc ? rc : bind_access_raise_denial(&b, err);
 }
 
 int coerce_column(struct binder *b, struct expr *e, const struct cat_column *column,

@@ -175,7 +175,7 @@ static int compare_rows(struct binder *b, const char *name, struct expr *const *
     bool equal = strcmp(name, "=") == 0,
          unequal = strcmp(name, "<>") == 0 || strcmp(name, "!=") == 0;
     struct expr **terms = arena_array(b->arena, struct expr *, n * 2 + 1);
-    enum users_oper users = n == 1 ? USERS_OPER_CALLED : USERS_OPER_REFUSED;
+    enum user_oper_mode users = n == 1 ? USER_OPER_ALLOWED : USER_OPER_REJECTED;
     for (uint32_t i = 0; i < n; i++) {
         int rc = resolve_implied_oper(b, name, users, left[i], right[i], at, &terms[i], err);
         if (rc)
@@ -417,7 +417,7 @@ static int tell_apart(struct binder *b, const struct ast_a_expr *e, struct expr 
                       struct expr **out, struct err *err)
 {
     struct expr *test;
-    int rc = resolve_implied_oper(b, "=", USERS_OPER_REFUSED, l, r, &e->node, &test, err);
+    int rc = resolve_implied_oper(b, "=", USER_OPER_REJECTED, l, r, &e->node, &test, err);
     if (rc)
         return rc;
     bool nullif = e->kind == AST_EXPR_NULLIF;
@@ -612,7 +612,7 @@ static int bind_case(struct binder *b, struct scope *s, const struct ast_case_ex
         struct expr *test;
         rc = bind_expr(b, s, w->expr, &test, err);
         if (rc == 0 && subject)
-            rc = resolve_implied_oper(b, "=", USERS_OPER_CALLED, subject, test, &w->node, &test,
+            rc = resolve_implied_oper(b, "=", USER_OPER_ALLOWED, subject, test, &w->node, &test,
                                       err);
         if (rc == 0)
             rc = coerce_bool(b, test, "CASE/WHEN", &e->args[i * 2], err);

@@ -47,7 +47,7 @@ static const struct cat_object *find_relation(struct binder *b, const struct ast
 void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj, bool only)
 {
     const struct cat_relation *r = obj->relation;
-    rel->partitioned = !only && (r->partition_key.n || has_heirs(b->view, obj));
+    rel->partitioned = !only && (r->partition_key.n || inherit_has_children(b->view, obj));
     rel->columns = arena_array(b->arena, struct rel_column, r->n_columns + 3);
     rel->n_columns = 0;
     for (uint32_t i = 0; i < r->n_columns; i++) {
@@ -727,7 +727,7 @@ static int merge_column(struct binder *b, struct scope *s, uint32_t at, uint32_t
         return bind_error(b, &j->node, err);
     }
     int rc =
-        resolve_implied_oper(b, "=", USERS_OPER_REFUSED, l->expr, r->expr, &j->node, term, err);
+        resolve_implied_oper(b, "=", USER_OPER_REJECTED, l->expr, r->expr, &j->node, term, err);
     if (rc || (rc = collate_expr(b, *term, err)))
         return rc;
     struct expr *pair[2] = {l->expr, r->expr}, *e;

@@ -156,7 +156,7 @@ static bool has_user_defined_operator(struct binder *b, const char *name, struct
 {
     for (uint32_t i = 1; i < n; i++)
         if ((i == 1 || items[i]->type != items[i - 1]->type) &&
-            resolve_has_users_oper(b, name, items[0], items[i]))
+            resolve_has_user_defined_oper(b, name, items[0], items[i]))
             return true;
     return false;
 }
@@ -168,7 +168,7 @@ static int in_one_by_one(struct binder *b, const struct ast_a_expr *e, struct ex
 {
     const char *name = ast_string_at(e->name, 0);
     for (uint32_t i = 1; i < n; i++) {
-        int rc = resolve_implied_oper(b, name, USERS_OPER_CALLED, items[0], items[i], &e->node,
+        int rc = resolve_implied_oper(b, name, USER_OPER_ALLOWED, items[0], items[i], &e->node,
                                       &items[i], err);
         if (rc)
             return rc;
@@ -229,10 +229,10 @@ static int bind_range(struct binder *b, struct expr *v, struct expr *low, struct
                       bool negated, const struct ast_node *at, struct expr **out, struct err *err)
 {
     struct expr *terms[2];
-    int rc = resolve_implied_oper(b, negated ? "<" : ">=", USERS_OPER_CALLED, v, low, at, &terms[0],
+    int rc = resolve_implied_oper(b, negated ? "<" : ">=", USER_OPER_ALLOWED, v, low, at, &terms[0],
                                   err);
     if (rc == 0)
-        rc = resolve_implied_oper(b, negated ? ">" : "<=", USERS_OPER_CALLED, v, high, at,
+        rc = resolve_implied_oper(b, negated ? ">" : "<=", USER_OPER_ALLOWED, v, high, at,
                                   &terms[1], err);
     if (rc == 0)
         *out = negated ? expr_or(b->arena, terms, 2) : expr_and(b->arena, terms, 2);

@@ -88,7 +88,7 @@ struct rel *bind_partition_rel(struct binder *b, const struct rel *rel,
         c->attnum = own && own->type_oid == c->type && own->typmod == c->typmod ? own->attnum
                                                                                 : REL_TABLEOID;
     }
-    if (is_heir(table))
+    if (inherit_is_child(table))
         add_own_columns(b, other);
     return other;
 }

@@ -236,7 +236,7 @@ int bind_policies_of_scan(struct binder *b, struct rel *rel, struct err *err)
 {
     const struct rel_access *access = rel->access;
     struct policy_state g;
-    if (!policies_bind(b->view, access->object, access->role))
+    if (!policies_apply_to_role(b->view, access->object, access->role))
         return 0;
     if (init_policy_state(b, rel, &g, err))
         return err->code;
@@ -391,7 +391,7 @@ int bind_policies_of_write(struct binder *b, const struct ast_node *stmt, struct
     const struct rel_access *access = target->access;
     bool reads = access->commands & ACL_SELECT;
     struct policy_state g;
-    if (!policies_bind(b->view, access->object, access->role))
+    if (!policies_apply_to_role(b->view, access->object, access->role))
         return 0;
     if (init_policy_state(b, target, &g, err))
         return err->code;

@@ -122,7 +122,7 @@ int bind_access_finish_write(struct binder *b, const struct ast_node *stmt, stru
     return bind_policies_of_write(b, stmt, q, err);
 }
 
-int bind_access_settle(struct binder *b, struct err *err)
+int bind_access_check_all(struct binder *b, struct err *err)
 {
     /* Policies can add relations while this loop runs, and the loop checks those too. */
     for (uint32_t i = 0; i < b->n_rels; i++) {

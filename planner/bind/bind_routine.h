@@ -70,25 +70,25 @@ void bind_pin_routine(struct binder *b, const struct stored_func *func,
 
 /* ---- operators that a construct implies (resolve_func.c) ---- */
 
-enum users_oper { USERS_OPER_CALLED, USERS_OPER_REFUSED };
+enum user_oper_mode { USER_OPER_ALLOWED, USER_OPER_REJECTED };
 
 /* Resolves an operator that a construct implies, such as = for IN or >= for BETWEEN. The operator
  * may be user-defined. Stored text cannot record which operator was meant, so a stored expression
  * rejects a user-defined operator and ignores any that is created later. */
-int resolve_implied_oper(struct binder *b, const char *name, enum users_oper users,
+int resolve_implied_oper(struct binder *b, const char *name, enum user_oper_mode users,
                          struct expr *left, struct expr *right, const struct ast_node *at,
                          struct expr **out, struct err *err) MUST_CHECK;
 /* Returns true if a user-defined operator `name` takes exactly the types of `left` and `right`, so
  * that resolve_implied_oper would choose it. */
-bool resolve_has_users_oper(struct binder *b, const char *name, struct expr *left,
-                            struct expr *right);
+bool resolve_has_user_defined_oper(struct binder *b, const char *name, struct expr *left,
+                                   struct expr *right);
 
 /* ---- aggregates (bind_user_aggregate.c) ---- */
 
 /* Returns the built-in aggregate (array_agg) that collects the input rows of a user-defined
  * aggregate. Sets *row to its argument, a row of all `args`. */
-const struct func_info *bind_gathering(struct binder *b, struct expr *const *args, uint32_t n,
-                                       struct expr **row);
+const struct func_info *bind_collecting_aggregate(struct binder *b, struct expr *const *args,
+                                                  uint32_t n, struct expr **row);
 /* Builds the call that applies a user-defined aggregate's transition function to the collected
  * rows. On entry, *out is the expression for those rows. On return, it is the expression for the
  * final state. */

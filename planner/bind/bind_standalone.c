@@ -60,7 +60,7 @@ int plan_cast(uint32_t from, uint32_t to, int32_t typmod, const struct planner_o
         e = read;
     }
     int rc = coerce_to(&b, e, to, typmod, COERCE_ASSIGNMENT, out, err);
-    return rc ? rc : bind_access_verdict(&b, err);
+    return rc ? rc : bind_access_raise_denial(&b, err);
 }
 
 bool plan_is_assignable(const struct planner_options *options, uint32_t from, uint32_t to)
@@ -114,7 +114,7 @@ int plan_call(const struct ast_func_call *call, struct planner_options *options,
     options->n_param_types = b.n_params;
     options->param_types = b.param_types;
     int rc = bind_routine_call(&b, bind_stored_func(func), call, args.items, out, err);
-    return rc ? rc : bind_access_verdict(&b, err);
+    return rc ? rc : bind_access_raise_denial(&b, err);
 }
 
 /* ---- support functions of aggregates and operators ---- */

@@ -165,9 +165,9 @@ static int order_rows(struct binder *b, const char *name, struct expr *const *le
                        name);
     for (uint32_t i = rel->n_columns - 1; i-- > 0;) {
         struct expr *either[2], *both[2] = {NULL, terms[i + 1]};
-        if (resolve_implied_oper(b, strictly, USERS_OPER_REFUSED, left[i],
+        if (resolve_implied_oper(b, strictly, USER_OPER_REJECTED, left[i],
                                  rel_column_expr(b, rel, i), at, &either[0], err) ||
-            resolve_implied_oper(b, "=", USERS_OPER_REFUSED, left[i], rel_column_expr(b, rel, i),
+            resolve_implied_oper(b, "=", USER_OPER_REJECTED, left[i], rel_column_expr(b, rel, i),
                                  at, &both[0], err) ||
             collate_expr(b, either[0], err) || collate_expr(b, both[0], err))
             return err->code;
@@ -200,7 +200,7 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
         struct expr *right = rel_column_expr(b, rel, i);
         if (tests[i]->op != EXPR_CONST && tests[i]->op != EXPR_PARAM)
             tests[i] = scope_outer(b, &scope, s, tests[i]);
-        rc = resolve_implied_oper(b, name, USERS_OPER_REFUSED, tests[i], right, &link->node,
+        rc = resolve_implied_oper(b, name, USER_OPER_REJECTED, tests[i], right, &link->node,
                                   &terms[i], err);
         if (rc || (rc = collate_expr(b, terms[i], err)))
             return rc;

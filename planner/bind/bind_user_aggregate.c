@@ -8,8 +8,8 @@
 
 enum { AGG_ARRAY_AGG = 2335 };
 
-const struct func_info *bind_gathering(struct binder *b, struct expr *const *args, uint32_t n,
-                                       struct expr **row)
+const struct func_info *bind_collecting_aggregate(struct binder *b, struct expr *const *args,
+                                                  uint32_t n, struct expr **row)
 {
     *row = expr_new(b->arena, EXPR_ROW, TYPE_RECORD, -1, n);
     memcpy((void *)(*row)->args, args, n * sizeof(struct expr *));

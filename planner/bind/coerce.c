@@ -116,7 +116,7 @@ bool coerce_possible(uint32_t from, uint32_t to, enum coercion context)
 }
 
 /* What a table keeps computes the same for ever, whatever casts come and go. */
-const struct cat_object *coerce_users_cast(const struct binder *b, uint32_t from, uint32_t to,
+const struct cat_object *coerce_find_user_cast(const struct binder *b, uint32_t from, uint32_t to,
                                            enum coercion context)
 {
     const struct cat_object *cast = b->bound_table || from == to || cast_find(from, to)
@@ -258,7 +258,7 @@ static int convert(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     bool is_explicit = context == COERCE_EXPLICIT;
     uint32_t func;
     char path = find_path(e->type == TYPE_UNKNOWN ? TYPE_TEXT : e->type, type, context, &func);
-    const struct cat_object *users = coerce_users_cast(b, e->type, type, context);
+    const struct cat_object *users = coerce_find_user_cast(b, e->type, type, context);
     int rc = 0;
     if (users) {
         bind_use(b, users->oid, 0);
@@ -336,7 +336,7 @@ int coerce_assign(struct binder *b, struct expr *e, uint32_t type, int32_t typmo
 {
     uint32_t base = catalog_type_base(b->view, type, NULL);
     if (!coerce_possible(e->type, base, COERCE_ASSIGNMENT) &&
-        !coerce_users_cast(b, e->type, base, COERCE_ASSIGNMENT)) {
+        !coerce_find_user_cast(b, e->type, base, COERCE_ASSIGNMENT)) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "column \"%s\" is of type %s but expression is of type %s", column,
                 type_name(type, b->arena), type_name(e->type, b->arena));

@@ -41,8 +41,8 @@ int bind_type_default(struct binder *b, const struct cat_column *column, struct 
 
 /* Returns the user-defined cast (CREATE CAST) between two types that is allowed in `context`, or
  * NULL if there is none. */
-const struct cat_object *coerce_users_cast(const struct binder *b, uint32_t from, uint32_t to,
-                                           enum coercion context);
+const struct cat_object *coerce_find_user_cast(const struct binder *b, uint32_t from, uint32_t to,
+                                               enum coercion context);
 
 /* Converts a ROW(...) expression to the named composite type `type`, field by field. */
 int coerce_row(struct binder *b, const struct expr *row, uint32_t type, enum coercion context,

@@ -201,7 +201,8 @@ static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct er
 
 static bool matters(const struct binder *b, uint32_t collation, bool equality_only)
 {
-    return equality_only ? collation_is_loose(b->view, collation) : collation_is_icu(collation);
+    return equality_only ? collation_is_nondeterministic(b->view, collation)
+                         : collation_is_icu(collation);
 }
 
 int collate_key(struct binder *b, struct expr **e, bool equality_only, struct err *err)
@@ -318,7 +319,7 @@ static int reject_nondeterministic(struct binder *b, const struct expr *e, const
 static int apply_to_call(struct binder *b, struct expr *e, const struct func_info *f, enum use use,
                          uint32_t collation, struct err *err)
 {
-    bool loose = collation_is_loose(b->view, collation);
+    bool loose = collation_is_nondeterministic(b->view, collation);
     struct expr was = *e;
     if (use == USE_COMPARES)
         return apply_comparison(b, e, collation, err);
@@ -349,7 +350,7 @@ static int hash_keys(struct binder *b, struct expr *e, struct err *err)
 {
     for (struct expr **arg = e->args; arg < e->args + e->n_args; arg++) {
         uint32_t collation = (*arg)->collation;
-        if (!collation_is_loose(b->view, collation))
+        if (!collation_is_nondeterministic(b->view, collation))
             continue;
         if (!collator_takes((*arg)->type))
             return reject_nondeterministic(b, e, "hashing arrays", err);
@@ -381,7 +382,8 @@ static int apply_to_aggregate(struct binder *b, struct expr *e, struct err *err)
             return err->code;
     for (uint32_t i = 0; e->agg->distinct && i < e->n_args; i++) {
         const char *name = func_info(e->func)->name;
-        if (!collation_is_loose(b->view, e->args[i]->collation) || is_among(name, "min max"))
+        if (!collation_is_nondeterministic(b->view, e->args[i]->collation) ||
+            is_among(name, "min max"))
             continue;
         if (strcmp(name, "count") != 0)
             return reject_nondeterministic(b, e, "DISTINCT in aggregates other than count", err);
@@ -415,7 +417,8 @@ static bool needs_no_collation(const struct binder *b, const struct expr *e, enu
     bool needs = e->op == EXPR_GREATEST || e->op == EXPR_LEAST ||
                  (use && (use != USE_COMPARES || !is_among(oper_info(e->oper)->name, "= <>")));
     for (uint32_t i = 0; i < e->n_args; i++)
-        needs |= !e->args[i]->collation || collation_is_loose(b->view, e->args[i]->collation);
+        needs |=
+            !e->args[i]->collation || collation_is_nondeterministic(b->view, e->args[i]->collation);
     return !needs;
 }
 

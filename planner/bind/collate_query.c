@@ -53,7 +53,7 @@ static struct query *order_outside(struct binder *b, struct query *inner)
 static bool has_nondeterministic_target(const struct binder *b, const struct query *q)
 {
     for (uint32_t i = 0; i < q->n_targets; i++)
-        if (collation_is_loose(b->view, q->targets[i].expr->collation))
+        if (collation_is_nondeterministic(b->view, q->targets[i].expr->collation))
             return true;
     return false;
 }
@@ -130,7 +130,7 @@ static int deduplicate_by_key(struct binder *b, struct query **query, struct err
     for (uint32_t i = 0; i < q->n_arms; i++)
         q->arms[i] = select_from(b, q->arms[i]);
     for (uint32_t c = 0; c < q->n_targets; c++)
-        if (collation_is_loose(b->view, was[c].expr->collation) &&
+        if (collation_is_nondeterministic(b->view, was[c].expr->collation) &&
             (q->set ? key_column_of_arms(b, q, c, err)
                     : collate_key(b, &q->targets[c].expr, true, err)))
             return err->code;
@@ -304,7 +304,7 @@ int collate_recursion(struct binder *b, const struct cte *cte, const struct quer
             return err_hint(err, "Use the COLLATE clause to set the collation of the "
                                  "non-recursive term.");
         }
-        if (q->set == SET_UNION && collation_is_loose(b->view, first->collation))
+        if (q->set == SET_UNION && collation_is_nondeterministic(b->view, first->collation))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "nondeterministic collations are not supported for a recursive UNION");
     }

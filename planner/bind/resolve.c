@@ -88,7 +88,7 @@ static bool fits(const struct binder *casts, const struct candidate *c, const ui
     struct family f;
     for (uint32_t i = 0; i < n; i++)
         if (!coerce_possible(types[i], c->types[i], COERCE_IMPLICIT) &&
-            !(casts && coerce_users_cast(casts, types[i], c->types[i], COERCE_IMPLICIT)))
+            !(casts && coerce_find_user_cast(casts, types[i], c->types[i], COERCE_IMPLICIT)))
             return false;
     return read_family(true, c->types, types, n, &f) && read_family(false, c->types, types, n, &f);
 }

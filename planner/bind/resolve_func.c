@@ -586,7 +586,7 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
     return bind_function_by_oid(b, oper->function->calls, &args, at, out, err);
 }
 
-bool resolve_has_users_oper(struct binder *b, const char *name, struct expr *left,
+bool resolve_has_user_defined_oper(struct binder *b, const char *name, struct expr *left,
                             struct expr *right)
 {
     const struct stored_func *all = b->view_depth ? NULL : bind_find_routines(b, NULL, name);
@@ -594,7 +594,7 @@ bool resolve_has_users_oper(struct binder *b, const char *name, struct expr *lef
     return all && has_exact(b, all, &(struct call_args){.items = both, .n = 2});
 }
 
-int resolve_implied_oper(struct binder *b, const char *name, enum users_oper users,
+int resolve_implied_oper(struct binder *b, const char *name, enum user_oper_mode users,
                          struct expr *left, struct expr *right, const struct ast_node *at,
                          struct expr **out, struct err *err)
 {
@@ -606,7 +606,7 @@ int resolve_implied_oper(struct binder *b, const char *name, enum users_oper use
                              out, err);
     if (rc || !oper)
         return rc;
-    if (users == USERS_OPER_REFUSED || bind_stores(b))
+    if (users == USER_OPER_REJECTED || bind_stores(b))
         return refuse_operator(b, at, err);
     rc = bind_function_by_oid(b, oper->function->calls, &args, at, out, err);
     return rc ? rc : coerce_bool(b, *out, "a comparison", out, err);

@@ -116,7 +116,7 @@ struct catalog *catalog_apply(const struct catalog *base, const struct catalog_c
     return c;
 }
 
-static const struct cat_object *find_by(const struct trie *index, enum catalog_way way,
+static const struct cat_object *find_by(const struct trie *index, enum catalog_key_kind way,
                                         uint32_t oid)
 {
     struct trie_entry found;

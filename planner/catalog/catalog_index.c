@@ -22,7 +22,7 @@ uint32_t catalog_key_last(const uint8_t *key, uint32_t len)
     return __builtin_bswap32(sorted);
 }
 
-struct catalog_key catalog_key_of(enum catalog_way way, uint32_t oid)
+struct catalog_key catalog_key_of(enum catalog_key_kind way, uint32_t oid)
 {
     struct catalog_key key = {.len = 1, .bytes = {(uint8_t)way}};
     catalog_key_add(&key, oid);
@@ -70,7 +70,7 @@ static void change_key(const struct change *c, const struct catalog_key *key)
         trie_remove(c->index, key->bytes, key->len);
 }
 
-static void change_pair(const struct change *c, enum catalog_way way, uint32_t found_by)
+static void change_pair(const struct change *c, enum catalog_key_kind way, uint32_t found_by)
 {
     if (!found_by)
         return;

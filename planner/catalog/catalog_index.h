@@ -23,7 +23,7 @@
 #include "base/trie.h"
 #include "planner/catalog/catalog.h"
 
-enum catalog_way {
+enum catalog_key_kind {
     CATALOG_BY_OID = 1,
     CATALOG_BY_PART,
     CATALOG_BY_NAME,
@@ -41,7 +41,7 @@ struct catalog_key {
 
 /* Returns a key prefix that consists of the key kind and `oid`. For CATALOG_BY_NAME use
  * catalog_key_named instead, and for CATALOG_BY_IDENT use catalog_key_called. */
-struct catalog_key catalog_key_of(enum catalog_way way, uint32_t oid);
+struct catalog_key catalog_key_of(enum catalog_key_kind way, uint32_t oid);
 struct catalog_key catalog_key_named(uint32_t db_oid, uint32_t class_oid, uint32_t namespace_oid,
                                      const char *name);
 struct catalog_key catalog_key_called(const char *name); /* For CATALOG_BY_IDENT. */

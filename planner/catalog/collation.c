@@ -175,7 +175,7 @@ bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *
 
 /* ---- properties ---- */
 
-bool collation_is_loose(const struct catalog_view *v, uint32_t oid)
+bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid)
 {
     struct collation c;
     return collation_is_icu(oid) && collation_is_stored(oid) && collation_get(v, oid, &c) &&

@@ -55,7 +55,7 @@ bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *
 
 /* Returns true if the collation is nondeterministic, so that strings with different bytes can be
  * equal. */
-bool collation_is_loose(const struct catalog_view *v, uint32_t oid);
+bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid);
 /* Writes the string that selects the ICU collator for this collation (collator.h). If the collation
  * no longer exists, the string is empty, which no collator accepts. */
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX]);

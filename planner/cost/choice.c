@@ -8,13 +8,13 @@ enum { PINNED_LEAST = 4 };
 
 bool plan_memory_wants_learned(const struct plan_memory *m, uint64_t dispute)
 {
-    const struct dispute *d = &m->disputes[dispute % DISPUTES_MAX];
+    const struct dispute *d = &m->trials[dispute % TRIALS_MAX];
     if (d->name != dispute)
         return true;
-    return d->state == DISPUTE_OPEN ? d->runs[1] <= d->runs[0] : d->state == DISPUTE_KEPT;
+    return d->state == TRIAL_OPEN ? d->runs[1] <= d->runs[0] : d->state == TRIAL_KEPT;
 }
 
-double dispute_us(const struct dispute *d, bool learned)
+double trial_us(const struct dispute *d, bool learned)
 {
     _Static_assert(TRIAL_RUNS == 3, "the median of three");
     const float *us = d->us[learned];
@@ -24,7 +24,7 @@ double dispute_us(const struct dispute *d, bool learned)
 const struct dispute *plan_memory_note(struct plan_memory *m, uint64_t dispute, bool learned,
                                        double us)
 {
-    struct dispute *d = &m->disputes[dispute % DISPUTES_MAX];
+    struct dispute *d = &m->trials[dispute % TRIALS_MAX];
     if (d->name != dispute)
         *d = (struct dispute){.name = dispute};
     if (d->runs[learned] == TRIAL_RUNS)
@@ -32,14 +32,14 @@ const struct dispute *plan_memory_note(struct plan_memory *m, uint64_t dispute, 
     d->us[learned][d->runs[learned]++] = (float)us;
     if (d->runs[0] < TRIAL_RUNS || d->runs[1] < TRIAL_RUNS)
         return NULL;
-    bool slower = dispute_us(d, true) > SLOWER * dispute_us(d, false);
-    d->state = slower ? DISPUTE_PINNED : DISPUTE_KEPT;
+    bool slower = trial_us(d, true) > SLOWER * trial_us(d, false);
+    d->state = slower ? TRIAL_PINNED : TRIAL_KEPT;
     m->n_pinned += slower;
     m->n_kept += !slower;
     return d;
 }
 
-bool plan_memory_condemns(const struct plan_memory *m)
+bool plan_memory_rejects_model(const struct plan_memory *m)
 {
     return m->n_pinned >= PINNED_LEAST && m->n_pinned > m->n_kept;
 }

@@ -18,7 +18,7 @@
 
 #include "planner/cost/model.h"
 
-enum { CHOICE_LEAST_US = 1000, TRIAL_RUNS = 3, DISPUTES_MAX = 1024 };
+enum { CHOICE_LEAST_US = 1000, TRIAL_RUNS = 3, TRIALS_MAX = 1024 };
 
 enum choice_reason {
     CHOICE_NONE,         /* No plans were compared. */
@@ -53,11 +53,11 @@ struct cost_judge {
     const struct cost_model *(*model)(struct cost_judge *j);
     bool (*wants_learned)(struct cost_judge *j, uint64_t dispute);
     /* Row count hints (opt/node/row_hints.h), or NULL if all row counts are estimated. */
-    const struct given_rows *given;
+    const struct row_hints *given;
     struct cost_choice choice; /* The planner stores its decision here. */
 };
 
-enum dispute_state { DISPUTE_OPEN, DISPUTE_KEPT, DISPUTE_PINNED };
+enum trial_state { TRIAL_OPEN, TRIAL_KEPT, TRIAL_PINNED };
 
 struct dispute {
     uint64_t name;
@@ -69,7 +69,7 @@ struct dispute {
 
 struct plan_memory {
     uint32_t n_kept, n_pinned;
-    struct dispute disputes[DISPUTES_MAX];
+    struct dispute trials[TRIALS_MAX];
 };
 
 /* Returns whether the next execution in the given trial should use the learned plan. */
@@ -79,8 +79,8 @@ bool plan_memory_wants_learned(const struct plan_memory *m, uint64_t dispute);
 const struct dispute *plan_memory_note(struct plan_memory *m, uint64_t dispute, bool learned,
                                        double us);
 /* Returns the median run time of the learned or the analytic plan in a decided trial. */
-double dispute_us(const struct dispute *d, bool learned);
+double trial_us(const struct dispute *d, bool learned);
 /* Returns whether the trained model has lost so many trials that it should be discarded. */
-bool plan_memory_condemns(const struct plan_memory *m);
+bool plan_memory_rejects_model(const struct plan_memory *m);
 
 #endif

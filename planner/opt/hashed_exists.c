@@ -77,7 +77,7 @@ static bool read_keys(struct planner *p, const struct query *q, struct keys *k)
     return k->n && k->n <= q->n_params;
 }
 
-bool may_answer_for_all(const struct planner *p, const struct query *q, double asked)
+bool subquery_may_run_once(const struct planner *p, const struct query *q, double asked)
 {
     uint32_t n_tables = 0;
     return asked >= OPTIMIZATION(subquery_set_rows) && p->opt->unnest && q->n_params && !q->set &&
@@ -85,7 +85,7 @@ bool may_answer_for_all(const struct planner *p, const struct query *q, double a
            !q->locks && !q->reads_varying && q->from && has_tables_only(p, q->from, &n_tables);
 }
 
-double cost_of_asking(const struct pnode *each)
+double subquery_cost_per_row(const struct pnode *each)
 {
     return cost_of_part(each, 1) + START;
 }
@@ -95,7 +95,8 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
 {
     struct query *q = link->query;
     struct keys k;
-    if (link->kind != PLAN_SUB_EXISTS || !may_answer_for_all(p, q, asked) || !read_keys(p, q, &k))
+    if (link->kind != PLAN_SUB_EXISTS || !subquery_may_run_once(p, q, asked) ||
+        !read_keys(p, q, &k))
         return NULL;
     struct sub_link *set = arena_memdup(p->arena, link, sizeof *link);
     set->kind = PLAN_SUB_IN;
@@ -128,13 +129,13 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
     *tests = k.tests;
     if (k.needs_recheck && all->rows > runs / 4 && !OPTIMIZATION_IS_FORCED(hashed_exists))
         return NULL;
-    return OPTIMIZATION_CHOOSES(hashed_exists,
-                                all->cost + all->rows * SET_ROW < runs * cost_of_asking(each))
+    return OPTIMIZATION_CHOOSES(hashed_exists, all->cost + all->rows * SET_ROW <
+                                                   runs * subquery_cost_per_row(each))
                ? set
                : NULL;
 }
 
-bool exists_says_more(struct planner *p, const struct sub_link *link)
+bool exists_needs_recheck(struct planner *p, const struct sub_link *link)
 {
     struct keys k;
     return !read_keys(p, link->query, &k) || k.needs_recheck;

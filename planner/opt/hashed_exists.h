@@ -7,9 +7,9 @@
 
 /* Returns whether it may pay to evaluate `q` once for all outer rows. The estimated number of outer
  * rows, `asked`, must be large enough, and `q` must consist only of tables and conditions. */
-bool may_answer_for_all(const struct planner *p, const struct query *q, double asked);
+bool subquery_may_run_once(const struct planner *p, const struct query *q, double asked);
 /* Returns the cost in microseconds of running the subquery plan `each` for one outer row. */
-double cost_of_asking(const struct pnode *each);
+double subquery_cost_per_row(const struct pnode *each);
 
 /* Converts an EXISTS into an IN subquery that returns the set of keys, and sets *tests to the outer
  * expressions to look up in that set. Returns NULL if that is impossible, or if running the
@@ -21,6 +21,6 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
 struct expr *exists_answer(struct planner *p, struct expr *in);
 /* Returns whether the EXISTS has conditions that its key set does not cover. It must then still be
  * evaluated for the outer rows whose keys are in the set. */
-bool exists_says_more(struct planner *p, const struct sub_link *link);
+bool exists_needs_recheck(struct planner *p, const struct sub_link *link);
 
 #endif

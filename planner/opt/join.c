@@ -145,11 +145,11 @@ static int plan_once(struct planner *p, struct rel *rel, struct expr **terms, ui
 static int take_given_rows(struct planner *p, const struct rel *rel, struct unit *u,
                            struct err *err)
 {
-    int rc = given_set_of(p, rel->number, &u->set, err);
+    int rc = row_hints_set_of(p, rel->number, &u->set, err);
     if (rc || !u->set)
         return rc;
     u->node->set = u->set;
-    u->node->rows = given_rows_or(p, u->set, u->node->rows);
+    u->node->rows = row_hints_rows_or(p, u->set, u->node->rows);
     return 0;
 }
 
@@ -229,7 +229,7 @@ static int plan_side(struct planner *p, struct join_node *j, struct expr **terms
 }
 
 /* The right side of a join that is no inner one, with the terms that are about it alone. */
-static int plan_right(struct planner *p, struct join_node *j, struct join_ask *ask,
+static int plan_right(struct planner *p, struct join_node *j, struct join_request *ask,
                       struct unit *out, struct err *err)
 {
     struct group on = {0};
@@ -240,7 +240,7 @@ static int plan_right(struct planner *p, struct join_node *j, struct join_ask *a
     relset_add_join(&rels, j->right);
     uint32_t n_own =
         j->type == PLAN_JOIN_FULL || j->null_aware ? 0 : take_terms(p, &on, &rels, &own);
-    *ask = (struct join_ask){
+    *ask = (struct join_request){
         .terms = on.terms, .n_terms = on.n_terms, .type = j->type, .null_aware = j->null_aware};
     struct expr *limit = p->limit;
     p->limit = NULL;
@@ -281,7 +281,7 @@ static uint32_t take_subqueries(struct planner *p, struct join_node *j, struct e
 
 static int plan_tested(struct planner *p, struct join_node *j, struct unit *out, struct err *err)
 {
-    struct join_ask *ask = arena_new(p->arena, struct join_ask);
+    struct join_request *ask = arena_new(p->arena, struct join_request);
     struct relset left = {0}, read = relset_of(j->on);
     struct join_node join = *j, right = *j->right; /* the tree may be planned again */
     struct expr **last = NULL;
@@ -291,7 +291,7 @@ static int plan_tested(struct planner *p, struct join_node *j, struct unit *out,
     if (rc)
         return rc;
     filter_unit(p, out, last, n_last);
-    out->asks_last = n_last > 0;
+    out->can_defer_subqueries = n_last > 0;
     relset_add_join(&left, j->left);
     out->tests = ask;
     for (uint32_t i = 0; i < REL_MAX / 64; i++)
@@ -348,7 +348,7 @@ static int plan_group(struct planner *p, struct group *g, struct join_node **nod
 /* Statistics of a column know nothing of the nulls that a LEFT JOIN makes: `filter` passes the left
  * rows without a partner where it asks for those. */
 static void count_padded(struct planner *p, const struct unit *l, struct unit r,
-                         struct join_ask ask, struct pnode *filter)
+                         struct join_request ask, struct pnode *filter)
 {
     double share = 1;
     bool asks_null = false;
@@ -362,7 +362,7 @@ static void count_padded(struct planner *p, const struct unit *l, struct unit r,
     ask.type = PLAN_JOIN_ANTI;
     r.tests = &ask;
     if (asks_null)
-        filter->rows = fmax(filter->rows, l->node->rows * share * share_tested(p, l, &r));
+        filter->rows = fmax(filter->rows, l->node->rows * share * semi_join_selectivity(p, l, &r));
 }
 
 static int plan_outer(struct planner *p, struct join_node *j, struct expr **terms, uint32_t n_terms,
@@ -385,7 +385,7 @@ static int plan_outer(struct planner *p, struct join_node *j, struct expr **term
             above[n_above++] = terms[i];
     }
     struct unit l = {0}, r = {0};
-    struct join_ask ask;
+    struct join_request ask;
     int rc = plan_side(p, j->left, down, n_down, order, n_order, &l, err);
     if (rc == 0)
         rc = plan_right(p, j, &ask, &r, err);

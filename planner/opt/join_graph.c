@@ -235,7 +235,7 @@ static void add_edge(struct planner *p, const struct group *g, struct join_graph
 static void connect_remaining(struct join_graph *graph, const struct edge *e)
 {
     uint64_t reached = e->units & -e->units, more;
-    while ((more = graph_neighbours(graph, reached)))
+    while ((more = graph_neighbors(graph, reached)))
         reached |= more;
     if (e->units & ~reached)
         connect_all(graph, e->units);
@@ -247,7 +247,7 @@ static void add_semi_join_unit(struct planner *p, const struct group *g, struct 
     const struct unit *right = &g->units[at];
     uint64_t needed = units_of(g, &right->needs);
     struct unit left = {.node = g->units[first_of(needed)].node, .rels = right->needs};
-    graph->rows[at] = share_tested(p, &left, right);
+    graph->rows[at] = semi_join_selectivity(p, &left, right);
     graph->neighbours[at] |= needed;
     for (; needed; needed &= needed - 1)
         graph->neighbours[first_of(needed)] |= right->members;
@@ -282,7 +282,7 @@ struct join_graph *graph_build(struct planner *p, const struct group *g)
     return graph;
 }
 
-uint64_t graph_neighbours(const struct join_graph *graph, uint64_t set)
+uint64_t graph_neighbors(const struct join_graph *graph, uint64_t set)
 {
     uint64_t all = 0;
     for (uint64_t rest = set; rest; rest &= rest - 1)

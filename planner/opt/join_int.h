@@ -20,7 +20,7 @@
 enum { DP_MAX = 10, SEARCH_MAX = 60 };
 
 /* The type and conditions of a join between two units. */
-struct join_ask {
+struct join_request {
     struct expr **terms; /* The join conditions. They read only the two units. */
     uint32_t n_terms;
     uint8_t type; /* enum plan_join_type */
@@ -48,13 +48,13 @@ struct unit {
     bool leads; /* Whether the rows come in the order of the query's ORDER BY ... LIMIT. */
     /* Used only with `tests`. Whether the top node is a filter with subqueries, which the join may
      * evaluate itself on matching rows only. */
-    bool asks_last;
+    bool can_defer_subqueries;
     double excess; /* The upper bound on the row count is (1 + excess) times the estimate. */
     double risk; /* A penalty in microseconds that is added to the cost when plans are compared. */
     double unread; /* The fraction of the rows that will not be read because of a LIMIT. */
     /* Set if the unit is the right side of a semi-join or anti-join. It can then be joined only in
      * this way, and only to a unit that contains the relations in `needs`. */
-    const struct join_ask *tests;
+    const struct join_request *tests;
     struct relset needs;
 };
 
@@ -67,10 +67,10 @@ static inline double unit_score(const struct unit *u)
 }
 
 /* struct rivals holds up to this many of the best plans for a whole group, best first. */
-enum { RIVALS_MAX = 5 };
+enum { PLAN_ALTERNATIVES_MAX = 5 };
 struct rivals {
     uint32_t n;
-    struct unit units[RIVALS_MAX];
+    struct unit units[PLAN_ALTERNATIVES_MAX];
 };
 
 struct group {
@@ -93,13 +93,13 @@ bool is_lateral(const struct unit *u); /* Returns whether `u` reads columns of o
 bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left,
                  const struct relset *right, struct expr **l, struct expr **r);
 /* Returns the fraction of the rows of `left` that a semi-join or anti-join with `right` keeps. */
-double share_tested(struct planner *p, const struct unit *left, const struct unit *right);
+double semi_join_selectivity(struct planner *p, const struct unit *left, const struct unit *right);
 /* Returns the fraction of the work of plan `n` that a LIMIT saves. It is at most planner.unread. */
 double share_unread(const struct planner *p, const struct pnode *n);
 /* Costs the methods for joining `l` and `r` and stores the best one in *out. Returns 0 or an error
  * code. */
 int join_units(struct planner *p, const struct unit *l, const struct unit *r,
-               const struct join_ask *ask, struct unit *out, struct err *err) MUST_CHECK;
+               const struct join_request *ask, struct unit *out, struct err *err) MUST_CHECK;
 
 /* ---- join_filter.c ---- */
 
@@ -112,7 +112,7 @@ struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struc
 
 struct join_graph *graph_build(struct planner *p, const struct group *g);
 double graph_rows(const struct join_graph *graph, uint64_t set);
-uint64_t graph_neighbours(const struct join_graph *graph, uint64_t set);
+uint64_t graph_neighbors(const struct join_graph *graph, uint64_t set);
 /* Sets *out to the conditions that join units `l` and `r`, and returns their number. Most pairs
  * have none, and nothing is allocated for them. */
 uint32_t terms_between(struct planner *p, const struct group *g, const struct unit *l,
@@ -121,7 +121,7 @@ uint32_t terms_between(struct planner *p, const struct group *g, const struct un
 /* ---- join_rerank.c ---- */
 
 /* Returns whether the search should keep the best few plans for reranking. */
-bool wants_rivals(const struct planner *p);
+bool wants_plan_alternatives(const struct planner *p);
 /* Reranks the plans in `r` with the trained cost model. On entry, *out is the best plan according
  * to the analytic model. On return, it is the plan to execute. */
 void rerank(struct planner *p, const struct rivals *r, struct unit *out);

@@ -119,7 +119,7 @@ static double unit_rows(struct planner *p, const struct unit *l, const struct un
     return join_rows(p, &size, type);
 }
 
-double share_tested(struct planner *p, const struct unit *left, const struct unit *right)
+double semi_join_selectivity(struct planner *p, const struct unit *left, const struct unit *right)
 {
     /* A large left side keeps the result from being rounded up to one row. */
     enum { MANY = 1000000000 };
@@ -405,7 +405,7 @@ static bool find_indexed(const struct expr *e, void *arg, bool *stop)
 
 /* Returns whether a join condition other than a plain equality refers to an indexed column of
  * `rel`. Returns false if any condition is volatile or has a subquery. */
-static bool may_bound_index(const struct rel *rel, const struct join_ask *ask)
+static bool may_bound_index(const struct rel *rel, const struct join_request *ask)
 {
     struct indexed_search within = {.rel = rel};
     bool any = false;
@@ -426,7 +426,7 @@ static bool may_bound_index(const struct rel *rel, const struct join_ask *ask)
 /* Returns whether to try a parameterized plan for `r`. The left side must have so few rows that
  * opening the tables of `r` for each row costs less than half of the ordinary plan for `r`. */
 static bool may_parameterize(const struct planner *p, const struct unit *l, const struct unit *r,
-                             const struct join_ask *ask)
+                             const struct join_request *ask)
 {
     enum { OPEN_US = 10 };
     uint32_t traits = 0;
@@ -436,7 +436,7 @@ static bool may_parameterize(const struct planner *p, const struct unit *l, cons
         return false;
     for (uint32_t i = 0; i < ask->n_terms + r->n_terms; i++)
         traits |= expr_traits(i < r->n_terms ? r->terms[i] : ask->terms[i - r->n_terms]);
-    uint32_t n_tables = count_tables_again(p, r->again);
+    uint32_t n_tables = count_parameterized_tables(p, r->again);
     return n_tables &&
            OPTIMIZATION_CHOOSES(parameterized_subquery, opened * n_tables < r->node->cost) &&
            !(traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
@@ -445,7 +445,7 @@ static bool may_parameterize(const struct planner *p, const struct unit *l, cons
 /* Returns whether the join is a semi-join or anti-join of a few left rows with a table, on a single
  * inequality between columns. A scan for each left row is then cheap, because it stops at the first
  * match and skips blocks that cannot contain one. */
-static bool ends_early(const struct unit *l, const struct unit *r, const struct join_ask *ask)
+static bool ends_early(const struct unit *l, const struct unit *r, const struct join_request *ask)
 {
     enum { ROWS_MAX = 8 };
     struct expr_order ignored;
@@ -472,7 +472,7 @@ static bool repeats_catalog_scan(const struct pnode *n)
 /* Builds a nested loop join whose inner side is planned with the values of the left row as
  * parameters. Returns NULL if that is impossible or not worthwhile. */
 static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
-                                const struct join_ask *ask, double rows)
+                                const struct join_request *ask, double rows)
 {
     bool is_short = ends_early(l, r, ask);
     if (ask->type == PLAN_JOIN_FULL ||
@@ -492,7 +492,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     p->limit = p->offset = NULL;
     rc = rc       ? rc
          : r->rel ? plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored)
-                  : plan_again(p, r->again, all, n, &fed.node, &ignored);
+                  : plan_parameterized(p, r->again, all, n, &fed.node, &ignored);
     p->limit = limit;
     p->offset = offset;
     if (!rc && is_short)
@@ -514,7 +514,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
 
 struct choice {
     struct planner *p;
-    const struct join_ask *ask;
+    const struct join_request *ask;
     /* The best plan so far. The fields that do not depend on the join method are set in advance. */
     struct unit *best;
     uint32_t n_offered;
@@ -525,11 +525,11 @@ static void keep_alternative(struct rivals *r, const struct unit *u)
 {
     uint32_t at = r->n;
     for (; at && unit_score(u) < unit_score(&r->units[at - 1]); at--)
-        if (at < RIVALS_MAX)
+        if (at < PLAN_ALTERNATIVES_MAX)
             r->units[at] = r->units[at - 1];
-    if (at < RIVALS_MAX)
+    if (at < PLAN_ALTERNATIVES_MAX)
         r->units[at] = *u;
-    r->n += r->n < RIVALS_MAX;
+    r->n += r->n < PLAN_ALTERNATIVES_MAX;
 }
 
 /* Returns how many rows of the inner table a lookup join or a parameterized nested loop reads. */
@@ -582,7 +582,7 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
 /* Returns whether a semi-join or anti-join may build its hash table from the left side and mark the
  * rows that match. That method evaluates the remaining conditions for all pairs with equal keys, so
  * they must not be able to raise an error. */
-static bool may_build_left(const struct join_ask *ask, const struct unit *r,
+static bool may_build_left(const struct join_request *ask, const struct unit *r,
                            const struct join_terms *t)
 {
     uint32_t traits = 0;
@@ -634,7 +634,7 @@ static void offer_deferred_subqueries(struct choice *c, const struct unit *l, co
 static void offer_lookups(struct choice *c, const struct unit *l, const struct unit *r,
                           const struct join_terms *t)
 {
-    const struct join_ask *a = c->ask;
+    const struct join_request *a = c->ask;
     offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
     if (t->n_rest || r->again)
         offer(c, range_join(c->p, l, r, a, t->rows), l, NULL);
@@ -703,7 +703,7 @@ static bool should_fit(struct planner *p, const struct pnode *n)
 static void offer_order_preserving(struct choice *c, const struct unit *l, const struct unit *r,
                                    const struct join_terms *t)
 {
-    const struct join_ask *a = c->ask;
+    const struct join_request *a = c->ask;
     if (!a->null_aware)
         offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
     /* A left join with non-key conditions emits its null-extended rows late, which breaks the
@@ -738,7 +738,7 @@ static void offer_in_order(struct choice *c, const struct unit *l, const struct 
  * an inequality such as `right < left` needs only the minimum or maximum row of `r`. In all other
  * cases, *out is a copy of `r`. */
 static int reduce_to_extreme_row(struct planner *p, const struct unit *l, const struct unit *r,
-                                 const struct join_ask *ask, struct unit *out, struct err *err)
+                                 const struct join_request *ask, struct unit *out, struct err *err)
 {
     struct expr *term = ask->n_terms == 1 && !ask->null_aware ? ask->terms[0] : NULL;
     struct pnode *by_index = NULL;
@@ -746,7 +746,7 @@ static int reduce_to_extreme_row(struct planner *p, const struct unit *l, const 
     *out = *r;
     if (!OPTIMIZATION(semi_join_minmax) ||
         (ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI) || !term ||
-        term->n_args != 2 || r->asks_last)
+        term->n_args != 2 || r->can_defer_subqueries)
         return 0;
     int side = reads_only(term->args[0], &l->rels);
     if (!reads_only(term->args[side], &r->rels) || !reads_only(term->args[!side], &l->rels) ||
@@ -761,7 +761,7 @@ static int reduce_to_extreme_row(struct planner *p, const struct unit *l, const 
 }
 
 int join_units(struct planner *p, const struct unit *l, const struct unit *r,
-               const struct join_ask *ask, struct unit *out, struct err *err)
+               const struct join_request *ask, struct unit *out, struct err *err)
 {
     struct join_terms t;
     struct choice c = {.p = p, .ask = ask, .best = out};
@@ -782,7 +782,7 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
     }
     classify_terms(p, ask->terms, ask->n_terms, &l->rels, &r->rels, &t);
     t.rows = ask->rows > 0 ? ask->rows : unit_rows(p, l, r, &t, ask->type);
-    double given = given_rows_or(p, out->set, 0);
+    double given = row_hints_rows_or(p, out->set, 0);
     t.rows = given > 0 ? given : t.rows;
     out->excess = given > 0 ? 0 : find_excess(p, l, r, &t, ask->type);
     struct unit deciding;
@@ -793,7 +793,7 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
         return 0;
     if (t.n_hash)
         offer_hash_joins(&c, l, r, &t);
-    if (t.n_hash && r->asks_last)
+    if (t.n_hash && r->can_defer_subqueries)
         offer_deferred_subqueries(&c, l, r, &t);
     /* The nested loop operator could run this join, but it is rejected as in PostgreSQL. */
     if (!t.n_hash && ask->type == PLAN_JOIN_FULL && reads_relation(ask->terms, ask->n_terms))

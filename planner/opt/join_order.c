@@ -32,11 +32,12 @@ static bool may_join(const struct unit *l, const struct unit *r)
 /* Joins the units `l` and `r` on the conditions that apply to them. ask.rows is the row count of
  * the join, or 0 if it is not known yet. */
 static int join_pair(struct planner *p, const struct group *g, const struct unit *l,
-                     const struct unit *r, struct join_ask ask, struct unit *out, struct err *err)
+                     const struct unit *r, struct join_request ask, struct unit *out,
+                     struct err *err)
 {
     if (l->tests)
         return join_pair(p, g, r, l, ask, out, err);
-    struct join_ask how = r->tests ? *r->tests : (struct join_ask){.type = PLAN_JOIN_INNER};
+    struct join_request how = r->tests ? *r->tests : (struct join_request){.type = PLAN_JOIN_INNER};
     if (!r->tests)
         how.n_terms = terms_between(p, g, l, r, &how.terms);
     how.rows = ask.rows > 0 || !g->graph ? ask.rows : graph_rows(g->graph, l->members | r->members);
@@ -86,7 +87,7 @@ static bool is_affordable(const struct subsets *s, uint32_t all)
  * would not run for all rows. */
 static double score_without_subqueries(const struct unit *u)
 {
-    return u->asks_last ? u->node->child[0]->cost : unit_score(u);
+    return u->can_defer_subqueries ? u->node->child[0]->cost : unit_score(u);
 }
 
 static bool may_be_looked_up(const struct unit *u)
@@ -107,7 +108,7 @@ static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct r
                     struct err *err)
 {
     struct unit *best = &s->best[set];
-    struct join_ask ask = {.other = rivals};
+    struct join_request ask = {.other = rivals};
     for (uint32_t left = (set - 1) & set; left; left = (left - 1) & set) {
         const struct unit *l = &s->best[left], *r = &s->best[set & ~left];
         if (!l->node || !r->node || !is_tried(s, left, set & ~left) || !may_join(l, r))
@@ -136,9 +137,9 @@ static int order_by_dp(struct planner *p, const struct group *g, struct unit *ou
     struct subsets s = {.g = g, .near = arena_array(p->arena, uint16_t, all + 1)};
     struct rivals rivals;
     rivals.n = 0;
-    s.rivals = wants_rivals(p) ? &rivals : NULL;
+    s.rivals = wants_plan_alternatives(p) ? &rivals : NULL;
     for (uint32_t set = 1; set <= all; set++)
-        s.near[set] = (uint16_t)graph_neighbours(g->graph, set);
+        s.near[set] = (uint16_t)graph_neighbors(g->graph, set);
     for (int crosses = 0; crosses < 2 && !out->node; crosses++) {
         s.crosses = crosses;
         s.bushy = true;
@@ -176,10 +177,10 @@ static int find_next(struct planner *p, const struct group *g, struct unit *tria
     for (uint32_t at = 0; at < n * n; at++) {
         const struct unit *l = &g->units[at / n], *r = &g->units[at % n];
         if (l >= r || !l->node || !r->node || !may_join(l, r) ||
-            (connected && !(graph_neighbours(g->graph, l->members) & r->members)))
+            (connected && !(graph_neighbors(g->graph, l->members) & r->members)))
             continue;
         int rc =
-            trials[at].node ? 0 : join_pair(p, g, l, r, (struct join_ask){0}, trials + at, err);
+            trials[at].node ? 0 : join_pair(p, g, l, r, (struct join_request){0}, trials + at, err);
         if (rc)
             return rc;
         if (!*out || greedy_score(&trials[at]) < greedy_score(&trials[*out]))
@@ -227,7 +228,7 @@ static int order_as_written(struct planner *p, struct group *g, bool may_skip, s
         while (may_skip && r < n && !terms_between(p, g, out, &rest[r], &terms))
             r++;
         r = r < n ? r : 0;
-        int rc = join_pair(p, g, out, &rest[r], (struct join_ask){0}, &joined, err);
+        int rc = join_pair(p, g, out, &rest[r], (struct join_request){0}, &joined, err);
         if (rc)
             return rc;
         *out = joined;
@@ -325,7 +326,7 @@ static int order_by_need(struct planner *p, const struct group *g, uint32_t firs
         struct unit joined = {0};
         if (next < g->n_units) {
             taken[next] = true;
-            if (join_pair(p, g, out, &g->units[next], (struct join_ask){0}, &joined, err))
+            if (join_pair(p, g, out, &g->units[next], (struct join_request){0}, &joined, err))
                 return err->code;
         }
         *out = joined;

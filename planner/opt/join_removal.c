@@ -168,7 +168,7 @@ static bool make_anti_join(const struct left_join_info *o)
     return true;
 }
 
-bool drop_unread_joins(struct planner *p)
+bool remove_useless_left_joins(struct planner *p)
 {
     bool changed = false;
     for (uint32_t r = 0; OPTIMIZATION(join_removal) && r < p->b->n_rels; r++) {

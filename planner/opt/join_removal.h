@@ -12,6 +12,6 @@
 
 /* Applies these rewrites to the whole statement and returns whether anything changed. The caller
  * must run mark_used before the call, and again after it if the result is true. */
-bool drop_unread_joins(struct planner *p);
+bool remove_useless_left_joins(struct planner *p);
 
 #endif

@@ -140,7 +140,7 @@ static uint32_t score_alternatives(struct planner *p, const struct rivals *r, do
     return best;
 }
 
-bool wants_rivals(const struct planner *p)
+bool wants_plan_alternatives(const struct planner *p)
 {
     return p->opt->judge && !p->opt->judge->choice.dispute && !p->opt->seed && !p->is_cut_short;
 }
@@ -150,7 +150,7 @@ void rerank(struct planner *p, const struct rivals *r, struct unit *out)
     struct cost_choice *kept = &p->opt->judge->choice, choice = {.n_plans = r->n};
     if (r->n < 2 || r->units->node->cost < CHOICE_LEAST_US || out->node != r->units->node)
         return;
-    double scores[RIVALS_MAX] = {0};
+    double scores[PLAN_ALTERNATIVES_MAX] = {0};
     for (uint32_t i = 0; i < r->n; i++)
         scores[i] = unit_score(&r->units[i]);
     uint32_t liked = score_alternatives(p, r, scores, &choice);

@@ -25,7 +25,7 @@ static uint32_t count_arms(const struct planner *p, const struct query *q, uint3
     return rel && rel->kind == REL_TABLE && !rel->partitioned ? 1 : NEVER;
 }
 
-uint32_t count_tables_again(const struct planner *p, const struct rel *rel)
+uint32_t count_parameterized_tables(const struct planner *p, const struct rel *rel)
 {
     uint32_t n = 0;
     if (rel->lock)
@@ -51,8 +51,8 @@ static struct query *copy_query(struct planner *p, const struct query *q)
     return copy;
 }
 
-int plan_again(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
-               struct pnode **out, struct err *err)
+int plan_parameterized(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                       struct pnode **out, struct err *err)
 {
     struct rel before = *rel;
     struct known known = p->known[rel->number];

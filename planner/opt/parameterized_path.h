@@ -12,10 +12,10 @@
 
 /* Returns the number of tables that `rel` reads, or 0 if it cannot have a parameterized plan. `rel`
  * must already have been planned once. */
-uint32_t count_tables_again(const struct planner *p, const struct rel *rel);
+uint32_t count_parameterized_tables(const struct planner *p, const struct rel *rel);
 /* Plans `rel` again with the conditions `terms`, and leaves `rel` unchanged. Returns 0 or an error
  * code. */
-int plan_again(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
-               struct pnode **out, struct err *err) MUST_CHECK;
+int plan_parameterized(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                       struct pnode **out, struct err *err) MUST_CHECK;
 
 #endif

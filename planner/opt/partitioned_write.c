@@ -345,7 +345,7 @@ static struct expr *make_choice(struct writing *w, const struct partition_node *
 {
     struct expr *choice = make_oid(w->p, (*node)->table);
     if (!w->rc)
-        w->rc = prune_choice(w->p, w->rel, node, &choice, w->err);
+        w->rc = partition_routing_expr(w->p, w->rel, node, &choice, w->err);
     return choice;
 }
 

@@ -123,7 +123,7 @@ static struct expr *quantify(const struct comparison *c, bool all, struct expr *
                      (all ? expr_and : expr_or)(p->arena, both, 2), of_none);
 }
 
-struct expr *decide_by_extreme(struct planner *p, const struct sub_link *link, double asked)
+struct expr *rewrite_subquery_minmax(struct planner *p, const struct sub_link *link, double asked)
 {
     const uint32_t shows = EXPR_HAS_OUTER | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_FALLIBLE;
     struct comparison c = {.p = p, .q = link->query};
@@ -132,14 +132,14 @@ struct expr *decide_by_extreme(struct planner *p, const struct sub_link *link, d
         c.q = unwrap_cte(p, c.q);
     else if (link->kind != PLAN_SUB_EXISTS)
         return NULL;
-    if (!may_answer_for_all(p, c.q, asked) || c.q->distinct || !read_comparison(&c, link->kind))
+    if (!subquery_may_run_once(p, c.q, asked) || c.q->distinct || !read_comparison(&c, link->kind))
         return NULL;
     struct query *extreme = select_extreme(&c, c.by.desc != all);
     struct pnode *once, *each;
     struct err ignored;
     if ((query_traits(p->b, extreme) & shows) || plan_query(p, extreme, false, &once, &ignored) ||
         plan_query(p, link->query, false, &each, &ignored) ||
-        !OPTIMIZATION_CHOOSES(subquery_minmax, once->cost < asked * cost_of_asking(each)))
+        !OPTIMIZATION_CHOOSES(subquery_minmax, once->cost < asked * subquery_cost_per_row(each)))
         return NULL;
     struct expr *compared = expr_clone(p->arena, c.term);
     compared->args[c.side] = make_subquery_expr(p, PLAN_SUB_SCALAR, extreme);

@@ -14,6 +14,6 @@
 
 /* Returns the expression that replaces the subquery `link`. Returns NULL if the rewrite does not
  * apply, or if running the subquery for each of the `asked` outer rows is cheaper. */
-struct expr *decide_by_extreme(struct planner *p, const struct sub_link *link, double asked);
+struct expr *rewrite_subquery_minmax(struct planner *p, const struct sub_link *link, double asked);
 
 #endif

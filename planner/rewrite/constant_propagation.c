@@ -92,7 +92,7 @@ static void propagate_into_joins(const struct facts *f, struct join_node *j)
         propagate_into_joins(f, j->right);
 }
 
-void carry_values(struct planner *p, struct query *q)
+void propagate_constants(struct planner *p, struct query *q)
 {
     struct facts f = {.p = p};
     struct expr **terms = NULL;

@@ -11,6 +11,6 @@
 
 /* Adds the derived conditions to the WHERE and ON clauses of `q`. Call it after outer joins have
  * been reduced to inner joins. */
-void carry_values(struct planner *p, struct query *q);
+void propagate_constants(struct planner *p, struct query *q);
 
 #endif

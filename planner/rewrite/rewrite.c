@@ -777,7 +777,7 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
     if (rc == 0)
         rc = pull_up_all(p, q, q->from, q->from, false, err);
     if (rc == 0)
-        rc = use_one_rows(p, q, err);
+        rc = pull_up_single_row_values(p, q, err);
     if (rc == 0)
         rc = fold_query(p, q, err);
     if (rc == 0)
@@ -790,7 +790,7 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
         /* Whether a FULL JOIN or a locking clause is accepted depends on the reduction. */
         if (OPTIMIZATION(outer_join_reduction) || q->locks || q->may_lock || has_full_join(q->from))
             reduce_outer(p, q->from, &needed);
-        carry_values(p, q);
+        propagate_constants(p, q);
         put_left_joins_last(p, q);
     }
     return rc || !q->locks ? rc : check_locked(p, q->from, err);

@@ -94,7 +94,7 @@ static int change_joins(struct finder *f, struct join_node *j, struct err *err)
     return j->type == PLAN_JOIN_INNER ? change_terms(f, &j->on, err) : 0;
 }
 
-int use_one_rows(struct planner *p, struct query *q, struct err *err)
+int pull_up_single_row_values(struct planner *p, struct query *q, struct err *err)
 {
     struct finder f = {p};
     if (OPTIMIZATION(single_row_pullup) && q->from && !q->from->is_leaf)

@@ -14,6 +14,6 @@
 
 /* Applies the substitution to the WHERE clause and inner join conditions of `q`. Call it after
  * subqueries have been pulled up. Returns 0 or an error code. */
-int use_one_rows(struct planner *p, struct query *q, struct err *err) MUST_CHECK;
+int pull_up_single_row_values(struct planner *p, struct query *q, struct err *err) MUST_CHECK;
 
 #endif

@@ -34,7 +34,7 @@ static bool is_own_host(const struct http_request *r)
     char host[STORE_ADDRESS_MAX], word[STORE_ADDRESS_MAX + 2];
     uint8_t address[16];
     struct buf certificate, names = {0};
-    struct cert_facts facts = {0};
+    struct cert_info facts = {0};
     const char *name = r->host + (*r->host == '[');
     snprintf(host, sizeof host, "%.*s", (int)strcspn(name, name == r->host ? ":" : "]"), name);
     if (!*host || strcasecmp(host, "localhost") == 0 || rule_address_parse(host, address))
@@ -116,7 +116,7 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
     struct err err;
     if (!r->node->login)
         return true;
-    login_look(r->node, r->sock, &facts);
+    login_facts_collect(r->node, r->sock, &facts);
     if (r->is_from_page || (right == HTTP_MAY_MANAGE && !r->is_from_tool)) {
         http_refuse(a, 403, "not for other sites' pages; an order needs the header X-Cairn");
         return false;
@@ -144,7 +144,7 @@ void access_audit(const struct http_request *r, const char *command, const struc
     struct login_facts facts;
     char system_user[64] = "";
     if (!*a->role) {
-        login_look(r->node, r->sock, &facts);
+        login_facts_collect(r->node, r->sock, &facts);
         snprintf(system_user, sizeof system_user, "uid %u", facts.peer.user);
     }
     uint64_t number;

@@ -168,14 +168,15 @@ void manage_client(struct task *task, const struct http_request *r, struct http_
 {
     char role[ROLE_BYTES];
     struct cert_pair authority = {0}, made = {0};
-    struct cert_wish wish = {.common_name = role, .now_s = now_of(task), .days = CERT_CLIENT_DAYS};
+    struct cert_request wish = {
+        .common_name = role, .now_s = now_of(task), .days = CERT_CLIENT_DAYS};
     struct err err;
     if (!decode_role(r->query, role)) {
         http_refuse(a, 400, "a role's name must follow the question mark");
     } else if (find_authority(r, &authority, a) && cert_issue(&authority, &wish, &made, &err)) {
         http_refuse(a, 409, "%s", err.message);
     } else if (made.key.len) {
-        struct cert_facts facts = {0};
+        struct cert_info facts = {0};
         cert_describe(&made.cert, 0, &facts);
         buf_printf(&a->body, "%s%s", buf_text(&made.cert), buf_text(&made.key));
         snprintf(a->subject, sizeof a->subject, "role %s, serial %s", role, facts.serial);
@@ -222,7 +223,7 @@ static size_t find_second(struct buf *pem)
 static void keep_signer(struct cert_pair *now, size_t cert_at, int64_t now_s)
 {
     struct cert_pair first = {.key = now->key}, made = {0};
-    struct cert_wish wish = {.common_name = "trial", .now_s = now_s, .days = 1};
+    struct cert_request wish = {.common_name = "trial", .now_s = now_s, .days = 1};
     struct err misfit;
     buf_put(&first.cert, now->cert.data, cert_at);
     if (cert_at < now->cert.len && cert_issue(&first, &wish, &made, &misfit))

@@ -312,7 +312,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     node->sql.rpc = node->rpc;
     node->sql.placement = node->placement;
     if (!rc) {
-        node->sql.steward = steward_create(node->rpc, node->placement, node->dir);
+        node->sql.placement_controller = controller_create(node->rpc, node->placement, node->dir);
         node_apply_settings(node);
         rc = ddl_node_init(&node->sql, err);
     }
@@ -387,7 +387,7 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     rc = kv_node_start(task, node->sql.kv, node->store, err);
     node->kv_started = !rc;
     if (!rc)
-        steward_start(task, node->sql.steward, node->store);
+        controller_start(task, node->sql.placement_controller, node->store);
     return rc;
 }
 
@@ -469,11 +469,13 @@ void node_apply_settings(struct node *node)
     const struct settings *set = &node->sql.defaults->s;
     atomic_store(&node->sql.log->level, set->log_level);
     atomic_store(&node->sql.log->user_data, set->log_user_data);
-    if (!node->sql.steward)
+    if (!node->sql.placement_controller)
         return;
-    steward_set_patience(node->sql.steward, (uint64_t)set->node_dead_timeout);
-    steward_set_delay(node->sql.steward, set->rebalance_delay);
-    steward_set_heat(node->sql.steward, (uint64_t)set->tablet_load_max, set->tablet_merge_delay);
+    controller_set_dead_node_timeout(node->sql.placement_controller,
+                                     (uint64_t)set->node_dead_timeout);
+    controller_set_delay(node->sql.placement_controller, set->rebalance_delay);
+    controller_set_load_limits(node->sql.placement_controller, (uint64_t)set->tablet_load_max,
+                               set->tablet_merge_delay);
     if (node->store)
         store_set_copy_rate(node->store, (uint64_t)set->copy_rate_max * 1024);
 }
@@ -560,7 +562,7 @@ static int recover_alone(struct task *task, struct node *node, struct err *err)
     int rc = open_store(task, node, err);
     survivor.store = node->store;
     survivor.answering = placement_met(node->placement);
-    return rc ? rc : survivor_recover(task, &survivor, &node->report, err);
+    return rc ? rc : quorum_recovery_run(task, &survivor, &node->report, err);
 }
 
 static int start_node(struct task *task, struct node *node, struct err *err)
@@ -633,8 +635,8 @@ static void stop_all(struct task *task, struct node *node)
     if (!drain_sessions(task, node, 1000))
         log_event(node->sql.log, LOG_WARN, "sessions_left_at_shutdown",
                   LOG_U64("sessions", atomic_load(&node->sql.n_sessions)));
-    if (node->sql.steward)
-        steward_stop(task, node->sql.steward);
+    if (node->sql.placement_controller)
+        controller_stop(task, node->sql.placement_controller);
     if (node->store)
         store_leave(task, node->store);
     if (node->rpc)
@@ -658,7 +660,7 @@ static void stop_all(struct task *task, struct node *node)
         ddl_node_done(&node->sql);
     notify_close(&node->sql);
     session_txids_close(&node->sql);
-    steward_destroy(node->sql.steward);
+    controller_destroy(node->sql.placement_controller);
     if (node->placement)
         placement_destroy(node->placement);
     if (node->dir)
@@ -702,7 +704,7 @@ void node_reload(struct node *node)
 static void run_grower(struct task *task, void *arg)
 {
     struct node *node = arg;
-    grow_tables_run(task, &node->sql);
+    auto_reshard_run(task, &node->sql);
     node->is_growing = false;
 }
 
@@ -727,8 +729,8 @@ static void serve(struct task *task, struct node *node)
         bool reloads = atomic_exchange(&node->sql.reload_asked, false);
         if (reloads)
             reload_settings(task, node);
-        security_look(task, node, reloads);
-        calibration_look(task, &node->sql, &idle);
+        security_tick(task, node, reloads);
+        calibration_tick(task, &node->sql, &idle);
     }
 }
 

@@ -137,7 +137,7 @@ int security_open(struct task *task, struct node *node, struct err *err)
     s->admission.credentials = s->login.credentials;
     s->login.local = config->local;
     s->login.admission = &s->admission;
-    s->login.guesses = guesses_create(seed);
+    s->login.guesses = login_throttle_create(seed);
     mutex_init(&s->login.hashing);
     mutex_init(&s->login.signing);
     if (config->token)
@@ -166,7 +166,7 @@ void security_guard(struct node *node)
                                                                    : RPC_PLAIN_NOBODY,
                                   .local = node->config.local,
                                   .addresses = node->config.join,
-                                  .admit = admission_answer,
+                                  .admit = join_auth_answer,
                                   .is_revoked = is_revoked,
                                   .arg = &s->admission,
                                   .for_gone = {STORE_METHOD_LIVENESS, STORE_METHOD_PLACEMENT}};
@@ -185,7 +185,7 @@ static int ask_once(struct task *task, struct node *node, struct err *err)
 {
     struct node_security *s = node->security;
     char text[300];
-    if (admission_ask(task, &s->admission, err))
+    if (join_auth_ask(task, &s->admission, err))
         return err->code;
     if (!is_admitted(s))
         return 0;
@@ -271,10 +271,10 @@ static void follow_revoked(struct task *task, struct node *node)
         log_event(node->sql.log, LOG_ERROR, "revocation_not_kept", LOG_ERR(&err));
     catalog_unref(catalog);
     if (changed)
-        rpc_guard_review(task, node->rpc);
+        rpc_guard_close_revoked(task, node->rpc);
 }
 
-void security_look(struct task *task, struct node *node, bool now)
+void security_tick(struct task *task, struct node *node, bool now)
 {
     struct node_security *s = node->security;
     struct err err;
@@ -297,7 +297,7 @@ void security_close(struct node *node)
     if (!s)
         return;
     if (s->login.guesses)
-        guesses_destroy(s->login.guesses);
+        login_throttle_destroy(s->login.guesses);
     if (s->login.credentials)
         credentials_close(s->login.credentials);
     node->sql.login = NULL;

@@ -5,7 +5,7 @@
  *     security_guard   before the RPC server listens: makes it authenticate its peers
  *     security_admit   after the RPC server listens: waits until the node has the cluster's CA
  *     security_name    once the store has an identity: issues a certificate that carries it
- *     security_look    every second: refreshes certificates and the revocation list
+ *     security_tick    every second: refreshes certificates and the revocation list
  *
  * With --insecure and neither a token nor --certs, these functions do nothing. With --insecure and
  * one of the two, the node is migrating to secure mode. It trusts every client, uses TLS with the
@@ -22,7 +22,7 @@ MUST_CHECK int security_admit(struct task *task, struct node *node, struct err *
 MUST_CHECK int security_name(struct task *task, struct node *node, struct err *err);
 /* Runs the periodic security work. If `now` is true, the certificate files are reloaded immediately
  * instead of at the next interval. */
-void security_look(struct task *task, struct node *node, bool now);
+void security_tick(struct task *task, struct node *node, bool now);
 /* Frees the node's security state. Call it after rpc_stop and after all client connections have
  * ended. */
 void security_close(struct node *node);

@@ -180,7 +180,7 @@ static int authenticate(struct task *task, struct pg_conn *c, const struct start
 {
     c->facts = mem_alloc(sizeof *c->facts);
     struct login login = {.facts = c->facts, .role = st->user, .database = st->database};
-    login_look(c->node, c->sock, c->facts);
+    login_facts_collect(c->node, c->sock, c->facts);
     int rc = login_begin(task, c->node, &login, err);
     if (!rc && login.wants_password)
         rc = ask_password(task, c, &login, over, err);
@@ -353,7 +353,7 @@ static void run_tls_handshake(struct task *task, struct pg_conn *c, bool *over)
  * client must name the protocol with ALPN. */
 static int start_direct(struct task *task, struct pg_conn *c, bool *over, struct err *err)
 {
-    struct tls_facts facts;
+    struct tls_connection_info facts;
     run_tls_handshake(task, c, over);
     if (*over)
         return 0;

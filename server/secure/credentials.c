@@ -12,8 +12,8 @@
 #include "base/runtime/log.h"
 #include "base/runtime/sync.h"
 
-static const char sealed_mark[] = "CAIRNKEY";
-enum { PATH_BYTES = 600, MARK_LEN = sizeof sealed_mark - 1 };
+static const char encrypted_mark[] = "CAIRNKEY";
+enum { PATH_BYTES = 600, MARK_LEN = sizeof encrypted_mark - 1 };
 
 /* The contents of the certificate directory. A missing file is an empty buffer. */
 struct files {
@@ -108,8 +108,8 @@ static int write_key(struct task *task, const struct credentials *c, const struc
     struct buf sealed = {0};
     if (!find_keyring(c))
         return write_file(task, c, "ca.key", key, err);
-    buf_put_text(&sealed, sealed_mark);
-    keyring_seal(find_keyring(c), &run, sealed_mark, MARK_LEN, key->data, key->len, &sealed);
+    buf_put_text(&sealed, encrypted_mark);
+    keyring_encrypt(find_keyring(c), &run, encrypted_mark, MARK_LEN, key->data, key->len, &sealed);
     int rc = write_file(task, c, "ca.key", &sealed, err);
     record_run_done(&run);
     buf_done(&sealed);
@@ -118,15 +118,15 @@ static int write_key(struct task *task, const struct credentials *c, const struc
 
 /* Decrypts the CA key in place if it is encrypted. If the key is plaintext but the store has since
  * been encrypted, rewrites the file in encrypted form. */
-static int unseal_key(struct task *task, const struct credentials *c, struct buf *key,
-                      struct err *err)
+static int decrypt_key(struct task *task, const struct credentials *c, struct buf *key,
+                       struct err *err)
 {
-    if (key->len < MARK_LEN || memcmp(key->data, sealed_mark, MARK_LEN) != 0)
+    if (key->len < MARK_LEN || memcmp(key->data, encrypted_mark, MARK_LEN) != 0)
         return key->len && find_keyring(c) ? write_key(task, c, key, err) : 0;
     struct buf sealed = *key;
     *key = (struct buf){0};
-    int rc = keyring_unseal(keyring_of(c->env), sealed_mark, MARK_LEN, sealed.data + MARK_LEN,
-                            sealed.len - MARK_LEN, "the authority's key", key, err);
+    int rc = keyring_decrypt(keyring_of(c->env), encrypted_mark, MARK_LEN, sealed.data + MARK_LEN,
+                             sealed.len - MARK_LEN, "the authority's key", key, err);
     buf_done(&sealed);
     return rc;
 }
@@ -136,7 +136,7 @@ static int read_files(struct task *task, const struct credentials *c, struct fil
 {
     int rc = read_pair(task, c, "ca", &out->authority, err);
     if (!rc)
-        rc = unseal_key(task, c, &out->authority.key, err);
+        rc = decrypt_key(task, c, &out->authority.key, err);
     if (!rc)
         rc = read_pair(task, c, "node", &out->given, err);
     if (!rc && !out->given.cert.len)
@@ -157,7 +157,7 @@ static int mark_store(struct task *task, const struct credentials *c, struct err
 
 static void note_in_use(struct credentials *c, struct files *files, const struct cert_pair *own)
 {
-    struct cert_facts facts = {0}, signer;
+    struct cert_info facts = {0}, signer;
     cert_describe(&own->cert, 0, &facts);
     c->renew_at_s =
         own == &files->given ? INT64_MAX : facts.until_s - CERT_NODE_DAYS / 3 * CERT_DAY_S;
@@ -179,11 +179,11 @@ static void note_in_use(struct credentials *c, struct files *files, const struct
 static int try_files(struct credentials *c, const struct files *files, struct tls *tls,
                      struct cert_pair *made, struct err *err)
 {
-    struct cert_wish wish = {.common_name = "Cairn node",
-                             .uri = c->uri,
-                             .hosts = buf_text(&c->hosts),
-                             .now_s = now_of(c),
-                             .days = CERT_NODE_DAYS};
+    struct cert_request wish = {.common_name = "Cairn node",
+                                .uri = c->uri,
+                                .hosts = buf_text(&c->hosts),
+                                .now_s = now_of(c),
+                                .days = CERT_NODE_DAYS};
     const struct cert_pair *own = files->given.cert.len ? &files->given : made;
     if (own == made && !files->authority.key.len)
         return err_set(err, ERR_CONFIG_FILE_ERROR,
@@ -261,7 +261,7 @@ static void set_token_expiry(struct credentials *c, int64_t until_s)
  * there the hour starts now. */
 static void begin_token_hour(struct credentials *c)
 {
-    struct cert_facts facts;
+    struct cert_info facts;
     bool is_dated = !c->config.certs && cert_describe(&c->files.authority.cert, 0, &facts);
     set_token_expiry(c, (is_dated ? facts.from_s + CERT_EARLY_S : now_of(c)) + TOKEN_LIFE_S);
 }

@@ -231,7 +231,7 @@ static int take_rule(struct line *l, struct rule *rule, struct err *err)
     return rc ? rc : take_method(l, rule, err);
 }
 
-int rules_parse(const char *text, struct arena *arena, struct rule **out, struct err *err)
+int hba_parse(const char *text, struct arena *arena, struct rule **out, struct err *err)
 {
     struct line l = {.arena = arena};
     struct rule *first = NULL, **next = &first;
@@ -290,7 +290,7 @@ static bool matches_address(const struct rule *rule, const struct rule_client *c
     return is_v4(rule->address) == is_v4(c->address);
 }
 
-const struct rule *rules_match(const struct rule *rules, const struct rule_client *client)
+const struct rule *hba_match(const struct rule *rules, const struct rule_client *client)
 {
     for (const struct rule *rule = rules; rule; rule = rule->next) {
         const struct rule_word *database = rule->databases, *role = rule->roles;

@@ -58,10 +58,9 @@ struct rule_client {
 
 /* Parses `text` into a linked list of rules in the arena. Sets *out to the first rule, or to NULL
  * if the text has no rules. */
-MUST_CHECK int rules_parse(const char *text, struct arena *arena, struct rule **out,
-                           struct err *err);
+MUST_CHECK int hba_parse(const char *text, struct arena *arena, struct rule **out, struct err *err);
 /* Returns the first rule that matches the client, or NULL if no rule matches. */
-const struct rule *rules_match(const struct rule *rules, const struct rule_client *client);
+const struct rule *hba_match(const struct rule *rules, const struct rule_client *client);
 
 const char *rule_kind_name(enum rule_kind kind);
 const char *rule_method_name(enum rule_method method);

@@ -21,7 +21,7 @@ static uint64_t join_list_checksum(const struct join_list *list)
     return sum;
 }
 
-void admission_answer(struct task *task, void *admission, struct sock *sock)
+void join_auth_answer(struct task *task, void *admission, struct sock *sock)
 {
     const struct admission *a = admission;
     struct cert_pair authority;
@@ -121,7 +121,7 @@ static void ask_one(struct task *task, void *arg)
     if (sock)
         sock_close(sock);
     buf_done(&msg);
-    snprintf(a->why[q->at], ADMISSION_WHY_MAX, "%.*s", ADMISSION_WHY_MAX - 1,
+    snprintf(a->why[q->at], JOIN_AUTH_REASON_MAX, "%.*s", JOIN_AUTH_REASON_MAX - 1,
              rc ? err.message : "");
 }
 
@@ -136,7 +136,7 @@ static int make_authority(struct task *task, struct admission *a, struct err *er
     return rc;
 }
 
-int admission_ask(struct task *task, struct admission *a, struct err *err)
+int join_auth_ask(struct task *task, struct admission *a, struct err *err)
 {
     struct question *questions = mem_zalloc(a->list.count, sizeof *questions);
     struct task_group group;

@@ -17,7 +17,7 @@
 #include "server/secure/credentials.h"
 #include "storage/placement/join_list.h"
 
-enum { ADMISSION_WHY_MAX = 200 };
+enum { JOIN_AUTH_REASON_MAX = 200 };
 
 /* The state of a node's join authentication, which only core 0 uses. The caller fills in the fields
  * above `why`. */
@@ -30,7 +30,7 @@ struct admission {
     uint64_t nonce;
     struct token token;
     /* For each address, the reason why the node is waiting for it, or "" if it is not. */
-    char why[STORE_NODES_MAX][ADMISSION_WHY_MAX];
+    char why[STORE_NODES_MAX][JOIN_AUTH_REASON_MAX];
     /* True if another node already has a certificate and does not accept the token. */
     bool met_cluster;
     bool made_authority;
@@ -38,9 +38,9 @@ struct admission {
 
 /* Asks every address in the list for the CA once. The caller repeats this until the credentials
  * have a certificate. */
-MUST_CHECK int admission_ask(struct task *task, struct admission *a, struct err *err);
+MUST_CHECK int join_auth_ask(struct task *task, struct admission *a, struct err *err);
 /* Sends this node's CA to a peer that has authenticated with a token. This is the rpc_guard.admit
  * callback, and `admission` points to a struct admission. */
-void admission_answer(struct task *task, void *admission, struct sock *sock);
+void join_auth_answer(struct task *task, void *admission, struct sock *sock);
 
 #endif

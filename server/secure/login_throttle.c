@@ -27,7 +27,7 @@ struct guesses {
     struct entry sets[SETS][WAYS];
 };
 
-struct guesses *guesses_create(uint64_t seed)
+struct guesses *login_throttle_create(uint64_t seed)
 {
     struct guesses *g = mem_zalloc(1, sizeof *g);
     lock_init(&g->lock);
@@ -35,13 +35,13 @@ struct guesses *guesses_create(uint64_t seed)
     return g;
 }
 
-void guesses_destroy(struct guesses *g)
+void login_throttle_destroy(struct guesses *g)
 {
     lock_done(&g->lock);
     free(g);
 }
 
-uint64_t guesses_key(const struct guesses *g, const char *role, const uint8_t address[16])
+uint64_t login_throttle_key(const struct guesses *g, const char *role, const uint8_t address[16])
 {
     static const uint8_t zero[8];
     size_t len = memcmp(address, zero, sizeof zero) == 0 ? 16 : 8;
@@ -74,7 +74,7 @@ static mono_ns next_turn(const struct entry *e, mono_ns now)
     return turn > now + QUEUE_MAX_NS ? TASK_FOREVER : turn;
 }
 
-mono_ns guesses_note(struct guesses *g, uint64_t key, bool is_right, mono_ns now)
+mono_ns login_throttle_record(struct guesses *g, uint64_t key, bool is_right, mono_ns now)
 {
     lock_take(&g->lock);
     struct entry *e = find_entry(g, key, now);
@@ -86,7 +86,7 @@ mono_ns guesses_note(struct guesses *g, uint64_t key, bool is_right, mono_ns now
     return turn;
 }
 
-bool guesses_are_paced(struct guesses *g, uint64_t key, mono_ns now)
+bool login_throttle_is_active(struct guesses *g, uint64_t key, mono_ns now)
 {
     lock_take(&g->lock);
     const struct entry *e = find_entry(g, key, now);
@@ -95,7 +95,7 @@ bool guesses_are_paced(struct guesses *g, uint64_t key, mono_ns now)
     return are_paced;
 }
 
-void guesses_clear(struct guesses *g, uint64_t key, mono_ns now)
+void login_throttle_clear(struct guesses *g, uint64_t key, mono_ns now)
 {
     lock_take(&g->lock);
     struct entry *e = find_entry(g, key, now);

@@ -19,18 +19,18 @@ struct guesses;
 
 /* Creates the table. `seed` must be random, so that an attacker cannot cause collisions with a
  * chosen entry. */
-struct guesses *guesses_create(uint64_t seed);
-void guesses_destroy(struct guesses *g);
+struct guesses *login_throttle_create(uint64_t seed);
+void login_throttle_destroy(struct guesses *g);
 /* Returns the table key for a role and a client address. The address has 16 bytes, as in hba.h. */
-uint64_t guesses_key(const struct guesses *g, const char *role, const uint8_t address[16]);
+uint64_t login_throttle_key(const struct guesses *g, const char *role, const uint8_t address[16]);
 /* Records a login attempt and returns the earliest time at which it may be answered. Returns
  * TASK_FOREVER if too many attempts are already waiting. */
-mono_ns guesses_note(struct guesses *g, uint64_t key, bool is_right, mono_ns now);
+mono_ns login_throttle_record(struct guesses *g, uint64_t key, bool is_right, mono_ns now);
 /* Returns true if attempts for this key are being throttled. A caller for which checking a password
  * is expensive uses this to wait first. It records a throttled attempt as failed, and calls
- * guesses_clear if the password then proves correct. */
-bool guesses_are_paced(struct guesses *g, uint64_t key, mono_ns now);
+ * login_throttle_clear if the password then proves correct. */
+bool login_throttle_is_active(struct guesses *g, uint64_t key, mono_ns now);
 /* Resets the count of failed logins for this key. */
-void guesses_clear(struct guesses *g, uint64_t key, mono_ns now);
+void login_throttle_clear(struct guesses *g, uint64_t key, mono_ns now);
 
 #endif

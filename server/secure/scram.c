@@ -79,7 +79,7 @@ void scram_verifier_format(const struct scram_verifier *v, struct buf *out)
     encode(out, v->server_key, sizeof v->server_key);
 }
 
-void scram_verifier_feign(const uint8_t secret[16], const char *role, struct scram_verifier *out)
+void scram_verifier_mock(const uint8_t secret[16], const char *role, struct scram_verifier *out)
 {
     *out = (struct scram_verifier){.iterations = SCRAM_ITERATIONS, .salt_len = SCRAM_SALT_BYTES};
     sign(secret, 16, role, strlen(role), out->salt);
@@ -124,7 +124,7 @@ void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYT
     derive_keys(password, out);
 }
 
-bool scram_verifier_fits(const struct scram_verifier *v, const char *password)
+bool scram_verifier_matches(const struct scram_verifier *v, const char *password)
 {
     struct scram_verifier tried = *v;
     if (v->iterations > SCRAM_TRIED_ITERATIONS_MAX)

@@ -53,7 +53,7 @@ bool scram_verifier_parse(const char *text, struct scram_verifier *out);
 void scram_verifier_format(const struct scram_verifier *v, struct buf *out);
 /* Builds a mock verifier for a role that has no password. `secret` must be the same on all nodes of
  * the cluster. */
-void scram_verifier_feign(const uint8_t secret[16], const char *role, struct scram_verifier *out);
+void scram_verifier_mock(const uint8_t secret[16], const char *role, struct scram_verifier *out);
 /* Computes the verifier of a password. This takes a millisecond or more, so it must run as a worker
  * job. */
 void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYTES],
@@ -61,7 +61,7 @@ void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYT
 /* Returns true if `password` matches the verifier. Always returns false for a verifier with more
  * than SCRAM_TRIED_ITERATIONS_MAX iterations. This takes a millisecond or more, so it must run as a
  * worker job. */
-bool scram_verifier_fits(const struct scram_verifier *v, const char *password);
+bool scram_verifier_matches(const struct scram_verifier *v, const char *password);
 
 /* The state of one SCRAM exchange. The caller zeroes it and fills in the verifier, the nonce and
  * the channel binding. */

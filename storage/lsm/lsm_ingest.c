@@ -49,8 +49,8 @@ static struct manifest_file *list_stamped(const struct lsm *lsm, const struct ls
     return files;
 }
 
-int lsm_adopt(struct task *task, struct lsm *lsm, struct lsm *from, hlc_time ts, uint64_t index,
-              struct err *err)
+int lsm_ingest_files(struct task *task, struct lsm *lsm, struct lsm *from, hlc_time ts,
+                     uint64_t index, struct err *err)
 {
     wait_for_edits(task, lsm, from);
     assert(!lsm_unflushed_from(lsm) && lsm->flushed < index);

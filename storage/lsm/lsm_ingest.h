@@ -22,7 +22,7 @@
  * call. `lsm` must have been flushed. `from` must have the same key columns and at most one version
  * of each key, and that version must be newer than all versions of the key in `lsm`.
  */
-int lsm_adopt(struct task *task, struct lsm *lsm, struct lsm *from, hlc_time ts, uint64_t index,
-              struct err *err) MUST_CHECK;
+int lsm_ingest_files(struct task *task, struct lsm *lsm, struct lsm *from, hlc_time ts,
+                     uint64_t index, struct err *err) MUST_CHECK;
 
 #endif

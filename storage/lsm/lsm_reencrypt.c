@@ -7,14 +7,14 @@
 
 enum { PATH_BYTES = 600 };
 
-int lsm_renew_manifest(struct task *task, struct lsm_node *node, uint32_t key_number,
-                       struct err *err)
+int lsm_reencrypt_manifest(struct task *task, struct lsm_node *node, uint32_t key_number,
+                           struct err *err)
 {
     return manifest_renew(task, lsm_node_manifest(node), key_number, err);
 }
 
-int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapshot *snapshot,
-                    uint32_t key_number, struct err *err)
+int lsm_reencrypt_files(struct task *task, struct lsm_node *node, struct lsm_snapshot *snapshot,
+                        uint32_t key_number, struct err *err)
 {
     size_t n;
     const struct manifest_file *files = lsm_snapshot_files(snapshot, &n);
@@ -22,7 +22,7 @@ int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapsho
     for (size_t i = 0; i < n && !task_is_cancelled(task); i++) {
         char path[PATH_BYTES];
         manifest_file_path(lsm_node_manifest(node), files[i].number, path, sizeof path);
-        int failed = sealed_file_renew(task, path, key_number, err);
+        int failed = encrypted_file_reencrypt(task, path, key_number, err);
         struct err again;
         /* Verify the file with its normal reader, which records the corruption and so triggers a
          * repair. */
@@ -33,7 +33,7 @@ int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapsho
     return code ? code : task_check(task, err);
 }
 
-void lsm_renew_finish(struct task *task, struct lsm_node *node)
+void lsm_reencrypt_finish(struct task *task, struct lsm_node *node)
 {
     sst_store_close_descriptors(task, node->store);
 }

@@ -6,13 +6,13 @@
 #include "storage/lsm/lsm.h"
 
 /* Re-encrypts the manifest and the checkpoints. */
-int lsm_renew_manifest(struct task *task, struct lsm_node *node, uint32_t key_number,
-                       struct err *err) MUST_CHECK;
+int lsm_reencrypt_manifest(struct task *task, struct lsm_node *node, uint32_t key_number,
+                           struct err *err) MUST_CHECK;
 /* Re-encrypts the files of a snapshot, which prevents their deletion in the meantime. If one file
  * fails, the others are still processed and the error is returned at the end. */
-int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapshot *snapshot,
-                    uint32_t key_number, struct err *err) MUST_CHECK;
+int lsm_reencrypt_files(struct task *task, struct lsm_node *node, struct lsm_snapshot *snapshot,
+                        uint32_t key_number, struct err *err) MUST_CHECK;
 /* Closes the open file descriptors, through which the replaced files could still be read. */
-void lsm_renew_finish(struct task *task, struct lsm_node *node);
+void lsm_reencrypt_finish(struct task *task, struct lsm_node *node);
 
 #endif

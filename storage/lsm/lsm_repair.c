@@ -9,7 +9,7 @@
  * They replace everything that was flushed before the repair began. Runs that are flushed during
  * the repair are kept and stay newer than the received ones:
  *
- *     runs of this tablet    |  1 | 2 | 3 |          | flushed meanwhile: MEND_ROOM + 4 ...
+ *     runs of this tablet    |  1 | 2 | 3 |          | flushed meanwhile: REPAIR_ROOM + 4 ...
  *                            '- replaced -'          '--- kept
  *     runs received          |  0 | 4 | 5 |          renumbered into the gap in between
  *
@@ -18,7 +18,7 @@
  * its horizon may still exist in the other.
  */
 
-enum { MEND_ROOM = 1 << 20 };
+enum { REPAIR_ROOM = 1 << 20 };
 
 bool lsm_is_damaged(const struct lsm *lsm)
 {
@@ -59,7 +59,7 @@ int lsm_mend_begin(struct task *task, struct lsm *lsm, uint64_t *index, struct e
     /* This fiber has not waited since the flush ended, so everything in memory is newer than
      * `flushed`. */
     lsm->mend_run = lsm->version->n_runs ? lsm->version->runs[0].id : 0;
-    lsm->run_floor = lsm->mend_run + MEND_ROOM;
+    lsm->run_floor = lsm->mend_run + REPAIR_ROOM;
     *index = lsm->flushed_mending = lsm->flushed;
     return 0;
 }

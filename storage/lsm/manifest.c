@@ -94,7 +94,7 @@ static void encode_record(struct manifest *m, const struct buf *body, struct buf
         uint8_t context[16];
         put_context(m, context);
         buf_put_u8(&sealed, MF_SEALED);
-        keyring_seal(keys, &m->run, context, sizeof context, body->data, body->len, &sealed);
+        keyring_encrypt(keys, &m->run, context, sizeof context, body->data, body->len, &sealed);
         body = &sealed;
     }
     uint64_t offset = m->log.end;
@@ -500,7 +500,7 @@ static int renew(struct task *task, struct manifest *m, uint32_t key_number, str
         if (!g || !g->number)
             continue;
         manifest_state_path(m, g->number, path, sizeof path);
-        code = sealed_file_renew(task, path, key_number, err);
+        code = encrypted_file_reencrypt(task, path, key_number, err);
     }
     return code;
 }
@@ -666,9 +666,10 @@ static int apply_record(struct manifest *m, const struct record *r, struct err *
     uint8_t context[16];
     bool is_sealed = r->body_len && r->body[0] == MF_SEALED;
     put_context(m, context);
-    int code = !is_sealed ? 0
-                          : keyring_unseal(keyring_of(m->env), context, sizeof context, r->body + 1,
-                                           r->body_len - 1, "the manifest", &text, err);
+    int code = !is_sealed
+                   ? 0
+                   : keyring_decrypt(keyring_of(m->env), context, sizeof context, r->body + 1,
+                                     r->body_len - 1, "the manifest", &text, err);
     if (!code && !manifest_state_apply(&m->state, is_sealed ? text.data : r->body,
                                        is_sealed ? text.len : r->body_len))
         code = err_set(err, ERR_DATA_CORRUPTED, "manifest record %llu is malformed",

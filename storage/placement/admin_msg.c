@@ -3,7 +3,7 @@
 
 enum { ORDER_VERSION = 1 };
 
-void roster_order_put(struct buf *out, const struct roster_order *order)
+void admin_command_put(struct buf *out, const struct admin_command *order)
 {
     buf_put_u8(out, ORDER_VERSION);
     buf_put_u8(out, order->verb);
@@ -18,11 +18,11 @@ void roster_order_put(struct buf *out, const struct roster_order *order)
         buf_put_le64(out, order->sequence);
 }
 
-int roster_order_take(const void *msg, size_t len, struct roster_order *order, struct err *err)
+int admin_command_take(const void *msg, size_t len, struct admin_command *order, struct err *err)
 {
     struct buf_reader in = buf_reader_of(msg, len);
     uint8_t version = buf_take_u8(&in);
-    *order = (struct roster_order){.verb = buf_take_u8(&in)};
+    *order = (struct admin_command){.verb = buf_take_u8(&in)};
     order->dry_run = buf_take_u8(&in);
     order->node.id = buf_take_le32(&in);
     order->node.nonce = buf_take_le64(&in);
@@ -32,12 +32,12 @@ int roster_order_take(const void *msg, size_t len, struct roster_order *order, s
     store_text_take(&in, order->dialled, STORE_ADDRESS_MAX);
     order->has_sequence = buf_reader_left(&in) != 0;
     order->sequence = order->has_sequence ? buf_take_le64(&in) : 0;
-    if (in.bad || version != ORDER_VERSION || !order->verb || order->verb >= ROSTER_VERBS_END)
+    if (in.bad || version != ORDER_VERSION || !order->verb || order->verb >= ADMIN_COMMANDS_END)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed order about a node");
     return 0;
 }
 
-void roster_outcome_put(struct buf *out, const struct roster_outcome *outcome)
+void admin_result_put(struct buf *out, const struct admin_result *outcome)
 {
     buf_put_le32(out, outcome->node);
     buf_put_u8(out, outcome->changed);
@@ -47,11 +47,10 @@ void roster_outcome_put(struct buf *out, const struct roster_outcome *outcome)
         buf_put_le64(out, outcome->expected_sequence);
 }
 
-int roster_outcome_take(const void *msg, size_t len, struct roster_outcome *outcome,
-                        struct err *err)
+int admin_result_take(const void *msg, size_t len, struct admin_result *outcome, struct err *err)
 {
     struct buf_reader in = buf_reader_of(msg, len);
-    *outcome = (struct roster_outcome){.node = buf_take_le32(&in)};
+    *outcome = (struct admin_result){.node = buf_take_le32(&in)};
     outcome->changed = buf_take_u8(&in);
     outcome->done = buf_take_u8(&in);
     store_text_take(&in, outcome->text, sizeof outcome->text);

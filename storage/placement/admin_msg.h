@@ -15,11 +15,11 @@
 
 #include "storage/placement/membership_plan.h"
 
-void roster_order_put(struct buf *out, const struct roster_order *order);
-int roster_order_take(const void *msg, size_t len, struct roster_order *order,
+void admin_command_put(struct buf *out, const struct admin_command *order);
+int admin_command_take(const void *msg, size_t len, struct admin_command *order,
+                       struct err *err) MUST_CHECK;
+void admin_result_put(struct buf *out, const struct admin_result *outcome);
+int admin_result_take(const void *msg, size_t len, struct admin_result *outcome,
                       struct err *err) MUST_CHECK;
-void roster_outcome_put(struct buf *out, const struct roster_outcome *outcome);
-int roster_outcome_take(const void *msg, size_t len, struct roster_outcome *outcome,
-                        struct err *err) MUST_CHECK;
 
 #endif

@@ -25,8 +25,8 @@ enum {
     /* After this many attempts, a transfer uses the long pause, or is forced if the leader's disk
      * is slow. */
     GENTLE_ATTEMPTS = 2,
-    SHORT_LULL_MS = 40,
-    LONG_LULL_MS = 250,
+    SHORT_PAUSE_MS = 40,
+    LONG_PAUSE_MS = 250,
     /* Group sizes are averaged over about this many polls, because compactions make them fluctuate.
      */
     SMOOTHING = 16,
@@ -67,7 +67,7 @@ struct balancer {
     _Atomic int64_t delay_ms, cold_ms;
     _Atomic uint64_t hot_per_second;
     struct watch seen;
-    struct heat_map heat;
+    struct table_load_map heat;
     struct balance_view view;
 };
 
@@ -82,7 +82,7 @@ struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir)
 
 void balancer_destroy(struct balancer *b)
 {
-    heat_forget(&b->heat);
+    table_load_reset(&b->heat);
     free(b);
 }
 
@@ -91,20 +91,20 @@ void balancer_set_delay(struct balancer *b, int64_t delay_ms)
     atomic_store(&b->delay_ms, delay_ms);
 }
 
-void balancer_set_heat(struct balancer *b, uint64_t per_second, int64_t cold_ms)
+void balancer_set_load_limits(struct balancer *b, uint64_t per_second, int64_t cold_ms)
 {
     atomic_store(&b->hot_per_second, per_second);
     atomic_store(&b->cold_ms, cold_ms);
 }
 
-enum heat balancer_heat_of(const struct balancer *b, uint64_t table)
+enum heat balancer_table_load(const struct balancer *b, uint64_t table)
 {
-    return heat_of(&b->heat, table);
+    return table_load_of(&b->heat, table);
 }
 
 void balancer_forget(struct balancer *b)
 {
-    heat_forget(&b->heat);
+    table_load_reset(&b->heat);
     if (b->seen.nodes_since)
         memset(&b->seen, 0, sizeof b->seen);
 }
@@ -117,7 +117,7 @@ static uint64_t delay_ns(const struct balancer *b)
 
 /* ---- collecting statistics ---- */
 
-static void note_disk(struct node_watch *w, const struct survey_answer *answer)
+static void note_disk(struct node_watch *w, const struct node_stats_answer *answer)
 {
     w->has_synced = answer->syncs > w->syncs && answer->sync_ns >= w->sync_ns;
     if (w->has_synced)
@@ -131,16 +131,16 @@ static void note_disk(struct node_watch *w, const struct survey_answer *answer)
  * not NULL, the response is recorded, and leaders[g] is set to the node for each group g that it
  * leads. */
 static void poll_node(struct task *task, struct balancer *b, uint32_t node,
-                      const struct survey_advice *advice, uint8_t *leaders)
+                      const struct leadership_transfer *advice, uint8_t *leaders)
 {
     struct buf msg = {0};
     struct rpc_reply reply;
-    struct survey_answer answer;
+    struct node_stats_answer answer;
     struct err ignored; /* If the request fails, the node's groups simply have no known leader. */
-    bool counts = leaders && rpc_version_of(b->rpc, node).level >= SURVEY_REQUESTS_LEVEL;
+    bool counts = leaders && rpc_version_of(b->rpc, node).level >= NODE_STATS_REQUESTS_LEVEL;
     uint32_t group;
     uint64_t bytes, table, requests;
-    survey_question_put(&msg, advice, counts);
+    node_stats_request_put(&msg, advice, counts);
     struct rpc_call call = {.to = node,
                             .method = STORE_METHOD_SURVEY,
                             .cls = RPC_STATEMENT,
@@ -152,16 +152,17 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
     buf_done(&msg);
     if (rc)
         return;
-    if (leaders && !survey_answer_take(reply.msg, reply.msg_len, &answer, &ignored)) {
+    if (leaders && !node_stats_answer_take(reply.msg, reply.msg_len, &answer, &ignored)) {
         note_disk(&b->seen.of_node[node], &answer);
-        while (survey_next_group(&answer, &group, &bytes) && group <= 1 + PLACE_DATA_GROUPS_MAX) {
+        while (node_stats_next_group(&answer, &group, &bytes) &&
+               group <= 1 + PLACE_DATA_GROUPS_MAX) {
             struct group_watch *w = &b->seen.of_group[group];
             w->bytes = w->bytes ? w->bytes - w->bytes / SMOOTHING + bytes / SMOOTHING : bytes;
             leaders[group] = (uint8_t)node;
         }
         struct buf_reader tables = buf_reader_of(reply.payload, reply.payload_len);
-        while (survey_next_table(&tables, &table, &requests))
-            heat_count(&b->heat, table, requests);
+        while (node_stats_next_table(&tables, &table, &requests))
+            table_load_count(&b->heat, table, requests);
     }
     rpc_reply_done(&reply);
 }
@@ -209,23 +210,23 @@ static void detect_slow_disks(struct task *task, struct balancer *b, node_set no
 
 static uint64_t ns_or_never(int64_t ms)
 {
-    return ms < 0 ? HEAT_NEVER : (uint64_t)ms * MS;
+    return ms < 0 ? TABLE_LOAD_NEVER : (uint64_t)ms * MS;
 }
 
 /* Ends a round of table load measurement. Until the upgrade is finalized, some nodes may not count
  * requests, so the measurements are discarded. */
 static void classify_tables(struct balancer *b, struct store *store)
 {
-    struct heat_limits limits = {atomic_load(&b->hot_per_second),
-                                 ns_or_never(atomic_load(&b->delay_ms)),
-                                 ns_or_never(atomic_load(&b->cold_ms))};
-    if (store_level(store) < SURVEY_REQUESTS_LEVEL)
-        heat_forget(&b->heat);
+    struct table_load_limits limits = {atomic_load(&b->hot_per_second),
+                                       ns_or_never(atomic_load(&b->delay_ms)),
+                                       ns_or_never(atomic_load(&b->cold_ms))};
+    if (store_level(store) < NODE_STATS_REQUESTS_LEVEL)
+        table_load_reset(&b->heat);
     else
-        heat_end_round(&b->heat, &limits, env_mono_ns(store_env(store)));
+        table_load_end_round(&b->heat, &limits, env_mono_ns(store_env(store)));
 }
 
-void balancer_survey(struct task *task, struct balancer *b, struct store *store)
+void balancer_collect_stats(struct task *task, struct balancer *b, struct store *store)
 {
     uint8_t leaders[2 + PLACE_DATA_GROUPS_MAX] = {0};
     node_set asked = 0;
@@ -234,7 +235,7 @@ void balancer_survey(struct task *task, struct balancer *b, struct store *store)
     for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
         if (!store_node_alive(store, node))
             continue;
-        poll_node(task, b, node, &(struct survey_advice){0}, leaders);
+        poll_node(task, b, node, &(struct leadership_transfer){0}, leaders);
         asked |= node_set_of(node);
     }
     for (uint32_t group = 1; group <= store_group_count(store); group++)
@@ -245,7 +246,8 @@ void balancer_survey(struct task *task, struct balancer *b, struct store *store)
 
 /* ---- building the view of the cluster ---- */
 
-static void fill_view(struct balancer *b, struct store *store, const struct roster_sight *sight)
+static void fill_view(struct balancer *b, struct store *store,
+                      const struct cluster_observation *sight)
 {
     struct balance_view *v = &b->view;
     mono_ns now = env_mono_ns(store_env(store));
@@ -272,7 +274,7 @@ static void fill_view(struct balancer *b, struct store *store, const struct rost
 
 /* Returns whether every group has a known leader and all its replicas in place on eligible nodes.
  * If not, rebalancing must wait, and `why` receives the reason. */
-static bool check_groups(const struct balance_view *v, const struct roster_sight *sight,
+static bool check_groups(const struct balance_view *v, const struct cluster_observation *sight,
                          char why[BALANCE_TEXT_MAX])
 {
     for (uint32_t i = 0; i < v->n_groups; i++) {
@@ -310,7 +312,7 @@ static bool is_off(const struct balancer *b, const struct store *store, struct b
     return why != NULL;
 }
 
-static void plan_step(struct balancer *b, const struct roster_sight *sight,
+static void plan_step(struct balancer *b, const struct cluster_observation *sight,
                       struct balance_step *step)
 {
     char why[BALANCE_TEXT_MAX];
@@ -341,8 +343,8 @@ static bool moves_lead(const struct balance_step *step)
     return step->kind == BALANCE_LEAD || step->kind == BALANCE_RELIEVE;
 }
 
-void balancer_choose(struct balancer *b, struct store *store, const struct roster_sight *sight,
-                     struct balance_step *step)
+void balancer_choose(struct balancer *b, struct store *store,
+                     const struct cluster_observation *sight, struct balance_step *step)
 {
     mono_ns now = env_mono_ns(store_env(store));
     fill_view(b, store, sight);
@@ -354,7 +356,7 @@ void balancer_choose(struct balancer *b, struct store *store, const struct roste
         b->view.is_calm && !b->dir->identity.roster.n_closed && (!step->kind || moves_lead(step));
     /* Change the membership record only after the previous one has propagated. This gives the
      * placement controller's changes to the voting nodes priority over rebalancing. */
-    if (step->kind && (wait_ns(b, step, now) || (!moves_lead(step) && !sight->has_spread)))
+    if (step->kind && (wait_ns(b, step, now) || (!moves_lead(step) && !sight->has_propagated)))
         step->kind = BALANCE_NONE;
     if (step->kind == BALANCE_COPY)
         b->seen.of_group[step->group].moved_at = b->seen.of_group[step->back].moved_at = now;
@@ -368,13 +370,14 @@ void balancer_choose(struct balancer *b, struct store *store, const struct roste
     w->advised_at = now;
 }
 
-void balancer_advise(struct task *task, struct balancer *b, const struct balance_step *step)
+void balancer_request_transfer(struct task *task, struct balancer *b,
+                               const struct balance_step *step)
 {
     uint32_t tries = b->seen.of_group[step->group].transfer_requests;
-    struct survey_advice advice = {.group = step->group, .target = step->to};
+    struct leadership_transfer advice = {.group = step->group, .target = step->to};
     advice.anyway = step->kind == BALANCE_RELIEVE && tries > GENTLE_ATTEMPTS;
     advice.lull_ms =
-        step->kind == BALANCE_LEAD && tries <= GENTLE_ATTEMPTS ? SHORT_LULL_MS : LONG_LULL_MS;
+        step->kind == BALANCE_LEAD && tries <= GENTLE_ATTEMPTS ? SHORT_PAUSE_MS : LONG_PAUSE_MS;
     log_event(task->env->log, LOG_INFO, "lead_advised", LOG_TEXT("reason", step->text));
     poll_node(task, b, step->from, &advice, NULL);
 }
@@ -384,7 +387,7 @@ bool balancer_is_at_rest(const struct balancer *b)
     return b->seen.is_at_rest;
 }
 
-uint64_t balancer_room(const struct balancer *b)
+uint64_t balancer_free_capacity(const struct balancer *b)
 {
     uint64_t least = UINT64_MAX;
     uint32_t n = 0;
@@ -423,18 +426,19 @@ static void put_steps(struct balance_view *view, struct balance_step step, struc
     buf_put_text(out, "],");
 }
 
-void balancer_explain(struct balancer *b, struct store *store, const struct roster_sight *sight,
-                      bool plans, struct roster_outcome *out, struct buf *members)
+void balancer_explain(struct balancer *b, struct store *store,
+                      const struct cluster_observation *sight, bool plans, struct admin_result *out,
+                      struct buf *members)
 {
     struct balance_step step;
     fill_view(b, store, sight);
     bool off = is_off(b, store, &step);
     if (!off)
         plan_step(b, sight, &step);
-    *out = (struct roster_outcome){.done = off || (b->view.is_calm && !step.kind)};
+    *out = (struct admin_result){.done = off || (b->view.is_calm && !step.kind)};
     uint64_t left_ms = step.kind ? wait_ns(b, &step, env_mono_ns(store_env(store))) / MS : 0;
     if (out->done && !off && b->dir->identity.roster.n_closed)
-        *out = (struct roster_outcome){.text = "waiting: a new group takes no tablets yet"};
+        *out = (struct admin_result){.text = "waiting: a new group takes no tablets yet"};
     else if (left_ms)
         snprintf(out->text, sizeof out->text, "in %llu s: %s",
                  (unsigned long long)(left_ms + 999) / 1000, step.text);

@@ -32,29 +32,31 @@ void balancer_destroy(struct balancer *b);
 void balancer_set_delay(struct balancer *b, int64_t delay_ms);
 /* Sets the request rate above which a table is hot, and how long its load must stay low before it
  * is cold. If `cold_ms` is negative, no table becomes cold. */
-void balancer_set_heat(struct balancer *b, uint64_t per_second, int64_t cold_ms);
-enum heat balancer_heat_of(const struct balancer *b, uint64_t table);
+void balancer_set_load_limits(struct balancer *b, uint64_t per_second, int64_t cold_ms);
+enum heat balancer_table_load(const struct balancer *b, uint64_t table);
 /* Discards all collected statistics. Called when this node does not lead the system group. */
 void balancer_forget(struct balancer *b);
 
 /* Collects statistics from every live node. */
-void balancer_survey(struct task *task, struct balancer *b, struct store *store);
+void balancer_collect_stats(struct task *task, struct balancer *b, struct store *store);
 /* Stores in *step the rebalancing step that is due according to the latest statistics, or
  * BALANCE_NONE. The balancer assumes that the caller carries the step out. Never waits. */
-void balancer_choose(struct balancer *b, struct store *store, const struct roster_sight *sight,
-                     struct balance_step *step);
+void balancer_choose(struct balancer *b, struct store *store,
+                     const struct cluster_observation *sight, struct balance_step *step);
 /* Carries out a step that transfers leadership. It logs the reason and asks the current leader to
  * make the transfer. */
-void balancer_advise(struct task *task, struct balancer *b, const struct balance_step *step);
+void balancer_request_transfer(struct task *task, struct balancer *b,
+                               const struct balance_step *step);
 /* Describes the state of rebalancing in out->done and out->text. Appends details to `members` as
  * members of a JSON object, each followed by a comma. They include "nodes" and, if `plans` is set,
  * all the "steps" that would follow. */
-void balancer_explain(struct balancer *b, struct store *store, const struct roster_sight *sight,
-                      bool plans, struct roster_outcome *out, struct buf *members);
+void balancer_explain(struct balancer *b, struct store *store,
+                      const struct cluster_observation *sight, bool plans, struct admin_result *out,
+                      struct buf *members);
 /* Returns whether no group is about to be added and no replica is about to move. */
 bool balancer_is_at_rest(const struct balancer *b);
 /* Returns how many more bytes of rows, if distributed evenly, would fill the disk with the least
  * free space. */
-uint64_t balancer_room(const struct balancer *b);
+uint64_t balancer_free_capacity(const struct balancer *b);
 
 #endif

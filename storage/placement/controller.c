@@ -26,7 +26,7 @@ enum {
 };
 #define MS UINT64_C(1000000)
 
-struct steward {
+struct placement_controller {
     struct rpc *rpc;
     struct placement *placement;
     const struct store_dir *dir;
@@ -50,13 +50,14 @@ struct steward {
 
 /* ---- deciding ---- */
 
-static void observe_nodes(struct steward *s, struct store *store, struct roster_sight *sight)
+static void observe_nodes(struct placement_controller *s, struct store *store,
+                          struct cluster_observation *sight)
 {
     uint32_t version = s->dir->identity.roster.version;
     uint64_t patience_ms = atomic_load(&s->patience_ms);
     mono_ns now = env_mono_ns(store_env(store));
     node_set current = 0, known = store_identity_known(&s->dir->identity);
-    *sight = (struct roster_sight){0};
+    *sight = (struct cluster_observation){0};
     sight->joined_lately = s->joined_at && now - s->joined_at < JOINED_LATELY_MS * MS;
     for (uint32_t node = 0; (node = node_set_next(known, node));) {
         struct store_report report = store_report_of(store, node);
@@ -79,21 +80,22 @@ static void observe_nodes(struct steward *s, struct store *store, struct roster_
     s->spread_version = version;
     if (!s->spread_at && node_set_is_majority(current, store_identity_counted(&s->dir->identity)))
         s->spread_at = now;
-    sight->has_spread = s->spread_at && now - s->spread_at >= PROPAGATION_MS * MS;
+    sight->has_propagated = s->spread_at && now - s->spread_at >= PROPAGATION_MS * MS;
 }
 
 /* Fails if a node in `alive` runs a release that is too old for the command. A node that is down
  * cannot be checked. It is rejected later if it returns with such a release. */
-static int check_versions(struct steward *s, node_set alive, uint8_t verb, struct err *err)
+static int check_versions(struct placement_controller *s, node_set alive, uint8_t verb,
+                          struct err *err)
 {
     /* The controller of an older release does not know this command. */
-    bool finalizes = verb == ROSTER_FINALIZE;
-    uint32_t needed = finalizes                ? rpc_own_level(s->rpc)
-                      : verb == ROSTER_EXPLAIN ? STORE_SPREAD_LEVEL
-                                               : STORE_ROSTER_LEVEL;
-    const char *what = finalizes                ? "the upgrade cannot be finalised"
-                       : verb == ROSTER_EXPLAIN ? "nothing is evened out"
-                                                : "nodes cannot join, drain or leave";
+    bool finalizes = verb == ADMIN_FINALIZE;
+    uint32_t needed = finalizes               ? rpc_own_level(s->rpc)
+                      : verb == ADMIN_EXPLAIN ? STORE_SPREAD_LEVEL
+                                              : STORE_ROSTER_LEVEL;
+    const char *what = finalizes               ? "the upgrade cannot be finalised"
+                       : verb == ADMIN_EXPLAIN ? "nothing is evened out"
+                                               : "nodes cannot join, drain or leave";
     for (uint32_t node = 0; (node = node_set_next(alive, node));) {
         if (rpc_version_of(s->rpc, node).level >= needed)
             continue;
@@ -123,30 +125,30 @@ static int propose(struct task *task, struct store *store, const struct store_id
     return 0;
 }
 
-static bool is_sequenced(const struct roster_order *order)
+static bool is_sequenced(const struct admin_command *order)
 {
-    return !order->dry_run && order->verb != ROSTER_EXPLAIN;
+    return !order->dry_run && order->verb != ADMIN_EXPLAIN;
 }
 
 /* Executes `order`, or takes the next automatic step if `order` is NULL. Proposes the resulting
  * membership record if there is a change. */
-static int decide(struct task *task, struct steward *s, struct store *store,
-                  const struct roster_order *order, struct roster_outcome *out, struct err *err)
+static int decide(struct task *task, struct placement_controller *s, struct store *store,
+                  const struct admin_command *order, struct admin_result *out, struct err *err)
 {
-    struct roster_sight sight;
+    struct cluster_observation sight;
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
     observe_nodes(s, store, &sight);
     int rc = check_versions(s, sight.alive, order ? order->verb : 0, err);
-    if (order && order->verb == ROSTER_FINALIZE && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
+    if (order && order->verb == ADMIN_FINALIZE && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
         for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
             sight.alive |= node_set_of(node);
             sight.levels[node] = rpc_own_level(s->rpc);
         }
     if (!rc && order)
-        rc = roster_obey(next, &sight, order, out, err);
+        rc = membership_apply_command(next, &sight, order, out, err);
     else if (!rc)
-        roster_tend(next, &sight, out);
+        membership_next_step(next, &sight, out);
     bool proposes = !rc && out->changed && !(order && order->dry_run);
     /* The membership record of an earlier command may still be uncommitted in the Raft log. Even a
      * command that changes nothing therefore proposes a record with the same version, so that the
@@ -164,11 +166,11 @@ static int decide(struct task *task, struct steward *s, struct store *store,
     return rc;
 }
 
-static void run_steward(struct task *task, void *arg)
+static void run_controller(struct task *task, void *arg)
 {
-    struct steward *s = arg;
+    struct placement_controller *s = arg;
     struct store *store = atomic_load(&s->store);
-    struct roster_outcome outcome;
+    struct admin_result outcome;
     struct err err;
     while (!task_sleep(task, STEP_INTERVAL_MS * MS, &err)) {
         bool leads = store_leads_roster(store) && store_has_quorum(store);
@@ -183,25 +185,25 @@ static void run_steward(struct task *task, void *arg)
 
 /* ---- rebalancing ---- */
 
-static int rebalance_once(struct task *task, struct steward *s, struct store *store,
+static int rebalance_once(struct task *task, struct placement_controller *s, struct store *store,
                           struct err *err)
 {
-    struct roster_sight sight;
+    struct cluster_observation sight;
     struct balance_step step;
-    struct roster_outcome outcome;
-    balancer_survey(task, s->balancer, store);
+    struct admin_result outcome;
+    balancer_collect_stats(task, s->balancer, store);
     /* The newest membership record is not published yet, so the view would be stale. */
     if (s->dir->identity.roster.version != store_roster_version(store))
         return 0;
     observe_nodes(s, store, &sight);
     balancer_choose(s->balancer, store, &sight, &step);
     if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE)
-        balancer_advise(task, s->balancer, &step);
+        balancer_request_transfer(task, s->balancer, &step);
     if (step.kind != BALANCE_ADD && step.kind != BALANCE_COPY)
         return 0;
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
-    roster_rebalance(next, &step, &outcome);
+    membership_rebalance(next, &step, &outcome);
     int rc = propose(task, store, next, outcome.text, err);
     free(next);
     return rc;
@@ -211,7 +213,7 @@ static int rebalance_once(struct task *task, struct steward *s, struct store *st
  * node statistics. */
 static void run_balancing(struct task *task, void *arg)
 {
-    struct steward *s = arg;
+    struct placement_controller *s = arg;
     struct store *store = atomic_load(&s->store);
     struct err err;
     while (!task_sleep(task, BALANCE_MS * MS, &err)) {
@@ -222,21 +224,21 @@ static void run_balancing(struct task *task, void *arg)
     }
 }
 
-static int on_survey(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
-                     struct err *err)
+static int on_node_stats(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                         struct err *err)
 {
-    struct steward *s = ctx;
+    struct placement_controller *s = ctx;
     struct store *store = atomic_load(&s->store);
     if (!store || !in->from)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
-    return survey_serve(task, store, s->dir->path, in->msg, in->msg_len, out, err);
+    return node_stats_serve(task, store, s->dir->path, in->msg, in->msg_len, out, err);
 }
 
 /* ---- administrative commands ---- */
 
 struct command_call {
-    struct steward *steward;
-    struct roster_order order;
+    struct placement_controller *placement_controller;
+    struct admin_command order;
     node_id from;
     struct rpc_out *out;
     struct err *err;
@@ -247,7 +249,8 @@ struct command_call {
  * (membership.md, M7). The number contains the leader's term, so no other leader accepts it, nor
  * does this node after a restart. Returns 0 if the command may be executed, and otherwise the
  * expected number. */
-static uint64_t take_sequence(struct steward *s, const struct roster_order *order, uint64_t term)
+static uint64_t take_sequence(struct placement_controller *s, const struct admin_command *order,
+                              uint64_t term)
 {
     uint64_t expected = term << 32 | s->orders_taken;
     if (!is_sequenced(order))
@@ -261,13 +264,13 @@ static uint64_t take_sequence(struct steward *s, const struct roster_order *orde
 static void execute_command(struct task *task, void *arg)
 {
     struct command_call *o = arg;
-    struct steward *s = o->steward;
+    struct placement_controller *s = o->placement_controller;
     struct store *store = atomic_load(&s->store);
-    struct roster_outcome outcome = {0};
+    struct admin_result outcome = {0};
     uint64_t term = 0;
     o->rc = store ? store_roster_refresh(task, store, &term, o->err) : 0;
     bool leads = term != 0;
-    if (!o->rc && leads && o->order.verb == ROSTER_JOIN)
+    if (!o->rc && leads && o->order.verb == ADMIN_JOIN)
         o->rc = placement_check_newcomer(task, s->placement, &o->order.node, o->err);
     /* Refuse commands that a removed node has forwarded. If a joining node dialed the removed node,
      * it would mistake that address for the controller's. */
@@ -275,20 +278,20 @@ static void execute_command(struct task *task, void *arg)
         o->rc = fail_no_leader(o->err);
     outcome.expected_sequence = o->rc ? 0 : take_sequence(s, &o->order, term);
     if (outcome.expected_sequence) {
-        roster_outcome_put(&o->out->msg, &outcome);
+        admin_result_put(&o->out->msg, &outcome);
         return;
     }
     if (!o->rc)
         o->rc = decide(task, s, store, &o->order, &outcome, o->err);
     if (o->rc)
         return;
-    if (o->order.verb == ROSTER_EXPLAIN) {
-        struct roster_sight sight;
+    if (o->order.verb == ADMIN_EXPLAIN) {
+        struct cluster_observation sight;
         observe_nodes(s, store, &sight);
         balancer_explain(s->balancer, store, &sight, o->order.dry_run, &outcome, &o->out->payload);
     }
-    roster_outcome_put(&o->out->msg, &outcome);
-    if (o->order.verb != ROSTER_JOIN)
+    admin_result_put(&o->out->msg, &outcome);
+    if (o->order.verb != ADMIN_JOIN)
         return;
     s->joined_at = env_mono_ns(task->env);
     store_identity_encode(&s->dir->identity, &o->out->payload);
@@ -296,13 +299,13 @@ static void execute_command(struct task *task, void *arg)
 
 /* Sends the command to one node, and resends it with the sequence number that the controller
  * expects. A delayed duplicate has no sender that would resend it, so it is never executed. */
-static int call_steward(struct task *task, struct steward *s, node_id to,
-                        struct roster_order *order, struct rpc_reply *reply, struct err *err)
+static int call_controller(struct task *task, struct placement_controller *s, node_id to,
+                           struct admin_command *order, struct rpc_reply *reply, struct err *err)
 {
     for (int tries = 0; tries < SEQUENCE_TRIES; tries++) {
         struct buf msg = {0};
-        struct roster_outcome outcome;
-        roster_order_put(&msg, order);
+        struct admin_result outcome;
+        admin_command_put(&msg, order);
         struct rpc_call call = {.to = to,
                                 .method = STORE_METHOD_ORDER,
                                 .cls = RPC_STATEMENT,
@@ -313,7 +316,7 @@ static int call_steward(struct task *task, struct steward *s, node_id to,
         buf_done(&msg);
         if (rc)
             return rc;
-        rc = roster_outcome_take(reply->msg, reply->msg_len, &outcome, err);
+        rc = admin_result_take(reply->msg, reply->msg_len, &outcome, err);
         if (!rc && !outcome.expected_sequence)
             return 0;
         rpc_reply_done(reply);
@@ -326,12 +329,12 @@ static int call_steward(struct task *task, struct steward *s, node_id to,
 
 /* Sends the command to each live node in turn until the active controller answers. All nodes are
  * tried, because the system group's replicas may be moving and not be on their assigned nodes. */
-static int forward_to_controller(struct task *task, struct steward *s,
-                                 const struct roster_order *given, struct rpc_reply *reply,
+static int forward_to_controller(struct task *task, struct placement_controller *s,
+                                 const struct admin_command *given, struct rpc_reply *reply,
                                  struct err *err)
 {
     mono_ns until = env_mono_ns(task->env) + FIND_MS * MS;
-    struct roster_order order = *given;
+    struct admin_command order = *given;
     order.has_sequence = true;
     order.sequence = 0;
     const struct store *store;
@@ -341,7 +344,7 @@ static int forward_to_controller(struct task *task, struct steward *s,
                 continue;
             int rc = check_versions(s, node_set_of(to), order.verb, err);
             if (!rc)
-                rc = call_steward(task, s, to, &order, reply, err);
+                rc = call_controller(task, s, to, &order, reply, err);
             if (!placement_may_ask_again(rc))
                 return rc;
         }
@@ -357,8 +360,8 @@ static int forward_to_controller(struct task *task, struct steward *s,
 static int on_command(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
                       struct err *err)
 {
-    struct command_call o = {.steward = ctx, .from = in->from, .out = out, .err = err};
-    int rc = roster_order_take(in->msg, in->msg_len, &o.order, err);
+    struct command_call o = {.placement_controller = ctx, .from = in->from, .out = out, .err = err};
+    int rc = admin_command_take(in->msg, in->msg_len, &o.order, err);
     if (rc)
         return rc;
     if (in->from) {
@@ -367,7 +370,7 @@ static int on_command(struct task *task, void *ctx, const struct rpc_in *in, str
         return o.rc;
     }
     struct rpc_reply reply = {0};
-    rc = forward_to_controller(task, o.steward, &o.order, &reply, err);
+    rc = forward_to_controller(task, o.placement_controller, &o.order, &reply, err);
     if (rc)
         return rc;
     buf_put(&out->msg, reply.msg, reply.msg_len);
@@ -378,102 +381,107 @@ static int on_command(struct task *task, void *ctx, const struct rpc_in *in, str
 
 /* Sends a command to the active controller and decodes the result. The response payload is appended
  * to `payload` unless that is NULL. */
-static int send_command(struct task *task, struct steward *steward,
-                        const struct roster_order *order, struct roster_outcome *out,
+static int send_command(struct task *task, struct placement_controller *placement_controller,
+                        const struct admin_command *order, struct admin_result *out,
                         struct buf *payload, struct err *err)
 {
     struct rpc_reply reply = {0};
-    int rc = forward_to_controller(task, steward, order, &reply, err);
+    int rc = forward_to_controller(task, placement_controller, order, &reply, err);
     if (rc)
         return rc;
-    rc = roster_outcome_take(reply.msg, reply.msg_len, out, err);
+    rc = admin_result_take(reply.msg, reply.msg_len, out, err);
     if (payload)
         buf_put(payload, reply.payload, reply.payload_len);
     rpc_reply_done(&reply);
     return rc;
 }
 
-int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
-                  struct roster_outcome *out, struct err *err)
+int controller_send_command(struct task *task, struct placement_controller *placement_controller,
+                            const struct admin_command *order, struct admin_result *out,
+                            struct err *err)
 {
-    return send_command(task, steward, order, out, NULL, err);
+    return send_command(task, placement_controller, order, out, NULL, err);
 }
 
-int steward_explain(struct task *task, struct steward *steward, bool plans,
-                    struct roster_outcome *out, struct buf *members, struct err *err)
+int controller_explain(struct task *task, struct placement_controller *placement_controller,
+                       bool plans, struct admin_result *out, struct buf *members, struct err *err)
 {
-    struct roster_order order = {.verb = ROSTER_EXPLAIN, .dry_run = plans};
-    return send_command(task, steward, &order, out, members, err);
+    struct admin_command order = {.verb = ADMIN_EXPLAIN, .dry_run = plans};
+    return send_command(task, placement_controller, &order, out, members, err);
 }
 
 /* ---- lifecycle and settings ---- */
 
-struct steward *steward_create(struct rpc *rpc, struct placement *placement,
-                               const struct store_dir *dir)
+struct placement_controller *controller_create(struct rpc *rpc, struct placement *placement,
+                                               const struct store_dir *dir)
 {
-    struct steward *s = mem_zalloc(1, sizeof *s);
+    struct placement_controller *s = mem_zalloc(1, sizeof *s);
     s->rpc = rpc;
     s->placement = placement;
     s->dir = dir;
     s->balancer = balancer_create(rpc, dir);
     rpc_handle(rpc, STORE_METHOD_ORDER, "order", on_command, s);
-    rpc_handle(rpc, STORE_METHOD_SURVEY, "survey", on_survey, s);
+    rpc_handle(rpc, STORE_METHOD_SURVEY, "survey", on_node_stats, s);
     return s;
 }
 
-void steward_start(struct task *task, struct steward *steward, struct store *store)
+void controller_start(struct task *task, struct placement_controller *placement_controller,
+                      struct store *store)
 {
-    atomic_store(&steward->store, store);
-    steward->fiber =
-        task_spawn_joinable(task_core(task), TASK_TXN, "steward", run_steward, steward);
-    steward->balancing =
-        task_spawn_joinable(task_core(task), TASK_TXN, "balancer", run_balancing, steward);
+    atomic_store(&placement_controller->store, store);
+    placement_controller->fiber = task_spawn_joinable(task_core(task), TASK_TXN, "steward",
+                                                      run_controller, placement_controller);
+    placement_controller->balancing = task_spawn_joinable(task_core(task), TASK_TXN, "balancer",
+                                                          run_balancing, placement_controller);
 }
 
-void steward_set_patience(struct steward *steward, uint64_t patience_ms)
+void controller_set_dead_node_timeout(struct placement_controller *placement_controller,
+                                      uint64_t patience_ms)
 {
-    atomic_store(&steward->patience_ms, patience_ms);
+    atomic_store(&placement_controller->patience_ms, patience_ms);
 }
 
-void steward_set_delay(struct steward *steward, int64_t delay_ms)
+void controller_set_delay(struct placement_controller *placement_controller, int64_t delay_ms)
 {
-    balancer_set_delay(steward->balancer, delay_ms);
+    balancer_set_delay(placement_controller->balancer, delay_ms);
 }
 
-void steward_set_heat(struct steward *steward, uint64_t per_second, int64_t cold_ms)
+void controller_set_load_limits(struct placement_controller *placement_controller,
+                                uint64_t per_second, int64_t cold_ms)
 {
-    balancer_set_heat(steward->balancer, per_second, cold_ms);
+    balancer_set_load_limits(placement_controller->balancer, per_second, cold_ms);
 }
 
-enum heat steward_heat_of(const struct steward *steward, uint64_t table)
+enum heat controller_table_load(const struct placement_controller *placement_controller,
+                                uint64_t table)
 {
-    return balancer_heat_of(steward->balancer, table);
+    return balancer_table_load(placement_controller->balancer, table);
 }
 
-bool steward_is_at_rest(const struct steward *steward)
+bool controller_is_at_rest(const struct placement_controller *placement_controller)
 {
-    return balancer_is_at_rest(steward->balancer);
+    return balancer_is_at_rest(placement_controller->balancer);
 }
 
-uint64_t steward_room(const struct steward *steward)
+uint64_t controller_free_capacity(const struct placement_controller *placement_controller)
 {
-    return balancer_room(steward->balancer);
+    return balancer_free_capacity(placement_controller->balancer);
 }
 
-void steward_stop(struct task *task, struct steward *steward)
+void controller_stop(struct task *task, struct placement_controller *placement_controller)
 {
-    if (!steward->fiber)
+    if (!placement_controller->fiber)
         return;
-    task_cancel(steward->fiber, ERR_ADMIN_SHUTDOWN, "the node is stopping");
-    task_cancel(steward->balancing, ERR_ADMIN_SHUTDOWN, "the node is stopping");
-    task_join(task, steward->fiber);
-    task_join(task, steward->balancing);
-    atomic_store(&steward->store, NULL);
+    task_cancel(placement_controller->fiber, ERR_ADMIN_SHUTDOWN, "the node is stopping");
+    task_cancel(placement_controller->balancing, ERR_ADMIN_SHUTDOWN, "the node is stopping");
+    task_join(task, placement_controller->fiber);
+    task_join(task, placement_controller->balancing);
+    atomic_store(&placement_controller->store, NULL);
 }
 
-void steward_destroy(struct steward *steward)
+void controller_destroy(struct placement_controller *placement_controller)
 {
-    if (steward)
-        balancer_destroy(steward->balancer);
-    free(steward);
+    if (placement_controller)
+        balancer_destroy(placement_controller->balancer);
+    free(placement_controller);
 }

@@ -12,8 +12,8 @@
  * takes effect. When nothing is more urgent, the controller rebalances (balancer.h). It writes each
  * decision and its reason to the server log as the event "roster".
  *
- * The functions must be called on core 0, except for steward_order, steward_explain and the
- * setters.
+ * The functions must be called on core 0, except for controller_send_command, controller_explain
+ * and the setters.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_CONTROLLER_H
 #define CAIRN_STORAGE_PLACEMENT_CONTROLLER_H
@@ -23,43 +23,50 @@
 
 struct placement;
 struct rpc;
-struct steward;
+struct placement_controller;
 struct store;
 
 /* Creates the controller and registers its RPC handlers, so it must be called before rpc_listen.
- * Until steward_start, commands fail with cannot_connect_now (57P03). */
-struct steward *steward_create(struct rpc *rpc, struct placement *placement,
-                               const struct store_dir *dir);
-void steward_start(struct task *task, struct steward *steward, struct store *store);
+ * Until controller_start, commands fail with cannot_connect_now (57P03). */
+struct placement_controller *controller_create(struct rpc *rpc, struct placement *placement,
+                                               const struct store_dir *dir);
+void controller_start(struct task *task, struct placement_controller *placement_controller,
+                      struct store *store);
 /* Sets how long a node must be unresponsive before it is considered dead. 0 means never. */
-void steward_set_patience(struct steward *steward, uint64_t patience_ms);
+void controller_set_dead_node_timeout(struct placement_controller *placement_controller,
+                                      uint64_t patience_ms);
 /* Sets `rebalance_delay`. A negative value disables rebalancing. */
-void steward_set_delay(struct steward *steward, int64_t delay_ms);
+void controller_set_delay(struct placement_controller *placement_controller, int64_t delay_ms);
 /* Applies the settings `tablet_load_max` and `tablet_merge_delay`. */
-void steward_set_heat(struct steward *steward, uint64_t per_second, int64_t cold_ms);
+void controller_set_load_limits(struct placement_controller *placement_controller,
+                                uint64_t per_second, int64_t cold_ms);
 /* Returns the load class of the table with the physical table ID `table`. On a node whose
- * controller is not active, every table is HEAT_MILD. */
-enum heat steward_heat_of(const struct steward *steward, uint64_t table);
+ * controller is not active, every table is TABLE_LOAD_NORMAL. */
+enum heat controller_table_load(const struct placement_controller *placement_controller,
+                                uint64_t table);
 /* Returns whether this controller is active, no group is about to be added and no replica is about
  * to move. */
-bool steward_is_at_rest(const struct steward *steward);
-/* Returns the cluster's free capacity in bytes (balancer_room). Valid only if steward_is_at_rest is
- * true. */
-uint64_t steward_room(const struct steward *steward);
+bool controller_is_at_rest(const struct placement_controller *placement_controller);
+/* Returns the cluster's free capacity in bytes (balancer_free_capacity). Valid only if
+ * controller_is_at_rest is true. */
+uint64_t controller_free_capacity(const struct placement_controller *placement_controller);
 /* Sends an administrative command to the active controller and stores the result in *out.
  *
- * Fails with the errors of roster_obey, with object_not_in_prerequisite_state (55000) while a node
- * runs an older release, and with cannot_connect_now (57P03) if no active controller is found
- * within a few seconds. In the last case the command may still take effect.
+ * Fails with the errors of membership_apply_command, with object_not_in_prerequisite_state (55000)
+ * while a node runs an older release, and with cannot_connect_now (57P03) if no active controller
+ * is found within a few seconds. In the last case the command may still take effect.
  */
-int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
-                  struct roster_outcome *out, struct err *err) MUST_CHECK;
-/* Runs balancer_explain at the active controller and returns its output. Fails as steward_order
- * does. */
-int steward_explain(struct task *task, struct steward *steward, bool plans,
-                    struct roster_outcome *out, struct buf *members, struct err *err) MUST_CHECK;
+int controller_send_command(struct task *task, struct placement_controller *placement_controller,
+                            const struct admin_command *order, struct admin_result *out,
+                            struct err *err) MUST_CHECK;
+/* Runs balancer_explain at the active controller and returns its output. Fails as
+ * controller_send_command does. */
+int controller_explain(struct task *task, struct placement_controller *placement_controller,
+                       bool plans, struct admin_result *out, struct buf *members,
+                       struct err *err) MUST_CHECK;
 /* Must be called before store_leave. */
-void steward_stop(struct task *task, struct steward *steward);
-void steward_destroy(struct steward *steward); /* Call it after rpc_stop. NULL is allowed. */
+void controller_stop(struct task *task, struct placement_controller *placement_controller);
+/* Call it after rpc_stop. NULL is allowed. */
+void controller_destroy(struct placement_controller *placement_controller);
 
 #endif

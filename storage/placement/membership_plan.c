@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "storage/tablet/store.h"
 
-__attribute__((format(printf, 2, 3))) static void append_text(struct roster_outcome *out,
+__attribute__((format(printf, 2, 3))) static void append_text(struct admin_result *out,
                                                               const char *format, ...)
 {
     size_t len = strlen(out->text);
@@ -50,7 +50,7 @@ static uint32_t count_copies(const struct store_identity *id, uint32_t node)
 /* Returns whether a majority of each group's assigned nodes report that their replicas are in
  * place. One node's report is not enough, because that node may have missed a change that has since
  * been reverted. */
-static bool is_settled(const struct store_identity *id, const struct roster_sight *sight)
+static bool is_settled(const struct store_identity *id, const struct cluster_observation *sight)
 {
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
         if (!node_set_is_majority(sight->in_place, id->roster.holders[i]))
@@ -63,7 +63,7 @@ static bool is_settled(const struct store_identity *id, const struct roster_sigh
 /* Returns the node with the fewest replicas among those that could take a replica of a group that
  * is now on `holders`. Returns 0 if there is none. */
 static uint32_t choose_replica_target(const struct store_identity *id,
-                                      const struct roster_sight *sight, node_set holders)
+                                      const struct cluster_observation *sight, node_set holders)
 {
     node_set fit = find_staying(id) & sight->alive & ~sight->full & ~holders;
     uint32_t best = 0;
@@ -73,8 +73,8 @@ static uint32_t choose_replica_target(const struct store_identity *id,
     return best;
 }
 
-static void reassign_replicas(struct store_identity *id, const struct roster_sight *sight,
-                              struct roster_outcome *out)
+static void reassign_replicas(struct store_identity *id, const struct cluster_observation *sight,
+                              struct admin_result *out)
 {
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
         node_set *holders = &id->roster.holders[i];
@@ -107,7 +107,7 @@ enum node_state { INACTIVE, SPARE, VOTING, GONE };
 /* Moves the lowest-numbered node in `nodes` to the state `to`. Returns false if the set is empty.
  */
 static bool set_node_state(struct store_roster *r, node_set nodes, enum node_state to,
-                           struct roster_outcome *out)
+                           struct admin_result *out)
 {
     static const char *const words[] = {[INACTIVE] = "serves no more: its copies are elsewhere",
                                         [SPARE] = "is a spare: no copy belongs there",
@@ -124,7 +124,7 @@ static bool set_node_state(struct store_roster *r, node_set nodes, enum node_sta
     return node != 0;
 }
 
-static bool revoke_vote(struct store_roster *r, node_set nodes, struct roster_outcome *out)
+static bool revoke_vote(struct store_roster *r, node_set nodes, struct admin_result *out)
 {
     return set_node_state(r, nodes & r->leaving, INACTIVE, out) ||
            set_node_state(r, nodes, SPARE, out);
@@ -137,8 +137,8 @@ static bool revoke_vote(struct store_roster *r, node_set nodes, struct roster_ou
  * afterwards. Neither order makes a quorum harder to reach, and once a replacement reports `ready`,
  * the cluster tolerates the loss of another disk.
  */
-static bool update_voting_nodes(struct store_identity *id, const struct roster_sight *sight,
-                                struct roster_outcome *out)
+static bool update_voting_nodes(struct store_identity *id, const struct cluster_observation *sight,
+                                struct admin_result *out)
 {
     struct store_roster *r = &id->roster;
     node_set counted = store_identity_counted(id), holding = 0, needless = 0;
@@ -158,8 +158,8 @@ static bool update_voting_nodes(struct store_identity *id, const struct roster_s
             set_node_state(r, going & r->aside, GONE, out));
 }
 
-static bool open_groups(struct store_identity *id, const struct roster_sight *sight,
-                        struct roster_outcome *out)
+static bool open_groups(struct store_identity *id, const struct cluster_observation *sight,
+                        struct admin_result *out)
 {
     if (!id->roster.n_closed || !is_settled(id, sight))
         return false;
@@ -168,8 +168,8 @@ static bool open_groups(struct store_identity *id, const struct roster_sight *si
     return true;
 }
 
-void roster_rebalance(struct store_identity *id, const struct balance_step *step,
-                      struct roster_outcome *out)
+void membership_rebalance(struct store_identity *id, const struct balance_step *step,
+                          struct admin_result *out)
 {
     struct store_roster *r = &id->roster;
     node_set ends = node_set_of(step->from) | node_set_of(step->to);
@@ -187,18 +187,18 @@ void roster_rebalance(struct store_identity *id, const struct balance_step *step
     assert(node_set_count(r->holders[step->group - 1]) == PLACE_REPLICAS);
     assert(!step->back || node_set_count(r->holders[step->back - 1]) == PLACE_REPLICAS);
     r->version++;
-    *out = (struct roster_outcome){.changed = true};
+    *out = (struct admin_result){.changed = true};
     append_text(out, "%s", step->text);
 }
 
-void roster_tend(struct store_identity *id, const struct roster_sight *sight,
-                 struct roster_outcome *out)
+void membership_next_step(struct store_identity *id, const struct cluster_observation *sight,
+                          struct admin_result *out)
 {
     assert(!(sight->dead & (sight->alive | id->roster.gone)) && !(sight->in_place & ~sight->alive));
-    *out = (struct roster_outcome){0};
+    *out = (struct admin_result){0};
     init_first_record(id);
     reassign_replicas(id, sight, out);
-    if (!out->changed && sight->has_spread && id->roster.version)
+    if (!out->changed && sight->has_propagated && id->roster.version)
         out->changed = update_voting_nodes(id, sight, out) || open_groups(id, sight, out);
     id->roster.version += out->changed;
 }
@@ -220,8 +220,8 @@ static bool keeps_joining(const struct store_identity *id, const char *address)
 /* Adds a joining node to the membership. An empty store at a known address gets a new node ID, and
  * the old node is marked as leaving. The store has lost its Raft votes, so it must never vote under
  * the old ID. */
-static int admit(struct store_identity *id, const struct roster_sight *sight,
-                 const struct roster_order *order, struct roster_outcome *out, struct err *err)
+static int admit(struct store_identity *id, const struct cluster_observation *sight,
+                 const struct admin_command *order, struct admin_result *out, struct err *err)
 {
     node_set known = store_identity_known(id), before = 0;
     out->done = true;
@@ -263,8 +263,8 @@ static int admit(struct store_identity *id, const struct roster_sight *sight,
 
 /* Marks a node as drained, so that it gives up its leaderships and can be stopped. Fails unless the
  * cluster and every Raft group keep a quorum without it. */
-static int drain(struct store_identity *id, const struct roster_sight *sight,
-                 struct roster_outcome *out, struct err *err)
+static int drain(struct store_identity *id, const struct cluster_observation *sight,
+                 struct admin_result *out, struct err *err)
 {
     uint32_t node = out->node;
     node_set rest = sight->alive & ~node_set_of(node);
@@ -315,8 +315,8 @@ static int reduce_replication(struct store_identity *id, uint32_t node, struct e
     return 0;
 }
 
-static void describe_leaving(const struct store_identity *id, const struct roster_sight *sight,
-                             struct roster_outcome *out)
+static void describe_leaving(const struct store_identity *id,
+                             const struct cluster_observation *sight, struct admin_result *out)
 {
     node_set awaited = 0;
     append_text(out, "node %u leaves: ", out->node);
@@ -338,23 +338,23 @@ static void describe_leaving(const struct store_identity *id, const struct roste
         append_text(out, "its copies, and what it leads, move to other nodes");
 }
 
-static int mark_leaving(struct store_identity *id, const struct roster_sight *sight, uint8_t verb,
-                        struct roster_outcome *out, struct err *err)
+static int mark_leaving(struct store_identity *id, const struct cluster_observation *sight,
+                        uint8_t verb, struct admin_result *out, struct err *err)
 {
     out->changed = !node_set_has(id->roster.leaving, out->node);
-    if (out->changed && verb == ROSTER_REPLACE && node_set_has(sight->alive, out->node)) {
+    if (out->changed && verb == ADMIN_REPLACE && node_set_has(sight->alive, out->node)) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is up", out->node);
         return err_hint(err, "Only a dead node is replaced. Decommission it instead.");
     }
     int rc =
-        out->changed && verb == ROSTER_DECOMMISSION ? reduce_replication(id, out->node, err) : 0;
+        out->changed && verb == ADMIN_DECOMMISSION ? reduce_replication(id, out->node, err) : 0;
     id->roster.leaving |= node_set_of(out->node);
     describe_leaving(id, sight, out);
     return rc;
 }
 
-static int recommission(struct store_identity *id, const struct roster_sight *sight,
-                        struct roster_outcome *out, struct err *err)
+static int recommission(struct store_identity *id, const struct cluster_observation *sight,
+                        struct admin_result *out, struct err *err)
 {
     struct store_node *node = &id->nodes[out->node - 1];
     for (uint32_t i = node->id; i < id->n_nodes; i++) {
@@ -375,11 +375,11 @@ static int recommission(struct store_identity *id, const struct roster_sight *si
     return 0;
 }
 
-static int answer_for_removed(uint8_t verb, struct roster_outcome *out, struct err *err)
+static int answer_for_removed(uint8_t verb, struct admin_result *out, struct err *err)
 {
     out->done = true;
     append_text(out, "node %u has left the cluster", out->node);
-    if (verb == ROSTER_DECOMMISSION || verb == ROSTER_REPLACE)
+    if (verb == ADMIN_DECOMMISSION || verb == ADMIN_REPLACE)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s", out->text);
     return err_hint(err, "Started with an empty directory, its machine joins as a new node.");
@@ -388,8 +388,8 @@ static int answer_for_removed(uint8_t verb, struct roster_outcome *out, struct e
 /* Raises the cluster version to the version that all nodes support. Every node must be up, because
  * one that is down could return with an older release. A node that is both down and leaving is
  * ignored. */
-static int finalize(struct store_identity *id, const struct roster_sight *sight,
-                    struct roster_outcome *out, struct err *err)
+static int finalize(struct store_identity *id, const struct cluster_observation *sight,
+                    struct admin_result *out, struct err *err)
 {
     node_set needed = find_staying(id) | sight->alive;
     uint32_t level = store_identity_level(id);
@@ -417,25 +417,26 @@ static int finalize(struct store_identity *id, const struct roster_sight *sight,
     return 0;
 }
 
-int roster_obey(struct store_identity *id, const struct roster_sight *sight,
-                const struct roster_order *order, struct roster_outcome *out, struct err *err)
+int membership_apply_command(struct store_identity *id, const struct cluster_observation *sight,
+                             const struct admin_command *order, struct admin_result *out,
+                             struct err *err)
 {
     int rc = 0;
-    *out = (struct roster_outcome){.node = order->node.id};
+    *out = (struct admin_result){.node = order->node.id};
     init_first_record(id);
-    if (order->verb == ROSTER_JOIN)
+    if (order->verb == ADMIN_JOIN)
         rc = admit(id, sight, order, out, err);
-    else if (order->verb == ROSTER_EXPLAIN)
+    else if (order->verb == ADMIN_EXPLAIN)
         out->done = true;
-    else if (order->verb == ROSTER_FINALIZE)
+    else if (order->verb == ADMIN_FINALIZE)
         rc = finalize(id, sight, out, err);
     else if (!out->node || out->node > id->n_nodes)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
     else if (node_set_has(id->roster.gone, out->node))
         rc = answer_for_removed(order->verb, out, err);
-    else if (order->verb == ROSTER_DRAIN)
+    else if (order->verb == ADMIN_DRAIN)
         rc = drain(id, sight, out, err);
-    else if (order->verb == ROSTER_RECOMMISSION)
+    else if (order->verb == ADMIN_RECOMMISSION)
         rc = recommission(id, sight, out, err);
     else
         rc = mark_leaving(id, sight, order->verb, out, err);

@@ -11,8 +11,8 @@
  *                  │        received replicas │  v                             │
  *                  └───── needs none ──────> spare ──────── is leaving ────────┘
  *
- * Administrative commands only record the desired state and are idempotent. roster_tend then moves
- * toward that state, one step per call.
+ * Administrative commands only record the desired state and are idempotent. membership_next_step
+ * then moves toward that state, one step per call.
  *
  * Invariants (membership.md):
  * 1. Each record changes the state of at most one node, and only after the previous record has
@@ -32,7 +32,7 @@
 #include "storage/tablet/store_dir.h"
 
 /* The state of the nodes as the placement controller observes it. */
-struct roster_sight {
+struct cluster_observation {
     node_set alive;
     /* Nodes that have been unresponsive for so long that their replicas are replaced. */
     node_set dead;
@@ -42,7 +42,7 @@ struct roster_sight {
     node_set leading; /* Nodes that lead some group, or might because they have an older record. */
     /* Whether the record has propagated, so that no node holds a lease under an older one
      * (membership.md, M4). */
-    bool has_spread;
+    bool has_propagated;
     bool joined_lately;
     node_set current; /* Live nodes that have the current record. */
     /* The supported version of each live node, indexed by node ID. */
@@ -52,26 +52,26 @@ struct roster_sight {
 
 /* The administrative commands. Their numbers are sent between nodes, so only append to this list.
  */
-enum roster_verb {
-    ROSTER_JOIN = 1,
-    ROSTER_DRAIN,
-    ROSTER_DECOMMISSION,
-    ROSTER_REPLACE,
-    ROSTER_RECOMMISSION,
+enum admin_command_kind {
+    ADMIN_JOIN = 1,
+    ADMIN_DRAIN,
+    ADMIN_DECOMMISSION,
+    ADMIN_REPLACE,
+    ADMIN_RECOMMISSION,
     /* Raises the cluster version to the version that the nodes support (kv_cluster_version.h). */
-    ROSTER_FINALIZE,
+    ADMIN_FINALIZE,
     /* Reports the state of rebalancing (balancer.h) and changes nothing. As a dry run, it also
      * lists the planned steps. */
-    ROSTER_EXPLAIN,
-    ROSTER_VERBS_END
+    ADMIN_EXPLAIN,
+    ADMIN_COMMANDS_END
 };
 
-struct roster_order {
-    uint8_t verb; /* An enum roster_verb. */
+struct admin_command {
+    uint8_t verb; /* An enum admin_command_kind. */
     bool dry_run;
-    /* The ID of the target node. For ROSTER_JOIN, the new node's addresses and nonce. */
+    /* The ID of the target node. For ADMIN_JOIN, the new node's addresses and nonce. */
     struct store_node node;
-    /* For ROSTER_JOIN, the address at which the new node reached the cluster. */
+    /* For ADMIN_JOIN, the address at which the new node reached the cluster. */
     char dialled[STORE_ADDRESS_MAX];
     /* False for commands from older releases and from stores that ask to join. */
     bool has_sequence;
@@ -79,13 +79,13 @@ struct roster_order {
     uint64_t sequence;
 };
 
-enum { ROSTER_TEXT_MAX = 300 };
+enum { ADMIN_TEXT_MAX = 300 };
 
-struct roster_outcome {
+struct admin_result {
     uint32_t node;
     bool changed; /* Whether the membership record was changed and its version incremented. */
     bool done; /* Whether the command is complete, so that the caller need not wait any longer. */
-    char text[ROSTER_TEXT_MAX]; /* A status message for the operator and the server log. */
+    char text[ADMIN_TEXT_MAX]; /* A status message for the operator and the server log. */
     /* If not 0, the command was not executed and must be sent again with this sequence number. */
     uint64_t expected_sequence;
 };
@@ -97,16 +97,16 @@ struct roster_outcome {
  * with program_limit_exceeded (54000) if all node IDs are used up. After a failure the caller must
  * discard `id`.
  */
-int roster_obey(struct store_identity *id, const struct roster_sight *sight,
-                const struct roster_order *order, struct roster_outcome *out,
-                struct err *err) MUST_CHECK;
+int membership_apply_command(struct store_identity *id, const struct cluster_observation *sight,
+                             const struct admin_command *order, struct admin_result *out,
+                             struct err *err) MUST_CHECK;
 /* Applies the next automatic step to the membership record in `id`, if one is due. A step reassigns
  * replicas, changes the state of one node or opens new groups for tablets. */
-void roster_tend(struct store_identity *id, const struct roster_sight *sight,
-                 struct roster_outcome *out);
+void membership_next_step(struct store_identity *id, const struct cluster_observation *sight,
+                          struct admin_result *out);
 /* Applies a BALANCE_ADD or BALANCE_COPY step to the membership record in `id`. The step must have
  * been computed for this version of the record. */
-void roster_rebalance(struct store_identity *id, const struct balance_step *step,
-                      struct roster_outcome *out);
+void membership_rebalance(struct store_identity *id, const struct balance_step *step,
+                          struct admin_result *out);
 
 #endif

@@ -6,19 +6,20 @@
 #include "storage/lsm/lsm.h"
 #include "storage/wal/wal.h"
 
-enum { SURVEY_VERSION = 1, SURVEY_VERSION_REQUESTS = 2, GROUP_BYTES = 12 };
+enum { NODE_STATS_VERSION = 1, NODE_STATS_VERSION_REQUESTS = 2, GROUP_BYTES = 12 };
 
-void survey_question_put(struct buf *out, const struct survey_advice *advice, bool with_requests)
+void node_stats_request_put(struct buf *out, const struct leadership_transfer *advice,
+                            bool with_requests)
 {
-    buf_put_u8(out, with_requests ? SURVEY_VERSION_REQUESTS : SURVEY_VERSION);
+    buf_put_u8(out, with_requests ? NODE_STATS_VERSION_REQUESTS : NODE_STATS_VERSION);
     buf_put_le32(out, advice->group);
     buf_put_le32(out, advice->target);
     buf_put_le16(out, advice->lull_ms);
     buf_put_u8(out, advice->anyway);
 }
 
-int survey_serve(struct task *task, struct store *store, const char *path, const void *msg,
-                 size_t len, struct rpc_out *answer, struct err *err)
+int node_stats_serve(struct task *task, struct store *store, const char *path, const void *msg,
+                     size_t len, struct rpc_out *answer, struct err *err)
 {
     struct buf *out = &answer->msg;
     struct buf_reader in = buf_reader_of(msg, len);
@@ -28,8 +29,8 @@ int survey_serve(struct task *task, struct store *store, const char *path, const
     bool anyway = buf_take_u8(&in);
     struct wal_stats log;
     struct lsm_node_stats tablets;
-    struct buf *requests = version == SURVEY_VERSION_REQUESTS ? &answer->payload : NULL;
-    if (in.bad || (version != SURVEY_VERSION && !requests))
+    struct buf *requests = version == NODE_STATS_VERSION_REQUESTS ? &answer->payload : NULL;
+    if (in.bad || (version != NODE_STATS_VERSION && !requests))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed survey");
     if (advised)
         store_give_lead(task, store, advised, target, lull_ms, anyway);
@@ -51,7 +52,8 @@ int survey_serve(struct task *task, struct store *store, const char *path, const
     return 0;
 }
 
-int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer, struct err *err)
+int node_stats_answer_take(const void *msg, size_t len, struct node_stats_answer *answer,
+                           struct err *err)
 {
     answer->groups = buf_reader_of(msg, len);
     answer->syncs = buf_take_le64(&answer->groups);
@@ -62,14 +64,14 @@ int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer
     return 0;
 }
 
-bool survey_next_group(struct survey_answer *answer, uint32_t *group, uint64_t *bytes)
+bool node_stats_next_group(struct node_stats_answer *answer, uint32_t *group, uint64_t *bytes)
 {
     *group = buf_take_le32(&answer->groups);
     *bytes = buf_take_le64(&answer->groups);
     return !answer->groups.bad;
 }
 
-bool survey_next_table(struct buf_reader *payload, uint64_t *table, uint64_t *requests)
+bool node_stats_next_table(struct buf_reader *payload, uint64_t *table, uint64_t *requests)
 {
     *table = buf_take_le64(payload);
     *requests = buf_take_le64(payload);

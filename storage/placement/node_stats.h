@@ -20,32 +20,34 @@
 #include "storage/tablet/store.h"
 
 /* Nodes that support this cluster version understand version 2 of the request. */
-enum { SURVEY_REQUESTS_LEVEL = 8 };
+enum { NODE_STATS_REQUESTS_LEVEL = 8 };
 
 struct rpc_out;
 
 /* A request to transfer the leadership of `group` to another node. */
-struct survey_advice {
+struct leadership_transfer {
     uint32_t group, target;
     uint16_t lull_ms; /* How long new transactions may be paused before the transfer. */
     bool anyway;      /* Whether to transfer even if running transactions lose their locks. */
 };
 
-struct survey_answer {
+struct node_stats_answer {
     uint64_t syncs, sync_ns;
     uint64_t free_bytes; /* The free space on the node's disk, or 0 if it is unknown. */
-    /* The per-group part of the response, read by survey_next_group. It points into the message. */
+    /* The per-group part of the response, read by node_stats_next_group. It points into the
+     * message. */
     struct buf_reader groups;
 };
 
-void survey_question_put(struct buf *out, const struct survey_advice *advice, bool with_requests);
+void node_stats_request_put(struct buf *out, const struct leadership_transfer *advice,
+                            bool with_requests);
 /* Serves a request. It first attempts the leadership transfer, if one is requested, and then writes
  * the statistics to `answer`. `path` is the store's directory. May be called on any core. */
-int survey_serve(struct task *task, struct store *store, const char *path, const void *msg,
-                 size_t len, struct rpc_out *answer, struct err *err) MUST_CHECK;
-int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer,
-                       struct err *err) MUST_CHECK;
-bool survey_next_group(struct survey_answer *answer, uint32_t *group, uint64_t *bytes);
-bool survey_next_table(struct buf_reader *payload, uint64_t *table, uint64_t *requests);
+int node_stats_serve(struct task *task, struct store *store, const char *path, const void *msg,
+                     size_t len, struct rpc_out *answer, struct err *err) MUST_CHECK;
+int node_stats_answer_take(const void *msg, size_t len, struct node_stats_answer *answer,
+                           struct err *err) MUST_CHECK;
+bool node_stats_next_group(struct node_stats_answer *answer, uint32_t *group, uint64_t *bytes);
+bool node_stats_next_table(struct buf_reader *payload, uint64_t *table, uint64_t *requests);
 
 #endif

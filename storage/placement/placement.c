@@ -296,9 +296,9 @@ int placement_check_newcomer(struct task *task, struct placement *p, const struc
 static int take_welcome(struct task *task, struct placement *p, const struct rpc_reply *reply,
                         struct err *err)
 {
-    struct roster_outcome outcome;
+    struct admin_result outcome;
     struct store_identity *id = mem_zalloc(1, sizeof *id);
-    int rc = roster_outcome_take(reply->msg, reply->msg_len, &outcome, err);
+    int rc = admin_result_take(reply->msg, reply->msg_len, &outcome, err);
     if (!rc)
         rc = store_identity_decode(reply->payload, reply->payload_len, id, err);
     if (!rc && (!node_set_has(store_identity_known(id), outcome.node) ||
@@ -317,7 +317,7 @@ static int take_welcome(struct task *task, struct placement *p, const struct rpc
 
 static int join_through(struct task *task, struct placement *p, uint32_t at, struct err *err)
 {
-    struct roster_order order = {.verb = ROSTER_JOIN, .node.nonce = p->nonce};
+    struct admin_command order = {.verb = ADMIN_JOIN, .node.nonce = p->nonce};
     memcpy(order.node.rpc, p->self < 0 ? p->rpc : p->list.addresses[p->self], STORE_ADDRESS_MAX);
     memcpy(order.node.sql, p->sql, STORE_ADDRESS_MAX);
     memcpy(order.node.http, p->http, STORE_ADDRESS_MAX);
@@ -330,7 +330,7 @@ static int join_through(struct task *task, struct placement *p, uint32_t at, str
     struct rpc_reply reply = {0};
     struct question q = {
         .placement = p, .address = order.dialled, .msg = &msg, .timeout_ns = JOIN_TIMEOUT_MS * MS};
-    roster_order_put(&msg, &order);
+    admin_command_put(&msg, &order);
     int rc = call_address(task, &q, STORE_METHOD_ORDER, &reply);
     buf_done(&msg);
     if (rc) {

@@ -74,8 +74,8 @@ static int check_preconditions(const struct survivor *s, node_set others, const 
     return 0;
 }
 
-int survivor_recover(struct task *task, const struct survivor *survivor, struct buf *report,
-                     struct err *err)
+int quorum_recovery_run(struct task *task, const struct survivor *survivor, struct buf *report,
+                        struct err *err)
 {
     const struct store_identity *id = &survivor->dir->identity;
     node_set others = store_identity_known(id) & ~node_set_of(id->node_id);

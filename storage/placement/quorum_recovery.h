@@ -29,7 +29,7 @@ struct survivor {
  * lacks a complete replica of some group. Fails with invalid_parameter_value (22023) if `word` is
  * neither "plan" nor the cluster ID.
  */
-int survivor_recover(struct task *task, const struct survivor *survivor, struct buf *report,
-                     struct err *err) MUST_CHECK;
+int quorum_recovery_run(struct task *task, const struct survivor *survivor, struct buf *report,
+                        struct err *err) MUST_CHECK;
 
 #endif

@@ -21,15 +21,15 @@ struct table_rate {
     mono_ns hot_since, warm_at;
 };
 
-void heat_forget(struct heat_map *map)
+void table_load_reset(struct table_load_map *map)
 {
     for (size_t i = 0; i < map->tables.entry_count; i++)
         free(map->tables.entries[i].value);
     intmap_done(&map->tables);
-    *map = (struct heat_map){0};
+    *map = (struct table_load_map){0};
 }
 
-void heat_count(struct heat_map *map, uint64_t table, uint64_t requests)
+void table_load_count(struct table_load_map *map, uint64_t table, uint64_t requests)
 {
     struct table_rate *t = intmap_get(&map->tables, table);
     if (!t) {
@@ -51,14 +51,15 @@ static void update_rate(struct table_rate *t, double limit, double seconds, mono
         t->hot_since = now;
 }
 
-static bool is_remembered(const struct heat_map *map, const struct table_rate *t)
+static bool is_remembered(const struct table_load_map *map, const struct table_rate *t)
 {
-    bool may_cool = map->limits.cold_ns != HEAT_NEVER;
+    bool may_cool = map->limits.cold_ns != TABLE_LOAD_NEVER;
     return t->per_second >= 1 ||
            (may_cool && t->warm_at && map->round_at - t->warm_at < map->limits.cold_ns);
 }
 
-void heat_end_round(struct heat_map *map, const struct heat_limits *limits, mono_ns now)
+void table_load_end_round(struct table_load_map *map, const struct table_load_limits *limits,
+                          mono_ns now)
 {
     /* The counts of the first round cover an unknown interval, so they give no rate. */
     bool is_first = !map->began_at;
@@ -79,12 +80,13 @@ void heat_end_round(struct heat_map *map, const struct heat_limits *limits, mono
     }
 }
 
-enum heat heat_of(const struct heat_map *map, uint64_t table)
+enum heat table_load_of(const struct table_load_map *map, uint64_t table)
 {
     const struct table_rate *t = intmap_get(&map->tables, table);
     if (t && t->hot_since && map->round_at - t->hot_since >= map->limits.hot_ns)
-        return HEAT_HOT;
+        return TABLE_LOAD_HOT;
     mono_ns warm_at = t && t->warm_at ? t->warm_at : map->began_at;
-    return map->round_at > warm_at && map->round_at - warm_at >= map->limits.cold_ns ? HEAT_COLD
-                                                                                     : HEAT_MILD;
+    return map->round_at > warm_at && map->round_at - warm_at >= map->limits.cold_ns
+               ? TABLE_LOAD_COLD
+               : TABLE_LOAD_NORMAL;
 }

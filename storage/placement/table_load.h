@@ -18,31 +18,32 @@
 #include "base/hashmap.h"
 #include "base/runtime/env.h"
 
-enum heat { HEAT_MILD, HEAT_COLD, HEAT_HOT };
+enum heat { TABLE_LOAD_NORMAL, TABLE_LOAD_COLD, TABLE_LOAD_HOT };
 
-#define HEAT_NEVER UINT64_MAX
+#define TABLE_LOAD_NEVER UINT64_MAX
 
-struct heat_limits {
+struct table_load_limits {
     /* The request rate above which a table is hot. If it is 0, requests are ignored. */
     uint64_t per_second;
     uint64_t hot_ns, cold_ns;
 };
 
 /* The load measurements of all tables. A zeroed struct is the initial state. */
-struct heat_map {
+struct table_load_map {
     struct intmap tables;
-    struct heat_limits limits; /* The limits that were passed for the last round. */
+    struct table_load_limits limits; /* The limits that were passed for the last round. */
     mono_ns began_at, round_at;
 };
 
 /* Discards all measurements and returns the map to its initial state. */
-void heat_forget(struct heat_map *map);
+void table_load_reset(struct table_load_map *map);
 /* Adds requests for a table to the current round. May be called several times for the same table.
  */
-void heat_count(struct heat_map *map, uint64_t table, uint64_t requests);
+void table_load_count(struct table_load_map *map, uint64_t table, uint64_t requests);
 /* Ends the current round and updates the request rate of each table. */
-void heat_end_round(struct heat_map *map, const struct heat_limits *limits, mono_ns now);
+void table_load_end_round(struct table_load_map *map, const struct table_load_limits *limits,
+                          mono_ns now);
 /* Returns the load class of the table as of the last completed round. */
-enum heat heat_of(const struct heat_map *map, uint64_t table);
+enum heat table_load_of(const struct table_load_map *map, uint64_t table);
 
 #endif

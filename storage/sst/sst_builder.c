@@ -827,7 +827,7 @@ static int write_end(struct task *task, struct sst_builder *b, struct err *err)
     code = flush_out(task, b, 0, err);
     if (code)
         return code;
-    return (b->config.without_sync ? sealed_file_finish : file_sync)(task, b->file, err);
+    return (b->config.without_sync ? encrypted_file_finish : file_sync)(task, b->file, err);
 }
 
 int sst_builder_finish(struct task *task, struct sst_builder *take_b, struct arena *arena,

@@ -101,7 +101,7 @@ static bool expand_piece(uint8_t codec, const uint8_t *stored, uint32_t stored_l
     return true;
 }
 
-uint8_t *sst_expand(const uint8_t *compressed, size_t len, size_t *body_len)
+uint8_t *sst_decompress(const uint8_t *compressed, size_t len, size_t *body_len)
 {
     struct buf_reader in = buf_reader_of(compressed, len);
     uint32_t size = buf_take_le32(&in), done = 0;

@@ -7,7 +7,7 @@
  *     piece      := u8 enum sst_codec, u32 uncompressed size, u32 stored size, stored bytes
  *
  * A reader decompresses the whole body once, when it loads the block into the cache. The module
- * does no I/O. sst_expand rejects malformed input and is fuzz tested.
+ * does no I/O. sst_decompress rejects malformed input and is fuzz tested.
  */
 #ifndef CAIRN_STORAGE_SST_SST_COMPRESS_H
 #define CAIRN_STORAGE_SST_SST_COMPRESS_H
@@ -36,6 +36,6 @@ bool sst_compress(struct sst_compressor *c, const uint8_t *body, size_t len,
                   const struct sst_piece *pieces, size_t n_pieces, struct buf *out);
 /* Decompresses a body and returns it in memory that the caller must free. Returns NULL if the input
  * is malformed. */
-uint8_t *sst_expand(const uint8_t *compressed, size_t len, size_t *body_len);
+uint8_t *sst_decompress(const uint8_t *compressed, size_t len, size_t *body_len);
 
 #endif

@@ -57,7 +57,7 @@ bool sst_block_expand(uint8_t **data, const uint8_t **body, size_t *body_len)
 {
     if (!(*data)[9])
         return true;
-    uint8_t *expanded = sst_expand(*body, *body_len, body_len);
+    uint8_t *expanded = sst_decompress(*body, *body_len, body_len);
     if (!expanded)
         return false;
     free(*data);

@@ -13,9 +13,9 @@
 
 enum {
     /* The time between transfer attempts, during which new transactions are served. */
-    LULL_APART_MS = 750,
+    PAUSE_APART_MS = 750,
     /* After this many attempts the transfer is forced, and long transactions lose their locks. */
-    LULL_TRIES = 30
+    PAUSE_TRIES = 30
 };
 #define MS UINT64_C(1000000)
 
@@ -41,8 +41,9 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
 static void run_leadership_transfer(struct task *task, void *arg)
 {
     struct group *group = arg;
-    if (!group_hand_over(task, group, group->heir, GROUP_LULL_MS, ++group->heir_tries > LULL_TRIES))
-        group_pause(task, group, LULL_APART_MS);
+    if (!group_hand_over(task, group, group->heir, GROUP_LULL_MS,
+                         ++group->heir_tries > PAUSE_TRIES))
+        group_pause(task, group, PAUSE_APART_MS);
     group->heir = 0;
     group_spawned_end(group);
 }

@@ -25,9 +25,9 @@ enum {
     COPY_VERSION = 1,
     /* How long the source replica waits until it has applied the requested index. */
     COPY_WAIT_MS = 5000,
-    MEND_LAG_MS = 10,
-    MEND_WAIT_MS = 500,
-    MEND_WAIT_MS_MAX = 64000,
+    REPAIR_LAG_MS = 10,
+    REPAIR_WAIT_MS = 500,
+    REPAIR_WAIT_MS_MAX = 64000,
     PASS_WAIT_US = 4000000,
     PASS_WAIT_US_MAX = 64000000,
 };
@@ -114,14 +114,14 @@ static int open_copy(struct task *task, struct group *group, struct tablet_id id
 static int check_copy(const struct tablets_in *in, struct tablet_id id, uint64_t index,
                       struct err *err)
 {
-    const struct got_tablet *got = in->tablets;
+    const struct received_tablet *got = in->tablets;
     if (in->n_tablets == 1 && tablet_id_compare(got->id, id) == 0 && got->flushed >= index)
         return 0;
     return err_set(err, ERR_DATA_CORRUPTED, "another tablet came than was asked for");
 }
 
-static int mend_from(struct task *task, struct group *group, struct lsm *lsm, uint32_t node,
-                     struct err *err)
+static int repair_from(struct task *task, struct group *group, struct lsm *lsm, uint32_t node,
+                       struct err *err)
 {
     struct store *store = group->store;
     struct tablet_id id = lsm_id(lsm);
@@ -142,7 +142,7 @@ static int mend_from(struct task *task, struct group *group, struct lsm *lsm, ui
      * were installed earlier, the tablet would skip those entries, including their schema changes.
      */
     while (!rc && group->complete < in.tablets->flushed && !group->stopped && !group->installing)
-        group_pause(task, group, MEND_LAG_MS);
+        group_pause(task, group, REPAIR_LAG_MS);
     if (!rc && group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
     /* The installation of the snapshot is waiting for this repair to end. */
@@ -200,7 +200,7 @@ static bool repair_tablet(struct task *task, struct group *group, struct group_t
             rpc_version_of(store->rpc, node).level < STORE_COPY_LEVEL)
             continue;
         err_clear(&err);
-        int rc = mend_from(task, group, tablet->lsm, node, &err);
+        int rc = repair_from(task, group, tablet->lsm, node, &err);
         log_repair_result(group, tablet->id, node, rc, &err);
         done = !rc || tablet->dropped;
     }
@@ -212,17 +212,17 @@ static void run_repair(struct task *task, void *arg)
 {
     struct group *group = arg;
     struct group_tablet *tablet;
-    uint64_t wait_ms = MEND_WAIT_MS;
+    uint64_t wait_ms = REPAIR_WAIT_MS;
     while (!group->stopped && (tablet = find_damaged(group))) {
         (void)group_pass_on(task, group);
         /* The tablet may have been dropped during the leadership transfer. */
         tablet = find_damaged(group);
         if (!tablet || repair_tablet(task, group, tablet)) {
-            wait_ms = MEND_WAIT_MS;
+            wait_ms = REPAIR_WAIT_MS;
             continue;
         }
         group_pause(task, group, wait_ms);
-        wait_ms = wait_ms < MEND_WAIT_MS_MAX ? 2 * wait_ms : MEND_WAIT_MS_MAX;
+        wait_ms = wait_ms < REPAIR_WAIT_MS_MAX ? 2 * wait_ms : REPAIR_WAIT_MS_MAX;
     }
     group->pass_wait_us = group->pass_after_us = 0;
     group->mender = NULL;
@@ -250,7 +250,7 @@ int group_tablet_refetch(struct task *task, struct group *group, struct tablet_i
     }
     group->mender = task;
     group_tablet_use(tablet);
-    int rc = mend_from(task, group, tablet->lsm, source, err);
+    int rc = repair_from(task, group, tablet->lsm, source, err);
     log_repair_result(group, id, source, rc, err);
     group_tablet_unuse(tablet);
     group->mender = NULL;

@@ -218,7 +218,7 @@ static int read_opening(const struct store *store, struct receiving *r, const st
 
 /* ---- installing (on the group's core) ---- */
 
-static struct got_tablet *find_got(const struct receiving *r, struct tablet_id id)
+static struct received_tablet *find_got(const struct receiving *r, struct tablet_id id)
 {
     for (uint32_t i = 0; i < r->in.n_tablets; i++)
         if (tablet_id_compare(r->in.tablets[i].id, id) == 0)
@@ -244,7 +244,7 @@ static int replace_tablets(struct task *task, struct group *group, const struct 
     struct buf schema = {0};
     int rc = 0;
     for (uint32_t i = 0; i < r->in.n_tablets && !rc; i++) {
-        const struct got_tablet *got = &r->in.tablets[i];
+        const struct received_tablet *got = &r->in.tablets[i];
         struct group_tablet *tablet = group_tablet_find(group, got->id);
         if (!tablet)
             tablet = group_tablet_add(

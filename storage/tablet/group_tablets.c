@@ -217,7 +217,7 @@ static int flush_and_adopt(struct group_apply *apply, struct lsm *lsm, struct ls
     if (!rc)
         rc = lsm_flush(apply->task, lsm, err);
     *is_full = rc == ERR_DISK_FULL;
-    return rc ? rc : lsm_adopt(apply->task, lsm, source, ts, apply->index, err);
+    return rc ? rc : lsm_ingest_files(apply->task, lsm, source, ts, apply->index, err);
 }
 
 static void wait_for_room(struct group_apply *apply)

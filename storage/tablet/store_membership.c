@@ -44,7 +44,7 @@ void store_roster_publish(struct store *store)
 /* Merges the membership record in `arg` into the local identity if it is newer. The SQL and HTTP
  * addresses of known nodes are preserved, because each node announces these itself and the local
  * values may be more recent. */
-static void merge_roster(struct store_identity *id, void *arg)
+static void merge_membership(struct store_identity *id, void *arg)
 {
     const struct store_identity *newer_identity = arg;
     if (newer_identity->roster.version <= id->roster.version)
@@ -87,7 +87,7 @@ static int persist_if_newer(struct task *task, struct store *store, const struct
     if (!rc && memcmp(newer_identity->cluster_id, id->cluster_id, sizeof id->cluster_id) != 0)
         rc = err_set(err, ERR_PROTOCOL_VIOLATION, "the roster is that of another cluster");
     if (!rc)
-        rc = store_dir_update(task, store->dir, merge_roster, newer_identity, err);
+        rc = store_dir_update(task, store->dir, merge_membership, newer_identity, err);
     free(newer_identity);
     return rc;
 }

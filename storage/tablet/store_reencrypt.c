@@ -26,7 +26,7 @@ static int count_folder(struct task *task, struct store *store, const char *name
         if (!entries[i].size_bytes)
             continue; /* Skip a file that has just been created and is still empty. */
         snprintf(path, sizeof path, "%s/%s", folder, entries[i].name);
-        bool is_unread = sealed_file_key(task, path, &result, &number, &unread) != 0;
+        bool is_unread = encrypted_file_key(task, path, &result, &number, &unread) != 0;
         if (is_unread || result == FS_OK) {
             out->files++;
             out->unread += is_unread;
@@ -63,7 +63,7 @@ static void reencrypt_tablet(struct task *task, struct lsm_snapshot *tablet, voi
 {
     struct reencryption *r = arg;
     struct err err;
-    if (lsm_renew_files(task, r->store->lsm, tablet, r->key_number, &err) && !r->failure.code)
+    if (lsm_reencrypt_files(task, r->store->lsm, tablet, r->key_number, &err) && !r->failure.code)
         r->failure = err;
 }
 
@@ -81,15 +81,16 @@ static int sync_directories(struct task *task, struct store *store, struct err *
     return 0;
 }
 
-int store_renew(struct task *task, struct store *store, uint32_t key_number, struct err *err)
+int store_reencrypt(struct task *task, struct store *store, uint32_t key_number, struct err *err)
 {
     struct reencryption r = {.store = store, .key_number = key_number};
-    if (wal_renew(task, store->wal, err) || lsm_renew_manifest(task, store->lsm, key_number, err))
+    if (wal_renew(task, store->wal, err) ||
+        lsm_reencrypt_manifest(task, store->lsm, key_number, err))
         return err->code;
     for (uint32_t failures = 0;; err_clear(&r.failure)) {
         struct store_file_keys keys;
         store_visit_tablets(task, store, reencrypt_tablet, &r);
-        lsm_renew_finish(task, store->lsm);
+        lsm_reencrypt_finish(task, store->lsm);
         if (r.failure.code &&
             (!lsm_is_unreadable(r.failure.code) || ++failures > REPAIR_POLLS_MAX)) {
             *err = r.failure;

@@ -24,7 +24,7 @@ int store_count_keys(struct task *task, struct store *store, struct store_file_k
 /* Re-encrypts the store. Returns when no file, WAL record or manifest record is unencrypted or uses
  * a key older than `key_number`. This includes waiting for scans that still pin replaced files. The
  * call can be canceled. */
-int store_renew(struct task *task, struct store *store, uint32_t key_number,
-                struct err *err) MUST_CHECK;
+int store_reencrypt(struct task *task, struct store *store, uint32_t key_number,
+                    struct err *err) MUST_CHECK;
 
 #endif

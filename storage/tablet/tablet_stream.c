@@ -135,15 +135,15 @@ void tablets_in_init(struct tablets_in *in, struct lsm_node *node, const _Atomic
 void tablets_in_expect(struct tablets_in *in, uint32_t n_tablets)
 {
     in->cap_tablets = n_tablets;
-    in->tablets = arena_array(&in->arena, struct got_tablet, n_tablets + 1);
+    in->tablets = arena_array(&in->arena, struct received_tablet, n_tablets + 1);
 }
 
 static int read_tablet(struct tablets_in *in, struct buf_reader *msg, struct err *err)
 {
     if (in->n_tablets == in->cap_tablets)
         return fail_malformed(err);
-    struct got_tablet *tablet = &in->tablets[in->n_tablets];
-    *tablet = (struct got_tablet){0};
+    struct received_tablet *tablet = &in->tablets[in->n_tablets];
+    *tablet = (struct received_tablet){0};
     tablet->id.storage = buf_take_le64(msg);
     tablet->id.shard = buf_take_le16(msg);
     tablet->flushed = buf_take_le64(msg);
@@ -165,7 +165,7 @@ static int read_tablet(struct tablets_in *in, struct buf_reader *msg, struct err
 
 static int close_file(struct task *task, struct tablets_in *in, struct err *err)
 {
-    struct got_tablet *tablet = in->n_tablets ? &in->tablets[in->n_tablets - 1] : NULL;
+    struct received_tablet *tablet = in->n_tablets ? &in->tablets[in->n_tablets - 1] : NULL;
     if (!in->incoming || !tablet || tablet->n_files == tablet->cap_files)
         return fail_malformed(err);
     struct lsm_incoming *incoming = in->incoming;

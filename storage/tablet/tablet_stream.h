@@ -46,7 +46,7 @@ int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_
 /* Sends the END element, which tells the receiver that the stream is complete. */
 int tablet_send_end(struct task *task, struct rpc_stream *stream, struct err *err) MUST_CHECK;
 
-struct got_tablet {
+struct received_tablet {
     struct tablet_id id;
     uint64_t flushed;
     const struct kv_schema *schema;
@@ -59,7 +59,7 @@ struct tablets_in {
     const _Atomic bool *stopping;
     struct arena arena;
     struct buf state;
-    struct got_tablet *tablets;
+    struct received_tablet *tablets;
     uint32_t n_tablets, cap_tablets;
     struct lsm_incoming *incoming;
     uint64_t run;   /* The sorted run that the file being received belongs to. */

@@ -153,7 +153,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv->serve = txn_serve;
     txn_serve_register(kv);
     txn_deadlock_register(kv);
-    txn_upkeep_register(kv);
+    txn_maintenance_register(kv);
     kv_export_register(kv);
     kv_sizes_register(kv);
     *out = kv;
@@ -166,7 +166,7 @@ int kv_node_start(struct task *task, struct kv *kv, struct store *store, struct 
     know_store(kv, store);
     assert(kv->self <= TXN_NODES_MAX); /* kv->oldest_read has room for it */
     atomic_store(&kv->ready, true);
-    txn_upkeep_start(task, kv);
+    txn_maintenance_start(task, kv);
     return 0;
 }
 

@@ -9,7 +9,7 @@
 enum {
     PATH_BYTES = 512,
     CONTEXT_BYTES = 25,
-    SEALED_KEEP_BYTES = 1 << 20,
+    ENCRYPTED_KEEP_BYTES = 1 << 20,
     POLL_INTERVAL_NS = 10000000
 };
 
@@ -34,13 +34,13 @@ struct wal_rec wal_entry_record(struct wal *wal, uint8_t type, uint64_t group,
                           .body_bytes = entry->size_bytes};
     if (!wal->keys)
         return rec;
-    if (wal->sealed.cap > SEALED_KEEP_BYTES && entry->size_bytes < SEALED_KEEP_BYTES / 16)
+    if (wal->sealed.cap > ENCRYPTED_KEEP_BYTES && entry->size_bytes < ENCRYPTED_KEEP_BYTES / 16)
         buf_done(&wal->sealed);
     buf_reset(&wal->sealed);
     rec.entry_kind |= WAL_ENTRY_SEALED;
     put_context(&rec, context);
-    keyring_seal(wal->keys, &wal->run, context, sizeof context, rec.body, rec.body_bytes,
-                 &wal->sealed);
+    keyring_encrypt(wal->keys, &wal->run, context, sizeof context, rec.body, rec.body_bytes,
+                    &wal->sealed);
     rec.body = wal->sealed.data;
     rec.body_bytes = (uint32_t)wal->sealed.len;
     return rec;
@@ -54,8 +54,8 @@ int wal_record_entry(struct env *env, const struct wal_rec *rec, struct raft_ent
     bool is_sealed = rec->entry_kind & WAL_ENTRY_SEALED;
     put_context(rec, context);
     int code = !is_sealed ? 0
-                          : keyring_unseal(keyring_of(env), context, sizeof context, rec->body,
-                                           rec->body_bytes, "an entry of the log", &text, err);
+                          : keyring_decrypt(keyring_of(env), context, sizeof context, rec->body,
+                                            rec->body_bytes, "an entry of the log", &text, err);
     if (!code) {
         *out = raft_entry_create((enum raft_entry_kind)(rec->entry_kind & ~WAL_ENTRY_SEALED),
                                  is_sealed ? text.data : rec->body,

@@ -54,8 +54,8 @@ static void try_rules(const char *text)
     struct rule *rules = NULL;
     struct err err;
     arena_init(&arena, NULL);
-    if (!rules_parse(text, &arena, &rules, &err))
-        rules_match(rules, &client);
+    if (!hba_parse(text, &arena, &rules, &err))
+        hba_match(rules, &client);
     for (const struct rule *r = rules; r; r = r->next) {
         char address[RULE_ADDRESS_BYTES], mask[RULE_ADDRESS_BYTES];
         rule_address_format(r, address, mask);

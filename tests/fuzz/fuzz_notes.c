@@ -12,12 +12,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct err err;
     struct buf again = {0};
     const char *channel, *payload;
-    if (notes_decode(data, size, &notes, &err))
+    if (notify_codec_decode(data, size, &notes, &err))
         return 0;
-    notes_begin(&again, &notes.id, notes.db_oid, notes.pid);
-    while (notes_take(&notes, &channel, &payload)) {
-        assert(*channel && strlen(channel) <= NOTES_CHANNEL_MAX);
-        notes_add(&again, channel, payload);
+    notify_codec_begin(&again, &notes.id, notes.db_oid, notes.pid);
+    while (notify_codec_next(&notes, &channel, &payload)) {
+        assert(*channel && strlen(channel) <= NOTIFY_CHANNEL_MAX);
+        notify_codec_add(&again, channel, payload);
     }
     assert(again.len == size && memcmp(again.data, data, size) == 0);
     buf_done(&again);
@@ -28,7 +28,8 @@ void fuzz_draw(struct prng *prng, struct buf *out)
 {
     static const char text[] = "0123456789012345678901234567890123456789012345678901234567890123";
     struct kv_txn_id id = {.gateway = 1, .boot_epoch = 2, .number = prng_next(prng)};
-    notes_begin(out, &id, 5, 7);
+    notify_codec_begin(out, &id, 5, 7);
     for (uint64_t n = prng_below(prng, 4); n > 0; n--)
-        notes_add(out, text + prng_below(prng, sizeof text), text + prng_below(prng, sizeof text));
+        notify_codec_add(out, text + prng_below(prng, sizeof text),
+                         text + prng_below(prng, sizeof text));
 }

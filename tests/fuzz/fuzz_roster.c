@@ -10,16 +10,17 @@
 
 enum { ORDER_BYTES = 24, CRC_AT = 12, BODY_AT = 16 };
 
-static void plan(struct store_identity *id, const struct roster_order *order)
+static void plan(struct store_identity *id, const struct admin_command *order)
 {
-    struct roster_sight sight = {.alive = store_identity_known(id), .has_spread = true};
-    struct roster_outcome outcome;
+    struct cluster_observation sight = {.alive = store_identity_known(id), .has_propagated = true};
+    struct admin_result outcome;
     struct buf bytes = {0};
     struct err err;
     sight.in_place = sight.alive;
-    if (id->roster.version > UINT32_MAX / 2 || roster_obey(id, &sight, order, &outcome, &err))
+    if (id->roster.version > UINT32_MAX / 2 ||
+        membership_apply_command(id, &sight, order, &outcome, &err))
         return;
-    roster_tend(id, &sight, &outcome);
+    membership_next_step(id, &sight, &outcome);
     store_identity_encode(id, &bytes);
     int rc = store_identity_decode(bytes.data, bytes.len, id, &err);
     assert(!rc);
@@ -28,12 +29,12 @@ static void plan(struct store_identity *id, const struct roster_order *order)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct roster_order order;
-    struct roster_outcome outcome;
+    struct admin_command order;
+    struct admin_result outcome;
     struct err err;
-    if (!roster_outcome_take(data, size, &outcome, &err))
+    if (!admin_result_take(data, size, &outcome, &err))
         assert(strlen(outcome.text) < size);
-    if (size < ORDER_BYTES + BODY_AT || roster_order_take(data, ORDER_BYTES, &order, &err))
+    if (size < ORDER_BYTES + BODY_AT || admin_command_take(data, ORDER_BYTES, &order, &err))
         return 0;
     struct store_identity *id = mem_alloc(sizeof *id);
     struct buf bytes = {0};
@@ -51,9 +52,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 void fuzz_draw(struct prng *prng, struct buf *out)
 {
     struct store_identity *id = mem_zalloc(1, sizeof *id);
-    struct roster_order order = {.verb = (uint8_t)(1 + prng_below(prng, ROSTER_VERBS_END - 1)),
-                                 .node = {.id = (uint32_t)prng_below(prng, 6), .rpc = "h:750"}};
-    roster_order_put(out, &order);
+    struct admin_command order = {.verb = (uint8_t)(1 + prng_below(prng, ADMIN_COMMANDS_END - 1)),
+                                  .node = {.id = (uint32_t)prng_below(prng, 6), .rpc = "h:750"}};
+    admin_command_put(out, &order);
     assert(out->len == ORDER_BYTES);
     id->node_id = id->n_data_groups = 1;
     id->n_nodes = 4;

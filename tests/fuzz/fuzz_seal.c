@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "tests/fuzz/fuzz_main.h"
 
-static const struct seal_key key = {{1}};
+static const struct aead_key key = {{1}};
 
 static void try_foreign(const uint8_t *data, size_t size)
 {
@@ -15,22 +15,22 @@ static void try_foreign(const uint8_t *data, size_t size)
     uint32_t number;
     size_t got;
     memcpy(span, data, size);
-    (void)seal_head_read(data, size, &number);
-    (void)seal_span_open(&key, span, size, size % 7, out, sizeof out, &got);
+    (void)aead_head_read(data, size, &number);
+    (void)aead_span_open(&key, span, size, size % 7, out, sizeof out, &got);
     assert(got == 0);
     free(span);
 }
 
 static void write_all(const struct buf *text, size_t piece, struct buf *file)
 {
-    struct seal_writer writer = {.sealer = sealer_create(&key)};
-    memset(buf_extend(file, SEAL_HEAD_BYTES), 0, SEAL_HEAD_BYTES);
+    struct aead_writer writer = {.aead = aead_create(&key)};
+    memset(buf_extend(file, AEAD_HEAD_BYTES), 0, AEAD_HEAD_BYTES);
     for (size_t at = 0; at < text->len; at += piece)
-        seal_writer_put(&writer, text->data + at, text->len - at < piece ? text->len - at : piece,
+        aead_writer_put(&writer, text->data + at, text->len - at < piece ? text->len - at : piece,
                         file);
-    seal_writer_flush(&writer, file);
-    sealer_destroy(writer.sealer);
-    assert(seal_text_bytes(file->len) == text->len);
+    aead_writer_flush(&writer, file);
+    aead_destroy(writer.aead);
+    assert(aead_text_bytes(file->len) == text->len);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -39,16 +39,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     try_foreign(data, size);
     if (size < 8)
         return 0;
-    while (text.len <= load_le16(data) % (4 * SEAL_FRAME_BYTES))
+    while (text.len <= load_le16(data) % (4 * AEAD_FRAME_BYTES))
         buf_put(&text, data, size);
-    write_all(&text, 1 + load_le16(data + 2) % (2 * SEAL_FRAME_BYTES), &file);
+    write_all(&text, 1 + load_le16(data + 2) % (2 * AEAD_FRAME_BYTES), &file);
     size_t at = load_le16(data + 4) % text.len, len = 1 + load_le16(data + 6) % text.len, got;
-    size_t from = seal_frame_offset(at), span_len = seal_span_bytes(at, len);
+    size_t from = aead_frame_offset(at), span_len = aead_span_bytes(at, len);
     span_len = span_len < file.len - from ? span_len : file.len - from;
     bool flips = size % 2;
     uint8_t *out = mem_alloc(len);
     file.data[from + load_le32(data) % span_len] ^= flips;
-    assert(seal_span_open(&key, file.data + from, span_len, at, out, len, &got) == !flips);
+    assert(aead_span_open(&key, file.data + from, span_len, at, out, len, &got) == !flips);
     assert(flips || got == (len < text.len - at ? len : text.len - at));
     assert(memcmp(out, text.data + at, got) == 0);
     free(out);

@@ -80,7 +80,7 @@ static void check_round_trip(enum sst_codec codec, const uint8_t *body, size_t l
     struct buf out = {0};
     size_t again_len = 0;
     if (sst_compress(&c, body, len, pieces, 2, &out)) {
-        uint8_t *again = sst_expand(out.data, out.len, &again_len);
+        uint8_t *again = sst_decompress(out.data, out.len, &again_len);
         assert(again && again_len == len && out.len < len && memcmp(again, body, len) == 0);
         free(again);
     } else {
@@ -128,7 +128,7 @@ static void check_body(const uint8_t *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     size_t len = 0;
-    uint8_t *body = sst_expand(data, size, &len);
+    uint8_t *body = sst_decompress(data, size, &len);
     check_body(body ? body : data, body ? len : size);
     check_round_trip(size % 2 ? SST_CODEC_LZ4 : SST_CODEC_ZSTD, data, size);
     free(body);

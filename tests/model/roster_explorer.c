@@ -13,7 +13,7 @@
 
 #include "tests/model/explorer.h"
 
-enum { NODES = 4, ROSTERS_MAX = 8, CHANGER = 0, SERVER = 1 };
+enum { NODES = 4, MEMBERSHIPS_MAX = 8, CHANGER = 0, SERVER = 1 };
 
 enum rule {
     KNOWN_FIRST,
@@ -72,7 +72,7 @@ struct roster {
 struct model {
     const bool *on;
     int n_rosters;
-    struct roster rosters[ROSTERS_MAX];
+    struct roster rosters[MEMBERSHIPS_MAX];
 };
 
 enum support { NO_SUPPORT, SUPPORT, OLD_SUPPORT /* given under an earlier membership */ };
@@ -156,7 +156,7 @@ static void take(const struct model *m, struct taker *taker, struct state next, 
     taker->take(taker, &next, what);
 }
 
-static bool has_spread(const struct model *m, const struct state *s)
+static bool has_propagated(const struct model *m, const struct state *s)
 {
     unsigned have = 0;
     for (int i = 0; i < NODES; i++) {
@@ -201,7 +201,8 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         }
         return;
     }
-    if (++next.committed < m->n_rosters && (!m->rosters[next.committed].waits || has_spread(m, s)))
+    if (++next.committed < m->n_rosters &&
+        (!m->rosters[next.committed].waits || has_propagated(m, s)))
         take(m, taker, next, "is the roster after", next.committed, s->committed);
     for (int i = 0; i < NODES; i++)
         move_node(m, s, i, taker);

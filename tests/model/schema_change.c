@@ -109,7 +109,7 @@ static void move_prepare(struct moves *mv, int i, int g)
     const struct model *m = mv->model;
     struct state n = *mv->from;
     bool refused = (m->on[RULE_LEASE_STAMP] && lease_is_over(m, &n, i)) || lost_rows(&n, i, g) ||
-                   lost_gate(m, &n, i, g);
+                   lost_table_lock(m, &n, i, g);
     if (refused)
         txn_abort(&n, i);
     else

@@ -79,7 +79,7 @@ uint8_t txn_commit_groups(const struct model *m, const struct txn *t);
 
 /* ---- schema_way.c: each way_* function returns the set of blocking transactions ---- */
 uint8_t conflicts(int mode); /* Returns the set of modes that conflict with `mode`. */
-uint8_t way_gates(const struct model *m, const struct state *s, int i, int mode, int group);
+uint8_t way_table_locks(const struct model *m, const struct state *s, int i, int mode, int group);
 uint8_t way_lockers(const struct model *m, const struct state *s, int i, int mode, int group);
 uint8_t way_writers(const struct state *s, int i, int mode, int group);
 uint8_t way_old_writers(const struct model *m, const struct state *s, int group, uint8_t version);
@@ -105,7 +105,7 @@ bool move_pass(struct moves *mv, int i);
 void move_turn(struct moves *mv, int i);
 void move_commit_rows(struct moves *mv, int i);
 void index_row(const struct model *m, struct state *s, int i, int group);
-bool lost_gate(const struct model *m, const struct state *s, int i, int group);
+bool lost_table_lock(const struct model *m, const struct state *s, int i, int group);
 bool lost_rows(const struct state *s, int i, int group);
 
 /* ---- schema_lock.c ---- */

@@ -71,7 +71,7 @@ static bool go_ahead(struct moves *mv, int i, bool marks_stay)
     const struct state *s = mv->from;
     const char *op = op_of(m, s, i);
     if (!strchr("rwq", op[0]) || !op[0] || s->t[i].flight || !may_start(m, s, i) ||
-        way_gates(m, s, i, weak_mode(op[0]), op[1] - '0'))
+        way_table_locks(m, s, i, weak_mode(op[0]), op[1] - '0'))
         return false;
     struct state n = *s;
     int k = m->table_of[op[1] - '0'];
@@ -112,7 +112,7 @@ static void move_refused(struct moves *mv, int i, int group)
     moves_take(mv, &n, "g%d refuses T%d: its node's lease is over", group, i + 1);
 }
 
-static void move_meets_gate(struct moves *mv, int i, int group)
+static void move_meets_table_lock(struct moves *mv, int i, int group)
 {
     struct state n = *mv->from;
     struct txn *t = &n.t[i];
@@ -221,10 +221,10 @@ static void move_arrive(struct moves *mv, int i, char op, int group)
         move_refused(mv, i, group);
         return;
     }
-    uint8_t way = way_gates(m, s, i, mode, group);
+    uint8_t way = way_table_locks(m, s, i, mode, group);
     if (way) {
         if (find_active(m, s, way, group))
-            move_meets_gate(mv, i, group);
+            move_meets_table_lock(mv, i, group);
         return;
     }
     if (!fits && !own && m->on[RULE_VERSION]) {
@@ -277,7 +277,7 @@ static void install_row(const struct model *m, struct state *s, int i, int group
     index_row(m, s, i, group);
 }
 
-bool lost_gate(const struct model *m, const struct state *s, int i, int group)
+bool lost_table_lock(const struct model *m, const struct state *s, int i, int group)
 {
     const struct group *g = &s->g[group];
     if (!m->on[RULE_GATE] || !m->on[RULE_GATE_AT_COMMIT])
@@ -320,7 +320,7 @@ void move_commit_rows(struct moves *mv, int i)
     }
     bool refused = m->on[RULE_LEASE_STAMP] && lease_is_over(m, &n, i);
     for (int g = 0; g < GROUPS; g++)
-        refused |= lost_rows(&n, i, g) || lost_gate(m, &n, i, g);
+        refused |= lost_rows(&n, i, g) || lost_table_lock(m, &n, i, g);
     n.t[i].flight = 0;
     if (refused) {
         txn_abort(&n, i);

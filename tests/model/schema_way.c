@@ -10,7 +10,7 @@ uint8_t conflicts(int mode)
 /* Returns the transactions whose table locks in `group` block reader or writer i. A transaction
  * that has already written may continue until the lock is granted (S6). Readers may too, because
  * the CONFIRM step detects any that were missed. */
-uint8_t way_gates(const struct model *m, const struct state *s, int i, int mode, int group)
+uint8_t way_table_locks(const struct model *m, const struct state *s, int i, int mode, int group)
 {
     const struct group *g = &s->g[group];
     uint8_t who = 0;
@@ -123,7 +123,7 @@ static uint8_t waits_for(const struct model *m, const struct state *s, int i)
     case 'r':
     case 'w':
     case 'q':
-        who = way_gates(m, s, i, weak_mode(op[0]), arg);
+        who = way_table_locks(m, s, i, weak_mode(op[0]), arg);
         return t->flight ? who : who | way_marks(m, s, i, weak_mode(op[0]), m->table_of[arg]);
     case 'D':
         return unfilled < 0 ? 0 : way_old_writers(m, s, t->step, s->t[unfilled].new_version[0]);

@@ -11,14 +11,15 @@
 static int end_all(struct task *task, struct kv *kv, const struct kv_schema *names, struct err *err)
 {
     struct kv_txn_options options = {.deadline_ns = env_mono_ns(task->env) + 3000 * MS};
-    struct kv_parked *all = NULL;
+    struct kv_prepared_xact *all = NULL;
     struct arena arena;
     uint32_t n = 0;
     bool found;
     arena_init(&arena, NULL);
-    int code = kv_parked_list(task, kv, names, &arena, &all, &n, err);
+    int code = kv_prepared_xact_list(task, kv, names, &arena, &all, &n, err);
     for (uint32_t i = 0; i < n && !code; i++)
-        code = kv_unpark(task, kv, &options, &all[i], *view_data(&all[i].note), &found, err);
+        code =
+            kv_finish_prepared(task, kv, &options, &all[i], *view_data(&all[i].note), &found, err);
     arena_done(&arena);
     return code;
 }
@@ -30,7 +31,8 @@ int kv_two_phase(struct task *task, struct kv *kv, struct kv_txn *txn,
         return end_all(task, kv, names, err);
     struct kv_txn_id name = kv_txn_id_of(txn);
     uint8_t commits = prng_chance(prng, 0.8);
-    int code = kv_park(task, txn, names, view_of(&name, sizeof name), view_of(&commits, 1), err);
+    int code = kv_prepare_transaction(task, txn, names, view_of(&name, sizeof name),
+                                      view_of(&commits, 1), err);
     /* A transaction that has spilled cannot be prepared, which counts as a retryable failure. */
     if (code)
         return code == ERR_FEATURE_NOT_SUPPORTED ? ERR_SERIALIZATION_FAILURE : code;

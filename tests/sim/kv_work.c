@@ -379,7 +379,7 @@ static uint64_t world_now(const struct client *c)
     return c->w->world.now_ns(c->w->world.clock);
 }
 
-/* Asks now and then, and goes by the answer for KV_KEPT_MS. */
+/* Asks now and then, and goes by the answer for KV_SESSION_LOCK_CHECK_MS. */
 static void use_lock(struct client *c, struct kv_txn *txn, struct keep *keep, uint64_t asked_ns)
 {
     uint32_t owner = ++c->w->owner_next;
@@ -390,13 +390,13 @@ static void use_lock(struct client *c, struct kv_txn *txn, struct keep *keep, ui
                      kv_self(c->kv));
     *keep = (struct keep){.owner = owner, .node = kv_self(c->kv)};
     for (uint64_t turns = draw(c, 4); !code && held && keep->owner == owner; turns--) {
-        keep->until_ns = asked_ns + KV_KEPT_MS * WORK_MS;
+        keep->until_ns = asked_ns + KV_SESSION_LOCK_CHECK_MS * WORK_MS;
         if (!turns)
             break;
         code = task_sleep(c->task, draw(c, 700 * WORK_MS), &c->err);
         asked_ns = world_now(c);
         if (!code)
-            code = kv_kept(c->task, &txn, 1, &held, &c->err);
+            code = kv_session_locks_check(c->task, &txn, 1, &held, &c->err);
         if (!code && held && keep->owner != owner)
             kv_work_fail(c->w, "a kept lock that stands has another owner");
     }
@@ -418,7 +418,7 @@ static void do_keep(struct client *c)
                             &c->err);
     uint64_t asked_ns = world_now(c);
     if (!code)
-        code = kv_keep(c->task, txn, &c->err);
+        code = kv_session_lock_persist(c->task, txn, &c->err);
     kv_txn_set_deadline(txn, 0, 0);
     if (code)
         judge_error(c, code, "keep");
@@ -447,8 +447,8 @@ static void do_lock(struct client *c)
     const struct kv_rows_table *t = chance(c, 0.5) ? &c->w->accounts : &c->w->counters;
     struct kv_txn *txn = begin(c, KV_READ_COMMITTED);
     struct kv_rows first = {0}, second = {0};
-    int code =
-        kv_gate_close(c->task, txn, &t->schema, modes[draw(c, sizeof modes)], KV_WAIT, &c->err);
+    int code = kv_table_lock_acquire(c->task, txn, &t->schema, modes[draw(c, sizeof modes)],
+                                     KV_WAIT, &c->err);
     if (!code)
         code = read_latest(c, txn, t, &first);
     if (!code)

@@ -6,8 +6,8 @@
  * and readers that must find what was acknowledged before they began. kv_work_check reads
  * everything at the end: each acknowledged transfer is there and whole, each refused one absent,
  * balances are what the journal makes them, counters lie between acknowledged and acknowledged +
- * unknown, no child without its parent. Locks that are kept over leaders (kv_keep) have one owner
- * at a time, as long as that one asks often enough.
+ * unknown, no child without its parent. Locks that are kept over leaders (kv_session_lock_persist)
+ * have one owner at a time, as long as that one asks often enough.
  *
  * The world (time, randomness, nodes that come and go) belongs to the simulator; clients of a node
  * that crashes simply never run again. Used over modelled groups (kv_sim.c) and over real stores

@@ -26,7 +26,8 @@ static void check_lock(struct client *c)
 {
     for (uint32_t tries = 0; tries < 6; tries++) {
         struct kv_txn *txn = begin(c, KV_READ_COMMITTED);
-        if (kv_gate_close(c->task, txn, &c->w->counters.schema, KV_EXCLUSIVE, KV_WAIT, &c->err))
+        if (kv_table_lock_acquire(c->task, txn, &c->w->counters.schema, KV_EXCLUSIVE, KV_WAIT,
+                                  &c->err))
             kv_abort(c->task, txn);
         else if (!kv_commit(c->task, txn, NULL, &c->err))
             return;

@@ -99,7 +99,7 @@ static inline int statement(struct client *c, struct kv_txn *txn, const struct k
     const struct kv_schema *schemas[] = {&a->schema, b ? &b->schema : NULL};
     int code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
     while (code && kv_txn_retry(txn) == KV_RETRY_GATE) {
-        code = kv_gate_wait(c->task, txn, &c->err);
+        code = kv_table_lock_wait(c->task, txn, &c->err);
         if (!code)
             code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
     }

@@ -322,22 +322,22 @@ int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exp
     return 0;
 }
 
-int kv_park(struct task *task, struct kv_txn *txn, const struct kv_schema *names,
+int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct kv_schema *names,
             struct bytes_view name, struct bytes_view note, struct err *err)
 {
     kv_abort(task, txn);
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "nothing is parked here");
 }
 
-int kv_parked_list(struct task *task, struct kv *kv, const struct kv_schema *names,
-                   struct arena *arena, struct kv_parked **out, uint32_t *n, struct err *err)
+int kv_prepared_xact_list(struct task *task, struct kv *kv, const struct kv_schema *names,
+                   struct arena *arena, struct kv_prepared_xact **out, uint32_t *n, struct err *err)
 {
     *n = 0;
     return 0;
 }
 
-int kv_unpark(struct task *task, struct kv *kv, const struct kv_txn_options *options,
-              const struct kv_parked *parked, bool commits, bool *found, struct err *err)
+int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_options *options,
+              const struct kv_prepared_xact *parked, bool commits, bool *found, struct err *err)
 {
     *found = false;
     return 0;
@@ -353,12 +353,12 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
     return 0;
 }
 
-int kv_gates_known(struct kv *kv, struct err *err)
+int kv_table_locks_check_version(struct kv *kv, struct err *err)
 {
     return 0;
 }
 
-int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                   uint8_t mode, uint8_t wait, struct err *err)
 {
     if (find_gate(txn, schema->home, mode))
@@ -370,12 +370,12 @@ int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema 
     return 0;
 }
 
-int kv_gate_wait(struct task *task, struct kv_txn *txn, struct err *err)
+int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err)
 {
     return err_set(err, ERR_LOCK_NOT_AVAILABLE, "the holder of a table lock cannot end meanwhile");
 }
 
-int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                   struct err *err)
 {
     return 0;

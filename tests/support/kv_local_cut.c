@@ -2,15 +2,15 @@
  */
 #include "storage/kv_scan_split.h"
 
-int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
-                const struct kv_cut **out, uint32_t *n_parts, struct err *err)
+int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
+                  const struct kv_scan_parts **out, uint32_t *n_parts, struct err *err)
 {
     *n_parts = 0;
     return 0;
 }
 
-int kv_cut_open(struct task *task, const struct kv_cut *cut, uint32_t part, struct kv_scan **out,
-                struct err *err)
+int kv_scan_part_open(struct task *task, const struct kv_scan_parts *cut, uint32_t part,
+                      struct kv_scan **out, struct err *err)
 {
     return err_set(err, ERR_INTERNAL_ERROR, "a scan that was not cut has no part %u", part);
 }

@@ -67,7 +67,7 @@ static int give_rows(struct kern_row *r, uint32_t func, struct err *err)
     for (bool more = true; !rc && more;) {
         struct datum row;
         rc = regex_rows_next(&matches, r->arena, &row, &more, err);
-        if (!rc && more && !(rc = form_room(r->arena, rows.bytes.len, err)))
+        if (!rc && more && !(rc = type_check_room(r->arena, rows.bytes.len, err)))
             array_add(&rows, &row);
     }
     regex_rows_close(&matches);

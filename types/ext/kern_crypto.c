@@ -113,7 +113,7 @@ static int choose_cipher(const char *kind, size_t key_len, const EVP_CIPHER **ou
 static int run_cipher(struct kern_row *r, EVP_CIPHER_CTX *ctx, struct err *err)
 {
     size_t len = row_len(r, 0), made = 0;
-    int n = 0, rc = form_room(r->arena, len, err);
+    int n = 0, rc = type_check_room(r->arena, len, err);
     uint8_t *out = rc ? NULL : arena_alloc(r->arena, len + 2 * (size_t)EVP_MAX_BLOCK_LENGTH);
     for (size_t at = 0; !rc && at < len; at += CHUNK_BYTES, made += (size_t)n) {
         int piece = len - at < CHUNK_BYTES ? (int)(len - at) : CHUNK_BYTES;

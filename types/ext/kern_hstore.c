@@ -170,7 +170,7 @@ ROW_KERNEL(hstore_slice_to_array)
         if (find(store_at(r, 0), &key, &at))
             value = hstore_value(store_at(r, 0), at);
         array_add(&values, &value);
-        rc = form_room(r->arena, values.bytes.len, err);
+        rc = type_check_room(r->arena, values.bytes.len, err);
     }
     return give_array(r, &values, rc);
 }
@@ -243,7 +243,7 @@ ROW_KERNEL(hstore_each)
     array_begin(&rows, TYPE_RECORD);
     for (uint32_t i = 0; !rc && i < jsonb_count(h); i++) {
         kern_row_add_record(r, &rows, (struct datum[]){hstore_key(h, i), hstore_value(h, i)});
-        rc = form_room(r->arena, rows.bytes.len, err);
+        rc = type_check_room(r->arena, rows.bytes.len, err);
     }
     return give_array(r, &rows, rc);
 }

@@ -234,7 +234,7 @@ static int run_zlib(struct kern_row *r, uint8_t method, int level, const uint8_t
     int bits = method == 1 ? -MAX_WBITS : MAX_WBITS, rc = 0;
     int state = level >= 0 ? deflateInit2(&z, level, Z_DEFLATED, bits, 8, Z_DEFAULT_STRATEGY)
                            : inflateInit2(&z, bits);
-    while (state == Z_OK && !(rc = form_room(r->arena, out->len, err))) {
+    while (state == Z_OK && !(rc = type_check_room(r->arena, out->len, err))) {
         size_t left = len - z.total_in;
         z.avail_in = left < STEP_BYTES ? (uInt)left : STEP_BYTES;
         z.next_out = buf_extend(out, z.avail_out = STEP_BYTES);
@@ -292,7 +292,7 @@ ROW_KERNEL(pgp_sym_encrypt)
     if (!row_len(r, 1))
         return refuse("Illegal argument to function", err);
     if (read_options(r, &o, err) || kern_row_random(r, s->salt, SALT_BYTES, err) ||
-        form_room(r->arena, 2 * (size_t)row_len(r, 0), err))
+        type_check_room(r->arena, 2 * (size_t)row_len(r, 0), err))
         return err->code;
     struct buf encrypted = compute_buf();
     int rc = encrypt_body(r, &o, &encrypted, err);
@@ -367,7 +367,7 @@ ROW_KERNEL(pgp_sym_decrypt)
 {
     struct options o;
     struct buf work = compute_buf();
-    if (read_options(r, &o, err) || form_room(r->arena, row_len(r, 0), err))
+    if (read_options(r, &o, err) || type_check_room(r->arena, row_len(r, 0), err))
         return err->code;
     int rc = decrypt_message(r, &work, err);
     buf_done(&work);

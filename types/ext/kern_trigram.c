@@ -76,7 +76,7 @@ static int best_window(const struct trigrams *sought, const struct trigrams *tex
                        struct arena *arena, float *best, struct err *err)
 {
     size_t bytes = text->n * sizeof *text->items;
-    int rc = form_room(arena, bytes, err);
+    int rc = type_check_room(arena, bytes, err);
     if (rc)
         return rc;
     struct trigrams kinds = {arena_alloc(arena, bytes), text->n};

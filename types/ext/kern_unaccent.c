@@ -86,7 +86,7 @@ ROW_KERNEL(unaccent_dict)
     if (r->n_args == 2 && r->arg[0].u.i64 != OID_UNACCENT_DICTIONARY)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "unaccent by a dictionary other than unaccent is not supported");
-    int rc = form_room(r->arena, (size_t)(end - p), err);
+    int rc = type_check_room(r->arena, (size_t)(end - p), err);
     for (uint32_t len; !rc && p < end; p += len) {
         uint32_t c = text_decode(p, end, &len);
         put_character(p, len, c, r->arena, r->text);

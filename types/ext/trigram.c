@@ -27,7 +27,7 @@ static void slide(struct window *w, uint32_t c, struct trigrams *out)
     for (int i = 0; i < 3; i++)
         len += text_encode(w->chars[i], bytes + len);
     if (len > 3)
-        store_le32(bytes, ts_legacy_sum(bytes, len));
+        store_le32(bytes, ts_legacy_crc(bytes, len));
     out->items[out->n++] = load_be32(bytes) >> 8 | (w->chars[1] == ' ' ? TRIGRAM_BEGINS_WORD : 0) |
                            (c == ' ' ? TRIGRAM_ENDS_WORD : 0);
 }
@@ -40,7 +40,7 @@ static int gather(const uint8_t *p, size_t len, bool is_pattern, struct arena *a
     const struct window outside = {.chars = {' ', ' ', ' '}, .n = 2};
     const uint8_t *end = p + len;
     struct window w = outside;
-    int rc = form_room(arena, (len + 1) * sizeof *out->items, err);
+    int rc = type_check_room(arena, (len + 1) * sizeof *out->items, err);
     if (rc)
         return rc;
     *out = (struct trigrams){arena_alloc(arena, (len + 1) * sizeof *out->items)};

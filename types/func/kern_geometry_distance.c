@@ -101,7 +101,7 @@ ROW_KERNEL(circle_poly)
                        "cannot convert circle with radius zero to polygon");
     if (n < 2)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "must request at least 2 points");
-    if (form_room(r->arena, (size_t)n * sizeof c, err))
+    if (type_check_room(r->arena, (size_t)n * sizeof c, err))
         return err->code;
     for (int32_t i = 0; i < n && !compute_over(1); i++) {
         double angle = 2 * M_PI / n * i;

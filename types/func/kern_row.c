@@ -25,7 +25,7 @@ static int put_result(struct kern_row *r, uint32_t row, struct err *err)
         vec_put(call->out, row, &r->out, call->arena);
         return compute_check(1, err);
     }
-    int rc = form_room(call->arena, r->out.u.bytes.len, err);
+    int rc = type_check_room(call->arena, r->out.u.bytes.len, err);
     if (!rc)
         ((struct bytes_view *)call->out->data)[row] =
             compute_copy_datum(&r->out, call->arena).u.bytes;
@@ -84,7 +84,7 @@ int kern_row_call(struct kern_row *r, uint32_t func, const struct datum *args, s
                              .env = r->call->env,
                              .host = r->call->host,
                              .task = r->call->task};
-    int rc = form_outcome(f->kernel(&call, err), err);
+    int rc = type_module_outcome(f->kernel(&call, err), err);
     if (state && state->done)
         state->done(state);
     if (!rc)

@@ -21,7 +21,7 @@ ROW_KERNEL(pg_snapshot_xip)
     for (uint32_t i = SNAPSHOT_RUNNING; !rc && i < snapshot_words(v); i++) {
         struct datum id = datum_i64((int64_t)snapshot_word(v, i));
         array_add(&ids, &id);
-        rc = form_room(r->arena, ids.bytes.len, err);
+        rc = type_check_room(r->arena, ids.bytes.len, err);
     }
     return give_array(r, &ids, rc);
 }

@@ -124,7 +124,7 @@ ROW_KERNEL(xmlroot)
     if (*said)
         head.standalone = strcmp(said, "yes") == 0  ? XML_STANDALONE_YES
                           : strcmp(said, "no") == 0 ? XML_STANDALONE_NO
-                                                    : XML_STANDALONE_UNSAID;
+                                                    : XML_STANDALONE_OMITTED;
     xml_head_put(&head, r->text);
     buf_put(r->text, chars_of(&r->arg[0]) + head.len, row_len(r, 0) - head.len);
     return give_text(r);
@@ -317,7 +317,7 @@ static int make_rows(struct func_call *call, int (*put)(const struct arguments *
         struct arguments a = {&r, call_row(call, i), call->n_args};
         buf_reset(&text);
         arena_reset(&arena);
-        if ((rc = put(&a, err)) || (rc = form_room(call->arena, text.len, err)))
+        if ((rc = put(&a, err)) || (rc = type_check_room(call->arena, text.len, err)))
             call->failed = i;
         else if (text.len)
             out_bytes(call, a.row, text.data, text.len);

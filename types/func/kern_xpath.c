@@ -133,7 +133,7 @@ static int put_node(struct search *s, xmlNode *node)
     if (node->type == XML_ATTRIBUTE_NODE || node->type == XML_TEXT_NODE ||
         node->type == XML_NAMESPACE_DECL) {
         put_string(s, xmlXPathCastNodeToString(node), true);
-        return form_room(s->r->arena, s->r->text->len, s->err);
+        return type_check_room(s->r->arena, s->r->text->len, s->err);
     }
     bool whole = node->type == XML_DOCUMENT_NODE;
     xmlNode *copy = whole ? NULL : xmlCopyNode(node, 1);
@@ -146,7 +146,7 @@ static int put_node(struct search *s, xmlNode *node)
         buf_put(s->r->text, xmlBufferContent(made), (size_t)xmlBufferLength(made));
     xmlBufferFree(made);
     xmlFreeNode(copy);
-    return form_room(s->r->arena, s->r->text->len, s->err);
+    return type_check_room(s->r->arena, s->r->text->len, s->err);
 }
 
 static int put_value(struct search *s, xmlXPathObject *found, bool escapes)
@@ -163,7 +163,7 @@ static int take_text(struct search *s, struct array_builder *into)
     struct datum item = datum_bytes(s->r->text->data, (uint32_t)s->r->text->len);
     array_add(into, &item);
     buf_reset(s->r->text);
-    return form_room(s->r->arena, into->bytes.len, s->err);
+    return type_check_room(s->r->arena, into->bytes.len, s->err);
 }
 
 static int answer_all(struct search *s, xmlXPathObject *found)
@@ -238,7 +238,7 @@ static int add_row(struct search *s, xmlNode *node, struct array_builder *rows)
     struct datum row = array_end(&cells, &arena);
     array_add(rows, &row);
     arena_done(&arena);
-    return rc ? rc : form_room(s->r->arena, rows->bytes.len, s->err);
+    return rc ? rc : type_check_room(s->r->arena, rows->bytes.len, s->err);
 }
 
 static int answer_rows(struct search *s, xmlXPathObject *found)

@@ -63,7 +63,7 @@ static uint64_t hash_word(uint32_t word)
     return hash_run(bytes, sizeof bytes);
 }
 
-bool partition_hash_knows(uint32_t type)
+bool partition_hash_supports(uint32_t type)
 {
     static const uint32_t known[] = {TYPE_BOOL,      TYPE_INT2,        TYPE_INT4, TYPE_INT8,
                                      TYPE_OID,       TYPE_DATE,        TYPE_TIME, TYPE_UUID,
@@ -116,7 +116,7 @@ static int answer_row(const struct func_call *call, uint32_t row, bool *within, 
                        "remainder for hash partition must be from zero to less than modulus");
     for (uint32_t k = ARG_KEY; k < call->n_args; k++) {
         struct datum d = vec_datum(&call->args[k], row);
-        if (!d.null && !partition_hash_knows(call->arg_types[k]))
+        if (!d.null && !partition_hash_supports(call->arg_types[k]))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "hash partitioning by type %s is not supported",
                            type_name(call->arg_types[k], call->arena));

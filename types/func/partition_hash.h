@@ -13,7 +13,7 @@
 struct datum;
 
 /* Returns true if hash partitioning supports key columns of this type. */
-bool partition_hash_knows(uint32_t type);
+bool partition_hash_supports(uint32_t type);
 /* Combines `hash`, the hash of the preceding key columns (0 for the first), with the next column's
  * value and returns the result. A NULL value leaves the hash unchanged. */
 uint64_t partition_hash_add(uint64_t hash, uint32_t type, const struct datum *value);

@@ -19,29 +19,29 @@ static const struct index_method_info methods[] = {
 /* The operator classes. Their OIDs are stored on disk and must not change. OIDs below 10000 belong
  * to extensions (see types/type/extension.def). */
 static const struct item_class classes[] = {
-    {8170, 8172, "gin_trgm_ops", INDEX_GIN, TYPE_TEXT, false, &item_way_trigram},
-    {8171, 8173, "gist_trgm_ops", INDEX_GIST, TYPE_TEXT, false, &item_way_trigram},
-    {8490, 8492, "gin_hstore_ops", INDEX_GIN, TYPE_HSTORE, true, &item_way_jsonb},
-    {8491, 8493, "gist_hstore_ops", INDEX_GIST, TYPE_HSTORE, true, &item_way_jsonb},
-    {8690, 8691, "gist_ltree_ops", INDEX_GIST, TYPE_LTREE, true, &item_way_ltree},
-    {10017, 3550, "inet_ops", INDEX_GIST, TYPE_INET, false, &item_way_inet},
-    {10018, 3794, "inet_ops", INDEX_SPGIST, TYPE_INET, true, &item_way_inet},
-    {10060, 2593, "box_ops", INDEX_GIST, TYPE_BOX, true, &item_way_shape},
-    {10061, 1029, "point_ops", INDEX_GIST, TYPE_POINT, true, &item_way_shape},
-    {10062, 2594, "poly_ops", INDEX_GIST, TYPE_POLYGON, true, &item_way_shape},
-    {10063, 2595, "circle_ops", INDEX_GIST, TYPE_CIRCLE, true, &item_way_shape},
-    {10064, 2745, "array_ops", INDEX_GIN, TYPE_ANYARRAY, true, &item_way_array},
-    {10072, 3655, "tsvector_ops", INDEX_GIST, TYPE_TSVECTOR, true, &item_way_tsvector},
-    {10073, 3659, "tsvector_ops", INDEX_GIN, TYPE_TSVECTOR, true, &item_way_tsvector},
-    {10078, 3919, "range_ops", INDEX_GIST, TYPE_ANYRANGE, true, &item_way_range},
-    {10079, 3474, "range_ops", INDEX_SPGIST, TYPE_ANYRANGE, true, &item_way_range},
-    {10082, 6158, "multirange_ops", INDEX_GIST, TYPE_ANYMULTIRANGE, true, &item_way_range},
-    {10083, 5000, "box_ops", INDEX_SPGIST, TYPE_BOX, true, &item_way_shape},
-    {10084, 4015, "quad_point_ops", INDEX_SPGIST, TYPE_POINT, true, &item_way_shape},
-    {10085, 4016, "kd_point_ops", INDEX_SPGIST, TYPE_POINT, false, &item_way_shape},
-    {10087, 5008, "poly_ops", INDEX_SPGIST, TYPE_POLYGON, true, &item_way_shape},
-    {10090, 4036, "jsonb_ops", INDEX_GIN, TYPE_JSONB, true, &item_way_jsonb},
-    {10091, 4037, "jsonb_path_ops", INDEX_GIN, TYPE_JSONB, false, &item_way_jsonb_path},
+    {8170, 8172, "gin_trgm_ops", INDEX_GIN, TYPE_TEXT, false, &item_support_trigram},
+    {8171, 8173, "gist_trgm_ops", INDEX_GIST, TYPE_TEXT, false, &item_support_trigram},
+    {8490, 8492, "gin_hstore_ops", INDEX_GIN, TYPE_HSTORE, true, &item_support_jsonb},
+    {8491, 8493, "gist_hstore_ops", INDEX_GIST, TYPE_HSTORE, true, &item_support_jsonb},
+    {8690, 8691, "gist_ltree_ops", INDEX_GIST, TYPE_LTREE, true, &item_support_ltree},
+    {10017, 3550, "inet_ops", INDEX_GIST, TYPE_INET, false, &item_support_inet},
+    {10018, 3794, "inet_ops", INDEX_SPGIST, TYPE_INET, true, &item_support_inet},
+    {10060, 2593, "box_ops", INDEX_GIST, TYPE_BOX, true, &item_support_shape},
+    {10061, 1029, "point_ops", INDEX_GIST, TYPE_POINT, true, &item_support_shape},
+    {10062, 2594, "poly_ops", INDEX_GIST, TYPE_POLYGON, true, &item_support_shape},
+    {10063, 2595, "circle_ops", INDEX_GIST, TYPE_CIRCLE, true, &item_support_shape},
+    {10064, 2745, "array_ops", INDEX_GIN, TYPE_ANYARRAY, true, &item_support_array},
+    {10072, 3655, "tsvector_ops", INDEX_GIST, TYPE_TSVECTOR, true, &item_support_tsvector},
+    {10073, 3659, "tsvector_ops", INDEX_GIN, TYPE_TSVECTOR, true, &item_support_tsvector},
+    {10078, 3919, "range_ops", INDEX_GIST, TYPE_ANYRANGE, true, &item_support_range},
+    {10079, 3474, "range_ops", INDEX_SPGIST, TYPE_ANYRANGE, true, &item_support_range},
+    {10082, 6158, "multirange_ops", INDEX_GIST, TYPE_ANYMULTIRANGE, true, &item_support_range},
+    {10083, 5000, "box_ops", INDEX_SPGIST, TYPE_BOX, true, &item_support_shape},
+    {10084, 4015, "quad_point_ops", INDEX_SPGIST, TYPE_POINT, true, &item_support_shape},
+    {10085, 4016, "kd_point_ops", INDEX_SPGIST, TYPE_POINT, false, &item_support_shape},
+    {10087, 5008, "poly_ops", INDEX_SPGIST, TYPE_POLYGON, true, &item_support_shape},
+    {10090, 4036, "jsonb_ops", INDEX_GIN, TYPE_JSONB, true, &item_support_jsonb},
+    {10091, 4037, "jsonb_path_ops", INDEX_GIN, TYPE_JSONB, false, &item_support_jsonb_path},
 };
 
 enum {
@@ -108,8 +108,8 @@ const struct item_class *item_class_default(uint32_t method, uint32_t type)
     return NULL;
 }
 
-const struct item_way *item_way_of(uint32_t class_oid)
+const struct item_support *item_support_of(uint32_t class_oid)
 {
     const struct item_class *class = item_class_by_oid(class_oid);
-    return class ? class->way : &item_way_scalar;
+    return class ? class->way : &item_support_scalar;
 }

@@ -1,7 +1,7 @@
 /* index_class.h: index access methods, and the operator classes of inverted indexes.
  *
  * An ordered type that has no operator class of its own for gin, gist or spgist is indexed with the
- * value itself as its only index key (item_way_scalar). This provides what the btree_gin and
+ * value itself as its only index key (item_support_scalar). This provides what the btree_gin and
  * btree_gist extensions do in PostgreSQL.
  */
 #ifndef CAIRN_TYPES_INDEX_INDEX_CLASS_H
@@ -34,7 +34,7 @@ struct item_class {
     const char *name;
     uint32_t method, type;
     bool is_default;
-    const struct item_way *way;
+    const struct item_support *way;
 };
 const struct item_class *item_class_table(uint32_t *count);
 /* Returns NULL if no operator class has this OID. */
@@ -44,11 +44,13 @@ bool item_class_accepts(const struct item_class *class, uint32_t type);
 const struct item_class *item_class_default(uint32_t method, uint32_t type);
 /* Returns the support functions of the operator class with this OID. OID 0 selects those for plain
  * scalar values. */
-const struct item_way *item_way_of(uint32_t class_oid);
+const struct item_support *item_support_of(uint32_t class_oid);
 
-extern const struct item_way item_way_scalar, item_way_array, item_way_jsonb, item_way_jsonb_path;
-extern const struct item_way item_way_range, item_way_inet, item_way_tsvector, item_way_trigram;
-extern const struct item_way item_way_ltree, item_way_shape;
+extern const struct item_support item_support_scalar, item_support_array, item_support_jsonb,
+    item_support_jsonb_path;
+extern const struct item_support item_support_range, item_support_inet, item_support_tsvector,
+    item_support_trigram;
+extern const struct item_support item_support_ltree, item_support_shape;
 
 /* Maps the first and last value of a range to integers. The intervals [*low, *high] of overlapping
  * ranges always intersect, and those of merely adjacent ranges rarely do. Returns false if the

@@ -131,7 +131,7 @@ struct item_search *item_search_list(enum item_search_kind kind, struct item_lis
     return item_search_join(list->arena, kind, parts, list->n);
 }
 
-bool item_way_knows(const struct item_way *way, const char *oper)
+bool item_support_has_operator(const struct item_support *way, const char *oper)
 {
     size_t len = strlen(oper);
     for (const char *at = strstr(way->opers, oper); at; at = strstr(at + 1, oper))

@@ -82,13 +82,13 @@ struct item_condition {
 
 /* The support functions for one family of types, which extract the index keys of a value and
  * translate a condition into a search. */
-struct item_way {
+struct item_support {
     /* The supported operators, each surrounded by spaces. The indexed value is the left operand. */
     const char *opers;
     int (*items)(uint32_t type, const struct datum *value, struct item_list *out, struct err *err);
     int (*search)(const struct item_condition *c, struct item_search **out, struct err *err);
 };
 
-bool item_way_knows(const struct item_way *way, const char *oper);
+bool item_support_has_operator(const struct item_support *way, const char *oper);
 
 #endif

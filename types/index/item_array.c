@@ -28,7 +28,7 @@ static int search_value(const struct item_condition *c, struct item_search **out
     return 0;
 }
 
-const struct item_way item_way_scalar = {" = < <= > >= ", add_value, search_value};
+const struct item_support item_support_scalar = {" = < <= > >= ", add_value, search_value};
 
 static int add_elements(const struct datum *value, struct item_list *out, bool *has_null,
                         struct err *err)
@@ -71,4 +71,4 @@ static int search_array(const struct item_condition *c, struct item_search **out
     return 0;
 }
 
-const struct item_way item_way_array = {" @> <@ && = ", add_array, search_array};
+const struct item_support item_support_array = {" @> <@ && = ", add_array, search_array};

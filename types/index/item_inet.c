@@ -44,4 +44,4 @@ static int search_network(const struct item_condition *c, struct item_search **o
     return 0;
 }
 
-const struct item_way item_way_inet = {" && << <<= >> >>= = ", add_network, search_network};
+const struct item_support item_support_inet = {" && << <<= >> >>= = ", add_network, search_network};

@@ -127,5 +127,6 @@ static int search_keys_or_paths(const struct item_condition *c, struct item_sear
     return compute_check(0, err);
 }
 
-const struct item_way item_way_jsonb = {" @> ? ?| ?& ", add_keys_and_paths, search_keys_or_paths};
-const struct item_way item_way_jsonb_path = {" @> ", add_paths, search_paths};
+const struct item_support item_support_jsonb = {" @> ? ?| ?& ", add_keys_and_paths,
+                                                search_keys_or_paths};
+const struct item_support item_support_jsonb_path = {" @> ", add_paths, search_paths};

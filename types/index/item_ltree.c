@@ -45,4 +45,4 @@ static int search_path(const struct item_condition *c, struct item_search **out,
     return 0;
 }
 
-const struct item_way item_way_ltree = {" @> <@ = ", add_path, search_path};
+const struct item_support item_support_ltree = {" @> <@ = ", add_path, search_path};

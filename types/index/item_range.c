@@ -83,7 +83,7 @@ static int search_range(const struct item_condition *c, struct item_search **out
     return rc;
 }
 
-const struct item_way item_way_range = {" && @> <@ -|- = ", add_cell, search_range};
+const struct item_support item_support_range = {" && @> <@ -|- = ", add_cell, search_range};
 
 /* Maps a range bound to an order-preserving 64-bit number. Timestamps are truncated to seconds,
  * which keeps the trees built over these numbers small. */

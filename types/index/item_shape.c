@@ -110,4 +110,4 @@ static int search_area(const struct item_condition *c, struct item_search **out,
     return 0;
 }
 
-const struct item_way item_way_shape = {" && @> <@ ~= ", add_cell, search_area};
+const struct item_support item_support_shape = {" && @> <@ ~= ", add_cell, search_area};

@@ -195,4 +195,5 @@ static int search_text(const struct item_condition *c, struct item_search **out,
     return rc;
 }
 
-const struct item_way item_way_trigram = {" ~~ ~~* ~ ~* = % %> %>> ", add_trigrams, search_text};
+const struct item_support item_support_trigram = {" ~~ ~~* ~ ~* = % %> %>> ", add_trigrams,
+                                                  search_text};

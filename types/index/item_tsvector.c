@@ -90,4 +90,4 @@ static int search_query(const struct item_condition *c, struct item_search **out
     return 0;
 }
 
-const struct item_way item_way_tsvector = {" @@ @@@ ", add_lexemes, search_query};
+const struct item_support item_support_tsvector = {" @@ @@@ ", add_lexemes, search_query};

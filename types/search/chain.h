@@ -21,9 +21,9 @@ struct chain_step {
     uint8_t stemmer; /* The enum language_id of the stemmer. LANGUAGE_simple means no stemming. */
     /* The enum language_id of the stop word list. LANGUAGE_simple means no stop words. */
     uint8_t stop_words;
-    uint8_t manner; /* An enum chain_manner value. */
+    uint8_t manner; /* An enum chain_step_mode value. */
 };
-enum chain_manner {
+enum chain_step_mode {
     CHAIN_ACCEPTS,  /* The dictionary recognizes every word. */
     CHAIN_SCREENS,  /* The dictionary recognizes only its stop words. */
     CHAIN_UNACCENTS /* The dictionary is a filter that removes accents. */

@@ -213,8 +213,9 @@ static int lexize(struct dictionary *d, const struct chain_step *step, const uin
     return rc;
 }
 
-int dictionary_ask(struct dictionary *d, const struct chain_step *step, struct ts_lexeme word,
-                   struct arena *arena, struct ts_lexeme *out, bool *knows, struct err *err)
+int dictionary_lookup_word(struct dictionary *d, const struct chain_step *step,
+                           struct ts_lexeme word, struct arena *arena, struct ts_lexeme *out,
+                           bool *knows, struct err *err)
 {
     if (step->manner != CHAIN_UNACCENTS) {
         int rc = lexize(d, step, word.text, word.len, arena, out, err);
@@ -249,7 +250,7 @@ int lexeme_reader_next(struct lexeme_reader *r, struct err *err)
     struct ts_lexeme word = {r->token.text, r->token.len}, made;
     for (const struct chain_step *step = chain->steps; step < chain->steps + chain->n; step++) {
         bool knows;
-        if (dictionary_ask(r->dictionary, step, word, r->arena, &made, &knows, err))
+        if (dictionary_lookup_word(r->dictionary, step, word, r->arena, &made, &knows, err))
             return err->code;
         if (knows && step->manner == CHAIN_UNACCENTS) {
             word = made;

@@ -27,9 +27,9 @@ bool dictionary_has_stop_words(const struct language *language);
 const struct language *dictionary_for(const struct language *language, enum token_kind kind);
 /* Looks up `word` in one dictionary and sets *knows to whether the dictionary recognizes it. If so,
  * *out is the lexeme, allocated in `arena`. A stop word yields a lexeme of length 0. */
-int dictionary_ask(struct dictionary *d, const struct chain_step *step, struct ts_lexeme word,
-                   struct arena *arena, struct ts_lexeme *out, bool *knows,
-                   struct err *err) MUST_CHECK;
+int dictionary_lookup_word(struct dictionary *d, const struct chain_step *step,
+                           struct ts_lexeme word, struct arena *arena, struct ts_lexeme *out,
+                           bool *knows, struct err *err) MUST_CHECK;
 
 /* An iterator over the tokens of a text and their lexemes. */
 struct lexeme_reader {

@@ -104,7 +104,7 @@ static int read_options(struct kern_row *r, struct options *o, struct err *err)
         if (!value)
             return err_set(err, ERR_SYNTAX_ERROR, "invalid parameter list format: \"%s\"", all);
         int rc = set_option(o, name, value, err);
-        if (rc || (rc = form_room(r->arena, 0, err)))
+        if (rc || (rc = type_check_room(r->arena, 0, err)))
             return rc;
     }
     const char *fault = o->all                         ? NULL
@@ -138,7 +138,7 @@ static int read_pieces(struct headline *h, const uint8_t *text, size_t len, stru
             piece.asked = matches_query_node(&piece, &q->nodes[i]);
         buf_put(&h->list, &piece, sizeof piece);
         compute_tick(q->n / 16);
-        if ((rc = form_room(words.arena, h->list.len, err)))
+        if ((rc = type_check_room(words.arena, h->list.len, err)))
             break;
     }
     h->pieces = (struct piece *)h->list.data;
@@ -312,7 +312,7 @@ static int show_fragments(struct headline *h, struct err *err)
     int rc = 0;
     while (!rc && !(rc = next_cover(h, &found, err)) && found) {
         split_cover(h, &list);
-        rc = form_room(h->matcher.arena, list.len, err);
+        rc = type_check_room(h->matcher.arena, list.len, err);
     }
     struct token_range *all = (struct token_range *)list.data;
     size_t n = list.len / sizeof *all;
@@ -362,7 +362,7 @@ static int put_headline(struct headline *h, const uint8_t *text, size_t len, str
             buf_put(out, p->token.text, p->token.len);
             buf_put_text(out, p->asked ? h->o.stop : "");
         }
-        rc = form_room(h->matcher.arena, out->len, err);
+        rc = type_check_room(h->matcher.arena, out->len, err);
     }
     return rc;
 }
@@ -390,7 +390,7 @@ static int put_json(struct headline *h, const struct buf *document, struct buf *
         rc = put_headline(h, json.value.data, json.value.len, &string, err);
         json_put_string(string.data, string.len, out);
         if (!rc)
-            rc = form_room(h->matcher.arena, out->len, err);
+            rc = type_check_room(h->matcher.arena, out->len, err);
     }
     json_close(&json);
     buf_done(&string);

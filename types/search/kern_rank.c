@@ -225,7 +225,7 @@ static int gather_hits(const struct ranking *k, struct covering *c, struct buf *
             for (uint32_t p = 0; p < l.n_positions; p++)
                 if (ts_weight_counts(node, ts_position(&l, p)))
                     buf_put(hits, &(struct hit){ts_position(&l, p), at}, sizeof(struct hit));
-            int rc = form_room(k->arena, hits->len, err);
+            int rc = type_check_room(k->arena, hits->len, err);
             if (rc)
                 return rc;
         }

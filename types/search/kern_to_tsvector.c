@@ -35,7 +35,7 @@ static int index_text(struct indexing *x, const uint8_t *text, size_t len, struc
         if (!words.lexeme.len)
             continue;
         tsvector_add(&x->vector, words.lexeme.text, words.lexeme.len, (uint16_t)words.position);
-        if ((rc = form_room(words.arena, x->vector.words.len, err)))
+        if ((rc = type_check_room(words.arena, x->vector.words.len, err)))
             break;
     }
     x->position =
@@ -140,7 +140,7 @@ static int add_text(struct dictionary *d, struct tsquery_builder *b, const uint8
         if (last)
             tsquery_add(b, &node);
         last = words.position;
-        if ((rc = form_room(b->arena, b->bytes.len, err)))
+        if ((rc = type_check_room(b->arena, b->bytes.len, err)))
             break;
     }
     if (!last)
@@ -159,10 +159,10 @@ ROW_KERNEL(to_tsquery)
     int rc = dictionary_of_row(r, &d, err);
     if (rc)
         return rc;
-    const struct form_input in = {.type = TYPE_TSQUERY,
-                                  .text = (const char *)row_data(r, 0),
-                                  .len = row_len(r, 0),
-                                  .arena = r->arena};
+    const struct type_module_input in = {.type = TYPE_TSQUERY,
+                                         .text = (const char *)row_data(r, 0),
+                                         .len = row_len(r, 0),
+                                         .arena = r->arena};
     return tsquery_read(&in, &(struct tsquery_words){add_word, d}, &r->out, err);
 }
 
@@ -236,7 +236,7 @@ static int add_web_term(struct dictionary *d, struct tsquery_builder *b, struct 
     while (negations--)
         tsquery_add(b, &(struct ts_node){.kind = TS_NOT});
     skip_web_blanks(t);
-    return rc ? rc : form_room(b->arena, b->bytes.len, err);
+    return rc ? rc : type_check_room(b->arena, b->bytes.len, err);
 }
 
 ROW_KERNEL(websearch_to_tsquery)
@@ -293,7 +293,7 @@ static int lookup_in_chain(struct dictionary *d, const struct chain *chain, stru
     *dictionary = datum_null(PHYS_INT64);
     *lexemes = datum_null(PHYS_BYTES);
     while (!knows && i < chain->n)
-        if (dictionary_ask(d, &chain->steps[i++], word, arena, &made, &knows, err))
+        if (dictionary_lookup_word(d, &chain->steps[i++], word, arena, &made, &knows, err))
             return err->code;
     if (!knows)
         return 0;
@@ -357,7 +357,7 @@ ROW_KERNEL(ts_parse)
     for (struct token token; !rc && tokenizer_next(&tokens, &token);) {
         const struct datum values[] = {kind_datum(token.kind), datum_bytes(token.text, token.len)};
         kern_row_add_record(r, &rows, values);
-        rc = form_room(r->arena, rows.bytes.len, err);
+        rc = type_check_room(r->arena, rows.bytes.len, err);
     }
     return give_array(r, &rows, rc);
 }
@@ -393,7 +393,7 @@ ROW_KERNEL(ts_debug)
         rc = lookup_in_chain(d, chain, word, r->arena, &values[4], &values[5], err);
         kern_row_add_record(r, &rows, values);
         if (!rc)
-            rc = form_room(r->arena, rows.bytes.len, err);
+            rc = type_check_room(r->arena, rows.bytes.len, err);
     }
     return give_array(r, &rows, rc);
 }

@@ -167,7 +167,7 @@ ROW_KERNEL(array_to_tsvector)
         else if (len > TS_LEXEME_BYTES_MAX)
             rc = err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                          "word is too long (%u bytes, max %d bytes)", len, TS_LEXEME_BYTES_MAX);
-        else if (!(rc = form_room(r->arena, b.words.len, err)))
+        else if (!(rc = type_check_room(r->arena, b.words.len, err)))
             tsvector_add(&b, arena_memdup(r->arena, view_data(&d.u.bytes), len), len, 0);
     }
     return tsvector_end(rc, &b, &r->out, err);

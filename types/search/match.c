@@ -136,7 +136,7 @@ int ts_match(struct ts_matcher *m, const struct ts_document *document, bool *out
     for (uint32_t i = 0; i < m->query.n; i++) {
         struct ts_value v = m->values[i] = compute_node(m, document, i);
         m->places.len = ((size_t)v.first + v.n) * sizeof(uint32_t);
-        int rc = form_room(m->arena, m->places.len, err);
+        int rc = type_check_room(m->arena, m->places.len, err);
         if (rc)
             return rc;
     }

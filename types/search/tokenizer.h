@@ -21,11 +21,11 @@ enum token_kind {
 #undef TOKEN
     TOKEN_COUNT
 };
-enum token_fate { FATE_DROPPED, FATE_KEPT, FATE_STEMMED, FATE_STEMMED_ASCII };
+enum token_treatment { FATE_DROPPED, FATE_KEPT, FATE_STEMMED, FATE_STEMMED_ASCII };
 
 struct token_info {
     const char *alias, *description;
-    enum token_fate fate;
+    enum token_treatment fate;
 };
 extern const struct token_info token_infos[TOKEN_COUNT];
 

@@ -320,7 +320,7 @@ static int read_item(struct reader *r)
             return rc;
     }
     array_add(&r->b, &d);
-    return form_room(r->arena, r->b.bytes.len, r->err);
+    return type_check_room(r->arena, r->b.bytes.len, r->err);
 }
 
 /* One brace level at `depth`; every array of a level must have the same length. */
@@ -614,7 +614,7 @@ int array_recv(const struct type_env *env, uint32_t array_type, int32_t typmod, 
             rc = bad_wire("insufficient data left in message", err);
         else if (size >= 0)
             rc = type_recv(env, elem, typmod, p, (size_t)size, arena, &d, err);
-        if (rc == 0 && (rc = form_room(arena, b.bytes.len, err)) == 0)
+        if (rc == 0 && (rc = type_check_room(arena, b.bytes.len, err)) == 0)
             array_add(&b, &d);
     }
     if (rc) {

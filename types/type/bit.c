@@ -57,7 +57,7 @@ int bits_fit(uint32_t type, int32_t typmod, bool explicit_cast, const struct dat
 }
 
 /* Parses a bit string written as 0101, b0101 or, in hexadecimal, x5. */
-static int bit_in(const struct form_input *in, struct datum *out, struct err *err)
+static int bit_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const uint8_t *p = (const uint8_t *)in->text, *end = p + in->len;
     size_t width = p < end && (*p | 32) == 'x' ? 4 : 1;
@@ -88,7 +88,7 @@ static int bit_out(const struct type_env *env, uint32_t type, const struct datum
     return rc;
 }
 
-static int bit_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int bit_recv(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                     struct err *err)
 {
     size_t n = buf_take_be32(r);
@@ -122,5 +122,5 @@ static void bit_key_append(const struct bytes_view *v, struct buf *out)
     buf_put_u8(out, (uint8_t)((b.n + 7) % 8));
 }
 
-const struct type_form bit_form = {
+const struct type_module bit_form = {
     .in = bit_in, .out = bit_out, .recv = bit_recv, .send = bit_send, .key_append = bit_key_append};

@@ -38,6 +38,6 @@ struct datum bits_value(uint8_t *bytes, size_t n);
 int bits_fit(uint32_t type, int32_t typmod, bool explicit_cast, const struct datum *value,
              struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
 
-extern const struct type_form bit_form;
+extern const struct type_module bit_form;
 
 #endif

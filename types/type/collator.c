@@ -249,7 +249,7 @@ struct bytes_view collated_text(const struct bytes_view *value)
     return at < value->len ? view_of(view_data(value) + at, value->len - at) : view_of("", 0);
 }
 
-static int collated_in(const struct form_input *in, struct datum *out, struct err *err)
+static int collated_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot accept a value of type cairn_collated");
 }
@@ -274,10 +274,10 @@ static void collated_key_append(const struct bytes_view *v, struct buf *out)
     buf_put(out, view_data(v), key_length(v));
 }
 
-const struct type_form collated_form = {.in = collated_in,
-                                        .out = collated_out,
-                                        .compare = collated_compare,
-                                        .key_append = collated_key_append};
+const struct type_module collated_form = {.in = collated_in,
+                                          .out = collated_out,
+                                          .compare = collated_compare,
+                                          .key_append = collated_key_append};
 
 /* ---- case conversion ---- */
 

@@ -88,6 +88,6 @@ static inline bool collation_is_icu(uint32_t oid)
     return oid & COLLATION_ICU;
 }
 
-extern const struct type_form collated_form;
+extern const struct type_module collated_form;
 
 #endif

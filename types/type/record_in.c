@@ -46,7 +46,7 @@ static int add_field(struct row_reader *r, const struct user_field *f, const str
 static int end_row(struct row_reader *r, int rc, struct arena *arena, struct datum *out,
                    struct err *err)
 {
-    rc = form_outcome(rc, err);
+    rc = type_module_outcome(rc, err);
     if (!rc)
         rc = record_end(&r->row, err);
     if (!rc) {

@@ -491,8 +491,8 @@ static void put_opaque(uint32_t oid, const struct datum *d, struct buf *out)
         record_key_append(&d->u.bytes, out);
         break;
     default:
-        if (type_form(oid) && type_form(oid)->key_append)
-            type_form(oid)->key_append(&d->u.bytes, out);
+        if (type_module(oid) && type_module(oid)->key_append)
+            type_module(oid)->key_append(&d->u.bytes, out);
         else
             array_key_append(&d->u.bytes, out);
         break;
@@ -663,7 +663,7 @@ int type_compare(uint32_t oid, const struct datum *a, const struct datum *b)
     const struct type_info *t = type_info(oid);
     if (t && (t->category == 'A' || oid == TYPE_RECORD_ARRAY))
         return array_compare(&a->u.bytes, &b->u.bytes);
-    const struct type_form *form = t && !(t->flags & TYPE_PHYS_ORDER) ? type_form(oid) : NULL;
+    const struct type_module *form = t && !(t->flags & TYPE_PHYS_ORDER) ? type_module(oid) : NULL;
     if (form && form->key_append)
         return form_compare(form, &a->u.bytes, &b->u.bytes);
     return datum_compare(a, b);

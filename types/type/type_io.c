@@ -452,13 +452,13 @@ static int string_in(uint32_t oid, int32_t typmod, const char *text, size_t len,
 }
 
 /* What is no case of type_in: types of a module, names of objects, arrays. */
-static int other_in(const struct form_input *in, struct datum *out, struct err *err)
+static int other_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const struct type_info *t = type_info(in->type);
-    const struct type_form *form = type_form(in->type);
+    const struct type_module *form = type_module(in->type);
     if (form) {
         int rc = text_check((const uint8_t *)in->text, in->len, err);
-        return rc ? rc : form_outcome(form->in(in, out, err), err);
+        return rc ? rc : type_module_outcome(form->in(in, out, err), err);
     }
     if (type_is_enum(in->type))
         return enum_in(in->env, in->type, in->text, in->len, out, err);
@@ -538,7 +538,7 @@ int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char
     case TYPE_OIDVECTOR:
         return array_vector_in(oid, text, len, arena, out, err);
     default:
-        return other_in(&(struct form_input){env, oid, typmod, text, len, arena}, out, err);
+        return other_in(&(struct type_module_input){env, oid, typmod, text, len, arena}, out, err);
     }
 }
 
@@ -595,9 +595,9 @@ static int other_out(const struct type_env *env, uint32_t oid, const struct datu
 {
     const struct bytes_view *v = &value->u.bytes;
     const struct type_info *t = type_info(oid);
-    const struct type_form *form = type_form(oid);
+    const struct type_module *form = type_module(oid);
     if (form)
-        return form_outcome(form->out(env, oid, value, out, err), err);
+        return type_module_outcome(form->out(env, oid, value, out, err), err);
     if (type_is_enum(oid))
         return enum_out(env, oid, value->u.i64, out, err);
     if (type_is_named_row(oid))

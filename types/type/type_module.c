@@ -6,7 +6,7 @@
 #include "types/charset/charset.h"
 #include "types/type/scalar/text.h"
 
-int form_compare(const struct type_form *form, const struct bytes_view *a,
+int form_compare(const struct type_module *form, const struct bytes_view *a,
                  const struct bytes_view *b)
 {
     if (form->compare)
@@ -28,7 +28,7 @@ struct datum form_bytes(const void *data, size_t len, struct arena *arena)
     return compute_copy_datum(&d, arena);
 }
 
-int form_room(const struct arena *arena, size_t bytes, struct err *err)
+int type_check_room(const struct arena *arena, size_t bytes, struct err *err)
 {
     enum { UNASKED_BYTES = 65536 };
     int rc = type_check_size(bytes, err);
@@ -47,7 +47,7 @@ int form_room(const struct arena *arena, size_t bytes, struct err *err)
 void *form_zeros(struct arena *arena, size_t bytes, struct err *err)
 {
     enum { PIECE_BYTES = 256 * 1024 };
-    if (form_room(arena, bytes, err))
+    if (type_check_room(arena, bytes, err))
         return NULL;
     uint8_t *zeros = arena_alloc(arena, bytes);
     for (size_t at = 0; at < bytes; at += PIECE_BYTES) {
@@ -58,7 +58,7 @@ void *form_zeros(struct arena *arena, size_t bytes, struct err *err)
     return zeros;
 }
 
-int form_outcome(int rc, struct err *err)
+int type_module_outcome(int rc, struct err *err)
 {
     int over = compute_check(0, err);
     return over ? over : rc;
@@ -68,7 +68,7 @@ int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datu
                 struct err *err)
 {
     if (!rc)
-        rc = form_room(arena, take_bytes->len, err);
+        rc = type_check_room(arena, take_bytes->len, err);
     if (!rc)
         *out = form_bytes(take_bytes->data, take_bytes->len, arena);
     buf_done(take_bytes);
@@ -98,7 +98,7 @@ const char *form_skip_signs(const char *p, const char *end, const char *signs)
     return p;
 }
 
-int form_bad_syntax(const struct form_input *in, const char *name, struct err *err)
+int form_bad_syntax(const struct type_module_input *in, const char *name, struct err *err)
 {
     return err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
                    "invalid input syntax for type %s: \"%.*s\"", name, err_shown(in->len),

@@ -2,8 +2,8 @@
  * modules.
  *
  * Numbers, strings and date/time types are handled directly in type_in, type_out and related
- * functions. Every other type provides one `struct type_form`, which gives it text and binary I/O,
- * arrays, ordering and a key encoding.
+ * functions. Every other type provides one `struct type_module`, which gives it text and binary
+ * I/O, arrays, ordering and a key encoding.
  *
  * A type with TYPE_PHYS_ORDER needs neither `compare` nor `key_append`. If `compare` is missing,
  * the key encodings are compared. A type without `recv` and `send` uses its text as the binary
@@ -15,7 +15,7 @@
 #include "types/type/type.h"
 
 /* The arguments of a type's text or binary input function. */
-struct form_input {
+struct type_module_input {
     const struct type_env *env;
     uint32_t type;
     int32_t typmod;
@@ -24,13 +24,13 @@ struct form_input {
     struct arena *arena; /* The arena in which the resulting value is allocated. */
 };
 
-struct type_form {
-    int (*in)(const struct form_input *in, struct datum *out, struct err *err);
+struct type_module {
+    int (*in)(const struct type_module_input *in, struct datum *out, struct err *err);
     int (*out)(const struct type_env *env, uint32_t type, const struct datum *value,
                struct buf *out, struct err *err);
     /* Parses the binary format. The caller reports an error if this leaves bytes unread or reads
      * past the end. */
-    int (*recv)(const struct form_input *in, struct buf_reader *r, struct datum *out,
+    int (*recv)(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                 struct err *err);
     int (*send)(const struct type_env *env, uint32_t type, const struct datum *value,
                 struct buf *out, struct err *err);
@@ -40,14 +40,14 @@ struct type_form {
 };
 
 /* Returns the module that implements `type`, or NULL if the type is not implemented by a module. */
-const struct type_form *type_form(uint32_t type);
+const struct type_module *type_module(uint32_t type);
 /* Returns true if `type`, or its element type if it is an array, is unknown to nodes below cluster
  * version KV_LEVEL_OBJECTS. */
-bool type_is_recent(uint32_t type);
+bool type_needs_objects_level(uint32_t type);
 
 /* Compares two values of a type that has `key_append`. Returns a negative, zero or positive result.
  */
-int form_compare(const struct type_form *form, const struct bytes_view *a,
+int form_compare(const struct type_module *form, const struct bytes_view *a,
                  const struct bytes_view *b);
 
 /* ---- helpers for type modules ---- */
@@ -55,25 +55,25 @@ int form_compare(const struct type_form *form, const struct bytes_view *a,
 /* Returns a datum that holds a copy of the bytes, allocated in `arena`. */
 struct datum form_bytes(const void *data, size_t len, struct arena *arena);
 /* Frees the buffer. If `rc` is 0, first copies its contents to *out. Returns `rc`, or an error from
- * form_room. */
+ * type_check_room. */
 int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datum *out,
                 struct err *err) MUST_CHECK;
 /* Checks that `bytes` more bytes can be held in addition to the arena, and may yield. Fails with
  * program_limit_exceeded (54000), out_of_memory (53200), or the error that canceled the statement.
  * Call it in each iteration of a loop whose output can be much larger than its input. */
-int form_room(const struct arena *arena, size_t bytes, struct err *err) MUST_CHECK;
-/* Allocates zeroed memory after checking the size with form_room, and may yield. On failure, sets
- * `err` and returns NULL. */
+int type_check_room(const struct arena *arena, size_t bytes, struct err *err) MUST_CHECK;
+/* Allocates zeroed memory after checking the size with type_check_room, and may yield. On failure,
+ * sets `err` and returns NULL. */
 void *form_zeros(struct arena *arena, size_t bytes, struct err *err);
 /* Returns `rc`, the result of a module function, unless the statement was canceled. In that case it
  * returns the cancellation error, because the function's loops may have stopped early and neither
  * its result nor its error is reliable. */
-int form_outcome(int rc, struct err *err) MUST_CHECK;
+int type_module_outcome(int rc, struct err *err) MUST_CHECK;
 /* The `out` function for types that are stored as their text. */
 int form_out_text(const struct type_env *env, uint32_t type, const struct datum *value,
                   struct buf *out, struct err *err) MUST_CHECK;
 /* Sets and returns invalid_text_representation (22P02), "invalid input syntax for type `name`". */
-int form_bad_syntax(const struct form_input *in, const char *name, struct err *err);
+int form_bad_syntax(const struct type_module_input *in, const char *name, struct err *err);
 /* form_recv_text and form_send_text convert text inside a binary value from and to the client
  * encoding. Received text is validated as UTF-8. */
 int form_recv_text(const struct type_env *env, const void *data, size_t len, struct buf *out,
@@ -102,22 +102,22 @@ static inline int form_hex_digit(int c)
 }
 
 /* The entries of the dispatch table. Each is defined by its file in types/type/module. */
-extern const struct type_form citext_form;
-extern const struct type_form hstore_form;
-extern const struct type_form inet_form;
-extern const struct type_form jsonpath_form;
-extern const struct type_form language_form;
-extern const struct type_form lquery_form;
-extern const struct type_form ltree_form;
-extern const struct type_form macaddr_form;
-extern const struct type_form money_form;
-extern const struct type_form multirange_form;
-extern const struct type_form range_form;
-extern const struct type_form shape_form;
-extern const struct type_form snapshot_form;
-extern const struct type_form tid_form;
-extern const struct type_form tsquery_form;
-extern const struct type_form tsvector_form;
-extern const struct type_form xml_form;
+extern const struct type_module citext_form;
+extern const struct type_module hstore_form;
+extern const struct type_module inet_form;
+extern const struct type_module jsonpath_form;
+extern const struct type_module language_form;
+extern const struct type_module lquery_form;
+extern const struct type_module ltree_form;
+extern const struct type_module macaddr_form;
+extern const struct type_module money_form;
+extern const struct type_module multirange_form;
+extern const struct type_module range_form;
+extern const struct type_module shape_form;
+extern const struct type_module snapshot_form;
+extern const struct type_module tid_form;
+extern const struct type_module tsquery_form;
+extern const struct type_module tsvector_form;
+extern const struct type_module xml_form;
 
 #endif

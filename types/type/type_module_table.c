@@ -5,7 +5,7 @@
 #include "types/type/type_module.h"
 #include "types/type/user_type.h"
 
-const struct type_form *type_form(uint32_t type)
+const struct type_module *type_module(uint32_t type)
 {
     switch (type) {
     case TYPE_INET:
@@ -67,7 +67,7 @@ const struct type_form *type_form(uint32_t type)
     }
 }
 
-bool type_is_recent(uint32_t type)
+bool type_needs_objects_level(uint32_t type)
 {
-    return type_form(array_element_type(type) ? array_element_type(type) : type) != NULL;
+    return type_module(array_element_type(type) ? array_element_type(type) : type) != NULL;
 }

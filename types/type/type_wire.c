@@ -176,8 +176,8 @@ static int recv_jsonb(const struct type_env *env, const uint8_t *data, size_t le
     return recv_text(env, TYPE_JSONB, -1, data + 1, len - 1, arena, out, err);
 }
 
-static int recv_form(const struct type_form *form, const struct form_input *in, struct datum *out,
-                     struct err *err)
+static int recv_form(const struct type_module *form, const struct type_module_input *in,
+                     struct datum *out, struct err *err)
 {
     struct buf_reader r = buf_reader_of(in->text, in->len);
     if (!form->recv) {
@@ -188,7 +188,7 @@ static int recv_form(const struct type_form *form, const struct form_input *in, 
         return recv_text(in->env, in->type, in->typmod, r.at, buf_reader_left(&r), in->arena, out,
                          err);
     }
-    int rc = form_outcome(form->recv(in, &r, out, err), err);
+    int rc = type_module_outcome(form->recv(in, &r, out, err), err);
     if (r.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "insufficient data left in message");
     if (!rc && buf_reader_left(&r))
@@ -200,10 +200,11 @@ int type_recv(const struct type_env *env, uint32_t oid, int32_t typmod, const ui
               size_t len, struct arena *arena, struct datum *out, struct err *err)
 {
     const struct type_info *t = type_info(oid);
-    const struct type_form *form = type_form(oid);
+    const struct type_module *form = type_module(oid);
     if (form)
         return recv_form(
-            form, &(struct form_input){env, oid, typmod, (const char *)data, len, arena}, out, err);
+            form, &(struct type_module_input){env, oid, typmod, (const char *)data, len, arena},
+            out, err);
     if (type_is_enum(oid))
         return recv_text(env, oid, -1, data, len, arena, out, err);
     if (type_is_named_row(oid))
@@ -270,7 +271,7 @@ static int send_label(const struct type_env *env, uint32_t oid, int64_t place, s
 static int send_form(const struct type_env *env, uint32_t oid, const struct datum *value,
                      struct buf *out, struct err *err)
 {
-    const struct type_form *form = type_form(oid);
+    const struct type_module *form = type_module(oid);
     if (form->send)
         return form->send(env, oid, value, out, err);
     struct buf text = compute_buf();
@@ -301,8 +302,8 @@ static int send_other(const struct type_env *env, uint32_t oid, const struct dat
     const struct bytes_view *v = &value->u.bytes;
     if (type_is_enum(oid))
         return send_label(env, oid, value->u.i64, out, err);
-    if (type_form(oid))
-        return form_outcome(send_form(env, oid, value, out, err), err);
+    if (type_module(oid))
+        return type_module_outcome(send_form(env, oid, value, out, err), err);
     const struct type_info *t = type_info(oid);
     if (t && t->phys == PHYS_INT64) {
         buf_put_be32(out, (uint32_t)value->u.i64);

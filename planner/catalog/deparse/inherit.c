@@ -7,13 +7,13 @@
 
 bool inherits_from(const struct cat_object *table, uint32_t parent_oid)
 {
-    for (uint32_t i = 0; is_heir(table) && i < table->relation->n_parents; i++)
+    for (uint32_t i = 0; inherit_is_child(table) && i < table->relation->n_parents; i++)
         if (table->relation->parents[i] == parent_oid)
             return true;
     return false;
 }
 
-bool has_heirs(const struct catalog_view *v, const struct cat_object *table)
+bool inherit_has_children(const struct catalog_view *v, const struct cat_object *table)
 {
     uint64_t at = 0;
     return table && table->relation && table->relation->had_heirs && inherit_next(v, table, &at);
@@ -34,7 +34,7 @@ const struct cat_object *inherit_next(const struct catalog_view *v, const struct
 const struct cat_object *inherit_parent(const struct catalog_view *v,
                                         const struct cat_object *table, uint32_t i)
 {
-    if (!is_heir(table))
+    if (!inherit_is_child(table))
         return i ? NULL : partition_parent(v, table);
     return i < table->relation->n_parents ? catalog_view_object(v, table->relation->parents[i])
                                           : NULL;

@@ -21,13 +21,13 @@
 
 #include "planner/catalog/deparse/partition.h"
 
-static inline bool is_heir(const struct cat_object *obj)
+static inline bool inherit_is_child(const struct cat_object *obj)
 {
     return obj && obj->relation && obj->relation->n_parents;
 }
 
 bool inherits_from(const struct cat_object *table, uint32_t parent_oid);
-bool has_heirs(const struct catalog_view *v, const struct cat_object *table);
+bool inherit_has_children(const struct catalog_view *v, const struct cat_object *table);
 
 /* Iterates over the direct partitions or child tables of `table` in OID order, and returns NULL at
  * the end. Set *at to 0 before the first call. */

@@ -31,7 +31,8 @@ uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct ar
     return n;
 }
 
-bool policies_bind(const struct catalog_view *v, const struct cat_object *table, uint32_t role)
+bool policies_apply_to_role(const struct catalog_view *v, const struct cat_object *table,
+                            uint32_t role)
 {
     if (!table->relation->row_security)
         return false;
@@ -126,7 +127,7 @@ bool statistics_are_visible(const struct catalog_view *v, const struct cat_objec
                             int32_t attnum)
 {
     struct acl_subject subject;
-    if (policies_bind(v, table, v->role_oid))
+    if (policies_apply_to_role(v, table, v->role_oid))
         return false;
     return !acl_is_enforced(v) ||
            (acl_subject_of(v, table, &subject) &&

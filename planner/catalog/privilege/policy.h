@@ -27,7 +27,8 @@ struct cat_policy {
 uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct arena *arena,
                      const struct cat_object ***out);
 /* Returns true if the table's row security policies apply to `role`. */
-bool policies_bind(const struct catalog_view *v, const struct cat_object *table, uint32_t role);
+bool policies_apply_to_role(const struct catalog_view *v, const struct cat_object *table,
+                            uint32_t role);
 /* Returns true if the current role may see the statistics of a column. Statistics contain values
  * from all rows, so the role needs SELECT on the column and must not be subject to row security on
  * the table. */

@@ -6,7 +6,7 @@
 
 enum { AM_BTREE = 403, AM_HASH = 405 };
 
-static void add_heir(struct system_rows *rows, uint32_t oid, uint32_t parent_oid, uint32_t place)
+static void add_child(struct system_rows *rows, uint32_t oid, uint32_t parent_oid, uint32_t place)
 {
     system_row_begin(rows);
     system_row_int(rows, "inhrelid", oid);
@@ -20,14 +20,14 @@ void make_pg_inherits(struct system_rows *rows)
     for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_RELATION, &at));) {
         const struct cat_object *parent = partition_parent(rows->view, obj);
         if (parent)
-            add_heir(rows, obj->oid, parent->oid, 0);
+            add_child(rows, obj->oid, parent->oid, 0);
         for (uint32_t i = 0; i < obj->relation->n_parents; i++)
-            add_heir(rows, obj->oid, obj->relation->parents[i], i);
+            add_child(rows, obj->oid, obj->relation->parents[i], i);
         for (uint32_t i = 0; parent && i < obj->relation->n_indexes; i++) {
             const struct cat_index *own = &obj->relation->indexes[i],
                                    *above = partition_match_index(obj, own, parent);
             if (above)
-                add_heir(rows, own->oid, above->oid, 0);
+                add_child(rows, own->oid, above->oid, 0);
         }
     }
 }

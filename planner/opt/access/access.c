@@ -61,7 +61,8 @@ static bool bounds_part(const struct rel *rel, const struct access *a, uint32_t 
     return is_part(rel, a, k, b->subject) &&
            (b->collation == a->parts[k].collation ||
             (!b->collation && b->op == STRATEGY_EQ &&
-             (!collation_is_loose(a->view, a->parts[k].collation) || !(b->value || b->values))));
+             (!collation_is_nondeterministic(a->view, a->parts[k].collation) ||
+              !(b->value || b->values))));
 }
 
 /* Rows of several nodes are merged by the key's bytes, which must be the whole value. */
@@ -71,7 +72,7 @@ static bool orders_part(const struct rel *rel, const struct access *a, uint32_t 
     uint32_t collation;
     e = collate_peel(e, &collation);
     return is_part(rel, a, k, e) && collation == a->parts[k].collation &&
-           (collation ? e->type != TYPE_BPCHAR && !collation_is_loose(a->view, collation)
+           (collation ? e->type != TYPE_BPCHAR && !collation_is_nondeterministic(a->view, collation)
                       : a->parts[k].attnum || !a->parts[k].opaque);
 }
 

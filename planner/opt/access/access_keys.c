@@ -42,7 +42,7 @@ static const char *name_operator(const struct expr *term, int key_side)
 
 /* Returns whether the search would match every row. This happens if the operand yields no index
  * keys, such as '{}' or '%'. */
-static bool finds_all(struct planner *p, const struct item_way *way, const struct psearch *s)
+static bool finds_all(struct planner *p, const struct item_support *way, const struct psearch *s)
 {
     const struct expr *operand = expr_bare(s->operand);
     struct item_search *items;
@@ -56,13 +56,13 @@ static bool finds_all(struct planner *p, const struct item_way *way, const struc
 
 static bool fit_operand(struct planner *p, struct psearch *s)
 {
-    const struct item_way *way = item_way_of(index_item_class(s->index, s->key));
+    const struct item_support *way = item_support_of(index_item_class(s->index, s->key));
     uint32_t type = s->subject->type;
-    if (!item_way_knows(way, s->oper))
+    if (!item_support_has_operator(way, s->oper))
         return false;
-    if (way == &item_way_scalar && s->each)
+    if (way == &item_support_scalar && s->each)
         return array_element_type(s->operand->type) == type;
-    if (way == &item_way_scalar && s->operand->type != type)
+    if (way == &item_support_scalar && s->operand->type != type)
         s->operand = fit_value(p, s->operand, type);
     return s->operand && !finds_all(p, way, s);
 }

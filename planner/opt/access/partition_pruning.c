@@ -385,7 +385,7 @@ static bool search_hash(struct level *l, const struct partition_index *index)
     uint64_t hash = 0;
     for (uint32_t part = 0; part < l->n_parts; part++) {
         const struct expr *value = find_hashed(l, part);
-        if (!value || value->op != EXPR_CONST || !partition_hash_knows(value->type))
+        if (!value || value->op != EXPR_CONST || !partition_hash_supports(value->type))
             return false;
         hash = partition_hash_add(hash, value->type, &value->value);
     }
@@ -475,7 +475,7 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
 
 /* Appends all inheritance descendants of last->table to the list, except for the temporary tables
  * of other sessions. */
-static void add_heirs(struct planner *p, struct partition_node *last)
+static void add_children(struct planner *p, struct partition_node *last)
 {
     const struct cat_object **family;
     uint32_t n = inherit_family(p->b->view, last->table, p->arena, &family);
@@ -496,12 +496,12 @@ int prune_partitions(struct planner *p, const struct rel *rel, const struct prun
     if (is_partitioned(rel->object))
         return add_below(p, rel, input, *out, &last, err);
     if (!input->row)
-        add_heirs(p, last);
+        add_children(p, last);
     return 0;
 }
 
-int prune_choice(struct planner *p, const struct rel *rel, const struct partition_node **node,
-                 struct expr **out, struct err *err)
+int partition_routing_expr(struct planner *p, const struct rel *rel,
+                           const struct partition_node **node, struct expr **out, struct err *err)
 {
     const struct cat_object *table = (*node)->table;
     struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = table->oid};
@@ -510,7 +510,7 @@ int prune_choice(struct planner *p, const struct rel *rel, const struct partitio
     for (*node = (*node)->next; *node && (*node)->table->parent_oid == table->oid;) {
         const struct cat_object *partition = (*node)->table;
         struct expr *pair[2];
-        if (prune_choice(p, rel, node, &pair[1], err))
+        if (partition_routing_expr(p, rel, node, &pair[1], err))
             return err->code;
         if (partition_kind(&partition->relation->partition_bound) == PARTITION_DEFAULT) {
             otherwise = pair[1];

@@ -42,7 +42,8 @@ int prune_partitions(struct planner *p, const struct rel *rel, const struct prun
 /* Builds the expression that routes a row of `rel` to a partition below *node. It yields the OID of
  * the partition that accepts the row, or else of the partitioned table that has no partition for
  * it. Advances *node past its whole subtree. Returns 0 or an error code. */
-int prune_choice(struct planner *p, const struct rel *rel, const struct partition_node **node,
-                 struct expr **out, struct err *err) MUST_CHECK;
+int partition_routing_expr(struct planner *p, const struct rel *rel,
+                           const struct partition_node **node, struct expr **out,
+                           struct err *err) MUST_CHECK;
 
 #endif

@@ -54,7 +54,7 @@ void emit_base(struct planner *p, const struct pnode *n, const plan_off *childre
         buf_init(&title);
         buf_init(&details);
         describe_node(p, n, &title, &details);
-        given_describe(p, n, &details);
+        row_hints_describe(p, n, &details);
         op->title = plan_put_str(&p->pb, buf_text(&title));
         op->details = details.len ? plan_put_str(&p->pb, buf_text(&details)) : 0;
         buf_done(&title);
@@ -606,8 +606,9 @@ static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, 
     uint32_t *slots = arena_array(p->arena, uint32_t, n->n_params + 1),
              *from = arena_array(p->arena, uint32_t, n->n_params + 1);
     emit_base(p, n, kids, &a.op);
-    int rc =
-        lateral ? emit_many(p, lateral, false, n->child[0]->rows, &a.many, &a.repeats, err) : 0;
+    int rc = lateral ? emit_subquery_batch(p, lateral, false, n->child[0]->rows, &a.many,
+                                           &a.repeats, err)
+                     : 0;
     if (rc == 0 && n->n_sort)
         rc = emit_sort_keys(p, n->child[1], n->sort, n->n_sort, &a.order, err);
     for (uint32_t i = 0; rc == 0 && i < n->n_params; i++) {
@@ -788,7 +789,7 @@ static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, str
 static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
     plan_off kids[2] = {0, 0};
-    n = given_unfiltered(p, n);
+    n = row_hints_block_key_filter(p, n);
     int rc = emit_children(p, n, kids, err);
     if (rc)
         return rc;

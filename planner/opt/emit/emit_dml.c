@@ -186,7 +186,7 @@ static int emit_key_partitions(struct planner *p, const struct rel *rel,
     if (prune_partitions(p, whole, &(struct prune_input){0}, &tables, err))
         return err->code;
     const struct partition_node *first = tables;
-    if (prune_choice(p, whole, &first, &choice, err) ||
+    if (partition_routing_expr(p, whole, &first, &choice, err) ||
         expr_rewrite(p->arena, choice, take_from_child, &(struct pointing){p, rel, whole, c},
                      &choice, err) ||
         emit_program(p, row_input(p, rel), NULL, &choice, 1, false, &f->choice, err))

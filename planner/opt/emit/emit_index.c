@@ -77,7 +77,7 @@ static uint8_t exclusion_kind(const struct oper_info *oper, uint32_t class_oid)
 {
     if (strcmp(oper->name, "=") == 0)
         return PLAN_EXCLUDE_EQUAL;
-    return strcmp(oper->name, "&&") == 0 && item_way_of(class_oid) == &item_way_range
+    return strcmp(oper->name, "&&") == 0 && item_support_of(class_oid) == &item_support_range
                ? PLAN_EXCLUDE_OVERLAP
                : PLAN_EXCLUDE_OTHER;
 }

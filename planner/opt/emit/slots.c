@@ -121,7 +121,7 @@ static int add_subplan(struct planner *p, const struct sub_link *link, double as
                                           !q->reads_varying};
     int rc = plan_query(p, q, false, &root, err);
     if (!rc && (link->kind == PLAN_SUB_SCALAR || link->kind == PLAN_SUB_EXISTS))
-        rc = emit_many(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, NULL, err);
+        rc = emit_subquery_batch(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, NULL, err);
     return rc ? rc : emit_subplan(p, q, root, &sub, index, err);
 }
 
@@ -175,13 +175,13 @@ static int map_subquery(struct map_args *a)
     if (set)
         return map_subplan(a, set, tests, a->out);
     double asked = count_asking(a);
-    struct expr *decided = decide_by_extreme(a->p, link, asked);
+    struct expr *decided = rewrite_subquery_minmax(a->p, link, asked);
     if (decided)
         return map_expr(a->p, a->left, a->right, decided, a->out, a->err);
     set = exists_as_set(a->p, link, asked, &tests);
     if (!set)
         return map_subplan(a, for_one_row(a->p, link), a->e->args, a->out);
-    bool says_more = exists_says_more(a->p, link);
+    bool says_more = exists_needs_recheck(a->p, link);
     int rc = map_subplan(a, set, tests, &both[0]);
     if (!rc && says_more)
         rc = map_subplan(a, for_one_row(a->p, link), a->e->args, &both[1]);

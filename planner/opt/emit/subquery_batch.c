@@ -340,8 +340,8 @@ static int plan_batched(struct many *m, bool is_exists, double asked, struct pno
     return rc || !found ? rc : make_answers(m, make_first_rows(m, asked), is_exists, root, err);
 }
 
-int emit_many(struct planner *p, const struct query *q, bool is_exists, double asked,
-              uint32_t *many, uint32_t *repeats, struct err *err)
+int emit_subquery_batch(struct planner *p, const struct query *q, bool is_exists, double asked,
+                        uint32_t *many, uint32_t *repeats, struct err *err)
 {
     struct many m = {.p = p, .q = flatten_wrapper_query(p, q)};
     struct pnode *root;

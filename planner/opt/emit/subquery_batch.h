@@ -24,8 +24,8 @@
  * `q` does not qualify or the number of outer rows, `asked`, is too small. *repeats receives the
  * value for plan_apply.repeats. Pass NULL for `repeats` if the caller cannot repeat outer rows.
  * Returns 0 or an error code. */
-int emit_many(struct planner *p, const struct query *q, bool is_exists, double asked,
-              uint32_t *many, uint32_t *repeats, struct err *err) MUST_CHECK;
+int emit_subquery_batch(struct planner *p, const struct query *q, bool is_exists, double asked,
+                        uint32_t *many, uint32_t *repeats, struct err *err) MUST_CHECK;
 /* Returns the LATERAL subquery that is the whole inner side of the APPLY node `apply`, or NULL if
  * the inner side is anything else. */
 const struct query *lateral_query(const struct planner *p, const struct pnode *apply);

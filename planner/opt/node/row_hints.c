@@ -19,7 +19,7 @@ static bool read_entry(const char **at, uint64_t *set, uint64_t *rows)
     const uint64_t rows_max = (uint64_t)1 << 53;
     uint64_t rel;
     *set = 0;
-    while (read_number(at, GIVEN_RELS_MAX - 1, &rel) && (**at == '+' || **at == '=')) {
+    while (read_number(at, ROW_HINTS_RELS_MAX - 1, &rel) && (**at == '+' || **at == '=')) {
         *set |= (uint64_t)1 << rel;
         if (*(*at)++ == '=')
             return read_number(at, rows_max, rows) && (!**at || **at == ' ');
@@ -27,7 +27,7 @@ static bool read_entry(const char **at, uint64_t *set, uint64_t *rows)
     return false;
 }
 
-int given_rows_read(const char *text, struct given_rows *out, struct err *err)
+int row_hints_parse(const char *text, struct row_hints *out, struct err *err)
 {
     for (out->n = 0;; out->n++) {
         uint64_t set, rows;
@@ -35,36 +35,36 @@ int given_rows_read(const char *text, struct given_rows *out, struct err *err)
             text++;
         if (!*text)
             return 0;
-        if (out->n == GIVEN_SETS_MAX || !read_entry(&text, &set, &rows))
+        if (out->n == ROW_HINTS_SETS_MAX || !read_entry(&text, &set, &rows))
             return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                            "EXPLAIN option ROWS requires up to %d counts like '0=120 0+2=4500'",
-                           GIVEN_SETS_MAX);
+                           ROW_HINTS_SETS_MAX);
         out->of[out->n].set = set;
         out->of[out->n].rows = fmax((double)rows, 1);
     }
 }
 
-static const struct given_rows *given_to(const struct planner *p)
+static const struct row_hints *given_to(const struct planner *p)
 {
     return p->opt->judge ? p->opt->judge->given : NULL;
 }
 
-int given_set_of(const struct planner *p, uint32_t rel, uint64_t *set, struct err *err)
+int row_hints_set_of(const struct planner *p, uint32_t rel, uint64_t *set, struct err *err)
 {
     *set = 0;
     if (!given_to(p))
         return 0;
-    if (rel >= GIVEN_RELS_MAX)
+    if (rel >= ROW_HINTS_RELS_MAX)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "EXPLAIN (ROWS) or (SETS) of more than %d relations is not supported",
-                       GIVEN_RELS_MAX);
+                       ROW_HINTS_RELS_MAX);
     *set = (uint64_t)1 << rel;
     return 0;
 }
 
-double given_rows_or(const struct planner *p, uint64_t set, double estimated)
+double row_hints_rows_or(const struct planner *p, uint64_t set, double estimated)
 {
-    const struct given_rows *given = given_to(p);
+    const struct row_hints *given = given_to(p);
     for (uint32_t i = given ? given->n : 0; i-- > 0;)
         if (given->of[i].set == set)
             return given->of[i].rows;
@@ -76,7 +76,7 @@ static bool is_counting(const struct planner *p)
     return given_to(p) && given_to(p)->counts;
 }
 
-void given_describe(const struct planner *p, const struct pnode *n, struct buf *details)
+void row_hints_describe(const struct planner *p, const struct pnode *n, struct buf *details)
 {
     if (!n->set || !is_counting(p))
         return;
@@ -85,7 +85,7 @@ void given_describe(const struct planner *p, const struct pnode *n, struct buf *
         buf_printf(details, "%s%d", rest == n->set ? "" : "+", __builtin_ctzll(rest));
 }
 
-struct pnode *given_unfiltered(struct planner *p, struct pnode *n)
+struct pnode *row_hints_block_key_filter(struct planner *p, struct pnode *n)
 {
     if (n->kind != PLAN_OP_HASH_JOIN || !is_counting(p))
         return n;

@@ -15,9 +15,9 @@
 struct planner;
 struct pnode;
 
-enum { GIVEN_SETS_MAX = 256, GIVEN_RELS_MAX = 64 };
+enum { ROW_HINTS_SETS_MAX = 256, ROW_HINTS_RELS_MAX = 64 };
 
-struct given_rows {
+struct row_hints {
     /* Whether to measure the sets. EXPLAIN then names each node's set, and key filters are disabled
      * so that they do not reduce the counts. */
     bool counts;
@@ -25,25 +25,26 @@ struct given_rows {
     struct {
         uint64_t set;
         double rows;
-    } of[GIVEN_SETS_MAX];
+    } of[ROW_HINTS_SETS_MAX];
 };
 
 /* Parses hints such as "0=120 0+2=4500". Fails with invalid_parameter_value (22023) if the text is
  * malformed. */
-int given_rows_read(const char *text, struct given_rows *out, struct err *err) MUST_CHECK;
+int row_hints_parse(const char *text, struct row_hints *out, struct err *err) MUST_CHECK;
 
 /* Sets *set to the set that contains only relation `rel`, or to 0 if rows are neither hinted nor
- * measured. Fails with feature_not_supported (0A000) if `rel` is GIVEN_RELS_MAX or more. */
-int given_set_of(const struct planner *p, uint32_t rel, uint64_t *set, struct err *err) MUST_CHECK;
+ * measured. Fails with feature_not_supported (0A000) if `rel` is ROW_HINTS_RELS_MAX or more. */
+int row_hints_set_of(const struct planner *p, uint32_t rel, uint64_t *set,
+                     struct err *err) MUST_CHECK;
 /* Returns the hinted row count of `set`, which is at least 1, or `estimated` if there is no hint
  * for it. */
-double given_rows_or(const struct planner *p, uint64_t set, double estimated);
+double row_hints_rows_or(const struct planner *p, uint64_t set, double estimated);
 
 /* When sets are being measured, appends the EXPLAIN line that names the set of node `n`, if it has
  * one. */
-void given_describe(const struct planner *p, const struct pnode *n, struct buf *details);
+void row_hints_describe(const struct planner *p, const struct pnode *n, struct buf *details);
 /* When sets are being measured and `n` is a hash join, returns a copy with a LIMIT ALL on its probe
  * side, which blocks key filters. Otherwise returns `n` unchanged. */
-struct pnode *given_unfiltered(struct planner *p, struct pnode *n);
+struct pnode *row_hints_block_key_filter(struct planner *p, struct pnode *n);
 
 #endif

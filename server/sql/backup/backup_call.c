@@ -133,7 +133,7 @@ static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
 static int serve_plan(struct call *c, struct buf_reader *in, struct err *err)
 {
     char names[4][64] = {{0}}; /* The source schema and table, then the target schema and table. */
-    struct ddl_restore_wish wish = {
+    struct ddl_restore_request wish = {
         .objects = &c->view.objects, .schema = names[2], .name = names[3]};
     for (int i = 0; i < 4; i++) {
         size_t len;

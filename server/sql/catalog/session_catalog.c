@@ -12,7 +12,7 @@
 
 static void put_whole(struct session *s, struct catalog *take_whole)
 {
-    struct own_catalog *own = s->temp.catalog;
+    struct session_catalog *own = s->temp.catalog;
     catalog_unref(own->whole);
     own->whole = take_whole;
     own->number = NUMBER_FIRST + atomic_fetch_add(&s->node->own_catalogs, 1);
@@ -20,7 +20,7 @@ static void put_whole(struct session *s, struct catalog *take_whole)
 
 static void make_whole(struct session *s)
 {
-    struct own_catalog *own = s->temp.catalog;
+    struct session_catalog *own = s->temp.catalog;
     struct catalog *shared = node_catalog_get(s->node->catalog, &own->node_number);
     struct catalog_change *all = mem_alloc((own->objects.count + 1) * sizeof *all);
     uint32_t n = 0;
@@ -34,20 +34,20 @@ static void make_whole(struct session *s)
     free(all);
 }
 
-struct catalog *own_catalog_get(struct session *s, uint64_t *number)
+struct catalog *session_catalog_get(struct session *s, uint64_t *number)
 {
-    struct own_catalog *own = s->temp.catalog;
+    struct session_catalog *own = s->temp.catalog;
     if (!own)
         return node_catalog_get(s->node->catalog, number);
-    if (own_catalog_number(s) == UINT64_MAX)
+    if (session_catalog_number(s) == UINT64_MAX)
         make_whole(s);
     *number = own->number;
     return catalog_ref(own->whole);
 }
 
-struct own_object *own_catalog_add(struct session *s, uint32_t oid)
+struct own_object *session_catalog_add(struct session *s, uint32_t oid)
 {
-    struct own_object *o = own_catalog_find(s, oid);
+    struct own_object *o = session_catalog_find(s, oid);
     if (o)
         return o;
     if (!s->temp.catalog) {
@@ -85,7 +85,7 @@ static void note_use(void *uses, const struct cat_use *use)
     *(bool *)uses = true;
 }
 
-void own_drawn_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx)
+void default_sequences_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx)
 {
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++) {
         const struct cat_column *c = &obj->relation->columns[i];
@@ -115,7 +115,7 @@ static bool uses_others(const struct session *s, const struct cat_object *obj,
     bool uses = obj->namespace_oid != s->temp.oid && obj->oid != s->temp.oid;
     struct drawing drawing = {.shared = shared};
     cat_uses_visit(obj, note_use, &uses);
-    own_drawn_visit(obj, note_drawn, &drawing);
+    default_sequences_visit(obj, note_drawn, &drawing);
     return uses || drawing.draws || catalog_find(shared, obj->parent_oid);
 }
 
@@ -124,7 +124,7 @@ static const struct cat_object *keep_object(struct session *s, const struct cat_
                                             struct catalog *shared)
 {
     struct own_object *o = intmap_get(&s->temp.catalog->objects, changed->oid);
-    assert(o); /* own_catalog_add was called before the object was changed. */
+    assert(o); /* session_catalog_add was called before the object was changed. */
     struct cat_object *copy = cat_object_copy(changed);
     copy->version = hlc_now(store_hlc(s->node->store));
     clear_object(s, o);
@@ -135,9 +135,9 @@ static const struct cat_object *keep_object(struct session *s, const struct cat_
     return copy;
 }
 
-void own_catalog_commit(struct session *s, const struct catalog_change *changes, uint32_t n)
+void session_catalog_commit(struct session *s, const struct catalog_change *changes, uint32_t n)
 {
-    struct own_catalog *own = s->temp.catalog;
+    struct session_catalog *own = s->temp.catalog;
     struct catalog_change *kept = mem_alloc(n * sizeof *kept);
     uint64_t node_number;
     struct catalog *shared = node_catalog_get(s->node->catalog, &node_number);
@@ -156,12 +156,12 @@ void own_catalog_commit(struct session *s, const struct catalog_change *changes,
     free(kept);
 }
 
-void own_catalog_end(struct session *s)
+void session_catalog_end(struct session *s)
 {
-    struct own_catalog *own = s->temp.catalog;
+    struct session_catalog *own = s->temp.catalog;
     for (size_t at = 0; own && at < own->made.len; at += 4) {
         uint32_t oid = load_le32(own->made.data + at);
-        const struct own_object *o = own_catalog_find(s, oid);
+        const struct own_object *o = session_catalog_find(s, oid);
         if (o && !o->object)
             remove_object(s, oid);
     }
@@ -169,12 +169,12 @@ void own_catalog_end(struct session *s)
         buf_reset(&own->made);
     /* Without private objects, the session can share cached plans with other sessions again. */
     else
-        own_catalog_destroy(s);
+        session_catalog_destroy(s);
 }
 
-void own_catalog_note_fitted(struct session *s, uint64_t node_number)
+void session_catalog_note_consistent(struct session *s, uint64_t node_number)
 {
-    struct own_catalog *own = s->temp.catalog;
+    struct session_catalog *own = s->temp.catalog;
     uint64_t newest;
     struct catalog *shared = node_catalog_get(s->node->catalog, &newest);
     for (size_t i = 0; newest == node_number && i < own->objects.entry_count; i++) {
@@ -188,9 +188,9 @@ void own_catalog_note_fitted(struct session *s, uint64_t node_number)
     catalog_unref(shared);
 }
 
-void own_catalog_destroy(struct session *s)
+void session_catalog_destroy(struct session *s)
 {
-    struct own_catalog *own = s->temp.catalog;
+    struct session_catalog *own = s->temp.catalog;
     if (!own)
         return;
     for (size_t i = 0; i < own->objects.entry_count; i++) {

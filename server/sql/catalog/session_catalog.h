@@ -34,7 +34,7 @@ struct own_object {
     } values;
 };
 
-struct own_catalog {
+struct session_catalog {
     struct intmap objects; /* Maps an OID to its struct own_object. */
     struct buf made;       /* The OIDs (u32) that the current transaction has added. */
     /* The number of objects that use shared objects, that is, whose `fitted` is set. */
@@ -49,11 +49,11 @@ struct own_catalog {
     uint64_t fitted_stamp;
 };
 
-/* Returns the number of the newest catalog as the session sees it, or UINT64_MAX if own_catalog_get
- * must rebuild that catalog first. */
-static inline uint64_t own_catalog_number(const struct session *s)
+/* Returns the number of the newest catalog as the session sees it, or UINT64_MAX if
+ * session_catalog_get must rebuild that catalog first. */
+static inline uint64_t session_catalog_number(const struct session *s)
 {
-    const struct own_catalog *own = s->temp.catalog;
+    const struct session_catalog *own = s->temp.catalog;
     uint64_t number = node_catalog_number(s->node->catalog);
     if (!own)
         return number;
@@ -61,32 +61,32 @@ static inline uint64_t own_catalog_number(const struct session *s)
 }
 /* Returns a new reference to the newest catalog as the session sees it, and sets *number to its
  * number. */
-struct catalog *own_catalog_get(struct session *s, uint64_t *number);
+struct catalog *session_catalog_get(struct session *s, uint64_t *number);
 /* Returns the catalog that the session had when session_views_keep was called. The session's
  * private objects are consistent with that catalog. */
 const struct catalog *session_views_first(const struct session *s);
 
 /* Returns the private object with this OID, or NULL if the object is not private to the session. */
-static inline struct own_object *own_catalog_find(const struct session *s, uint32_t oid)
+static inline struct own_object *session_catalog_find(const struct session *s, uint32_t oid)
 {
     return s->temp.catalog ? intmap_get(&s->temp.catalog->objects, oid) : NULL;
 }
 /* Registers the OID as private to the session and returns its entry. */
-struct own_object *own_catalog_add(struct session *s, uint32_t oid);
+struct own_object *session_catalog_add(struct session *s, uint32_t oid);
 /* Visits the OIDs that may be sequences used by the object's column defaults. A stored default
  * refers to a sequence by its quoted OID, so every quoted number in the range of user OIDs is
  * visited. */
-void own_drawn_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx);
+void default_sequences_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx);
 
 /* Applies a committed transaction's changes to private objects. The transaction's other changes
  * must already be in the node's catalog. */
-void own_catalog_commit(struct session *s, const struct catalog_change *changes, uint32_t n);
+void session_catalog_commit(struct session *s, const struct catalog_change *changes, uint32_t n);
 /* Cleans up after a transaction has committed or aborted, by removing the entries that it added but
  * did not commit. */
-void own_catalog_end(struct session *s);
+void session_catalog_end(struct session *s);
 /* Records that all private objects are consistent with the node catalog `node_number`. Their
  * `fitted` references are advanced only if that catalog is still the newest. */
-void own_catalog_note_fitted(struct session *s, uint64_t node_number);
-void own_catalog_destroy(struct session *s);
+void session_catalog_note_consistent(struct session *s, uint64_t node_number);
+void session_catalog_destroy(struct session *s);
 
 #endif

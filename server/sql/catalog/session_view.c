@@ -105,13 +105,13 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
         rc = advisory_check(task, s, err);
     if (rc)
         return rc;
-    uint64_t number = own_catalog_number(s);
+    uint64_t number = session_catalog_number(s);
     bool same = s->view_settings == s->settings && s->view_role == s->role_oid &&
                 s->view.overlay == t->overlay &&
                 s->view_changes == catalog_overlay_stamp(t->overlay);
     if (same && s->view_number == number && number != UINT64_MAX)
         return 0;
-    struct catalog *c = own_catalog_get(s, &number);
+    struct catalog *c = session_catalog_get(s, &number);
     if (!c)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the catalog is not loaded yet");
     leave_catalog(s);
@@ -140,7 +140,7 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
  * the work becomes part of it. */
 static bool must_adapt_private_objects(const struct session *s)
 {
-    const struct own_catalog *own = s->temp.catalog;
+    const struct session_catalog *own = s->temp.catalog;
     return own && own->n_users && own->fitted_number != own->node_number &&
            own->fitted_stamp != s->view_stamp && !s->keeps_seen && s->txn.settings &&
            s->txn.block != TXN_FAILED;

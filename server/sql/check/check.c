@@ -44,7 +44,7 @@ static int check_table(struct check *c, uint32_t oid, struct err *err)
     int rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
     const struct cat_object *table = rc ? NULL : catalog_view_object(d->view, oid);
     /* The table was dropped or changed its owner during the lock wait. */
-    if (!table || !check_may(c, table))
+    if (!table || !check_is_permitted(c, table))
         return rc;
     arena_init(&arena, &d->s->account);
     d->arena = &arena;
@@ -69,7 +69,7 @@ static int check_tree(struct check *c, uint32_t oid, struct err *err)
     int rc = check_table(c, oid, err);
     for (uint64_t at = 0; !rc && is_partitioned(table = catalog_view_object(c->d.view, oid)) &&
                           (below = partition_next(c->d.view, table, &at));) {
-        if (check_may(c, below))
+        if (check_is_permitted(c, below))
             rc = check_tree(c, below->oid, err);
         else
             check_add_skipped(c, below->name, "the partition belongs to another role");
@@ -94,7 +94,7 @@ static int check_named_table(struct check *c, uint32_t oid, struct err *err)
                        "\"%s\" is not a stored table or materialized view", table->name);
     if (temp_is_others(c->d.view, table->namespace_oid))
         return session_unsupported(err, "checking a temporary table of another session");
-    if (!check_may(c, table))
+    if (!check_is_permitted(c, table))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be owner of table %s", table->name);
     return check_tree(c, oid, err);
 }
@@ -109,7 +109,7 @@ static int check_tables(struct check *c, bool of_catalog, struct err *err)
     int rc = 0;
     for (uint64_t at = 0; !rc && (table = catalog_view_next(c->d.view, CLASS_RELATION, &at));)
         if (is_stored(table) && (table->namespace_oid == OID_PG_CATALOG) == of_catalog &&
-            check_may(c, table) && !temp_is_others(c->d.view, table->namespace_oid))
+            check_is_permitted(c, table) && !temp_is_others(c->d.view, table->namespace_oid))
             rc = check_table(c, table->oid, err);
     return rc;
 }

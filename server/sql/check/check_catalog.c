@@ -58,7 +58,7 @@ static void check_class(struct check *c, uint32_t class_oid,
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = catalog_view_next(c->d.view, class_oid, &at));) {
         task_tick(c->d.task, 20);
-        if (check_may(c, obj))
+        if (check_is_permitted(c, obj))
             check_object(c, obj);
     }
 }

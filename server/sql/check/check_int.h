@@ -19,7 +19,7 @@ struct check {
 };
 
 /* Returns true if the current user has the privileges of the object's owner. */
-static inline bool check_may(const struct check *c, const struct cat_object *obj)
+static inline bool check_is_permitted(const struct check *c, const struct cat_object *obj)
 {
     return c->d.s->who.is_superuser || role_acts_as(c->d.view, c->d.s->role_oid, obj->owner);
 }

@@ -763,7 +763,7 @@ static int set_owner(struct ddl *d, const struct cat_object *old,
 {
     uint32_t owner;
     int rc = ddl_role(d, ast_to(role_spec, cmd->def), &owner, err);
-    return rc ? rc : ddl_give(d, old, owner, err);
+    return rc ? rc : ddl_change_owner(d, old, owner, err);
 }
 
 static int set_options(struct ddl *d, const struct cat_object *old,
@@ -772,7 +772,7 @@ static int set_options(struct ddl *d, const struct cat_object *old,
     struct cat_object *copy = cat_object_copy(old);
     int rc = ddl_set_options(d, copy, cmd->options, cmd->kind == AST_AT_RESET_OPTIONS, err);
     if (!rc)
-        rc = ddl_spread(d, old, copy, cmd->options, err);
+        rc = ddl_reshard(d, old, copy, cmd->options, err);
     if (rc) {
         cat_object_unref(copy);
         return rc;

@@ -208,7 +208,7 @@ static int drain(struct ddl *d, struct err *err)
     const struct cat_object *table;
     if (!find_index(d, &table, err))
         return err->code;
-    int rc = kv_gate_drain(d->task, d->txn, table->relation->schema, err);
+    int rc = kv_table_lock_drain(d->task, d->txn, table->relation->schema, err);
     if (!rc)
         d->result->build.step = BUILD_FILL;
     return rc;

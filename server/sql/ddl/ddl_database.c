@@ -68,8 +68,8 @@ static int lock_contents(struct ddl *d, uint32_t db_oid, struct err *err)
         buf_put(&schemas, &obj->relation->schema, sizeof obj->relation->schema);
         n++;
     }
-    int rc = kv_gates_close(d->task, d->txn, (const struct kv_schema *const *)schemas.data, n,
-                            KV_ACCESS_EXCLUSIVE, err);
+    int rc = kv_table_locks_acquire(d->task, d->txn, (const struct kv_schema *const *)schemas.data,
+                                    n, KV_ACCESS_EXCLUSIVE, err);
     buf_done(&schemas);
     return rc;
 }

@@ -150,7 +150,7 @@ int ddl_drop_owned_by(struct ddl *d, const struct ast_drop_owned_stmt *stmt, str
     ddl_tag(d, "DROP OWNED");
     int rc = find_roles(d, stmt->roles, "drop", &roles, err);
     for (uint32_t i = 0; !rc && i < ast_count(stmt->roles); i++) {
-        rc = d->s->above->large_pass_on(d->task, d->s, roles[i], 0, err);
+        rc = d->s->above->large_reassign_owned(d->task, d->s, roles[i], 0, err);
         for (uint64_t at = 0; !rc && (obj = catalog_view_next(d->view, 0, &at));) {
             const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
             task_tick(d->task, 1);
@@ -187,7 +187,7 @@ int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt
                         "permission denied to reassign objects"))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->roles); i++) {
-        if (d->s->above->large_pass_on(d->task, d->s, roles[i], new_owner, err))
+        if (d->s->above->large_reassign_owned(d->task, d->s, roles[i], new_owner, err))
             return err->code;
         for (uint64_t at = 0; (obj = catalog_view_next(d->view, 0, &at));) {
             task_tick(d->task, 1);
@@ -199,7 +199,8 @@ int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt
                 return err->code;
             obj = catalog_view_object(d->view, obj->oid);
             if (obj && is_owned_by(obj, roles[i]) &&
-                (obj->relation || obj->type ? ddl_hand_over : ddl_give)(d, obj, new_owner, err))
+                (obj->relation || obj->type ? ddl_change_owner_unchecked
+                                            : ddl_change_owner)(d, obj, new_owner, err))
                 return err->code;
         }
     }

@@ -251,7 +251,7 @@ static int give_large_object(struct ddl *d, const struct ast_alter_owner_stmt *s
         return err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "invalid input syntax for type oid");
     if (ddl_role(d, stmt->owner, &owner, err) || ddl_need_member(d, owner, err))
         return err->code;
-    return d->s->above->large_give(d->task, d->s, (uint32_t)oid, owner, err);
+    return d->s->above->large_set_owner(d->task, d->s, (uint32_t)oid, owner, err);
 }
 
 int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct err *err)
@@ -280,5 +280,5 @@ int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct
                              err);
     else
         rc = ddl_find_named(d, stmt->kind, name, KV_SHARE_UPDATE_EXCLUSIVE, &obj, err);
-    return rc ? rc : ddl_give(d, obj, owner, err);
+    return rc ? rc : ddl_change_owner(d, obj, owner, err);
 }

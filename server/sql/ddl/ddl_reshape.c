@@ -122,10 +122,10 @@ static int rewrite_holder(struct ddl *d, const struct cat_object *table, uint32_
         return 0;
     /* Run the rewrite as the table's owner. The user who alters a type must not run the check
      * expressions of other users' tables with that user's own privileges. */
-    struct session_loan loan;
-    session_lend(d->s, table->owner, &loan);
+    struct run_as_owner loan;
+    run_as_owner_begin(d->s, table->owner, &loan);
     int rc = ddl_rewrite(d, table, cat_object_copy(table), values, n, err);
-    return session_reclaim(d->s, &loan, rc, err);
+    return run_as_owner_end(d->s, &loan, rc, err);
 }
 
 static int reshape_type(struct ddl *d, const struct cat_object *old, struct err *err)

@@ -37,7 +37,7 @@ struct target {
 struct ddl_restore {
     struct ddl d;
     struct arena arena;
-    struct ddl_restore_wish wish;
+    struct ddl_restore_request wish;
     uint32_t namespace_oid; /* The destination schema of a single-table restore. */
     struct intmap targets; /* Maps the ID of a physical table in the backup to its struct target. */
 };
@@ -131,7 +131,7 @@ static int check_table(struct ddl_restore *r, struct err *err)
     return rc ? rc : check_name(r, err);
 }
 
-int ddl_restore_open(struct task *task, struct session *s, const struct ddl_restore_wish *wish,
+int ddl_restore_open(struct task *task, struct session *s, const struct ddl_restore_request *wish,
                      struct ddl_restore **out, struct err *err)
 {
     if (s->txn.read_only)
@@ -231,10 +231,10 @@ static int put_collated_tables(struct ddl_restore *r, struct err *err)
     int rc = 0;
     for (size_t i = 0; !rc && i < objects->entry_count; i++) {
         const struct cat_object *obj = objects->entries[i].value;
-        if (has_collated_keys(obj) && !(rc = ddl_look_from(&r->d, obj->db_oid, err)))
+        if (has_collated_keys(obj) && !(rc = ddl_switch_database(&r->d, obj->db_oid, err)))
             rc = put_object(r, cat_object_copy(obj), err);
     }
-    int back = ddl_look_from(&r->d, own, rc ? &later : err);
+    int back = ddl_switch_database(&r->d, own, rc ? &later : err);
     return rc ? rc : back;
 }
 
@@ -544,14 +544,14 @@ int ddl_restore_rows(struct ddl_restore *r, storage_id id, struct buf_reader *ve
 static int fill_indexes(struct ddl *d, const struct cat_object *table, struct err *err)
 {
     uint32_t own = d->s->db_oid;
-    int rc = ddl_look_from(d, table->db_oid, err);
+    int rc = ddl_switch_database(d, table->db_oid, err);
     for (uint32_t i = 0; !rc && i < table->relation->n_indexes; i++) {
         const struct cat_index *x = &table->relation->indexes[i];
         if (!x->primary && x->valid)
             rc = ddl_fill_index(d, table, x, err);
     }
     struct err later;
-    int back = ddl_look_from(d, own, rc ? &later : err);
+    int back = ddl_switch_database(d, own, rc ? &later : err);
     return rc ? rc : back;
 }
 

@@ -18,7 +18,7 @@
 
 struct ddl_restore;
 
-struct ddl_restore_wish {
+struct ddl_restore_request {
     /* Maps OIDs to the backup's struct cat_object. It must stay valid until ddl_restore_close. */
     const struct intmap *objects;
     /* The table in `objects` to restore, or NULL to restore everything. */
@@ -28,7 +28,7 @@ struct ddl_restore_wish {
 
 /* Checks that the restore is possible and creates its state in *out. It writes nothing. Returns 0
  * or an error code. */
-int ddl_restore_open(struct task *task, struct session *s, const struct ddl_restore_wish *wish,
+int ddl_restore_open(struct task *task, struct session *s, const struct ddl_restore_request *wish,
                      struct ddl_restore **out, struct err *err) MUST_CHECK;
 void ddl_restore_close(struct ddl_restore *r);
 

@@ -165,12 +165,12 @@ static int copy_rows(struct ddl *d, const struct cat_object *old, const struct c
     buf_put_text(&sql, " FROM ONLY ");
     system_def_name(&sql, ddl_bound_name(d, old));
     /* One statement makes rows and entries, and entries are the owner's to compute. */
-    struct session_loan loan = {0};
+    struct run_as_owner loan = {0};
     if (has_computed_index(twin->relation))
-        session_lend(d->s, old->owner, &loan);
+        run_as_owner_begin(d->s, old->owner, &loan);
     int rc = ddl_run_latest(d, buf_text(&sql), NULL, NULL, err);
     buf_done(&sql);
-    return session_reclaim(d->s, &loan, rc, err);
+    return run_as_owner_end(d->s, &loan, rc, err);
 }
 
 /* ---- the take-over ---- */

@@ -313,12 +313,12 @@ static int check_replicated_lock(struct ddl *d, const struct cat_object *obj, ui
     const struct kv_schema *schema = obj->relation->schema;
     if (mode > KV_ROW_EXCLUSIVE || !schema)
         return 0;
-    int rc = kv_gate_close(d->task, d->txn, schema, mode, KV_NOWAIT, err);
+    int rc = kv_table_lock_acquire(d->task, d->txn, schema, mode, KV_NOWAIT, err);
     if (rc != ERR_LOCK_NOT_AVAILABLE || d->nowait)
         return rc;
     object_unlock_to(d->task, d->s, n_locks);
     object_awaits(d->s, obj->oid, mode);
-    rc = kv_gate_close(d->task, d->txn, schema, mode, KV_WAIT, err);
+    rc = kv_table_lock_acquire(d->task, d->txn, schema, mode, KV_WAIT, err);
     object_awaits(d->s, 0, 0);
     return rc ? rc : ddl_again(d, obj->name, err);
 }

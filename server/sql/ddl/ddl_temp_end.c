@@ -100,7 +100,8 @@ int ddl_temp_commit(struct task *task, struct session *s, struct err *err)
     if (drops &&
         (session_view_refresh(task, s, err) || ddl_temp_run(task, s, drop_tables, NULL, err)))
         return err->code;
-    if (t->lends && s->txn.overlay && ddl_temp_run(task, s, ddl_temp_check_lent, NULL, err))
+    if (t->lends && s->txn.overlay &&
+        ddl_temp_run(task, s, ddl_temp_check_shared_dependents, NULL, err))
         return err->code;
     if (!t->empties)
         return 0;
@@ -120,9 +121,9 @@ void ddl_temp_end(struct session *s)
     uint32_t n = 0;
     if (!t->oid)
         return;
-    own_catalog_end(s);
+    session_catalog_end(s);
     for (uint32_t i = 0; i < t->n_on_commit; i++) {
-        const struct own_object *own = own_catalog_find(s, t->on_commit[i].oid);
+        const struct own_object *own = session_catalog_find(s, t->on_commit[i].oid);
         if (!own)
             continue;
         if (t->empties) /* Empty the table in place, so that cached plans stay valid. */

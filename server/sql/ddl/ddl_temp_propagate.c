@@ -38,7 +38,7 @@ static struct concern *list_concerns(struct task *task, struct session *s, struc
         const struct own_object *own = objects->entries[i].value;
         task_tick(task, 10);
         if (own && own->fitted && catalog_view_object(&s->view, own->object->oid) == own->object &&
-            (*last = concern_find(&s->view, own->object, own->fitted, arena)))
+            (*last = temp_dependency_find_changes(&s->view, own->object, own->fitted, arena)))
             last = &(*last)->next;
     }
     return first;
@@ -76,13 +76,13 @@ static int follow_drops(struct ddl *d, const struct cat_object *obj, struct err 
 {
     struct cat_use *uses;
     uint32_t n = cat_uses_list(obj, d->arena, &uses), oid = obj->oid;
-    bool is_lost = concern_has_lost_place(d->view, obj);
+    bool is_lost = temp_dependency_lost_container(d->view, obj);
     for (uint32_t i = 0; i < n; i++)
-        is_lost |= uses[i].part == CAT_WHOLE && concern_is_gone(d->view, uses[i].oid);
+        is_lost |= uses[i].part == CAT_WHOLE && temp_dependency_is_dropped(d->view, uses[i].oid);
     if (is_lost)
         return drop_whole(d, obj, err);
     for (uint32_t i = 0; i < n; i++)
-        if (concern_is_gone(d->view, uses[i].oid) && drop_part(d, oid, &uses[i], err))
+        if (temp_dependency_is_dropped(d->view, uses[i].oid) && drop_part(d, oid, &uses[i], err))
             return err->code;
     return 0;
 }
@@ -106,10 +106,10 @@ static int detach_from_parent(struct ddl *d, const struct cat_object *table,
                               const struct cat_object *above, struct err *err)
 {
     const struct cat_relation *was = table->relation;
-    bool is_heir = false;
+    bool inherit_is_child = false;
     for (uint32_t i = 0; i < was->n_parents; i++)
-        is_heir |= was->parents[i] == above->oid;
-    if (is_heir ? has_columns_of(was, above->relation) : was->of_type != above->oid)
+        inherit_is_child |= was->parents[i] == above->oid;
+    if (inherit_is_child ? has_columns_of(was, above->relation) : was->of_type != above->oid)
         return 0;
     warn_changed(d, table, arena_printf(d->arena, "no longer follows \"%s\"", above->name));
     struct cat_object *copy = cat_object_copy(table);
@@ -253,6 +253,6 @@ int ddl_temp_follow(struct task *task, struct session *s, struct err *err)
     int rc = concerns ? ddl_temp_run(task, s, follow_all, concerns, err) : 0;
     arena_done(&arena);
     if (!rc && catalog_overlay_empty(s->txn.overlay))
-        own_catalog_note_fitted(s, node_number);
+        session_catalog_note_consistent(s, node_number);
     return rc;
 }

@@ -78,7 +78,7 @@ struct copying {
 static bool is_temporary(const struct ddl *d, const struct cat_object *obj)
 {
     const struct catalog *catalog = d->view->catalog;
-    if (own_catalog_find(d->s, obj->oid))
+    if (session_catalog_find(d->s, obj->oid))
         return true;
     for (; obj; obj = catalog_find(catalog, obj->parent_oid)) {
         const struct cat_object *schema =
@@ -108,7 +108,7 @@ static int gather(struct copying *c, uint32_t db_oid, struct err *err)
     }
     int rc = ddl_use_read(d, oids, c->n, err);
     if (!rc)
-        rc = kv_stmt_begin_whole(d->task, d->txn, NULL, 0, NULL, &c->read, err);
+        rc = kv_stmt_begin_all_groups(d->task, d->txn, NULL, 0, NULL, &c->read, err);
     return rc || d->s->txn.isolation == KV_READ_COMMITTED
                ? rc
                : kv_read_latest(d->task, d->txn, NULL, 0, &c->read, err);
@@ -193,14 +193,14 @@ int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct 
     uint32_t own = d->s->db_oid;
     intmap_init(&c.numbers);
     d->restores_all = true;
-    int rc = ddl_look_from(d, from_oid, err);
+    int rc = ddl_switch_database(d, from_oid, err);
     if (!rc)
         rc = gather(&c, from_oid, err);
     if (!rc)
         rc = allocate_oids(&c, err);
     /* Index expressions must find their functions in the new database. */
     if (!rc)
-        rc = ddl_look_from(d, to_oid, err);
+        rc = ddl_switch_database(d, to_oid, err);
     /* Copy collations first, because table keys are stamped with the versions of their collations.
      */
     for (uint32_t i = 0; i < c.n && !rc; i++)
@@ -211,7 +211,7 @@ int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct 
             rc = put_copy(&c, &c.pairs[i], err);
     for (uint32_t i = 0; i < c.n && !rc; i++)
         rc = copy_contents(&c, &c.pairs[i], err);
-    int back = ddl_look_from(d, own, rc ? &later : err);
+    int back = ddl_switch_database(d, own, rc ? &later : err);
     for (uint32_t i = 0; i < c.n; i++) {
         cat_object_unref(c.pairs[i].from);
         cat_object_unref(c.pairs[i].to);

@@ -109,8 +109,8 @@ int host_add_rules(struct system_rows *rows, const struct session *s, struct err
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                        "permission denied for view pg_hba_file_rules");
     arena_init(&arena, NULL);
-    int rc = rules_parse(s->node->login ? login_rules(s->view.catalog) : "host all all all trust",
-                         &arena, &rules, err);
+    int rc = hba_parse(s->node->login ? login_rules(s->view.catalog) : "host all all all trust",
+                       &arena, &rules, err);
     for (const struct rule *rule = rules; rule; rule = rule->next)
         add_rule(rows, rule, &arena);
     arena_done(&arena);

@@ -18,21 +18,21 @@ static uint8_t verb_of(enum host_func func)
     switch (func) {
     case HOST_NODE_DRAIN:
     case HOST_NODE_DRAIN_DRY:
-        return ROSTER_DRAIN;
+        return ADMIN_DRAIN;
     case HOST_NODE_DECOMMISSION:
     case HOST_NODE_DECOMMISSION_DRY:
-        return ROSTER_DECOMMISSION;
+        return ADMIN_DECOMMISSION;
     case HOST_NODE_REPLACE:
     case HOST_NODE_REPLACE_DRY:
-        return ROSTER_REPLACE;
+        return ADMIN_REPLACE;
     default:
-        return ROSTER_RECOMMISSION;
+        return ADMIN_RECOMMISSION;
     }
 }
 
 /* Completes the JSON object begun in `take_json` and makes it the function's result. The outcome's
  * text consists of fixed words and numbers, so it needs no escaping. */
-static void answer_outcome(struct host_answer *a, const struct roster_outcome *outcome,
+static void answer_outcome(struct host_answer *a, const struct admin_result *outcome,
                            struct buf *take_json)
 {
     char cluster[33];
@@ -57,14 +57,15 @@ static void audit_admin_command(const struct host_answer *a, const char *command
 
 static int run_node_command(struct task *task, struct host_answer *a, uint8_t verb, struct err *err)
 {
-    struct roster_order order = {.verb = verb,
-                                 .dry_run = a->n_args > 1 && a->args[1].u.b,
-                                 .node.id = (uint32_t)a->args[0].u.i32};
-    struct roster_outcome outcome;
+    struct admin_command order = {.verb = verb,
+                                  .dry_run = a->n_args > 1 && a->args[1].u.b,
+                                  .node.id = (uint32_t)a->args[0].u.i32};
+    struct admin_result outcome;
     char command[32];
     snprintf(command, sizeof command, "ALTER NODE %u", order.node.id);
     audit_admin_command(a, command, order.dry_run);
-    if (steward_order(task, a->host->session->node->steward, &order, &outcome, err))
+    if (controller_send_command(task, a->host->session->node->placement_controller, &order,
+                                &outcome, err))
         return err->code;
     struct buf json = {0};
     buf_printf(&json, "{\"node\":%u,", outcome.node);
@@ -74,10 +75,11 @@ static int run_node_command(struct task *task, struct host_answer *a, uint8_t ve
 
 static int explain_balance(struct task *task, struct host_answer *a, bool plans, struct err *err)
 {
-    struct roster_outcome outcome;
+    struct admin_result outcome;
     struct buf json = {0};
     buf_put_text(&json, "{");
-    if (steward_explain(task, a->host->session->node->steward, plans, &outcome, &json, err)) {
+    if (controller_explain(task, a->host->session->node->placement_controller, plans, &outcome,
+                           &json, err)) {
         buf_done(&json);
         return err->code;
     }
@@ -87,7 +89,7 @@ static int explain_balance(struct task *task, struct host_answer *a, bool plans,
 
 /* ---- upgrades ---- */
 
-static void answer_levels(struct host_answer *a, const struct roster_outcome *outcome)
+static void answer_levels(struct host_answer *a, const struct admin_result *outcome)
 {
     struct sql_node *node = a->host->session->node;
     struct buf json = {0};
@@ -106,17 +108,17 @@ static int finalize(struct task *task, struct host_answer *a, struct err *err)
 {
     struct session *s = a->host->session;
     const struct cat_object *role = catalog_view_object(a->view, s->role_oid);
-    struct roster_order order = {.verb = ROSTER_FINALIZE, .dry_run = a->n_args && a->args[0].u.b};
-    struct roster_outcome outcome;
+    struct admin_command order = {.verb = ADMIN_FINALIZE, .dry_run = a->n_args && a->args[0].u.b};
+    struct admin_result outcome;
     if (!role || !role->role || !role->role->superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to finalise an upgrade");
     audit_admin_command(a, "FINALIZE UPGRADE", order.dry_run);
-    if (steward_order(task, s->node->steward, &order, &outcome, err))
+    if (controller_send_command(task, s->node->placement_controller, &order, &outcome, err))
         return err->code;
     bool changed = outcome.changed;
     for (int i = 0; !order.dry_run && !outcome.done && i < SPREAD_TRIES; i++)
         if (task_sleep(task, SPREAD_TRY_NS, err) ||
-            steward_order(task, s->node->steward, &order, &outcome, err))
+            controller_send_command(task, s->node->placement_controller, &order, &outcome, err))
             return err->code;
     outcome.changed = changed;
     answer_levels(a, &outcome);
@@ -127,9 +129,9 @@ static int finalize(struct task *task, struct host_answer *a, struct err *err)
 static int check_upgrade(struct task *task, struct host_answer *a, struct err *err)
 {
     struct sql_node *node = a->host->session->node;
-    struct roster_order order = {.verb = ROSTER_FINALIZE, .dry_run = true};
-    struct roster_outcome outcome = {0};
-    int rc = steward_order(task, node->steward, &order, &outcome, err);
+    struct admin_command order = {.verb = ADMIN_FINALIZE, .dry_run = true};
+    struct admin_result outcome = {0};
+    int rc = controller_send_command(task, node->placement_controller, &order, &outcome, err);
     if (rc && rc != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
         return rc;
     if (rc)
@@ -161,11 +163,12 @@ static int run_encryption_command(struct task *task, struct host_answer *a,
         audit_admin_command(a, verb == ENCRYPTION_ROTATE ? "ROTATE KEY" : "REWRITE STORE",
                             a->n_args && a->args[0].u.b);
     buf_put_text(&json, "{");
-    if (encryption_order(task, s->node, verb, a->n_args && a->args[0].u.b, &done, &json, err)) {
+    if (encryption_run_command(task, s->node, verb, a->n_args && a->args[0].u.b, &done, &json,
+                               err)) {
         buf_done(&json);
         return err->code;
     }
-    struct roster_outcome outcome = {.changed = done.changed, .done = done.done};
+    struct admin_result outcome = {.changed = done.changed, .done = done.done};
     snprintf(outcome.text, sizeof outcome.text, "%s", done.text);
     answer_outcome(a, &outcome, &json);
     return 0;
@@ -187,7 +190,7 @@ static void ask_status(struct task *task, void *arg)
 int host_nodes_call(struct task *task, struct host_answer *a, enum host_func func, struct err *err)
 {
     struct status_call status = {.node = a->host->session->node};
-    if (bug_if(!status.node->steward, err))
+    if (bug_if(!status.node->placement_controller, err))
         return err->code;
     switch (func) {
     case HOST_UPGRADE_FINALIZE:

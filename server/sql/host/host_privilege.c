@@ -182,7 +182,7 @@ static int answer_row_security(struct host_answer *a, const struct func_info *f,
     if (read_subject(a, f, 0, ACL_OF_TABLE, &table, &is_there, err))
         return err->code;
     answer_bool(a, is_there && !table.is_built_in &&
-                       policies_bind(a->view, table.lists, a->host->session->role_oid));
+                       policies_apply_to_role(a->view, table.lists, a->host->session->role_oid));
     return 0;
 }
 

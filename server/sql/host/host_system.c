@@ -272,10 +272,10 @@ static int add_activity(struct system_rows *rows, const struct session *s, bool 
 static int add_parked(struct system_rows *rows, const struct session *s, struct err *err)
 {
     struct arena arena;
-    struct session_parked *all = NULL;
+    struct prepared_txn_info *all = NULL;
     uint32_t n = 0;
     arena_init(&arena, NULL);
-    int rc = session_list_parked(task_running(), s, &arena, &all, &n, err);
+    int rc = prepared_txn_list(task_running(), s, &arena, &all, &n, err);
     for (uint32_t i = 0; i < n && !rc; i++) {
         const struct cat_object *owner = catalog_view_object(&s->view, all[i].owner);
         const struct cat_object *database = catalog_view_object(&s->view, all[i].db_oid);

@@ -25,7 +25,7 @@ struct seq_memory {
     int64_t increment;
     uint64_t statement_us; /* of the client's statement that drew last, */
     uint32_t n_draws;      /* and how often it has */
-    struct sequence_loan *loan;
+    struct sequence_lease *loan;
     hlc_time version; /* of the sequence when it was borrowed */
     uint64_t loan_ns; /* how long the last loan was */
 };
@@ -68,7 +68,7 @@ static void end_loan(struct task *task, struct session *s, struct seq_memory *m)
         return;
     if (m->loan->n_draws == 1) /* it has only kept others waiting */
         m->n_draws = 0;
-    all->is_lost |= !sequence_loan_end(task, m->loan);
+    all->is_lost |= !sequence_lease_end(task, m->loan);
     all->n_loans--;
     m->loan = NULL;
 }
@@ -190,7 +190,7 @@ static struct own_values *find_values(struct session *s, uint32_t oid)
     for (const struct sequence_held *held = s->txn.sequences; held; held = held->older)
         if (held->oid == oid)
             return held->values;
-    return &own_catalog_add(s, oid)->values;
+    return &session_catalog_add(s, oid)->values;
 }
 
 static void init_row(struct sequence_row *row, struct session *s, const struct cat_object *obj,
@@ -242,7 +242,7 @@ void sequence_commit_own(struct session *s)
     intmap_init(&seen);
     for (const struct sequence_held *held = s->txn.sequences; held; held = held->older)
         if (held->values && !intmap_put(&seen, held->oid, &seen))
-            own_catalog_add(s, held->oid)->values = *held->values;
+            session_catalog_add(s, held->oid)->values = *held->values;
     intmap_done(&seen);
 }
 
@@ -315,7 +315,7 @@ static int borrow(struct task *task, struct session *s, const struct sequence_ro
                   const struct cat_object *obj, struct seq_memory *m, struct err *err)
 {
     enum { LOAN_NS_MIN = 2000000, LOAN_NS_MAX = 32000000 };
-    if (sequence_loan_open(task, &row->update, &m->loan, err))
+    if (sequence_lease_open(task, &row->update, &m->loan, err))
         return err->code;
     if (!m->loan)
         return 0;
@@ -323,7 +323,7 @@ static int borrow(struct task *task, struct session *s, const struct sequence_ro
     m->loan_ns = !is_alone ? LOAN_NS_MIN : m->loan_ns < LOAN_NS_MAX ? 2 * m->loan_ns : LOAN_NS_MAX;
     m->version = obj->version;
     ((struct session_sequences *)s->sequences)->n_loans++;
-    sequence_loan_start(task, m->loan, m->loan_ns);
+    sequence_lease_start(task, m->loan, m->loan_ns);
     return 0;
 }
 
@@ -505,7 +505,7 @@ static bool is_marked(struct session *s, uint32_t oid)
     struct object_marks *marks = &s->node->locks->marks;
     struct object_mark met;
     return object_marks_any(marks) &&
-           object_marks_meet(marks, &(struct kv_txn_id){0}, oid, KV_ROW_EXCLUSIVE, 0,
+           object_marks_find_conflict(marks, &(struct kv_txn_id){0}, oid, KV_ROW_EXCLUSIVE, 0,
                              env_mono_ns(s->node->env), &met);
 }
 
@@ -520,7 +520,7 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
     /* The lock is for the end of another's loan. Who has it for long is no borrower. */
     row.update.looks = !row.update.within && is_marked(s, obj->oid);
     row.update.options.client = NULL;
-    row.update.options.lock_timeout_ns = SEQUENCE_LOAN_WAIT_NS;
+    row.update.options.lock_timeout_ns = SEQUENCE_LEASE_WAIT_NS;
     int rc = row_update_begin(task, &row.update, values, &found, err);
     if (rc == ERR_LOCK_NOT_AVAILABLE && !row.update.within) {
         row.update.looks = true;

@@ -30,10 +30,10 @@ static bool is_same(struct sequence_state a, struct sequence_state b)
     return a.last == b.last && a.is_called == b.is_called;
 }
 
-int sequence_loan_open(struct task *task, const struct row_update *row, struct sequence_loan **out,
-                       struct err *err)
+int sequence_lease_open(struct task *task, const struct row_update *row,
+                        struct sequence_lease **out, struct err *err)
 {
-    struct sequence_loan *loan = mem_zalloc(1, sizeof *loan);
+    struct sequence_lease *loan = mem_zalloc(1, sizeof *loan);
     struct datum columns[2];
     bool found = false;
     assert(!row->within && row->n_key == 2);
@@ -56,13 +56,13 @@ int sequence_loan_open(struct task *task, const struct row_update *row, struct s
     return 0;
 }
 
-static bool write_back(struct task *task, struct sequence_loan *loan)
+static bool write_back(struct task *task, struct sequence_lease *loan)
 {
     struct row_update *u = &loan->update;
     struct datum columns[2];
     struct err ignored;
     u->options.deadline_ns = env_mono_ns(task->env) + WRITE_BACK_NS_MAX;
-    u->options.lock_timeout_ns = SEQUENCE_LOAN_WAIT_NS;
+    u->options.lock_timeout_ns = SEQUENCE_LEASE_WAIT_NS;
     kv_txn_set_deadline(u->txn, u->options.deadline_ns, u->options.lock_timeout_ns);
     for (;;) {
         bool again, found;
@@ -83,21 +83,21 @@ static bool write_back(struct task *task, struct sequence_loan *loan)
 
 static void run_keeper(struct task *task, void *arg)
 {
-    struct sequence_loan *loan = arg;
+    struct sequence_lease *loan = arg;
     while (!loan->is_over && task_park(task, loan->until) == PARK_WOKEN)
         continue;
     loan->is_over = true;
     loan->is_kept = write_back(task, loan);
 }
 
-void sequence_loan_start(struct task *task, struct sequence_loan *loan, uint64_t duration_ns)
+void sequence_lease_start(struct task *task, struct sequence_lease *loan, uint64_t duration_ns)
 {
     loan->until = env_mono_ns(task->env) + duration_ns;
     loan->keeper =
         task_spawn_joinable(task_core(task), TASK_TXN, "sequence loan", run_keeper, loan);
 }
 
-bool sequence_loan_end(struct task *task, struct sequence_loan *loan)
+bool sequence_lease_end(struct task *task, struct sequence_lease *loan)
 {
     if (!loan->is_over) {
         loan->is_over = true;

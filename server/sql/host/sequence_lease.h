@@ -21,7 +21,7 @@
 #include "server/sql/host/row_update.h"
 
 /* A lock on a sequence's row that is held for longer than this does not belong to a lease. */
-#define SEQUENCE_LOAN_WAIT_NS UINT64_C(2000000000)
+#define SEQUENCE_LEASE_WAIT_NS UINT64_C(2000000000)
 
 struct sequence_state {
     int64_t last;
@@ -31,7 +31,7 @@ struct sequence_state {
 struct sequence_state sequence_state_of(const struct datum *columns);
 void sequence_state_put(struct sequence_state state, struct datum *columns);
 
-struct sequence_loan {
+struct sequence_lease {
     /* The current state, which the session advances until `is_over` is set. */
     struct sequence_state state;
     uint32_t n_draws; /* The number of values handed out, which the session counts. */
@@ -46,13 +46,13 @@ struct sequence_loan {
 };
 
 /* Locks and reads the sequence's row. Sets *out to NULL if the row does not exist. Otherwise the
- * caller must call sequence_loan_start immediately. */
-int sequence_loan_open(struct task *task, const struct row_update *row, struct sequence_loan **out,
-                       struct err *err) MUST_CHECK;
+ * caller must call sequence_lease_start immediately. */
+int sequence_lease_open(struct task *task, const struct row_update *row,
+                        struct sequence_lease **out, struct err *err) MUST_CHECK;
 /* Starts the keeper fiber, which ends the lease after `duration_ns`. */
-void sequence_loan_start(struct task *task, struct sequence_loan *loan, uint64_t duration_ns);
+void sequence_lease_start(struct task *task, struct sequence_lease *loan, uint64_t duration_ns);
 /* Ends the lease if it is still running, waits for the keeper fiber and frees the lease. Returns
  * false if the final state could not be written. */
-bool sequence_loan_end(struct task *task, struct sequence_loan *loan) MUST_CHECK;
+bool sequence_lease_end(struct task *task, struct sequence_lease *loan) MUST_CHECK;
 
 #endif

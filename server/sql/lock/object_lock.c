@@ -149,7 +149,7 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
         if (in->method == METHOD_MARK)
             answer_mark(task, node, &m, &out->msg);
         else if (in->method == METHOD_CONFIRM)
-            buf_put_u8(&out->msg, object_marks_stands(marks, &m, now));
+            buf_put_u8(&out->msg, object_marks_confirm(marks, &m, now));
         else if (in->method == METHOD_RENEW)
             object_marks_put(marks, &m.owner, m.oid, m.mode, now + mark_life_ns(node, &m), now);
         else
@@ -206,7 +206,7 @@ static void send_to_other_nodes(struct task *task, struct sql_node *node, uint16
             (void)rpc_send(task_core(task), node->rpc, &call);
 }
 
-void object_locks_keep(struct task *task, struct sql_node *node)
+void object_locks_renew_loop(struct task *task, struct sql_node *node)
 {
     struct err err;
     struct object_marks *marks = &node->locks->marks;
@@ -322,16 +322,16 @@ static int mark_node(struct lock_request *a, uint32_t to, struct err *err)
 }
 
 /* Detects a lock upgrade deadlock early. If another user of the object is already waiting for a
- * lock that this transaction holds, returns KV_HOPE_NONE, so that this transaction need not wait
- * for the deadlock detector. */
-static enum kv_hope hope_for_users(const struct lock_request *a, const struct kv_txn_id *users,
-                                   uint32_t n)
+ * lock that this transaction holds, returns KV_WAIT_LIKELY_DEADLOCK, so that this transaction need
+ * not wait for the deadlock detector. */
+static enum kv_wait_kind hope_for_users(const struct lock_request *a, const struct kv_txn_id *users,
+                                        uint32_t n)
 {
     uint32_t held = object_modes_held(a->s->txn.locks, a->oid);
     for (uint32_t i = 0; i < n; i++)
         if (object_marks_await(&a->s->node->locks->marks, &users[i], a->oid, held))
-            return KV_HOPE_NONE;
-    return KV_HOPE;
+            return KV_WAIT_LIKELY_DEADLOCK;
+    return KV_WAIT_FOR_HOLDERS;
 }
 
 /* Marks the object on every node. Waits until no transaction uses it in a conflicting mode and no
@@ -362,7 +362,9 @@ static int wait_for_users(struct lock_request *a, struct object_wait *wait, stru
         uint32_t n = 0;
         while (n < QUEUE_MAX && buf_reader_left(&in) >= ID_BYTES)
             ids[n++] = take_id(&in);
-        wait->hope = !clear ? hope_for_users(a, ids, n) : a->soft ? KV_HOPE_TURN : KV_HOPE;
+        wait->hope = !clear    ? hope_for_users(a, ids, n)
+                     : a->soft ? KV_WAIT_IN_QUEUE
+                               : KV_WAIT_FOR_HOLDERS;
         int rc = object_wait_more(a->task, a->s, wait, ids, n, err);
         if (rc)
             return rc;
@@ -406,7 +408,8 @@ static int lock_once(struct lock_request *a, const struct kv_schema *table, bool
         object_wait_end(a->s);
     }
     if (!rc && table)
-        rc = kv_gate_close(a->task, txn, table, a->mode, a->nowait ? KV_NOWAIT : KV_WAIT, err);
+        rc = kv_table_lock_acquire(a->task, txn, table, a->mode, a->nowait ? KV_NOWAIT : KV_WAIT,
+                                   err);
     *confirmed = true;
     if (!rc && marks)
         rc = confirm(a, confirmed, err);
@@ -444,11 +447,11 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
     *held = is_held(l, oid, storage, mode);
     if (*held)
         return 0;
-    if (own_catalog_find(s, oid)) { /* No other session can see a private object. */
+    if (session_catalog_find(s, oid)) { /* No other session can see a private object. */
         object_remember(s, oid, mode)->storage = storage;
         return 0;
     }
-    int rc = kv_gates_known(s->node->kv, err);
+    int rc = kv_table_locks_check_version(s->node->kv, err);
     if (rc)
         return rc;
     struct lock_request a = {.task = task,
@@ -536,7 +539,7 @@ void object_unlock_to(struct task *task, struct session *s, uint32_t n)
     struct object_locks *l = s->txn.locks;
     while (l && l->n > n) {
         const struct object_hold *h = &l->held[--l->n];
-        if (h->mode > KV_ROW_EXCLUSIVE && l->id.number && !own_catalog_find(s, h->oid))
+        if (h->mode > KV_ROW_EXCLUSIVE && l->id.number && !session_catalog_find(s, h->oid))
             forget(task, s, h->oid, h->mode);
     }
 }

@@ -6,8 +6,8 @@
  * 1. MARK. Every node records a pending lock, called a mark, that makes new users of the object
  *    wait (object_mark.h). The request waits until no transaction uses the object in a conflicting
  *    mode. A node whose catalog lease has certainly expired counts as having no users.
- * 2. CLOSE. kv_gate_close takes the replicated table lock, so that the table's Raft groups reject
- *    conflicting row access from any node.
+ * 2. CLOSE. kv_table_lock_acquire takes the replicated table lock, so that the table's Raft groups
+ *    reject conflicting row access from any node.
  * 3. CONFIRM. Every node confirms that the mark has been in place ever since it reported no users.
  *    Otherwise the request starts again.
  *
@@ -50,7 +50,8 @@ uint32_t object_lock_count(const struct session *s);
 /* Waits after KV_RETRY_GATE until the statement can be restarted. All but the transaction's first
  * `n` locks are released first, so that the statement does not block the holder of the table lock.
  */
-int object_gate_wait(struct task *task, struct session *s, uint32_t n, struct err *err) MUST_CHECK;
+int object_table_lock_wait(struct task *task, struct session *s, uint32_t n,
+                           struct err *err) MUST_CHECK;
 
 /* Takes a strong lock on an object. Afterward the catalog may be newer than the session's view.
  * `table` is the object's current storage schema, or NULL if it stores no rows. Sets *held if the
@@ -73,7 +74,7 @@ const char *object_mode_name(uint8_t mode);
 void object_locks_open(struct sql_node *node);
 /* Periodically renews the marks of this node's transactions on the other nodes. Runs until the task
  * is canceled. */
-void object_locks_keep(struct task *task, struct sql_node *node);
+void object_locks_renew_loop(struct task *task, struct sql_node *node);
 /* Removes from this node all marks of `owner`, a transaction that has ended. */
 void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner);
 void object_locks_close(struct sql_node *node);
@@ -98,7 +99,7 @@ struct object_wait {
     uint64_t pause_ns;
     /* Describes the wait, as in "AccessExclusiveLock on relation 16384 of database 5". */
     char what[96];
-    enum kv_hope hope;
+    enum kv_wait_kind hope;
     /* True if the transaction must move ahead of earlier waiters to avoid a deadlock. */
     bool passes;
 };

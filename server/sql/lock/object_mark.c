@@ -100,7 +100,7 @@ uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner,
     return number;
 }
 
-bool object_marks_stands(struct object_marks *m, const struct object_mark *mark, mono_ns now)
+bool object_marks_confirm(struct object_marks *m, const struct object_mark *mark, mono_ns now)
 {
     lock_take(&m->lock);
     struct mark *found = find(m, &mark->owner, mark->oid, mark->mode);
@@ -225,8 +225,8 @@ bool object_marks_take_turn(struct object_marks *m, const struct object_mark *wa
     return is_next;
 }
 
-bool object_marks_meet(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
-                       uint8_t mode, uint32_t held, mono_ns now, struct object_mark *met)
+bool object_marks_find_conflict(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
+                                uint8_t mode, uint32_t held, mono_ns now, struct object_mark *met)
 {
     bool found = false;
     lock_take(&m->lock);

@@ -70,7 +70,7 @@ uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner,
                           uint8_t mode, mono_ns until, mono_ns now);
 /* Returns true if the mark is unexpired and still has the same number, and in that case records it
  * as granted. The owner holds the lock once every node has confirmed this. */
-bool object_marks_stands(struct object_marks *m, const struct object_mark *mark, mono_ns now);
+bool object_marks_confirm(struct object_marks *m, const struct object_mark *mark, mono_ns now);
 /* Copies into `out` up to `max` marks of other transactions that conflict with `mark` and are ahead
  * of it in the queue. Returns their count. It also records `mark` as not granted, because its owner
  * is still waiting. */
@@ -102,8 +102,8 @@ void object_marks_drop_old(struct object_marks *m, mono_ns now);
  * the set of modes that `self` already holds there. As in PostgreSQL's lock queue, a mark that is
  * waiting for one of those modes does not block `self`. If several marks conflict, a granted one is
  * preferred. */
-bool object_marks_meet(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
-                       uint8_t mode, uint32_t held, mono_ns now, struct object_mark *met);
+bool object_marks_find_conflict(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
+                                uint8_t mode, uint32_t held, mono_ns now, struct object_mark *met);
 /* Copies into the arena the marks whose owners run on node `gateway`, and returns their count. */
 uint32_t object_marks_of(struct object_marks *m, node_id gateway, struct arena *arena,
                          struct object_mark **out);

@@ -73,7 +73,7 @@ void object_wait_begin(struct session *s, uint32_t oid, uint8_t mode, struct obj
         ms = s->txn.locks->patience_ms;
     w->until = ms ? env_mono_ns(s->node->env) + ms * MS : TASK_FOREVER;
     w->pause_ns = MS;
-    w->hope = KV_HOPE;
+    w->hope = KV_WAIT_FOR_HOLDERS;
     w->passes = false;
     snprintf(w->what, sizeof w->what, "%s on relation %u of database %u", object_mode_name(mode),
              oid, s->db_oid);
@@ -85,7 +85,7 @@ int object_wait_more(struct task *task, struct session *s, struct object_wait *w
     struct kv_txn *txn = session_kv(s);
     kv_txn_waits_for(txn, others, n, w->what, w->hope);
     int rc = kv_txn_victim(txn, err);
-    w->passes = !rc && kv_txn_passes(txn);
+    w->passes = !rc && kv_txn_may_jump_queue(txn);
     if (w->passes)
         return 0;
     if (!rc && env_mono_ns(s->node->env) >= w->until)
@@ -106,7 +106,7 @@ int object_refuse_waiting(const struct session *s, uint32_t oid, struct err *err
 
 void object_wait_end(struct session *s)
 {
-    kv_txn_waits_for(session_kv(s), NULL, 0, NULL, KV_HOPE);
+    kv_txn_waits_for(session_kv(s), NULL, 0, NULL, KV_WAIT_FOR_HOLDERS);
 }
 
 /* ---- weak locks ------------------------------------------------------------------------------ */
@@ -116,13 +116,13 @@ uint32_t object_lock_count(const struct session *s)
     return s->txn.locks ? s->txn.locks->n : 0;
 }
 
-int object_gate_wait(struct task *task, struct session *s, uint32_t n, struct err *err)
+int object_table_lock_wait(struct task *task, struct session *s, uint32_t n, struct err *err)
 {
     const struct object_locks *l = s->txn.locks;
     if (l && l->n > n)
         object_awaits(s, l->held[l->n - 1].oid, l->held[l->n - 1].mode);
     object_unlock_to(task, s, n);
-    int rc = kv_gate_wait(task, s->txn.kv, err);
+    int rc = kv_table_lock_wait(task, s->txn.kv, err);
     object_awaits(s, 0, 0);
     return rc;
 }
@@ -130,9 +130,9 @@ int object_gate_wait(struct task *task, struct session *s, uint32_t n, struct er
 static bool is_stale(struct session *s, const uint32_t *oids, uint32_t n)
 {
     uint64_t number;
-    if (own_catalog_number(s) == s->view_number)
+    if (session_catalog_number(s) == s->view_number)
         return false;
-    struct catalog *now = own_catalog_get(s, &number);
+    struct catalog *now = session_catalog_get(s, &number);
     bool stale = false;
     for (uint32_t i = 0; i < n && !stale; i++)
         stale = catalog_find(now, oids[i]) != catalog_find(s->view.catalog, oids[i]);
@@ -149,8 +149,9 @@ static bool is_blocked_by_mark(struct session *s, uint32_t oid, uint8_t mode,
                                struct object_mark *met)
 {
     struct kv_txn_id self = id_of(s);
-    return object_marks_meet(&s->node->locks->marks, &self, oid, mode,
-                             object_modes_held(s->txn.locks, oid), env_mono_ns(s->node->env), met);
+    return object_marks_find_conflict(&s->node->locks->marks, &self, oid, mode,
+                                      object_modes_held(s->txn.locks, oid),
+                                      env_mono_ns(s->node->env), met);
 }
 
 static int wait_for_mark(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
@@ -162,7 +163,7 @@ static int wait_for_mark(struct task *task, struct session *s, uint32_t oid, uin
     object_awaits(s, oid, mode);
     object_wait_begin(s, oid, mode, &wait);
     while (!rc && is_blocked_by_mark(s, oid, mode, &met)) {
-        wait.hope = met.granted ? KV_HOPE : KV_HOPE_TURN;
+        wait.hope = met.granted ? KV_WAIT_FOR_HOLDERS : KV_WAIT_IN_QUEUE;
         rc = object_wait_more(task, s, &wait, &met.owner, 1, err);
         struct kv_txn_id self = id_of(s);
         if (wait.passes && object_marks_pass(&s->node->locks->marks, &self, oid, mode))
@@ -249,8 +250,9 @@ int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t m
     if (!object_modes_cover(object_modes_held(s->txn.locks, oid), mode))
         object_remember(s, oid, mode);
     uint64_t number;
-    struct catalog *now = own_catalog_number(s) == s->view_number ? catalog_ref(s->view.catalog)
-                                                                  : own_catalog_get(s, &number);
+    struct catalog *now = session_catalog_number(s) == s->view_number
+                              ? catalog_ref(s->view.catalog)
+                              : session_catalog_get(s, &number);
     const struct cat_object *obj = catalog_find(now, oid);
     *out = obj ? cat_object_ref(obj) : NULL;
     catalog_unref(now);

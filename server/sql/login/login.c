@@ -9,7 +9,8 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "storage/tablet/store.h"
 
-void login_look(const struct sql_node *node, const struct sock *sock, struct login_facts *out)
+void login_facts_collect(const struct sql_node *node, const struct sock *sock,
+                         struct login_facts *out)
 {
     const char *peer = sock_peer(sock), *colon = strrchr(peer, ':');
     *out = (struct login_facts){
@@ -18,7 +19,7 @@ void login_look(const struct sql_node *node, const struct sock *sock, struct log
     snprintf(out->host, sizeof out->host, "%.*s",
              colon ? (int)(colon - peer) - 2 * brackets : (int)strlen(peer), peer + brackets);
     rule_address_parse(out->host, out->address);
-    node->login->local->peer(tls_carrier(sock), &out->peer);
+    node->login->local->peer(tls_underlying_sock(sock), &out->peer);
     if (out->has_tls)
         tls_describe(sock, &out->tls);
 }
@@ -68,8 +69,8 @@ static int find_rule(const struct catalog_view *view, const char *text, const st
     struct rule *rules = NULL;
     memcpy(client.address, f->address, sizeof client.address);
     arena_init(&arena, NULL);
-    int rc = rules_parse(text, &arena, &rules, err);
-    const struct rule *rule = rules_match(rules, &client);
+    int rc = hba_parse(text, &arena, &rules, err);
+    const struct rule *rule = hba_match(rules, &client);
     if (rule)
         *out = (struct rule){.method = rule->method, .cert = rule->cert};
     else if (!rc)
@@ -98,7 +99,7 @@ static bool is_exempt_from_rules(const struct login_facts *f)
  * role, whatever name it has. */
 static int check_certificate(const struct login *login, enum rule_cert wanted, struct err *err)
 {
-    const struct tls_facts *tls = &login->facts->tls;
+    const struct tls_connection_info *tls = &login->facts->tls;
     if (wanted && !tls->has_peer)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
                        "connection requires a valid client certificate");
@@ -124,7 +125,7 @@ static bool find_verifier(const struct sql_node *node, const struct catalog_view
 {
     const struct cat_object *obj = catalog_view_named(view, CLASS_ROLE, 0, login->role);
     const struct cat_role *role = obj ? obj->role : NULL;
-    scram_verifier_feign(store_cluster_id(node->store), login->role, &login->verifier);
+    scram_verifier_mock(store_cluster_id(node->store), login->role, &login->verifier);
     if (!role || !role->password)
         return false;
     int64_t now = (int64_t)(env_wall_us(node->env) - SQL_EPOCH_US);
@@ -185,7 +186,7 @@ int login_check_rules(struct session *s, const char *text, struct err *err)
     struct arena arena;
     struct rule *rules;
     arena_init(&arena, NULL);
-    int rc = rules_parse(text, &arena, &rules, err);
+    int rc = hba_parse(text, &arena, &rules, err);
     arena_done(&arena);
     if (rc || !s->login)
         return rc;
@@ -202,14 +203,14 @@ int login_check_rules(struct session *s, const char *text, struct err *err)
 
 static uint64_t key_of(const struct sql_node *node, const struct login *login)
 {
-    return guesses_key(node->login->guesses, login->role, login->facts->address);
+    return login_throttle_key(node->login->guesses, login->role, login->facts->address);
 }
 
 static int wait_turn(struct task *task, struct sql_node *node, const struct login *login,
                      bool is_right, struct err *err)
 {
     mono_ns now = env_mono_ns(node->env);
-    mono_ns turn = guesses_note(node->login->guesses, key_of(node, login), is_right, now);
+    mono_ns turn = login_throttle_record(node->login->guesses, key_of(node, login), is_right, now);
     if (turn == TASK_FOREVER)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
                        "too many wrong passwords for user \"%.63s\" from this address; try again "
@@ -249,7 +250,7 @@ static void make_verifier(struct task *task, void *arg)
 static void try_verifier(struct task *task, void *arg)
 {
     struct verifier_job *job = arg;
-    job->fits = scram_verifier_fits(&job->verifier, job->password);
+    job->fits = scram_verifier_matches(&job->verifier, job->password);
 }
 
 int login_try_password(struct task *task, struct sql_node *node, const struct login *login,
@@ -260,7 +261,7 @@ int login_try_password(struct task *task, struct sql_node *node, const struct lo
     uint64_t key = key_of(node, login);
     if (mutex_lock(task, &n->hashing, err))
         return err->code;
-    bool is_paced = guesses_are_paced(n->guesses, key, env_mono_ns(node->env));
+    bool is_paced = login_throttle_is_active(n->guesses, key, env_mono_ns(node->env));
     if (is_paced) {
         mutex_unlock(task, &n->hashing);
         if (wait_turn(task, node, login, false, err) || mutex_lock(task, &n->hashing, err))
@@ -273,7 +274,7 @@ int login_try_password(struct task *task, struct sql_node *node, const struct lo
         return login_conclude(task, node, login, job.fits, err);
     if (!job.fits)
         return refuse_password(login, err);
-    guesses_clear(n->guesses, key, env_mono_ns(node->env));
+    login_throttle_clear(n->guesses, key, env_mono_ns(node->env));
     return 0;
 }
 

@@ -45,7 +45,8 @@ struct login {
 };
 
 /* Fills *out with the connection's peer address, operating system user and TLS state. */
-void login_look(const struct sql_node *node, const struct sock *sock, struct login_facts *out);
+void login_facts_collect(const struct sql_node *node, const struct sock *sock,
+                         struct login_facts *out);
 /* Applies the authentication rules, and sets login->wants_password if a password is required. The
  * caller must have filled in `facts`, `role` and `database`, and the catalog must be loaded. */
 MUST_CHECK int login_begin(struct task *task, struct sql_node *node, struct login *login,

@@ -10,10 +10,10 @@
 enum { METHOD_SERIAL = 191 };
 #define ANSWER_NS UINT64_C(5000000000)
 
-static struct cert_facts describe_own(const struct sql_node *node)
+static struct cert_info describe_own(const struct sql_node *node)
 {
     struct buf certificate = {0};
-    struct cert_facts own = {0};
+    struct cert_info own = {0};
     if (node->login)
         credentials_certificate(node->login->credentials, &certificate);
     cert_describe(&certificate, 0, &own);
@@ -24,7 +24,7 @@ static struct cert_facts describe_own(const struct sql_node *node)
 static int serve_serial(struct task *task, void *node, const struct rpc_in *in, struct rpc_out *out,
                         struct err *err)
 {
-    struct cert_facts own = describe_own(node);
+    struct cert_info own = describe_own(node);
     buf_put_text(&out->payload, own.serial);
     return 0;
 }
@@ -84,7 +84,7 @@ static int check_nodes(struct task *task, struct sql_node *node, const char *ser
 
 int revocation_check(struct task *task, struct session *s, const char *serials, struct err *err)
 {
-    struct cert_facts own = describe_own(s->node);
+    struct cert_info own = describe_own(s->node);
     if (!cert_serials_are_valid(serials)) {
         err_set(err, ERR_INVALID_PARAMETER_VALUE,
                 "invalid value for parameter \"revoked_certificates\"");

@@ -63,7 +63,7 @@ static int check_room(struct session *s, const char *channel, struct err *err)
 {
     if (!*channel)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "channel name cannot be empty");
-    if (strlen(channel) > NOTES_CHANNEL_MAX)
+    if (strlen(channel) > NOTIFY_CHANNEL_MAX)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "channel name too long");
     if (mem_is_over(&s->account))
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for notifications");
@@ -92,7 +92,7 @@ void notify_unlisten(struct session *s, const char *channel)
 int notify_send(struct session *s, const char *channel, const char *payload, struct err *err)
 {
     int rc = check_room(s, channel, err);
-    if (!rc && strlen(payload) > NOTES_PAYLOAD_MAX)
+    if (!rc && strlen(payload) > NOTIFY_PAYLOAD_MAX)
         rc = err_set(err, ERR_INVALID_PARAMETER_VALUE, "payload string too long");
     if (!rc)
         add_step(s, STEP_NOTIFY, channel, payload);
@@ -134,16 +134,17 @@ static int write_notes(struct task *task, const struct notify_step *step, struct
 {
     struct hashmap seen;
     hashmap_init(&seen);
-    for (; step && out->len <= NOTES_BYTES_MAX; step = step->after) {
+    for (; step && out->len <= NOTIFY_MESSAGE_BYTES_MAX; step = step->after) {
         task_tick(task, 2 + TASK_BYTES(step->len));
         if (step->kind == STEP_NOTIFY && !hashmap_put(&seen, step->text, step->len, out))
-            notes_add(out, step->text, payload_of(step));
+            notify_codec_add(out, step->text, payload_of(step));
     }
     hashmap_done(&seen);
-    if (out->len <= NOTES_BYTES_MAX)
+    if (out->len <= NOTIFY_MESSAGE_BYTES_MAX)
         return 0;
     return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                   "a transaction's notifications may take at most %d MB", NOTES_BYTES_MAX >> 20);
+                   "a transaction's notifications may take at most %d MB",
+                   NOTIFY_MESSAGE_BYTES_MAX >> 20);
 }
 
 int notify_before_commit(struct task *task, struct session *s, struct err *err)
@@ -159,7 +160,7 @@ int notify_before_commit(struct task *task, struct session *s, struct err *err)
     struct buf notes = {0};
     relay_begin(s->node, &n->txn);
     n->commits = true;
-    notes_begin(&notes, &n->txn.id, s->db_oid, s->pid);
+    notify_codec_begin(&notes, &n->txn.id, s->db_oid, s->pid);
     rc = write_notes(task, first, &notes, err);
     if (!rc)
         rc = relay_intend(task, s->node, &n->txn, &notes, err);

@@ -5,7 +5,7 @@
 
 enum { NOTES_VERSION = 1 };
 
-void notes_put_id(struct buf *out, const struct kv_txn_id *id)
+void notify_codec_put_id(struct buf *out, const struct kv_txn_id *id)
 {
     buf_put_u8(out, NOTES_VERSION);
     buf_put_le32(out, id->gateway);
@@ -13,7 +13,7 @@ void notes_put_id(struct buf *out, const struct kv_txn_id *id)
     buf_put_le64(out, id->number);
 }
 
-struct kv_txn_id notes_take_id(struct buf_reader *in)
+struct kv_txn_id notify_codec_take_id(struct buf_reader *in)
 {
     struct kv_txn_id id;
     uint8_t version = buf_take_u8(in);
@@ -24,14 +24,14 @@ struct kv_txn_id notes_take_id(struct buf_reader *in)
     return id;
 }
 
-void notes_begin(struct buf *out, const struct kv_txn_id *id, uint32_t db_oid, uint32_t pid)
+void notify_codec_begin(struct buf *out, const struct kv_txn_id *id, uint32_t db_oid, uint32_t pid)
 {
-    notes_put_id(out, id);
+    notify_codec_put_id(out, id);
     buf_put_le32(out, db_oid);
     buf_put_le32(out, pid);
 }
 
-void notes_add(struct buf *out, const char *channel, const char *payload)
+void notify_codec_add(struct buf *out, const char *channel, const char *payload)
 {
     buf_put(out, channel, strlen(channel) + 1);
     buf_put(out, payload, strlen(payload) + 1);
@@ -45,17 +45,17 @@ static const char *skip_text(const char *at, const char *end, size_t least, size
     return nul && (size_t)(nul - at) >= least && (size_t)(nul - at) <= most ? nul + 1 : NULL;
 }
 
-int notes_decode(const uint8_t *data, size_t len, struct notes *out, struct err *err)
+int notify_codec_decode(const uint8_t *data, size_t len, struct notes *out, struct err *err)
 {
     struct buf_reader in = buf_reader_of(data, len);
-    struct notes notes = {.id = notes_take_id(&in), .end = (const char *)data + len};
+    struct notes notes = {.id = notify_codec_take_id(&in), .end = (const char *)data + len};
     notes.db_oid = buf_take_le32(&in);
     notes.pid = buf_take_le32(&in);
-    notes.at = in.bad || len > NOTES_BYTES_MAX ? NULL : (const char *)in.at;
+    notes.at = in.bad || len > NOTIFY_MESSAGE_BYTES_MAX ? NULL : (const char *)in.at;
     const char *at = notes.at;
     while (at && at < notes.end) {
-        at = skip_text(at, notes.end, 1, NOTES_CHANNEL_MAX);
-        at = skip_text(at, notes.end, 0, NOTES_PAYLOAD_MAX);
+        at = skip_text(at, notes.end, 1, NOTIFY_CHANNEL_MAX);
+        at = skip_text(at, notes.end, 0, NOTIFY_PAYLOAD_MAX);
     }
     if (!at)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed notifications from another node");
@@ -63,7 +63,7 @@ int notes_decode(const uint8_t *data, size_t len, struct notes *out, struct err 
     return 0;
 }
 
-bool notes_take(struct notes *notes, const char **channel, const char **payload)
+bool notify_codec_next(struct notes *notes, const char **channel, const char **payload)
 {
     if (notes->at == notes->end)
         return false;

@@ -18,27 +18,29 @@
 #include "storage/kv.h"
 
 enum {
-    NOTES_CHANNEL_MAX = 63, /* All three limits are in bytes. */
-    NOTES_PAYLOAD_MAX = 7999,
-    NOTES_BYTES_MAX = 16 << 20,
+    NOTIFY_CHANNEL_MAX = 63, /* All three limits are in bytes. */
+    NOTIFY_PAYLOAD_MAX = 7999,
+    NOTIFY_MESSAGE_BYTES_MAX = 16 << 20,
 };
 
 struct notes {
     struct kv_txn_id id;
     uint32_t db_oid, pid;
-    const char *at, *end; /* The part of the decoded bytes that notes_take has not returned yet. */
+    /* The part of the decoded bytes that notify_codec_next has not returned yet. */
+    const char *at, *end;
 };
 
-void notes_put_id(struct buf *out, const struct kv_txn_id *id);
+void notify_codec_put_id(struct buf *out, const struct kv_txn_id *id);
 /* Reads a transaction ID. Sets in->bad if it is truncated or has an unknown version. */
-struct kv_txn_id notes_take_id(struct buf_reader *in);
+struct kv_txn_id notify_codec_take_id(struct buf_reader *in);
 
-void notes_begin(struct buf *out, const struct kv_txn_id *id, uint32_t db_oid, uint32_t pid);
-void notes_add(struct buf *out, const char *channel, const char *payload);
+void notify_codec_begin(struct buf *out, const struct kv_txn_id *id, uint32_t db_oid, uint32_t pid);
+void notify_codec_add(struct buf *out, const char *channel, const char *payload);
 /* Validates a whole message and sets up *out to iterate over it. Fails with protocol_violation
  * (08P01) if the message is malformed. */
-int notes_decode(const uint8_t *data, size_t len, struct notes *out, struct err *err) MUST_CHECK;
+int notify_codec_decode(const uint8_t *data, size_t len, struct notes *out,
+                        struct err *err) MUST_CHECK;
 /* Returns the next notification in *channel and *payload, or returns false at the end. */
-bool notes_take(struct notes *notes, const char **channel, const char **payload);
+bool notify_codec_next(struct notes *notes, const char **channel, const char **payload);
 
 #endif

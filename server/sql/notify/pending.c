@@ -25,7 +25,7 @@ struct held_txn {
     struct held_copy copies[]; /* One inbox link per core. */
 };
 
-void held_init(struct held *h, struct runtime *runtime)
+void notify_pending_init(struct held *h, struct runtime *runtime)
 {
     *h = (struct held){.runtime = runtime};
     h->cores = mem_zalloc(runtime->core_count, sizeof *h->cores);
@@ -49,7 +49,7 @@ static struct held_txn *first_txn(const struct held *h)
     return first ? container_of(first, struct held_txn, link) : NULL;
 }
 
-void held_done(struct held *h)
+void notify_pending_done(struct held *h)
 {
     list_each_safe(struct held_txn, t, &h->queue, link) free_txn(t);
     for (uint32_t i = 0; i < h->runtime->core_count; i++)
@@ -65,14 +65,15 @@ static struct held_txn *find_txn(struct held *h, const struct kv_txn_id *id)
     return NULL;
 }
 
-int held_add(struct held *h, const uint8_t *data, size_t len, mono_ns now, struct err *err)
+int notify_pending_add(struct held *h, const uint8_t *data, size_t len, mono_ns now,
+                       struct err *err)
 {
     size_t own = sizeof(struct held_txn) + h->runtime->core_count * sizeof(struct held_copy);
     struct held_txn *t = mem_zalloc(1, own);
     t->data = memcpy(mem_alloc(len + 1), data, len);
     t->bytes = own + len;
     t->since = now;
-    int rc = notes_decode(t->data, len, &t->notes, err);
+    int rc = notify_codec_decode(t->data, len, &t->notes, err);
     lock_take(&h->lock);
     bool is_new = !rc && !find_txn(h, &t->notes.id), fits = h->bytes + t->bytes <= HELD_BYTES_MAX;
     if (is_new && fits) {
@@ -100,7 +101,7 @@ static void release_txn(struct held *h, struct held_txn *t)
 static void deliver_inbox(struct task *task, void *arg)
 {
     struct held *h = arg;
-    struct held_core *core = &h->cores[task->core->index];
+    struct notify_queue_core *core = &h->cores[task->core->index];
     if (core->giving)
         return;
     core->giving = true;
@@ -138,8 +139,8 @@ static bool release_ended(struct held *h)
     return any;
 }
 
-void held_end(struct task *task, struct held *h, const struct kv_txn_id *id,
-              enum notify_outcome outcome)
+void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_id *id,
+                        enum notify_outcome outcome)
 {
     lock_take(&h->lock);
     struct held_txn *t = find_txn(h, id);
@@ -154,7 +155,7 @@ void held_end(struct task *task, struct held *h, const struct kv_txn_id *id,
         core_call(task, h->runtime->cores[i], TASK_TXN, deliver_inbox, h);
 }
 
-bool held_first(struct held *h, struct kv_txn_id *id, mono_ns *since)
+bool notify_pending_first(struct held *h, struct kv_txn_id *id, mono_ns *since)
 {
     lock_take(&h->lock);
     const struct held_txn *t = first_txn(h);
@@ -166,7 +167,7 @@ bool held_first(struct held *h, struct kv_txn_id *id, mono_ns *since)
     return t != NULL;
 }
 
-double held_usage(struct held *h)
+double notify_pending_usage(struct held *h)
 {
     lock_take(&h->lock);
     uint64_t bytes = h->bytes;

@@ -10,7 +10,7 @@
 
 #include "server/sql/notify/subscribers.h"
 
-struct held_core {
+struct notify_queue_core {
     struct subscribers subscribers;
     /* The transactions that this core must deliver, linked by held_copy.link. Protected by
      * held.lock. */
@@ -20,26 +20,26 @@ struct held_core {
 
 struct held {
     struct runtime *runtime;
-    struct held_core *cores;
+    struct notify_queue_core *cores;
     struct lock lock;
     struct list queue;
     uint64_t bytes;
 };
 
-void held_init(struct held *h, struct runtime *runtime);
-void held_done(struct held *h);
+void notify_pending_init(struct held *h, struct runtime *runtime);
+void notify_pending_done(struct held *h);
 /* Queues a transaction's notifications, given in the format of notify_codec.h. Does nothing if the
  * transaction is already queued. Fails with program_limit_exceeded (54000) if the queue is full. */
-int held_add(struct held *h, const uint8_t *data, size_t len, mono_ns now,
-             struct err *err) MUST_CHECK;
+int notify_pending_add(struct held *h, const uint8_t *data, size_t len, mono_ns now,
+                       struct err *err) MUST_CHECK;
 /* Records a transaction's outcome and delivers whatever that unblocks. Does nothing if the
  * transaction is not queued or has already ended. */
-void held_end(struct task *task, struct held *h, const struct kv_txn_id *id,
-              enum notify_outcome outcome);
+void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_id *id,
+                        enum notify_outcome outcome);
 /* Returns the ID and arrival time of the transaction at the head of the queue, which all others
  * wait for. Returns false if the queue is empty. */
-bool held_first(struct held *h, struct kv_txn_id *id, mono_ns *since);
+bool notify_pending_first(struct held *h, struct kv_txn_id *id, mono_ns *since);
 /* Returns the fraction of the queue's capacity that is in use, from 0 to 1. */
-double held_usage(struct held *h);
+double notify_pending_usage(struct held *h);
 
 #endif

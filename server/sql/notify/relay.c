@@ -60,7 +60,7 @@ static int take_intent(struct notify_node *n, const uint8_t *notes, size_t len, 
                        struct err *err)
 {
     *answer = atomic_load(&n->n_listeners) ? INTENT_HELD : INTENT_NOBODY;
-    int rc = *answer ? held_add(&n->held, notes, len, env_mono_ns(n->node->env), err) : 0;
+    int rc = *answer ? notify_pending_add(&n->held, notes, len, env_mono_ns(n->node->env), err) : 0;
     if (rc != ERR_PROGRAM_LIMIT_EXCEEDED)
         return rc;
     *answer = INTENT_NO_ROOM;
@@ -77,7 +77,7 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
 {
     struct notify_node *n = ctx;
     struct buf_reader msg = buf_reader_of(in->msg, in->msg_len);
-    struct kv_txn_id id = notes_take_id(&msg);
+    struct kv_txn_id id = notify_codec_take_id(&msg);
     uint8_t answer = 0, outcome = in->method == METHOD_OUTCOME ? buf_take_u8(&msg) : 0;
     if (msg.bad || !out || !node_set_of(id.gateway) || outcome > NOTIFY_UNKNOWN)
         return refuse_message(err);
@@ -87,7 +87,7 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
     else if (in->method == METHOD_INTENT)
         rc = take_intent(n, in->msg, in->msg_len, &answer, err);
     else if (in->method == METHOD_OUTCOME)
-        held_end(task, &n->held, &id, (enum notify_outcome)outcome);
+        notify_pending_end(task, &n->held, &id, (enum notify_outcome)outcome);
     /* IS_OPEN. The store is read only after a match, because a node whose store is not open yet has
      * no open transactions. */
     else
@@ -108,7 +108,7 @@ int relay_listen(struct task *task, struct session *s, struct subscriber **out, 
                                              store_clock_us(node->store));
     struct buf msg = {0};
     atomic_fetch_add(&n->n_listeners, 1);
-    notes_put_id(&msg, &self);
+    notify_codec_put_id(&msg, &self);
     int rc = catalog_lease_tell_all(task, node, METHOD_LISTENS, &msg, err);
     buf_done(&msg);
     if (!rc)
@@ -234,9 +234,9 @@ void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
     struct buf msg = {0};
     struct broadcast all = {node, METHOD_OUTCOME, &msg, .left = t->told};
     struct err err;
-    notes_put_id(&msg, &t->id);
+    notify_codec_put_id(&msg, &t->id);
     buf_put_u8(&msg, (uint8_t)outcome);
-    held_end(task, &n->held, &t->id, outcome);
+    notify_pending_end(task, &n->held, &t->id, outcome);
     task_mask(task);
     /* A node that was not reached will ask with IS_OPEN, and then treat the transaction as in
      * doubt. */
@@ -258,7 +258,7 @@ static bool outcome_will_arrive(struct task *task, struct sql_node *node,
     struct buf msg = {0};
     struct rpc_reply reply;
     struct err err;
-    notes_put_id(&msg, id);
+    notify_codec_put_id(&msg, id);
     struct rpc_call call = {.to = id->gateway,
                             .method = METHOD_IS_OPEN,
                             .cls = RPC_STATEMENT,
@@ -291,9 +291,9 @@ static void watch(struct task *task, void *arg)
     while (!task_sleep(task, WATCH_NS, &err)) {
         struct kv_txn_id id;
         mono_ns since;
-        while (held_first(&n->held, &id, &since) && env_mono_ns(task->env) > since + ASK_NS &&
-               !outcome_will_arrive(task, n->node, &id))
-            held_end(task, &n->held, &id, NOTIFY_UNKNOWN);
+        while (notify_pending_first(&n->held, &id, &since) &&
+               env_mono_ns(task->env) > since + ASK_NS && !outcome_will_arrive(task, n->node, &id))
+            notify_pending_end(task, &n->held, &id, NOTIFY_UNKNOWN);
         if (store_has_quorum_since(store, leased_us))
             continue;
         leased_us = store_clock_us(store);
@@ -308,7 +308,7 @@ void notify_open(struct sql_node *node)
 {
     struct notify_node *n = node->notify = mem_zalloc(1, sizeof *n);
     n->node = node;
-    held_init(&n->held, node->runtime);
+    notify_pending_init(&n->held, node->runtime);
     lock_init(&n->lock);
     list_init(&n->open);
     rpc_handle(node->rpc, METHOD_LISTENS, "notify_listens", serve, n);
@@ -335,7 +335,7 @@ void notify_close(struct sql_node *node)
 {
     if (!node->notify)
         return;
-    held_done(&node->notify->held);
+    notify_pending_done(&node->notify->held);
     lock_done(&node->notify->lock);
     free(node->notify);
     node->notify = NULL;
@@ -343,5 +343,5 @@ void notify_close(struct sql_node *node)
 
 double notify_queue_usage(struct sql_node *node)
 {
-    return held_usage(&node->notify->held);
+    return notify_pending_usage(&node->notify->held);
 }

@@ -12,7 +12,7 @@ enum { WAITING_BYTES_MAX = 64 << 20 };
 struct channel_key {
     size_t len;
     /* The database OID, followed by the NUL-terminated channel name. */
-    char bytes[sizeof(uint32_t) + NOTES_CHANNEL_MAX + 1];
+    char bytes[sizeof(uint32_t) + NOTIFY_CHANNEL_MAX + 1];
 };
 
 struct channel {
@@ -30,7 +30,7 @@ static struct channel_key make_key(uint32_t db_oid, const char *name)
 {
     size_t len = strlen(name);
     struct channel_key key = {.len = sizeof db_oid + len};
-    assert(len <= NOTES_CHANNEL_MAX);
+    assert(len <= NOTIFY_CHANNEL_MAX);
     memcpy(key.bytes, &db_oid, sizeof db_oid);
     memcpy(key.bytes + sizeof db_oid, name, len + 1);
     return key;
@@ -150,7 +150,7 @@ static void give(struct subscriber *l, uint32_t pid, const char *channel, const 
         return;
     if (l->waiting.len + bytes <= WAITING_BYTES_MAX && mem_charge(&l->session->account, bytes)) {
         buf_put_le32(&l->waiting, pid);
-        notes_add(&l->waiting, channel, payload);
+        notify_codec_add(&l->waiting, channel, payload);
     } else {
         l->state = SUBSCRIBER_FULL;
         drop_waiting(l);
@@ -161,7 +161,7 @@ static void give(struct subscriber *l, uint32_t pid, const char *channel, const 
 void subscribers_give(struct task *task, struct subscribers *all, struct notes notes, bool in_doubt)
 {
     const char *channel, *payload;
-    while (notes_take(&notes, &channel, &payload)) {
+    while (notify_codec_next(&notes, &channel, &payload)) {
         struct channel_key key = make_key(notes.db_oid, channel);
         struct channel *c = hashmap_get(&all->channels, key.bytes, key.len);
         uint32_t units = 1;
@@ -205,7 +205,7 @@ int subscriber_next(struct subscriber *l, struct notification *out, bool *got, s
     const char *first = (const char *)l->waiting.data;
     struct notes rest = {.at = first + l->taken + sizeof out->pid, .end = first + l->waiting.len};
     out->pid = load_le32(l->waiting.data + l->taken);
-    notes_take(&rest, &out->channel, &out->payload);
+    notify_codec_next(&rest, &out->channel, &out->payload);
     l->taken = (size_t)(rest.at - first);
     return 0;
 }

@@ -56,7 +56,7 @@ int slot_assign_row(struct frame *f, struct slot *slot, const struct row *row, s
     const struct datum *values = row->values;
     int rc = 0;
     if (!f->typed_key)
-        outdated_follow(f, slot);
+        stale_row_type_refresh(f, slot);
     if (slot->keeps_shape) {
         struct datum *converted;
         rc = convert_row(f, row, slot->shape, &converted, err);
@@ -228,7 +228,7 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
                        var->name);
     if (step && step->field && slot->is_row) {
         if (!f->typed_key && slot->value.datum.null)
-            outdated_follow(f, slot);
+            stale_row_type_refresh(f, slot);
         int32_t field = shape_field(slot->shape, step->field);
         if (field < 0)
             return refuse_field(f, target->var, step->field, err);

@@ -14,7 +14,7 @@
 /* The offsets of the first dimension's length and lower bound. */
 enum { LENGTH_AT = ARRAY_HEAD_BYTES, LOWER_AT = LENGTH_AT + 4 };
 
-int slot_settle(struct frame *f, struct slot *slot, struct err *err)
+int slot_flatten_array(struct frame *f, struct slot *slot, struct err *err)
 {
     struct array_table *table = slot->table;
     struct datum flat;
@@ -138,7 +138,7 @@ static int rebuild_array(struct frame *f, struct slot *slot, const int32_t *at, 
                          const struct datum *value, struct err *err)
 {
     struct datum whole;
-    if (slot_settle(f, slot, err))
+    if (slot_flatten_array(f, slot, err))
         return err->code;
     bool computes = compute_open(f->task);
     int rc = array_assign(&slot->value.datum, array_element_type(slot->value.type), at, n, value,
@@ -161,7 +161,7 @@ int slot_put_element(struct frame *f, struct slot *slot, const int32_t *at, uint
         return rebuild_array(f, slot, at, n, value, err);
     if (!slot->table || !slot->table->is_ahead || !array_table_is_wasteful(slot->table))
         return 0;
-    int rc = slot_settle(f, slot, err);
+    int rc = slot_flatten_array(f, slot, err);
     if (!rc)
         array_table_forget(slot->table);
     return rc;

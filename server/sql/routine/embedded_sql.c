@@ -261,7 +261,7 @@ static int read_parameter(struct frame *f, struct site *site, uint32_t i, bool *
         return err->code;
     site->values[i] = value.datum;
     *in_place &= !whole && !doubted;
-    return f->typed_key ? 0 : outdated_refuse(f, type, &value.datum, err);
+    return f->typed_key ? 0 : stale_row_type_check(f, type, &value.datum, err);
 }
 
 int site_get(struct frame *f, const struct pl_sql *sql, struct site **out, struct err *err)

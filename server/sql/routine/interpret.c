@@ -95,10 +95,10 @@ static int run_handler(struct frame *f, const struct pl_stmt *block, const struc
                        struct caught *caught, struct err *err)
 {
     audit_caught(f->s, &caught->err);
-    if (!f->context_told)
+    if (!f->has_context_line)
         context_add_frame(f, &caught->err);
     catalog_type_name_error(&f->s->view, &caught->err);
-    f->context_told = false;
+    f->has_context_line = false;
     f->phase = NULL;
     f->flow = FLOW_NEXT;
     f->returned = NULL;

@@ -139,7 +139,7 @@ static int raise_again(struct frame *f, struct err *err)
         return err_set(err, ERR_STACKED_DIAGNOSTICS_ACCESSED_WITHOUT_ACTIVE_HANDLER,
                        "RAISE without parameters cannot be used outside an exception handler");
     *err = f->caught->err;
-    f->context_told = true;
+    f->has_context_line = true;
     return err->code;
 }
 

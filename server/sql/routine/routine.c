@@ -333,7 +333,7 @@ int frame_open(struct task *task, struct session *s, struct routine *r, struct f
     all->innermost = f;
     s->routine_depth++;
     f->read_seq = 0;
-    f->may_commit = f->context_told = false;
+    f->may_commit = f->has_context_line = false;
     f->stmt = NULL;
     f->phase = "during function entry";
     f->running = NULL;
@@ -401,7 +401,7 @@ int frame_run(struct frame *f, struct err *err)
     s->params = NULL;
     int rc = stack_call_roomy(LEVEL_STACK_BYTES, run_here, &(struct run){f, err}, err);
     s->params = params;
-    if (rc && !f->context_told)
+    if (rc && !f->has_context_line)
         context_add_frame(f, err);
     return rc;
 }

@@ -55,7 +55,7 @@ struct slot {
     uint8_t *bytes; /* The slot's own copy of a value that is too long to be stored inline. */
     size_t capacity;
     /* The element table of an array variable, or NULL. If there is one, `value` is up to date only
-     * after slot_settle. */
+     * after slot_flatten_array. */
     struct array_table *table;
     /* The shape of a row variable, or NULL for a record that has not been assigned yet. */
     const struct shape *shape;
@@ -138,9 +138,9 @@ struct frame {
     /* The current statement, or NULL during entry and exit, which `phase` then describes. */
     const struct pl_stmt *stmt;
     const char *phase;
-    const char *running; /* The text of the SQL statement that the frame is currently running. */
-    bool context_told;   /* True if the current error already has this frame's CONTEXT line. */
-    uint8_t flow;        /* An enum flow. */
+    const char *running;   /* The text of the SQL statement that the frame is currently running. */
+    bool has_context_line; /* True if the current error already has this frame's CONTEXT line. */
+    uint8_t flow;          /* An enum flow. */
     const struct pl_stmt *flow_to;
     const struct caught *caught;
     struct transition_table tables[2];
@@ -231,7 +231,7 @@ int row_to_record(struct frame *f, const struct row *row, struct datum *out,
 /* ---- elements.c: in-place changes to array variables ---- */
 
 /* Rebuilds the slot's array value from its element table if the table has newer changes. */
-int slot_settle(struct frame *f, struct slot *slot, struct err *err) MUST_CHECK;
+int slot_flatten_array(struct frame *f, struct slot *slot, struct err *err) MUST_CHECK;
 /* Evaluates the consecutive subscripts that start at *step, and advances *step past them. */
 int read_subscripts(struct frame *f, const struct pl_step **step, int32_t at[ARRAY_DIMS_MAX],
                     uint32_t *n, struct err *err) MUST_CHECK;
@@ -253,11 +253,11 @@ int slot_add_element(struct frame *f, struct slot *slot, const struct datum *val
 
 /* Fails with feature_not_supported (0A000) if the value is or contains a row whose fields no longer
  * match its type. */
-int outdated_refuse(struct frame *f, uint32_t type, const struct datum *value,
-                    struct err *err) MUST_CHECK;
+int stale_row_type_check(struct frame *f, uint32_t type, const struct datum *value,
+                         struct err *err) MUST_CHECK;
 /* If the variable's row type has been altered, gives the variable the new fields and sets it to
  * null. */
-void outdated_follow(struct frame *f, struct slot *slot);
+void stale_row_type_refresh(struct frame *f, struct slot *slot);
 
 /* ---- assign.c: assignment with type conversion ---- */
 

@@ -254,7 +254,7 @@ int row_to_record(struct frame *f, const struct row *row, struct datum *out, str
 
 int slot_get(struct frame *f, struct slot *slot, struct value *out, struct err *err)
 {
-    if (slot->table && slot_settle(f, slot, err))
+    if (slot->table && slot_flatten_array(f, slot, err))
         return err->code;
     *out = slot->value;
     if (!slot->is_row || slot->value.datum.null)

@@ -7,7 +7,7 @@
 #include "server/sql/routine/routine_int.h"
 #include "server/sql/run/row_current.h"
 
-int outdated_refuse(struct frame *f, uint32_t type, const struct datum *value, struct err *err)
+int stale_row_type_check(struct frame *f, uint32_t type, const struct datum *value, struct err *err)
 {
     if (row_is_current(f->task, &f->s->view, type, value))
         return 0;
@@ -15,7 +15,7 @@ int outdated_refuse(struct frame *f, uint32_t type, const struct datum *value, s
     return err_hint(err, "Assign the variable after the change, or name its fields one by one.");
 }
 
-void outdated_follow(struct frame *f, struct slot *slot)
+void stale_row_type_refresh(struct frame *f, struct slot *slot)
 {
     const struct shape *now = slot->keeps_shape ? shape_of_type(f, slot->shape->type) : NULL;
     if (now && now != slot->shape)

@@ -130,7 +130,7 @@ static void add_busy_time(struct task *task, void *sum)
     *(uint64_t *)sum += task->core->stats.busy_ns;
 }
 
-void calibration_look(struct task *task, struct sql_node *node, struct idle_watch *watch)
+void calibration_tick(struct task *task, struct sql_node *node, struct idle_watch *watch)
 {
     uint32_t n_cores = node->runtime->core_count;
     uint64_t busy_ns = 0;

@@ -25,7 +25,7 @@ struct idle_watch { /* The caller must zero this struct before its first use. */
 
 /* Tracks how long the node has been idle, and calibrates once it has been idle for long enough.
  * Call it once a second. */
-void calibration_look(struct task *task, struct sql_node *node, struct idle_watch *watch);
+void calibration_tick(struct task *task, struct sql_node *node, struct idle_watch *watch);
 /* Calibrates immediately. Fails with object_not_in_prerequisite_state (55000) if a locally trained
  * cost model is installed. */
 int calibration_run(struct task *task, struct sql_node *node, struct err *err) MUST_CHECK;

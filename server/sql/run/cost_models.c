@@ -319,7 +319,7 @@ void session_judge_close(struct session_judge *j, struct cached_plan *plan)
     held_model_unref(j->held);
 }
 
-bool cost_models_hold(const struct sql_node *node, const struct cached_plan *plan)
+bool cost_models_plan_is_current(const struct sql_node *node, const struct cached_plan *plan)
 {
     return !plan->models_stamp || plan->models_stamp == node->models->stamp;
 }
@@ -338,24 +338,24 @@ void cost_models_note(struct task *task, struct session *s, struct cached_plan *
                       struct exec *x)
 {
     struct cost_models *models = s->node->models;
-    struct held_model *m = cost_models_hold(s->node, plan) ? get_for(s) : NULL;
+    struct held_model *m = cost_models_plan_is_current(s->node, plan) ? get_for(s) : NULL;
     if (!m)
         return;
     double us = measure_us(plan, x);
     lock_take(&models->lock);
     const struct dispute *ended = plan_memory_note(&m->memory, plan->dispute, plan->is_learned, us);
     struct dispute d = ended ? *ended : (struct dispute){0};
-    bool condemned = m == models->places[MODEL_LOCAL] && plan_memory_condemns(&m->memory);
+    bool condemned = m == models->places[MODEL_LOCAL] && plan_memory_rejects_model(&m->memory);
     plan->outgrown |= plan_memory_wants_learned(&m->memory, plan->dispute) != plan->is_learned;
     lock_give(&models->lock);
     held_model_unref(m);
-    if (d.state != DISPUTE_PINNED)
+    if (d.state != TRIAL_PINNED)
         return;
     struct err err;
     log_event(s->node->log, LOG_INFO, "plan_pinned", LOG_U64("dispute", d.name),
               LOG_TEXT("why", "the trained model's plan was slower than the analytic one"),
-              LOG_U64("learned_us", (uint64_t)dispute_us(&d, true)),
-              LOG_U64("analytic_us", (uint64_t)dispute_us(&d, false)));
+              LOG_U64("learned_us", (uint64_t)trial_us(&d, true)),
+              LOG_U64("analytic_us", (uint64_t)trial_us(&d, false)));
     task_mask(task);
     if (condemned && cost_models_roll_back(task, s->node, "most of its plans were slower", &err))
         log_event(s->node->log, LOG_WARN, "cost_model_not_rolled_back", LOG_ERR(&err));

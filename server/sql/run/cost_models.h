@@ -66,7 +66,7 @@ void session_judge_open(struct task *task, struct session *s, struct session_jud
                         struct planner_options *options);
 void session_judge_close(struct session_judge *j, struct cached_plan *plan);
 /* Returns true if the plan is still valid for the node's current cost models and calibration. */
-bool cost_models_hold(const struct sql_node *node, const struct cached_plan *plan);
+bool cost_models_plan_is_current(const struct sql_node *node, const struct cached_plan *plan);
 /* Records the running time of a plan that is part of a plan trial. Marks the plan as outgrown if
  * the competing plan should run next. */
 void cost_models_note(struct task *task, struct session *s, struct cached_plan *plan,

@@ -17,7 +17,7 @@ static int give_keys(void *ctx, struct task *task, uint32_t rows_max, struct bat
     return 0;
 }
 
-static int run_check(struct task *task, struct session *s, const struct fill_wish *wish,
+static int run_check(struct task *task, struct session *s, const struct fill_request *wish,
                      struct batch **keys, struct arena *arena, struct err *err)
 {
     const struct kv_schema *schemas[] = {wish->table->relation->schema, wish->index->schema};
@@ -47,7 +47,7 @@ int deferred_rows_check(struct task *task, struct session *s, const struct cat_o
                         const struct cat_constraint *constraint, const struct bytes_view *keys,
                         uint32_t n, struct err *err)
 {
-    struct fill_wish wish = {
+    struct fill_request wish = {
         .table = table, .index = table->relation->indexes, .only_checks = true};
     struct batch *b = batch_create(1, &s->account);
     struct arena arena;

@@ -118,7 +118,7 @@ static void note_sizes(struct task *task, struct session *s, struct cached_plan 
 static bool sizes_hold(struct task *task, struct session *s, struct cached_plan *p)
 {
     mono_ns now = env_mono_ns(task->env);
-    p->outgrown |= !cost_models_hold(s->node, p) || is_outgrown_by_own_rows(s, p);
+    p->outgrown |= !cost_models_plan_is_current(s->node, p) || is_outgrown_by_own_rows(s, p);
     if (p->outgrown || now - p->sized < SIZE_CHECK_NS)
         return !p->outgrown;
     uint32_t n;

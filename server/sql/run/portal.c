@@ -353,7 +353,7 @@ static int begin_reading(struct task *task, struct session *s, struct portal *p,
     const struct kv_schema *const *schemas = exec_plan_schemas(p->plan->exec, &n);
     const struct portal *caller = find_snapshot(s, p);
     bool whole = !caller && (p->plan->flags & PLAN_CALLS_STABLE);
-    int rc = (whole ? kv_stmt_begin_whole : kv_stmt_begin)(task, kv, schemas, n,
+    int rc = (whole ? kv_stmt_begin_all_groups : kv_stmt_begin)(task, kv, schemas, n,
                                                            p->plan->schema_locks, &p->read, err);
     if (!rc && caller)
         kv_read_share(&p->read, &caller->read);
@@ -634,7 +634,7 @@ static int wait_for_gate(struct task *task, struct session *s, struct portal *p,
             return rc;
         kv_unlock_since(task, s->txn.kv, p->read.read_seq);
     }
-    return object_gate_wait(task, s, locks, err);
+    return object_table_lock_wait(task, s, locks, err);
 }
 
 int portal_open_waiting(struct task *task, struct session *s, struct portal *p, struct err *err)

@@ -39,7 +39,7 @@ static bool is_violation(const struct err *err)
 
 static bool hides_rows(const struct session *s, const struct cat_object *table)
 {
-    return policies_bind(&s->view, table, s->role_oid) ||
+    return policies_apply_to_role(&s->view, table, s->role_oid) ||
            (acl_is_enforced(&s->view) &&
             !acl_allows(&s->view, s->role_oid, ACL_OF_TABLE, table->oid, ACL_SELECT));
 }
@@ -65,7 +65,7 @@ void portal_cut_detail(const struct session *s, const struct cached_plan *plan, 
         bool is_written = plan->locks[i] >= KV_ROW_EXCLUSIVE;
         if (table && table->relation && (is_written || !named || table->relation->partition_key.n))
             hides |= table->relation->schema ? hides_rows(s, table)
-                                             : policies_bind(&s->view, table, s->role_oid);
+                                             : policies_apply_to_role(&s->view, table, s->role_oid);
     }
     if (hides)
         err->detail[0] = 0;

@@ -84,7 +84,7 @@ static void list_locks(const struct session *s, struct arena *arena, struct sess
     advisory_each(s, list_advisory, out);
 }
 
-static void describe_tls(const struct tls_facts *facts, struct session_tls *out)
+static void describe_tls(const struct tls_connection_info *facts, struct session_tls *out)
 {
     out->bits = (uint32_t)facts->bits;
     snprintf(out->version, sizeof out->version, "%s", facts->version);

@@ -88,7 +88,8 @@ static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
                                       .read = &read,
                                       .mode = wish->shared ? KV_LOCK_SHARE : KV_LOCK_UPDATE,
                                       .wait = wish->try ? KV_SKIP_LOCKED : KV_WAIT,
-                                      .without_row = !kv_gates_known(s->node->kv, &old),
+                                      .without_row =
+                                          !kv_table_locks_check_version(s->node->kv, &old),
                                       .n_rows = 1,
                                       .keys = &view};
     uint8_t result = KV_ROW_GONE;
@@ -131,7 +132,7 @@ static int take_kept(struct task *task, struct session *s, const struct advisory
     struct kv_txn *txn = kv_txn_begin(s->node->kv, &options);
     int rc = lock_key(task, s, txn, wish, taken, err);
     if (!rc && *taken)
-        rc = kv_keep(task, txn, err);
+        rc = kv_session_lock_persist(task, txn, err);
     if (rc || !*taken) {
         kv_abort(task, txn);
         *taken = false;
@@ -225,7 +226,7 @@ int advisory_check(struct task *task, struct session *s, struct err *err)
         return 0;
     uint64_t now = env_mono_ns(s->node->env);
     uint32_t n = 0, i = 0;
-    if (now - s->advisory_asked_ns < KV_KEPT_MS * UINT64_C(1000000))
+    if (now - s->advisory_asked_ns < KV_SESSION_LOCK_CHECK_MS * UINT64_C(1000000))
         return 0;
     for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
         n++;
@@ -233,7 +234,7 @@ int advisory_check(struct task *task, struct session *s, struct err *err)
     bool *held = mem_zalloc(n, sizeof *held);
     for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
         txns[i++] = lock->txn;
-    int rc = kv_kept(task, txns, n, held, err);
+    int rc = kv_session_locks_check(task, txns, n, held, err);
     struct advisory_lock **at = &s->advisory;
     uint32_t lost = 0;
     for (i = 0; !rc && i < n; i++) {

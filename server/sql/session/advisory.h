@@ -2,9 +2,9 @@
  *
  * A lock is a storage lock on a key without a row, in CATALOG_SEQUENCE below every database's
  * sequences. A session's lock is held by a storage transaction of its own, ended by the unlock, and
- * kept in the group's log: it outlives the group's leader (kv_keep). A transaction's lock is held
- * by the transaction. Nodes of the first version lock a row, which then stays: while there is such
- * a node, it is made.
+ * kept in the group's log: it outlives the group's leader (kv_session_lock_persist). A
+ * transaction's lock is held by the transaction. Nodes of the first version lock a row, which then
+ * stays: while there is such a node, it is made.
  */
 #ifndef CAIRN_SERVER_SQL_ADVISORY_H
 #define CAIRN_SERVER_SQL_ADVISORY_H

@@ -97,7 +97,7 @@ static void put_session(struct buf *line, const struct session *s)
 static void put_statement(struct buf *line, const char *text, size_t len)
 {
     struct buf redacted = {0};
-    bool is_whole = blank_constants(text, len, TEXT_BYTES_MAX, &redacted);
+    bool is_whole = redact_constants(text, len, TEXT_BYTES_MAX, &redacted);
     put_field(line, "statement", buf_text(&redacted));
     buf_put_text(line, is_whole ? "" : ",\"truncated\":true");
     buf_done(&redacted);
@@ -222,7 +222,7 @@ int audit_keep_refused_text(struct session *s, const char *text, size_t len, int
     struct buf redacted = {0};
     if (rc != ERR_INSUFFICIENT_PRIVILEGE || len < sizeof s->statement_text)
         return rc;
-    if (!blank_constants(text, len, sizeof s->statement_text - sizeof ellipsis, &redacted))
+    if (!redact_constants(text, len, sizeof s->statement_text - sizeof ellipsis, &redacted))
         buf_put_text(&redacted, ellipsis);
     memcpy(s->statement_text, buf_text(&redacted), redacted.len + 1);
     buf_done(&redacted);

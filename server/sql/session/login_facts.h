@@ -13,7 +13,7 @@ struct login_facts {
     uint8_t address[16];
     char host[RULE_ADDRESS_BYTES];
     bool has_tls;
-    struct tls_facts tls;
+    struct tls_connection_info tls;
     const char *method; /* The authentication method that was used or required. A static string. */
 };
 

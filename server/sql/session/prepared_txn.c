@@ -11,7 +11,7 @@
 
 enum { NAME_BYTES_MAX = 199, NOTE_BYTES = 16 };
 
-int session_park_check(struct task *task, struct session *s, const char *name, struct err *err)
+int prepared_txn_check(struct task *task, struct session *s, const char *name, struct err *err)
 {
     if (strlen(name) > NAME_BYTES_MAX)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
@@ -25,7 +25,7 @@ int session_park_check(struct task *task, struct session *s, const char *name, s
     return kv_level_known(task, s->node->kv, KV_LEVEL_GRANTS, "prepare a transaction", err);
 }
 
-int session_park(struct task *task, struct session *s, const char *name, struct err *err)
+int prepared_txn_prepare(struct task *task, struct session *s, const char *name, struct err *err)
 {
     struct kv_txn *txn = session_kv(s);
     uint8_t note[NOTE_BYTES];
@@ -33,26 +33,27 @@ int session_park(struct task *task, struct session *s, const char *name, struct 
     store_le32(note, s->db_oid);
     store_le32(note + 4, s->role_oid);
     store_le64(note + 8, env_wall_us(s->node->env) - SQL_EPOCH_US);
-    return kv_park(task, txn, catalog_storage_schema(CATALOG_NAME),
-                   view_of(name, (uint32_t)strlen(name)), view_of(note, sizeof note), err);
+    return kv_prepare_transaction(task, txn, catalog_storage_schema(CATALOG_NAME),
+                                  view_of(name, (uint32_t)strlen(name)), view_of(note, sizeof note),
+                                  err);
 }
 
 /* Lists the prepared transactions in storage. Below KV_LEVEL_GRANTS the list is empty without
  * asking, because older leaders do not know this request and cannot have prepared transactions. */
 static int list(struct task *task, const struct session *s, struct arena *arena,
-                struct kv_parked **out, uint32_t *n, struct err *err)
+                struct kv_prepared_xact **out, uint32_t *n, struct err *err)
 {
     *n = 0;
     if (!s->node->store || store_level(s->node->store) < KV_LEVEL_GRANTS)
         return 0;
-    return kv_parked_list(task, s->node->kv, catalog_storage_schema(CATALOG_NAME), arena, out, n,
-                          err);
+    return kv_prepared_xact_list(task, s->node->kv, catalog_storage_schema(CATALOG_NAME), arena,
+                                 out, n, err);
 }
 
-static struct session_parked describe(const struct kv_parked *parked, struct arena *arena)
+static struct prepared_txn_info describe(const struct kv_prepared_xact *parked, struct arena *arena)
 {
     struct buf_reader note = buf_reader_of(view_data(&parked->note), parked->note.len);
-    struct session_parked p = {.number = (uint32_t)parked->txn.number};
+    struct prepared_txn_info p = {.number = (uint32_t)parked->txn.number};
     p.name =
         arena_printf(arena, "%.*s", (int)parked->name.len, (const char *)view_data(&parked->name));
     p.db_oid = buf_take_le32(&note);
@@ -61,19 +62,19 @@ static struct session_parked describe(const struct kv_parked *parked, struct are
     return p;
 }
 
-int session_list_parked(struct task *task, const struct session *s, struct arena *arena,
-                        struct session_parked **out, uint32_t *n, struct err *err)
+int prepared_txn_list(struct task *task, const struct session *s, struct arena *arena,
+                      struct prepared_txn_info **out, uint32_t *n, struct err *err)
 {
-    struct kv_parked *all = NULL;
+    struct kv_prepared_xact *all = NULL;
     if (list(task, s, arena, &all, n, err))
         return err->code;
-    *out = arena_array(arena, struct session_parked, *n + 1);
+    *out = arena_array(arena, struct prepared_txn_info, *n + 1);
     for (uint32_t i = 0; i < *n; i++)
         (*out)[i] = describe(&all[i], arena);
     return 0;
 }
 
-static int check_may_finish(const struct session *s, const struct session_parked *p,
+static int check_may_finish(const struct session *s, const struct prepared_txn_info *p,
                             struct err *err)
 {
     if (p->owner != s->role_oid && !role_is_superuser(&s->view, s->role_oid)) {
@@ -88,20 +89,20 @@ static int check_may_finish(const struct session *s, const struct session_parked
                     "Connect to the database where the transaction was prepared to finish it.");
 }
 
-int session_unpark(struct task *task, struct session *s, const char *name, bool commits,
-                   struct err *err)
+int prepared_txn_finish(struct task *task, struct session *s, const char *name, bool commits,
+                        struct err *err)
 {
     struct kv_txn_options options = session_kv_options(s);
-    struct kv_parked *all = NULL;
+    struct kv_prepared_xact *all = NULL;
     struct arena arena;
     uint32_t n = 0;
     bool found = false;
     arena_init(&arena, NULL);
     int rc = list(task, s, &arena, &all, &n, err);
     for (uint32_t i = 0; i < n && !rc && !found; i++) {
-        struct session_parked p = describe(&all[i], &arena);
+        struct prepared_txn_info p = describe(&all[i], &arena);
         if (strcmp(p.name, name) == 0 && !(rc = check_may_finish(s, &p, err)))
-            rc = kv_unpark(task, s->node->kv, &options, &all[i], commits, &found, err);
+            rc = kv_finish_prepared(task, s->node->kv, &options, &all[i], commits, &found, err);
     }
     arena_done(&arena);
     if (rc || found)

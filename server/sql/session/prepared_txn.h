@@ -11,7 +11,7 @@
 
 #include "server/sql/session/session.h"
 
-struct session_parked {
+struct prepared_txn_info {
     const char *name;
     uint32_t number; /* The value of the `transaction` column of pg_prepared_xacts. */
     uint32_t db_oid, owner;
@@ -20,17 +20,17 @@ struct session_parked {
 
 /* Fails if the SQL layer's state does not allow the session's transaction to be prepared under
  * `name`. */
-int session_park_check(struct task *task, struct session *s, const char *name,
+int prepared_txn_check(struct task *task, struct session *s, const char *name,
                        struct err *err) MUST_CHECK;
 /* Prepares the session's transaction under `name`. It takes ownership of s->txn.kv even if it
  * fails. */
-int session_park(struct task *task, struct session *s, const char *name,
-                 struct err *err) MUST_CHECK;
+int prepared_txn_prepare(struct task *task, struct session *s, const char *name,
+                         struct err *err) MUST_CHECK;
 /* Commits the prepared transaction `name` if `commits` is true, and rolls it back otherwise. */
-int session_unpark(struct task *task, struct session *s, const char *name, bool commits,
-                   struct err *err) MUST_CHECK;
+int prepared_txn_finish(struct task *task, struct session *s, const char *name, bool commits,
+                        struct err *err) MUST_CHECK;
 /* Lists the prepared transactions of all databases, in the arena. */
-int session_list_parked(struct task *task, const struct session *s, struct arena *arena,
-                        struct session_parked **out, uint32_t *n, struct err *err) MUST_CHECK;
+int prepared_txn_list(struct task *task, const struct session *s, struct arena *arena,
+                      struct prepared_txn_info **out, uint32_t *n, struct err *err) MUST_CHECK;
 
 #endif

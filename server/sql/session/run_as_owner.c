@@ -4,13 +4,13 @@
 
 #include "server/sql/session/session_role.h"
 
-void session_lend(struct session *s, uint32_t owner, struct session_loan *loan)
+void run_as_owner_begin(struct session *s, uint32_t owner, struct run_as_owner *loan)
 {
-    *loan = (struct session_loan){.is_lent = owner != s->role_oid};
-    if (!loan->is_lent)
+    *loan = (struct run_as_owner){.runs_as_owner = owner != s->role_oid};
+    if (!loan->runs_as_owner)
         return;
-    loan->was_lent = s->who.is_lent;
-    s->who.is_lent = true;
+    loan->ran_as_owner = s->who.runs_as_owner;
+    s->who.runs_as_owner = true;
     loan->acting = session_act_as(s, owner);
     loan->n_portals = s->portals.count;
     loan->deferred = s->txn.deferred_trigger_count;
@@ -18,16 +18,16 @@ void session_lend(struct session *s, uint32_t owner, struct session_loan *loan)
     loan->settings_session = session_settings_ref(s->settings_session);
 }
 
-int session_reclaim(struct session *s, struct session_loan *loan, int rc, struct err *err)
+int run_as_owner_end(struct session *s, struct run_as_owner *loan, int rc, struct err *err)
 {
-    if (!loan->is_lent)
+    if (!loan->runs_as_owner)
         return rc;
     session_settings_unref(s->settings);
     session_settings_unref(s->settings_session);
     s->settings = loan->settings;
     s->settings_session = loan->settings_session;
     s->type_env = s->settings->env;
-    s->who.is_lent = loan->was_lent;
+    s->who.runs_as_owner = loan->ran_as_owner;
     session_act_as(s, loan->acting);
     if (rc ||
         (s->txn.deferred_trigger_count == loan->deferred && s->portals.count == loan->n_portals))
@@ -57,9 +57,10 @@ static const char *name_restricted(const struct ast_node *stmt)
     }
 }
 
-int session_loan_admit(const struct session *s, const struct ast_node *stmt, struct err *err)
+int run_as_owner_check_statement(const struct session *s, const struct ast_node *stmt,
+                                 struct err *err)
 {
-    const char *name = s->who.is_lent ? name_restricted(stmt) : NULL;
+    const char *name = s->who.runs_as_owner ? name_restricted(stmt) : NULL;
     if (!name)
         return 0;
     return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,

@@ -11,26 +11,26 @@
 
 #include "server/sql/session/session.h"
 
-struct session_loan {
+struct run_as_owner {
     /* False if the owner is already the current user, in which case nothing was changed. */
-    bool is_lent;
-    bool was_lent;
+    bool runs_as_owner;
+    bool ran_as_owner;
     uint32_t acting;
     size_t n_portals;
     uint64_t deferred;
     struct session_settings *settings, *settings_session;
 };
 
-/* Makes `owner` the current user until session_reclaim, and saves the session's state in *loan. */
-void session_lend(struct session *s, uint32_t owner, struct session_loan *loan);
-/* Restores the current user and the settings that session_lend saved. Returns `rc`, or fails with
- * insufficient_privilege (42501) if the code queued a deferred trigger or changed the number of
- * open cursors. */
-int session_reclaim(struct session *s, struct session_loan *loan, int rc,
-                    struct err *err) MUST_CHECK;
+/* Makes `owner` the current user until run_as_owner_end, and saves the session's state in *loan. */
+void run_as_owner_begin(struct session *s, uint32_t owner, struct run_as_owner *loan);
+/* Restores the current user and the settings that run_as_owner_begin saved. Returns `rc`, or fails
+ * with insufficient_privilege (42501) if the code queued a deferred trigger or changed the number
+ * of open cursors. */
+int run_as_owner_end(struct session *s, struct run_as_owner *loan, int rc,
+                     struct err *err) MUST_CHECK;
 /* Fails if the session is running as an owner and `stmt` would change the session in a way that
  * cannot be undone, as PREPARE or LISTEN would. */
-int session_loan_admit(const struct session *s, const struct ast_node *stmt,
-                       struct err *err) MUST_CHECK;
+int run_as_owner_check_statement(const struct session *s, const struct ast_node *stmt,
+                                 struct err *err) MUST_CHECK;
 
 #endif

@@ -127,7 +127,7 @@ static void show_text(struct session *s, const char *text, size_t len)
     size_t n = utf8_cut(text, len, sizeof s->statement_text - 1);
     memcpy(s->statement_text, text, n);
     s->statement_text[n] = 0;
-    blank_passwords(s->statement_text);
+    redact_passwords(s->statement_text);
 }
 
 /* What is left of the time that began with the statement's first message. */

@@ -52,7 +52,7 @@
 
 struct store;
 struct placement;
-struct steward;
+struct placement_controller;
 struct session;
 struct portal;
 struct prepared;
@@ -74,7 +74,7 @@ struct sql_node {
     struct rpc *rpc;
     struct store *store;
     struct placement *placement;
-    struct steward *steward;
+    struct placement_controller *placement_controller;
     struct kv *kv;
     struct exec_remote *_Atomic remote; /* fragments on other nodes, once there are any */
     struct log *log;
@@ -94,7 +94,7 @@ struct sql_node {
     struct spill_space spill;          /* temporary files of statements */
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
     _Atomic uint64_t last_txid_tick;   /* session_txid.h */
-    struct txid_book *txids;
+    struct txid_table *txids;
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;
     uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */
@@ -261,7 +261,7 @@ struct session {
     struct catalog_seen *seen; /* between session_views_keep and _drop: what `view` was before */
     bool keeps_seen;
     uint64_t view_stamp;  /* rises whenever view is made anew */
-    uint64_t view_number; /* own_catalog_number, settings and role it was made of */
+    uint64_t view_number; /* session_catalog_number, settings and role it was made of */
     struct session_settings *view_settings; /* counted */
     uint32_t view_role;
     uint64_t view_changes; /* catalog_overlay_stamp then */

@@ -32,12 +32,12 @@ struct session_above {
     int (*large_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err);
-    int (*large_give)(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
-                      struct err *err);
+    int (*large_set_owner)(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
+                           struct err *err);
     int (*large_owned)(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
                        bool *owns, struct err *err);
-    int (*large_pass_on)(struct task *task, struct session *s, uint32_t role, uint32_t heir,
-                         struct err *err);
+    int (*large_reassign_owned)(struct task *task, struct session *s, uint32_t role, uint32_t heir,
+                                struct err *err);
     /* Runs cairn_check() and related functions (see check/check.h). */
     int (*check_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,

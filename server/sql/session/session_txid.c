@@ -27,7 +27,7 @@ int64_t session_txid(struct session *s)
         tick = now > last ? now : last + 1;
     while (!atomic_compare_exchange_weak(&node->last_txid_tick, &last, tick));
     s->txn.txid = tick * NODE_SET_MAX + kv_self(node->kv) - 1;
-    txid_book_begin(node->txids, s->txn.txid);
+    txid_table_begin(node->txids, s->txn.txid);
     return (int64_t)s->txn.txid;
 }
 
@@ -36,27 +36,27 @@ bool session_has_txid(const struct session *s)
     return s->txn.txid || (s->txn.kv && kv_txn_wrote(s->txn.kv));
 }
 
-void session_txid_end(struct session *s, enum txid_fate fate)
+void session_txid_end(struct session *s, enum txid_outcome fate)
 {
     if (s->txn.txid)
-        txid_book_end(s->node->txids, s->txn.txid, fate);
+        txid_table_end(s->node->txids, s->txn.txid, fate);
     s->txn.txid = 0;
 }
 
 /* The RPC that looks up an outcome. The request is a le64 txid, and the reply is a u8 enum
- * txid_fate. */
+ * txid_outcome. */
 
 static int serve_fate(struct task *task, void *book, const struct rpc_in *in, struct rpc_out *out,
                       struct err *err)
 {
     if (in->msg_len != sizeof(uint64_t) || !out)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed question about a transaction");
-    buf_put_u8(&out->msg, txid_book_find(book, load_le64(in->msg)));
+    buf_put_u8(&out->msg, txid_table_find(book, load_le64(in->msg)));
     return 0;
 }
 
 static int ask_fate(struct task *task, struct sql_node *node, node_id owner_node, uint64_t txid,
-                    enum txid_fate *fate, struct err *err)
+                    enum txid_outcome *fate, struct err *err)
 {
     uint8_t msg[sizeof txid];
     struct rpc_reply reply;
@@ -68,7 +68,7 @@ static int ask_fate(struct task *task, struct sql_node *node, node_id owner_node
     store_le64(msg, txid);
     if (rpc_call(task, node->rpc, &call, &reply, err))
         return err_hint(err, "Only node %u knows what became of this transaction.", owner_node);
-    *fate = reply.msg_len == 1 && reply.msg[0] <= TXID_NOT_GIVEN ? reply.msg[0] : TXID_UNKNOWN;
+    *fate = reply.msg_len == 1 && reply.msg[0] <= TXID_NOT_ASSIGNED ? reply.msg[0] : TXID_UNKNOWN;
     rpc_reply_done(&reply);
     return 0;
 }
@@ -80,15 +80,16 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
         [TXID_OPEN] = "in progress", [TXID_COMMITTED] = "committed", [TXID_ABORTED] = "aborted"};
     struct sql_node *node = s->node;
     node_id owner_node = (node_id)(txid % NODE_SET_MAX) + 1;
-    enum txid_fate fate = txid / NODE_SET_MAX > tick_now(node) ? TXID_NOT_GIVEN : TXID_UNKNOWN;
+    enum txid_outcome fate =
+        txid / NODE_SET_MAX > tick_now(node) ? TXID_NOT_ASSIGNED : TXID_UNKNOWN;
     if (txid == TXID_BOOTSTRAP || txid == TXID_FROZEN)
         fate = TXID_COMMITTED;
     else if (owner_node == kv_self(node->kv))
-        fate = txid_book_find(node->txids, txid);
+        fate = txid_table_find(node->txids, txid);
     else if (node_set_has(store_nodes(node->store), owner_node) &&
              ask_fate(task, node, owner_node, txid, &fate, err))
         return err->code;
-    if (fate == TXID_NOT_GIVEN)
+    if (fate == TXID_NOT_ASSIGNED)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "transaction ID %llu is in the future",
                        (unsigned long long)txid);
     *status = words[fate];
@@ -97,12 +98,12 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
 
 void session_txids_open(struct sql_node *node)
 {
-    node->txids = txid_book_create(tick_now(node) * NODE_SET_MAX);
+    node->txids = txid_table_create(tick_now(node) * NODE_SET_MAX);
     rpc_handle(node->rpc, METHOD_FATE, "txid_fate", serve_fate, node->txids);
 }
 
 void session_txids_close(struct sql_node *node)
 {
-    txid_book_destroy(node->txids);
+    txid_table_destroy(node->txids);
     node->txids = NULL;
 }

@@ -20,7 +20,7 @@ bool session_has_txid(const struct session *s);
 
 /* Records the outcome of the session's transaction. For a prepared transaction the outcome is
  * TXID_UNKNOWN. Only the first call for a transaction has an effect. */
-void session_txid_end(struct session *s, enum txid_fate fate);
+void session_txid_end(struct session *s, enum txid_outcome fate);
 /* Sets *status to PostgreSQL's text for the state of a transaction, or to NULL if the state is no
  * longer known. Fails with invalid_parameter_value (22023) if the ID has not been assigned yet. */
 int session_txid_status(struct task *task, struct session *s, uint64_t txid, const char **status,

@@ -9,9 +9,9 @@ struct session_who {
     uint32_t login_role_oid;
     /* The owner as whom the current code runs, or 0 if the settings determine the current user. */
     uint32_t acting_oid;
-    bool is_superuser; /* True if the current user is a superuser. */
-    bool is_lent;      /* True during a security-restricted operation (run_as_owner.h). */
-    uint8_t audited;   /* The audited classes, as a bit set of enum audit_class. */
+    bool is_superuser;  /* True if the current user is a superuser. */
+    bool runs_as_owner; /* True during a security-restricted operation (run_as_owner.h). */
+    uint8_t audited;    /* The audited classes, as a bit set of enum audit_class. */
     /* The sequence on which nextval was last permitted. It is valid while session.view_stamp equals
      * `usable_stamp`. */
     uint32_t usable_sequence;

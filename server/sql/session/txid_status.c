@@ -9,7 +9,7 @@
 
 enum { FATE_BITS = 2 };
 
-struct txid_book {
+struct txid_table {
     struct lock lock;
     struct intmap open;
     /* A ring buffer of (txid << FATE_BITS | outcome). NULL until the first transaction ends. */
@@ -18,16 +18,16 @@ struct txid_book {
     uint64_t known_from;
 };
 
-struct txid_book *txid_book_create(uint64_t known_from)
+struct txid_table *txid_table_create(uint64_t known_from)
 {
-    struct txid_book *book = mem_zalloc(1, sizeof *book);
+    struct txid_table *book = mem_zalloc(1, sizeof *book);
     lock_init(&book->lock);
     intmap_init(&book->open);
     book->known_from = known_from;
     return book;
 }
 
-void txid_book_destroy(struct txid_book *book)
+void txid_table_destroy(struct txid_table *book)
 {
     if (!book)
         return;
@@ -37,40 +37,40 @@ void txid_book_destroy(struct txid_book *book)
     free(book);
 }
 
-void txid_book_begin(struct txid_book *book, uint64_t txid)
+void txid_table_begin(struct txid_table *book, uint64_t txid)
 {
     lock_take(&book->lock);
     intmap_put(&book->open, txid, book);
     lock_give(&book->lock);
 }
 
-void txid_book_end(struct txid_book *book, uint64_t txid, enum txid_fate fate)
+void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fate)
 {
     lock_take(&book->lock);
     intmap_remove(&book->open, txid);
     if (!book->ended)
-        book->ended = mem_zalloc(TXID_BOOK_ENDED, sizeof *book->ended);
-    uint64_t *place = &book->ended[book->n_ended++ % TXID_BOOK_ENDED];
+        book->ended = mem_zalloc(TXID_TABLE_ENDED_MAX, sizeof *book->ended);
+    uint64_t *place = &book->ended[book->n_ended++ % TXID_TABLE_ENDED_MAX];
     if (*place >> FATE_BITS >= book->known_from)
         book->known_from = (*place >> FATE_BITS) + 1;
     *place = txid << FATE_BITS | fate;
     lock_give(&book->lock);
 }
 
-static enum txid_fate find_ended(const struct txid_book *book, uint64_t txid)
+static enum txid_outcome find_ended(const struct txid_table *book, uint64_t txid)
 {
-    for (uint64_t back = 1; back <= book->n_ended && back <= TXID_BOOK_ENDED; back++) {
-        uint64_t entry = book->ended[(book->n_ended - back) % TXID_BOOK_ENDED];
+    for (uint64_t back = 1; back <= book->n_ended && back <= TXID_TABLE_ENDED_MAX; back++) {
+        uint64_t entry = book->ended[(book->n_ended - back) % TXID_TABLE_ENDED_MAX];
         if (entry >> FATE_BITS == txid)
-            return (enum txid_fate)(entry % (1 << FATE_BITS));
+            return (enum txid_outcome)(entry % (1 << FATE_BITS));
     }
-    return txid < book->known_from ? TXID_UNKNOWN : TXID_NOT_GIVEN;
+    return txid < book->known_from ? TXID_UNKNOWN : TXID_NOT_ASSIGNED;
 }
 
-enum txid_fate txid_book_find(struct txid_book *book, uint64_t txid)
+enum txid_outcome txid_table_find(struct txid_table *book, uint64_t txid)
 {
     lock_take(&book->lock);
-    enum txid_fate fate = intmap_get(&book->open, txid) ? TXID_OPEN : find_ended(book, txid);
+    enum txid_outcome fate = intmap_get(&book->open, txid) ? TXID_OPEN : find_ended(book, txid);
     lock_give(&book->lock);
     return fate;
 }

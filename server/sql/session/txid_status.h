@@ -1,7 +1,7 @@
 /* txid_status.h: the outcomes of the transactions whose IDs this node has assigned.
  *
- * The table exists only in memory. It holds the open transactions and the last TXID_BOOK_ENDED that
- * have ended. Nothing is known about older transactions, or about those from before the node
+ * The table exists only in memory. It holds the open transactions and the last TXID_TABLE_ENDED_MAX
+ * that have ended. Nothing is known about older transactions, or about those from before the node
  * started. The module does no I/O, and a short lock lets any core call it.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_TXID_STATUS_H
@@ -9,20 +9,20 @@
 
 #include <stdint.h>
 
-enum { TXID_BOOK_ENDED = 65536 };
+enum { TXID_TABLE_ENDED_MAX = 65536 };
 
 /* The state of a transaction. These values are sent between nodes. */
-enum txid_fate { TXID_UNKNOWN, TXID_OPEN, TXID_COMMITTED, TXID_ABORTED, TXID_NOT_GIVEN };
+enum txid_outcome { TXID_UNKNOWN, TXID_OPEN, TXID_COMMITTED, TXID_ABORTED, TXID_NOT_ASSIGNED };
 
-struct txid_book;
+struct txid_table;
 
 /* Creates an empty table. IDs below `known_from` may have been assigned before the node started, so
  * they are reported as unknown. */
-struct txid_book *txid_book_create(uint64_t known_from);
-void txid_book_destroy(struct txid_book *book);
-void txid_book_begin(struct txid_book *book, uint64_t txid);
+struct txid_table *txid_table_create(uint64_t known_from);
+void txid_table_destroy(struct txid_table *book);
+void txid_table_begin(struct txid_table *book, uint64_t txid);
 /* Records that a transaction has ended. `fate` is TXID_COMMITTED, TXID_ABORTED or TXID_UNKNOWN. */
-void txid_book_end(struct txid_book *book, uint64_t txid, enum txid_fate fate);
-enum txid_fate txid_book_find(struct txid_book *book, uint64_t txid);
+void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fate);
+enum txid_outcome txid_table_find(struct txid_table *book, uint64_t txid);
 
 #endif

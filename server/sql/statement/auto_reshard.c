@@ -43,7 +43,7 @@ struct resharder {
 static struct rest begin_cooldown(const struct resharder *g, const struct cat_object *table)
 {
     struct rest rest = {.oid = table->oid,
-                        .n_groups = kv_spread_groups(g->node->kv),
+                        .n_groups = kv_data_group_count(g->node->kv),
                         .until = env_mono_ns(g->node->env) + REST_MS * MS};
     uint64_t bytes;
     kv_size_est(g->node->kv, table->relation->schema, &rest.rows, &bytes);
@@ -66,9 +66,9 @@ static bool may_reshard_now(const struct sql_node *sql)
 {
     const struct store *store = sql->store;
     node_set counted = store_nodes_counted(store);
-    bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_SPREAD &&
+    bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_RESHARD &&
                 node_set_count(counted) >= PLACE_REPLICAS && !store_nodes_leaving(store) &&
-                steward_is_at_rest(sql->steward);
+                controller_is_at_rest(sql->placement_controller);
     for (uint32_t node = 0; calm && (node = node_set_next(counted, node));) {
         struct store_report report = store_report_of(store, node);
         calm = store_node_alive(store, node) && report.in_place && !report.disk_full;
@@ -91,7 +91,7 @@ static uint64_t weigh_table(struct kv *kv, const struct cat_relation *r)
 
 static int check_room(const struct sql_node *node, uint64_t bytes, struct err *err)
 {
-    if (steward_room(node->steward) / ROOM_PER_BYTE >= bytes)
+    if (controller_free_capacity(node->placement_controller) / ROOM_PER_BYTE >= bytes)
         return 0;
     return err_set(err, ERR_DISK_FULL, "a node has no room for a second copy of the table");
 }
@@ -103,7 +103,7 @@ static int run_reshard_statement(struct task *task, struct sql_node *node, const
                                  struct err *err)
 {
     struct buf sql = {0};
-    uint16_t ordered = ddl_tablets_ordered(table->relation);
+    uint16_t ordered = ddl_tablets_requested(table->relation);
     buf_put_text(&sql, "ALTER TABLE ");
     system_def_name(&sql, schema);
     buf_put_text(&sql, ".");
@@ -112,7 +112,8 @@ static int run_reshard_statement(struct task *task, struct sql_node *node, const
         buf_printf(&sql, " SET (tablets = %u)", ordered);
     else
         buf_put_text(&sql, " RESET (tablets)");
-    int rc = own_session_run_for(task, node, table->db_oid, buf_text(&sql), "0", failure, err);
+    int rc = internal_session_run_with_timeout(task, node, table->db_oid, buf_text(&sql), "0",
+                                               failure, err);
     buf_done(&sql);
     return rc;
 }
@@ -121,7 +122,7 @@ static int reshard_if_due(struct task *task, struct resharder *g, const struct c
                           const struct cat_object *table, struct err *err)
 {
     struct sql_node *node = g->node;
-    enum heat heat = steward_heat_of(node->steward, table->relation->schema->id);
+    enum heat heat = controller_table_load(node->placement_controller, table->relation->schema->id);
     uint16_t due = ddl_tablets_due(node, table->relation, heat);
     if (!due)
         return 0;
@@ -130,8 +131,8 @@ static int reshard_if_due(struct task *task, struct resharder *g, const struct c
     uint64_t bytes = weigh_table(node->kv, table->relation);
     struct rest rest = begin_cooldown(g, table);
     struct err failure;
-    bool grows_by_size = due == ddl_tablets_due(node, table->relation, HEAT_MILD);
-    bool is_too_small = ddl_tablets_ordered(table->relation) && !ddl_is_worth_moving(node, bytes);
+    bool grows_by_size = due == ddl_tablets_due(node, table->relation, TABLE_LOAD_NORMAL);
+    bool is_too_small = ddl_tablets_requested(table->relation) && !ddl_is_worth_moving(node, bytes);
     if (!db || !schema || temp_is_schema_name(schema->name) || is_too_small ||
         (grows_by_size && is_in_cooldown(g, &rest)) || !may_reshard_now(node))
         return 0;
@@ -158,14 +159,14 @@ static int check_tables(struct task *task, struct resharder *g, struct err *err)
     int rc = 0;
     for (uint64_t at = 0; !rc && (obj = catalog_next(catalog, &at));) {
         task_tick(task, TICK_TABLE);
-        if (ddl_may_spread(obj))
+        if (ddl_may_reshard(obj))
             rc = reshard_if_due(task, g, catalog, obj, err);
     }
     catalog_unref(catalog);
     return rc;
 }
 
-void grow_tables_run(struct task *task, void *arg)
+void auto_reshard_run(struct task *task, void *arg)
 {
     struct resharder g = {.node = arg};
     struct err err;

@@ -11,6 +11,6 @@
 struct task;
 
 /* Runs the resharding loop until the task is canceled. `arg` is the struct sql_node. */
-void grow_tables_run(struct task *task, void *arg);
+void auto_reshard_run(struct task *task, void *arg);
 
 #endif

@@ -172,10 +172,10 @@ static int give_rows(const struct explain *o, struct arena *arena, struct cost_j
 {
     if (!o->sets && !o->rows)
         return 0;
-    struct given_rows *given = arena_new(arena, struct given_rows);
+    struct row_hints *given = arena_new(arena, struct row_hints);
     given->counts = o->sets;
     judge->given = given;
-    return o->rows ? given_rows_read(o->rows, given, err) : 0;
+    return o->rows ? row_hints_parse(o->rows, given, err) : 0;
 }
 
 static int explain_plan(struct task *task, struct utility_run *u, const struct explained *x,

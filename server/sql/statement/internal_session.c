@@ -67,8 +67,9 @@ static void run_session(struct task *task, void *arg)
     session_destroy(task, s);
 }
 
-int own_session_run_for(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
-                        const char *timeout, struct err *failure, struct err *err)
+int internal_session_run_with_timeout(struct task *task, struct sql_node *node, uint32_t db_oid,
+                                      const char *sql, const char *timeout, struct err *failure,
+                                      struct err *err)
 {
     /* In a deadlock, the first transaction to check for it is aborted. The short deadlock_timeout
      * makes that this session rather than a client's. */
@@ -100,8 +101,8 @@ int own_session_run_for(struct task *task, struct sql_node *node, uint32_t db_oi
     return rc;
 }
 
-int own_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
-                    struct err *failure, struct err *err)
+int internal_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                         struct err *failure, struct err *err)
 {
-    return own_session_run_for(task, node, db_oid, sql, "10s", failure, err);
+    return internal_session_run_with_timeout(task, node, db_oid, sql, "10s", failure, err);
 }

@@ -374,9 +374,9 @@ int large_object_call(struct task *task, struct session *s, enum host_func func,
     return rc;
 }
 
-int large_object_give(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
-                      struct err *err)
+int large_object_set_owner(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
+                           struct err *err)
 {
     struct large_object o = {task, s, oid};
-    return change_object(&o, OWNS, err) ? err->code : large_store_give(&o, owner, err);
+    return change_object(&o, OWNS, err) ? err->code : large_store_set_owner(&o, owner, err);
 }

@@ -16,7 +16,7 @@ int large_object_call(struct task *task, struct session *s, enum host_func func,
                       struct err *err) MUST_CHECK;
 /* Runs ALTER LARGE OBJECT ... OWNER TO. The caller must check that the session may act as `owner`.
  */
-int large_object_give(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
-                      struct err *err) MUST_CHECK;
+int large_object_set_owner(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
+                           struct err *err) MUST_CHECK;
 
 #endif

@@ -85,7 +85,7 @@ static int need_tables(struct task *task, struct session *s, struct err *err)
     if (has_tables(s))
         return 0;
     if (kv_level_known(task, s->node->kv, KV_LEVEL_LARGE, "create a large object", err) ||
-        own_session_run(task, s->node, s->db_oid, sql, &failure, err) ||
+        internal_session_run(task, s->node, s->db_oid, sql, &failure, err) ||
         (failure.code == ERR_DUPLICATE_TABLE && node_catalog_load(task, s->node, err)) ||
         session_view_refresh(task, s, err))
         return err->code;
@@ -147,7 +147,7 @@ int large_store_find(const struct large_object *o, bool locks, uint32_t *owner, 
     return found ? 0 : err_set(err, ERR_UNDEFINED_OBJECT, "large object %u does not exist", o->oid);
 }
 
-int large_store_give(const struct large_object *o, uint32_t owner, struct err *err)
+int large_store_set_owner(const struct large_object *o, uint32_t owner, struct err *err)
 {
     struct object_query a = {.sql = "UPDATE" OBJECTS "SET lomowner = $2 WHERE oid" IS "$1",
                              .n_values = 2,
@@ -197,7 +197,7 @@ int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uin
         "DO $$ BEGIN IF EXISTS (SELECT FROM" OBJECTS
         "WHERE lomowner = '%u') THEN RAISE dependent_objects_still_exist; END IF; END $$",
         role);
-    if (own_session_run_for(task, s->node, db_oid, sql, "0", &failure, err))
+    if (internal_session_run_with_timeout(task, s->node, db_oid, sql, "0", &failure, err))
         return err->code;
     *owns = failure.code == ERR_DEPENDENT_OBJECTS_STILL_EXIST;
     if (*owns || !failure.code)
@@ -206,8 +206,8 @@ int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uin
     return err->code;
 }
 
-int large_store_pass_on(struct task *task, struct session *s, uint32_t role, uint32_t heir,
-                        struct err *err)
+int large_store_reassign_owned(struct task *task, struct session *s, uint32_t role, uint32_t heir,
+                               struct err *err)
 {
     struct object_query gives = {.sql = "UPDATE" OBJECTS "SET lomowner = $2 WHERE lomowner" IS "$1",
                                  .n_values = 2,

@@ -30,7 +30,7 @@ static int repair_table(struct task *task, struct sql_node *node, const struct c
     system_def_name(&sql, schema ? schema->name : "");
     buf_put_text(&sql, ".");
     system_def_name(&sql, table->name);
-    int rc = own_session_run(task, node, table->db_oid, buf_text(&sql), &failure, err);
+    int rc = internal_session_run(task, node, table->db_oid, buf_text(&sql), &failure, err);
     buf_done(&sql);
     if (failure.code)
         log_event(node->log, LOG_ERROR, "table_unfit", LOG_TEXT("database", db ? db->name : ""),

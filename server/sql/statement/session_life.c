@@ -200,9 +200,9 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .follow_shared = ddl_temp_follow,
                                            .setting_text = utility_setting_text,
                                            .large_call = large_object_call,
-                                           .large_give = large_object_give,
+                                           .large_set_owner = large_object_set_owner,
                                            .large_owned = large_store_owned,
-                                           .large_pass_on = large_store_pass_on,
+                                           .large_reassign_owned = large_store_reassign_owned,
                                            .cursor_key = portal_key_get,
                                            .add_portals = portal_add_rows};
 
@@ -270,7 +270,7 @@ void session_destroy(struct task *task, struct session *s)
     notify_session_done(s);
     list_remove(&s->link);
     intmap_remove(&s->sql_core->by_pid, s->pid);
-    own_catalog_destroy(s);
+    session_catalog_destroy(s);
     kv_temps_destroy(s->temp.storages);
     free(s->temp.on_commit);
     for (size_t i = 0; i < s->prepared.entry_count; i++)

@@ -53,7 +53,7 @@ static int drop_schemas(struct task *task, struct sweep *w, uint32_t db_oid, str
     struct buf sql = {0};
     struct err failure;
     buf_printf(&sql, "SET lock_timeout = '1s'; DROP SCHEMA IF EXISTS %s CASCADE", buf_text(names));
-    int rc = own_session_run(task, w->node, db_oid, buf_text(&sql), &failure, err);
+    int rc = internal_session_run(task, w->node, db_oid, buf_text(&sql), &failure, err);
     if (!rc && failure.code) {
         w->failed = true;
         log_event(w->node->log, LOG_INFO, "temporary_objects_left",

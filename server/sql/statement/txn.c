@@ -271,7 +271,7 @@ static int prepare_block(struct task *task, struct session *s,
     *tag = "PREPARE TRANSACTION";
     int rc = deferred_events_fire(task, s, true, err);
     if (!rc)
-        rc = session_park_check(task, s, stmt->name, err);
+        rc = prepared_txn_check(task, s, stmt->name, err);
     if (!rc)
         rc = check_detachable(s, err);
     if (!rc)
@@ -280,7 +280,7 @@ static int prepare_block(struct task *task, struct session *s,
         rc = object_locks_check(task, s, err);
     if (!rc) {
         portal_drop_since(task, s, 0, true);
-        rc = session_park(task, s, stmt->name, err);
+        rc = prepared_txn_prepare(task, s, stmt->name, err);
         if (!rc || rc == ERR_STATEMENT_COMPLETION_UNKNOWN)
             session_txid_end(s, TXID_UNKNOWN);
     }
@@ -297,7 +297,7 @@ static int finish_prepared(struct task *task, struct session *s, const char *nam
     *tag = commits ? "COMMIT PREPARED" : "ROLLBACK PREPARED";
     if (session_forbid_block(s, *tag, err) || session_view_refresh(task, s, err))
         return err->code;
-    return session_unpark(task, s, name, commits, err);
+    return prepared_txn_finish(task, s, name, commits, err);
 }
 
 static struct session_savepoint *find_savepoint(struct session *s, const char *name)

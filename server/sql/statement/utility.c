@@ -462,7 +462,7 @@ static int undo_ddl(struct task *task, struct session *s, enum kv_retry retry, u
         return !rc && retry == KV_RETRY_SCHEMA ? node_catalog_load(task, s->node, err) : rc;
     }
     kv_unlock_since(task, s->txn.kv, seq);
-    return object_gate_wait(task, s, locks, err);
+    return object_table_lock_wait(task, s, locks, err);
 }
 
 static int run_ddl_once(struct task *task, struct utility_run *u, struct command_result *result,
@@ -632,7 +632,7 @@ static int execute_retrying(struct task *task, struct utility_run *u, struct err
 {
     struct session *s = u->s;
     uint64_t mark = s->client->ops->mark(s->client);
-    if (session_loan_admit(s, u->node, err))
+    if (run_as_owner_check_statement(s, u->node, err))
         return err->code;
     for (;;) {
         s->begin_again = false;

@@ -72,7 +72,7 @@ static int open_keys(struct task *task, struct encryption *e, const struct store
     job_run(task, run_reading, &r);
     if (!r.rc)
         r.rc = keyring_open(task, e->ring, dir->path, &r.keys, !dir->has_identity, err);
-    seal_wipe(&r.keys, sizeof r.keys);
+    aead_wipe(&r.keys, sizeof r.keys);
     return r.rc;
 }
 
@@ -109,7 +109,7 @@ static int rotate(struct task *task, struct encryption *e, bool dry_run, struct 
     if (!r.rc && !dry_run)
         r.rc = keyring_rotate(task, e->ring, &r.keys, err);
     mutex_unlock(task, &e->writing);
-    seal_wipe(&r.keys, sizeof r.keys);
+    aead_wipe(&r.keys, sizeof r.keys);
     if (!r.rc && !dry_run)
         log_event(e->node->log, LOG_INFO, "key_rotated", LOG_U64("key", keyring_current(e->ring)));
     return r.rc;
@@ -123,7 +123,7 @@ static void run_rewrite(struct task *task, void *arg)
     int rc = 0;
     while (!rc && number != keyring_current(e->ring)) {
         number = keyring_current(e->ring);
-        rc = store_renew(task, e->node->store, number, &err);
+        rc = store_reencrypt(task, e->node->store, number, &err);
         mutex_lock_always(task, &e->writing);
         if (!rc)
             rc = keyring_note_renewed(task, e->ring, number, &err);
@@ -320,9 +320,9 @@ static void put_text(const struct tally *t, enum encryption_verb verb,
     snprintf(outcome->text, sizeof outcome->text, "%u of %u nodes %s", n, t->nodes, state);
 }
 
-int encryption_order(struct task *task, struct sql_node *node, enum encryption_verb verb,
-                     bool dry_run, struct encryption_outcome *outcome, struct buf *json,
-                     struct err *err)
+int encryption_run_command(struct task *task, struct sql_node *node, enum encryption_verb verb,
+                           bool dry_run, struct encryption_outcome *outcome, struct buf *json,
+                           struct err *err)
 {
     struct tally t;
     buf_put_text(json, "\"encryption\":[");

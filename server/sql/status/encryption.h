@@ -45,8 +45,8 @@ struct encryption_outcome {
 /* Runs an encryption command on all nodes. Appends "encryption":[...] with one element per node,
  * followed by a comma, to `json`. Fails with object_not_in_prerequisite_state (55000) if the
  * command is refused or fails on a node. */
-int encryption_order(struct task *task, struct sql_node *node, enum encryption_verb verb,
-                     bool dry_run, struct encryption_outcome *outcome, struct buf *json,
-                     struct err *err) MUST_CHECK;
+int encryption_run_command(struct task *task, struct sql_node *node, enum encryption_verb verb,
+                           bool dry_run, struct encryption_outcome *outcome, struct buf *json,
+                           struct err *err) MUST_CHECK;
 
 #endif

@@ -672,16 +672,16 @@ static void apply_bulk(struct applying *a)
 
 /* The rows that follow go to this annex, which may begin here. */
 static bool enter_annex(struct applying *a, const struct txn_item *item, struct txn_held *held,
-                        struct txn_annexes *annexes, struct txn_annex_head *head)
+                        struct txn_ingests *annexes, struct txn_ingest_head *head)
 {
     uint16_t known = held->n_annexes;
-    if (!txn_annex_head_decode(item, head) || !txn_annexes_note(held, annexes, head))
+    if (!txn_ingest_head_decode(item, head) || !txn_ingests_note(held, annexes, head))
         return false;
     if (head->n <= known)
         return true;
     struct arena arena;
     arena_init(&arena, NULL);
-    const struct kv_schema *schema = txn_annex_schema(head, held->storage, &arena);
+    const struct kv_schema *schema = txn_ingest_schema(head, held->storage, &arena);
     if (schema)
         group_tablet_create(a->apply, schema, head->n);
     arena_done(&arena);
@@ -689,7 +689,7 @@ static bool enter_annex(struct applying *a, const struct txn_item *item, struct 
 }
 
 static bool put_spilled(struct applying *a, const struct txn_item *item, uint64_t side,
-                        const struct txn_annex_head *head)
+                        const struct txn_ingest_head *head)
 {
     if (item->storage)
         return group_tablet_put(
@@ -712,8 +712,8 @@ static void apply_spill(struct applying *a)
     const struct txn_command *c = a->c;
     struct txn_spill_schema schema;
     struct txn_held held = {0};
-    struct txn_annexes annexes;
-    struct txn_annex_head head = {0};
+    struct txn_ingests annexes;
+    struct txn_ingest_head head = {0};
     struct buf_reader in = c->items;
     struct txn_item item;
     if (txn_state_outcome(a->group, &c->txn, 0, a->answer))
@@ -730,7 +730,7 @@ static void apply_spill(struct applying *a)
     }
     a->answer->verdict = TXN_DONE;
     assert(!held.ts); /* what was committed grows no more */
-    txn_annexes_copy(&held, &annexes);
+    txn_ingests_copy(&held, &annexes);
     for (uint32_t i = 0; i < c->n_items && txn_item_take(&in, &item); i++) {
         assert(!item.storage || item.storage == held.storage || !is_judged(a));
         if (a->faults & TXN_FAULT_LOST_SPILL)
@@ -761,7 +761,7 @@ static bool adopt_annexes(struct applying *a, const struct txn_held *held)
     for (uint32_t i = 0; i < a->c->n_items && txn_item_take(&in, &item); i++) {
         if (item.op != LOCK_OP_ANNEX || !item.shard || item.shard > held->n_annexes)
             continue;
-        struct txn_annex annex = txn_annex_get(held, item.shard);
+        struct txn_ingest annex = txn_ingest_get(held, item.shard);
         struct group_tablet_name to = {annex.storage, annex.shard};
         struct group_tablet_name from = {held->storage, item.shard};
         if (!group_tablet_adopt(a->apply, to, from, held->ts))

@@ -7,42 +7,43 @@
 
 enum { MODE_BITS = 3 };
 
-hlc_time txn_annex_ts(struct txn_annex_version v)
+hlc_time txn_ingest_ts(struct txn_ingest_version v)
 {
-    assert(v.since <= v.seq && v.seq - v.since <= TXN_ANNEX_LOCK_AGE_MAX && !(v.mode >> MODE_BITS));
+    assert(v.since <= v.seq && v.seq - v.since <= TXN_INGEST_LOCK_AGE_MAX &&
+           !(v.mode >> MODE_BITS));
     return txn_spill_ts(v.seq, (v.seq - v.since) << MODE_BITS | v.mode);
 }
 
-struct txn_annex_version txn_annex_version_of(hlc_time ts)
+struct txn_ingest_version txn_ingest_version_of(hlc_time ts)
 {
     uint32_t seq = (uint32_t)(ts >> TXN_SPILL_BATCH_BITS);
-    return (struct txn_annex_version){
+    return (struct txn_ingest_version){
         .seq = seq,
-        .since = seq - ((uint32_t)(ts >> MODE_BITS) & TXN_ANNEX_LOCK_AGE_MAX),
+        .since = seq - ((uint32_t)(ts >> MODE_BITS) & TXN_INGEST_LOCK_AGE_MAX),
         .mode = ts & ((1u << MODE_BITS) - 1)};
 }
 
 /* ---- the list of ingest tablets ---- */
 
-struct txn_annex txn_annex_get(const struct txn_held *held, uint16_t n)
+struct txn_ingest txn_ingest_get(const struct txn_held *held, uint16_t n)
 {
     assert(n && n <= held->n_annexes);
     const uint8_t *at = held->annexes + (size_t)(n - 1) * TXN_ANNEX_BYTES;
-    return (struct txn_annex){load_le64(at), load_le16(at + 8), load_le32(at + 10),
-                              load_le32(at + 14)};
+    return (struct txn_ingest){load_le64(at), load_le16(at + 8), load_le32(at + 10),
+                               load_le32(at + 14)};
 }
 
-uint16_t txn_annex_find(const struct txn_held *held, uint64_t storage, uint16_t shard)
+uint16_t txn_ingest_find(const struct txn_held *held, uint64_t storage, uint16_t shard)
 {
     for (uint16_t n = 1; n <= held->n_annexes; n++) {
-        struct txn_annex annex = txn_annex_get(held, n);
+        struct txn_ingest annex = txn_ingest_get(held, n);
         if (annex.storage == storage && annex.shard == shard)
             return n;
     }
     return 0;
 }
 
-void txn_annexes_copy(struct txn_held *held, struct txn_annexes *mem)
+void txn_ingests_copy(struct txn_held *held, struct txn_ingests *mem)
 {
     assert(held->n_annexes <= TXN_ANNEXES_MAX);
     if (held->n_annexes)
@@ -50,16 +51,16 @@ void txn_annexes_copy(struct txn_held *held, struct txn_annexes *mem)
     held->annexes = mem->bytes;
 }
 
-bool txn_annexes_note(struct txn_held *held, struct txn_annexes *mem,
-                      const struct txn_annex_head *head)
+bool txn_ingests_note(struct txn_held *held, struct txn_ingests *mem,
+                      const struct txn_ingest_head *head)
 {
     assert(held->annexes == mem->bytes);
     if (!head->n || head->n > TXN_ANNEXES_MAX || head->n > held->n_annexes + 1)
         return false;
-    uint32_t seq = txn_annex_version_of(head->ts).seq;
-    struct txn_annex annex = {head->storage, head->shard, seq, seq};
+    uint32_t seq = txn_ingest_version_of(head->ts).seq;
+    struct txn_ingest annex = {head->storage, head->shard, seq, seq};
     if (head->n <= held->n_annexes)
-        annex = txn_annex_get(held, head->n);
+        annex = txn_ingest_get(held, head->n);
     else
         held->n_annexes++;
     uint8_t *at = mem->bytes + (size_t)(head->n - 1) * TXN_ANNEX_BYTES;
@@ -72,8 +73,8 @@ bool txn_annexes_note(struct txn_held *held, struct txn_annexes *mem,
 
 /* ---- headers in log entries ---- */
 
-void txn_annex_head_put(struct buf *out, uint64_t side, const struct txn_annex_head *head,
-                        const struct kv_schema *schema)
+void txn_ingest_head_put(struct buf *out, uint64_t side, const struct txn_ingest_head *head,
+                         const struct kv_schema *schema)
 {
     size_t begun = txn_item_begin(
         out, &(struct txn_item){.storage = side, .shard = head->n, .op = LOCK_OP_ANNEX});
@@ -85,7 +86,7 @@ void txn_annex_head_put(struct buf *out, uint64_t side, const struct txn_annex_h
     buf_end_sized(out, begun);
 }
 
-bool txn_annex_head_decode(const struct txn_item *item, struct txn_annex_head *out)
+bool txn_ingest_head_decode(const struct txn_item *item, struct txn_ingest_head *out)
 {
     struct buf_reader in = buf_reader_of(item->data, item->data_len);
     out->n = item->shard;
@@ -97,8 +98,8 @@ bool txn_annex_head_decode(const struct txn_item *item, struct txn_annex_head *o
     return !in.bad;
 }
 
-const struct kv_schema *txn_annex_schema(const struct txn_annex_head *head, uint64_t side,
-                                         struct arena *arena)
+const struct kv_schema *txn_ingest_schema(const struct txn_ingest_head *head, uint64_t side,
+                                          struct arena *arena)
 {
     struct kv_schema *schema;
     if (kv_schema_decode(head->schema, head->schema_len, arena, &schema, NULL))

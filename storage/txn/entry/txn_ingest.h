@@ -34,62 +34,62 @@
 #include "base/arena.h"
 #include "storage/txn/entry/txn_command.h"
 
-enum { TXN_ANNEX_LOCK_AGE_MAX = (1 << 28) - 1 };
+enum { TXN_INGEST_LOCK_AGE_MAX = (1 << 28) - 1 };
 
 /* The metadata that is packed into the timestamp of a row in an ingest tablet. */
-struct txn_annex_version {
+struct txn_ingest_version {
     uint32_t seq; /* The sequence number of the statement that wrote the row. */
     /* The sequence number of the statement that locked the row. It is at most
-     * TXN_ANNEX_LOCK_AGE_MAX below `seq`. */
+     * TXN_INGEST_LOCK_AGE_MAX below `seq`. */
     uint32_t since;
     uint8_t mode; /* An enum kv_lock_mode. */
 };
-hlc_time txn_annex_ts(struct txn_annex_version version);
-struct txn_annex_version txn_annex_version_of(hlc_time ts);
+hlc_time txn_ingest_ts(struct txn_ingest_version version);
+struct txn_ingest_version txn_ingest_version_of(hlc_time ts);
 
 /* Describes one ingest tablet. The transaction's 'H' record stores these fields in this order, in
  * TXN_ANNEX_BYTES bytes. */
-struct txn_annex {
+struct txn_ingest {
     uint64_t storage;
     uint16_t shard;
     /* The smallest and largest sequence numbers of the statements that wrote its rows. */
     uint32_t first_seq, last_seq;
 };
 /* Returns the description of ingest tablet `n`, which must be between 1 and held->n_annexes. */
-struct txn_annex txn_annex_get(const struct txn_held *held, uint16_t n);
+struct txn_ingest txn_ingest_get(const struct txn_held *held, uint16_t n);
 /* Returns the number of the ingest tablet for the given target tablet, or 0 if there is none. */
-uint16_t txn_annex_find(const struct txn_held *held, uint64_t storage, uint16_t shard);
+uint16_t txn_ingest_find(const struct txn_held *held, uint64_t storage, uint16_t shard);
 
 /* Memory for a copy of the list of ingest tablets, with room for the list to grow. */
-struct txn_annexes {
+struct txn_ingests {
     uint8_t bytes[TXN_ANNEXES_MAX * TXN_ANNEX_BYTES];
 };
 /* Copies the list of ingest tablets into `mem`, and makes held->annexes point to the copy. */
-void txn_annexes_copy(struct txn_held *held, struct txn_annexes *mem);
+void txn_ingests_copy(struct txn_held *held, struct txn_ingests *mem);
 
 /* The header item (LOCK_OP_ANNEX) that precedes the rows for an ingest tablet in a SPILL entry. */
-struct txn_annex_head {
+struct txn_ingest_head {
     uint16_t n;
     hlc_time ts;
     uint64_t storage;
     uint16_t shard;
-    /* The encoded schema of the target tablet. Only txn_annex_head_decode sets this field. */
+    /* The encoded schema of the target tablet. Only txn_ingest_head_decode sets this field. */
     const uint8_t *schema;
     size_t schema_len;
 };
 /* Appends a header item to `out`. `side` is the ID of the spill tablet. `schema` must be NULL
  * unless this header creates the ingest tablet. */
-void txn_annex_head_put(struct buf *out, uint64_t side, const struct txn_annex_head *head,
-                        const struct kv_schema *schema);
-bool txn_annex_head_decode(const struct txn_item *item, struct txn_annex_head *out);
+void txn_ingest_head_put(struct buf *out, uint64_t side, const struct txn_ingest_head *head,
+                         const struct kv_schema *schema);
+bool txn_ingest_head_decode(const struct txn_item *item, struct txn_ingest_head *out);
 /* Updates the list of ingest tablets for the rows that follow `head`. The list must have been
  * copied to `mem`. A header with the next unused number adds an ingest tablet. Returns false if the
  * number is neither that one nor in the list. */
-bool txn_annexes_note(struct txn_held *held, struct txn_annexes *mem,
-                      const struct txn_annex_head *head);
+bool txn_ingests_note(struct txn_held *held, struct txn_ingests *mem,
+                      const struct txn_ingest_head *head);
 /* Returns the schema for the ingest tablet that `head` creates, or NULL if the header is malformed.
  */
-const struct kv_schema *txn_annex_schema(const struct txn_annex_head *head, uint64_t side,
-                                         struct arena *arena);
+const struct kv_schema *txn_ingest_schema(const struct txn_ingest_head *head, uint64_t side,
+                                          struct arena *arena);
 
 #endif

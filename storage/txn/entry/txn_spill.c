@@ -289,8 +289,8 @@ static void read_annexed(const struct batch *batch, uint32_t row, struct txn_spi
     const struct vec *cols = batch->cols;
     const struct bytes_view *key = (const struct bytes_view *)cols[0].data + row;
     const struct bytes_view *data = (const struct bytes_view *)cols[3].data + row;
-    struct txn_annex_version version =
-        txn_annex_version_of((hlc_time)((const int64_t *)cols[2].data)[row]);
+    struct txn_ingest_version version =
+        txn_ingest_version_of((hlc_time)((const int64_t *)cols[2].data)[row]);
     out->mode = version.mode;
     out->op = ((const bool *)cols[4].data)[row] ? LOCK_OP_DELETE : LOCK_OP_PUT;
     out->span = (uint32_t)((const int32_t *)cols[1].data)[row];

@@ -23,7 +23,7 @@ int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, st
         txn->serial = arena_new(&txn->arena, struct kv_serial);
     struct kv_serial *serial = txn->serial;
     if (n_groups > serial->n_groups) {
-        struct kv_enrolment *groups = arena_array(&txn->arena, struct kv_enrolment, n_groups + 1);
+        struct kv_enrollment *groups = arena_array(&txn->arena, struct kv_enrollment, n_groups + 1);
         for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
             groups[group] = serial->groups[group];
         serial->groups = groups;
@@ -94,7 +94,7 @@ static int wait_for_writers(struct kv_txn *txn, const struct buf *answer, struct
         others[n].boot_epoch = buf_take_le32(&in);
         others[n].number = buf_take_le64(&in);
     }
-    kv_txn_waits_for(txn, others, n, "a safe snapshot", KV_HOPE);
+    kv_txn_waits_for(txn, others, n, "a safe snapshot", KV_WAIT_FOR_HOLDERS);
     return kv_txn_victim(txn, err);
 }
 
@@ -138,7 +138,7 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
                  (!code && txn->serial->groups[group].ticket &&
                   may_miss_untracked_writer(&untracked_writers, &result.body, txn->read_ts));
     }
-    kv_txn_waits_for(txn, NULL, 0, NULL, KV_HOPE);
+    kv_txn_waits_for(txn, NULL, 0, NULL, KV_WAIT_FOR_HOLDERS);
     buf_done(&result.body);
     if (!code && !*again)
         kv_serial_end(task, txn, false, 0);
@@ -176,7 +176,7 @@ static int certify_in(struct task *task, struct round *round, uint32_t group, st
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a stamp is malformed");
     if (verdict == SERIAL_LOST)
-        return txn_fail_marks_lost(err);
+        return txn_fail_predicate_locks_lost(err);
     hlc_merge_trusted(round->txn->kv->hlc, result.clock);
     round->again |= verdict != SERIAL_DONE;
     serial_edges_add(&round->edges, &edges);

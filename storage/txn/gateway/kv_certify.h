@@ -14,7 +14,7 @@ struct kv_serial {
     /* The number of Raft groups at enrollment. A group created later refuses the transaction's
      * reads and writes. */
     uint32_t n_groups;
-    struct kv_enrolment {
+    struct kv_enrollment {
         /* The leader's timestamp of the enrollment, or 0 if not enrolled in this group. */
         hlc_time ticket;
         bool used; /* Whether the transaction may hold predicate locks in this group. */

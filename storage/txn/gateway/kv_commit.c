@@ -143,7 +143,7 @@ static void ask_outcome(struct task *task, struct commit *c)
         decide(c, TXN_ABORTED, 0);
         return;
     }
-    if (txn_resolve_fate(task, c->txn->kv, &c->txn->id, c->session, c->anchor, c->deadline_ns,
+    if (txn_resolve_outcome(task, c->txn->kv, &c->txn->id, c->session, c->anchor, c->deadline_ns,
                          &answer, &err))
         return;
     decide(c, answer.verdict == TXN_COMMITTED ? TXN_COMMITTED : TXN_ABORTED, answer.ts);

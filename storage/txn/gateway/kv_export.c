@@ -50,7 +50,7 @@ static void look_up_export(struct task *task, void *arg)
         e = e->older;
     if (!e)
         return;
-    lent_snapshots_add(&l->core->lent, e->ts, env_mono_ns(task->env));
+    exported_snapshots_add(&l->core->lent, e->ts, env_mono_ns(task->env));
     buf_put_le64(l->answer, e->ts);
     buf_put_le32(l->answer, e->realm);
     buf_put_le32(l->answer, e->n_groups);

@@ -98,8 +98,8 @@ static int prepare_in_all_groups(struct task *task, struct kv_txn *txn, struct b
     return code;
 }
 
-int kv_park(struct task *task, struct kv_txn *txn, const struct kv_schema *names,
-            struct bytes_view name, struct bytes_view note, struct err *err)
+int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct kv_schema *names,
+                           struct bytes_view name, struct bytes_view note, struct err *err)
 {
     bool unsure = false;
     int code = check_can_prepare(txn, err);
@@ -133,7 +133,7 @@ static struct bytes_view take_view(struct buf_reader *in)
     return view_of(bytes ? bytes : (const uint8_t *)"", bytes ? (uint32_t)len : 0);
 }
 
-static void decode_prepared(struct buf_reader *in, struct arena *arena, struct kv_parked *p)
+static void decode_prepared(struct buf_reader *in, struct arena *arena, struct kv_prepared_xact *p)
 {
     p->txn.gateway = buf_take_le32(in);
     p->txn.boot_epoch = buf_take_le32(in);
@@ -151,8 +151,9 @@ static void decode_prepared(struct buf_reader *in, struct arena *arena, struct k
     p->note = take_view(in);
 }
 
-int kv_parked_list(struct task *task, struct kv *kv, const struct kv_schema *names,
-                   struct arena *arena, struct kv_parked **out, uint32_t *n, struct err *err)
+int kv_prepared_xact_list(struct task *task, struct kv *kv, const struct kv_schema *names,
+                          struct arena *arena, struct kv_prepared_xact **out, uint32_t *n,
+                          struct err *err)
 {
     struct txn_call call = {.op = TXN_OP_PARKED, .group = kv_group_of(kv, names, 0)};
     struct txn_result result = {0};
@@ -163,7 +164,7 @@ int kv_parked_list(struct task *task, struct kv *kv, const struct kv_schema *nam
     buf_done(&result.body);
     if (code)
         return code;
-    *out = arena_array(arena, struct kv_parked, len / 16 + 1);
+    *out = arena_array(arena, struct kv_prepared_xact, len / 16 + 1);
     for (*n = 0; buf_reader_left(&in) && !in.bad; ++*n)
         decode_prepared(&in, arena, &(*out)[*n]);
     return in.bad ? err_set(err, ERR_PROTOCOL_VIOLATION, "list of parked transactions is malformed")
@@ -173,7 +174,7 @@ int kv_parked_list(struct task *task, struct kv *kv, const struct kv_schema *nam
 /* ---- COMMIT PREPARED and ROLLBACK PREPARED ---- */
 
 static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
-                           const struct kv_parked *parked, bool commits, bool *found,
+                           const struct kv_prepared_xact *parked, bool commits, bool *found,
                            struct err *err)
 {
     struct buf body = {0};
@@ -202,8 +203,9 @@ static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
     return code;
 }
 
-int kv_unpark(struct task *task, struct kv *kv, const struct kv_txn_options *options,
-              const struct kv_parked *parked, bool commits, bool *found, struct err *err)
+int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_options *options,
+                       const struct kv_prepared_xact *parked, bool commits, bool *found,
+                       struct err *err)
 {
     int code = ERR_SERIALIZATION_FAILURE;
     for (uint32_t tries = 0; code == ERR_SERIALIZATION_FAILURE && tries < FINISH_ATTEMPTS_MAX;

@@ -11,14 +11,15 @@
 
 static_assert((int)KV_GROUP_FIRST == (int)PLACE_DATA_GROUP_FIRST, "one numbering of groups");
 
-uint32_t kv_spread_groups(struct kv *kv)
+uint32_t kv_data_group_count(struct kv *kv)
 {
     return store_data_group_count(kv->store);
 }
 
-void kv_spread_lay_out(struct kv *kv, struct kv_schema *schema, uint32_t first, struct arena *arena)
+void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, uint32_t first,
+                            struct arena *arena)
 {
-    uint32_t n = kv_spread_groups(kv);
+    uint32_t n = kv_data_group_count(kv);
     assert(n && first >= KV_GROUP_FIRST);
     schema->groups = arena_array(arena, uint32_t, schema->n_shards);
     for (uint32_t shard = 0; shard < schema->n_shards; shard++)
@@ -132,7 +133,7 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
                       .txn = txn,
                       .copy = copy,
                       .target = kv_txn_private(txn, copy->to->id),
-                      .n_bulks = kv_spread_groups(txn->kv)};
+                      .n_bulks = kv_data_group_count(txn->kv)};
     int code = 0;
     assert(r.target && !r.target->filling == !copy->known);
     assert(kv_copy_is_possible(txn, copy->from));

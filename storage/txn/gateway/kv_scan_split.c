@@ -10,7 +10,7 @@ struct scan_part {
     uint32_t n_spans;
 };
 
-struct kv_cut {
+struct kv_scan_parts {
     const struct kv_scan *whole;
     struct scan_part *parts;
     uint32_t n;
@@ -18,7 +18,7 @@ struct kv_cut {
 
 /* Splits the stream's single key span into n + 1 parts. `keys` holds the `n` split keys back to
  * back, and ends[i] is the end offset of key i. */
-static void split_span(struct kv_scan *scan, struct kv_cut *cut, const struct kv_stream *s,
+static void split_span(struct kv_scan *scan, struct kv_scan_parts *cut, const struct kv_stream *s,
                        const struct buf *keys, const uint32_t *ends, uint32_t n)
 {
     const uint8_t *bytes = arena_memdup(&scan->arena, keys->data, keys->len);
@@ -37,7 +37,7 @@ static void split_span(struct kv_scan *scan, struct kv_cut *cut, const struct kv
     }
 }
 
-static int split_stream(struct task *task, struct kv_scan *scan, struct kv_cut *cut,
+static int split_stream(struct task *task, struct kv_scan *scan, struct kv_scan_parts *cut,
                         const struct kv_stream *s, uint32_t n_wanted, struct err *err)
 {
     if (s->spec.n_spans > 1) {
@@ -61,8 +61,8 @@ static int split_stream(struct task *task, struct kv_scan *scan, struct kv_cut *
     return code;
 }
 
-int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
-                const struct kv_cut **out, uint32_t *n_parts, struct err *err)
+int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
+                  const struct kv_scan_parts **out, uint32_t *n_parts, struct err *err)
 {
     const struct kv_scan_spec *spec = scan->spec;
     *n_parts = 0;
@@ -75,7 +75,7 @@ int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
             return code;
     }
     uint32_t each = n_wanted / scan->n_streams + 1;
-    struct kv_cut *cut = arena_new(&scan->arena, struct kv_cut);
+    struct kv_scan_parts *cut = arena_new(&scan->arena, struct kv_scan_parts);
     cut->whole = scan;
     cut->parts = arena_array(&scan->arena, struct scan_part, (size_t)each * scan->n_streams);
     for (uint32_t i = 0; i < scan->n_streams; i++) {
@@ -88,8 +88,8 @@ int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
     return 0;
 }
 
-int kv_cut_open(struct task *task, const struct kv_cut *cut, uint32_t part, struct kv_scan **out,
-                struct err *err)
+int kv_scan_part_open(struct task *task, const struct kv_scan_parts *cut, uint32_t part,
+                      struct kv_scan **out, struct err *err)
 {
     const struct kv_scan *whole = cut->whole;
     const struct scan_part *p = &cut->parts[part];

@@ -4,7 +4,7 @@
 
 #include "storage/txn/gateway/kv_txn.h"
 
-int kv_keep(struct task *task, struct kv_txn *txn, struct err *err)
+int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *err)
 {
     struct txn_result result = {0};
     int code = 0;
@@ -25,7 +25,8 @@ int kv_keep(struct task *task, struct kv_txn *txn, struct err *err)
     return code;
 }
 
-int kv_kept(struct task *task, struct kv_txn *const *txns, uint32_t n, bool *held, struct err *err)
+int kv_session_locks_check(struct task *task, struct kv_txn *const *txns, uint32_t n, bool *held,
+                           struct err *err)
 {
     struct txn_call call;
     struct txn_result result = {0};

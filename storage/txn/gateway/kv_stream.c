@@ -27,7 +27,7 @@ static void run_local_open(struct task *task, void *arg)
     struct kv_stream *s = o->stream;
     const struct kv_span *first = s->spec.spans;
     if (!s->limit && !first->point && !first->start_len && !first->end)
-        txn_wait_adoption(task, o->g, s->spec.schema->id, s->spec.shard, &s->scan->read);
+        txn_wait_for_ingestion(task, o->g, s->spec.schema->id, s->spec.shard, &s->scan->read);
     o->code = txn_scan_open(task, o->g, &s->scan->read, &s->spec, &s->local, &o->result, &o->err);
     if (lsm_is_unreadable(o->code) && group_pass_on(task, o->g->group)) {
         o->code = 0;

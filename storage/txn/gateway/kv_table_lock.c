@@ -34,19 +34,19 @@ static uint32_t list_groups(struct kv_txn *txn, const struct kv_schema *schema, 
 
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
 {
-    const struct kv_gate *gate = intmap_get(&txn->gates_by_table, storage);
+    const struct kv_held_table_lock *gate = intmap_get(&txn->table_locks_by_table, storage);
     while (gate && !lock_tables_include(gate->mode, mode))
         gate = gate->other;
     return gate != NULL;
 }
 
-static void remember_gate(struct kv_txn *txn, storage_id table, uint8_t mode)
+static void remember_table_lock(struct kv_txn *txn, storage_id table, uint8_t mode)
 {
-    struct kv_gate *gate = arena_new(&txn->arena, struct kv_gate);
-    *gate = (struct kv_gate){txn->gates, intmap_get(&txn->gates_by_table, table), table, txn->seq,
-                             mode};
+    struct kv_held_table_lock *gate = arena_new(&txn->arena, struct kv_held_table_lock);
+    *gate = (struct kv_held_table_lock){txn->gates, intmap_get(&txn->table_locks_by_table, table),
+                                        table, txn->seq, mode};
     txn->gates = gate;
-    intmap_put(&txn->gates_by_table, table, gate);
+    intmap_put(&txn->table_locks_by_table, table, gate);
 }
 
 static bool needs_gate(const struct kv_txn *txn, const struct kv_schema *schema, uint8_t mode)
@@ -108,8 +108,8 @@ static int check_weak_lock(struct task *task, struct kv_txn *txn, uint32_t group
     return code;
 }
 
-int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                  uint8_t mode, uint8_t wait, struct err *err)
+int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                          uint8_t mode, uint8_t wait, struct err *err)
 {
     uint32_t groups[schema->n_shards];
     struct buf body = {0};
@@ -118,7 +118,7 @@ int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema 
     txn->retry = KV_RETRY_NONE;
     if (!needs_gate(txn, schema, mode))
         return 0;
-    int code = strong ? kv_gates_known(txn->kv, err) : 0;
+    int code = strong ? kv_table_locks_check_version(txn->kv, err) : 0;
     uint32_t n = list_groups(txn, schema, groups);
     buf_put_varint(&body, schema->home);
     buf_put_u8(&body, mode);
@@ -136,7 +136,7 @@ int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema 
     /* COMMIT must be able to identify the lock in every group (transactions.md, S16). */
     for (uint32_t i = 0; i < n; i++)
         assert(kv_txn_part(txn, groups[i])->gate);
-    remember_gate(txn, schema->home, mode);
+    remember_table_lock(txn, schema->home, mode);
     return 0;
 }
 
@@ -163,17 +163,18 @@ static int lock_tables_in_group(struct task *task, struct kv_txn *txn, uint32_t 
     return code;
 }
 
-int kv_gates_close(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
-                   uint32_t n_schemas, uint8_t mode, struct err *err)
+int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
+                           const struct kv_schema *const *schemas, uint32_t n_schemas, uint8_t mode,
+                           struct err *err)
 {
     assert(mode >= KV_SHARE_UPDATE_EXCLUSIVE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
     struct buf *tables = mem_zalloc(TXN_GROUP_ID_MAX + 1, sizeof *tables);
     uint32_t groups[TXN_GROUP_ID_MAX + 1];
     txn->retry = KV_RETRY_NONE;
-    int code = n_schemas ? kv_gates_known(txn->kv, err) : 0;
+    int code = n_schemas ? kv_table_locks_check_version(txn->kv, err) : 0;
     for (uint32_t i = 0; i < n_schemas && !code; i++) {
         if (!OPTIMIZATION(table_locks_together))
-            code = kv_gate_close(task, txn, schemas[i], mode, KV_WAIT, err);
+            code = kv_table_lock_acquire(task, txn, schemas[i], mode, KV_WAIT, err);
         uint32_t n = needs_gate(txn, schemas[i], mode) ? list_groups(txn, schemas[i], groups) : 0;
         while (n--)
             buf_put_varint(&tables[groups[n]], schemas[i]->home);
@@ -186,11 +187,11 @@ int kv_gates_close(struct task *task, struct kv_txn *txn, const struct kv_schema
     free(tables);
     for (uint32_t i = 0; i < n_schemas && !code; i++)
         if (needs_gate(txn, schemas[i], mode))
-            remember_gate(txn, schemas[i]->home, mode);
+            remember_table_lock(txn, schemas[i]->home, mode);
     return code;
 }
 
-int kv_gate_wait(struct task *task, struct kv_txn *txn, struct err *err)
+int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err)
 {
     struct buf_reader groups = buf_reader_of(txn->named_groups.data, txn->named_groups.len);
     int code = 0;
@@ -201,8 +202,8 @@ int kv_gate_wait(struct task *task, struct kv_txn *txn, struct err *err)
     return code;
 }
 
-int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                  struct err *err)
+int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                        struct err *err)
 {
     uint32_t groups[schema->n_shards];
     struct txn_result result = {0};
@@ -223,10 +224,11 @@ int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema 
 
 void kv_gates_forget(struct kv_txn *txn, uint32_t since)
 {
-    for (struct kv_gate *gate; (gate = txn->gates) && gate->seq >= since; txn->gates = gate->next) {
+    for (struct kv_held_table_lock *gate; (gate = txn->gates) && gate->seq >= since;
+         txn->gates = gate->next) {
         if (gate->other)
-            intmap_put(&txn->gates_by_table, gate->storage, gate->other);
+            intmap_put(&txn->table_locks_by_table, gate->storage, gate->other);
         else
-            intmap_remove(&txn->gates_by_table, gate->storage);
+            intmap_remove(&txn->table_locks_by_table, gate->storage);
     }
 }

@@ -12,7 +12,7 @@ struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
     struct kv_core *core = kv->cores[core_running()->index];
     struct kv_txn *txn = mem_zalloc(1, sizeof *txn);
     arena_init(&txn->arena, NULL);
-    intmap_init(&txn->gates_by_table);
+    intmap_init(&txn->table_locks_by_table);
     intmap_init(&txn->privates_by_id);
     txn->kv = kv;
     txn->core = core;
@@ -52,7 +52,7 @@ void kv_txn_free(struct kv_txn *txn)
         txn->next_of_client->link_of_client = txn->link_of_client;
     intmap_remove(&txn->core->txns, txn->id.number);
     list_remove(&txn->link);
-    intmap_done(&txn->gates_by_table);
+    intmap_done(&txn->table_locks_by_table);
     intmap_done(&txn->privates_by_id);
     buf_done(&txn->rolled_back);
     buf_done(&txn->named);
@@ -443,7 +443,7 @@ static void fill_read(struct kv_txn *txn, uint32_t read_seq, struct kv_read *rea
     fill_holds(txn, read);
 }
 
-/* For its opening messages, and for kv_gate_wait. */
+/* For its opening messages, and for kv_table_lock_wait. */
 static void name_storages(struct kv_txn *txn, const struct kv_schema *const *schemas,
                           uint32_t n_schemas, const uint8_t *modes)
 {
@@ -496,7 +496,7 @@ int kv_stmt_begin(struct task *task, struct kv_txn *txn, const struct kv_schema 
     return begin_statement(task, txn, false, schemas, n_schemas, modes, read, err);
 }
 
-int kv_stmt_begin_whole(struct task *task, struct kv_txn *txn,
+int kv_stmt_begin_all_groups(struct task *task, struct kv_txn *txn,
                         const struct kv_schema *const *schemas, uint32_t n_schemas,
                         const uint8_t *modes, struct kv_read *read, struct err *err)
 {

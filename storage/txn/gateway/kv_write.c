@@ -521,7 +521,7 @@ int kv_storage_alter(struct task *task, struct kv_txn *txn, const struct kv_sche
         lock = KV_SHARE_UPDATE_EXCLUSIVE; /* writers of the version before go on (S17) */
     int code = check_nodes_know(txn, schema, err);
     if (!code)
-        code = kv_gate_close(task, txn, schema, lock, KV_WAIT, err);
+        code = kv_table_lock_acquire(task, txn, schema, lock, KV_WAIT, err);
     return code ? code : change_storage(task, txn, LOCK_OP_ALTER, false, schema, err);
 }
 
@@ -533,7 +533,7 @@ int kv_storage_drop(struct task *task, struct kv_txn *txn, const struct kv_schem
         return 0;
     }
     txn->drops = true;
-    int code = kv_gate_close(task, txn, schema, KV_ACCESS_EXCLUSIVE, KV_WAIT, err);
+    int code = kv_table_lock_acquire(task, txn, schema, KV_ACCESS_EXCLUSIVE, KV_WAIT, err);
     return code ? code : change_storage(task, txn, LOCK_OP_DROP, false, schema, err);
 }
 

@@ -12,26 +12,28 @@
 
 /* The length of a period. Within this time, the importer's node has reported the snapshot as one of
  * its own active reads (txn_upkeep.c). */
-#define LENT_PERIOD_NS UINT64_C(5000000000)
+#define EXPORT_PERIOD_NS UINT64_C(5000000000)
 
-struct lent_snapshots {
-    struct lent_period {
+struct exported_snapshots {
+    struct export_period {
         hlc_time oldest;
         uint64_t until_ns;
     } periods[2];
 };
 
-static inline void lent_snapshots_add(struct lent_snapshots *lent, hlc_time ts, uint64_t now_ns)
+static inline void exported_snapshots_add(struct exported_snapshots *lent, hlc_time ts,
+                                          uint64_t now_ns)
 {
-    uint64_t number = now_ns / LENT_PERIOD_NS, until_ns = (number + 2) * LENT_PERIOD_NS;
-    struct lent_period *period = &lent->periods[number % 2];
+    uint64_t number = now_ns / EXPORT_PERIOD_NS, until_ns = (number + 2) * EXPORT_PERIOD_NS;
+    struct export_period *period = &lent->periods[number % 2];
     if (period->until_ns != until_ns || ts < period->oldest)
-        *period = (struct lent_period){ts, until_ns};
+        *period = (struct export_period){ts, until_ns};
 }
 
 /* Returns the timestamp of the oldest snapshot that is still held, or UINT64_MAX if there is none.
  */
-static inline hlc_time lent_snapshots_oldest(const struct lent_snapshots *lent, uint64_t now_ns)
+static inline hlc_time exported_snapshots_oldest(const struct exported_snapshots *lent,
+                                                 uint64_t now_ns)
 {
     hlc_time oldest = UINT64_MAX;
     for (int i = 0; i < 2; i++)

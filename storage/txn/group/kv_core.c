@@ -70,7 +70,7 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
                          "version afterwards.");
 }
 
-int kv_gates_known(struct kv *kv, struct err *err)
+int kv_table_locks_check_version(struct kv *kv, struct err *err)
 {
-    return check_node_versions(kv, KV_LEVEL_GATES, "lock or change a table", err);
+    return check_node_versions(kv, KV_LEVEL_TABLE_LOCKS, "lock or change a table", err);
 }

@@ -50,7 +50,7 @@ enum {
     TXN_NODES_MAX = NODE_SET_MAX,
     TXN_ID_BATCH = 32,
     TXN_EDGES_MAX = 64, /* The maximum number of blocking transactions reported for one wait. */
-    TXN_LOOKS_KEPT = 8,
+    TXN_RECENT_PROBES = 8,
 };
 
 #define TXN_MS UINT64_C(1000000)
@@ -65,8 +65,8 @@ enum {
 /* How long the gateway keeps trying to notify a leader that a transaction has ended. */
 #define TXN_RELEASE_NS (UINT64_C(1000) * TXN_MS)
 /* How long the session locks of an unresponsive node are retained. A session checks its locks every
- * KV_KEPT_MS, so it learns of their loss before another session can acquire them. */
-#define TXN_KEPT_NS (2 * KV_KEPT_MS * TXN_MS)
+ * KV_SESSION_LOCK_CHECK_MS, so it learns of their loss before another session can acquire them. */
+#define TXN_SESSION_LOCK_TIMEOUT_NS (2 * KV_SESSION_LOCK_CHECK_MS * TXN_MS)
 
 struct kv_core;
 struct finisher;
@@ -131,7 +131,7 @@ struct txn_wait {
     struct txn_edge *edges;
     /* Describes the wait for a deadlock report. NULL for a wait for the end of a transaction. */
     const char *what;
-    uint8_t hope; /* An enum kv_hope. */
+    uint8_t hope; /* An enum kv_wait_kind. */
 };
 
 /* The state of a transaction in one participating Raft group. */
@@ -149,9 +149,9 @@ struct kv_part {
 };
 
 /* A strong table lock that was granted to the transaction. */
-struct kv_gate {
-    struct kv_gate *next;  /* The previously granted lock on any table. */
-    struct kv_gate *other; /* The previously granted lock on the same table. */
+struct kv_held_table_lock {
+    struct kv_held_table_lock *next;  /* The previously granted lock on any table. */
+    struct kv_held_table_lock *other; /* The previously granted lock on the same table. */
     storage_id storage;
     uint32_t seq;
     uint8_t mode;
@@ -204,7 +204,9 @@ struct kv_txn {
     /* The snapshot timestamp of the first statement. Open portals may still read at it. */
     hlc_time oldest_ts;
     bool committing;
-    bool kept;  /* Whether its locks may be in a Raft log, because kv_keep or kv_park was called. */
+    /* Whether its locks may be in a Raft log, because kv_session_lock_persist or
+     * kv_prepare_transaction was called. */
+    bool kept;
     bool drops; /* Whether the transaction drops physical tables. */
     /* Set if bulk rows with an unknown outcome may still arrive. The transaction can only abort. */
     bool doomed;
@@ -216,7 +218,7 @@ struct kv_txn {
     bool passes;        /* Whether the transaction may jump the lock queue to resolve a deadlock. */
     const char *report; /* The text that describes the deadlock in which it is the victim. */
     /* The most recent deadlock searches that have visited this transaction. */
-    uint64_t looks[TXN_LOOKS_KEPT];
+    uint64_t looks[TXN_RECENT_PROBES];
     uint32_t look_next;
     /* The first group in which it locked something, or 0 if it has no locks yet. */
     uint32_t anchor_group;
@@ -240,9 +242,9 @@ struct kv_txn {
     /* A bit mask with the kv_txn_table_bit of each table that it has written rows to. */
     uint64_t written;
     struct kv_growth growth[8]; /* The tables to which the transaction has added the most rows. */
-    struct kv_gate *gates;
-    /* Maps a table ID to the most recent struct kv_gate on that table. */
-    struct intmap gates_by_table;
+    struct kv_held_table_lock *gates;
+    /* Maps a table ID to the most recent struct kv_held_table_lock on that table. */
+    struct intmap table_locks_by_table;
     struct intmap privates_by_id;
     /* The tables and lock modes of the last kv_stmt_begin, encoded as a TXN_OP_OPEN body. */
     struct buf named;
@@ -263,7 +265,7 @@ struct kv_core {
     uint64_t order_next;
     struct mutex id_mutex;
     uint64_t id_next, id_end;
-    struct lent_snapshots lent;
+    struct exported_snapshots lent;
     /* The oldest read timestamp of the core's transactions, or UINT64_MAX if there is none. */
     _Atomic uint64_t oldest_read;
 };

@@ -107,9 +107,9 @@ struct overlap {
 
 static struct overlap find_overlap(const struct serial_txn *txn, const struct serial_txn *other)
 {
-    struct overlap m = {span_sets_meet(&txn->reads, &other->writes),
-                        span_sets_meet(&txn->writes, &other->reads),
-                        span_sets_meet(&txn->writes, &other->writes), false};
+    struct overlap m = {span_sets_overlap(&txn->reads, &other->writes),
+                        span_sets_overlap(&txn->writes, &other->reads),
+                        span_sets_overlap(&txn->writes, &other->writes), false};
     m.any = m.reads_other || m.read_by_other || m.both_write;
     return m;
 }
@@ -206,11 +206,12 @@ bool serial_is_doomed(const struct serial_table *table, const struct serial_txn 
          other = ended_before(table, other)) {
         if (++n > EARLY_TXNS)
             return false;
-        precedes = precedes || span_sets_meet(&txn->reads, &other->writes);
+        precedes = precedes || span_sets_overlap(&txn->reads, &other->writes);
     }
     if (table->n_applied)
         list_each(struct serial_txn, other, &table->open, link) precedes =
-            precedes || (other->end > txn->snapshot && span_sets_meet(&txn->reads, &other->writes));
+            precedes ||
+            (other->end > txn->snapshot && span_sets_overlap(&txn->reads, &other->writes));
     return precedes && find_edges(table, txn, &edges) == SERIAL_DONE &&
            serial_edges_are_dangerous(&edges, txn->snapshot, !txn->writes.n);
 }
@@ -219,7 +220,7 @@ static bool wrote_unseen(const struct serial_txn *writer, const struct serial_tx
                          storage_id storage, const struct kv_span *key)
 {
     return writer->end > txn->snapshot && span_set_has(&writer->writes, storage, key) &&
-           span_sets_meet(&txn->reads, &writer->writes);
+           span_sets_overlap(&txn->reads, &writer->writes);
 }
 
 bool serial_precedes_writer(const struct serial_table *table, const struct serial_txn *txn,
@@ -256,8 +257,8 @@ void serial_stamp(struct serial_txn *txn, hlc_time snapshot, hlc_time stamp, boo
     txn->read_only = read_only;
 }
 
-enum serial_verdict serial_judge(const struct serial_table *table, struct serial_txn *txn,
-                                 struct serial_edges *edges)
+enum serial_verdict serial_certify(const struct serial_table *table, struct serial_txn *txn,
+                                   struct serial_edges *edges)
 {
     assert(txn->phase == SERIAL_STAMPED);
     if (txn->writes.n && txn->stamp <= table->floor)

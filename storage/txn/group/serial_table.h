@@ -111,13 +111,13 @@ bool serial_precedes_writer(const struct serial_table *table, const struct seria
  * commit before the gateway reports it, and serial_is_doomed and serial_precedes_writer use this
  * early information. */
 void serial_note_applied(struct serial_table *table, const struct kv_txn_id *id, hlc_time end);
-/* Gives the transaction the stamp under which serial_judge certifies it. The stamp must not
+/* Gives the transaction the stamp under which serial_certify certifies it. The stamp must not
  * decrease. */
 void serial_stamp(struct serial_txn *txn, hlc_time snapshot, hlc_time stamp, bool read_only);
 /* Certifies a stamped transaction in this group. If the result is SERIAL_DONE, *edges holds its
  * dependencies in this group. */
-enum serial_verdict serial_judge(const struct serial_table *table, struct serial_txn *txn,
-                                 struct serial_edges *edges);
+enum serial_verdict serial_certify(const struct serial_table *table, struct serial_txn *txn,
+                                   struct serial_edges *edges);
 /* Merges the dependencies of one group into the summary `to`. */
 void serial_edges_add(struct serial_edges *to, const struct serial_edges *edges);
 /* Returns whether the dependencies form a dangerous structure, so that the transaction must abort

@@ -123,7 +123,7 @@ bool span_set_has(const struct span_set *set, storage_id storage, const struct k
     return make_range(storage, span, &range) && has_range(set, &range);
 }
 
-bool span_sets_meet(const struct span_set *a, const struct span_set *b)
+bool span_sets_overlap(const struct span_set *a, const struct span_set *b)
 {
     const struct span_set *small = a->n < b->n ? a : b, *large = small == a ? b : a;
     for (uint32_t i = 0; i < small->n; i++)

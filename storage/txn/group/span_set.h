@@ -31,7 +31,7 @@ void span_set_add_all(struct span_set *set, const struct span_set *other);
 /* Returns whether any key of `span` is in the set. */
 bool span_set_has(const struct span_set *set, storage_id storage, const struct kv_span *span);
 /* Returns whether the two sets have a key in common. */
-bool span_sets_meet(const struct span_set *a, const struct span_set *b);
+bool span_sets_overlap(const struct span_set *a, const struct span_set *b);
 
 static inline size_t span_set_bytes(const struct span_set *set)
 {

@@ -29,7 +29,7 @@ struct settling {
     /* Of one attempt: copies of what the state store has. */
     struct arena arena;
     struct txn_held held;
-    struct txn_annexes annexes;
+    struct txn_ingests annexes;
     struct txn_spill_read read;
 };
 
@@ -199,7 +199,7 @@ static int open_side(struct task *task, struct settling *s, uint64_t storage, ui
 static int open_annex(struct task *task, struct settling *s, uint16_t n, struct source *from,
                       struct err *err)
 {
-    struct txn_annex annex = txn_annex_get(&s->held, n);
+    struct txn_ingest annex = txn_ingest_get(&s->held, n);
     int code = open_side(task, s, annex.storage, annex.shard, &from->newer, err);
     struct lsm *lsm = code || !from->newer ? NULL : find_spilled(s, n);
     if (!lsm)
@@ -229,7 +229,7 @@ static int send_home(struct task *task, struct settling *s, uint16_t n, bool *al
 
 /* ---- annexes that are adopted (B10) --------------------------------------------------------- */
 
-static bool has_void_rows(const struct settling *s, const struct txn_annex *annex)
+static bool has_void_rows(const struct settling *s, const struct txn_ingest *annex)
 {
     for (uint32_t i = 0; i < s->read.n_void; i++)
         if (s->read.voided[i].from <= annex->last_seq && s->read.voided[i].to > annex->first_seq)
@@ -242,7 +242,7 @@ static int look_for_outdated(struct task *task, struct settling *s, uint16_t n, 
                              struct err *err)
 {
     enum { LOOK_UNITS = 20 };
-    struct txn_annex annex = txn_annex_get(&s->held, n);
+    struct txn_ingest annex = txn_ingest_get(&s->held, n);
     struct txn_spill_scan *side = NULL;
     struct lsm_version_info info = {0};
     int code = open_side(task, s, annex.storage, annex.shard, &side, err);
@@ -266,10 +266,10 @@ static int look_for_outdated(struct task *task, struct settling *s, uint16_t n, 
 static int judge_annex(struct task *task, struct settling *s, uint16_t n, bool *adopted,
                        struct err *err)
 {
-    struct txn_annex annex = txn_annex_get(&s->held, n);
+    struct txn_ingest annex = txn_ingest_get(&s->held, n);
     struct lsm *lsm = find_spilled(s, n);
     *adopted = false;
-    if (!lsm || !txn_side_is_large(s->g->kv, lsm) || has_void_rows(s, &annex))
+    if (!lsm || !txn_spill_tablet_is_large(s->g->kv, lsm) || has_void_rows(s, &annex))
         return 0;
     return look_for_outdated(task, s, n, adopted, err);
 }
@@ -277,7 +277,7 @@ static int judge_annex(struct task *task, struct settling *s, uint16_t n, bool *
 /* Ahead of the entry, whose apply would have to, with all others of the group behind it. */
 static int flush_for_adoption(struct task *task, struct settling *s, uint16_t n, struct err *err)
 {
-    struct txn_annex annex = txn_annex_get(&s->held, n);
+    struct txn_ingest annex = txn_ingest_get(&s->held, n);
     struct lsm *lsm = find_spilled(s, n);
     if (!lsm || !group_tablet(s->g->group, annex.storage, annex.shard))
         return 0;
@@ -338,7 +338,7 @@ static void run_settle(struct task *task, void *arg)
         struct err err;
         err_clear(&err);
         arena_init(&s->arena, NULL);
-        txn_annexes_copy(&s->held, &s->annexes);
+        txn_ingests_copy(&s->held, &s->annexes);
         s->read = (struct txn_spill_read){UINT32_MAX, s->held.n_void,
                                           txn_held_voided(&s->held, &s->arena)};
         if (settle(task, s, &done, &err)) {

@@ -15,33 +15,33 @@ static bool find_held(const struct txn_group *g, const struct lock_txn *txn, str
     return txn_state_held(g->group, &txn->id, held) && held->storage == txn->spill;
 }
 
-struct lsm *txn_side_annex(const struct txn_group *g, const struct lock_txn *txn, uint64_t storage,
-                           uint16_t shard)
+struct lsm *txn_find_ingest_tablet(const struct txn_group *g, const struct lock_txn *txn,
+                                   uint64_t storage, uint16_t shard)
 {
     struct txn_held held;
-    uint16_t n = find_held(g, txn, &held) ? txn_annex_find(&held, storage, shard) : 0;
+    uint16_t n = find_held(g, txn, &held) ? txn_ingest_find(&held, storage, shard) : 0;
     return n ? group_tablet(g->group, txn->spill, n) : NULL;
 }
 
-bool txn_side_is_large(const struct kv *kv, const struct lsm *lsm)
+bool txn_spill_tablet_is_large(const struct kv *kv, const struct lsm *lsm)
 {
     struct lsm_stats stats;
     lsm_stats_get(lsm, &stats);
     return stats.files || stats.memtable_bytes >= 2 * kv->spill_bytes;
 }
 
-void txn_side_entry_init(struct txn_side_entry *e, struct task *task, struct txn_group *g,
-                         const struct lock_txn *txn)
+void txn_spill_entry_init(struct txn_spill_entry *e, struct task *task, struct txn_group *g,
+                          const struct lock_txn *txn)
 {
-    *e = (struct txn_side_entry){.g = g, .command = {.task = task}};
+    *e = (struct txn_spill_entry){.g = g, .command = {.task = task}};
     if (!txn->spill_batches || !find_held(g, txn, &e->held))
         e->held = (struct txn_held){.storage = txn->spill};
-    txn_annexes_copy(&e->held, &e->annexes);
-    bool may_annex =
+    txn_ingests_copy(&e->held, &e->annexes);
+    bool may_ingest =
         store_level(g->kv->store) >= KV_LEVEL_LARGE && OPTIMIZATION(ingest_spilled_files);
     txn_command_begin(&e->command,
                       &(struct txn_command){.kind = TXN_SPILL,
-                                            .flags = may_annex ? TXN_ANNEXES : 0,
+                                            .flags = may_ingest ? TXN_ANNEXES : 0,
                                             .txn = txn->id,
                                             .epoch = txn->spill_batches + 1},
                       NULL);
@@ -51,7 +51,7 @@ void txn_side_entry_init(struct txn_side_entry *e, struct task *task, struct txn
  * Returns NULL if a transaction is creating or altering the table, because the two may then differ.
  */
 static const struct kv_schema *find_schema(const struct txn_group *g,
-                                           const struct txn_side_row *row)
+                                           const struct txn_spilled_row *row)
 {
     const struct lock_row *change =
         lock_table_find(&g->locks, row->storage, LOCK_SHARD_CHANGES, "", 0);
@@ -63,7 +63,7 @@ static const struct kv_schema *find_schema(const struct txn_group *g,
  * releases the table lock but keeps the ingest tablet, so another transaction can alter the table,
  * and the ingest tablet's files would then omit the new columns. An ingest tablet that this entry
  * creates does not exist yet and is never outdated. */
-static bool is_outdated(const struct txn_side_entry *e, uint16_t n, const struct kv_schema *schema)
+static bool is_outdated(const struct txn_spill_entry *e, uint16_t n, const struct kv_schema *schema)
 {
     const struct kv_schema *own = group_tablet_schema(e->g->group, e->held.storage, n);
     return own && kv_version_form(own->version) != kv_version_form(schema->version);
@@ -71,36 +71,36 @@ static bool is_outdated(const struct txn_side_entry *e, uint16_t n, const struct
 
 /* Ensures that the last ingest tablet header in the entry applies to this row, and writes a new
  * header if necessary. Returns false if the row cannot go to an ingest tablet. */
-static bool put_head(struct txn_side_entry *e, const struct txn_side_row *row)
+static bool put_head(struct txn_spill_entry *e, const struct txn_spilled_row *row)
 {
     if (!row->is_first || row->op == LOCK_OP_NONE ||
-        row->version.seq - row->version.since > TXN_ANNEX_LOCK_AGE_MAX)
+        row->version.seq - row->version.since > TXN_INGEST_LOCK_AGE_MAX)
         return false;
-    struct txn_annex_head head = {
-        .ts = txn_annex_ts(row->version), .storage = row->storage, .shard = row->shard};
+    struct txn_ingest_head head = {
+        .ts = txn_ingest_ts(row->version), .storage = row->storage, .shard = row->shard};
     if (e->head.n && e->head.ts == head.ts && e->head.storage == head.storage &&
         e->head.shard == head.shard)
         return true;
     const struct kv_schema *schema = find_schema(e->g, row);
     if (!schema || !(txn_command_flags(&e->command) & TXN_ANNEXES))
         return false;
-    uint16_t known = txn_annex_find(&e->held, row->storage, row->shard);
+    uint16_t known = txn_ingest_find(&e->held, row->storage, row->shard);
     if (known && is_outdated(e, known, schema))
         return false;
     head.n = known ? known : (uint16_t)(e->held.n_annexes + 1);
-    if (!txn_annexes_note(&e->held, &e->annexes, &head))
+    if (!txn_ingests_note(&e->held, &e->annexes, &head))
         return false;
     struct task *task = e->command.task;
     /* Do not yield here, because `schema` belongs to the tablet and is valid only until then. */
     e->command.task = NULL;
-    txn_annex_head_put(&e->command, e->held.storage, &head, known ? NULL : schema);
+    txn_ingest_head_put(&e->command, e->held.storage, &head, known ? NULL : schema);
     e->command.task = task;
     e->head = head;
     e->n_items++;
     return true;
 }
 
-static void put_in_spill_tablet(struct txn_side_entry *e, const struct txn_side_row *row)
+static void put_in_spill_tablet(struct txn_spill_entry *e, const struct txn_spilled_row *row)
 {
     if (e->key_storage == row->storage && e->key_shard == row->shard) {
         txn_spill_key_anew(&e->side_key, row->key, row->key_len);
@@ -120,7 +120,7 @@ static void put_in_spill_tablet(struct txn_side_entry *e, const struct txn_side_
     buf_end_sized(&e->command, begun);
 }
 
-void txn_side_entry_put(struct txn_side_entry *e, const struct txn_side_row *row)
+void txn_spill_entry_put(struct txn_spill_entry *e, const struct txn_spilled_row *row)
 {
     assert(row->shard != LOCK_SHARD_CHANGES && row->storage != e->held.storage);
     if (put_head(e, row))
@@ -134,12 +134,12 @@ void txn_side_entry_put(struct txn_side_entry *e, const struct txn_side_row *row
     e->n_items++;
 }
 
-void txn_side_entry_end(struct txn_side_entry *e)
+void txn_spill_entry_end(struct txn_spill_entry *e)
 {
     txn_command_set_items(&e->command, e->n_items);
 }
 
-void txn_side_entry_done(struct txn_side_entry *e)
+void txn_spill_entry_done(struct txn_spill_entry *e)
 {
     buf_done(&e->command);
     buf_done(&e->side_key);

@@ -13,36 +13,36 @@
 
 /* Returns the transaction's ingest tablet for the given shard, or NULL if it has none. The pointer
  * is valid until the fiber next waits. */
-struct lsm *txn_side_annex(const struct txn_group *g, const struct lock_txn *txn, uint64_t storage,
-                           uint16_t shard);
+struct lsm *txn_find_ingest_tablet(const struct txn_group *g, const struct lock_txn *txn,
+                                   uint64_t storage, uint16_t shard);
 
 /* Returns whether the tablet is large enough for its files to be worth ingesting. The rows of a
  * small tablet are cheaper to send through the Raft log. */
-bool txn_side_is_large(const struct kv *kv, const struct lsm *lsm);
+bool txn_spill_tablet_is_large(const struct kv *kv, const struct lsm *lsm);
 
 /* A write or lock of one row that is about to be spilled. */
-struct txn_side_row {
+struct txn_spilled_row {
     uint64_t storage;
     uint16_t shard;
     const uint8_t *key, *data;
     uint32_t key_len, data_len;
     uint8_t op; /* An enum lock_op. LOCK_OP_NONE means that the row is only locked. */
-    struct txn_annex_version version;
+    struct txn_ingest_version version;
     /* Whether this is the only version of the row that the transaction has spilled, in earlier
      * entries or in this one. */
     bool is_first;
 };
 
 /* A builder for a SPILL log entry. */
-struct txn_side_entry {
+struct txn_spill_entry {
     struct txn_group *g;
     struct buf command;
     uint32_t n_items;
     /* The transaction's spill state as it will be after the entry is applied. */
     struct txn_held held;
-    struct txn_annexes annexes;
+    struct txn_ingests annexes;
     /* The last ingest tablet header written to the entry. Its `n` is 0 if there is none. */
-    struct txn_annex_head head;
+    struct txn_ingest_head head;
     /* The last spill tablet key written. It belongs to a row of `key_storage` and `key_shard`. */
     struct buf side_key;
     uint64_t key_storage;
@@ -50,13 +50,13 @@ struct txn_side_entry {
 };
 /* Starts the entry for the transaction's next batch of spilled rows. If `task` is not NULL, that
  * task yields while long rows are copied into the entry. */
-void txn_side_entry_init(struct txn_side_entry *e, struct task *task, struct txn_group *g,
-                         const struct lock_txn *txn);
+void txn_spill_entry_init(struct txn_spill_entry *e, struct task *task, struct txn_group *g,
+                          const struct lock_txn *txn);
 /* Adds a row to the entry. The row goes to an ingest tablet if it qualifies (transactions.md, B9),
  * and otherwise to the spill tablet. */
-void txn_side_entry_put(struct txn_side_entry *e, const struct txn_side_row *row);
+void txn_spill_entry_put(struct txn_spill_entry *e, const struct txn_spilled_row *row);
 /* Finishes the entry. Afterwards e->command is ready to be proposed. */
-void txn_side_entry_end(struct txn_side_entry *e);
-void txn_side_entry_done(struct txn_side_entry *e);
+void txn_spill_entry_end(struct txn_spill_entry *e);
+void txn_spill_entry_done(struct txn_spill_entry *e);
 
 #endif

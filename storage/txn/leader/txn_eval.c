@@ -58,7 +58,7 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
         if (in.bad || !use.mode || use.mode > KV_ACCESS_EXCLUSIVE)
             return err_set(err, ERR_PROTOCOL_VIOLATION, "opening message is malformed");
         while (waited) {
-            int code = txn_pass_gates(task, g, &use, &waited, result, err);
+            int code = txn_check_table_locks(task, g, &use, &waited, result, err);
             if (code || result->status != TXN_OK)
                 return code;
         }
@@ -128,7 +128,7 @@ static int eval_abort(struct task *task, struct txn_group *g, const struct txn_c
         buf_put_u8(&result->body,
                    txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation));
     if (txn && txn->phase == LOCK_ACTIVE && txn->gated)
-        return txn_drop_gates(task, g, txn, result, err);
+        return txn_drop_table_locks(task, g, txn, result, err);
     if (txn && txn->kept)
         txn->dropping = true; /* the entry that ends it is on its way */
     else if (txn && txn->phase == LOCK_ACTIVE)
@@ -204,11 +204,11 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_UNLOCK:
         return txn_eval_unlock(task, g, call, result, err);
     case TXN_OP_GATE:
-        return txn_eval_gate(task, g, call, result, err);
+        return txn_eval_table_lock(task, g, call, result, err);
     case TXN_OP_DRAIN:
         return txn_eval_drain(task, g, call, result, err);
     case TXN_OP_GATE_WAIT:
-        return txn_eval_gate_wait(task, g, call, result, err);
+        return txn_eval_table_lock_wait(task, g, call, result, err);
     case TXN_OP_KEEP:
         return txn_eval_keep(task, g, call, result, err);
     case TXN_OP_KEPT:

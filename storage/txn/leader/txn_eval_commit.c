@@ -71,7 +71,7 @@ static uint8_t how_made(const struct committing *c, uint64_t storage,
     bool made = value && (value->op == LOCK_OP_CREATE ||
                           (value->op == LOCK_OP_ALTER &&
                            kv_schema_encoded_home(value->data, value->len) != storage));
-    if (!made || kv_gates_known(c->g->kv, &err))
+    if (!made || kv_table_locks_check_version(c->g->kv, &err))
         return TXN_MADE_UNNOTED;
     return value->rewritten ? TXN_MADE_REWRITTEN : TXN_MADE;
 }

@@ -27,7 +27,7 @@ static int close_timestamp(struct task *task, struct txn_group *g, const struct 
     for (;;) {
         bool ended;
         hlc_time outcome_ts;
-        int code = txn_check_reading(task, g, &read, result, err);
+        int code = txn_check_read(task, g, &read, result, err);
         if (code || result->status != TXN_OK)
             return code;
         txn_group_note_read(g, id.storage, id.shard, &(struct kv_span){0}, ts, &call->txn);

@@ -251,8 +251,8 @@ static int mark_span(struct serving *s, struct kv_span span, hlc_time met, struc
     if (s->call->isolation != KV_SERIALIZABLE)
         return 0;
     struct txn_touch touch = {&s->call->txn, s->call->read_ts, s->storage, &span, 1, !met};
-    return met ? txn_serial_meet_row(s->g, &touch, met, s->result, err)
-               : txn_serial_mark(s->g, &touch, s->result, err);
+    return met ? txn_serial_note_duplicate(s->g, &touch, met, s->result, err)
+               : txn_take_predicate_locks(s->g, &touch, s->result, err);
 }
 
 static int mark_row(struct serving *s, const uint8_t *key, uint32_t key_len, hlc_time met,
@@ -692,7 +692,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "lock request is malformed");
     buf_done(&bytes);
-    if (code || result->status != TXN_OK || s.txn->lock_count == 1) /* kv_keep may want it */
+    /* kv_session_lock_persist may want it */
+    if (code || result->status != TXN_OK || s.txn->lock_count == 1)
         return code;
     return spill_if_big(&s, err);
 }

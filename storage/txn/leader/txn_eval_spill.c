@@ -31,13 +31,13 @@ static void look_again(struct spilling *s)
 
 /* Others run while a long value is copied, and the transaction may end: h is then gone. */
 static void put_version(struct spilling *s, const struct lock_holder *h,
-                        const struct lock_value *value, bool is_only, struct txn_side_entry *e)
+                        const struct lock_value *value, bool is_only, struct txn_spill_entry *e)
 {
     const struct lock_space *space = h->row->space;
     h->txn->spill_mask |= lock_spill_bit(space->storage, space->shard);
     buf_reset(&s->key);
     buf_put(&s->key, h->row->key, h->row->key_len);
-    txn_side_entry_put(e, &(struct txn_side_row){.storage = space->storage,
+    txn_spill_entry_put(e, &(struct txn_spilled_row){.storage = space->storage,
                                                  .shard = space->shard,
                                                  .key = s->key.data,
                                                  .key_len = h->row->key_len,
@@ -51,7 +51,7 @@ static void put_version(struct spilling *s, const struct lock_holder *h,
 }
 
 /* Every version that may still be read or come back by a rollback, the newest of each statement. */
-static void put_row(struct spilling *s, const struct lock_holder *h, struct txn_side_entry *e)
+static void put_row(struct spilling *s, const struct lock_holder *h, struct txn_spill_entry *e)
 {
     const struct lock_value *value = h->row->writer == h->txn ? h->row->value : NULL;
     const struct lock_value *oldest = value;
@@ -79,23 +79,23 @@ static bool is_spillable(const struct lock_holder *h)
 static int spill_some(struct task *task, struct spilling *s, struct list_node **from,
                       struct txn_result *result, struct err *err)
 {
-    struct txn_side_entry e;
+    struct txn_spill_entry e;
     struct txn_answer answer = {0};
     struct list_node *end = &s->txn->holders.head, *node = *from;
     uint32_t batch = s->txn->spill_batches + 1;
-    txn_side_entry_init(&e, task, s->g, s->txn);
+    txn_spill_entry_init(&e, task, s->g, s->txn);
     for (; s->txn && node != end && e.command.len < (size_t)OPTIMIZATION(spill_entry_bytes);
          node = node->next) {
         const struct lock_holder *h = container_of(node, struct lock_holder, txn_link);
         if (is_spillable(h))
             put_row(s, h, &e);
     }
-    txn_side_entry_end(&e);
+    txn_spill_entry_end(&e);
     uint32_t n = e.n_items;
     int code = 0;
     if (n && s->txn)
         code = txn_propose_patiently(task, s->g, &e.command, &result->status, &answer, err);
-    txn_side_entry_done(&e);
+    txn_spill_entry_done(&e);
     look_again(s);
     if (code || !s->txn || result->status != TXN_OK)
         return code;
@@ -161,7 +161,7 @@ struct finding {
     bool ended; /* older versions do not matter */
 };
 
-static void take_version(struct finding *f, struct txn_annex_version version, uint8_t op)
+static void take_version(struct finding *f, struct txn_ingest_version version, uint8_t op)
 {
     struct txn_spill_lock *out = f->out;
     const struct lock_txn *txn = lock_table_txn(&f->g->locks, f->id);
@@ -193,7 +193,7 @@ static int find_beside(struct task *task, struct finding *f, const struct buf *k
         if (code || !info.found || row_find(row.data, row.len, 4, &what) != 1)
             break;
         assert(info.ts <= below); /* each turn goes further back */
-        struct txn_annex_version version = {.seq = txn_spill_row_seq(row.data, row.len),
+        struct txn_ingest_version version = {.seq = txn_spill_row_seq(row.data, row.len),
                                             .since = txn_spill_row_since(row.data, row.len),
                                             .mode = (uint8_t)(what.u.i64 >> 8)};
         take_version(f, version, (uint8_t)what.u.i64);
@@ -206,7 +206,7 @@ static int find_annexed(struct task *task, struct finding *f, uint64_t storage, 
                         const uint8_t *key, uint32_t key_len, struct err *err)
 {
     const struct lock_txn *txn = lock_table_txn(&f->g->locks, f->id);
-    struct lsm *lsm = txn ? txn_side_annex(f->g, txn, storage, shard) : NULL;
+    struct lsm *lsm = txn ? txn_find_ingest_tablet(f->g, txn, storage, shard) : NULL;
     struct lsm_version_info info = {0};
     int code = 0;
     if (lsm && !lsm_newest_now(lsm, key, key_len, &info)) {
@@ -214,7 +214,8 @@ static int find_annexed(struct task *task, struct finding *f, uint64_t storage, 
         code = lsm_newest(task, lsm, key, key_len, &info, err);
     }
     if (!code && info.found)
-        take_version(f, txn_annex_version_of(info.ts), info.deleted ? LOCK_OP_DELETE : LOCK_OP_PUT);
+        take_version(f, txn_ingest_version_of(info.ts),
+                     info.deleted ? LOCK_OP_DELETE : LOCK_OP_PUT);
     return code;
 }
 

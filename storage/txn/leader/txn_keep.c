@@ -1,11 +1,11 @@
-/* Locks that outlive their leader (kv_keep): a session's advisory locks.
+/* Locks that outlive their leader (kv_session_lock_persist): a session's advisory locks.
  *
  * Ordinary locks are in the leader's memory and end with it; whoever has written under them learns
  * of it at its commit. A session that holds an advisory lock may never write anything, so nobody
  * could tell it. Its locks are entries in the group's log (TXN_KEEP) as long as it has them, and a
  * new leader begins with them. They end by an entry too: when the session gives them back, or when
- * its node has not been heard of for TXN_KEPT_NS. A session on a node that is cut off cannot take
- * them for its own any more by then, because it asks more often.
+ * its node has not been heard of for TXN_SESSION_LOCK_TIMEOUT_NS. A session on a node that is cut
+ * off cannot take them for its own any more by then, because it asks more often.
  */
 #include <assert.h>
 

@@ -42,11 +42,11 @@ int txn_wait_for_floor(struct task *task, struct txn_group *g, struct err *err) 
 
 /* Acquires a strong table lock (txn_table_lock.c). The response is the number that identifies the
  * transaction's table locks in this group. */
-int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call *call,
-                  struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                        struct txn_result *result, struct err *err) MUST_CHECK;
 /* Waits until no table lock blocks the requested tables and modes. */
-int txn_eval_gate_wait(struct task *task, struct txn_group *g, const struct txn_call *call,
-                       struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_eval_table_lock_wait(struct task *task, struct txn_group *g, const struct txn_call *call,
+                             struct txn_result *result, struct err *err) MUST_CHECK;
 /* Waits for the transactions that wrote to a table under an older schema version. */
 int txn_eval_drain(struct task *task, struct txn_group *g, const struct txn_call *call,
                    struct txn_result *result, struct err *err) MUST_CHECK;
@@ -55,8 +55,8 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
                     struct txn_result *result, struct err *err) MUST_CHECK;
 /* Releases the table locks of an aborted transaction by proposing a log entry. Applying that entry
  * ends the transaction in this group. */
-int txn_drop_gates(struct task *task, struct txn_group *g, struct lock_txn *txn,
-                   struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_drop_table_locks(struct task *task, struct txn_group *g, struct lock_txn *txn,
+                         struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;
 void txn_eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_result *result);
@@ -105,8 +105,8 @@ bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64
 bool txn_is_serving(const struct txn_group *g, struct txn_result *result);
 /* Checks that this replica may serve a read at read->read_ts. It checks leadership, the lease, the
  * read limit, the garbage collection threshold and the clock (transactions.md, R5). */
-int txn_check_reading(struct task *task, struct txn_group *g, const struct kv_read *read,
-                      struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_check_read(struct task *task, struct txn_group *g, const struct kv_read *read,
+                   struct txn_result *result, struct err *err) MUST_CHECK;
 /* Merges a gateway's timestamp into the local hybrid logical clock. If the timestamp is too far
  * ahead, it retries for up to 500 ms and then fails. A gateway whose wall clock was wrong and has
  * been corrected may still be far ahead, and its next heartbeat advances this node's clock. */
@@ -130,9 +130,9 @@ struct txn_use {
 /* Checks that no table lock of another transaction conflicts with the access, and fails with
  * KV_RETRY_GATE if one does. If the conflicting holder is already committing or aborting, it waits
  * for the holder instead and sets *waited. The caller must then repeat the check. */
-int txn_pass_gates(struct task *task, struct txn_group *g, const struct txn_use *use, bool *waited,
-                   struct txn_result *result, struct err *err) MUST_CHECK;
-/* Checks table locks as txn_pass_gates does, and then checks that the tablet exists for this
+int txn_check_table_locks(struct task *task, struct txn_group *g, const struct txn_use *use,
+                          bool *waited, struct txn_result *result, struct err *err) MUST_CHECK;
+/* Checks table locks as txn_check_table_locks does, and then checks that the tablet exists for this
  * transaction at the requested schema version. Sets use->table. *lsm is NULL if the tablet will
  * only be created by this transaction's commit. */
 int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use, struct lsm **lsm,
@@ -146,8 +146,8 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
 /* An optimization to call before reading a whole tablet. If the tablet is about to ingest the files
  * of a committed transaction, it waits briefly for that, which is faster than merging the two
  * tablets row by row. The read is correct either way. */
-void txn_wait_adoption(struct task *task, struct txn_group *g, uint64_t storage, uint16_t shard,
-                       const struct kv_read *read);
+void txn_wait_for_ingestion(struct task *task, struct txn_group *g, uint64_t storage,
+                            uint16_t shard, const struct kv_read *read);
 /* Waits for a lock that lock_acquire did not grant, and sets *granted if it gets the lock. Returns
  * 0 or an error code. If leadership is lost during the wait, it returns 0 and sets result->status
  * to TXN_ELSEWHERE. */

@@ -83,10 +83,10 @@ static int check_room(const struct txn_group *g, const struct txn_call *call,
                 group_id(g->group));
         return err_hint(err, "Commit or roll back some of the transactions in pg_prepared_xacts.");
     }
-    if (!call->body_len || list_prepared(g, NULL) < KV_PARKED_MAX)
+    if (!call->body_len || list_prepared(g, NULL) < KV_PREPARED_XACTS_MAX)
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "maximum number of prepared transactions reached");
-    return err_hint(err, "End some of the %d in pg_prepared_xacts.", KV_PARKED_MAX);
+    return err_hint(err, "End some of the %d in pg_prepared_xacts.", KV_PREPARED_XACTS_MAX);
 }
 
 int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call *call,

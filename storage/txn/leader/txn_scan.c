@@ -170,7 +170,7 @@ static uint32_t pin_spilled(struct txn_group *g, const struct lock_txn *txn,
                             struct side *out)
 {
     struct lsm *lsm = group_tablet(g->group, txn->spill, 0);
-    struct lsm *annex = txn_side_annex(g, txn, spec->schema->id, spec->shard);
+    struct lsm *annex = txn_find_ingest_tablet(g, txn, spec->schema->id, spec->shard);
     uint32_t n = 0;
     if (lsm)
         out[n++] = (struct side){txn->spill, lsm_snapshot_take(lsm), read, NULL};
@@ -397,7 +397,7 @@ static int fail_too_old(struct err *err)
     return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
 }
 
-int txn_check_reading(struct task *task, struct txn_group *g, const struct kv_read *read,
+int txn_check_read(struct task *task, struct txn_group *g, const struct kv_read *read,
                       struct txn_result *result, struct err *err)
 {
     for (;;) {
@@ -574,7 +574,7 @@ static int note_reading(struct txn_group *g, const struct kv_read *read,
         return 0;
     struct txn_touch touch = {&read->txn, read->read_ts, spec->schema->id, spec->spans,
                               spec->n_spans};
-    return txn_serial_mark(g, &touch, result, err);
+    return txn_take_predicate_locks(g, &touch, result, err);
 }
 
 int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
@@ -591,7 +591,7 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     result->retry = KV_RETRY_NONE;
     if (read->has_writes && !(g->kv->faults & TXN_FAULT_TRAIL_UNREAD))
         (void)txn_claim_await(task, g, &read->txn, read->read_seq);
-    int code = txn_check_reading(task, g, read, result, err);
+    int code = txn_check_read(task, g, read, result, err);
     if (!code && result->status == TXN_OK && hold && !has_locks(g, read, hold))
         return txn_fail_locks_lost(result, err);
     struct txn_use use = {.txn = &read->txn,

@@ -48,8 +48,8 @@ static struct lock_txn *find_ending(const struct txn_use *use, const struct lock
     return ending;
 }
 
-int txn_pass_gates(struct task *task, struct txn_group *g, const struct txn_use *use, bool *waited,
-                   struct txn_result *result, struct err *err)
+int txn_check_table_locks(struct task *task, struct txn_group *g, const struct txn_use *use,
+                          bool *waited, struct txn_result *result, struct err *err)
 {
     struct lock_row *row = lock_table_find(&g->locks, use->table, LOCK_SHARD_CHANGES, "", 0);
     struct lock_txn *user = row || use->notes ? lock_table_txn(&g->locks, use->txn) : NULL;
@@ -98,7 +98,7 @@ int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use
     while (waited) {
         schema = group_tablet_schema(g->group, use->storage, use->shard);
         use->table = schema ? schema->home : use->storage;
-        int code = txn_pass_gates(task, g, use, &waited, result, err);
+        int code = txn_check_table_locks(task, g, use, &waited, result, err);
         if (code || result->status != TXN_OK)
             return code;
     }

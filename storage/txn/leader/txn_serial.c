@@ -10,7 +10,7 @@ int txn_fail_dependencies(struct err *err)
     return err_hint(err, "The transaction might succeed if retried.");
 }
 
-int txn_fail_marks_lost(struct err *err)
+int txn_fail_predicate_locks_lost(struct err *err)
 {
     err_set(err, ERR_SERIALIZATION_FAILURE,
             "could not serialize access: what the transaction has read is not known any more");
@@ -69,8 +69,8 @@ void txn_serial_enroll(struct txn_group *g, const struct txn_call *call, struct 
 
 /* ---- predicate locks ---- */
 
-int txn_serial_mark(struct txn_group *g, const struct txn_touch *touch, struct txn_result *result,
-                    struct err *err)
+int txn_take_predicate_locks(struct txn_group *g, const struct txn_touch *touch,
+                             struct txn_result *result, struct err *err)
 {
     if (touch->storage < PLACE_SYSTEM_STORAGES)
         return 0;
@@ -79,7 +79,7 @@ int txn_serial_mark(struct txn_group *g, const struct txn_touch *touch, struct t
         return 0;
     if (!txn) {
         result->retry = KV_RETRY_TXN;
-        return txn_fail_marks_lost(err);
+        return txn_fail_predicate_locks_lost(err);
     }
     /* Keep the smallest read timestamp, because foreign key checks read at later ones. */
     if (touch->read_ts < txn->snapshot)
@@ -92,13 +92,13 @@ int txn_serial_mark(struct txn_group *g, const struct txn_touch *touch, struct t
     return txn_fail_dependencies(err);
 }
 
-int txn_serial_meet_row(struct txn_group *g, const struct txn_touch *touch, hlc_time version,
-                        struct txn_result *result, struct err *err)
+int txn_serial_note_duplicate(struct txn_group *g, const struct txn_touch *touch, hlc_time version,
+                              struct txn_result *result, struct err *err)
 {
     const struct serial_txn *txn = serial_find(&g->serial, touch->txn);
     if (!txn || version <= txn->snapshot ||
         !serial_precedes_writer(&g->serial, txn, touch->storage, touch->spans))
-        return txn_serial_mark(g, touch, result, err);
+        return txn_take_predicate_locks(g, touch, result, err);
     result->retry = KV_RETRY_TXN;
     return txn_fail_dependencies(err);
 }
@@ -141,7 +141,7 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
     int code = g->read_floor && !read_only ? txn_wait_for_floor(task, g, err) : 0;
     /* Treat the stamp as a read, which ensures that the next leader's floor is above it. */
     if (!code)
-        code = txn_check_reading(task, g, &read, result, err);
+        code = txn_check_read(task, g, &read, result, err);
     while (!code && result->status == TXN_OK && verdict == SERIAL_WAIT) {
         struct serial_txn *txn = find_by_ticket(g, call, ticket);
         if (!txn || stamp < txn->stamp) {
@@ -151,7 +151,7 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
         if (txn->stamp && stamp > txn->stamp)
             wait_queue_wake_all(&g->serial_news);
         serial_stamp(txn, snapshot, stamp, read_only);
-        verdict = serial_judge(&g->serial, txn, &edges);
+        verdict = serial_certify(&g->serial, txn, &edges);
         if (verdict == SERIAL_WAIT && g->kv->faults & TXN_FAULT_STAMPS_UNAWAITED)
             verdict = SERIAL_DONE;
         if (verdict == SERIAL_WAIT)
@@ -180,7 +180,7 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
         return fail_malformed(err);
     /* After this check, any transaction that enrolls with this leader or a later one has a later
      * snapshot. */
-    int code = txn_check_reading(task, g, &read, result, err);
+    int code = txn_check_read(task, g, &read, result, err);
     for (int turn = 0; !code && result->status == TXN_OK && verdict == SERIAL_WAIT && turn < 2;
          turn++) {
         verdict = find_by_ticket(g, call, ticket)

@@ -42,20 +42,20 @@ struct txn_touch {
 };
 /* Takes predicate locks for the access. Fails with serialization_failure (40001) if the transaction
  * is no longer enrolled in this group, or if it is already certain to fail certification. */
-int txn_serial_mark(struct txn_group *g, const struct txn_touch *touch, struct txn_result *result,
-                    struct err *err) MUST_CHECK;
+int txn_take_predicate_locks(struct txn_group *g, const struct txn_touch *touch,
+                             struct txn_result *result, struct err *err) MUST_CHECK;
 /* Handles an insert that found an existing row committed at `version`, which counts as a read of
  * that row. Fails with serialization_failure (40001) if the transaction has earlier read keys of
  * the row's writer without seeing its writes, because no serial order could produce both results.
  */
-int txn_serial_meet_row(struct txn_group *g, const struct txn_touch *touch, hlc_time version,
-                        struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_serial_note_duplicate(struct txn_group *g, const struct txn_touch *touch, hlc_time version,
+                              struct txn_result *result, struct err *err) MUST_CHECK;
 
 /* Reports a dangerous structure of read/write dependencies (transactions.md, V5) as
  * serialization_failure (40001). Returns the code. */
 int txn_fail_dependencies(struct err *err);
 /* Reports that the transaction's predicate locks were lost (transactions.md, V7) as
  * serialization_failure (40001). Returns the code. */
-int txn_fail_marks_lost(struct err *err);
+int txn_fail_predicate_locks_lost(struct err *err);
 
 #endif

@@ -129,7 +129,7 @@ static int serve_call(struct task *task, void *ctx, const struct rpc_in *in, str
         if (result.status == TXN_FAILED && !failed.code)
             err_set(&failed, ERR_INTERNAL_ERROR, "transaction request %u failed without a reason",
                     call.op);
-        if (out && txn_goes_aside(kv, in->from, result.body.len)) {
+        if (out && txn_body_is_payload(kv, in->from, result.body.len)) {
             out->payload = result.body;
             result.body = (struct buf){0};
         }

@@ -120,7 +120,7 @@ static bool may_be_in_ingest_tablet(const struct txn_claim *c, const struct lock
         while (to + 1 < c->n && c->sorted[to + 1]->shard == first->shard)
             to++;
         const struct txn_claim_row *last = c->sorted[to];
-        struct lsm *annex = txn_side_annex(c->g, txn, c->storage, first->shard);
+        struct lsm *annex = txn_find_ingest_tablet(c->g, txn, c->storage, first->shard);
         if (annex && lsm_may_hold(annex, first->key, first->key_len, last->key, last->key_len, 0))
             return true;
     }
@@ -173,7 +173,7 @@ static void exclude_rows_held_by(struct txn_claim *c, const struct lock_txn *oth
             continue;
         buf_reset(&key);
         txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
-        struct lsm *annex = txn_side_annex(c->g, other, c->storage, row->shard);
+        struct lsm *annex = txn_find_ingest_tablet(c->g, other, c->storage, row->shard);
         if (++*lookups > CLAIM_LOOKUPS || !lacks_key(side, key.data, key.len) ||
             !lacks_key(annex, row->key, row->key_len))
             break;
@@ -226,41 +226,42 @@ static struct lock_txn *find_txn(const struct txn_claim *c)
 }
 
 static void make_entry(const struct txn_claim *c, const struct lock_txn *txn,
-                       struct txn_side_entry *e)
+                       struct txn_spill_entry *e)
 {
     uint32_t seq = c->seq;
-    txn_side_entry_init(e, NULL, c->g, txn);
+    txn_spill_entry_init(e, NULL, c->g, txn);
     buf_reserve(&e->command, c->call->body_len < CLAIM_BYTES ? 2 * c->call->body_len : CLAIM_BYTES);
     for (uint32_t i = 0; i < c->n; i++) {
         const struct txn_claim_row *row = c->sorted[i];
         const struct txn_spill_lock *own = &row->own;
         if (!row->kept || (row->op == LOCK_OP_NONE && own->held && own->mode >= c->mode))
             continue;
-        struct txn_annex_version version = {seq, own->held ? own->since : seq,
-                                            own->held && own->mode > c->mode ? own->mode : c->mode};
-        txn_side_entry_put(
-            e, &(struct txn_side_row){.storage = c->storage,
-                                      .shard = row->shard,
-                                      .key = row->key,
-                                      .key_len = row->key_len,
-                                      .data = row->data,
-                                      .data_len = row->op == LOCK_OP_NONE ? 0 : row->data_len,
-                                      .op = row->op,
-                                      .version = version,
-                                      .is_first = !own->met});
+        struct txn_ingest_version version = {seq, own->held ? own->since : seq,
+                                             own->held && own->mode > c->mode ? own->mode
+                                                                              : c->mode};
+        txn_spill_entry_put(
+            e, &(struct txn_spilled_row){.storage = c->storage,
+                                         .shard = row->shard,
+                                         .key = row->key,
+                                         .key_len = row->key_len,
+                                         .data = row->data,
+                                         .data_len = row->op == LOCK_OP_NONE ? 0 : row->data_len,
+                                         .op = row->op,
+                                         .version = version,
+                                         .is_first = !own->met});
     }
-    txn_side_entry_end(e);
+    txn_spill_entry_end(e);
 }
 
 static int spill_rows(struct task *task, struct txn_claim *c, struct lock_txn *txn,
                       struct txn_result *result, struct err *err)
 {
-    struct txn_side_entry e;
+    struct txn_spill_entry e;
     struct txn_answer answer;
     make_entry(c, txn, &e);
     uint32_t n = e.n_items;
     int code = n ? txn_propose_patiently(task, c->g, &e.command, &result->status, &answer, err) : 0;
-    txn_side_entry_done(&e);
+    txn_spill_entry_done(&e);
     txn = find_txn(c);
     if (!n || code || !txn || result->status != TXN_OK)
         return code;
@@ -396,12 +397,12 @@ int txn_claim_end_last(struct task *task, struct txn_claim *c, int code, struct 
     struct lock_txn *txn = find_txn(c);
     if (!txn || code || result->status != TXN_OK || !may_trail(c))
         return txn_claim_end(task, c, code, result, err);
-    struct txn_side_entry e;
+    struct txn_spill_entry e;
     struct trailing *t = mem_zalloc(1, sizeof *t);
     t->behind.done = end_trailing;
     make_entry(c, txn, &e);
     code = txn_propose_behind(task, c->g, &e.command, &t->behind, &result->status, err);
-    txn_side_entry_done(&e);
+    txn_spill_entry_done(&e);
     if (code || result->status != TXN_OK) {
         free_trailing(t);
         return txn_claim_end(task, c, code, result, err);

@@ -13,7 +13,7 @@
 
 #include "storage/txn/leader/txn_leader.h"
 
-static bool is_gate(const struct lock_holder *h)
+static bool is_table_lock(const struct lock_holder *h)
 {
     return h->row->space->shard == LOCK_SHARD_CHANGES && !h->row->key_len &&
            h->mode >= KV_SHARE_UPDATE_EXCLUSIVE && h->mode <= KV_ACCESS_EXCLUSIVE &&
@@ -27,12 +27,12 @@ static bool is_in_rolled_back_range(const struct lock_holder *h, uint32_t since,
     return h->seq >= since && h->seq <= to;
 }
 
-static bool has_gates_since(const struct lock_txn *txn, uint32_t since, uint32_t to)
+static bool has_table_locks_since(const struct lock_txn *txn, uint32_t since, uint32_t to)
 {
     if (txn->table_lock_seq < since)
         return false;
     list_each(struct lock_holder, h, &txn->holders,
-              txn_link) if (is_gate(h) && is_in_rolled_back_range(h, since, to)) return true;
+              txn_link) if (is_table_lock(h) && is_in_rolled_back_range(h, since, to)) return true;
     return false;
 }
 
@@ -51,8 +51,9 @@ static bool is_recorded(const struct txn_group *g, const struct kv_txn_id *id, u
 
 /* Proposes a new record of the transaction's table locks. It lists all of them except those taken
  * in the sequence number range from `since` to `to`. */
-static int record_gates(struct task *task, struct txn_group *g, struct lock_txn *txn,
-                        uint32_t since, uint32_t to, struct txn_result *result, struct err *err)
+static int record_table_locks(struct task *task, struct txn_group *g, struct lock_txn *txn,
+                              uint32_t since, uint32_t to, struct txn_result *result,
+                              struct err *err)
 {
     struct buf entry = {0};
     struct txn_answer answer;
@@ -68,7 +69,7 @@ static int record_gates(struct task *task, struct txn_group *g, struct lock_txn 
     list_each(struct lock_holder, h, &txn->holders, txn_link)
     {
         uint8_t seq[4];
-        if (!is_gate(h) || is_in_rolled_back_range(h, since, to))
+        if (!is_table_lock(h) || is_in_rolled_back_range(h, since, to))
             continue;
         store_le32(seq, h->seq);
         txn_item_put(&entry, &(struct txn_item){.storage = h->row->space->storage,
@@ -180,8 +181,8 @@ static int acquire_in_memory(struct task *task, struct txn_group *g, const struc
     return 0;
 }
 
-int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call *call,
-                  struct txn_result *result, struct err *err)
+int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                        struct txn_result *result, struct err *err)
 {
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint64_t storage = buf_take_varint(&in);
@@ -214,7 +215,7 @@ int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call 
     else if (known && known != txn_state_gates(g->group, &txn->id, NULL))
         code = txn_fail_locks_lost(result, err);
     else
-        code = record_gates(task, g, txn, 1, 0, result, err);
+        code = record_table_locks(task, g, txn, 1, 0, result, err);
     /* A granted lock is in the replicated state (transactions.md, S7). */
     assert(code || result->status != TXN_OK || is_recorded(g, &call->txn, storage, mode) ||
            !lock_table_txn(&g->locks, &call->txn) || g->kv->faults);
@@ -227,8 +228,8 @@ int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call 
 
 /* Waits until each listed table could be locked in the listed mode. Each lock is released as soon
  * as it is granted, so the transaction holds none of them while it waits for the next. */
-int txn_eval_gate_wait(struct task *task, struct txn_group *g, const struct txn_call *call,
-                       struct txn_result *result, struct err *err)
+int txn_eval_table_lock_wait(struct task *task, struct txn_group *g, const struct txn_call *call,
+                             struct txn_result *result, struct err *err)
 {
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     int code = 0;
@@ -317,8 +318,8 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
         return 0; /* If locks were lost, COMMIT will detect that. */
     int code = 0;
     txn->seq = call->seq; /* From now on, requests with an earlier sequence number are refused. */
-    if (txn_state_gates(g->group, &call->txn, NULL) && has_gates_since(txn, since, call->seq))
-        code = record_gates(task, g, txn, since, call->seq, result, err);
+    if (txn_state_gates(g->group, &call->txn, NULL) && has_table_locks_since(txn, since, call->seq))
+        code = record_table_locks(task, g, txn, since, call->seq, result, err);
     txn = lock_table_txn(&g->locks, &call->txn);
     if (code || result->status != TXN_OK || !txn || is_stale_unlock(txn, call))
         return code;
@@ -331,8 +332,8 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
 
 /* Proposes the entry that releases the table locks of an aborted transaction. Its other locks are
  * released too when the entry is applied. */
-int txn_drop_gates(struct task *task, struct txn_group *g, struct lock_txn *txn,
-                   struct txn_result *result, struct err *err)
+int txn_drop_table_locks(struct task *task, struct txn_group *g, struct lock_txn *txn,
+                         struct txn_result *result, struct err *err)
 {
     struct buf entry = {0};
     struct txn_answer answer;

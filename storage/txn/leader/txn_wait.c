@@ -157,13 +157,14 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
 static bool is_about_to_ingest(const struct txn_group *g, const struct lock_txn *txn,
                                uint64_t storage, uint16_t shard)
 {
-    const struct lsm *annex = txn_side_annex(g, txn, storage, shard);
+    const struct lsm *annex = txn_find_ingest_tablet(g, txn, storage, shard);
     const struct lsm *side = group_tablet(g->group, txn->spill, 0);
-    return annex && side && txn_side_is_large(g->kv, annex) && !txn_side_is_large(g->kv, side);
+    return annex && side && txn_spill_tablet_is_large(g->kv, annex) &&
+           !txn_spill_tablet_is_large(g->kv, side);
 }
 
-void txn_wait_adoption(struct task *task, struct txn_group *g, uint64_t storage, uint16_t shard,
-                       const struct kv_read *read)
+void txn_wait_for_ingestion(struct task *task, struct txn_group *g, uint64_t storage,
+                            uint16_t shard, const struct kv_read *read)
 {
     list_each(struct lock_txn, t, &g->locks.spilled, spill_link)
     {

@@ -164,11 +164,11 @@ static struct step step_of(const struct kv_txn *txn, const struct txn_wait *wait
         .txn = {txn->id, txn->started},
         .since = wait->since,
         .due_us = hlc_micros(wait->since) +
-                  (wait->hope == KV_HOPE_NONE ? 0 : txn->options.deadlock_ns / 1000),
+                  (wait->hope == KV_WAIT_LIKELY_DEADLOCK ? 0 : txn->options.deadlock_ns / 1000),
         .process = txn->options.client ? txn->options.client->process : 0,
         .what = wait->what,
         .what_len = wait->what ? (uint32_t)strlen(wait->what) : 0,
-        .soft = wait->hope == KV_HOPE_TURN,
+        .soft = wait->hope == KV_WAIT_IN_QUEUE,
     };
 }
 
@@ -356,10 +356,10 @@ static void close_circle(struct kv *kv, struct task *task, struct kv_txn *txn,
 static bool has_passed(struct kv_txn *txn, const struct path *path)
 {
     uint64_t name = hash_bytes(&path->steps[0].txn.txn, sizeof(struct kv_txn_id), path->look);
-    for (uint32_t i = 0; i < TXN_LOOKS_KEPT; i++)
+    for (uint32_t i = 0; i < TXN_RECENT_PROBES; i++)
         if (txn->looks[i] == name)
             return true;
-    txn->looks[txn->look_next++ % TXN_LOOKS_KEPT] = name;
+    txn->looks[txn->look_next++ % TXN_RECENT_PROBES] = name;
     return false;
 }
 
@@ -410,7 +410,7 @@ static void take_kill(struct kv *kv, struct task *task, struct buf_reader *in)
     struct kv_txn *txn = find_txn(kv, task_core(task), &id);
     bool passes = buf_reader_left(in) && buf_take_u8(in);
     if (txn && passes)
-        txn->passes = txn->outside.n && txn->outside.hope == KV_HOPE_TURN;
+        txn->passes = txn->outside.n && txn->outside.hope == KV_WAIT_IN_QUEUE;
     else if (txn)
         end_waits(kv, task, txn);
 }
@@ -418,7 +418,7 @@ static void take_kill(struct kv *kv, struct task *task, struct buf_reader *in)
 /* ---- waits outside of storage --------------------------------------------------------------- */
 
 void kv_txn_waits_for(struct kv_txn *txn, const struct kv_txn_id *others, uint32_t n,
-                      const char *what, enum kv_hope hope)
+                      const char *what, enum kv_wait_kind hope)
 {
     struct txn_wait *wait = &txn->outside;
     bool goes_on = wait->n > 0;
@@ -430,7 +430,7 @@ void kv_txn_waits_for(struct kv_txn *txn, const struct kv_txn_id *others, uint32
         wait->what = what && n ? arena_strdup(&txn->arena, what) : NULL;
     wait->hope = (uint8_t)hope;
     txn->killed &= n > 0;
-    txn->passes &= n > 0 && hope == KV_HOPE_TURN;
+    txn->passes &= n > 0 && hope == KV_WAIT_IN_QUEUE;
 }
 
 int kv_txn_victim(struct kv_txn *txn, struct err *err)
@@ -442,7 +442,7 @@ int kv_txn_victim(struct kv_txn *txn, struct err *err)
     return 0;
 }
 
-bool kv_txn_passes(struct kv_txn *txn)
+bool kv_txn_may_jump_queue(struct kv_txn *txn)
 {
     bool passes = txn->passes;
     txn->passes = false;

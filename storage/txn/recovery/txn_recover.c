@@ -96,7 +96,7 @@ static bool is_decided(struct txn_answer *answer)
     return is_final(answer->verdict);
 }
 
-int txn_resolve_fate(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
+int txn_resolve_outcome(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
                      uint64_t session, uint32_t anchor_group, uint64_t deadline_ns,
                      struct txn_answer *answer, struct err *err)
 {
@@ -178,7 +178,7 @@ static void run_recovery(struct task *task, void *arg)
     err_clear(&err);
     if (!ask_gateway(task, kv, &r->txn)) {
         uint64_t deadline_ns = env_mono_ns(kv->env) + TXN_CALL_NS;
-        int code = txn_resolve_fate(task, kv, &r->txn, r->session, r->anchor_group, deadline_ns,
+        int code = txn_resolve_outcome(task, kv, &r->txn, r->session, r->anchor_group, deadline_ns,
                                     &r->answer, &err);
         if (!code) {
             log_event(

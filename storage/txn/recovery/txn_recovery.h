@@ -30,11 +30,11 @@ void txn_finish_start(struct kv_core *core, const struct txn_decided *decided,
 void txn_drop_kept(struct kv_core *core, const struct kv_txn_id *txn, uint32_t group);
 /* Queries the outcome of the transaction until it is known, and decides it if necessary.
  * answer->verdict becomes TXN_COMMITTED, TXN_ABORTED or TXN_GONE. */
-int txn_resolve_fate(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
-                     uint64_t session, uint32_t anchor_group, uint64_t deadline_ns,
-                     struct txn_answer *answer, struct err *err) MUST_CHECK;
-void txn_upkeep_register(struct kv *kv);
-void txn_upkeep_start(struct task *task, struct kv *kv);
+int txn_resolve_outcome(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
+                        uint64_t session, uint32_t anchor_group, uint64_t deadline_ns,
+                        struct txn_answer *answer, struct err *err) MUST_CHECK;
+void txn_maintenance_register(struct kv *kv);
+void txn_maintenance_start(struct task *task, struct kv *kv);
 void txn_finishers_stop(struct kv_core *core);
 
 /* Returns whether the transaction's gateway can be reached and reports that it is committing the

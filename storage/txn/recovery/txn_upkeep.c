@@ -52,7 +52,7 @@ static bool is_silent_long(struct kv *kv, struct lock_txn *txn, uint64_t now)
     if (!txn->heard_ns)
         txn->heard_ns = now;
     return (!txn->kept && epoch == txn->id.boot_epoch) || epoch > txn->id.boot_epoch ||
-           now - txn->heard_ns >= TXN_KEPT_NS;
+           now - txn->heard_ns >= TXN_SESSION_LOCK_TIMEOUT_NS;
 }
 
 /* Copies the ids, since asking waits and the table moves meanwhile. */
@@ -402,7 +402,7 @@ static void tend_spilled(struct task *task, struct txn_group *g, raft_term term)
 
 static hlc_time oldest_of_core(struct kv_core *core)
 {
-    hlc_time oldest = lent_snapshots_oldest(&core->lent, env_mono_ns(core->kv->env));
+    hlc_time oldest = exported_snapshots_oldest(&core->lent, env_mono_ns(core->kv->env));
     list_each(struct kv_txn, txn, &core->active,
               link) if (txn->oldest_ts && txn->oldest_ts < oldest) oldest = txn->oldest_ts;
     return oldest;
@@ -550,12 +550,12 @@ static void start_here(struct task *task, void *arg)
     txn_background(core->kv, task_core(task), "kv_upkeep", run_upkeep, core);
 }
 
-void txn_upkeep_register(struct kv *kv)
+void txn_maintenance_register(struct kv *kv)
 {
     rpc_handle(kv->rpc, TXN_METHOD_ACTIVE, "txn_active", serve_active, kv);
 }
 
-void txn_upkeep_start(struct task *task, struct kv *kv)
+void txn_maintenance_start(struct task *task, struct kv *kv)
 {
     for (uint32_t i = 0; i < kv->n_cores; i++)
         core_call(task, kv->cores[i]->core, TASK_TXN, start_here, kv->cores[i]);

@@ -35,7 +35,7 @@ int txn_ask_local(struct task *task, struct kv *kv, struct txn_group *g,
     return e.code;
 }
 
-bool txn_goes_aside(const struct kv *kv, node_id node, size_t body_len)
+bool txn_body_is_payload(const struct kv *kv, node_id node, size_t body_len)
 {
     return body_len > BUF_LONG && rpc_version_of(kv->rpc, node).level >= TXN_ASIDE_LEVEL;
 }
@@ -50,7 +50,7 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
     struct rpc_reply reply;
     struct err lost;
     struct txn_call head = *call;
-    bool aside = txn_goes_aside(kv, to, call->body_len);
+    bool aside = txn_body_is_payload(kv, to, call->body_len);
     *maybe = false;
     if (aside)
         head.body_len = 0;

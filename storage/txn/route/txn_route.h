@@ -37,6 +37,6 @@ int txn_ask_local(struct task *task, struct kv *kv, struct txn_group *g,
                   struct err *err) MUST_CHECK;
 /* Returns whether a body of this length is sent to `node` as a separate RPC payload, which avoids a
  * copy. That is done for long bodies if both nodes support it. */
-bool txn_goes_aside(const struct kv *kv, node_id node, size_t body_len);
+bool txn_body_is_payload(const struct kv *kv, node_id node, size_t body_len);
 
 #endif

@@ -52,35 +52,35 @@ static int send_message(struct backup_link *l, char type, const void *body, size
     return judge(l, sql_send(world.task, &l->conn->c, type, body, len) ? SQL_DONE : SQL_LOST, err);
 }
 
-int backup_world_call(struct backup_link *l, struct err *err)
+int backup_env_call(struct backup_link *l, struct err *err)
 {
     static const char text[] = "CALL cairn_backup()";
     return send_message(l, 'Q', text, sizeof text, err);
 }
 
-int backup_world_send(struct backup_link *l, struct err *err)
+int backup_env_send(struct backup_link *l, struct err *err)
 {
     if (await(l, 'G', err) || send_message(l, 'd', l->request.data, l->request.len, err))
         return err->code;
     return send_message(l, 'c', "", 0, err);
 }
 
-int backup_world_receive(struct backup_link *l, struct err *err)
+int backup_env_receive(struct backup_link *l, struct err *err)
 {
     return await(l, 'c', err);
 }
 
-int backup_world_finish(struct backup_link *l, struct err *err)
+int backup_env_finish(struct backup_link *l, struct err *err)
 {
     return await(l, 'Z', err);
 }
 
-void backup_world_hang_up(struct backup_link *l)
+void backup_env_disconnect(struct backup_link *l)
 {
     sql_close(&world.conn.c);
 }
 
-void backup_world_peer(const struct backup_link *l, char *out, size_t size)
+void backup_env_peer(const struct backup_link *l, char *out, size_t size)
 {
     snprintf(out, size, "%s", l->conn->c.sock ? sock_peer(l->conn->c.sock) : "");
 }

@@ -24,11 +24,11 @@ struct server {
 static struct tls *make_tls(struct task *task)
 {
     struct cert_pair authority, own;
-    struct cert_wish wish = {.common_name = "node",
-                             .uri = "cairn:node",
-                             .hosts = "127.0.0.1",
-                             .now_s = (int64_t)(env_wall_us(task->env) / 1000000),
-                             .days = 1};
+    struct cert_request wish = {.common_name = "node",
+                                .uri = "cairn:node",
+                                .hosts = "127.0.0.1",
+                                .now_s = (int64_t)(env_wall_us(task->env) / 1000000),
+                                .days = 1};
     struct tls *tls = tls_create(NULL, NULL);
     rt_ok(cert_make_authority(wish.now_s, &authority, &err), &err);
     rt_ok(cert_issue(&authority, &wish, &own, &err), &err);
@@ -173,7 +173,7 @@ static void crowd_the_port(struct task *task, void *arg)
     rpc_destroy(rpc);
 }
 
-static void test_strangers_are_bounded(void **state)
+static void test_unauthenticated_are_bounded(void **state)
 {
     rt_test_run(crowd_the_port, NULL);
 }
@@ -233,7 +233,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_refusals_are_bounded),
-        cmocka_unit_test(test_strangers_are_bounded),
+        cmocka_unit_test(test_unauthenticated_are_bounded),
         cmocka_unit_test(test_removed_node_calls_are_restricted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

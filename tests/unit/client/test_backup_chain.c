@@ -188,10 +188,10 @@ static void test_typed_moments(void **state)
                                        "9999-01-01 00:00:00Z",
                                        "2026-12-19 13:31:07+01 x"};
     for (size_t i = 0; i < sizeof same / sizeof *same; i++)
-        assert_string_equal(backup_text_moment(backup_text_parse_moment(same[i])).s,
+        assert_string_equal(backup_text_timestamp(backup_text_parse_timestamp(same[i])).s,
                             "2026-12-19 13:31:07.810000+00");
     for (size_t i = 0; i < sizeof none / sizeof *none; i++)
-        assert_int_equal(backup_text_parse_moment(none[i]), 0);
+        assert_int_equal(backup_text_parse_timestamp(none[i]), 0);
 }
 
 int main(void)

@@ -102,7 +102,7 @@ static void test_shipped(void **state)
     assert_true(other.n_trees == 100 && other.n_examples > 1000);
 }
 
-static enum dispute_state settle(struct plan_memory *m, uint64_t name, double learned_us)
+static enum trial_state settle(struct plan_memory *m, uint64_t name, double learned_us)
 {
     for (int run = 0; run < 2 * TRIAL_RUNS; run++) {
         bool learned = plan_memory_wants_learned(m, name);
@@ -113,19 +113,19 @@ static enum dispute_state settle(struct plan_memory *m, uint64_t name, double le
         assert_int_equal(d != NULL, run == 2 * TRIAL_RUNS - 1);
     }
     assert_null(plan_memory_note(m, name, true, 1));
-    return plan_memory_wants_learned(m, name) ? DISPUTE_KEPT : DISPUTE_PINNED;
+    return plan_memory_wants_learned(m, name) ? TRIAL_KEPT : TRIAL_PINNED;
 }
 
 static void test_plan_memory(void **state)
 {
     static struct plan_memory m;
-    assert_int_equal(settle(&m, 1, 700), DISPUTE_KEPT);
+    assert_int_equal(settle(&m, 1, 700), TRIAL_KEPT);
     for (uint64_t name = 2; name < 6; name++) {
-        assert_false(plan_memory_condemns(&m));
-        assert_int_equal(settle(&m, name, 1200), DISPUTE_PINNED);
+        assert_false(plan_memory_rejects_model(&m));
+        assert_int_equal(settle(&m, name, 1200), TRIAL_PINNED);
     }
-    assert_true(plan_memory_condemns(&m));
-    assert_int_equal(settle(&m, 2 + DISPUTES_MAX, 700), DISPUTE_KEPT);
+    assert_true(plan_memory_rejects_model(&m));
+    assert_int_equal(settle(&m, 2 + TRIALS_MAX, 700), TRIAL_KEPT);
 }
 
 int main(void)

@@ -16,7 +16,7 @@ static bool meets(struct object_marks *m, const struct kv_txn_id *who, uint8_t m
                   mono_ns now)
 {
     struct object_mark met;
-    return object_marks_meet(m, who, TABLE, mode, held, now, &met);
+    return object_marks_find_conflict(m, who, TABLE, mode, held, now, &met);
 }
 
 static void test_modes(void **state)
@@ -62,14 +62,14 @@ static void test_goes_by_itself(void **state)
     assert_true(mark.number > 100);
     assert_int_equal(object_marks_put(&m, &a, TABLE, KV_ACCESS_EXCLUSIVE, LIFE + 500, 500),
                      mark.number); /* A timely renewal keeps the number. */
-    assert_true(object_marks_stands(&m, &mark, LIFE + 499));
-    assert_false(object_marks_stands(&m, &mark, LIFE + 500));
+    assert_true(object_marks_confirm(&m, &mark, LIFE + 499));
+    assert_false(object_marks_confirm(&m, &mark, LIFE + 500));
     assert_false(meets(&m, &b, KV_ACCESS_SHARE, 0, LIFE + 500));
     /* An expired mark gets a new number when it is set again, because a user may have started in
      * between. */
     uint64_t again = object_marks_put(&m, &a, TABLE, KV_ACCESS_EXCLUSIVE, 3 * LIFE, 2 * LIFE);
     assert_true(again > mark.number);
-    assert_false(object_marks_stands(&m, &mark, 2 * LIFE));
+    assert_false(object_marks_confirm(&m, &mark, 2 * LIFE));
     object_marks_drop_old(&m, 3 * LIFE);
     assert_int_equal(object_marks_any(&m), 0);
     object_marks_done(&m);
@@ -91,7 +91,7 @@ static void test_turns(void **state)
     /* The earlier mark has expired. */
     assert_int_equal(object_marks_before(&m, &mark, LIFE, before, 4), 0);
     struct object_mark first = before[0];
-    assert_true(object_marks_stands(&m, &first, 1));
+    assert_true(object_marks_confirm(&m, &first, 1));
     assert_int_equal(object_marks_before(&m, &mark, 1, before, 4), 1);
     assert_true(before[0].granted);
     assert_false(object_marks_pass(&m, &b, TABLE, KV_SHARE));
@@ -101,7 +101,7 @@ static void test_turns(void **state)
     object_marks_before(&m, &first, 1, before, 4);
     assert_true(object_marks_pass(&m, &b, TABLE, KV_SHARE));
     assert_false(meets(&m, &b, KV_ACCESS_SHARE, 0, 1));
-    assert_false(object_marks_stands(&m, &first, 1));
+    assert_false(object_marks_confirm(&m, &first, 1));
     object_marks_done(&m);
 }
 

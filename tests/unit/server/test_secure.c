@@ -67,7 +67,7 @@ static int begin(const char *mechanism, size_t binding_len, const char *first)
     struct scram s = {.binding_len = binding_len};
     struct buf answer = {0};
     struct err err;
-    scram_verifier_feign((const uint8_t[16]){1}, "ghost", &s.verifier);
+    scram_verifier_mock((const uint8_t[16]){1}, "ghost", &s.verifier);
     int rc = scram_first(&s, mechanism, first, strlen(first), &answer, &err);
     scram_done(&s);
     buf_done(&answer);
@@ -107,8 +107,8 @@ static int line_for(const char *text, const char *role, const char *address, boo
     struct err err;
     arena_init(&arena, NULL);
     assert_true(rule_address_parse(address, client.address));
-    int rc = rules_parse(text, &arena, &rules, &err);
-    const struct rule *rule = rules_match(rules, &client);
+    int rc = hba_parse(text, &arena, &rules, &err);
+    const struct rule *rule = hba_match(rules, &client);
     int line = rc ? -1 : rule ? (int)rule->line : 0;
     arena_done(&arena);
     return line;
@@ -149,31 +149,31 @@ static uint64_t key_of(const struct guesses *g, const char *role, const char *te
 {
     uint8_t address[16];
     assert_true(rule_address_parse(text, address));
-    return guesses_key(g, role, address);
+    return login_throttle_key(g, role, address);
 }
 
 static void test_guessers_take_turns(void **state)
 {
-    struct guesses *g = guesses_create(7);
+    struct guesses *g = login_throttle_create(7);
     uint64_t key = key_of(g, "ann", "2001:db8::1");
     mono_ns now = 1000 * SECOND;
     for (int i = 0; i < 5; i++)
-        assert_int_equal(guesses_note(g, key, false, now), now);
-    assert_int_equal(guesses_note(g, key_of(g, "ann", "2001:db8::2"), false, now),
+        assert_int_equal(login_throttle_record(g, key, false, now), now);
+    assert_int_equal(login_throttle_record(g, key_of(g, "ann", "2001:db8::2"), false, now),
                      now + SECOND / 10);
-    assert_int_equal(guesses_note(g, key, false, now), now + SECOND * 3 / 10);
-    assert_int_equal(guesses_note(g, key_of(g, "ann", "192.0.2.1"), true, now), now);
-    assert_int_equal(guesses_note(g, key_of(g, "bob", "2001:db8::1"), true, now), now);
+    assert_int_equal(login_throttle_record(g, key, false, now), now + SECOND * 3 / 10);
+    assert_int_equal(login_throttle_record(g, key_of(g, "ann", "192.0.2.1"), true, now), now);
+    assert_int_equal(login_throttle_record(g, key_of(g, "bob", "2001:db8::1"), true, now), now);
     int answered = 0;
     for (int i = 0; i < 1000; i++)
-        answered += guesses_note(g, key, false, now) != TASK_FOREVER;
+        answered += login_throttle_record(g, key, false, now) != TASK_FOREVER;
     assert_int_equal(answered, 8);
-    assert_true(guesses_are_paced(g, key, now));
-    assert_false(guesses_are_paced(g, key_of(g, "ann", "192.0.2.1"), now));
+    assert_true(login_throttle_is_active(g, key, now));
+    assert_false(login_throttle_is_active(g, key_of(g, "ann", "192.0.2.1"), now));
     now += 60 * SECOND;
-    assert_int_equal(guesses_note(g, key, true, now), now + 5 * SECOND);
-    assert_int_equal(guesses_note(g, key, false, now), now);
-    guesses_destroy(g);
+    assert_int_equal(login_throttle_record(g, key, true, now), now + 5 * SECOND);
+    assert_int_equal(login_throttle_record(g, key, false, now), now);
+    login_throttle_destroy(g);
 }
 
 /* ---- tokens and certificates ---- */

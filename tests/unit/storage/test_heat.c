@@ -12,14 +12,14 @@
 #define SECOND UINT64_C(1000000000)
 enum { TABLE = 7, IDLE = 8, LIMIT = 1000, HOT_S = 30, COLD_S = 600 };
 
-static struct heat_map map;
-static struct heat_limits limits;
+static struct table_load_map map;
+static struct table_load_limits limits;
 static mono_ns now;
 
 static int begin(void **state)
 {
-    heat_forget(&map);
-    limits = (struct heat_limits){LIMIT, HOT_S * SECOND, COLD_S * SECOND};
+    table_load_reset(&map);
+    limits = (struct table_load_limits){LIMIT, HOT_S * SECOND, COLD_S * SECOND};
     return 0;
 }
 
@@ -28,48 +28,48 @@ static int begin(void **state)
 static enum heat run(uint32_t seconds, uint64_t per_second)
 {
     for (uint32_t i = 0; i < seconds; i++) {
-        heat_count(&map, TABLE, per_second / 2);
-        heat_count(&map, TABLE, per_second / 2);
+        table_load_count(&map, TABLE, per_second / 2);
+        table_load_count(&map, TABLE, per_second / 2);
         now += SECOND;
-        heat_end_round(&map, &limits, now);
+        table_load_end_round(&map, &limits, now);
     }
-    return heat_of(&map, TABLE);
+    return table_load_of(&map, TABLE);
 }
 
 static void test_hot_after_a_while(void **state)
 {
-    assert_int_equal(heat_of(&map, TABLE), HEAT_MILD);
-    assert_int_equal(run(1, 1000000000), HEAT_MILD);
-    assert_int_equal(run(100, 900), HEAT_MILD);
-    assert_int_equal(run(5, 10000), HEAT_MILD);
-    assert_int_equal(run(100, 900), HEAT_MILD);
-    assert_int_equal(run(20, 2000), HEAT_MILD);
-    assert_int_equal(run(1, 0), HEAT_MILD);
-    assert_int_equal(run(15, 2000), HEAT_HOT);
-    assert_int_equal(run(10, 0), HEAT_MILD);
+    assert_int_equal(table_load_of(&map, TABLE), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(1, 1000000000), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(100, 900), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(5, 10000), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(100, 900), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(20, 2000), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(1, 0), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(15, 2000), TABLE_LOAD_HOT);
+    assert_int_equal(run(10, 0), TABLE_LOAD_NORMAL);
 }
 
 static void test_cold_after_a_long_while(void **state)
 {
-    assert_int_equal(run(COLD_S - 10, 200), HEAT_MILD);
-    assert_int_equal(heat_of(&map, IDLE), HEAT_MILD);
-    assert_int_equal(run(20, 200), HEAT_MILD);
-    assert_int_equal(heat_of(&map, IDLE), HEAT_COLD);
-    assert_int_equal(run(COLD_S - 10, 0), HEAT_MILD);
-    assert_int_equal(run(20, 100), HEAT_COLD);
-    assert_int_equal(run(50, 0), HEAT_COLD);
+    assert_int_equal(run(COLD_S - 10, 200), TABLE_LOAD_NORMAL);
+    assert_int_equal(table_load_of(&map, IDLE), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(20, 200), TABLE_LOAD_NORMAL);
+    assert_int_equal(table_load_of(&map, IDLE), TABLE_LOAD_COLD);
+    assert_int_equal(run(COLD_S - 10, 0), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(20, 100), TABLE_LOAD_COLD);
+    assert_int_equal(run(50, 0), TABLE_LOAD_COLD);
     assert_int_equal(map.tables.count, 0);
-    heat_forget(&map);
-    assert_int_equal(run(10, 0), HEAT_MILD);
+    table_load_reset(&map);
+    assert_int_equal(run(10, 0), TABLE_LOAD_NORMAL);
 }
 
 static void test_switched_off(void **state)
 {
     limits.per_second = 0;
-    assert_int_equal(run(2 * COLD_S, 1000000), HEAT_COLD);
-    limits = (struct heat_limits){LIMIT, HEAT_NEVER, HEAT_NEVER};
-    assert_int_equal(run(2 * COLD_S, 1000000), HEAT_MILD);
-    assert_int_equal(run(2 * COLD_S, 0), HEAT_MILD);
+    assert_int_equal(run(2 * COLD_S, 1000000), TABLE_LOAD_COLD);
+    limits = (struct table_load_limits){LIMIT, TABLE_LOAD_NEVER, TABLE_LOAD_NEVER};
+    assert_int_equal(run(2 * COLD_S, 1000000), TABLE_LOAD_NORMAL);
+    assert_int_equal(run(2 * COLD_S, 0), TABLE_LOAD_NORMAL);
     assert_int_equal(map.tables.count, 0);
 }
 

@@ -938,7 +938,8 @@ static void run_annex_outdated(struct task *task, void *arg)
     struct kv_rows_query query = {.table = &f.t, .keys = (int64_t[]){8}, .n_keys = 1};
     rt_ok(kv_rows_read(task, txn->kv, txn, &read, &query, &rows, &err), &err);
     struct txn_group *g = txn_local_group(txn->kv, txn->parts[0].group);
-    struct lsm *annex = txn_side_annex(g, lock_table_txn(&g->locks, &txn->id), f.t.schema.id, 0);
+    struct lsm *annex =
+        txn_find_ingest_tablet(g, lock_table_txn(&g->locks, &txn->id), f.t.schema.id, 0);
     rt_check(annex);
     rt_ok(lsm_flush(task, annex, &err), &err);
     rt_ok(kv_commit(task, txn, NULL, &err), &err);

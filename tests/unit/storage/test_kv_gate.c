@@ -47,7 +47,7 @@ static void write_all(struct fixture *f, struct kv_txn *txn, int64_t value)
 
 static int lock_now(struct fixture *f, struct kv_txn *txn, uint8_t mode)
 {
-    return kv_gate_close(f->task, txn, &f->t.schema, mode, KV_NOWAIT, &err);
+    return kv_table_lock_acquire(f->task, txn, &f->t.schema, mode, KV_NOWAIT, &err);
 }
 
 static void start(struct task *task, struct fixture *f, int nodes, uint16_t shards, uint64_t spill)
@@ -88,10 +88,11 @@ static void run_background_op(struct task *task, void *arg)
 {
     struct background_op *d = arg;
     if (d->drains)
-        d->code = kv_gate_drain(task, d->txn, &d->f->t.schema, &d->err);
+        d->code = kv_table_lock_drain(task, d->txn, &d->f->t.schema, &d->err);
     else
-        d->code = d->mode ? kv_gate_close(task, d->txn, &d->f->t.schema, d->mode, KV_WAIT, &d->err)
-                          : kv_gate_wait(task, d->txn, &d->err);
+        d->code = d->mode ? kv_table_lock_acquire(task, d->txn, &d->f->t.schema, d->mode, KV_WAIT,
+                                                  &d->err)
+                          : kv_table_lock_wait(task, d->txn, &d->err);
     d->done = true;
 }
 
@@ -267,7 +268,7 @@ static void check_forgotten(struct fixture *f)
     rt_ok(lock_now(f, owner, KV_ACCESS_EXCLUSIVE), &err);
     kv_txn_free(owner);
     kv_txn_set_deadline(other, 0, 4000 * MS);
-    rt_ok(kv_gate_close(f->task, other, &f->t.schema, KV_SHARE, KV_WAIT, &err), &err);
+    rt_ok(kv_table_lock_acquire(f->task, other, &f->t.schema, KV_SHARE, KV_WAIT, &err), &err);
     rt_ok(kv_commit(f->task, other, NULL, &err), &err);
 }
 
@@ -338,7 +339,7 @@ static void check_drain(struct fixture *f)
     rt_ok(kv_commit(f->task, ddl, NULL, &err), &err);
     check_none_follows(f);
     while (open_in(f, fresh, KV_ROW_EXCLUSIVE))
-        rt_ok(kv_gate_wait(f->task, fresh, &err), &err);
+        rt_ok(kv_table_lock_wait(f->task, fresh, &err), &err);
     write_all(f, fresh, 16);
     drain = (struct background_op){.f = f, .txn = begin(f, 0), .drains = true};
     start_background_op(&drain);
@@ -401,7 +402,7 @@ static void check_leaders_change(struct fixture *f)
     }
     write_all(f, owner, 14);
     rt_ok(kv_commit(f->task, owner, NULL, &err), &err);
-    rt_ok(kv_gate_wait(f->task, other, &err), &err);
+    rt_ok(kv_table_lock_wait(f->task, other, &err), &err);
     rt_check(!open_in(f, other, KV_ROW_EXCLUSIVE));
     kv_abort(f->task, other);
 }

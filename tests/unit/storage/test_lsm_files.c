@@ -350,11 +350,11 @@ static void body_adopt(struct task *task, void *arg)
     open_in(task, "n", &node);
     struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){1, 0}, 1, &schema);
     struct lsm *behind = fill_ahead(task, node, 0, 5000, 5);
-    rt_ok(lsm_adopt(task, lsm, behind, 5, 2, &err), &err);
+    rt_ok(lsm_ingest_files(task, lsm, behind, 5, 2, &err), &err);
     rt_check(lsm->version->n_runs == 1 && lsm->version->runs[0].id == 0);
     drop_for_good(task, node, behind);
     struct lsm *among = fill_ahead(task, node, 4000, 7000, 8);
-    rt_ok(lsm_adopt(task, lsm, among, 8, 3, &err), &err);
+    rt_ok(lsm_ingest_files(task, lsm, among, 8, 3, &err), &err);
     lsm_stats_get(lsm, &stats);
     rt_check(stats.runs == 2 && !stats.bytes_flushed && !stats.bytes_compacted);
     /* As after a crash before the second is dropped: each reads the files in its own way. */

@@ -14,16 +14,16 @@
 enum { GROUPS = 4 };
 
 static struct store_identity id, before;
-static struct roster_sight sight;
-static struct roster_outcome outcome;
+static struct cluster_observation sight;
+static struct admin_result outcome;
 
 static void see(node_set alive, node_set dead)
 {
     node_set known = store_identity_known(&id);
-    sight = (struct roster_sight){.alive = alive & known,
-                                  .in_place = alive & known,
-                                  .dead = dead & known & ~alive,
-                                  .has_spread = true};
+    sight = (struct cluster_observation){.alive = alive & known,
+                                         .in_place = alive & known,
+                                         .dead = dead & known & ~alive,
+                                         .has_propagated = true};
     for (uint32_t node = 1; node <= id.n_nodes; node++)
         sight.epochs[node] = 1;
 }
@@ -36,19 +36,20 @@ static void found(uint32_t n_nodes)
         snprintf(id.nodes[i].rpc, STORE_ADDRESS_MAX, "h%u:1", i + 1);
     }
     see(UINT64_MAX, 0);
-    roster_tend(&id, &sight, &outcome);
+    membership_next_step(&id, &sight, &outcome);
     assert_false(outcome.changed); /* The membership is unchanged, so the stores keep format 1. */
 }
 
-/* Applies an administrative command and returns its error code. For ROSTER_JOIN, `node` is the
+/* Applies an administrative command and returns its error code. For ADMIN_JOIN, `node` is the
  * machine number in the address. */
 static int order(uint8_t verb, uint32_t node, uint64_t nonce)
 {
-    struct roster_order o = {.verb = verb, .node = {.id = node, .nonce = nonce}, .dialled = "h1:1"};
+    struct admin_command o = {
+        .verb = verb, .node = {.id = node, .nonce = nonce}, .dialled = "h1:1"};
     struct err err;
     snprintf(o.node.rpc, STORE_ADDRESS_MAX, "h%u:1", node);
     before = id;
-    int rc = roster_obey(&id, &sight, &o, &outcome, &err);
+    int rc = membership_apply_command(&id, &sight, &o, &outcome, &err);
     if (rc)
         id = before;
     assert_true(store_identity_counted(&id) == store_identity_counted(&before));
@@ -58,11 +59,11 @@ static int order(uint8_t verb, uint32_t node, uint64_t nonce)
 static bool step(void)
 {
     before = id;
-    roster_tend(&id, &sight, &outcome);
+    membership_next_step(&id, &sight, &outcome);
     node_set counted = store_identity_counted(&id), was = store_identity_counted(&before);
     node_set went = id.roster.gone & ~before.roster.gone;
     node_set moved = (id.roster.aside ^ before.roster.aside) | (counted ^ was) | went;
-    assert_true(node_set_count(moved) <= sight.has_spread);
+    assert_true(node_set_count(moved) <= sight.has_propagated);
     assert_false(went & ~(before.roster.leaving & before.roster.aside));
     assert_true(!(was & ~counted) || node_set_is_majority(sight.alive, counted));
     for (uint32_t i = 0; i < GROUPS; i++) {
@@ -92,15 +93,15 @@ static void test_drawn_clusters(void **state)
             node_set some = prng_next(&prng), others = prng_next(&prng);
             see(some | others, prng_next(&prng));
             sight.full = some & others & prng_next(&prng);
-            sight.has_spread = prng_chance(&prng, 0.5);
+            sight.has_propagated = prng_chance(&prng, 0.5);
             uint8_t verb = (uint8_t)(1 + prng_below(&prng, 12));
-            if (verb < ROSTER_VERBS_END)
+            if (verb < ADMIN_COMMANDS_END)
                 order(verb, 1 + (uint32_t)prng_below(&prng, id.n_nodes + 2), i);
             else
                 step();
         }
         for (uint32_t machine = 100; machine < 103; machine++)
-            assert_int_equal(order(ROSTER_JOIN, machine, machine), 0);
+            assert_int_equal(order(ADMIN_JOIN, machine, machine), 0);
         run_until_stable(UINT64_MAX, 0);
         assert_false(id.roster.leaving | id.roster.aside);
         for (uint32_t i = 0; i < GROUPS; i++)
@@ -122,19 +123,19 @@ static void test_dead_node_returns(void **state)
 static void test_disk_was_only_not_mounted(void **state)
 {
     found(3);
-    assert_int_equal(order(ROSTER_JOIN, 3, 77), 0);
+    assert_int_equal(order(ADMIN_JOIN, 3, 77), 0);
     assert_true(outcome.node == 4 && id.roster.leaving == 0x4);
-    assert_int_equal(order(ROSTER_JOIN, 3, 77), 0);
+    assert_int_equal(order(ADMIN_JOIN, 3, 77), 0);
     assert_true(outcome.node == 4 && !outcome.changed);
     see(0xb, 0);
     assert_true(step());
-    assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    assert_int_equal(order(ADMIN_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     see(0xf, 0);
-    assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    assert_int_equal(order(ADMIN_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     see(0x7, 0);
-    assert_int_equal(order(ROSTER_DECOMMISSION, 4, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), 0);
-    assert_int_equal(order(ROSTER_DECOMMISSION, 4, 0), 0);
+    assert_int_equal(order(ADMIN_DECOMMISSION, 4, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    assert_int_equal(order(ADMIN_RECOMMISSION, 3, 0), 0);
+    assert_int_equal(order(ADMIN_DECOMMISSION, 4, 0), 0);
     run_until_stable(0x7, 0);
     assert_true(id.roster.gone == 0x8 && id.roster.holders[1] == 0x7);
 }
@@ -146,12 +147,12 @@ static void test_disks_lost_in_turn(void **state)
     for (int spares = 0; spares < 2; spares++) {
         node_set alive = UINT64_MAX;
         found(3);
-        assert_int_equal(spares ? order(ROSTER_JOIN, 4, 4) : 0, 0);
+        assert_int_equal(spares ? order(ADMIN_JOIN, 4, 4) : 0, 0);
         run_until_stable(alive, 0);
         assert_true(store_identity_counted(&id) == 0x7);
         for (uint32_t lost = 3; lost >= 1; lost--) {
             see(alive &= ~node_set_of(lost), 0);
-            assert_int_equal(order(ROSTER_JOIN, lost, lost), 0);
+            assert_int_equal(order(ADMIN_JOIN, lost, lost), 0);
             while (node_set_has(id.roster.aside, id.n_nodes)) {
                 assert_true(node_set_is_majority(alive, store_identity_counted(&id)));
                 see(alive, 0);
@@ -166,15 +167,15 @@ static void test_disks_lost_in_turn(void **state)
 static void test_numbers_run_out(void **state)
 {
     found(STORE_NODES_MAX - 1);
-    assert_int_equal(order(ROSTER_JOIN, 100, 1), 0);
-    assert_int_equal(order(ROSTER_JOIN, 101, 2), ERR_PROGRAM_LIMIT_EXCEEDED);
+    assert_int_equal(order(ADMIN_JOIN, 100, 1), 0);
+    assert_int_equal(order(ADMIN_JOIN, 101, 2), ERR_PROGRAM_LIMIT_EXCEEDED);
     run_until_stable(UINT64_MAX, 0);
     assert_true(store_identity_serving(&id) == UINT64_MAX);
     found(3);
     sight.joined_lately = true;
     for (uint64_t nonce = 1; nonce <= 5; nonce++)
-        assert_int_equal(order(ROSTER_JOIN, 3, nonce), 0);
-    assert_int_equal(order(ROSTER_JOIN, 3, 6), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+        assert_int_equal(order(ADMIN_JOIN, 3, nonce), 0);
+    assert_int_equal(order(ADMIN_JOIN, 3, 6), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
 }
 
 static void test_finalize(void **state)
@@ -182,19 +183,19 @@ static void test_finalize(void **state)
     found(3);
     sight.levels[1] = sight.levels[2] = 6;
     sight.levels[3] = 5;
-    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    assert_int_equal(order(ADMIN_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     sight.levels[3] = 6;
     sight.alive = sight.in_place = sight.current = 0x3;
-    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    assert_int_equal(order(ROSTER_REPLACE, 3, 0), 0);
+    assert_int_equal(order(ADMIN_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    assert_int_equal(order(ADMIN_REPLACE, 3, 0), 0);
     assert_int_equal(id.level, 0);
-    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), 0);
+    assert_int_equal(order(ADMIN_FINALIZE, 0, 0), 0);
     assert_true(id.level == 6 && outcome.changed && !outcome.done);
     sight.current = 0x1;
-    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), 0);
+    assert_int_equal(order(ADMIN_FINALIZE, 0, 0), 0);
     assert_true(!outcome.changed && !outcome.done);
     sight.current = 0x3;
-    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), 0);
+    assert_int_equal(order(ADMIN_FINALIZE, 0, 0), 0);
     assert_true(!outcome.changed && outcome.done);
 }
 

@@ -13,7 +13,7 @@
 #include "storage/wal/wal.h"
 #include "tests/support/rt_test.h"
 
-enum { TEXT_BYTES = 3 * SEAL_FRAME_BYTES + 100, ENTRY_BYTES = 500, GROUP = 7 };
+enum { TEXT_BYTES = 3 * AEAD_FRAME_BYTES + 100, ENTRY_BYTES = 500, GROUP = 7 };
 static const char marker[] = "MARKER";
 static const struct operator_keys old_key = {1, {{{1}}}}, new_key = {1, {{{2}}}};
 static const struct operator_keys both_keys = {2, {{{2}}, {{1}}}};
@@ -116,8 +116,8 @@ static void body_files(struct task *task, void *arg)
     write_file(task, "s/sst/first");
     rt_ok(keyring_rotate(task, keyring_of(task->env), &new_key, &err), &err);
     rt_check(has_marker(task, "s/sst"));
-    rt_ok(sealed_file_renew(task, "s/sst/plain", 2, &err), &err);
-    rt_ok(sealed_file_key(task, "s/sst/plain", &result, &number, &err), &err);
+    rt_ok(encrypted_file_reencrypt(task, "s/sst/plain", 2, &err), &err);
+    rt_ok(encrypted_file_key(task, "s/sst/plain", &result, &number, &err), &err);
     rt_check(number == 2 && !has_marker(task, "s/sst"));
 
     rt_check(restart(task, &old_key) == ERR_CONFIG_FILE_ERROR);

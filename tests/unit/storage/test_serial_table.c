@@ -68,7 +68,7 @@ static void test_full_set_loses_nothing(void **state)
         for (uint64_t i = 0; i < 3000; i++) {
             struct span_set one = {0};
             mark(&one, TABLE + i % storages, i * 7919 % 3001);
-            assert_true(span_sets_meet(&set, &one));
+            assert_true(span_sets_overlap(&set, &one));
             span_set_done(&one);
         }
         span_set_done(&set);
@@ -94,7 +94,7 @@ static bool commit(struct world *w, struct serial_txn *txn)
 {
     struct serial_edges edges;
     serial_stamp(txn, txn->snapshot, ++w->clock, false);
-    assert_int_equal(serial_judge(&w->table, txn, &edges), SERIAL_DONE);
+    assert_int_equal(serial_certify(&w->table, txn, &edges), SERIAL_DONE);
     bool fails = serial_edges_are_dangerous(&edges, txn->snapshot, false);
     if (fails)
         serial_abort(&w->table, txn);

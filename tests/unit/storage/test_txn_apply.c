@@ -561,14 +561,14 @@ static uint8_t run_annexed(struct group *g, uint8_t kind, uint32_t batch, uint32
     struct txn_spill_schema any;
     struct txn_command parsed;
     struct txn_command head = {.kind = kind, .flags = TXN_ANNEXES, .txn = t1, .epoch = batch};
-    struct txn_annex_version version = {seq, 1, KV_LOCK_UPDATE};
-    struct txn_annex_head annex = {.n = 1, .ts = txn_annex_ts(version), .storage = 9, .shard = 4};
+    struct txn_ingest_version version = {seq, 1, KV_LOCK_UPDATE};
+    struct txn_ingest_head annex = {.n = 1, .ts = txn_ingest_ts(version), .storage = 9, .shard = 4};
     struct group_apply apply = {g};
     struct txn_answer answer;
     head.flags |= kind == TXN_SETTLE ? TXN_LAST : 0;
     head.n_items = kind == TXN_SETTLE ? 1 : 2;
     txn_command_begin(&entry, &head, NULL);
-    txn_annex_head_put(&entry, 77, &annex, batch == 1 ? txn_spill_schema(&any, 9) : NULL);
+    txn_ingest_head_put(&entry, 77, &annex, batch == 1 ? txn_spill_schema(&any, 9) : NULL);
     txn_item_put(&entry, &(struct txn_item){
                              .op = LOCK_OP_DELETE, .key = (const uint8_t *)"k", .key_len = 1});
     assert_true(txn_command_decode(entry.data, entry.len, &parsed));
@@ -584,14 +584,14 @@ static void test_annexes_are_adopted(void **state)
     struct txn_held held;
     assert_int_equal(run_annexed(g, TXN_SPILL, 1, 6), TXN_DONE);
     assert_int_equal(run_annexed(g, TXN_SPILL, 2, 3), TXN_DONE);
-    struct txn_annex_version version = txn_annex_version_of(g->last_ts);
+    struct txn_ingest_version version = txn_ingest_version_of(g->last_ts);
     assert_true(g->deletes == 2 && version.seq == 3 && version.since == 1);
     assert_int_equal(run_annexed(g, TXN_SETTLE, 0, 1), TXN_NONE); /* not committed yet */
     assert_int_equal(run_big(g, TXN_COMMIT, 1, 0, 2), TXN_COMMITTED);
     g->stops = true; /* nothing may be forgotten that was not adopted */
     assert_int_equal(run_annexed(g, TXN_SETTLE, 0, 1), TXN_NONE);
-    assert_true(txn_state_held(g, &t1, &held) && txn_annex_find(&held, 9, 4) == 1);
-    assert_true(txn_annex_get(&held, 1).first_seq == 3 && txn_annex_get(&held, 1).last_seq == 6);
+    assert_true(txn_state_held(g, &t1, &held) && txn_ingest_find(&held, 9, 4) == 1);
+    assert_true(txn_ingest_get(&held, 1).first_seq == 3 && txn_ingest_get(&held, 1).last_seq == 6);
     g->stops = false;
     assert_int_equal(run_annexed(g, TXN_SETTLE, 0, 1), TXN_DONE);
     assert_true(g->adopted.storage == 9 && g->adopted.shard == 4 && g->last_ts == 50);
@@ -660,22 +660,22 @@ static void test_hostile_annexes(void **state)
 {
     struct prng prng;
     struct txn_spill_schema any;
-    struct txn_annexes annexes;
+    struct txn_ingests annexes;
     struct txn_held held = {.storage = 77, .batches = 1}, back;
     prng_init(&prng, 1);
-    txn_annexes_copy(&held, &annexes);
+    txn_ingests_copy(&held, &annexes);
     for (int round = 0; round < 20000; round++) {
         struct buf bytes = {0}, value = {0};
-        struct txn_annex_head head = {.n = (uint16_t)prng_below(&prng, TXN_ANNEXES_MAX + 3)};
+        struct txn_ingest_head head = {.n = (uint16_t)prng_below(&prng, TXN_ANNEXES_MAX + 3)};
         struct txn_item item;
         struct arena arena;
         arena_init(&arena, NULL);
-        txn_annex_head_put(&bytes, 77, &head, txn_spill_schema(&any, 9));
+        txn_ingest_head_put(&bytes, 77, &head, txn_spill_schema(&any, 9));
         bytes.data[prng_below(&prng, bytes.len)] = (uint8_t)prng_next(&prng);
         struct buf_reader in = buf_reader_of(bytes.data, bytes.len);
-        if (txn_item_take(&in, &item) && txn_annex_head_decode(&item, &head) &&
-            txn_annexes_note(&held, &annexes, &head)) {
-            const struct kv_schema *schema = txn_annex_schema(&head, 77, &arena);
+        if (txn_item_take(&in, &item) && txn_ingest_head_decode(&item, &head) &&
+            txn_ingests_note(&held, &annexes, &head)) {
+            const struct kv_schema *schema = txn_ingest_schema(&head, 77, &arena);
             assert_true(head.n <= held.n_annexes && (!schema || schema->id == 77));
         }
         txn_held_put(&value, &held);

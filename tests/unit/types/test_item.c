@@ -10,28 +10,29 @@
 #include "types/index/index_class.h"
 
 static const struct pinned {
-    const struct item_way *way;
+    const struct item_support *way;
     uint32_t type;
     const char *value;
     uint32_t n_items;
     uint64_t sum;
 } pinned[] = {
-    {&item_way_scalar, TYPE_NUMERIC, "-12.50", 1, 0x222f1fac4bb2ac7e},
-    {&item_way_array, TYPE_INT4_ARRAY, "{{1,-2},{1,NULL}}", 2, 0x41e2467009d2c932},
-    {&item_way_array, TYPE_TEXT_ARRAY,
+    {&item_support_scalar, TYPE_NUMERIC, "-12.50", 1, 0x222f1fac4bb2ac7e},
+    {&item_support_array, TYPE_INT4_ARRAY, "{{1,-2},{1,NULL}}", 2, 0x41e2467009d2c932},
+    {&item_support_array, TYPE_TEXT_ARRAY,
      "{\"\",0123456789012345678901234567890123456789012345678901234567890123456789}", 2,
      0xf94ddb5a339ab653},
-    {&item_way_array, TYPE_TEXT_ARRAY, "{}", 1, 0xb6e238e31c1a15d7},
-    {&item_way_jsonb, TYPE_JSONB, "{\"a\": [1, 1.0, {\"b\": null}], \"c\": \"d\", \"e\": {}}", 6,
-     0xc2d13be6fd543d26},
-    {&item_way_jsonb_path, TYPE_JSONB, "[true, \"x\", {\"k\": \"x\"}]", 3, 0xfe0393307a1c1f1a},
-    {&item_way_range, TYPE_TSRANGE, "[2024-01-01 10:00,2024-01-01 11:00)", 1, 0x1be7bd811c1225f3},
-    {&item_way_range, TYPE_NUMRANGE, "(1.5,1.6]", 1, 0x132facac22412692},
-    {&item_way_inet, TYPE_INET, "10.1.2.3/21", 1, 0xd16abc9dfaae53d1},
-    {&item_way_tsvector, TYPE_TSVECTOR, "cat:1A fat:2,3", 2, 0x2056d74d08e03b4e},
-    {&item_way_trigram, TYPE_TEXT, "Größe 12", 9, 0x779b0f5339ec437b},
-    {&item_way_ltree, TYPE_LTREE, "top.science", 1, 0x884dac721f339119},
-    {&item_way_shape, TYPE_CIRCLE, "<(-10.5,20.5),0.25>", 1, 0x15fb8c90737dbfc2},
+    {&item_support_array, TYPE_TEXT_ARRAY, "{}", 1, 0xb6e238e31c1a15d7},
+    {&item_support_jsonb, TYPE_JSONB, "{\"a\": [1, 1.0, {\"b\": null}], \"c\": \"d\", \"e\": {}}",
+     6, 0xc2d13be6fd543d26},
+    {&item_support_jsonb_path, TYPE_JSONB, "[true, \"x\", {\"k\": \"x\"}]", 3, 0xfe0393307a1c1f1a},
+    {&item_support_range, TYPE_TSRANGE, "[2024-01-01 10:00,2024-01-01 11:00)", 1,
+     0x1be7bd811c1225f3},
+    {&item_support_range, TYPE_NUMRANGE, "(1.5,1.6]", 1, 0x132facac22412692},
+    {&item_support_inet, TYPE_INET, "10.1.2.3/21", 1, 0xd16abc9dfaae53d1},
+    {&item_support_tsvector, TYPE_TSVECTOR, "cat:1A fat:2,3", 2, 0x2056d74d08e03b4e},
+    {&item_support_trigram, TYPE_TEXT, "Größe 12", 9, 0x779b0f5339ec437b},
+    {&item_support_ltree, TYPE_LTREE, "top.science", 1, 0x884dac721f339119},
+    {&item_support_shape, TYPE_CIRCLE, "<(-10.5,20.5),0.25>", 1, 0x15fb8c90737dbfc2},
 };
 
 static void test_items_stay(void **state)

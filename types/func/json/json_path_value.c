@@ -11,7 +11,7 @@ int path_items_add(struct path_search *s, struct path_items *list, struct path_i
 {
     if (list->n == list->cap) {
         size_t cap = list->cap ? 4 * list->cap : 1;
-        int rc = form_room(s->arena, cap * sizeof item, s->err);
+        int rc = type_check_room(s->arena, cap * sizeof item, s->err);
         if (rc)
             return rc;
         struct path_item *at = arena_alloc(s->arena, cap * sizeof item);
@@ -20,7 +20,7 @@ int path_items_add(struct path_search *s, struct path_items *list, struct path_i
         *list = (struct path_items){at, list->n, cap};
     }
     list->at[list->n++] = item;
-    return list->n % 64 ? 0 : form_room(s->arena, 0, s->err);
+    return list->n % 64 ? 0 : type_check_room(s->arena, 0, s->err);
 }
 
 static int add_made(struct path_search *s, struct path_items *out, struct jsonb_value v,
@@ -199,7 +199,7 @@ static int call_keyvalue(struct path_search *s, struct jsonb object, struct path
                          jsonb_value_key((struct jsonb){(const uint8_t *)"value", 5}),
                          jsonb_value_of(jsonb_item(object, i))};
         if ((rc = jsonb_value_container(JSON_OBJECT, members, 3, &pair, s->err)) ||
-            (rc = form_room(s->arena, pair.len, s->err)))
+            (rc = type_check_room(s->arena, pair.len, s->err)))
             break;
         struct datum made = jsonb_write(&pair, s->arena);
         const struct bytes_view *kept = arena_memdup(s->arena, &made.u.bytes, sizeof *kept);

@@ -95,7 +95,7 @@ static int read_array(const struct source *s, const struct user_field *f, const 
         if (!rc && !nested)
             array_add(&b, &value);
         if (!rc)
-            rc = form_room(s->arena, b.bytes.len, err);
+            rc = type_check_room(s->arena, b.bytes.len, err);
     }
     json_rows_close(&rows);
     if (rc)
@@ -245,7 +245,7 @@ ROW_KERNEL(json_populate_rows)
     while (!rc && !(rc = json_rows_next(&items, r->arena, item, &more, err)) && more &&
            !(rc = populate(r, item, err))) {
         array_add(&rows, &r->out);
-        rc = form_room(r->arena, rows.bytes.len, err);
+        rc = type_check_room(r->arena, rows.bytes.len, err);
     }
     json_rows_close(&items);
     return give_array(r, &rows, rc);

@@ -116,7 +116,7 @@ ROW_KERNEL(jsonb_path_query_array)
     struct outcome o = {0};
     struct jsonb_value all;
     int rc = search(r, false, &o, err);
-    if (rc || (rc = form_room(r->arena, o.items.n * sizeof all, err)))
+    if (rc || (rc = type_check_room(r->arena, o.items.n * sizeof all, err)))
         return rc;
     struct jsonb_value *items = arena_alloc(r->arena, (o.items.n + 1) * sizeof *items);
     for (size_t i = 0; i < o.items.n; i++) {
@@ -125,7 +125,7 @@ ROW_KERNEL(jsonb_path_query_array)
         items[i] = jsonb_value_of(o.items.at[i].value);
     }
     rc = jsonb_value_container(JSON_ARRAY, items, (uint32_t)o.items.n, &all, err);
-    if (rc || (rc = form_room(r->arena, all.len, err)))
+    if (rc || (rc = type_check_room(r->arena, all.len, err)))
         return rc;
     return give(r, jsonb_write(&all, r->arena));
 }
@@ -139,7 +139,7 @@ ROW_KERNEL(jsonb_path_query)
     for (size_t i = 0; !rc && i < o.items.n; i++) {
         struct datum row = datum_bytes(o.items.at[i].value.at, o.items.at[i].value.len);
         array_add(&rows, &row);
-        rc = form_room(r->arena, rows.bytes.len, err);
+        rc = type_check_room(r->arena, rows.bytes.len, err);
     }
     return give_array(r, &rows, rc);
 }

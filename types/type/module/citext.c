@@ -4,7 +4,7 @@
 #include "base/runtime/compute.h"
 #include "types/type/scalar/text.h"
 
-static int citext_in(const struct form_input *in, struct datum *out, struct err *err)
+static int citext_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     *out = form_bytes(in->text, in->len, in->arena);
     return 0;
@@ -31,7 +31,7 @@ static void citext_key_append(const struct bytes_view *v, struct buf *out)
     text_lower(view_data(v), v->len, out);
 }
 
-const struct type_form citext_form = {.in = citext_in,
-                                      .out = form_out_text,
-                                      .compare = citext_compare,
-                                      .key_append = citext_key_append};
+const struct type_module citext_form = {.in = citext_in,
+                                        .out = form_out_text,
+                                        .compare = citext_compare,
+                                        .key_append = citext_key_append};

@@ -33,8 +33,8 @@ int shape_put_line(struct point a, struct point b, struct buf *out, struct err *
 
 /* Validates the parsed numbers, converts them to a value of the input type and frees the buffer.
  * Clears *fits if they do not form a valid value. */
-static int finish(const struct form_input *in, struct buf *numbers, bool as_points, bool *fits,
-                  struct datum *out, struct err *err)
+static int finish(const struct type_module_input *in, struct buf *numbers, bool as_points,
+                  bool *fits, struct datum *out, struct err *err)
 {
     struct shape s = {in->type, numbers->data, numbers->len / sizeof(double)};
     bool is_list = in->type == TYPE_PATH || in->type == TYPE_POLYGON;
@@ -102,7 +102,7 @@ static int read_list(struct reading *r, const struct arena *arena, struct err *e
             rc = read_number(r, err);
             r->fits &= take(r, ')');
         }
-    } while (!rc && r->fits && !(rc = form_room(arena, r->numbers.len, err)) &&
+    } while (!rc && r->fits && !(rc = type_check_room(arena, r->numbers.len, err)) &&
              (take(r, ',') || (r->p < r->end && *r->p == '(')));
     return rc;
 }
@@ -128,7 +128,7 @@ static char take_opening(struct reading *r, uint32_t type)
     return 0;
 }
 
-static int shape_in(const struct form_input *in, struct datum *out, struct err *err)
+static int shape_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     struct reading r = {in->text, in->text + in->len, compute_buf(), true};
     char closing = take_opening(&r, in->type);
@@ -166,7 +166,7 @@ static int shape_out(const struct type_env *env, uint32_t type, const struct dat
 
 /* ---- binary format: closed flag (path), point count (path, polygon), then the numbers ---- */
 
-static int shape_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int shape_recv(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                       struct err *err)
 {
     bool is_list = in->type == TYPE_PATH || in->type == TYPE_POLYGON;
@@ -196,5 +196,5 @@ static int shape_send(const struct type_env *env, uint32_t type, const struct da
     return 0;
 }
 
-const struct type_form shape_form = {
+const struct type_module shape_form = {
     .in = shape_in, .out = shape_out, .recv = shape_recv, .send = shape_send};

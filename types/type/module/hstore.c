@@ -28,7 +28,7 @@ int hstore_add(struct hstore_builder *b, struct datum key, struct datum value, s
     if (key.null)
         return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "null value not allowed for hstore key");
     buf_put(&b->pairs, pair, sizeof pair);
-    return form_room(b->arena, b->pairs.len, err);
+    return type_check_room(b->arena, b->pairs.len, err);
 }
 
 /* The pairs are added in reverse order, because jsonb keeps the last duplicate key and hstore must
@@ -47,7 +47,7 @@ int hstore_end(int rc, struct hstore_builder *b, struct datum *out, struct err *
                                        : jsonb_value_string(view_data(text), text->len, b->arena);
         jsonb_build_key(&object, view_data(key), key->len);
         jsonb_build_add(&object, &value);
-        rc = form_room(b->arena, 0, err);
+        rc = type_check_room(b->arena, 0, err);
     }
     if (rc || (rc = jsonb_build_end(&object, err)))
         jsonb_build_abandon(&object);
@@ -60,7 +60,7 @@ int hstore_end(int rc, struct hstore_builder *b, struct datum *out, struct err *
 /* ---- text: key=>value, "a b"=>NULL ----------------------------------------------------------- */
 
 struct reading {
-    const struct form_input *in;
+    const struct type_module_input *in;
     const char *p, *end;
     struct buf word;
 };
@@ -108,7 +108,7 @@ static int read_text(struct reading *r, bool is_key, struct datum *out, struct e
     return rc;
 }
 
-static int hstore_in(const struct form_input *in, struct datum *out, struct err *err)
+static int hstore_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     struct reading r = {in, in->text, in->text + in->len, compute_buf()};
     struct hstore_builder b = hstore_begin(in->arena);
@@ -151,7 +151,7 @@ static int hstore_out(const struct type_env *env, uint32_t type, const struct da
 
 /* ---- binary format: pair count, then each text preceded by its length (-1 for NULL) ---- */
 
-static int recv_text(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int recv_text(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                      struct err *err)
 {
     int32_t len = (int32_t)buf_take_be32(r);
@@ -160,7 +160,7 @@ static int recv_text(const struct form_input *in, struct buf_reader *r, struct d
     return p ? type_recv(in->env, TYPE_TEXT, -1, p, (size_t)len, in->arena, out, err) : 0;
 }
 
-static int hstore_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int hstore_recv(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                        struct err *err)
 {
     struct hstore_builder b = hstore_begin(in->arena);
@@ -197,8 +197,8 @@ static void hstore_key_append(const struct bytes_view *v, struct buf *out)
     jsonb_key_append(jsonb_of(v), out);
 }
 
-const struct type_form hstore_form = {.in = hstore_in,
-                                      .out = hstore_out,
-                                      .recv = hstore_recv,
-                                      .send = hstore_send,
-                                      .key_append = hstore_key_append};
+const struct type_module hstore_form = {.in = hstore_in,
+                                        .out = hstore_out,
+                                        .recv = hstore_recv,
+                                        .send = hstore_send,
+                                        .key_append = hstore_key_append};

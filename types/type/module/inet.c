@@ -142,7 +142,7 @@ static bool read_ipv6(const char *p, const char *end, uint8_t *out)
     return true;
 }
 
-static bool read_inet(const struct form_input *in, struct inet *ip)
+static bool read_inet(const struct type_module_input *in, struct inet *ip)
 {
     const char *end = in->text + in->len, *slash = memchr(in->text, '/', in->len);
     int bits = NO_BITS;
@@ -160,7 +160,7 @@ static bool read_inet(const struct form_input *in, struct inet *ip)
     return read_ipv6(in->text, end, ip->address);
 }
 
-static int inet_in(const struct form_input *in, struct datum *out, struct err *err)
+static int inet_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     struct inet ip;
     if (!read_inet(in, &ip))
@@ -239,7 +239,7 @@ static int inet_out(const struct type_env *env, uint32_t type, const struct datu
 
 /* ---- binary format: family, netmask length, cidr flag, address size, address ---- */
 
-static int inet_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int inet_recv(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                      struct err *err)
 {
     const char *name = in->type == TYPE_CIDR ? "cidr" : "inet";
@@ -275,5 +275,5 @@ static int inet_send(const struct type_env *env, uint32_t type, const struct dat
     return 0;
 }
 
-const struct type_form inet_form = {
+const struct type_module inet_form = {
     .in = inet_in, .out = inet_out, .recv = inet_recv, .send = inet_send};

@@ -114,7 +114,7 @@ static int put_steps(void *arg)
         put_node(p, node);
         buf_put(&p->text, ")", enclosed && node == first);
         if (!p->rc)
-            p->rc = form_room(p->arena, p->text.len, p->err);
+            p->rc = type_check_room(p->arena, p->text.len, p->err);
     }
     return p->rc;
 }
@@ -125,7 +125,7 @@ static void put_path(struct printer *p, const struct path_node *node, bool enclo
         p->rc = stack_call(put_steps, &(struct printing){p, node, enclosed}, p->err);
 }
 
-static int jsonpath_in(const struct form_input *in, struct datum *out, struct err *err)
+static int jsonpath_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     struct arena scratch;
     struct jsonpath path = {0};
@@ -138,4 +138,5 @@ static int jsonpath_in(const struct form_input *in, struct datum *out, struct er
     return form_finish(p.rc, &p.text, in->arena, out, err);
 }
 
-const struct type_form jsonpath_form = {.in = jsonpath_in, .out = form_out_text, .wire_version = 1};
+const struct type_module jsonpath_form = {
+    .in = jsonpath_in, .out = form_out_text, .wire_version = 1};

@@ -48,7 +48,7 @@ static void advance(struct parser *p)
     if (!p->rc)
         check(p, path_lex(&p->lex, p->err));
     if (!p->rc)
-        check(p, form_room(p->arena, 0, p->err));
+        check(p, type_check_room(p->arena, 0, p->err));
 }
 
 /* Returns true if the current token is the punctuation or keyword `text`, ignoring case. */
@@ -339,13 +339,14 @@ int jsonpath_parse(const char *text, size_t len, struct arena *arena, struct jso
     struct parser p = {.lex = {.at = text, .end = text + len}, .arena = arena, .err = err};
     advance(&p);
     if (!p.rc && p.lex.token == PATH_END)
-        check(&p, form_bad_syntax(&(struct form_input){.text = text, .len = len}, "jsonpath", err));
+        check(&p, form_bad_syntax(&(struct type_module_input){.text = text, .len = len}, "jsonpath",
+                                  err));
     struct jsonpath path = {.strict = !take(&p, "lax") && take(&p, "strict")};
     path.root = parse_operators(&p, PATH_IS_OR);
     path.n_regexes = p.n_regexes;
     require(&p, p.lex.token == PATH_END);
     buf_done(&p.lex.value);
-    p.rc = form_outcome(p.rc, err);
+    p.rc = type_module_outcome(p.rc, err);
     if (!p.rc)
         *out = path;
     return p.rc;

@@ -34,7 +34,7 @@ static bool spells(const char *p, const char *end, const char *name)
     return (size_t)(end - p) == len && strncasecmp(p, name, len) == 0;
 }
 
-static int language_in(const struct form_input *in, struct datum *out, struct err *err)
+static int language_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const char *end = in->text + in->len, *dot = memchr(in->text, '.', in->len);
     const char *name = dot && spells(in->text, dot, "pg_catalog") ? dot + 1 : in->text;
@@ -82,8 +82,8 @@ static int language_out(const struct type_env *env, uint32_t type, const struct 
     return 0;
 }
 
-static int language_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
-                         struct err *err)
+static int language_recv(const struct type_module_input *in, struct buf_reader *r,
+                         struct datum *out, struct err *err)
 {
     *out = datum_i64(buf_take_be32(r));
     return 0;
@@ -96,5 +96,5 @@ static int language_send(const struct type_env *env, uint32_t type, const struct
     return 0;
 }
 
-const struct type_form language_form = {
+const struct type_module language_form = {
     .in = language_in, .out = language_out, .recv = language_recv, .send = language_send};

@@ -60,7 +60,7 @@ bool lquery_next(const char **p, const char *end, struct lquery_level *out)
     return *p == end || (take(p, end, ".") && *p < end);
 }
 
-static int refuse(const struct form_input *in, const char *at, struct err *err)
+static int refuse(const struct type_module_input *in, const char *at, struct err *err)
 {
     const char *name = type_info(in->type)->name;
     if (at < in->text + in->len)
@@ -70,14 +70,14 @@ static int refuse(const struct form_input *in, const char *at, struct err *err)
     return err_detail(err, "Unexpected end of input.");
 }
 
-static int refuse_levels(const struct form_input *in, struct err *err)
+static int refuse_levels(const struct type_module_input *in, struct err *err)
 {
     return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                    "number of %s labels exceeds the maximum allowed (%d)",
                    type_info(in->type)->name, LTREE_LEVELS_MAX);
 }
 
-static int ltree_in(const struct form_input *in, struct datum *out, struct err *err)
+static int ltree_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const char *p = in->text, *end = p + in->len;
     for (uint32_t n = 1; p < end; n++) {
@@ -94,7 +94,7 @@ static int ltree_in(const struct form_input *in, struct datum *out, struct err *
     return 0;
 }
 
-static int lquery_in(const struct form_input *in, struct datum *out, struct err *err)
+static int lquery_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const char *p = in->text, *end = p + in->len;
     uint32_t n = 0;
@@ -109,5 +109,5 @@ static int lquery_in(const struct form_input *in, struct datum *out, struct err 
     return 0;
 }
 
-const struct type_form ltree_form = {.in = ltree_in, .out = form_out_text, .wire_version = 1};
-const struct type_form lquery_form = {.in = lquery_in, .out = form_out_text, .wire_version = 1};
+const struct type_module ltree_form = {.in = ltree_in, .out = form_out_text, .wire_version = 1};
+const struct type_module lquery_form = {.in = lquery_in, .out = form_out_text, .wire_version = 1};

@@ -59,7 +59,7 @@ static size_t read_pairs(const char *p, const char *end, uint8_t *out)
     return n;
 }
 
-static int macaddr_in(const struct form_input *in, struct datum *out, struct err *err)
+static int macaddr_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const char *p = in->text, *end = p + in->len;
     bool wide = in->type == TYPE_MACADDR8;
@@ -82,7 +82,7 @@ static int macaddr_out(const struct type_env *env, uint32_t type, const struct d
     return 0;
 }
 
-static int macaddr_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int macaddr_recv(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                         struct err *err)
 {
     bool wide = in->type == TYPE_MACADDR8;
@@ -100,5 +100,5 @@ static int macaddr_send(const struct type_env *env, uint32_t type, const struct 
     return 0;
 }
 
-const struct type_form macaddr_form = {
+const struct type_module macaddr_form = {
     .in = macaddr_in, .out = macaddr_out, .recv = macaddr_recv, .send = macaddr_send};

@@ -30,7 +30,7 @@ static int128 read_cents(const char **at, const char *end)
     return (mills + 5) / 10;
 }
 
-static int money_in(const struct form_input *in, struct datum *out, struct err *err)
+static int money_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const char *end = in->text + in->len, *p = form_skip_signs(in->text, end, FILLERS);
     bool negative = p < end && (*p == '-' || *p == '(');
@@ -62,7 +62,7 @@ static int money_out(const struct type_env *env, uint32_t type, const struct dat
     return 0;
 }
 
-static int money_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int money_recv(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                       struct err *err)
 {
     *out = datum_i64((int64_t)buf_take_be64(r));
@@ -76,5 +76,5 @@ static int money_send(const struct type_env *env, uint32_t type, const struct da
     return 0;
 }
 
-const struct type_form money_form = {
+const struct type_module money_form = {
     .in = money_in, .out = money_out, .recv = money_recv, .send = money_send};

@@ -255,7 +255,7 @@ int range_normalize(struct buf *value, struct arena *arena, struct err *err)
     int rc = 0;
     for (struct range range; !rc && range_next(&reader, &range);) {
         buf_put(&list, &range, sizeof range);
-        rc = form_room(arena, list.len, err);
+        rc = type_check_room(arena, list.len, err);
     }
     struct range *ranges = (struct range *)list.data;
     size_t n = rc ? 0 : list.len / sizeof *ranges;
@@ -274,7 +274,7 @@ int range_normalize(struct buf *value, struct arena *arena, struct err *err)
     }
     buf_done(&list);
     buf_done(&given);
-    return form_outcome(rc, err);
+    return type_module_outcome(rc, err);
 }
 
 void range_intersect(const struct bytes_view *a, const struct bytes_view *b, struct buf *out)

@@ -5,13 +5,13 @@
 #include "types/type/module/range.h"
 
 struct reading {
-    const struct form_input *in;
+    const struct type_module_input *in;
     const char *p, *end;
     uint32_t subtype;
     struct buf value, bound;
 };
 
-static struct reading begin_reading(const struct form_input *in)
+static struct reading begin_reading(const struct type_module_input *in)
 {
     struct reading r = {.in = in,
                         .p = in->text,
@@ -121,7 +121,7 @@ static int read_range(struct reading *r, bool is_last, struct err *err)
     return rc ? rc : range_add_checked(&r->value, r->in->type, range, err);
 }
 
-static int range_in(const struct form_input *in, struct datum *out, struct err *err)
+static int range_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     struct reading r = begin_reading(in);
     skip_spaces(&r);
@@ -139,7 +139,7 @@ static int read_list(struct reading *r, struct err *err)
         if (r->p == r->end)
             return malformed(r, "Unexpected end of input.", err);
         int rc = take_empty(r) ? 0 : read_range(r, false, err);
-        if (rc || (rc = form_room(r->in->arena, r->value.len, err)))
+        if (rc || (rc = type_check_room(r->in->arena, r->value.len, err)))
             return rc;
         skip_spaces(r);
     } while (take_one_of(r, ","));
@@ -148,7 +148,7 @@ static int read_list(struct reading *r, struct err *err)
     return take_one_of(r, "}") ? 0 : malformed(r, "Expected comma or end of multirange.", err);
 }
 
-static int multirange_in(const struct form_input *in, struct datum *out, struct err *err)
+static int multirange_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     struct reading r = begin_reading(in);
     skip_spaces(&r);
@@ -229,15 +229,15 @@ static int recv_entry(struct reading *r, struct buf_reader *wire, struct err *er
     return rc ? rc : range_add_checked(&r->value, r->in->type, range, err);
 }
 
-static int range_recv(const struct form_input *in, struct buf_reader *wire, struct datum *out,
-                      struct err *err)
+static int range_recv(const struct type_module_input *in, struct buf_reader *wire,
+                      struct datum *out, struct err *err)
 {
     struct reading r = begin_reading(in);
     return end_reading(recv_entry(&r, wire, err), &r, out, err);
 }
 
-static int multirange_recv(const struct form_input *in, struct buf_reader *wire, struct datum *out,
-                           struct err *err)
+static int multirange_recv(const struct type_module_input *in, struct buf_reader *wire,
+                           struct datum *out, struct err *err)
 {
     struct reading r = begin_reading(in);
     int rc = 0;
@@ -249,7 +249,7 @@ static int multirange_recv(const struct form_input *in, struct buf_reader *wire,
         struct buf_reader entry = buf_reader_of(p, len);
         rc = recv_entry(&r, &entry, err);
         if (!rc)
-            rc = form_room(in->arena, r.value.len, err);
+            rc = type_check_room(in->arena, r.value.len, err);
     }
     return end_reading(rc, &r, out, err);
 }
@@ -300,15 +300,15 @@ static int multirange_send(const struct type_env *env, uint32_t type, const stru
     return rc;
 }
 
-const struct type_form range_form = {.in = range_in,
-                                     .out = range_out,
-                                     .recv = range_recv,
-                                     .send = range_send,
-                                     .compare = range_compare,
-                                     .key_append = range_key_append};
-const struct type_form multirange_form = {.in = multirange_in,
-                                          .out = range_out,
-                                          .recv = multirange_recv,
-                                          .send = multirange_send,
-                                          .compare = range_compare,
-                                          .key_append = range_key_append};
+const struct type_module range_form = {.in = range_in,
+                                       .out = range_out,
+                                       .recv = range_recv,
+                                       .send = range_send,
+                                       .compare = range_compare,
+                                       .key_append = range_key_append};
+const struct type_module multirange_form = {.in = multirange_in,
+                                            .out = range_out,
+                                            .recv = multirange_recv,
+                                            .send = multirange_send,
+                                            .compare = range_compare,
+                                            .key_append = range_key_append};

@@ -34,7 +34,7 @@ static const char *read_id(const char *p, const char *end, uint64_t *id)
     return p > first ? p : NULL;
 }
 
-static int snapshot_in(const struct form_input *in, struct datum *out, struct err *err)
+static int snapshot_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const char *p = in->text, *end = p + in->len;
     struct buf words = compute_buf();
@@ -46,7 +46,7 @@ static int snapshot_in(const struct form_input *in, struct datum *out, struct er
         if (!p || !add_word(&words, id) || (p < end ? *p++ != (is_bound ? ':' : ',') : is_bound))
             rc = form_bad_syntax(in, "pg_snapshot", err);
         else
-            rc = form_room(in->arena, words.len, err);
+            rc = type_check_room(in->arena, words.len, err);
     }
     return form_finish(rc, &words, in->arena, out, err);
 }
@@ -64,15 +64,15 @@ static int snapshot_out(const struct type_env *env, uint32_t type, const struct 
     return rc;
 }
 
-static int snapshot_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
-                         struct err *err)
+static int snapshot_recv(const struct type_module_input *in, struct buf_reader *r,
+                         struct datum *out, struct err *err)
 {
     uint64_t n = (uint64_t)buf_take_be32(r) + SNAPSHOT_RUNNING;
     struct buf words = compute_buf();
     int rc = 0;
     for (uint64_t i = 0; !rc && i < n; i++)
         rc = add_word(&words, buf_take_be64(r)) && !r->bad
-                 ? form_room(in->arena, words.len, err)
+                 ? type_check_room(in->arena, words.len, err)
                  : err_set(err, ERR_INVALID_BINARY_REPRESENTATION,
                            "invalid external pg_snapshot data");
     return form_finish(rc, &words, in->arena, out, err);
@@ -91,5 +91,5 @@ static int snapshot_send(const struct type_env *env, uint32_t type, const struct
     return rc;
 }
 
-const struct type_form snapshot_form = {
+const struct type_module snapshot_form = {
     .in = snapshot_in, .out = snapshot_out, .recv = snapshot_recv, .send = snapshot_send};

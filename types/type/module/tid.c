@@ -40,7 +40,7 @@ static bool read_key(const char *p, const char *end, struct buf *bytes, struct e
     return end - p == 1 && *p == ')';
 }
 
-static int tid_in(const struct form_input *in, struct datum *out, struct err *err)
+static int tid_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const char *end = in->text + in->len, *p = form_skip_spaces(in->text, end);
     struct buf bytes = compute_buf();
@@ -69,7 +69,7 @@ static int tid_out(const struct type_env *env, uint32_t type, const struct datum
     return rc;
 }
 
-static int tid_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int tid_recv(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                     struct err *err)
 {
     size_t len = buf_reader_left(r);
@@ -90,5 +90,5 @@ static int tid_send(const struct type_env *env, uint32_t type, const struct datu
     return 0;
 }
 
-const struct type_form tid_form = {
+const struct type_module tid_form = {
     .in = tid_in, .out = tid_out, .recv = tid_recv, .send = tid_send};

@@ -66,11 +66,11 @@ struct tsquery_words {
 };
 /* Parses tsquery syntax, passing each word to `words`. If `words` is NULL, each word is taken as a
  * lexeme. */
-int tsquery_read(const struct form_input *in, const struct tsquery_words *words, struct datum *out,
-                 struct err *err) MUST_CHECK;
+int tsquery_read(const struct type_module_input *in, const struct tsquery_words *words,
+                 struct datum *out, struct err *err) MUST_CHECK;
 
 /* Returns PostgreSQL's legacy CRC-32, by which it orders the lexemes of a tsquery. It uses the
  * standard CRC-32 table but shifts in the opposite direction. */
-uint32_t ts_legacy_sum(const uint8_t *text, uint32_t len);
+uint32_t ts_legacy_crc(const uint8_t *text, uint32_t len);
 
 #endif

@@ -9,7 +9,7 @@ static const uint8_t precedence[] = {
 /* ---- parsing, with a stack of pending operators (shunting-yard algorithm) ---- */
 
 struct reading {
-    const struct form_input *in;
+    const struct type_module_input *in;
     const struct tsquery_words *words;
     const char *p, *end;
     struct tsquery_builder query;
@@ -88,8 +88,8 @@ static int read_operator(struct reading *r, bool *wants_operand, struct err *err
     return rc;
 }
 
-int tsquery_read(const struct form_input *in, const struct tsquery_words *words, struct datum *out,
-                 struct err *err)
+int tsquery_read(const struct type_module_input *in, const struct tsquery_words *words,
+                 struct datum *out, struct err *err)
 {
     struct reading r = {in, words, in->text, in->text + in->len, tsquery_begin(in->arena)};
     bool wants_operand = true;
@@ -107,7 +107,7 @@ int tsquery_read(const struct form_input *in, const struct tsquery_words *words,
             wants_operand = false;
         }
         if (!rc)
-            rc = form_room(in->arena, r.waiting.len + r.query.bytes.len, err);
+            rc = type_check_room(in->arena, r.waiting.len + r.query.bytes.len, err);
     }
     if (!rc && wants_operand && r.waiting.len)
         rc = err_set(err, ERR_SYNTAX_ERROR, "no operand in tsquery: \"%.*s\"", err_shown(in->len),
@@ -121,7 +121,7 @@ int tsquery_read(const struct form_input *in, const struct tsquery_words *words,
     return tsquery_end(rc, &r.query, out, err);
 }
 
-static int tsquery_in(const struct form_input *in, struct datum *out, struct err *err)
+static int tsquery_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     return tsquery_read(in, NULL, out, err);
 }
@@ -188,7 +188,7 @@ static int refuse_wire(struct err *err)
     return err_set(err, ERR_INVALID_BINARY_REPRESENTATION, "malformed tsquery");
 }
 
-static int recv_node(const struct form_input *in, struct buf_reader *r, struct ts_node *node,
+static int recv_node(const struct type_module_input *in, struct buf_reader *r, struct ts_node *node,
                      struct err *err)
 {
     uint8_t what = buf_take_u8(r);
@@ -207,7 +207,7 @@ static int recv_node(const struct form_input *in, struct buf_reader *r, struct t
     return rc;
 }
 
-static int tsquery_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
+static int tsquery_recv(const struct type_module_input *in, struct buf_reader *r, struct datum *out,
                         struct err *err)
 {
     uint32_t n = buf_take_be32(r), lacking = n > 0;
@@ -252,7 +252,7 @@ static int tsquery_send(const struct type_env *env, uint32_t type, const struct 
 
 /* ---- sort order as in PostgreSQL: by size, then nodes, ignoring weights and prefixes ---- */
 
-uint32_t ts_legacy_sum(const uint8_t *text, uint32_t len)
+uint32_t ts_legacy_crc(const uint8_t *text, uint32_t len)
 {
     uint32_t sum = UINT32_MAX;
     for (uint32_t i = 0; i < len; i++) {
@@ -277,7 +277,7 @@ static void tsquery_key_append(const struct bytes_view *v, struct buf *out)
     for (uint32_t i = q.n; i-- > 0 && !compute_over(1 + q.nodes[i].len / 8);) {
         const struct ts_node *node = &q.nodes[i];
         buf_put_u8(out, TS_PHRASE - node->kind);
-        buf_put_be32(out, node->kind == TS_LEXEME ? ts_legacy_sum(node->text, node->len) ^ INT32_MAX
+        buf_put_be32(out, node->kind == TS_LEXEME ? ts_legacy_crc(node->text, node->len) ^ INT32_MAX
                                                   : ~node->distance);
         buf_put(out, node->text, node->len);
         buf_put_u8(out, 0);
@@ -285,8 +285,8 @@ static void tsquery_key_append(const struct bytes_view *v, struct buf *out)
     arena_done(&arena);
 }
 
-const struct type_form tsquery_form = {.in = tsquery_in,
-                                       .out = tsquery_out,
-                                       .recv = tsquery_recv,
-                                       .send = tsquery_send,
-                                       .key_append = tsquery_key_append};
+const struct type_module tsquery_form = {.in = tsquery_in,
+                                         .out = tsquery_out,
+                                         .recv = tsquery_recv,
+                                         .send = tsquery_send,
+                                         .key_append = tsquery_key_append};

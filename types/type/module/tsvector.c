@@ -136,14 +136,14 @@ int tsvector_end(int rc, struct tsvector_builder *b, struct datum *out, struct e
 
 /* ---- text ------------------------------------------------------------------------------------ */
 
-int ts_syntax_error(const struct form_input *in, struct err *err)
+int ts_syntax_error(const struct type_module_input *in, struct err *err)
 {
     return err_set(err, ERR_SYNTAX_ERROR, "syntax error in %s: \"%.*s\"", type_info(in->type)->name,
                    err_shown(in->len), in->text);
 }
 
-int ts_read_word(const struct form_input *in, const char **at, const char *stops, struct buf *out,
-                 struct err *err)
+int ts_read_word(const struct type_module_input *in, const char **at, const char *stops,
+                 struct buf *out, struct err *err)
 {
     const char *p = *at, *end = in->text + in->len;
     bool quoted = *p == '\'';
@@ -167,8 +167,9 @@ int ts_read_word(const struct form_input *in, const char **at, const char *stops
 }
 
 /* Parses a position list such as 1A,5. *at points to the colon before the list. */
-static int read_positions(const struct form_input *in, const char **at, struct tsvector_builder *b,
-                          const uint8_t *text, uint32_t len, struct err *err)
+static int read_positions(const struct type_module_input *in, const char **at,
+                          struct tsvector_builder *b, const uint8_t *text, uint32_t len,
+                          struct err *err)
 {
     const char *p = *at, *end = in->text + in->len;
     do {
@@ -188,7 +189,7 @@ static int read_positions(const struct form_input *in, const char **at, struct t
             p++;
         }
         tsvector_add(b, text, len, (uint16_t)(position | (uint32_t)weight << TS_WEIGHT_SHIFT));
-        int rc = form_room(in->arena, b->words.len, err);
+        int rc = type_check_room(in->arena, b->words.len, err);
         if (rc)
             return rc;
     } while (p < end && *p == ',');
@@ -196,7 +197,7 @@ static int read_positions(const struct form_input *in, const char **at, struct t
     return p == end || form_is_space(*p) ? 0 : ts_syntax_error(in, err);
 }
 
-static int tsvector_in(const struct form_input *in, struct datum *out, struct err *err)
+static int tsvector_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     struct tsvector_builder b = tsvector_begin(in->arena);
     struct buf word = {0};
@@ -209,7 +210,7 @@ static int tsvector_in(const struct form_input *in, struct datum *out, struct er
         const uint8_t *text = arena_memdup(in->arena, word.data, word.len);
         tsvector_add(&b, text, (uint32_t)word.len, 0);
         rc = p < end && *p == ':' ? read_positions(in, &p, &b, text, (uint32_t)word.len, err)
-                                  : form_room(in->arena, b.words.len, err);
+                                  : type_check_room(in->arena, b.words.len, err);
     }
     buf_done(&word);
     return tsvector_end(rc, &b, out, err);
@@ -245,7 +246,7 @@ static int tsvector_out(const struct type_env *env, uint32_t type, const struct 
 
 /* ---- binary format: lexeme count, then each lexeme with its position count and positions ---- */
 
-int ts_recv_word(const struct form_input *in, struct buf_reader *r, struct ts_lexeme *out,
+int ts_recv_word(const struct type_module_input *in, struct buf_reader *r, struct ts_lexeme *out,
                  struct err *err)
 {
     size_t len = strnlen((const char *)r->at, buf_reader_left(r));
@@ -261,8 +262,8 @@ int ts_recv_word(const struct form_input *in, struct buf_reader *r, struct ts_le
     return rc;
 }
 
-static int tsvector_recv(const struct form_input *in, struct buf_reader *r, struct datum *out,
-                         struct err *err)
+static int tsvector_recv(const struct type_module_input *in, struct buf_reader *r,
+                         struct datum *out, struct err *err)
 {
     struct tsvector_builder b = tsvector_begin(in->arena);
     int rc = 0;
@@ -273,7 +274,7 @@ static int tsvector_recv(const struct form_input *in, struct buf_reader *r, stru
         tsvector_add(&b, l.text, l.len, 0);
         for (uint32_t k = buf_take_be16(r); k && !r->bad; k--)
             tsvector_add(&b, l.text, l.len, buf_take_be16(r));
-        rc = form_room(in->arena, b.words.len, err);
+        rc = type_check_room(in->arena, b.words.len, err);
     }
     return tsvector_end(rc, &b, out, err);
 }
@@ -321,8 +322,8 @@ static void tsvector_key_append(const struct bytes_view *v, struct buf *out)
     }
 }
 
-const struct type_form tsvector_form = {.in = tsvector_in,
-                                        .out = tsvector_out,
-                                        .recv = tsvector_recv,
-                                        .send = tsvector_send,
-                                        .key_append = tsvector_key_append};
+const struct type_module tsvector_form = {.in = tsvector_in,
+                                          .out = tsvector_out,
+                                          .recv = tsvector_recv,
+                                          .send = tsvector_send,
+                                          .key_append = tsvector_key_append};

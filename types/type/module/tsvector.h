@@ -68,13 +68,13 @@ int tsvector_end(int rc, struct tsvector_builder *b, struct datum *out, struct e
 
 /* Parses the quoted or unquoted word at *at into `out` and advances *at. An unquoted word ends
  * before whitespace or a character in `stops`. Error messages name the type in->type. */
-int ts_read_word(const struct form_input *in, const char **at, const char *stops, struct buf *out,
-                 struct err *err) MUST_CHECK;
+int ts_read_word(const struct type_module_input *in, const char **at, const char *stops,
+                 struct buf *out, struct err *err) MUST_CHECK;
 /* Sets and returns a syntax_error (42601) that quotes the input. */
-int ts_syntax_error(const struct form_input *in, struct err *err);
+int ts_syntax_error(const struct type_module_input *in, struct err *err);
 void ts_put_word(const uint8_t *text, uint32_t len, struct buf *out);
 /* Reads a NUL-terminated lexeme from the binary format and copies it into the input's arena. */
-int ts_recv_word(const struct form_input *in, struct buf_reader *r, struct ts_lexeme *out,
+int ts_recv_word(const struct type_module_input *in, struct buf_reader *r, struct ts_lexeme *out,
                  struct err *err) MUST_CHECK;
 
 #endif

@@ -239,7 +239,7 @@ void xml_put_name(const char *name, size_t len, struct buf *out)
 
 /* ---- the type ---- */
 
-static int xml_in(const struct form_input *in, struct datum *out, struct err *err)
+static int xml_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     int rc = xml_check(in->text, in->len, XML_CONTENT, in->arena, err);
     if (!rc)
@@ -262,4 +262,4 @@ static int xml_out(const struct type_env *env, uint32_t type, const struct datum
     return 0;
 }
 
-const struct type_form xml_form = {.in = xml_in, .out = xml_out};
+const struct type_module xml_form = {.in = xml_in, .out = xml_out};

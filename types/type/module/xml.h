@@ -8,7 +8,7 @@
 
 #include "types/type/type_module.h"
 
-enum xml_standalone { XML_STANDALONE_UNSAID, XML_STANDALONE_YES, XML_STANDALONE_NO };
+enum xml_standalone { XML_STANDALONE_OMITTED, XML_STANDALONE_YES, XML_STANDALONE_NO };
 
 /* A parsed XML declaration, such as <?xml version="1.0" standalone="yes"?>. */
 struct xml_head {

@@ -374,7 +374,7 @@ static const struct cat_object *find_seen(const struct ddl *d, uint32_t db_oid, 
 int ddl_own(struct ddl *d, uint32_t oid, struct err *err)
 {
     const struct cat_object *known;
-    if (own_catalog_find(d->s, oid)) /* it has no row */
+    if (session_catalog_find(d->s, oid)) /* it has no row */
         return 0;
     /* What this transaction made or changed is its own. */
     while (!is_own(d, oid) && (known = catalog_find(d->view->catalog, oid)) &&
@@ -434,11 +434,11 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
 {
     int rc = old ? check_current(d, old, err) : 0;
     if (!rc)
-        rc = ddl_temp_admit(d, old, take_new, err);
+        rc = ddl_temp_check_change(d, old, take_new, err);
     if (!rc && take_new)
         rc = ddl_partition_admit(d, old, take_new, err);
     if (!rc && take_new)
-        rc = ddl_access_admit(d, old, take_new, err);
+        rc = ddl_access_check_object(d, old, take_new, err);
     if (!rc && take_new)
         rc = ddl_admit(d, old, take_new, err);
     bool is_kept = false;
@@ -471,7 +471,7 @@ int ddl_after_commit(struct task *task, struct session *s, hlc_time commit_ts, s
     struct catalog_change *own = arena_array(&arena, struct catalog_change, n + 1);
     uint32_t n_own = 0, n_shared = 0;
     for (uint32_t i = 0; i < n; i++) {
-        if (own_catalog_find(s, changes[i].oid))
+        if (session_catalog_find(s, changes[i].oid))
             own[n_own++] = changes[i];
         else
             changes[n_shared++] = changes[i];
@@ -479,7 +479,7 @@ int ddl_after_commit(struct task *task, struct session *s, hlc_time commit_ts, s
     int rc = n_shared ? ddl_node_publish(task, s, changes, n_shared, commit_ts, err) : 0;
     if (n_own) {
         sequence_commit_own(s);
-        own_catalog_commit(s, own, n_own);
+        session_catalog_commit(s, own, n_own);
     }
     arena_done(&arena);
     return rc;
@@ -576,7 +576,7 @@ int ddl_put_unless(int rc, struct ddl *d, const struct cat_object *old, struct c
 int ddl_check_type(struct ddl *d, const char *column, uint32_t type, struct err *err)
 {
     const struct type_info *t = type_info(type);
-    if (type_is_recent(type))
+    if (type_needs_objects_level(type))
         return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
                               "make a column of this type", err);
     if (t && !(t->flags & TYPE_PSEUDO))

@@ -103,7 +103,7 @@ uint32_t ddl_needs_of(const struct ddl *d, const struct ast_range_var *rv)
 int ddl_need_locks_below(struct ddl *d, const struct cat_object *view, struct err *err)
 {
     const struct cat_relation *r = view->relation;
-    uint32_t role = bind_view_is_invokers(view) ? d->s->role_oid : view->owner;
+    uint32_t role = bind_view_is_security_invoker(view) ? d->s->role_oid : view->owner;
     struct acl_subject below;
     for (uint32_t i = 0; d->needs && r->kind == 'v' && i < r->n_depends; i++) {
         /* Skip relations that are read only through an inner view. They are checked against the
@@ -394,8 +394,8 @@ static int need_for_parts(struct ddl *d, const struct cat_object *old, const str
     return may_name_owner ? ddl_need_member(d, new->owner, err) : 0;
 }
 
-int ddl_access_admit(struct ddl *d, const struct cat_object *old, struct cat_object *new,
-                     struct err *err)
+int ddl_access_check_object(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                            struct err *err)
 {
     if (d->restores_all)
         return 0;

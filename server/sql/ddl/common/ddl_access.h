@@ -50,8 +50,8 @@ bool ddl_may_create_roles(const struct ddl *d);
 int ddl_access_begin(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
 /* Checks the permissions needed to store `new`, and gives a newly created object its default
  * privileges. ddl_put calls this while `new` can still be modified. */
-int ddl_access_admit(struct ddl *d, const struct cat_object *old, struct cat_object *new,
-                     struct err *err) MUST_CHECK;
+int ddl_access_check_object(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                            struct err *err) MUST_CHECK;
 /* Writes the finished statement and the objects that it changed to the audit log. If `rc` is
  * nonzero, `err` describes the failure. */
 void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const struct err *err);
@@ -68,12 +68,12 @@ int ddl_use_role(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
 int ddl_need_level(struct ddl *d, const char *what, struct err *err) MUST_CHECK;
 /* Changes the owner of `obj`, which must be locked, after checking that the current user may
  * transfer it to `owner`. A table's owned sequences change owner with it. */
-int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner,
-             struct err *err) MUST_CHECK;
-/* Changes the owner of `obj` like ddl_give, but without the permission checks, such as whether the
- * new owner may create objects in its schema. */
-int ddl_hand_over(struct ddl *d, const struct cat_object *obj, uint32_t owner,
-                  struct err *err) MUST_CHECK;
+int ddl_change_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner,
+                     struct err *err) MUST_CHECK;
+/* Changes the owner of `obj` like ddl_change_owner, but without the permission checks, such as
+ * whether the new owner may create objects in its schema. */
+int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint32_t owner,
+                               struct err *err) MUST_CHECK;
 /* Locks the catalog row of the object `oid` for a change, without blocking the object's users. Sets
  * *out to its current version, or to NULL if it has been dropped. */
 int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out,

@@ -78,7 +78,7 @@ static bool has_recent(const struct cat_relation *r)
 static int check_nondeterministic_keys(struct ddl *d, const struct cat_index *x, struct err *err)
 {
     for (const struct cat_key_part *key = x->keys; key < x->keys + x->n_keys; key++)
-        if (collation_is_loose(d->view, key->collation) &&
+        if (collation_is_nondeterministic(d->view, key->collation) &&
             (!collation_orders_key(key) || x->form != INDEX_ORDERED || key->oper))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "nondeterministic collations are not supported for an index like \"%s\"",
@@ -95,8 +95,8 @@ static int check_foreign_key(struct ddl *d, const struct cat_object *table,
         const struct cat_column *x = cat_column_at(table->relation, c->columns[i]),
                                 *y = cat_column_at(parent->relation, c->ref_columns[i]);
         if (!x || !y || x->collation == y->collation ||
-            !(collation_is_loose(d->view, x->collation) ||
-              collation_is_loose(d->view, y->collation)))
+            !(collation_is_nondeterministic(d->view, x->collation) ||
+              collation_is_nondeterministic(d->view, y->collation)))
             continue;
         err_set(err, ERR_COLLATION_MISMATCH, "foreign key constraint \"%s\" cannot be implemented",
                 c->name);

@@ -196,7 +196,7 @@ static void watch_catalog(struct task *task, void *arg)
 
 static void keep_marks(struct task *task, void *arg)
 {
-    object_locks_keep(task, arg);
+    object_locks_renew_loop(task, arg);
 }
 
 void ddl_node_start(struct sql_node *node, struct core *core)
@@ -335,8 +335,8 @@ static bool is_in_use(const struct ddl *d, uint32_t oid)
 {
     const struct cat_constraint *constraint;
     uint32_t at;
-    return catalog_view_object(d->view, oid) || own_catalog_find(d->s, oid) ||
-           own_catalog_find(d->s, oid | USER_TYPE_ENUM) ||
+    return catalog_view_object(d->view, oid) || session_catalog_find(d->s, oid) ||
+           session_catalog_find(d->s, oid | USER_TYPE_ENUM) ||
            catalog_view_index_by_oid(d->view, oid, &at) ||
            catalog_view_constraint(d->view, oid, &constraint);
 }

@@ -91,13 +91,13 @@ static int check_trigger(struct ddl *d, const struct cat_object *table, const st
         return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS,
                               "create a statement trigger on a partitioned table", err);
     if (!has_rows_and_tables(t) ||
-        !(is_partitioned(table) || is_partition(table) || is_heir(table)))
+        !(is_partitioned(table) || is_partition(table) || inherit_is_child(table)))
         return 0;
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                    "ROW triggers with transition tables are not supported on %s",
-                   is_heir(table)        ? "inheritance children"
-                   : is_partition(table) ? "partitions"
-                                         : "partitioned tables");
+                   inherit_is_child(table) ? "inheritance children"
+                   : is_partition(table)   ? "partitions"
+                                           : "partitioned tables");
 }
 
 /* Prevents a table from becoming a partition or an inheritance child if it has a row trigger with
@@ -106,13 +106,15 @@ static int check_row_triggers(struct ddl *d, const struct cat_object *old,
                               const struct cat_object *new, struct err *err)
 {
     const struct cat_object **all;
-    if (!old || is_partition(old) || is_heir(old) || !(is_partition(new) || is_heir(new)))
+    if (!old || is_partition(old) || inherit_is_child(old) ||
+        !(is_partition(new) || inherit_is_child(new)))
         return 0;
     for (uint32_t n = cat_triggers_of(d->view, new->oid, d->arena, &all); n-- > 0;)
         if (has_rows_and_tables(all[n]->trigger))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "trigger \"%s\" prevents table \"%s\" from becoming %s", all[n]->name,
-                           new->name, is_heir(new) ? "an inheritance child" : "a partition");
+                           new->name,
+                           inherit_is_child(new) ? "an inheritance child" : "a partition");
     return 0;
 }
 

@@ -116,8 +116,8 @@ static int check_temp_references(const struct ddl *d, const struct cat_object *o
     return 0;
 }
 
-int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
-                   struct err *err)
+int ddl_temp_check_change(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                          struct err *err)
 {
     const struct catalog_view *v = d->view;
     if (old && old->class_oid == CLASS_NAMESPACE && temp_is_schema_name(old->name) &&
@@ -137,7 +137,7 @@ static const struct cat_object *find_own(const struct ddl *d, uint32_t oid)
 {
     const struct cat_object *extension = catalog_extension(d->view, oid);
     oid = extension ? extension->oid : oid;
-    return own_catalog_find(d->s, oid) ? catalog_view_object(d->view, oid) : NULL;
+    return session_catalog_find(d->s, oid) ? catalog_view_object(d->view, oid) : NULL;
 }
 
 struct own_search {
@@ -164,7 +164,7 @@ static const struct cat_object *find_own_used(const struct ddl *d, const struct 
     for (uint32_t i = cat_uses_list(obj, d->arena, &uses); !own && i-- > 0;)
         own = find_own(d, uses[i].oid);
     struct own_search search = {d, own};
-    own_drawn_visit(obj, find_used_sequence, &search);
+    default_sequences_visit(obj, find_used_sequence, &search);
     return search.found;
 }
 
@@ -211,7 +211,7 @@ int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_
 {
     struct session *s = d->s;
     uint32_t oid = old ? old->oid : new->oid;
-    *is_kept = oid == s->temp.oid || own_catalog_find(s, oid);
+    *is_kept = oid == s->temp.oid || session_catalog_find(s, oid);
     if (!new)
         return 0;
     const struct cat_object *used = *is_kept ? NULL : find_own_used(d, new);
@@ -226,18 +226,18 @@ int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_
     if ((!old && mem_check(&s->account, err)) || check_names(d, new, err) ||
         (old && lock_used(d, old, err)) || lock_used(d, new, err))
         return err->code;
-    own_catalog_add(s, oid);
+    session_catalog_add(s, oid);
     return 0;
 }
 
-int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err)
+int ddl_temp_check_shared_dependents(struct ddl *d, const void *arg, struct err *err)
 {
     struct catalog_change *changes;
     uint32_t n = catalog_overlay_changes(d->s->txn.overlay, d->arena, &changes);
     for (uint32_t i = 0; i < n; i++) {
         const struct cat_object *obj = changes[i].object;
         const struct cat_object *used =
-            obj && !own_catalog_find(d->s, obj->oid) ? find_own_used(d, obj) : NULL;
+            obj && !session_catalog_find(d->s, obj->oid) ? find_own_used(d, obj) : NULL;
         task_tick(d->task, 10);
         if (!used)
             continue;
@@ -255,7 +255,7 @@ int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err)
 static bool may_read_own(const struct session *s, const struct portal *p)
 {
     for (uint32_t i = 0; p->plan && p->state <= PORTAL_OPEN && i < p->plan->n_depends; i++)
-        if (p->plan->locks[i] && own_catalog_find(s, p->plan->depends[i]))
+        if (p->plan->locks[i] && session_catalog_find(s, p->plan->depends[i]))
             return true;
     return false;
 }

@@ -52,15 +52,15 @@ int ddl_temp_on_commit(struct ddl *d, const struct cat_object *table, enum ast_o
 int ddl_temp_view(struct ddl *d, const struct ast_view_stmt **stmt, struct err *err) MUST_CHECK;
 /* Checks a catalog change against the rules for temporary objects before it is stored. `old` is
  * NULL for a creation, and `new` is NULL for a drop. */
-int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
-                   struct err *err) MUST_CHECK;
-/* Called after ddl_temp_admit. Sets *is_kept to true if the object lives in the session's private
- * catalog, so that the caller must not write it to the shared one. */
+int ddl_temp_check_change(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                          struct err *err) MUST_CHECK;
+/* Called after ddl_temp_check_change. Sets *is_kept to true if the object lives in the session's
+ * private catalog, so that the caller must not write it to the shared one. */
 int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                   bool *is_kept, struct err *err) MUST_CHECK;
 /* A callback for ddl_temp_run. Fails with feature_not_supported (0A000) if the transaction leaves a
  * shared object that depends on one of the session's temporary objects. */
-int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err) MUST_CHECK;
+int ddl_temp_check_shared_dependents(struct ddl *d, const void *arg, struct err *err) MUST_CHECK;
 /* Called after a statement. Frees the temporary rows that neither a rollback nor an open cursor can
  * reach any more. */
 void ddl_temp_forget(struct ddl *d);

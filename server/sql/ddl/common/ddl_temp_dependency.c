@@ -8,18 +8,18 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "types/type/user_type.h"
 
-bool concern_is_gone(const struct catalog_view *v, uint32_t oid)
+bool temp_dependency_is_dropped(const struct catalog_view *v, uint32_t oid)
 {
     const struct cat_constraint *key;
     return !catalog_extension(v, oid) && !catalog_view_object(v, oid) &&
            !catalog_view_constraint(v, oid, &key);
 }
 
-bool concern_has_lost_place(const struct catalog_view *v, const struct cat_object *obj)
+bool temp_dependency_lost_container(const struct catalog_view *v, const struct cat_object *obj)
 {
     return (obj->namespace_oid >= OID_PUBLIC && obj->namespace_oid != OID_INFORMATION_SCHEMA &&
-            concern_is_gone(v, obj->namespace_oid)) ||
-           (obj->parent_oid >= CATALOG_OID_FIRST && concern_is_gone(v, obj->parent_oid));
+            temp_dependency_is_dropped(v, obj->namespace_oid)) ||
+           (obj->parent_oid >= CATALOG_OID_FIRST && temp_dependency_is_dropped(v, obj->parent_oid));
 }
 
 static void reach_use(void *reached, const struct cat_use *use)
@@ -45,29 +45,30 @@ static void note_lost_default(void *ctx, const struct cat_use *use)
     struct lost_defaults *lost = ctx;
     const struct cat_object *was = catalog_find(lost->fitted, use->oid);
     if (was && was->relation && was->relation->sequence && was->db_oid == lost->view->db_oid &&
-        concern_is_gone(lost->view, use->oid))
+        temp_dependency_is_dropped(lost->view, use->oid))
         buf_put(&lost->uses, use, sizeof *use);
 }
 
-struct concern *concern_find(const struct catalog_view *v, const struct cat_object *obj,
-                             const struct catalog *fitted, struct arena *arena)
+struct concern *temp_dependency_find_changes(const struct catalog_view *v,
+                                             const struct cat_object *obj,
+                                             const struct catalog *fitted, struct arena *arena)
 {
     struct intmap reached;
     struct buf altered = {0};
-    bool has_lost = concern_has_lost_place(v, obj);
+    bool has_lost = temp_dependency_lost_container(v, obj);
     intmap_init(&reached);
     cat_uses_visit(obj, reach_use, &reached);
     size_t n_used = reached.entry_count;
     if (obj->parent_oid)
         intmap_put(&reached, obj->parent_oid, &reached);
     struct lost_defaults lost = {.view = v, .fitted = fitted};
-    own_drawn_visit(obj, note_lost_default, &lost);
+    default_sequences_visit(obj, note_lost_default, &lost);
     has_lost |= lost.uses.len > 0;
     for (size_t i = 0; i < reached.entry_count; i++) {
         uint32_t oid = (uint32_t)reached.entries[i].key;
         const struct cat_object *now = catalog_view_object(v, oid),
                                 *was = catalog_find(fitted, oid);
-        has_lost |= i < n_used && concern_is_gone(v, oid);
+        has_lost |= i < n_used && temp_dependency_is_dropped(v, oid);
         if (now && now->type)
             reach_type(&reached, &now->type->base);
         for (uint32_t c = 0; now && now->relation && c < now->relation->n_columns; c++)
@@ -95,7 +96,7 @@ int ddl_temp_check_followed(struct ddl *d, const struct cat_object *obj, struct 
     const struct catalog *first = session_views_first(d->s);
     if (first == d->view->catalog)
         return 0;
-    const struct concern *c = concern_find(d->view, obj, first, d->arena);
+    const struct concern *c = temp_dependency_find_changes(d->view, obj, first, d->arena);
     for (uint32_t i = 0; c && i < c->n_altered; i++) {
         const struct cat_object *was = c->altered[i],
                                 *now = catalog_find(d->view->catalog, was->oid);

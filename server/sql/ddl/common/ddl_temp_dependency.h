@@ -20,12 +20,13 @@ struct concern {
 /* Returns what has changed for `obj` between the older catalog `fitted` and the view `v`, or NULL
  * if nothing has. It examines the objects that `obj` uses or belongs to, and the types that those
  * are composed of. */
-struct concern *concern_find(const struct catalog_view *v, const struct cat_object *obj,
-                             const struct catalog *fitted, struct arena *arena);
+struct concern *temp_dependency_find_changes(const struct catalog_view *v,
+                                             const struct cat_object *obj,
+                                             const struct catalog *fitted, struct arena *arena);
 /* Returns whether `oid` no longer identifies any object, extension or constraint. */
-bool concern_is_gone(const struct catalog_view *v, uint32_t oid);
+bool temp_dependency_is_dropped(const struct catalog_view *v, uint32_t oid);
 /* Returns whether the schema of `obj`, or the object that it belongs to, has been dropped. */
-bool concern_has_lost_place(const struct catalog_view *v, const struct cat_object *obj);
+bool temp_dependency_lost_container(const struct catalog_view *v, const struct cat_object *obj);
 
 /* Restarts the statement with ddl_again if another transaction has changed the fields of a row type
  * that the temporary object `obj` uses since the statement began. The session must update its

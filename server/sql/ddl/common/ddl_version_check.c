@@ -63,7 +63,7 @@ static uint32_t level_of_type(const char *name)
     const struct type_info *type = type_by_name(name, strlen(name));
     if (type && (type->oid == TYPE_PG_SNAPSHOT || type->oid == TYPE_TXID_SNAPSHOT))
         return KV_LEVEL_LARGE;
-    return type && type_is_recent(type->oid) ? KV_LEVEL_OBJECTS : 0;
+    return type && type_needs_objects_level(type->oid) ? KV_LEVEL_OBJECTS : 0;
 }
 
 /* The feature that requires the highest cluster version among the expressions examined so far. */

@@ -233,8 +233,8 @@ int ddl_inherit_link(struct ddl *d, uint32_t parent_oid, uint32_t oid, bool is_n
     return ddl_put(d, parent, copy, err);
 }
 
-static int unlink_heir(struct ddl *d, const struct cat_object *parent,
-                       const struct cat_object *table, struct err *err)
+static int unlink_child(struct ddl *d, const struct cat_object *parent,
+                        const struct cat_object *table, struct err *err)
 {
     if (!inherits_from(table, parent->oid))
         return err_set(err, ERR_UNDEFINED_TABLE,
@@ -264,7 +264,7 @@ int ddl_inherit_alter(struct ddl *d, const struct cat_object *table,
     if (ddl_find(d, ast_to(range_var, cmd->def), "r", KV_ACCESS_EXCLUSIVE, false, &parent, err))
         return err->code;
     return cmd->kind == AST_AT_INHERIT ? ddl_inherit_link(d, parent->oid, oid, false, err)
-                                       : unlink_heir(d, parent, now(d, oid), err);
+                                       : unlink_child(d, parent, now(d, oid), err);
 }
 
 /* ---- what a child table must keep ---- */
@@ -308,12 +308,13 @@ static int refuse_only(const struct cat_object *table, struct err *err)
     return err_hint(err, "Do not specify the ONLY keyword.");
 }
 
-int ddl_inherit_settle(struct ddl *d, const struct cat_object *old, bool only, struct err *err)
+int ddl_inherit_finish_alter(struct ddl *d, const struct cat_object *old, bool only,
+                             struct err *err)
 {
     const struct cat_object **family, *parent;
     uint32_t n = inherit_family(d->view, now(d, old->oid), d->arena, &family);
     for (uint32_t i = 0; i < n; i++) {
-        if (!is_heir(family[i]))
+        if (!inherit_is_child(family[i]))
             continue;
         for (uint32_t k = 0; (parent = inherit_parent(d->view, family[i], k)); k++)
             if (check_kept(parent, i ? NULL : old, family[i], err))

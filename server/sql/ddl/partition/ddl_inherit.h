@@ -31,8 +31,8 @@ int ddl_inherit_mark_new(struct ddl *d, const struct cat_object *before,
 /* Called after a statement has altered the table `old` and the change has been propagated. Checks
  * that the table and its descendants still have everything that they inherit (invariant 1 of
  * inherit.h). Columns and checks that no parent has any more become local. */
-int ddl_inherit_settle(struct ddl *d, const struct cat_object *old, bool only,
-                       struct err *err) MUST_CHECK;
+int ddl_inherit_finish_alter(struct ddl *d, const struct cat_object *old, bool only,
+                             struct err *err) MUST_CHECK;
 /* Handles ADD CONSTRAINT on a child table. Sets *merged if `said` repeats an inherited check. That
  * check is then marked as local, and the caller has nothing left to do. */
 int ddl_inherit_add_check(struct ddl *d, const struct cat_object *table,

@@ -246,8 +246,8 @@ static int finish_alter(struct ddl *d, ddl_command *command, const struct cat_ob
     if (locked && locked->version > old->version)
         return ddl_again(d, old->name, err);
     if (!is_partitioned(old) && !is_partition(old)) {
-        int rc = only ? 0 : ddl_partition_follow(d, command, old, stmt, err);
-        return rc ? rc : ddl_inherit_settle(d, old, only, err);
+        int rc = only ? 0 : ddl_partition_propagate(d, command, old, stmt, err);
+        return rc ? rc : ddl_inherit_finish_alter(d, old, only, err);
     }
     if (only && partition_next(d->view, old, &at) &&
         (!is_allowed_with_only(old, stmt) ||
@@ -258,13 +258,13 @@ static int finish_alter(struct ddl *d, ddl_command *command, const struct cat_ob
     }
     int rc = ddl_partition_check_kept(d, old, err);
     if (!rc && only && drops_constraint(old, stmt))
-        return ddl_partition_follow_drops(d, command, old, err);
-    return rc || only ? rc : ddl_partition_follow(d, command, old, stmt, err);
+        return ddl_partition_propagate_drops(d, command, old, err);
+    return rc || only ? rc : ddl_partition_propagate(d, command, old, stmt, err);
 }
 
 static bool is_in_tree(const struct cat_object *table)
 {
-    return is_partitioned(table) || is_partition(table) || is_heir(table) ||
+    return is_partitioned(table) || is_partition(table) || inherit_is_child(table) ||
            (table && table->relation && table->relation->had_heirs);
 }
 
@@ -322,7 +322,7 @@ static int add_below(struct ddl *d, const struct ast_range_var *rv, enum kv_tabl
 {
     const struct cat_object *table = catalog_view_relation(d->view, rv->schema, rv->name), **family;
     uint32_t n = 0, n_locks;
-    if (rv->only || !(is_partitioned(table) || has_heirs(d->view, table)))
+    if (rv->only || !(is_partitioned(table) || inherit_has_children(d->view, table)))
         return 0;
     if (ddl_find_for(d, rv, "r", mode, false, ddl_needs_of(d, rv), &table, err))
         return err->code;

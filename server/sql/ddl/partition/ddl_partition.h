@@ -54,12 +54,12 @@ int ddl_partition_alter(struct ddl *d, ddl_command *command,
 
 /* Propagates a change of a table to its partitions or children, recursively. `old` is the table
  * before the change. `stmt` is the statement that changed it, as a copy that has not been bound. */
-int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_object *old,
-                         const struct ast_node *stmt, struct err *err) MUST_CHECK;
+int ddl_partition_propagate(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                            const struct ast_node *stmt, struct err *err) MUST_CHECK;
 /* Drops the partitions' copies of the keys and foreign keys that their parent has lost since its
  * version `old`. As in PostgreSQL, this happens even with ALTER TABLE ONLY. */
-int ddl_partition_follow_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
-                               struct err *err) MUST_CHECK;
+int ddl_partition_propagate_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                                  struct err *err) MUST_CHECK;
 /* Adds the parent's indexes and constraints that the new partition `oid` lacks. */
 int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid,
                            struct err *err) MUST_CHECK;

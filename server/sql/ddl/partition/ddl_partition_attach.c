@@ -24,9 +24,9 @@ static int check_place(const struct ddl *d, const struct cat_object *parent,
     uint32_t levels = count_levels_below(d, table);
     if (is_partition(table))
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is already a partition", table->name);
-    if (is_heir(table) || has_heirs(d->view, table) || table->relation->of_type)
+    if (inherit_is_child(table) || inherit_has_children(d->view, table) || table->relation->of_type)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot attach %s as partition",
-                       is_heir(table)             ? "inheritance child"
+                       inherit_is_child(table)    ? "inheritance child"
                        : table->relation->of_type ? "a typed table"
                                                   : "inheritance parent");
     for (const struct cat_object *up = parent; up; up = partition_parent(d->view, up), levels++)

@@ -45,7 +45,7 @@ static int check_part(struct ddl *d, const struct cat_object *table, enum partit
         return err_set(err, ERR_UNDEFINED_OBJECT,
                        "data type %s has no default operator class for access method \"%s\"",
                        type_name(e->type, d->arena), kind == PARTITION_HASH ? "hash" : "btree");
-    if (kind == PARTITION_HASH && !partition_hash_knows(e->type))
+    if (kind == PARTITION_HASH && !partition_hash_supports(e->type))
         return session_unsupported(err, arena_printf(d->arena, "hash partitioning by type %s",
                                                      type_name(e->type, d->arena)));
     return 0;

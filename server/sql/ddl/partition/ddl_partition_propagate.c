@@ -24,7 +24,7 @@ struct propagation {
     const struct cat_object *old, *new;
     uint32_t oid; /* The partition or child table that is being updated. */
     struct reached **reached;
-    bool is_heir, was_reached;
+    bool inherit_is_child, was_reached;
 };
 
 static int propagate_to_children(struct propagation f, const struct ast_node *stmt,
@@ -54,7 +54,7 @@ static int run(const struct propagation *f, const struct ast_node *stmt, struct 
     /* Error positions of a generated statement do not refer to the client's text. */
     d->text = d->po.text = NULL;
     int rc = f->command(d, ast_copy(d->arena, stmt), err);
-    if (!rc && f->is_heir)
+    if (!rc && f->inherit_is_child)
         rc = ddl_inherit_mark_new(d, before, err);
     if (!rc)
         rc = propagate_to_children(
@@ -133,7 +133,7 @@ static int keep_constraint(const struct propagation *f, const struct cat_constra
         buf_put_text(&sql, is->initially_deferred ? " INITIALLY DEFERRED" : "");
         return run_text(f, &sql, err);
     }
-    if (f->is_heir && !is &&
+    if (f->inherit_is_child && !is &&
         (!own->inherited || inherit_count_constraint(f->d->view, partition_now(f), own)))
         return 0;
     if (is && !renamed && (!is->validated || own->validated || !strchr("cf", is->kind)))
@@ -160,11 +160,11 @@ static int propagate_existing_parts(const struct propagation *f, struct err *err
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *own =
             partition_match_constraint(f->old, &r->constraints[i], table);
-        if (own && (!f->is_heir || inherit_passes(&r->constraints[i])))
+        if (own && (!f->inherit_is_child || inherit_passes(&r->constraints[i])))
             rc = keep_constraint(f, &r->constraints[i], own, err);
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++) {
-        bool goes = !f->is_heir && !x->constraint_oid && !has_index(f->new, x->oid);
+        bool goes = !f->inherit_is_child && !x->constraint_oid && !has_index(f->new, x->oid);
         const struct cat_index *own = goes ? partition_match_index(f->old, x, table) : NULL;
         struct buf sql = {0};
         if (!own)
@@ -215,12 +215,12 @@ static int add_new_parts(const struct propagation *f, struct err *err)
     int rc = 0;
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        if (!constraint_of(f->old, c->oid) && (!f->is_heir || inherit_passes(c)) &&
+        if (!constraint_of(f->old, c->oid) && (!f->inherit_is_child || inherit_passes(c)) &&
             !partition_match_constraint(f->new, c, partition_now(f)))
             rc = add_constraint(f, c, err);
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++)
-        if (!f->is_heir && !x->constraint_oid && !has_index(f->old, x->oid) &&
+        if (!f->inherit_is_child && !x->constraint_oid && !has_index(f->old, x->oid) &&
             !partition_match_index(f->new, x, partition_now(f)))
             rc = add_index(f, x, err);
     return rc;
@@ -306,8 +306,8 @@ static bool loses_column(const struct propagation *f, const char *name)
            inherit_count_column(f->d->view, heir, name) == comes_again;
 }
 
-static int concerns_heir(const struct propagation *f, const struct ast_alter_table_cmd *cmd,
-                         bool *concerns, struct err *err)
+static int concerns_child(const struct propagation *f, const struct ast_alter_table_cmd *cmd,
+                          bool *concerns, struct err *err)
 {
     *concerns = cmd->kind == AST_AT_DROP_COLUMN ? loses_column(f, cmd->name) : !f->was_reached;
     if (cmd->kind != AST_AT_ADD_COLUMN)
@@ -345,7 +345,7 @@ static int propagate_columns(const struct propagation *f, const struct ast_node 
     for (uint32_t i = 0; i < ast_count(cmds); i++) {
         struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, cmds->items[i]);
         bool concerns = is_about_column(cmd);
-        if (concerns && f->is_heir && concerns_heir(f, cmd, &concerns, err))
+        if (concerns && f->inherit_is_child && concerns_child(f, cmd, &concerns, err))
             return err->code;
         if (concerns && cmd->kind == AST_AT_ADD_COLUMN && define_column(f, &cmd, err))
             return err->code;
@@ -357,7 +357,7 @@ static int propagate_columns(const struct propagation *f, const struct ast_node 
 
 /* Returns whether the effect of `stmt` on a child table depends on that child's current definition.
  * The child must then be locked before it is examined. */
-static bool looks_at_heirs(const struct ast_node *stmt)
+static bool looks_at_children(const struct ast_node *stmt)
 {
     const struct ast_list *cmds =
         ast_is(alter_table_stmt, stmt) ? ast_to(alter_table_stmt, stmt)->cmds : NULL;
@@ -374,7 +374,7 @@ static bool looks_at_heirs(const struct ast_node *stmt)
 static void reach(struct propagation *f, const struct cat_object *table)
 {
     f->oid = table->oid;
-    f->is_heir = is_heir(table);
+    f->inherit_is_child = inherit_is_child(table);
     f->was_reached = false;
     if (table->relation->n_parents < 2)
         return;
@@ -395,7 +395,7 @@ static int propagate_to_children(struct propagation f, const struct ast_node *st
     for (uint64_t at = 0; !rc && f.new != old && (partition = inherit_next(d->view, f.new, &at));) {
         reach(&f, partition);
         rc = task_check(d->task, err);
-        if (!rc && f.is_heir && looks_at_heirs(stmt))
+        if (!rc && f.inherit_is_child && looks_at_children(stmt))
             rc = ddl_lock_object(d, f.oid, KV_ACCESS_EXCLUSIVE, err);
         if (!rc && !partition_now(&f))
             continue;
@@ -405,22 +405,22 @@ static int propagate_to_children(struct propagation f, const struct ast_node *st
             rc = propagate_columns(&f, stmt, err);
         if (!rc)
             rc = add_new_parts(&f, err);
-        if (!rc && f.is_heir)
+        if (!rc && f.inherit_is_child)
             rc = add_not_null(&f, err);
     }
     return rc;
 }
 
-int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_object *old,
-                         const struct ast_node *stmt, struct err *err)
+int ddl_partition_propagate(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                            const struct ast_node *stmt, struct err *err)
 {
     struct reached *reached = NULL;
     return propagate_to_children((struct propagation){d, command, old, .reached = &reached}, stmt,
                                  err);
 }
 
-int ddl_partition_follow_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
-                               struct err *err)
+int ddl_partition_propagate_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                                  struct err *err)
 {
     struct reached *reached = NULL;
     struct propagation f = {d, command, old, .reached = &reached};

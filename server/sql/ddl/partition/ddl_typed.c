@@ -93,7 +93,7 @@ int ddl_typed_alter(struct ddl *d, const struct cat_object *table,
         return table->relation->of_type ? put_type(d, table, 0, err)
                                         : err_set(err, ERR_WRONG_OBJECT_TYPE,
                                                   "\"%s\" is not a typed table", table->name);
-    if (is_heir(table) || is_partition(table))
+    if (inherit_is_child(table) || is_partition(table))
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "typed tables cannot inherit");
     if (find_type(d, ast_to(type_name, cmd->def), &type, err) || check_columns(type, table, err))
         return err->code;

@@ -31,7 +31,8 @@ static int put_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner
     return ddl_put(d, obj, copy, err);
 }
 
-int ddl_hand_over(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint32_t owner,
+                               struct err *err)
 {
     const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
     const struct cat_object *part =
@@ -60,10 +61,10 @@ int ddl_hand_over(struct ddl *d, const struct cat_object *obj, uint32_t owner, s
     return rc;
 }
 
-int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+int ddl_change_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
 {
     int rc = owner == obj->owner ? 0 : check_new_owner(d, obj, owner, err);
-    return rc ? rc : ddl_hand_over(d, obj, owner, err);
+    return rc ? rc : ddl_change_owner_unchecked(d, obj, owner, err);
 }
 
 int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out, struct err *err)

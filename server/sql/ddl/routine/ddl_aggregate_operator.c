@@ -40,8 +40,8 @@ static int name_in(struct ddl *d, struct ast_node *arg, struct ast_type_name **o
     return parse_type_name(text, strlen(text), d->arena, out, err);
 }
 
-int ddl_defined_params(struct ddl *d, const struct ast_create_function_stmt *stmt,
-                       struct ast_list **out, struct err *err)
+int ddl_aggregate_operator_params(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                                  struct ast_list **out, struct err *err)
 {
     struct ast_node *said[] = {attribute(stmt, stmt->is_operator ? "leftarg" : "basetype"),
                                stmt->is_operator ? attribute(stmt, "rightarg") : NULL};
@@ -143,8 +143,8 @@ static int define_aggregate(struct ddl *d, const struct ast_create_function_stmt
     return 0;
 }
 
-int ddl_defined_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
-                     struct cat_object *obj, struct err *err)
+int ddl_aggregate_operator_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                                struct cat_object *obj, struct err *err)
 {
     struct cat_function *f = obj->function;
     uint32_t *types = arena_array(d->arena, uint32_t, f->n_params + 2);

@@ -400,8 +400,9 @@ static int read_all(struct ddl *d, const struct ast_create_function_stmt *stmt,
     if (stmt->is_aggregate || stmt->is_operator) {
         f->kind = stmt->is_aggregate ? 'a' : 'o';
         f->language = LANGUAGE_SQL;
-        if (ddl_defined_params(d, stmt, &params, err) || read_params(d, params, routine, err) ||
-            ddl_defined_body(d, stmt, routine, err))
+        if (ddl_aggregate_operator_params(d, stmt, &params, err) ||
+            read_params(d, params, routine, err) ||
+            ddl_aggregate_operator_body(d, stmt, routine, err))
             return err->code;
         return check_deducible(d, f, f->state_type, err);
     }

@@ -30,12 +30,12 @@ void ddl_function_keep_path(struct ddl *d, struct cat_object *routine);
 
 /* Sets *out to the parameter list of a CREATE AGGREGATE or CREATE OPERATOR, including argument
  * types that are given as attributes. */
-int ddl_defined_params(struct ddl *d, const struct ast_create_function_stmt *stmt,
-                       struct ast_list **out, struct err *err) MUST_CHECK;
+int ddl_aggregate_operator_params(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                                  struct ast_list **out, struct err *err) MUST_CHECK;
 /* Applies the remaining attributes of a CREATE AGGREGATE or CREATE OPERATOR to `obj`, whose
  * parameters must already be set. */
-int ddl_defined_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
-                     struct cat_object *obj, struct err *err) MUST_CHECK;
+int ddl_aggregate_operator_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                                struct cat_object *obj, struct err *err) MUST_CHECK;
 /* Returns the command tag, such as "CREATE FUNCTION". */
 const char *ddl_function_tag(const struct ast_create_function_stmt *stmt);
 

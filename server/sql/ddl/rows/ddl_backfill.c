@@ -95,7 +95,7 @@ static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     return *out ? raise_pending_denial(source, err) : 0;
 }
 
-static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv_read *read,
+static int run_fill(struct ddl *d, const struct fill_request *wish, const struct kv_read *read,
                     struct row_source *source, struct err *err)
 {
     struct session *s = d->s;
@@ -115,23 +115,23 @@ static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv
     source->refusal = !rc && wish->index && !d->restores_all ? plan.refusal : NULL;
     const struct kv_read *read_before = d->host.read;
     d->host.read = read;
-    struct session_loan loan;
-    session_lend(s, wish->table->owner, &loan);
+    struct run_as_owner loan;
+    run_as_owner_begin(s, wish->table->owner, &loan);
     if (!rc)
         rc = exec_run(&plan, &env, err);
-    rc = session_reclaim(s, &loan, rc, err);
+    rc = run_as_owner_end(s, &loan, rc, err);
     d->host.read = read_before;
     return rc;
 }
 
-static bool is_needed(const struct fill_wish *wish, uint32_t id)
+static bool is_needed(const struct fill_request *wish, uint32_t id)
 {
     const struct cat_index *primary = phys_primary(wish->table->relation);
     return !wish->index || id == CATALOG_ROWID || index_uses(wish->index, (int32_t)id) ||
            (primary && index_uses(primary, (int32_t)id));
 }
 
-static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_wish *wish,
+static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_request *wish,
                    const struct kv_read *read, const struct intmap *numbers, struct err *err)
 {
     const uint32_t *all;
@@ -159,7 +159,7 @@ static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_w
     return rc;
 }
 
-static int fill_from(struct ddl *d, const struct cat_relation *from, struct fill_wish *wish,
+static int fill_from(struct ddl *d, const struct cat_relation *from, struct fill_request *wish,
                      struct err *err)
 {
     struct kv_read read;
@@ -167,7 +167,7 @@ static int fill_from(struct ddl *d, const struct cat_relation *from, struct fill
     return rc ? rc : fill_at(d, from, wish, &read, NULL, err);
 }
 
-int ddl_look_from(struct ddl *d, uint32_t db_oid, struct err *err)
+int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err)
 {
     if (d->s->db_oid == db_oid)
         return 0;
@@ -180,7 +180,7 @@ int ddl_look_from(struct ddl *d, uint32_t db_oid, struct err *err)
 int ddl_copy_rows(struct ddl *d, const struct cat_relation *from, const struct cat_object *to,
                   const struct kv_read *read, const struct intmap *numbers, struct err *err)
 {
-    return fill_at(d, from, &(struct fill_wish){.table = to}, read, numbers, err);
+    return fill_at(d, from, &(struct fill_request){.table = to}, read, numbers, err);
 }
 
 int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
@@ -194,16 +194,17 @@ int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct c
     if (d->s->txn.isolation != KV_READ_COMMITTED && committed &&
         committed->relation->storage == table->relation->storage)
         d->s->txn.tables_only = true;
-    return fill_from(d, table->relation, &(struct fill_wish){.table = table, .index = index}, err);
+    return fill_from(d, table->relation, &(struct fill_request){.table = table, .index = index},
+                     err);
 }
 
 int ddl_add_entries(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
                     const struct kv_read *read, const struct batch *rows, struct err *err)
 {
-    struct fill_wish wish = {.table = table,
-                             .index = index,
-                             .has_row_ids = table->relation->hidden_rowid,
-                             .shared = true};
+    struct fill_request wish = {.table = table,
+                                .index = index,
+                                .has_row_ids = table->relation->hidden_rowid,
+                                .shared = true};
     struct row_source source = {.d = d, .rows = rows};
     return batch_count(rows) ? run_fill(d, &wish, read, &source, err) : 0;
 }
@@ -212,6 +213,6 @@ int ddl_rekey(struct ddl *d, const struct cat_object *old, struct cat_object *ne
 {
     int rc = ddl_create_storages(d, new, true, err);
     if (!rc)
-        rc = fill_from(d, old->relation, &(struct fill_wish){.table = new}, err);
+        rc = fill_from(d, old->relation, &(struct fill_request){.table = new}, err);
     return rc ? rc : ddl_drop_storages(d, old, err);
 }

@@ -8,7 +8,7 @@
 
 /* Switches the session's catalog view to the database `db_oid`. The caller must switch back before
  * the statement ends. */
-int ddl_look_from(struct ddl *d, uint32_t db_oid, struct err *err) MUST_CHECK;
+int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err) MUST_CHECK;
 /* Copies the rows of `from`, as of `read`, into the new physical tables of `to`. `to` is a copy of
  * `from` under new OIDs. OIDs within the values are translated through `numbers`
  * (catalog_renumber.h). */

@@ -50,7 +50,7 @@ static uint64_t size_limit(const struct sql_node *node)
     return (uint64_t)node->defaults->s.tablet_size_max * 1024;
 }
 
-bool ddl_may_spread(const struct cat_object *obj)
+bool ddl_may_reshard(const struct cat_object *obj)
 {
     const struct cat_relation *r = obj->relation;
     return r && r->kind == 'r' && !r->system && !r->view_query && r->schema;
@@ -61,7 +61,7 @@ bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)
     return size_limit(node) && bytes > size_limit(node) / WORTH_MOVING;
 }
 
-uint16_t ddl_tablets_ordered(const struct cat_relation *r)
+uint16_t ddl_tablets_requested(const struct cat_relation *r)
 {
     static const char name[] = "tablets=";
     for (uint32_t i = 0; i < r->n_options; i++)
@@ -91,8 +91,8 @@ static uint16_t count_for(uint64_t bytes, uint64_t limit, uint32_t n_groups)
 uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, enum heat heat)
 {
     uint64_t limit = size_limit(node), rows, bytes;
-    uint32_t n_groups = kv_spread_groups(node->kv), now = r->schema->n_shards;
-    uint16_t ordered = ddl_tablets_ordered(r);
+    uint32_t n_groups = kv_data_group_count(node->kv), now = r->schema->n_shards;
+    uint16_t ordered = ddl_tablets_requested(r);
     if (ordered)
         return ordered != now || leaves_groups_out(r->schema, now < n_groups ? now : n_groups)
                    ? ordered
@@ -106,11 +106,11 @@ uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, en
     bool is_narrow =
         ddl_is_worth_moving(node, bytes) &&
         (now == 1 ? n_groups > PLACE_REPLICAS : leaves_groups_out(r->schema, n_groups));
-    if (is_narrow || (heat == HEAT_HOT && leaves_groups_out(r->schema, n_groups)))
+    if (is_narrow || (heat == TABLE_LOAD_HOT && leaves_groups_out(r->schema, n_groups)))
         return wanted;
     if (bytes > now * limit)
         return wanted > now ? wanted : 0;
-    if (heat != HEAT_COLD)
+    if (heat != TABLE_LOAD_COLD)
         return 0;
     /* Merge tablets only far below the size at which the table would be split again, to avoid
      * oscillation. */
@@ -124,7 +124,7 @@ uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, en
  * database's first table goes to the group in which the fewest tables start. */
 static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
 {
-    uint32_t n = kv_spread_groups(d->s->node->kv), best = 0;
+    uint32_t n = kv_data_group_count(d->s->node->kv), best = 0;
     uint32_t *tables = arena_array(d->arena, uint32_t, n);
     const struct cat_object *other;
     for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
@@ -140,7 +140,7 @@ static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
     return KV_GROUP_FIRST + best;
 }
 
-void ddl_lay_out(struct ddl *d, const struct cat_object *table, struct kv_schema *schema)
+void ddl_assign_groups(struct ddl *d, const struct cat_object *table, struct kv_schema *schema)
 {
     struct sql_node *node = d->s->node;
     /* An index uses the groups of its table, so that the table's replicated locks also cover it. */
@@ -149,9 +149,9 @@ void ddl_lay_out(struct ddl *d, const struct cat_object *table, struct kv_schema
                                       schema->n_shards * sizeof *schema->groups);
         return;
     }
-    bool is_free = store_level(node->store) >= KV_LEVEL_SPREAD;
-    kv_spread_lay_out(node->kv, schema, is_free ? choose_group(d, table) : KV_GROUP_FIRST,
-                      table->arena);
+    bool is_free = store_level(node->store) >= KV_LEVEL_RESHARD;
+    kv_assign_shard_groups(node->kv, schema, is_free ? choose_group(d, table) : KV_GROUP_FIRST,
+                           table->arena);
 }
 
 /* ---- whether the stored rows can be copied unchanged ---- */
@@ -227,7 +227,8 @@ static int pace_background_work(struct task *task, void *arg, struct err *err)
     mono_ns now = env_mono_ns(task->env);
     if (p->is_locked)
         return 0;
-    if (object_marks_meet(marks, &self, p->table->oid, KV_SHARE_UPDATE_EXCLUSIVE, 0, now, &met))
+    if (object_marks_find_conflict(marks, &self, p->table->oid, KV_SHARE_UPDATE_EXCLUSIVE, 0, now,
+                                   &met))
         return fail_table_needed(p, err);
     if (check_no_draining_node(p->d->s->node->store, err))
         return err->code;
@@ -336,25 +337,25 @@ static bool names_tablets(const struct ast_list *options)
     return false;
 }
 
-int ddl_spread(struct ddl *d, const struct cat_object *old, struct cat_object *new,
-               const struct ast_list *options, struct err *err)
+int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                const struct ast_list *options, struct err *err)
 {
     /* A temporary table always has one tablet, on this node. */
     if (!names_tablets(options) || kv_is_temp(old->relation->storage))
         return 0;
     struct cat_relation *r = new->relation;
-    enum heat heat = d->s->is_background
-                         ? steward_heat_of(d->s->node->steward, old->relation->schema->id)
-                         : HEAT_MILD;
+    enum heat heat = d->s->is_background ? controller_table_load(d->s->node->placement_controller,
+                                                                 old->relation->schema->id)
+                                         : TABLE_LOAD_NORMAL;
     uint16_t n = ddl_tablets_due(d->s->node, r, heat);
     bool is_copied = may_copy(d, old);
     if (d->s->is_background &&
-        (!is_copied || ddl_tablets_ordered(r) != ddl_tablets_ordered(old->relation)))
+        (!is_copied || ddl_tablets_requested(r) != ddl_tablets_requested(old->relation)))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "table \"%s\" was changed meanwhile, or needs a REINDEX", old->name);
     if (!n)
         return 0;
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_SPREAD, "change a table's tablets", err))
+    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "change a table's tablets", err))
         return err->code;
     /* The shard count is all that ddl_create_storages reads from this schema. */
     r->schema->n_shards = n;

@@ -13,23 +13,23 @@ struct sql_node;
 enum { DDL_TABLETS_MAX = 1024 };
 
 /* Returns whether `obj` is an ordinary table with its own rows, which ALTER TABLE can reshard. */
-bool ddl_may_spread(const struct cat_object *obj);
+bool ddl_may_reshard(const struct cat_object *obj);
 /* Returns whether a table of `bytes` bytes is large enough to be redistributed over the Raft groups
  * automatically. */
 bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes);
 /* Returns the value of the table's `tablets` option, or 0 if it is not set and the cluster chooses
  * the number. */
-uint16_t ddl_tablets_ordered(const struct cat_relation *r);
+uint16_t ddl_tablets_requested(const struct cat_relation *r);
 /* Returns the number of tablets that the table should be resharded to now, based on its `tablets`
  * option or else on its size and load. Returns 0 if it should stay as it is. */
 uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, enum heat heat);
 /* Reshards a table after ALTER TABLE ... SET or RESET, if `options` includes `tablets`. `new` is
  * `old` with those options applied. The caller holds SHARE UPDATE EXCLUSIVE, and the lock is
  * upgraded to ACCESS EXCLUSIVE if rows are moved. */
-int ddl_spread(struct ddl *d, const struct cat_object *old, struct cat_object *new,
-               const struct ast_list *options, struct err *err) MUST_CHECK;
+int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                const struct ast_list *options, struct err *err) MUST_CHECK;
 /* Assigns a Raft group to each shard of `schema`, a physical table that is about to be created for
  * `table` or for one of its indexes. */
-void ddl_lay_out(struct ddl *d, const struct cat_object *table, struct kv_schema *schema);
+void ddl_assign_groups(struct ddl *d, const struct cat_object *table, struct kv_schema *schema);
 
 #endif

@@ -24,7 +24,8 @@ static int create_temp_storage(struct ddl *d, struct cat_object *table,
         s->temp.storages = kv_temps_create(s->node->kv, &s->account);
     *id = kv_temp_id_next(s->temp.storages);
     *schema = phys_schema(table->relation, index, *id, home ? home : *id, 1, 1, table->arena);
-    kv_spread_lay_out(s->node->kv, *schema, KV_GROUP_FIRST, table->arena); /* it is not asked */
+    /* it is not asked */
+    kv_assign_shard_groups(s->node->kv, *schema, KV_GROUP_FIRST, table->arena);
     return kv_temp_create(d->txn, s->temp.storages, *schema, err);
 }
 
@@ -40,7 +41,7 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
         return rc;
     *schema =
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
-    ddl_lay_out(d, table, *schema);
+    ddl_assign_groups(d, table, *schema);
     return kv_storage_create(d->task, d->txn, *schema, rewritten, table->arena, err);
 }
 

@@ -58,10 +58,10 @@ static int run_once(struct ddl *d, const struct cat_object *table, const struct 
                            .view = d->view,
                            .account = &s->account};
     const struct kv_read *read_before = d->host.read;
-    struct session_loan loan;
+    struct run_as_owner loan;
     d->host.read = &read;
-    session_lend(s, table->owner, &loan);
-    int rc = session_reclaim(s, &loan, exec_verify(plan, &env, result, err), err);
+    run_as_owner_begin(s, table->owner, &loan);
+    int rc = run_as_owner_end(s, &loan, exec_verify(plan, &env, result, err), err);
     d->host.read = read_before;
     return rc;
 }
@@ -87,8 +87,8 @@ int ddl_verify_indexes(struct ddl *d, const struct cat_object *table, const bool
                        struct table_verification *result, struct err *err)
 {
     const struct cat_relation *r = table->relation;
-    struct fill_wish wish = {.table = narrow_table(d, table, wanted),
-                             .has_row_ids = r->hidden_rowid};
+    struct fill_request wish = {.table = narrow_table(d, table, wanted),
+                                .has_row_ids = r->hidden_rowid};
     struct plan plan;
     if (plan_fill(&wish, &d->po, d->arena, &plan, err))
         return err->code;

@@ -158,11 +158,11 @@ static int change_rows(struct ddl *d, const struct cat_object *obj, struct err *
 
 static int compute(struct ddl *d, const struct cat_object *obj, bool concurrently, struct err *err)
 {
-    struct session_loan loan;
+    struct run_as_owner loan;
     uint64_t n_rows;
-    session_lend(d->s, obj->owner, &loan);
+    run_as_owner_begin(d->s, obj->owner, &loan);
     int rc = concurrently ? change_rows(d, obj, err) : fill(d, obj->oid, &n_rows, err);
-    return session_reclaim(d->s, &loan, rc, err);
+    return run_as_owner_end(d->s, &loan, rc, err);
 }
 
 int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt, struct err *err)

@@ -46,7 +46,7 @@ const char *ddl_attribute_text(struct ddl *d, const struct ast_def_elem *e, cons
     return ast_is(string, e->arg) ? ast_to(string, e->arg)->text : ast_print(d->arena, e->arg);
 }
 
-int ddl_read_truth(const char *name, const char *text, bool *out, struct err *err)
+int ddl_read_boolean(const char *name, const char *text, bool *out, struct err *err)
 {
     *out = strcasecmp(text, "true") == 0 || strcasecmp(text, "on") == 0 || strcmp(text, "1") == 0;
     if (*out || strcasecmp(text, "false") == 0 || strcasecmp(text, "off") == 0 ||
@@ -164,8 +164,8 @@ static int read_definition(struct ddl *d, const struct ast_list *options, struct
     *out =
         (struct definition){.is_icu = strcasecmp(provider, "icu") == 0, .is_deterministic = true};
     if (said[DETERMINISTIC] &&
-        ddl_read_truth("deterministic", ddl_attribute_text(d, said[DETERMINISTIC], NULL),
-                       &out->is_deterministic, err))
+        ddl_read_boolean("deterministic", ddl_attribute_text(d, said[DETERMINISTIC], NULL),
+                         &out->is_deterministic, err))
         return err->code;
     if (!out->is_icu && strcasecmp(provider, "libc") != 0)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "unrecognized collation provider: %s",

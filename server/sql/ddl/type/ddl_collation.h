@@ -21,6 +21,6 @@ int ddl_read_attributes(struct ddl *d, const struct ast_list *list, const char *
 const char *ddl_attribute_text(struct ddl *d, const struct ast_def_elem *e, const char **schema);
 /* Parses `text` as the Boolean value of the attribute `name`. Fails with syntax_error (42601) if it
  * is not one. */
-int ddl_read_truth(const char *name, const char *text, bool *out, struct err *err) MUST_CHECK;
+int ddl_read_boolean(const char *name, const char *text, bool *out, struct err *err) MUST_CHECK;
 
 #endif

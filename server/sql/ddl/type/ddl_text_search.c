@@ -124,7 +124,7 @@ static int check_option(uint32_t template, const char *name, const char **value,
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "unrecognized dictionary parameter: \"%s\"", name);
     bool accepts;
-    int rc = ddl_read_truth(name, *value, &accepts, err);
+    int rc = ddl_read_boolean(name, *value, &accepts, err);
     *value = accepts ? "true" : "false";
     return rc;
 }
