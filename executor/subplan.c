@@ -551,8 +551,12 @@ static int eval_in_set(struct exec *x, struct exec_subplan *s, struct vec *args,
         return rc;
     }
     struct in_set *set = s->set;
-    struct batch rows = {
-        .n_rows = args->n, .n_cols = set->whole.n_keys, .cols = args, .sel = sel, .arena = arena};
+    /* A constant argument may be longer than the other arguments. */
+    struct batch rows = {.n_rows = sel ? args->n : n,
+                         .n_cols = set->whole.n_keys,
+                         .cols = args,
+                         .sel = sel,
+                         .arena = arena};
     rows.n_sel = sel ? n : 0;
     uint64_t *hashes;
     const struct vec *keys = hash_rows(x, s, &rows, &hashes);
