@@ -165,7 +165,10 @@ static int report_rows(struct modify_op *m, struct batch *old, struct batch *new
         return after_queue_add_rows(&m->target, old, new_rows, err);
     struct batch *moved = NULL;
     int rc = make_new_rows(m, old, &moved, err);
-    return rc ? rc : after_queue_add_moved(&m->target, old, moved, err);
+    if (rc == 0)
+        rc = after_queue_add_moved(&m->target, old, moved, err);
+    batch_destroy(moved);
+    return rc;
 }
 
 /* All else that goes with rows which the table has taken. */

@@ -432,10 +432,12 @@ int after_queue_add_rows(struct target *t, const struct batch *old, const struct
                                                 : add_rows(t, old, new_rows, false, err);
 }
 
-int after_queue_add_moved(struct target *t, const struct batch *old, struct batch *take_new_rows,
+int after_queue_add_moved(struct target *t, const struct batch *old, const struct batch *new_rows,
                           struct err *err)
 {
-    struct after_move move = {t, batch_slice(t->x, old, 0, batch_count(old)), take_new_rows};
+    /* The new rows share the columns of the old ones, so both are copied. */
+    struct after_move move = {t, batch_slice(t->x, old, 0, batch_count(old)),
+                              batch_slice(t->x, new_rows, 0, batch_count(new_rows))};
     buf_put(&get_queue(t->x)->moves, &move, sizeof move);
     return after_queue_add_rows(t, old, NULL, err);
 }

@@ -37,7 +37,7 @@ MUST_CHECK int after_queue_add_rows(struct target *t, const struct batch *old,
 /* Queues the DELETE events for rows that leave their partition. Foreign keys to the partitioned
  * table see an UPDATE instead, which is held back until after_queue_finish_moves. */
 MUST_CHECK int after_queue_add_moved(struct target *t, const struct batch *old,
-                                     struct batch *take_new_rows, struct err *err);
+                                     const struct batch *new_rows, struct err *err);
 /* Queues the events that were held back. The caller has inserted the rows into their new
  * partitions, so these events follow those of the INSERT, as in PostgreSQL. */
 MUST_CHECK int after_queue_finish_moves(struct exec *x, struct err *err);
