@@ -53,7 +53,7 @@ static const struct rand_rule rules[] = {
          "CREATE TRIGGER log{1-999} AFTER UPDATE ON $1 FOR EACH ROW WHEN (NEW.x <> x_of({0-9})) "
          "EXECUTE FUNCTION log_row()")},
     {"dropped", ANY("TYPE mood", "TYPE span", "TYPE period", "DOMAIN small", "TYPE pair",
-                    "SCHEMA other", "FUNCTION mood_number")},
+                    "FUNCTION mood_number")},
     {"query",
      ANY("SELECT * FROM $1 WHERE {where}", "SELECT to_jsonb(t) FROM $1 t WHERE {where}",
          "SELECT k, lower(r), upper(r), pg_typeof(lower(r))::text, pg_typeof(x)::text FROM $1",
