@@ -41,6 +41,7 @@ list_short() {
     background tidy/checker tests/tidy/tidy_test.sh "$B/tests/tidy/tidy"
     background tidy/tree "$B/tests/tidy/tidy" .
     background tidy/symbols tests/tidy/symbols.sh "$B"
+    background tidy/words tests/tidy/words.sh
     background tidy/build tests/tidy/build_test.sh
     shared tidy/runner tests/tidy/runner_test.sh
 }
