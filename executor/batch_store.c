@@ -239,7 +239,8 @@ static int load_segment(struct task *task, struct batch_store *store, struct bat
     if (row >= reader->next_row && row < reader->end_row)
         return 0;
     bool is_in_tail = row >= store->tail_row;
-    /* A reader that keeps up with the writer copies only the records that are new. */
+    /* If the reader already has the start of the unwritten last segment (`tail`), copy only the
+     * records that were appended since. */
     size_t kept = is_in_tail && reader->end_row > store->tail_row ? reader->bytes.len : 0;
     if (!kept || row < reader->next_row) {
         reader->next_offset = 0;

@@ -11,11 +11,12 @@
 
 struct key_ranges {
     struct kv_scan_spec spec; /* The range scan to run instead of the point lookups. */
-    struct near_run *runs;    /* One run of keys for each span of `spec`. */
+    struct near_run *runs;    /* One run of nearby keys for each key range (span) of `spec`. */
     uint32_t key_column;      /* The position of the key column among the columns of `spec`. */
     uint32_t n_columns;       /* The number of columns that the caller requested. */
-    bool with_span;           /* Whether the caller requested the span number of each row. */
-    uint64_t flip;            /* The XOR mask that turns a column value into its encoded key. */
+    /* Whether the caller wants to know, for each row, which of its lookups found the row. */
+    bool with_span;
+    uint64_t flip; /* The XOR mask that turns a column value into its encoded key. */
 };
 
 /* Builds near->spec from the point lookups in `points`. Returns false if the point lookups should

@@ -24,14 +24,16 @@ struct key_stream {
     struct key_streams *all;
     struct key_stream *made_before;
     bool begun;
-    /* The current page, the whole set, or the current key of a union or intersection. */
+    /* The keys that are in memory: the current page of an index item's entries, a whole collected
+     * set, or the single current key of a union or intersection. */
     struct bytes_view *keys;
     /* The number of `keys` and the position in them. The stream has ended if they are equal. */
     uint32_t n, at;
     bool is_last; /* True if no page follows `keys`. */
 
     const struct kv_schema *index; /* The index that a STREAM_ITEM reads. */
-    struct buf item;               /* The key prefix of the item's index entries. */
+    /* The key prefix shared by the index entries of the item (such as a word) that is read. */
+    struct buf item;
     struct batch *page;
     uint32_t page_rows, n_seeks;
 
@@ -122,8 +124,8 @@ static void take_page(struct key_stream *s, struct batch *page)
     }
 }
 
-/* Returns the number of rows to request for the next page. The page size grows while several keys
- * of each page are used, and shrinks while most keys are skipped. */
+/* Returns the number of index entries to request for the stream's next page. The page size grows
+ * while several keys of each page are used, and shrinks while most keys are skipped. */
 static uint32_t size_page(const struct key_stream *s)
 {
     if (!s->page)
@@ -559,8 +561,9 @@ static int search_any(const struct item_source *from, const struct item_search *
     return rc;
 }
 
-/* Returns true if an OR search has only a few single items. Their streams are merged while they are
- * read, so that an enclosing intersection can skip ahead in them. */
+/* Returns true if an OR search has only a few single index items (such as words). Their key streams
+ * are then merged while they are read instead of being collected first, so that an enclosing
+ * intersection can skip ahead in them. */
 static bool is_merged(const struct item_search *search)
 {
     bool merged = search->least == 1 && search->n_parts &&

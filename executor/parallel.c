@@ -1,4 +1,8 @@
-/* parallel.c: starts parallel workers for a pipeline, runs their rounds and gathers their rows. */
+/* parallel.c: starts parallel workers for a pipeline, runs them and gathers their rows.
+ *
+ * The scan is split into morsels (`struct part`), which the workers (`lane`) take one at a time. A
+ * round is a period in which the workers run and the statement's own fiber waits for them.
+ */
 #include "executor/parallel.h"
 
 #include <stdatomic.h>
@@ -15,8 +19,9 @@ enum {
     /* The free memory that the statement needs for each worker. With less, it starts fewer workers
      * or runs serially. */
     WORKER_BYTES_MIN = 4 * 1024 * 1024,
-    /* How much a worker's memory may grow in one round. A worker that feeds a consumer and already
-     * uses more than this may double its memory instead. */
+    /* How much a worker's memory may grow before it must pause and report to the statement. A
+     * worker that feeds its own instance of the consuming operator, and already uses more than
+     * this, may double its memory instead. */
     GRANT_BYTES_FIRST = 4 * 1024 * 1024,
     PART_ROWS = 32 * 1024,
     PARTS_A_WORKER_MIN = 8,
@@ -39,8 +44,8 @@ struct exec_worker {
     struct err err; /* The worker's error. Its code is 0 if there is none. */
 };
 
-/* One morsel of the scan and its result rows. During a round, only the worker that runs the morsel
- * writes this struct. The statement's fiber reads it between rounds. */
+/* One morsel (a piece of the scan) and its result rows. While the workers run, only the worker that
+ * took the morsel writes this struct. The statement's fiber reads it while they are paused. */
 struct part {
     struct exec_worker *lane; /* The worker that took the morsel, or NULL if none has yet. */
     struct batch_list rows;
@@ -61,7 +66,7 @@ struct lanes {
     parallel_take_fn *take; /* The consumer's callback, or NULL if rows are gathered. */
     void *ctx;
     _Atomic uint32_t next_part;
-    _Atomic bool pause;  /* Tells all workers to end the current round. */
+    _Atomic bool pause;  /* Tells all workers to pause and return control to the statement. */
     _Atomic bool failed; /* A worker has failed, so no further morsel is started. */
 };
 
@@ -107,9 +112,11 @@ static int step_worker(struct task *task, struct exec_worker *lane, bool *enough
     return 0;
 }
 
-/* Runs one worker for one round. A worker whose grant is used up by rows that wait for earlier
- * morsels skips the round. The worker with the earliest morsel never skips, and it takes at least
- * one step even if another worker has ended the round, which guarantees progress. */
+/* Runs one parallel worker until the workers are paused or no work is left (one round). Rows are
+ * returned in scan order, so a worker's rows may have to wait for earlier morsels. If such rows use
+ * up its memory allowance, the worker skips the round. The worker with the earliest morsel never
+ * skips, and it takes at least one step even if another worker has ended the round, which
+ * guarantees progress. */
 static void run_lane(struct task *task, void *arg)
 {
     struct exec_worker *lane = arg;
@@ -399,7 +406,8 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     int rc = exec_open(x->plan, &env, &lane->x, err);
     if (rc)
         return rc;
-    /* The worker's batches may be passed to the statement's programs. */
+    /* The worker's batches may be passed to expressions of the main execution, so the worker must
+     * also know if those call functions with side effects. */
     lane->x->has_impure |= x->has_impure;
     for (struct op *op = lane->x->root; op; op = find_source(op))
         lane->scan = op;
@@ -485,7 +493,8 @@ static void add_actuals(const struct lanes *all, const struct exec_worker *lane)
         struct plan_actual *to = &x->ops[id]->actual;
         if (x->ops[id] != all->top || !lane->kept_rows)
             to->time_ns += from->time_ns / all->n;
-        /* The top operator itself counts the gathered rows and the time spent waiting for them. */
+        /* The pipeline's top operator in the main execution has already counted the rows gathered
+         * from this worker and the time spent waiting for them, so do not add them again. */
         to->rows += x->ops[id] == all->top ? from->rows - lane->kept_rows : from->rows;
         to->scanned += from->scanned;
         to->asked += from->asked;

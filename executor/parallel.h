@@ -56,12 +56,14 @@ MUST_CHECK int parallel_open_instance(struct lanes *lanes, uint32_t lane, const 
                                       struct op **out, struct err *err);
 void parallel_close_instance(struct lanes *lanes, uint32_t lane);
 
-/* The callback that consumes a worker's batch and takes ownership of it. It runs in the worker's
- * fiber, and can set *enough to end the round. */
+/* The callback that consumes a parallel worker's batch and takes ownership of it. It runs in the
+ * fiber of worker number `lane`, and can set *enough to make all workers pause and return control
+ * to the statement. */
 typedef int parallel_take_fn(struct task *task, void *ctx, uint32_t lane, struct batch *take_batch,
                              bool *enough, struct err *err);
-/* Runs one round and passes the workers' batches to `take`. The remaining rows can be gathered with
- * parallel_next afterward, but parallel_feed must not be called once gathering has begun. */
+/* Runs the workers until they finish or pause (one round), and passes their batches to `take`. The
+ * remaining rows can be gathered with parallel_next afterward, but parallel_feed must not be called
+ * once gathering has begun. */
 MUST_CHECK int parallel_feed(struct lanes *lanes, parallel_take_fn *take, void *ctx, bool *ended,
                              struct err *err);
 

@@ -211,9 +211,10 @@ static bool is_value_error(const struct err *err)
     return strncmp(err_sqlstate(err->code), "22", 2) == 0;
 }
 
-/* Runs the batched subplan for `n_asking` outer rows. Each row is repeated once for each of the
- * index entries that x->asked selects. Leaves *out NULL if the result is incomplete or a data
- * exception (class 22) occurred, so that the caller evaluates the rows one at a time. */
+/* Runs the batched form of a subquery, which answers `n_asking` outer rows in one execution. Each
+ * outer row is repeated once for each of the index entries to try for it, which x->asked selects.
+ * Leaves *out NULL if the result is incomplete or a data exception (class 22) occurred, so that the
+ * caller evaluates the rows one at a time. */
 static int ask_copies(struct exec *x, struct exec_subplan *s, const struct vec *args,
                       const uint32_t *rows, uint32_t n_asking, struct batch **out, struct err *err)
 {
@@ -256,8 +257,8 @@ static void take_answer(struct unanswered_rows *o, uint32_t place, const struct 
     }
 }
 
-/* Tries the index entries that x->asked selects for every unanswered outer row. Rows that still
- * have no result remain in `o`. */
+/* Runs the batched subquery again for the outer rows in `o` that have no result yet, with the
+ * further index entries that x->asked selects. Rows that still have no result remain in `o`. */
 static int retry_unanswered(struct exec *x, struct exec_subplan *s, const struct vec *args,
                             struct unanswered_rows *o, struct err *err)
 {

@@ -12,8 +12,10 @@
  * been dropped. */
 struct trigger_call {
     uint32_t trigger_oid;
-    uint32_t event;    /* TRIGGER_INSERT, TRIGGER_UPDATE and so on. */
-    uint32_t read_seq; /* The read sequence number of the statement that fires the trigger. */
+    uint32_t event; /* TRIGGER_INSERT, TRIGGER_UPDATE and so on. */
+    /* The sequence number (like a command ID) at which the statement that fires the trigger reads.
+     */
+    uint32_t read_seq;
     uint32_t n_columns;
     const struct datum *old; /* The OLD row, or NULL if the event has none. */
     /* The NEW row. A BEFORE ROW trigger overwrites it with the row that the function returns. */

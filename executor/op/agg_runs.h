@@ -13,14 +13,15 @@
 struct agg_runs {
     struct op *input;
     struct plan_list keys; /* The sorted columns, as a list of plan_sort_key. */
-    /* The key of the portion's current run, or empty if the portion has no rows yet. */
+    /* The sort key shared by the rows that were returned last (the current run), or empty if the
+     * current portion of the input has no rows yet. */
     struct buf open;
     struct batch *rest; /* Rows that have been read but belong to the next portion. */
     bool is_complete;
 };
 
-/* Returns the next batch of the current portion, or NULL in *out at its end. If `one_run` is true,
- * the portion ends with its current run. */
+/* Returns the next batch of the current portion of the sorted input, or NULL in *out at the
+ * portion's end. If `one_run` is true, the portion ends as soon as the sort key changes. */
 int agg_runs_next(struct agg_runs *r, bool one_run, struct batch **out, struct err *err) MUST_CHECK;
 /* Starts the next portion. Returns false if the input is exhausted. */
 bool agg_runs_advance(struct agg_runs *r);

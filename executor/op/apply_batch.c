@@ -1,8 +1,8 @@
 /* apply_batch.c: finds the first row of a scan for a whole batch of outer rows.
  *
- * The inner scan is not run for each outer row. It only computes the key span that it would read.
- * The spans of a batch are sent to the storage layer in one request, and overlapping spans are left
- * for further requests.
+ * The inner scan is not run for each outer row. It only computes the key range (span) that it would
+ * read. The spans of a batch are sent to the storage layer in one request, and overlapping spans
+ * are left for further requests.
  */
 #include "executor/op/apply_batch.h"
 
@@ -35,8 +35,8 @@ struct first {
 struct search {
     struct op *op, *scan;
     const struct plan_apply *plan;
-    /* The first n_firsts entries of each span are read, and the last `repeats` of them are
-     * returned. */
+    /* The first n_firsts index entries of each key range are read. The last `repeats` of them are
+     * returned, one for each copy of the outer row. */
     uint32_t repeats, n_firsts;
     struct arena arena;
     struct kv_scan_spec spec;
@@ -61,7 +61,8 @@ static int make_wants(struct search *s, const struct batch *left, struct err *er
     struct datum *values = arena_array(&s->arena, struct datum, plan->outer.n + 1);
     struct datum *before = arena_array(&s->arena, struct datum, plan->outer.n + 1);
     int rc = 0;
-    /* Save the slots' values, because an enclosing query may use the same slots. */
+    /* Save the current values of the outer parameters, because an enclosing query may use the same
+     * parameter slots. */
     for (uint32_t k = 0; k < plan->outer.n; k++)
         before[k] = x->outer[plan_list_get(&x->plan->plan, plan->outer, k)];
     for (uint32_t i = 0; !rc && i < batch_count(left); i += s->repeats) {
@@ -222,7 +223,8 @@ static int next_firsts(struct op *op, uint32_t rows_max, struct batch **out, str
     struct search s = {.op = op, .scan = op->child[1], .plan = (const struct plan_apply *)op->plan};
     struct batch *b;
     bool is_empty;
-    /* Request a whole batch, so that the copies of one outer row stay together. */
+    /* Request a whole batch. An outer row that needs several index entries is repeated once for
+     * each, and these copies must stay together. */
     int rc = op_next(op->child[0], BATCH_ROWS, &b, err);
     if (rc || !b)
         return rc;

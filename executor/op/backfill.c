@@ -17,7 +17,8 @@
 enum {
     ITEMS_BYTES_MAX = 128 << 20,
     ORDERED_BYTES = 4 << 20,
-    /* Writes are larger than a batch because each waits for the Raft log. */
+    /* The number of rows in one write request. It exceeds a batch because each request waits for
+     * the Raft log. */
     WRITE_ROWS = 4 * BATCH_ROWS,
 };
 
@@ -32,8 +33,8 @@ struct fill_op {
     struct buf last_key;
 };
 
-/* The entries that one run adds to one physical table or index. `keys` and `values` have one
- * element for each batch of the run. */
+/* The entries that the buffered rows (fill_op.run) add to one physical table or index. `keys` and
+ * `values` have one element for each buffered batch. */
 struct entries {
     struct key_ref *refs;
     size_t n;
@@ -95,7 +96,8 @@ static int write_items(struct fill_op *f, uint32_t index, struct err *err)
     return rc;
 }
 
-/* Copies one column of the entries `refs` into `out`. Long strings still point into the run. */
+/* Copies one column of the entries `refs` into `out`. Long strings still point into the buffered
+ * rows. */
 static void gather_values(const struct entries *e, uint32_t column, const struct key_ref *refs,
                           uint32_t n, struct vec *out, struct arena *arena)
 {
@@ -197,8 +199,9 @@ static bool follow_last(struct fill_op *f, const struct entries *e)
     return true;
 }
 
-/* Sorts the run's entries for an ordered index and writes them. If `held` is not NULL and the
- * entries turn out not to be in order already, writes nothing and sets *held. */
+/* Sorts the entries that the buffered rows produce for an ordered index, and writes them. If `held`
+ * is not NULL and the entries turn out not to be in order already, writes nothing and sets *held.
+ */
 static int write_ordered(struct fill_op *f, uint32_t index, bool *held, struct arena *arena,
                          struct err *err)
 {
@@ -248,8 +251,8 @@ static bool is_left_out(const struct vec *v)
     return v->form == VEC_CONST && vec_is_null(v, 0);
 }
 
-/* Appends a copy of the rows to the run. Columns that no index entry needs arrive as a constant
- * null and are stored that way. */
+/* Appends a copy of the rows to the buffer f->run. Columns that no index entry needs arrive as a
+ * constant null and are stored that way. */
 static int keep_rows(struct fill_op *f, const struct batch *in, struct err *err)
 {
     struct batch needed = *in;
@@ -276,8 +279,8 @@ static int keep_rows(struct fill_op *f, const struct batch *in, struct err *err)
     return 0;
 }
 
-/* Adds the rows of `in`, which has all columns of the table, to the run. Writes the run when it is
- * large enough. */
+/* Adds the rows of `in`, which has all columns of the table, to the buffer f->run. Sorts and writes
+ * the buffered rows when there are enough. */
 static int take_rows(struct fill_op *f, const struct batch *in, struct err *err)
 {
     enum { ENTRY_BYTES = 2 * sizeof(struct key_ref) + sizeof(struct bytes_view) };
@@ -291,7 +294,8 @@ static int take_rows(struct fill_op *f, const struct batch *in, struct err *err)
     for (uint32_t i = 1; i < t->n_indexes && !rc; i++)
         if (t->indexes[i].exclusion)
             rc = target_note_rows(t, i, rows, NULL, err);
-    /* The rows count twice because their keys will be copies. */
+    /* Count the buffered rows' memory twice, because building their index keys will copy the
+     * values. */
     uint64_t bytes = 2 * f->run.bytes + f->run.rows * ENTRY_BYTES;
     if (rc || (bytes < f->run_bytes_max && !(f->in_order && bytes >= ORDERED_BYTES)))
         return rc;
@@ -336,8 +340,9 @@ static void close_fill(struct op *op)
     buf_done(&f->last_key);
 }
 
-/* Returns the size of a run, which is at most a quarter of the tightest memory limit. It is at most
- * an eighth if keys are computed from expressions, because their length is then unknown. */
+/* Returns how many bytes of rows to buffer before sorting and writing them. This is at most a
+ * quarter of the tightest memory limit, and at most an eighth if keys are computed from
+ * expressions, because their length is then unknown. */
 static uint64_t choose_run_bytes(const struct target *t)
 {
     uint64_t bytes = (uint64_t)OPTIMIZATION(index_build_run_bytes), share = 4;

@@ -15,7 +15,9 @@ struct route_op {
     struct op op;
     const struct plan_route *plan;
     const struct plan_route_way *ways;
-    struct op **writers; /* The writer for each element of `ways`, or NULL until it is needed. */
+    /* The writing operator for each destination in `ways`, such as a partition, or NULL until it is
+     * needed. */
+    struct op **writers;
     /* For each element of `ways`, the rows that its writer has not read yet. */
     struct batch_queue *inputs;
     struct batch_queue out;
@@ -132,9 +134,9 @@ static int write_batch(struct route_op *r, struct batch *in, struct err *err)
     return rc;
 }
 
-/* Chooses the order for the next input batch and returns how many rows to ask for. A trigger that
- * reads tables sets exec.sees_writes only when its writer has begun, so the first row comes alone.
- */
+/* Chooses how the rows of the next input batch are grouped for the writers (enum plan_route_order),
+ * and returns how many rows to request. Whether a trigger reads tables (exec.sees_writes) is known
+ * only after its writer has started, so the first row is requested alone. */
 static uint32_t choose_order(struct route_op *r)
 {
     const struct op *child = r->op.child[0];
@@ -214,8 +216,8 @@ int op_plan_route(struct exec *x, const struct plan_route *plan, struct op **out
     r->writers = op_alloc(x, sizeof(struct op *) * plan->n_ways);
     r->inputs = op_alloc(x, sizeof *r->inputs * plan->n_ways);
     r->order = plan->order;
-    /* There are no unchecked rows to take over from a previous execution, because the writers check
-     * the exclusion constraints after every batch. */
+    /* Ignore the failed execution that this one continues. It left no rows whose exclusion
+     * constraints are unchecked, because the writers check them after every batch. */
     x->env.before = NULL;
     return 0;
 }

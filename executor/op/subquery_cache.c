@@ -25,8 +25,8 @@ struct kept_op {
     struct program *keys, filter;
     uint32_t *key_types, *key_places;
     struct join_table table;
-    /* The single-key plan. Once the rows are cached, it is no longer listed as a child, so that it
-     * is rewound only when it actually runs. */
+    /* The plan that runs the subquery for a single key. Once the rows of all keys are cached, it is
+     * no longer listed as a child operator, so that it is rewound only when it actually runs. */
     struct op *one;
     bool is_tried, is_kept;
     /* The estimated cost of the single-key runs so far, and the cost at which to build the cache.
@@ -47,7 +47,8 @@ static int next_of_one(struct kept_op *k, uint32_t rows_max, struct batch **out,
     int rc = op_next(k->one, rows_max, out, err);
     double rows = *out ? batch_count(*out) : 0;
     k->portion += (uint32_t)rows;
-    /* The plan returned fewer rows than estimated, but still had to search for them. */
+    /* The single-key plan ended with fewer rows than estimated. Charge the cost of the missing rows
+     * too, because the plan still had to search for them. */
     if (!rc && !*out && (double)one->rows_est > k->portion)
         rows = (double)one->rows_est - k->portion;
     k->spent_us += (double)(one->cost_est - one->start_est) * rows / (double)one->rows_est;

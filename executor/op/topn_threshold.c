@@ -100,8 +100,8 @@ void topn_threshold_apply(struct topn_threshold *bar, struct batch *b)
         uint32_t row = batch_row(b, i);
         ranks[i] = vec_is_null(v, row) ? null : rank_value(v, row) ^ flip;
     }
-    /* If the ranks fall within the batch, add them from the end to avoid heap updates. This is
-     * common when a query wants the newest rows, which are stored last. */
+    /* If the batch's last row sorts before its first, add the rows from the end, which needs fewer
+     * heap updates. This is common when a query wants the newest rows, which are stored last. */
     bool backwards = ranks[live - 1] < ranks[0];
     for (uint32_t i = 0; i < live; i++) {
         uint64_t rank = ranks[backwards ? live - 1 - i : i];

@@ -12,7 +12,7 @@ enum {
     HEAD_BYTES = 64, /* The number of leading key bytes that are searched for differences. */
     WORD_BYTES = 8,
     DIGITS = 256,
-    SMALL = 32,    /* The work units counted for sorting one small bucket. */
+    SMALL = 32,    /* The scheduler work units that are charged for sorting one small bucket. */
     STRIDE = 4096, /* The number of keys processed between two checks of the time slice. */
 };
 

@@ -16,7 +16,7 @@
 
 struct key_ref {
     uint64_t word;       /* Scratch space for the sort. */
-    uint32_t batch, row; /* Locate the key, which is keys[batch][row]. */
+    uint32_t batch, row; /* The position of the key, which is keys[batch][row]. */
 };
 
 /* Sorts the `n` references in `refs` by their keys. `spare` is scratch space for `n` more

@@ -125,8 +125,9 @@ static uint32_t add_nulls(struct row_store *store, struct vec *to, const struct 
 }
 
 /* Copies the long strings in `views` into the store. A batch can refer to one large value a
- * thousand times. Once the statement is certain to fail, the remaining large values point to the
- * last copy, which keeps them valid without using more memory. */
+ * thousand times, so the copies may exceed the memory limit. Once the statement is certain to fail,
+ * the remaining large values are made to point to the last copy, which keeps the pointers valid
+ * without using more memory. */
 static void copy_values(struct row_store *store, const struct vec *to, struct bytes_view *views,
                         uint32_t n)
 {

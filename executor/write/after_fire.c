@@ -1,13 +1,15 @@
-/* after_fire.c: fires the events of a statement's queue (after_queue.h).
+/* after_fire.c: fires the AFTER triggers, foreign key checks and referential actions that a
+ * statement has queued (after_queue.h).
  *
- * Events are read in windows. Before a window fires event by event, its foreign key work is done in
- * batches as far as that cannot be observed:
+ * Events are read in windows of up to BATCH_ROWS consecutive events. Before the events of a window
+ * fire one by one, their foreign key work is done in batches, where that makes no observable
+ * difference:
  *
- * - A check that passes now would also pass in its turn. The referenced row is locked, and if the
- *   transaction itself breaks the key in between, that write has a check of its own. Checks that do
- *   not pass stay pending and report their errors in order.
- * - ON DELETE actions run as one statement for many keys if the session finds that the order of
- *   all the cascades does not matter (trigger_host.is_order_free).
+ * - A check that passes now would also pass when its event fires. The referenced row is locked, and
+ *   if the transaction itself breaks the key in between, that write has a check of its own. Checks
+ *   that do not pass stay pending and report their errors in order.
+ * - ON DELETE actions run as one statement for many keys if the session finds that the order of all
+ *   the cascades does not matter (trigger_host.is_order_free).
  */
 #include <stdlib.h>
 
@@ -25,20 +27,26 @@ struct event {
     struct after_source *source;
     struct after_group *group;
     uint32_t type;
-    uint8_t *states;          /* enum after_step_state, by step */
-    struct buf_reader values; /* The encoded rows. */
+    /* The enum after_step_state of each trigger and foreign key of the written table. */
+    uint8_t *states;
+    struct buf_reader values; /* The encoded values of the event's old and new row. */
 };
 
 struct firing {
     struct after_queue *queue;
-    struct arena arena; /* Is reset after each window. */
+    /* Holds the events that are being fired. It is reset after each set of up to BATCH_ROWS events.
+     */
+    struct arena arena;
     bool may_batch_actions, is_order_known;
-    uint32_t root_count; /* The sources of the statement itself come first. */
+    /* The number of leading entries in queue->sources that are tables written by the statement
+     * itself, and not by its referential actions. */
+    uint32_t root_count;
 };
 
 /* ---- reading events ---- */
 
-/* Parses the record at *at of a chunk that starts at `offset` of the log, and advances *at. */
+/* Parses the queued event at position *at of `chunk` and advances *at. `chunk` holds the bytes of
+ * the queue's log from `offset` on. */
 static struct event parse_event(const struct after_queue *queue, const struct buf *chunk,
                                 uint64_t offset, size_t *at)
 {
@@ -78,7 +86,8 @@ static struct datum *take_values(struct buf_reader *reader, const struct after_s
     return row;
 }
 
-/* The rows stay valid until the next event of the same source is decoded. */
+/* Decodes the old and new row of a queued event into a trigger call. The rows stay valid until the
+ * next event for the same written table (event->source) is decoded. */
 static struct trigger_call decode_event(const struct event *event)
 {
     struct after_source *source = event->source;
@@ -135,7 +144,8 @@ static int add_record(struct target *t, uint32_t width, const struct datum *valu
     return type_check_size(rows->bytes.len, err) ? err->code : compute_check(5, err);
 }
 
-/* Builds the group's transition tables from the log. Later rows belong to another group. */
+/* Builds the transition tables for one table and operation (`group`) from the queued events, and
+ * closes the group. Rows that are written later go into new transition tables. */
 static int close_group(struct after_queue *queue, struct after_group *group,
                        const struct after_source *source, struct err *err)
 {
@@ -177,7 +187,8 @@ static void copy_key(const struct after_source *source, const struct after_step 
         out[k] = row[plan_list_get(&source->plan->plan, columns, k)];
 }
 
-/* Returns the step's foreign key, ready for a search that sees all rows written so far. */
+/* Returns the foreign key that `step` enforces, prepared so that its next search sees all rows that
+ * triggers and referential actions have written so far. */
 static struct foreign_key *prepare_key(struct after_queue *queue, struct after_source *source,
                                        struct after_step *step)
 {
@@ -214,7 +225,8 @@ static int fire_key(struct after_queue *queue, const struct event *event, uint32
         rc = foreign_enforce(key, values, new_row ? new_values : NULL, err);
     }
     queue->epoch += key->plan->action != 0;
-    /* The statement's own privilege check covers only the tables that it names. */
+    /* A referential action wrote this table, so the statement's privilege check did not cover it.
+     * Remove the key values from the error if the user may not read the table. */
     const struct trigger_host *host = queue->owner->env.triggers;
     if (rc && source->context)
         host->hide_detail(host->ctx, source->plan_target->table_oid, err);
@@ -237,7 +249,9 @@ static bool may_batch_actions(struct firing *firing)
     return firing->may_batch_actions;
 }
 
-/* Runs or checks one step for those events of events[0].source in which it has the given state. */
+/* Runs the referential action or the check of one foreign key for many queued events at once. The
+ * key is step number `index` of the written table events[0].source. Only that table's events in
+ * which the step is in `state` are included. */
 static int batch_step(struct firing *firing, struct event *events, uint32_t count, uint32_t index,
                       uint8_t state, struct err *err)
 {

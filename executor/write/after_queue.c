@@ -1,3 +1,5 @@
+/* after_queue.c: adds AFTER trigger and foreign key events to a statement's queue.
+ * after_queue_int.h describes the structures. */
 #include "executor/write/after_queue_int.h"
 
 #include <stdlib.h>
@@ -36,7 +38,9 @@ static void drop_moves(struct after_queue *queue)
     buf_reset(&queue->moves);
 }
 
-/* The effects of the last source batch and of all events that fired have been rolled back. */
+/* Moves the event queue from the failed execution `before` to `x`, which continues the same
+ * statement with a new plan. The failed input batch and all fired events have been rolled back, so
+ * that batch's events are dropped and the earlier ones will fire again. */
 static void take_over(struct exec *x, struct exec *before)
 {
     struct after_queue *queue = before->after.queue;
@@ -51,7 +55,8 @@ static void take_over(struct exec *x, struct exec *before)
     }
     for (uint32_t i = queue->group_count; i-- > 0;) {
         struct after_group *group = queue->groups[i];
-        intmap_put(&queue->open_groups, group->key, group); /* The oldest one stays. */
+        /* If several groups have this key, the oldest is stored last and remains. */
+        intmap_put(&queue->open_groups, group->key, group);
         group->is_closed = false;
         if (group->rows_to > x->after.source_position)
             group->rows_to = x->after.source_position;
@@ -74,7 +79,8 @@ void after_queue_attach(struct exec *x)
     }
 }
 
-/* The action may be retried, and then queues its events and fires its BEFORE triggers again. */
+/* Removes the events that the failed referential action `x` has queued. The action may be retried,
+ * and then queues its events and fires its BEFORE triggers again. */
 static void take_back(struct after_queue *queue, const struct exec *x)
 {
     record_log_truncate(&queue->log, x->after.start);
@@ -115,7 +121,7 @@ uint64_t after_queue_position(const struct exec *x)
     return x->after.queue ? record_log_size(&x->after.queue->log) : 0;
 }
 
-/* Returns an array of pointers with room for one more. */
+/* Returns the pointer array `items`, or a larger copy of it, with room for one more pointer. */
 static void *grow_list(struct arena *arena, void *items, uint32_t count, uint32_t *capacity)
 {
     if (count < *capacity)
@@ -125,7 +131,7 @@ static void *grow_list(struct arena *arena, void *items, uint32_t count, uint32_
     return count ? memcpy(larger, items, count * sizeof(void *)) : larger;
 }
 
-/* ---- sources ---- */
+/* ---- the written tables from which events come (struct after_source) ---- */
 
 static void add_trigger_steps(struct after_source *source, enum plan_trigger_rank rank)
 {
@@ -152,7 +158,8 @@ static void add_key_steps(struct after_source *source, bool reverse)
     }
 }
 
-/* Triggers need whole rows. Foreign keys need only their own columns. */
+/* Chooses the columns that the table's queued events must store. Triggers need whole rows, whereas
+ * foreign keys need only their own columns. */
 static void choose_columns(struct after_source *source, struct arena *arena)
 {
     bool *is_used = arena_array(arena, bool, source->width + 1), uses_all = false;
@@ -204,7 +211,9 @@ static bool has_same_events(const struct after_source *a, const struct after_sou
     return is_same;
 }
 
-/* A COPY that continues with a new plan fires its earlier events by that plan too. */
+/* Handles a COPY that continues with a new plan. If the old plan queued events for the same table,
+ * triggers and keys as `fresh`, replaces their after_source by `fresh`, so that they fire with the
+ * new plan, and returns it. Otherwise returns NULL. */
 static struct after_source *replace_orphan(struct after_queue *queue,
                                            const struct after_source *fresh)
 {
@@ -243,13 +252,14 @@ static struct after_source *get_source(struct target *t)
     return t->after_source = source;
 }
 
-/* ---- groups ---- */
+/* ---- state shared for one table and operation (struct after_group) ---- */
 
 static struct after_group *get_group(struct target *t, uint32_t event)
 {
     struct after_queue *queue = get_queue(t->x);
-    /* An inheritance parent is the target of its own writer and, without storages, of the
-     * statement as a whole. Only the second of them collects the rows of the children. */
+    /* An inheritance parent appears as two targets: one that writes its own rows, and one without
+     * physical tables (n_indexes is 0) for the statement as a whole. They get different keys,
+     * because only the second collects the children's rows for transition tables. */
     uint64_t key = (uint64_t)t->plan->table_oid << 32 | event << 1 | (t->n_indexes == 0);
     struct after_group *group = intmap_get(&queue->open_groups, key);
     if (group && !group->is_closed)
@@ -299,13 +309,16 @@ struct new_event {
     struct after_source *source;
     struct after_group *group;
     uint32_t type;
-    bool is_move; /* The event is only for the foreign keys that follow a row to its partition. */
+    /* True if the event is for a row that moved to another partition. Only foreign keys to the
+     * partitioned table handle such an event. */
+    bool is_move;
     const struct batch *old, *new_rows;
     uint32_t row;
     uint8_t *states;
 };
 
-/* Decides which steps the event needs. WHEN conditions are evaluated now, as in PostgreSQL. */
+/* Decides which of the table's triggers and foreign keys must run for the event, and records that
+ * in event->states. WHEN conditions are evaluated now, as in PostgreSQL. */
 static int choose_steps(struct new_event *event, bool *has_any, struct err *err)
 {
     struct target *t = event->t;
@@ -400,7 +413,8 @@ static int add_rows(struct target *t, const struct batch *old, const struct batc
     return mem_is_over(t->x->env.account) ? exec_no_memory(t->x, "The trigger queue", err) : 0;
 }
 
-/* Returns the rows with the columns of the table that the statement names. */
+/* Rearranges the columns of `rows`, which belong to a partition or child table, into those of the
+ * parent table that the statement names. Returns `out`, or NULL if `rows` is NULL. */
 static const struct batch *map_to_parent(const struct target *t, const struct batch *rows,
                                          struct batch *out)
 {

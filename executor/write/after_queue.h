@@ -22,16 +22,21 @@
 
 #include "executor/write/write_int.h"
 
-/* Connects a new execution to the queue of the statement whose referential action it is, or moves
- * the queue of exec_env.before to it. Other executions create a queue with their first event. */
+/* Gives a new execution an existing queue of AFTER events, in two cases. A referential action
+ * shares the queue of the statement that caused it. An execution that replaces a failed one
+ * (exec_env.before) takes over that one's queue. Other executions create a queue with their first
+ * event. */
 void after_queue_attach(struct exec *x);
-/* Destroys the execution's queue. A referential action that failed takes its events back. */
+/* Destroys the execution's queue of AFTER events. If the execution is a referential action, the
+ * queue is not its own and remains, but the events that the action added are removed if it failed.
+ */
 void after_queue_detach(struct exec *x);
-/* Returns the position that the next event will have. */
+/* Returns the offset in the queue's log at which the next AFTER event will be stored. */
 uint64_t after_queue_position(const struct exec *x);
 
-/* Queues the events for rows that have been written. `old` is NULL for an INSERT and `new_rows` is
- * NULL for a DELETE. For an UPDATE, both batches have the same live rows. */
+/* Queues the AFTER trigger and foreign key events for rows that have been written. `old` is NULL
+ * for an INSERT and `new_rows` is NULL for a DELETE. For an UPDATE, both batches have the same live
+ * rows. */
 MUST_CHECK int after_queue_add_rows(struct target *t, const struct batch *old,
                                     const struct batch *new_rows, struct err *err);
 /* Queues the DELETE events for rows that leave their partition. Foreign keys to the partitioned
@@ -41,14 +46,16 @@ MUST_CHECK int after_queue_add_moved(struct target *t, const struct batch *old,
 /* Queues the events that were held back. The caller has inserted the rows into their new
  * partitions, so these events follow those of the INSERT, as in PostgreSQL. */
 MUST_CHECK int after_queue_finish_moves(struct exec *x, struct err *err);
-/* Queues the target's AFTER STATEMENT triggers, and cancels those that were queued before. */
+/* Queues the AFTER STATEMENT triggers of the target table. If they were queued earlier for the same
+ * table and operation, that earlier event is canceled, so that they fire only once. */
 MUST_CHECK int after_queue_add_statement(struct target *t, struct err *err);
 /* Returns whether the BEFORE STATEMENT triggers for an event (TRIGGER_INSERT, TRIGGER_UPDATE or
  * TRIGGER_DELETE) still have to fire, and records that they have. */
 bool after_queue_claim_before(struct target *t, uint32_t event);
 
-/* Fires all events, including those that are queued meanwhile. For a referential action it only
- * records that the statement has succeeded. */
+/* Fires all queued AFTER events, including those that are queued meanwhile. If the execution is a
+ * referential action, it only records that the action has succeeded, because the statement that
+ * caused the action fires the events. */
 MUST_CHECK int after_queue_fire(struct exec *x, struct err *err);
 
 #endif

@@ -29,40 +29,63 @@ enum after_step_state {
 /* One trigger or one foreign key of a written table. */
 struct after_step {
     const struct plan_trigger *trigger; /* NULL for a foreign key. */
-    uint32_t trigger_index;             /* The position in plan_target.triggers. */
+    uint32_t trigger_index;             /* The trigger's position in plan_target.triggers. */
     struct foreign_key key;
-    uint64_t read_epoch;     /* after_queue.epoch when key.read was taken. */
-    struct key_moves *moves; /* For ON UPDATE CASCADE: an entry of after_queue.moves_by_key. */
+    /* The value of after_queue.epoch when the snapshot key.read was taken. If the epoch has
+     * changed, rows may have been written since, and a new snapshot is needed. */
+    uint64_t read_epoch;
+    /* For ON UPDATE CASCADE, the changed keys whose cascades must be ordered. They are owned by
+     * after_queue.moves_by_key. */
+    struct key_moves *moves;
 };
 
-/* One target of one plan. All executions of that plan within the statement share it. */
+/* A written table from which queued events come, as described by one plan. All executions of that
+ * plan within the statement share this struct. */
 struct after_source {
     uint32_t number;
-    struct exec_plan *plan; /* A counted reference. */
+    /* The plan that writes the table. This struct holds a reference to it. */
+    struct exec_plan *plan;
     const struct plan_target *plan_target;
-    /* The writer's target if the queue's owner is the writer. A referential action has ended when
-     * its events fire, so its target is opened again in `context`. NULL until then. */
+    /* The open table that was written. If a referential action wrote it, the action's execution has
+     * ended by the time its events fire, so this is NULL until the table is opened again in
+     * `context`. */
     struct target *target;
     struct exec *context;
-    bool is_orphan; /* Its execution was replaced by another one (exec_env.before). */
+    /* True if the execution that queued the events failed and was replaced by one with a new plan
+     * (exec_env.before). */
+    bool is_orphan;
     uint32_t step_count;
-    struct after_step *steps; /* In firing order. */
-    uint32_t width;           /* Of a row without its hidden row id. */
+    struct after_step *steps; /* The table's AFTER triggers and foreign keys, in firing order. */
+    uint32_t width;           /* The number of columns in a row, without the hidden row ID. */
     uint32_t column_count;
-    uint32_t *columns;           /* The positions of the columns that events hold. */
-    uint32_t writes_seen;        /* trigger_host.writes of the table at the first event. */
-    uint64_t window;             /* The last window of events in which it was batched. */
+    /* The positions of the table columns whose values are stored in the queued events. */
+    uint32_t *columns;
+    /* The table's counter in trigger_host.writes when its first event was queued. A later change
+     * means that its rows may have been modified again. */
+    uint32_t writes_seen;
+    /* The value of after_queue.window when this table's foreign keys were last processed in a
+     * batch. It prevents processing the same events twice. */
+    uint64_t window;
     struct datum *old, *new_row; /* The rows of the event that was decoded last. */
 };
 
-/* What the writers of one table and operation share: PostgreSQL's AfterTriggersTableData. */
+/* The statement trigger state and transition tables that all writers of one table and operation
+ * share, like PostgreSQL's AfterTriggersTableData. */
 struct after_group {
     uint32_t number;
-    uint64_t key;                /* In after_queue.open_groups. */
-    uint64_t before_statement;   /* The statement that fired the BEFORE triggers, or 0. */
-    uint64_t statement_event;    /* The offset of the only statement event that is not canceled. */
-    uint64_t rows_from, rows_to; /* The part of the log that holds its transition rows. */
-    bool is_closed;              /* A trigger has seen the transition tables. */
+    /* The key of this struct in after_queue.open_groups, made from the table and the operation. */
+    uint64_t key;
+    /* The number of the statement that fired the BEFORE STATEMENT triggers, or 0 if they have not
+     * fired. */
+    uint64_t before_statement;
+    /* The log offset of the latest event for the AFTER STATEMENT triggers. Earlier such events are
+     * ignored. */
+    uint64_t statement_event;
+    /* The range of offsets in the queue's log that holds the rows for the transition tables. */
+    uint64_t rows_from, rows_to;
+    /* True once a trigger has seen the transition tables, so that no more rows may be added to
+     * them. */
+    bool is_closed;
     struct datum old_table, new_table;
 };
 
@@ -82,11 +105,16 @@ struct after_queue {
     struct after_group **groups;
     struct buf moves; /* An array of struct after_move, which owns its batches. */
     struct intmap source_by_target, open_groups;
-    struct intmap moves_by_key; /* By constraint OID. All partitions of a table share an entry. */
-    uint64_t statement_count;   /* The owner is statement 1, and its referential actions follow. */
-    uint64_t epoch;             /* Counts the triggers and actions that may have written rows. */
+    /* Maps a foreign key's constraint OID to the struct key_moves that orders its ON UPDATE CASCADE
+     * actions. All partitions of a table share an entry. */
+    struct intmap moves_by_key;
+    /* The number of statements that have used the queue. The statement that owns it is number 1,
+     * and its referential actions follow. */
+    uint64_t statement_count;
+    /* Counts the fired triggers and referential actions, each of which may have written rows. */
+    uint64_t epoch;
     uint64_t window;
-    bool has_new_rows; /* Some event is an INSERT or an UPDATE of a row. */
+    bool has_new_rows; /* True if some queued event is for an inserted or updated row. */
 };
 
 #endif

@@ -87,8 +87,8 @@ static int read_rows(struct check *c, const struct bytes_view *keys, uint32_t n,
 
 /* ---- finding candidate rows that may conflict ---- */
 
-/* Builds the span of an ordered index whose entries match the row in the leading key columns that
- * the constraint compares with =. */
+/* Builds the key range (span) of an ordered index whose entries match the checked row in the
+ * leading key columns that the constraint compares with =. */
 static int make_span(struct check *c, uint32_t row, struct kv_span *out, struct err *err)
 {
     const struct target_index *x = &c->t->indexes[c->index];
@@ -117,8 +117,9 @@ static int compare_spans(const void *a, const void *b, void *ctx)
     return key_compare(x->start, x->start_len, y->start, y->start_len);
 }
 
-/* Reads the spans of all checked rows with one request, and keeps only the rows whose span has more
- * than one entry. A row that is alone in its span cannot conflict. */
+/* Reads, with one request, the index key range in which each checked row could have conflicts.
+ * Keeps only the rows whose range has more than one entry, because a row that is alone in its range
+ * cannot conflict. */
 static int drop_rows_alone_in_span(struct check *c, struct err *err)
 {
     struct kv_span *own = arena_array(&c->arena, struct kv_span, c->in.n + 1);

@@ -13,8 +13,9 @@
 
 #include "executor/write/write_int.h"
 
-/* Makes `t` responsible for checking the rows that were written through `before`, the target of
- * another execution of the same statement. */
+/* Makes `t` responsible for checking exclusion constraints on the rows that were written through
+ * `before`. `before` is the same table in an earlier execution of the statement, which `t`'s
+ * execution continues. */
 void exclusion_take_over(struct target *t, const struct target *before);
 
 enum exclusion_phase {

@@ -15,32 +15,42 @@ enum { FOREIGN_COLUMNS_MAX = 64 };
 struct foreign_key {
     const struct plan_foreign_key *plan;
     struct target *target;
-    struct after_queue *queue; /* Receives the events of the key's actions. */
-    bool rows_may_be_gone;     /* The referencing rows may have been changed again or deleted. */
-    /* The key, or its variant for one partition, that `read` was taken for. Setting it to NULL
-     * makes the next search take a new snapshot. */
+    /* The queue that receives the AFTER events of the foreign key's referential actions. */
+    struct after_queue *queue;
+    /* True if the referencing rows may have been updated again or deleted since their check was
+     * queued. */
+    bool rows_may_be_gone;
+    /* The foreign key, or its variant for one partition, for which the snapshot `read` was taken.
+     * Setting this to NULL makes the next search take a new snapshot. */
     const struct plan_foreign_key *searched;
     struct kv_read read;
-    struct program choice; /* Finds the referenced partition. It is opened at its first use. */
+    /* The expression that finds the referenced partition for a key. It is opened at its first use.
+     */
+    struct program choice;
 };
 
 /* Returns whether writing a row needs a foreign key check or a referential action. `old` or
  * `new_rows` may be NULL. */
 bool foreign_is_affected(struct target *t, const struct plan_foreign_key *f,
                          const struct batch *old, const struct batch *new_rows, uint32_t row);
-/* Checks one key. Fails with foreign_key_violation (23503) unless the constraint is deferred. */
+/* Checks the foreign key for one set of key `values`. Fails with foreign_key_violation (23503) on a
+ * violation, unless the constraint is deferred. */
 MUST_CHECK int foreign_check(struct foreign_key *key, const struct datum *values, struct err *err);
-/* Runs the action for `count` consecutive keys. new_values is NULL for deleted rows; otherwise
- * `count` is 1. */
+/* Runs the referential action, such as CASCADE, for `count` keys that are stored one after another
+ * in `values`. `new_values` is NULL if the referenced rows were deleted. Otherwise it holds the
+ * updated key, and `count` must be 1. */
 MUST_CHECK int foreign_act(struct foreign_key *key, const struct datum *values,
                            const struct datum *new_values, uint32_t count, struct err *err);
-/* Returns whether foreign_check must follow foreign_act. */
+/* Returns whether the constraint must still be checked with foreign_check after foreign_act has run
+ * its referential action. */
 bool foreign_checks_action(const struct foreign_key *key);
-/* Runs the action for one key, followed by the check if that is needed. */
+/* Runs the referential action for one removed or changed key, and then checks the constraint if
+ * that is needed. */
 MUST_CHECK int foreign_enforce(struct foreign_key *key, const struct datum *values,
                                const struct datum *new_values, struct err *err);
-/* Checks at most BATCH_ROWS consecutive keys with few requests, and sets passes[i] for those that
- * need no foreign_check. It reports no violation itself. */
+/* Checks at most BATCH_ROWS keys, stored one after another in `values`, with few storage requests.
+ * Sets passes[i] if key i satisfies the foreign key. It reports no violation itself, so the caller
+ * must call foreign_check for the other keys. */
 MUST_CHECK int foreign_check_batch(struct foreign_key *key, const struct datum *values,
                                    uint32_t count, bool *passes, struct arena *arena,
                                    struct err *err);

@@ -1,4 +1,5 @@
-/* key_moves.c: orders the ON UPDATE CASCADE actions of one foreign key. */
+/* key_moves.c: orders the ON UPDATE CASCADE actions of one foreign key. A "move" is the change of
+ * one referenced row's key from an old value to a new one. */
 #include "executor/write/key_moves.h"
 
 #include <stdlib.h>
@@ -10,13 +11,15 @@ struct move {
     struct move *next; /* The next move, in the order of the queued events. */
     uint64_t offset;
     struct move *waits_for; /* The move whose old key is this move's new key, or NULL. */
-    /* The move that waits for this one. It is set while a chain is followed. */
+    /* The key change whose cascade must wait for this one. It is set while a chain of `waits_for`
+     * links is followed. */
     struct move *waiter;
     bool is_visited;
     struct datum keys[]; /* The old key, followed by the new one. */
 };
 
-/* For one key value, the move that leaves it (`giver`) and the move that takes it (`taker`). */
+/* For one key value, the update that changes a row away from it (`giver`) and the update that
+ * changes a row to it (`taker`). */
 struct key_use {
     struct move *giver, *taker;
 };

@@ -16,12 +16,14 @@ struct key_moves;
 
 struct key_moves *key_moves_create(uint32_t column_count, struct mem_account *account);
 void key_moves_destroy(struct key_moves *moves); /* Accepts NULL. */
-/* Records the move of the event at `offset` in the queue, and forgets those at or after it. Only
- * moves of the same statement wait for each other. */
+/* Records that the UPDATE event at `offset` in the AFTER event queue changes a referenced key from
+ * `key` to `new_key`. Any changes recorded earlier at or after that offset are forgotten. Only
+ * changes with the same `statement` number are ordered relative to each other. */
 void key_moves_add(struct key_moves *moves, uint64_t statement, uint64_t offset,
                    const uint32_t *types, const struct datum *key, const struct datum *new_key);
-/* Runs the cascade for the event at `offset`, after the cascades that it has to wait for. Does
- * nothing if it has already run. Keys that move in a cycle fail with feature_not_supported. */
+/* Runs ON UPDATE CASCADE for the key change that is queued at `offset`, after the cascades that
+ * must free its new key first. Does nothing if it has already run. Keys that are exchanged in a
+ * cycle fail with feature_not_supported. */
 MUST_CHECK int key_moves_cascade(struct key_moves *moves, uint64_t offset, struct foreign_key *key,
                                  struct err *err);
 

@@ -24,7 +24,8 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
 {
     struct bytes_view key = vec_datum(&rows->cols[l->key], i).u.bytes;
     for (int step = 0; step < MOVES_MAX; step++) {
-        /* A move to the same key marks a move to another partition (see target_remove). */
+        /* If the row's recorded new key equals its old key, the row moved to another partition (see
+         * target_remove). */
         if (view_equal(&where.u.bytes, &key))
             return err_set(err, ERR_SERIALIZATION_FAILURE,
                            "tuple to be locked was already moved to another partition due to "

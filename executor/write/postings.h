@@ -18,8 +18,10 @@ struct numbers {
 
 struct postings {
     struct arena arena;
-    struct item_list items;   /* The distinct items, each prefixed with its index key number. */
-    struct numbers last_rows; /* For each item, 1 plus the number of the last row that had it. */
+    struct item_list items; /* The distinct items, each prefixed with its index key number. */
+    /* For each indexed item (such as a word), 1 plus the number of the last row that contained it.
+     */
+    struct numbers last_rows;
     /* A hash table of the items. A used slot holds an item's number plus 1. */
     uint32_t *slots, n_slots;
     struct item_list rows;  /* The table key of each row. */
@@ -33,7 +35,8 @@ void postings_clear(struct postings *p);
 
 /* Starts a new row with the given table key. The key must differ from those of all earlier rows. */
 void postings_add_row(struct postings *p, const struct bytes_view *key);
-/* Adds an item to the most recently added row. Does nothing if the row already has the item. */
+/* Adds an indexed item, such as a word, to the most recently added row. Does nothing if the row
+ * already has the item. */
 void postings_add_item(struct postings *p, uint8_t key_number, const struct bytes_view *item);
 
 /* postings_write passes the keys of all entries to `take` in ascending order, at most `most` per

@@ -8,7 +8,8 @@
 #include "types/type/numeric/numeric.h"
 #include "types/type/numeric/numeric_vec.h"
 
-/* The events are INSERT, DELETE and UPDATE, in the order of their bits. */
+/* The number of kinds of trigger events: INSERT, DELETE and UPDATE, in the order of their TRIGGER_*
+ * bits. */
 enum { EVENT_COUNT = 3 };
 
 struct trigger {

@@ -81,8 +81,8 @@ int target_postings(struct target *t, uint32_t index, struct batch *rows, const 
     return make_entries(t, index, rows, pick, (struct entry_maker){.postings = out}, err);
 }
 
-/* Requests are larger than a batch because each one in a large transaction waits for the Raft log.
- */
+/* A write request holds more index entries than a batch has rows, because in a large transaction
+ * each request waits for the Raft log. */
 enum { REQUEST_ROWS = 4 * BATCH_ROWS };
 
 int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk,
@@ -169,7 +169,8 @@ int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batc
     for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
         if (pick_some(rows, pick, from, some))
             rc = target_postings(t, index, rows, some, entries, err);
-        /* Writing the entries needs as much memory again. */
+        /* Write the collected entries once they fill half of the available memory, because writing
+         * them needs as much memory again. */
         if (!rc && 2 * entries->arena.total_bytes >= room)
             rc = target_write_postings(t, index, op, bulk, entries, err);
     }

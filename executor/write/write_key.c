@@ -49,8 +49,9 @@ static int put_key(const struct target_index *x, bool has_ties, const struct bat
         struct datum d = target_key_value(x->parts[k], rows, in, row);
         if (k < x->plan->n_unique)
             null |= d.null;
-        /* Rows with equal unique keys must collide, so the tie-breaking parts are written as null.
-         * A key that contains a null keeps those parts, unless the index is NULLS NOT DISTINCT. */
+        /* In a unique index, rows with equal values must get the same key so that they collide. The
+         * trailing key parts that would distinguish the rows are therefore written as null. A key
+         * that contains a null keeps those parts, unless the index is NULLS NOT DISTINCT. */
         if (has_ties && k >= x->plan->n_unique && (!null || x->plan->nulls_not_distinct))
             rc = key_put_null(key, x->parts[k]);
         else

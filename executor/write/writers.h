@@ -30,8 +30,8 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
  * If the statement has other writers, constraint checks are postponed to the end of the execution.
  * Otherwise they run now. */
 int writers_finish_target(struct target *t, struct plan_role role, struct err *err) MUST_CHECK;
-/* Returns whether a writer in WITH must return each row before it writes the next one, so that its
- * row triggers and those of its reader are queued alternately. */
+/* Returns whether a data-modifying WITH query must return each row before it writes the next one.
+ * Its row triggers and those of the statement that reads its result are then queued alternately. */
 bool writers_interleave(const struct target *t, struct plan_role role);
 /* Returns the location of a pointer to the target of the table that the statement names. The
  * pointer is set while an operator writes that table's partitions or child tables. */

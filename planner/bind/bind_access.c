@@ -26,8 +26,9 @@ void bind_access_named(struct binder *b, struct rel *rel)
     uint32_t role = b->as_role            ? b->as_role
                     : b->view->is_trusted ? OID_ROLE_CAIRN
                                           : b->view->role_oid;
-    /* A superuser needs no record for a table. For a view, the record is needed regardless of the
-     * user, because the view's owner must have the same privileges on the underlying relations. */
+    /* A superuser needs no privilege record (struct rel_access) for a table. For a view, the record
+     * is needed regardless of the user, because the view's owner must have the same privileges on
+     * the underlying relations. */
     if (rel->object->relation->kind != 'v' && role_is_superuser(b->view, role))
         return;
     struct rel_access *access = make_access(b, rel, role);
@@ -41,7 +42,8 @@ void bind_access_target(struct rel *rel, const char *verb)
         return;
     const struct cat_object *table = rel->access->object;
     if (cat_relkind(table->relation) == 'm' && rel->access->role == table->owner) {
-        /* This is a REFRESH, which works even if the owner has revoked its own privileges. */
+        /* Only REFRESH writes a materialized view as its owner. It works even if the owner has
+         * revoked its own privileges, so no check is recorded. */
         rel->access = NULL;
         return;
     }

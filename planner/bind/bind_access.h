@@ -43,8 +43,8 @@ struct rel_access {
     bool reads_whole;
     /* True if the relation is read in FROM, so that its SELECT policies must filter the rows. */
     bool is_scanned;
-    /* True if the relation is below a view that is written. It needs SELECT only if the view is
-     * read. */
+    /* True if the statement writes through a view that is defined on this relation. The relation
+     * then needs SELECT only if the statement also reads the view. */
     bool is_passed;
     /* True once privileges were checked. Columns that policies read afterwards need no privilege.
      */

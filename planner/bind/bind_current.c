@@ -34,8 +34,8 @@ static uint32_t list_keys(struct binder *b, struct rel *rel, struct expr *out[KE
     out[n++] = find_column(b, rel, REL_KEY);
     if (r->hidden_rowid && !rel->partitioned)
         out[n++] = find_column(b, rel, CATALOG_ROWID);
-    /* A child table need not have its parent's primary key, and may contain nulls in those columns.
-     */
+    /* Do not use the primary key of an inheritance parent, because a child table need not have that
+     * key and may contain nulls in its columns. */
     bool inherit_has_children = rel->partitioned && !r->partition_key.n;
     for (uint32_t i = 0; key && !inherit_has_children && i < key->n_keys && n < KEYS_MAX; i++)
         out[n++] = find_column(b, rel, key->keys[i].attnum);

@@ -76,7 +76,8 @@ static int bind_stored_condition(struct policy_state *g, const char *bound, stru
     struct scope s = {.query = arena_new(b->arena, struct query)};
     uint32_t as_role = b->as_role, first = b->n_rels;
     b->as_role = g->access->role;
-    /* Stored text must not use the statement's error positions or routine variables. */
+    /* Bind the stored condition as if it were inside a view, so that it cannot refer to routine
+     * variables and its errors have no position in the client's statement. */
     b->view_depth++;
     int rc = scope_add_rel(b, &s, name_as_stored(b, g->rel, table->alias), true, g->err);
     if (!rc)
@@ -165,8 +166,8 @@ static int init_policy_state(struct binder *b, struct rel *rel, struct policy_st
     return bind_check_rels(b, err);
 }
 
-/* Returns the condition that a row must satisfy to be visible to all of `commands`, a string of the
- * letters w (UPDATE), d (DELETE) and r (SELECT). */
+/* Returns the row security condition that a row must satisfy to be visible to all of `commands`, a
+ * string of the letters w (UPDATE), d (DELETE) and r (SELECT). */
 static struct expr *bind_guard(struct policy_state *g, const char *commands)
 {
     struct expr *guard = expr_const_bool(g->b->arena, true);
@@ -216,9 +217,9 @@ struct expr *bind_behind_guard(struct binder *b, struct expr *guard, struct expr
 
 /* ---- a table that is read ---- */
 
-/* Returns the expression for column `at` of the filtering subquery. A security barrier is planned
- * separately, so unused columns become NULL to avoid fetching them. Locked rows keep all columns
- * because a cursor may need their keys. */
+/* Returns the expression for column `at` of the subquery that applies the table's policies. If that
+ * subquery is a security barrier, it is planned separately, so unused columns become NULL to avoid
+ * fetching them. Locked rows keep all columns because a cursor may need their keys. */
 static struct expr *show_column(struct binder *b, const struct rel_access *access,
                                 struct rel *inner, uint32_t at, bool is_barrier)
 {

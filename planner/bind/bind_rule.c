@@ -160,8 +160,9 @@ static struct expr *add_to_rows(struct rule_state *a, struct expr *e)
     return rel_column_expr(a->b, a->rows, n);
 }
 
-/* Adds to the query `user` the substitutions that define OLD and NEW. Their values come from the
- * subquery a->rows, or directly from the statement if there is no subquery. */
+/* Adds to the query `user` the column substitutions that define the rule's OLD and NEW. Their
+ * values come from a->rows, the subquery of the rows that the original statement would write, or
+ * directly from that statement if there is no such subquery. */
 static void define_old_and_new(struct rule_state *a, struct query *user)
 {
     for (int i = OLD; i <= NEW; i++) {
@@ -183,8 +184,9 @@ static bool find_column(const struct expr *e, void *found, bool *stop)
     return true;
 }
 
-/* Removes the target table from the subquery if neither a WHERE clause nor any value refers to it.
- * The action then runs once instead of once per row. */
+/* Removes the original statement's target table from the subquery that supplies OLD and NEW, if
+ * neither a WHERE clause nor any value refers to the table. The rule's action then runs once
+ * instead of once per row. */
 static void drop_unused_target(struct rule_state *a)
 {
     struct query *q = a->rows->query;
@@ -290,8 +292,9 @@ struct substitution {
     struct rule_state *a;
     uint32_t rel;
     const struct query *values;
-    /* Set only in the last substitution. The action's RETURNING list then replaces the columns of
-     * `rel`, and other columns are passed through the subquery of rows. */
+    /* The rule's action, or NULL except in the last substitution step. In that step, the action's
+     * RETURNING list replaces the columns of `rel`, and other columns are passed through the
+     * subquery that supplies OLD and NEW. */
     const struct query *action;
 };
 
@@ -390,7 +393,8 @@ static int apply_action(struct rule_state *a, const struct rule_passed *passed, 
     struct query *action = *out;
     if (condition && action->command != PLAN_INSERT && action->command != PLAN_SELECT &&
         (action->recheck || expr_traits(condition) & EXPR_HAS_SUBQUERY)) {
-        /* The recheck needs its own copy, because the rewriter may turn `condition` into a join. */
+        /* The recheck of a concurrently updated row needs its own copy of the rule's condition,
+         * because the rewriter may turn `condition` into a join. */
         struct expr *again;
         if (bind_condition(a, action, &again, err))
             return err->code;

@@ -27,7 +27,8 @@ int bind_stored_when(struct binder *b, const struct cat_object *table, const cha
 {
     struct ast_node *tree;
     int rc = parse_expression(bound, strlen(bound), b->arena, &tree, err);
-    /* Stored text must not use the statement's error positions or routine variables. */
+    /* Bind the stored condition as if it were inside a view, so that it cannot refer to routine
+     * variables and its errors have no position in the client's statement. */
     b->view_depth++;
     if (!rc)
         rc = bind_when(b, table, tree, true, rows, out, err);

@@ -25,8 +25,9 @@ struct binder;
  * matters for a term that reads no column, because its evaluation reveals that some row passed the
  * preceding terms. */
 bool term_is_leakproof(const struct expr *e);
-/* Returns true if the term may be evaluated on rows that the terms written before it have not
- * accepted yet. Any of those terms may be a guard. */
+/* Returns true if the condition `term` may be evaluated on rows that the conditions written before
+ * it have not accepted yet. Any of those conditions may be a row security policy or the filter of a
+ * security_barrier view. */
 bool term_may_run_early(const struct binder *b, const struct expr *term);
 
 #endif

@@ -74,7 +74,9 @@ struct planner_options {
     const struct stat_table *(*stats)(void *ctx, const struct cat_object *table);
     void *ctx;
     const char *role_name, *database_name, *session_role_name;
-    /* The OID of a table whose primary key GROUP BY must not rely on, except inside views. */
+    /* The OID of a table whose primary key is ignored when GROUP BY is checked for ungrouped
+     * columns, except inside views, or 0. DDL sets it to test whether a view's query relies on that
+     * key. */
     uint32_t keyless_table;
 };
 

@@ -108,9 +108,9 @@ bool write_view_has_trigger(const struct catalog_view *v, const struct cat_objec
     return false;
 }
 
-/* Returns true if the view handles `command` itself, with a rule or an INSTEAD OF trigger. With
- * TAKER_ANY, every rule counts. The other modes serve updatability queries, and count only
- * unconditional DO INSTEAD rules. */
+/* Returns true if the view handles `command` itself, with a rule or an INSTEAD OF trigger. If `how`
+ * is TAKER_ANY, every rule counts. The other values are for reporting whether a view is updatable,
+ * and count only unconditional DO INSTEAD rules. */
 static bool takes_writes(struct binder *b, const struct cat_object *view, uint8_t command,
                          enum taker how)
 {

@@ -44,7 +44,8 @@ struct catalog_key {
 struct catalog_key catalog_key_of(enum catalog_key_kind way, uint32_t oid);
 struct catalog_key catalog_key_named(uint32_t db_oid, uint32_t class_oid, uint32_t namespace_oid,
                                      const char *name);
-struct catalog_key catalog_key_called(const char *name); /* For CATALOG_BY_IDENT. */
+/* Returns the CATALOG_BY_IDENT key prefix for all objects called `name`. */
+struct catalog_key catalog_key_called(const char *name);
 void catalog_key_add(struct catalog_key *key, uint32_t oid);
 /* Returns the OID at the end of a key. */
 uint32_t catalog_key_last(const uint8_t *key, uint32_t len);

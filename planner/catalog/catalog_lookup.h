@@ -28,9 +28,11 @@ struct catalog_memo {
     struct arena arena;
 };
 
-/* Returns the value of the object's memo, or NULL if it has none. */
+/* Returns the data that was cached for the object `oid` in this catalog version, or NULL if there
+ * is none. */
 const void *catalog_memo_find(struct catalog *c, uint32_t oid);
-/* Adds a memo. If several threads add one for the same object, all of them stay valid. */
+/* Caches derived data for one object in this catalog version, and takes ownership of `take_memo`.
+ * If several threads add an entry for the same object, all the entries stay valid. */
 void catalog_memo_add(struct catalog *c, struct catalog_memo *take_memo);
 
 #endif

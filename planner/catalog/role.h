@@ -28,7 +28,7 @@ const struct cat_object *role_next(const struct catalog_view *v, uint64_t *at);
 /* Returns the attributes of a role. Never returns NULL: an OID that is not a role has all
  * attributes turned off. */
 const struct cat_role *role_attributes(const struct catalog_view *v, uint32_t role);
-/* NULL if there is no such role. */
+/* Returns the name of `role`, or NULL if there is no such role. */
 const char *role_name(const struct catalog_view *v, uint32_t role);
 
 static inline bool role_is_superuser(const struct catalog_view *v, uint32_t role)

@@ -128,8 +128,8 @@ uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, st
 
 /* ---- calls ---- */
 
-/* The caller functions have consecutive OIDs: immutable, stable and volatile, each followed by its
- * strict variant (func_routine.def). */
+/* Plans call user-defined routines through six built-in functions with consecutive OIDs: immutable,
+ * stable and volatile, each followed by its strict variant (func_routine.def). */
 enum { CALLER_FIRST = 12990, CALLER_COUNT = 6 };
 
 uint32_t routine_caller(const struct cat_function *function)

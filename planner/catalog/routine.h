@@ -39,7 +39,7 @@ struct cat_function {
     char kind;
     char volatility; /* 'i' (immutable), 's' (stable) or 'v' (volatile). */
     /* pg_proc.proparallel ('s', 'r' or 'u'). It is only displayed, because every routine runs on
-     * the gateway node. */
+     * the node of the client's session. */
     char parallel;
     bool strict, returns_set, security_definer, leakproof;
     /* True if the body was written as RETURN or BEGIN ATOMIC instead of as a string. */
@@ -76,8 +76,10 @@ enum cat_trigger_type {
 
 /* The OIDs of the built-in trigger functions, which have no catalog objects. */
 enum { TRIGGER_SUPPRESS_REDUNDANT = 1291, TRIGGER_TSVECTOR = 3752, TRIGGER_TSVECTOR_COLUMN = 3753 };
-const char *trigger_builtin_name(uint32_t function); /* NULL if it is not built in. */
-uint32_t trigger_builtin_named(const char *name);    /* 0 if no built-in has the name. */
+/* Returns the name of a built-in trigger function, or NULL if `function` is not one. */
+const char *trigger_builtin_name(uint32_t function);
+/* Returns the OID of the built-in trigger function `name`, or 0 if there is none. */
+uint32_t trigger_builtin_named(const char *name);
 
 struct cat_trigger {
     uint32_t function;
@@ -161,8 +163,8 @@ struct datum routine_call_encode(const struct routine_call *call, struct arena *
 bool routine_call_decode(const struct bytes_view *bytes, struct arena *arena,
                          struct routine_call *out);
 
-/* Returns the OID of the built-in caller function that matches the routine's volatility and
- * strictness. */
+/* Returns the OID of the built-in function through which plans call this user-defined routine.
+ * There is one such function for each combination of volatility and strictness. */
 uint32_t routine_caller(const struct cat_function *function);
 bool routine_is_caller(uint32_t func);
 

@@ -11,9 +11,10 @@ bool subquery_may_run_once(const struct planner *p, const struct query *q, doubl
 /* Returns the cost in microseconds of running the subquery plan `each` for one outer row. */
 double subquery_cost_per_row(const struct pnode *each);
 
-/* Converts an EXISTS into an IN subquery that returns the set of keys, and sets *tests to the outer
- * expressions to look up in that set. Returns NULL if that is impossible, or if running the
- * subquery for each of the `asked` outer rows is cheaper. */
+/* Converts an EXISTS into an IN subquery that returns the set of its correlation keys, and sets
+ * *tests to the outer expressions to look up in that set. Returns NULL if that is impossible, or if
+ * it is cheaper to run the subquery for each outer row. `asked` is the estimated number of outer
+ * rows. */
 struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, double asked,
                                struct expr ***tests);
 /* Returns the value of the EXISTS in terms of `in`, the IN test on its key set. The result is

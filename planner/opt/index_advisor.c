@@ -27,7 +27,8 @@ static const struct cat_object *add_index(struct planner *p, const struct assume
         x->keys[k] = (struct cat_key_part){
             .attnum = c->attnum, .type_oid = c->type_oid, .typmod = c->typmod};
     }
-    /* The index is never read. The table's schema gives an upper bound on its size. */
+    /* The hypothetical index is never read, so it can borrow the table's storage schema. Size
+     * estimates then use the table's size, which is an upper bound. */
     x->schema = r->schema;
     return table;
 }

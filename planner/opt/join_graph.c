@@ -22,16 +22,17 @@ struct member {
 struct key_class {
     uint64_t units;
     const struct edge *first;
-    /* Indexed by unit. A unit has at most one column in a class. */
+    /* The columns of the equivalence class, indexed by join input (unit). Each input has at most
+     * one column in a class. */
     struct member members[SEARCH_MAX];
 };
 
-/* An edge of the join graph: a condition that reads several units. */
+/* An edge of the join graph, which is a condition that reads several join inputs (`units`). */
 struct edge {
     uint64_t units;
     struct expr *term;
-    /* The two sides of an equality between two units, lower-numbered unit first. NULL for other
-     * conditions. */
+    /* The two sides of an equality between two join inputs, with that of the lower-numbered input
+     * first. NULL for other conditions. */
     struct expr *keys[2];
     /* The equivalence class of the keys, or NULL if the condition is evaluated as written. */
     struct key_class *keys_in;
@@ -40,8 +41,8 @@ struct edge {
 
 struct join_graph {
     uint32_t n_units, n_edges, n_classes;
-    /* The row count of each unit. For the right side of a semi-join or anti-join, the fraction of
-     * left rows that the join keeps. */
+    /* The row count of each join input. For the right side of a semi-join or anti-join, it is
+     * instead the fraction of left rows that the join keeps. */
     double rows[SEARCH_MAX];
     uint64_t neighbours[SEARCH_MAX];
     struct edge *edges;
@@ -107,8 +108,8 @@ static bool is_chained(const struct edge *e)
 }
 
 /* Merges the equivalence classes of the two keys of `e`. If both classes have a column of the same
- * unit, they stay separate, because those two columns are not known to be equal until the join is
- * done. */
+ * join input, they stay separate, because those two columns are not known to be equal until the
+ * join is done. */
 static void chain(struct planner *p, struct join_graph *graph, struct edge *e)
 {
     struct key_class *a = enter(p, graph, first_of(e->units), e->keys[0]);
@@ -126,8 +127,8 @@ static void chain(struct planner *p, struct join_graph *graph, struct edge *e)
         other->keys_in = other->keys_in == b ? a : other->keys_in;
 }
 
-/* Returns the unit in `set` whose column in class `c` has the fewest distinct values. Columns that
- * are equal to it cannot have more. */
+/* Returns the join input in the bitmap `set` whose column in equivalence class `c` has the fewest
+ * distinct values. Columns that are equal to that column cannot have more. */
 static uint32_t narrowest(const struct key_class *c, uint64_t set)
 {
     uint32_t best = first_of(set);
@@ -154,8 +155,8 @@ static double selectivity_from_selected_keys(struct planner *p, const struct gro
     return share;
 }
 
-/* Sets the selectivity of the equality edge `e`. All equalities between the same two units are
- * estimated as one multi-column key, so a later edge gets only the factor that it adds to the
+/* Sets the selectivity of the equality edge `e`. All equalities between the same two join inputs
+ * are estimated as one multi-column key, so a later edge gets only the factor that it adds to the
  * earlier ones. */
 static void set_edge_selectivity(struct planner *p, const struct group *g, struct join_graph *graph,
                                  struct edge *e)
@@ -180,9 +181,9 @@ static void set_edge_selectivity(struct planner *p, const struct group *g, struc
     e->share = before > 0 ? fmin((picked > 0 ? picked : keys_share(p, &size)) / before, 1) : 1;
 }
 
-/* Returns the part of an OR condition's selectivity that has already been applied. What all arms of
- * the OR require of a single unit was pushed down to that unit by factor.c and must not be counted
- * twice. */
+/* Returns the part of an OR condition's selectivity that has already been applied. If all arms of
+ * the OR restrict the same join input, factor.c has pushed that restriction down to the input, and
+ * it must not be counted twice. */
 static double selectivity_already_applied(struct planner *p, const struct group *g,
                                           const struct edge *e)
 {
@@ -229,9 +230,9 @@ static void add_edge(struct planner *p, const struct group *g, struct join_graph
         chain(p, graph, e);
 }
 
-/* A condition over three or more units filters no pair of them, so joining such a pair is a cross
- * product, however few rows it is expected to have. The units of the condition become neighbors
- * only if other conditions do not connect them. */
+/* Makes the join inputs of `e`, a condition over three or more of them, neighbors in the join
+ * graph, but only if other conditions do not connect them. Such a condition filters no pair of its
+ * inputs, so joining a pair is a cross product, however few rows it is expected to have. */
 static void connect_remaining(struct join_graph *graph, const struct edge *e)
 {
     uint64_t reached = e->units & -e->units, more;
@@ -290,9 +291,9 @@ uint64_t graph_neighbors(const struct join_graph *graph, uint64_t set)
     return all & ~set;
 }
 
-/* Returns the combined selectivity of joining the units in `set` on equivalence class `c`. It
- * starts at one unit and adds the others, using the equalities written in the query where possible
- * and implied ones otherwise. */
+/* Returns the combined selectivity of joining the inputs in the bitmap `set` on equivalence class
+ * `c`. It starts at one input and adds the others, using the equalities written in the query where
+ * possible and implied ones otherwise. */
 static double class_share(const struct join_graph *graph, const struct key_class *c, uint64_t set)
 {
     const struct edge *end = graph->edges + graph->n_edges;
@@ -338,8 +339,9 @@ static bool has_both(uint64_t units, uint64_t l, uint64_t r)
     return (units & l) && (units & r);
 }
 
-/* Returns the equality that joins the unit sets `l` and `r` on the equivalence class of `first`.
- * This is the first such equality in the query, or else a newly built implied one. */
+/* Returns the equality that joins `l` and `r`, two bitmaps of join inputs, on the equivalence class
+ * of the edge `first`. This is the first such equality in the query, or else a newly built implied
+ * one. */
 static struct expr *class_term(struct planner *p, const struct join_graph *graph,
                                const struct edge *first, uint64_t l, uint64_t r)
 {

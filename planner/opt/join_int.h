@@ -15,13 +15,13 @@
 
 #include "planner/opt/node/estimate.h"
 
-/* DP_MAX is the largest number of units that are ordered by dynamic programming. SEARCH_MAX is the
- * largest number for which any join order search is done. */
+/* DP_MAX is the largest number of join inputs (units) that are ordered by dynamic programming.
+ * SEARCH_MAX is the largest number for which any join order search is done. */
 enum { DP_MAX = 10, SEARCH_MAX = 60 };
 
-/* The type and conditions of a join between two units. */
+/* The type and conditions of a join between two join inputs (struct unit). */
 struct join_request {
-    struct expr **terms; /* The join conditions. They read only the two units. */
+    struct expr **terms; /* The join conditions. They read only the two inputs of the join. */
     uint32_t n_terms;
     uint8_t type; /* enum plan_join_type */
     bool null_aware;
@@ -32,28 +32,31 @@ struct join_request {
 struct unit {
     struct pnode *node;
     struct relset rels;
-    uint64_t members; /* A bitmap of the group's original units that this unit consists of. */
-    /* The set of tables that identifies this unit in row count hints (row_hints.h). */
+    /* A bitmap of the original join inputs that have been joined to form this one, by their
+     * positions in struct group. */
+    uint64_t members;
+    /* The set of tables that identifies this join input in row count hints (row_hints.h). */
     uint64_t set;
-    /* The base table, if the unit can be the inner side of a lookup join. Otherwise NULL. */
+    /* The base table, if this input can be the inner side of a lookup join. Otherwise NULL. */
     struct rel *rel;
-    /* The relation, if it allows no lookup join but can be planned with the values of an outer row
-     * (parameterized_path.h). */
+    /* The input's relation, if it allows no lookup join but can be planned again with the values of
+     * an outer row as parameters (parameterized_path.h). Otherwise NULL. */
     struct rel *again;
     struct expr **terms; /* The conditions that apply only to `rel` or `again`. */
     uint32_t n_terms;
-    /* Lateral references. The unit must be joined after the relations that they read. */
+    /* The input's lateral references. It must be joined after the relations that they read. */
     struct query_param *params;
     uint32_t n_params;
     bool leads; /* Whether the rows come in the order of the query's ORDER BY ... LIMIT. */
-    /* Used only with `tests`. Whether the top node is a filter with subqueries, which the join may
-     * evaluate itself on matching rows only. */
+    /* For the right side of a semi-join or anti-join, whether its top plan node is a filter with
+     * subqueries. The join may then evaluate that filter itself, on matching rows only. */
     bool can_defer_subqueries;
     double excess; /* The upper bound on the row count is (1 + excess) times the estimate. */
     double risk; /* A penalty in microseconds that is added to the cost when plans are compared. */
     double unread; /* The fraction of the rows that will not be read because of a LIMIT. */
-    /* Set if the unit is the right side of a semi-join or anti-join. It can then be joined only in
-     * this way, and only to a unit that contains the relations in `needs`. */
+    /* The join's type and conditions if this input is the right side of a semi-join or anti-join,
+     * and otherwise NULL. The input can then be joined only in this way, and only to an input that
+     * contains the relations in `needs`. */
     const struct join_request *tests;
     struct relset needs;
 };
@@ -66,7 +69,8 @@ static inline double unit_score(const struct unit *u)
     return all - (all - u->node->startup) * u->unread;
 }
 
-/* struct rivals holds up to this many of the best plans for a whole group, best first. */
+/* The maximum number of alternative join plans that struct rivals keeps, best first, for reranking
+ * by the trained cost model. */
 enum { PLAN_ALTERNATIVES_MAX = 5 };
 struct rivals {
     uint32_t n;
@@ -87,14 +91,16 @@ struct group {
 
 /* Returns whether `e` reads no relations other than those in `of`. */
 bool reads_only(const struct expr *e, const struct relset *of);
-bool is_lateral(const struct unit *u); /* Returns whether `u` reads columns of other units. */
+/* Returns whether the join input `u` reads columns of other inputs. */
+bool is_lateral(const struct unit *u);
 /* Returns whether `term` is an equality with one side from `left` and the other from `right`. If
  * so, sets *l and *r to the two sides, coerced to a common type. */
 bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left,
                  const struct relset *right, struct expr **l, struct expr **r);
 /* Returns the fraction of the rows of `left` that a semi-join or anti-join with `right` keeps. */
 double semi_join_selectivity(struct planner *p, const struct unit *left, const struct unit *right);
-/* Returns the fraction of the work of plan `n` that a LIMIT saves. It is at most planner.unread. */
+/* Returns the fraction of the work of plan `n` that a LIMIT saves. It is at most p->unread, the
+ * fraction of the query's rows that the LIMIT leaves unread. */
 double share_unread(const struct planner *p, const struct pnode *n);
 /* Costs the methods for joining `l` and `r` and stores the best one in *out. Returns 0 or an error
  * code. */
@@ -113,8 +119,8 @@ struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struc
 struct join_graph *graph_build(struct planner *p, const struct group *g);
 double graph_rows(const struct join_graph *graph, uint64_t set);
 uint64_t graph_neighbors(const struct join_graph *graph, uint64_t set);
-/* Sets *out to the conditions that join units `l` and `r`, and returns their number. Most pairs
- * have none, and nothing is allocated for them. */
+/* Sets *out to the conditions that join the inputs `l` and `r`, and returns their number. Most
+ * pairs of inputs have none, and nothing is allocated for them. */
 uint32_t terms_between(struct planner *p, const struct group *g, const struct unit *l,
                        const struct unit *r, struct expr ***out);
 
@@ -128,8 +134,8 @@ void rerank(struct planner *p, const struct rivals *r, struct unit *out);
 
 /* ---- join_order.c ---- */
 
-/* Chooses the join order for the units of `g` and stores the joined result in *out. Returns 0 or an
- * error code. */
+/* Chooses the order in which to join the inputs of `g`, and stores the joined result in *out.
+ * Returns 0 or an error code. */
 int order_group(struct planner *p, struct group *g, struct unit *out, struct err *err) MUST_CHECK;
 
 #endif

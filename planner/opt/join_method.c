@@ -1,10 +1,11 @@
-/* join_method.c: costs the methods for joining two units and picks the best one.
+/* join_method.c: costs the methods for joining two join inputs (struct unit) and picks the best
+ * one.
  *
  * The cost of a lookup join grows with the number of outer rows, while the cost of a hash join
  * depends on the table sizes. With skewed keys, a lookup join may get far more outer rows than
  * estimated. It is therefore chosen only if it wins by a larger factor at the estimated row count
  * than it loses by at the upper bound. This is the same as costing it at the geometric mean of the
- * two.
+ * two row counts.
  */
 #include <math.h>
 #include <string.h>
@@ -121,7 +122,8 @@ static double unit_rows(struct planner *p, const struct unit *l, const struct un
 
 double semi_join_selectivity(struct planner *p, const struct unit *left, const struct unit *right)
 {
-    /* A large left side keeps the result from being rounded up to one row. */
+    /* Estimate the join for a very large left side, so that rounding the result up to one row does
+     * not distort the selectivity. */
     enum { MANY = 1000000000 };
     struct join_terms t;
     struct pnode many = {.rows = MANY};
@@ -294,8 +296,9 @@ bool is_lateral(const struct unit *u)
     return false;
 }
 
-/* Divides the lateral parameters of `r`. Returns a copy of `r` with only the parameters that `l`
- * supplies. The remaining parameters of both units go to `out`, for a later join to supply. */
+/* Divides the lateral parameters of the join input `r`. Returns a copy of `r` with only the
+ * parameters that `l` supplies. The remaining parameters of both inputs go to `out`, for a later
+ * join to supply. */
 static struct unit split_params(struct planner *p, const struct unit *l, const struct unit *r,
                                 struct unit *out)
 {
@@ -554,8 +557,8 @@ double share_unread(const struct planner *p, const struct pnode *n)
 }
 
 /* Considers the join plan `n`, which may be NULL, and keeps it if it is the best so far. `l` and
- * `r` are the units whose plans run below it. `r` is NULL if its table is read by lookups instead.
- */
+ * `r` are the join inputs whose plans run below it. `r` is NULL if its table is read by index
+ * lookups instead. */
 static void offer(struct choice *c, struct pnode *n, const struct unit *l, const struct unit *r)
 {
     c->n_offered++;
@@ -571,8 +574,9 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     u.risk += r ? 0 : price_marks(c->p, rows_looked_up(n));
     uint64_t way = hash_combine(hash_combine(l->rels.w[0], u.rels.w[0]), c->n_offered);
     u.risk += own * (price_noise(c->p, way) - 1);
+    /* Cancel the cost of the lookups, so that the forced lookup join wins. */
     if (!r && OPTIMIZATION_IS_FORCED(lookup_join))
-        u.risk = l->risk - own; /* The lookups count as free. */
+        u.risk = l->risk - own;
     if (c->ask->other)
         keep_alternative(c->ask->other, &u);
     if (!c->best->node || unit_score(&u) < unit_score(c->best))

@@ -13,9 +13,9 @@
 #include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
 
-/* PAIRS_MAX is the number of pairs of unit sets that one search may examine. A join with more than
- * TERMS_CHEAP conditions counts as several pairs. A chain of ten tables needs 165 pairs, a star of
- * ten needs 2,304, and a clique of seven needs 966. */
+/* PAIRS_MAX is the number of pairs of subplans that one join order search may examine. A join with
+ * more than TERMS_CHEAP conditions counts as several pairs. A chain of ten tables needs 165 pairs,
+ * a star of ten needs 2,304, and a clique of seven needs 966. */
 enum { PAIRS_MAX = 2400, TERMS_CHEAP = 16 };
 
 /* The cost in microseconds that the greedy search charges for each row that later joins will have
@@ -49,8 +49,8 @@ static int join_pair(struct planner *p, const struct group *g, const struct unit
 
 struct subsets {
     const struct group *g;
-    struct unit *best; /* The best plan for each set of units, indexed by the set's bitmap. */
-    /* The neighbors of each set of units in the join graph, indexed by the set's bitmap. */
+    struct unit *best; /* The best plan for each set of join inputs, indexed by the set's bitmap. */
+    /* The neighbors of each set of join inputs in the join graph, indexed by the set's bitmap. */
     uint16_t *near;
     bool bushy, crosses;
     struct rivals *rivals;
@@ -83,8 +83,8 @@ static bool is_affordable(const struct subsets *s, uint32_t all)
     return pairs <= most;
 }
 
-/* Returns the score of `u` without the subquery filter that a join may defer, because that filter
- * would not run for all rows. */
+/* Returns the cost by which the join input `u` is compared, leaving out a filter with subqueries
+ * that the join can apply later. That filter would not run for all rows of `u`. */
 static double score_without_subqueries(const struct unit *u)
 {
     return u->can_defer_subqueries ? u->node->child[0]->cost : unit_score(u);
@@ -168,8 +168,8 @@ static double greedy_score(const struct unit *u)
     return unit_score(u) + u->node->rows * ROW_CARRIED;
 }
 
-/* Finds the cheapest pair of units to join next and stores its index in `trials` in *out. If
- * `connected` is set, only pairs that a condition connects are considered. */
+/* Finds the cheapest pair of inputs to join next, and stores in *out the pair's index in the array
+ * `trials`. If `connected` is set, only pairs that a condition connects are considered. */
 static int find_next(struct planner *p, const struct group *g, struct unit *trials, bool connected,
                      uint32_t *out, struct err *err)
 {
@@ -189,9 +189,9 @@ static int find_next(struct planner *p, const struct group *g, struct unit *tria
     return 0;
 }
 
-/* Builds the join order by repeatedly taking the cheapest join. The joined unit replaces its left
- * input. Costed pairs are cached in `trials`, and a join invalidates only the pairs that involve
- * the new unit. */
+/* Builds the join order by repeatedly taking the cheapest join, whose result replaces its left
+ * input in g->units. Costed pairs are cached in `trials`, and a join invalidates only the pairs
+ * that involve its result. */
 static int order_greedily(struct planner *p, struct group *g, struct unit *out, struct err *err)
 {
     uint32_t n = g->n_units;
@@ -215,8 +215,8 @@ static int order_greedily(struct planner *p, struct group *g, struct unit *out, 
 
 /* ---- without a search ---- */
 
-/* Joins the units one at a time in the order of the query text. If `may_skip` is set, a unit that a
- * condition connects is taken before a unit that would need a cross product. */
+/* Joins the inputs one at a time in the order of the query text. If `may_skip` is set, an input
+ * that a condition connects is taken before one that would need a cross product. */
 static int order_as_written(struct planner *p, struct group *g, bool may_skip, struct unit *out,
                             struct err *err)
 {
@@ -248,9 +248,9 @@ static bool may_come_early(struct planner *p, const struct group *g, const struc
     return u->tests ? may_join(early, u) : terms_between(p, g, early, u, &terms) > 0;
 }
 
-/* Joins the first `n_early` units in the best order, and then the others as written. If `widely` is
- * set, the later non-lateral units that are connected to the first ones also take part in the
- * search. */
+/* Joins the first `n_early` inputs of `g` in the best order, and then the others in the order of
+ * the query text. If `widely` is set, later inputs also take part in the search if they are not
+ * lateral and a condition connects them to the first ones. */
 static int order_early(struct planner *p, const struct group *g, uint32_t n_early, bool widely,
                        struct unit *out, struct err *err)
 {
@@ -280,8 +280,8 @@ static int order_early(struct planner *p, const struct group *g, uint32_t n_earl
     return rc ? rc : order_as_written(p, &late, false, out, err);
 }
 
-/* Returns whether `u` can be joined now, which requires `joined` to contain all relations of the
- * group that `u` reads. */
+/* Returns whether the join input `u` can be joined now. That requires `joined` to contain all
+ * relations of `g` that `u` refers to laterally. */
 static bool is_ready(const struct group *g, const struct unit *joined, const struct unit *u)
 {
     for (uint32_t i = 0; i < u->n_params; i++) {
@@ -293,8 +293,9 @@ static bool is_ready(const struct group *g, const struct unit *joined, const str
     return may_join(joined, u);
 }
 
-/* Returns the unit to join next, or g->n_units if none is ready. It prefers a unit that a condition
- * connects, then a lateral unit, then the first remaining one. */
+/* Returns the position of the input to join next, or g->n_units if none is ready. It prefers an
+ * input that a condition connects to `joined`, then a lateral input, then the first remaining one.
+ */
 static uint32_t pick_next(struct planner *p, const struct group *g, const struct unit *joined,
                           const bool *taken)
 {
@@ -312,9 +313,9 @@ static uint32_t pick_next(struct planner *p, const struct group *g, const struct
     return best;
 }
 
-/* Builds a join order that starts at the unit `first` and postpones cross products. This avoids
- * evaluating a lateral unit for each row of a table that is connected only through the lateral
- * unit's output. out->node is NULL if no order is found. */
+/* Builds a join order that starts at input number `first` and postpones cross products. This avoids
+ * evaluating a lateral input for each row of a table that is connected only through the lateral
+ * input's output. out->node is NULL if no order is found. */
 static int order_by_need(struct planner *p, const struct group *g, uint32_t first, struct unit *out,
                          struct err *err)
 {
@@ -334,8 +335,8 @@ static int order_by_need(struct planner *p, const struct group *g, uint32_t firs
     return 0;
 }
 
-/* Returns the first unit that the unit `lateral` reads, or 0 if it reads none of the earlier units.
- */
+/* Returns the position of the first join input that the input at position `lateral` refers to, or 0
+ * if it refers to none of the earlier inputs. */
 static uint32_t find_source(const struct group *g, uint32_t lateral)
 {
     const struct unit *u = &g->units[lateral];

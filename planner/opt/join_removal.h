@@ -10,8 +10,9 @@
 
 #include "planner/opt/node/opt.h"
 
-/* Applies these rewrites to the whole statement and returns whether anything changed. The caller
- * must run mark_used before the call, and again after it if the result is true. */
+/* Removes or simplifies the unneeded LEFT JOINs of the whole statement, and returns whether
+ * anything changed. The caller must run mark_used before the call, and again after it if the result
+ * is true. */
 bool remove_useless_left_joins(struct planner *p);
 
 #endif

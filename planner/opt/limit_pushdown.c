@@ -65,7 +65,7 @@ static int plan_under(struct limited *l, struct join_node *from, struct expr *li
                       struct expr *offset, uint32_t n_order, struct pnode **out, struct err *err)
 {
     struct planner *p = l->p;
-    /* Save the values of the enclosing query. */
+    /* Save the LIMIT and OFFSET of the enclosing query. */
     struct expr *outer_limit = p->limit, *outer_offset = p->offset;
     p->limit = limit;
     p->offset = limit ? offset : NULL;

@@ -48,12 +48,15 @@ struct route_way {
     /* NULL if `table` is itself partitioned, which means that none of its partitions accepts these
      * rows. */
     struct pnode *writer;
-    bool holds_back; /* Has the same meaning as plan_route_way.holds_back. */
+    /* True if moving a row out of this partition is an error, because a BEFORE UPDATE trigger would
+     * miss the update. */
+    bool holds_back;
     struct stand_in target, excluded;
 };
 
 struct route {
-    uint32_t slot; /* The slot of the spool from which the writers read their rows. */
+    /* The number of the row buffer from which the branches' writing operators read their rows. */
+    uint32_t slot;
     struct expr *oid;
     uint8_t order; /* enum plan_route_order */
     uint32_t n_ways;

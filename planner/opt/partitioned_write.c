@@ -566,13 +566,15 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
         add_columns_of(&returned, q->returning[i].expr);
     bind_use(p->b, w.rel->object->oid, KV_ROW_EXCLUSIVE);
     struct query *own = arena_new(p->arena, struct query);
+    /* `shares` postpones constraint checks to the end. COPY must not do so, because it may resume
+     * at any batch. */
     *own = (struct query){.command = q->command,
                           .target_rel = q->target_rel,
                           .where = n_recheck ? expr_and(p->arena, recheck, n_recheck) : NULL,
                           .set_exprs = q->set_exprs,
                           .conflict = q->conflict,
                           .in_with = q->in_with,
-                          .shares = !is_fed_from_outside(p, q)}; /* COPY may resume at any batch. */
+                          .shares = !is_fed_from_outside(p, q)};
     set_returned(p, own, &returned);
     if (q->command != PLAN_INSERT) {
         *out = add_triggers(&w, own, modify_rows(&w, own, source));

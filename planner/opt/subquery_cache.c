@@ -46,9 +46,10 @@ static bool read_key(struct split *s, struct expr *term)
     return true;
 }
 
-/* Returns true if `term` can be applied while the rows for all keys are read. Otherwise records it
- * as a key equality or a late condition and returns false. The cache includes rows that the query
- * might never have read, so a condition that can raise an error must be applied late. */
+/* Returns true if the condition `term` can be applied while the subquery's rows for all keys are
+ * read into the cache. Otherwise records it as a key equality, or as a condition for the cached
+ * rows of one key (`late`), and returns false. The cache includes rows that the query might never
+ * have read, so a condition that can raise an error must be applied late. */
 static bool split_term(struct split *s, struct expr *term)
 {
     uint32_t traits = expr_traits(term);

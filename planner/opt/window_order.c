@@ -9,7 +9,8 @@ struct named_keys {
     const struct expr **keys;
 };
 
-/* A window with its keys encoded as ranks. The window with the greater ranks is computed first. */
+/* A window whose sort keys are encoded as numbers (`ranks`) that reflect where each key first
+ * appears in the query. The window with the greater ranks is computed first. */
 struct ranked_window {
     uint32_t index, n_keys;
     uint64_t *ranks;

@@ -1,4 +1,6 @@
-/* bound_sql.c: replaces the markers in stored text with current names and prints it as SQL. */
+/* bound_sql.c: prints stored expressions and queries as SQL. In the stored text, markers with OIDs
+ * and attribute numbers take the place of names, and this file replaces them with the current
+ * names. */
 #include "planner/catalog/deparse/bound_sql.h"
 
 #include <stdlib.h>
@@ -401,8 +403,9 @@ static struct ast_list *name_built_in(struct unmark_args *a, struct ast_list *na
                : name;
 }
 
-/* Returns true if a call must keep the routine's OID. SQL that the server will parse again keeps it
- * whenever the name could resolve to a better-matching routine of another owner. */
+/* Returns true if a printed call must keep the routine's OID instead of only its name. That applies
+ * to SQL that the server itself will parse again, if the name could resolve to a better-matching
+ * routine of another owner. */
 static bool stays_pinned(const struct unmark_args *a, const struct cat_object *routine)
 {
     return !a->view->env && search_path_has_rival(a->view, routine);

@@ -60,7 +60,8 @@ enum acl_kind {
 /* The class of the objects that ALTER DEFAULT PRIVILEGES stores. The owner of such an object is the
  * target role. Its namespace and parent are the target schema, or 0 for all schemas. */
 enum { CLASS_DEFAULT_ACL = 826 };
-/* The class of ACL holders. A holder's name is the letter of its acl_kind followed by the object's
+/* The class of ACL holders, which are catalog objects that only store the ACL of something else,
+ * such as a built-in object. A holder's name is the letter of its acl_kind followed by the object's
  * OID, or by the name of a parameter. */
 enum { CLASS_ACL_HOLDER = 3394 };
 
@@ -81,8 +82,8 @@ struct acl_subject {
     uint32_t oid, owner;
     /* For messages. `noun` is the object's kind, such as "materialized view". */
     const char *name, *noun;
-    /* The object that stores the ACLs: the object itself or its holder. NULL if it has no holder
-     * yet. */
+    /* The catalog object that stores the ACLs. This is the object itself or, for example for a
+     * built-in object, a separate CLASS_ACL_HOLDER object. NULL if no such holder exists yet. */
     const struct cat_object *lists;
     const struct cat_relation *relation;
     bool is_built_in;
@@ -106,8 +107,8 @@ void acl_subject_parameter(const struct catalog_view *v, const char *name, struc
  * caller supplies the owner and sets out->name if it needs one. */
 void acl_subject_large(const struct catalog_view *v, uint32_t oid, uint32_t owner,
                        struct acl_subject *out);
-/* If `obj` is the ACL holder of a large object, returns the large object's OID. Otherwise returns
- * 0. */
+/* If `obj` is the catalog object that stores the ACL of a large object, returns the large object's
+ * OID. Otherwise returns 0. */
 uint32_t acl_holder_large(const struct cat_object *obj);
 enum { ACL_NAME_BYTES = 64 };
 void acl_holder_name(const struct acl_subject *subject, char out[ACL_NAME_BYTES]);
@@ -119,7 +120,9 @@ void acl_default_name(uint32_t role, enum acl_kind kind, char out[ACL_NAME_BYTES
 uint32_t acl_all(enum acl_kind kind);
 /* Returns the privileges that PUBLIC has by default on this kind of object. */
 uint32_t acl_for_public(enum acl_kind kind);
-const struct acl *acl_stored(const struct cat_object *obj, int32_t attnum); /* NULL if none. */
+/* Returns the stored ACL of column `attnum`, or of the whole object if `attnum` is 0. Returns NULL
+ * if none is stored. */
+const struct acl *acl_stored(const struct cat_object *obj, int32_t attnum);
 /* Returns a modifiable copy of the stored ACL, or the default ACL if none is stored. `attnum` is 0
  * for the whole object. */
 struct acl acl_current(const struct acl_subject *subject, int32_t attnum, struct arena *arena);

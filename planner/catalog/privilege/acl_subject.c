@@ -132,8 +132,8 @@ bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
     return true;
 }
 
-/* Describes the type `oid` in *out. A table's row type does not share the table's ACL, so its own
- * ACL is stored in a holder. */
+/* Describes the type `oid` in *out. A table's row type does not share the table's ACL, so the
+ * type's ACL is stored in a separate catalog object (CLASS_ACL_HOLDER). */
 static bool find_type(const struct catalog_view *v, uint32_t oid, struct acl_subject *out)
 {
     const struct cat_object *obj = catalog_type_object(v, oid);

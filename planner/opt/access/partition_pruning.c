@@ -331,8 +331,9 @@ struct entry_range {
     uint32_t from, to;
 };
 
-/* Narrows `r` to the entries that may contain a key for which `key op value` is true. If the value
- * is unknown (a NULL pointer), the range is unchanged. */
+/* Narrows `r`, a range of positions in the sorted partition bounds, to the partitions that may
+ * contain a key for which `key op value` is true. If the value is unknown (a NULL pointer), the
+ * range is unchanged. */
 static struct entry_range narrow_range(const struct partition_index *index, struct entry_range r,
                                        enum opclass_strategy op, const struct datum *value)
 {

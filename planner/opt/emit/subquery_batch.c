@@ -23,11 +23,12 @@ struct many {
     struct query_param *params;
     struct expr *call; /* The subquery's min() or max() call, or NULL. */
     bool is_refused;
-    /* `found` is true if the span has an entry. `passes` is true if that entry's row also satisfies
-     * WHERE. */
+    /* `found` is true if the outer row's index range has an entry. `passes` is true if that entry's
+     * table row also satisfies WHERE. */
     struct expr *found, *passes;
     const struct pnode *scan, *lookup;
-    /* `is_filtered` means that an entry of the span may fail the WHERE clause. */
+    /* `may_repeat` allows an outer row to be repeated to fetch several index entries. `is_filtered`
+     * means that an entry in the index range may fail the WHERE clause. */
     bool may_repeat, is_filtered;
     uint32_t repeats;
     /* The number of ORDER BY keys if the index entries are not already in that order, otherwise 0.
@@ -148,7 +149,7 @@ static bool is_unique(const struct pnode *scan)
 }
 
 /* Records the scan and lookup of the per-row plan `one` in `m`. Returns whether the plan reads a
- * single span within one tablet, and that span depends on the outer row. */
+ * single index key range within one tablet, and that range depends on the outer row. */
 static bool read_access_path(struct many *m, const struct pnode *one)
 {
     const struct pnode *n = one->kind == PLAN_OP_FILTER ? one->child[0] : one;
@@ -164,8 +165,8 @@ static bool read_access_path(struct many *m, const struct pnode *one)
     return traits & EXPR_HAS_OUTER;
 }
 
-/* Returns whether a span can be read in full when its first entry is not enough. The span must be
- * short, and its entries must contain all ORDER BY columns. */
+/* Returns whether an outer row's index range can be read in full when its first entry is not
+ * enough. The range must be short, and its entries must contain all ORDER BY columns. */
 static bool may_read_whole(const struct many *m)
 {
     bool may = m->scan->scanned <= SHORT_SPAN_ENTRIES;
@@ -345,8 +346,8 @@ int emit_subquery_batch(struct planner *p, const struct query *q, bool is_exists
 {
     struct many m = {.p = p, .q = flatten_wrapper_query(p, q)};
     struct pnode *root;
-    /* A flattened query does not include the outer LIMIT, so rows may be repeated only if there was
-     * none. */
+    /* If a wrapping query was flattened into m.q, the wrapper's LIMIT is lost. Several rows may
+     * then be fetched for one outer row only if the wrapper had no LIMIT. */
     m.may_repeat = repeats && (m.q == q || !q->limit);
     int rc = plan_batched(&m, is_exists, fmin(asked, BATCH_ROWS), &root, err);
     *many = 0;

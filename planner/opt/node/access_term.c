@@ -22,9 +22,10 @@ enum {
     FUNC_STARTS_WITH = 3696
 };
 
-/* A subquery that does not read the current row counts as a value like any other. It also stays in
- * the filter, so it is planned twice at each level of nesting. This is therefore allowed only in
- * statements with few subqueries. */
+/* Returns whether `e` can be computed before a scan starts, so that it can bound an index. That
+ * includes a subquery that does not read the current row. Such a subquery also stays in the scan's
+ * filter and is planned twice at each level of nesting, so it qualifies only in statements with few
+ * subqueries. */
 bool is_known_before(const struct planner *p, const struct expr *e)
 {
     return !(expr_traits(e) &
@@ -126,8 +127,9 @@ static bool read_pair(const struct reader *r, const struct expr *subject, enum o
            (out->value = read_value(r, value, out)) != NULL;
 }
 
-/* Reads a row comparison as a chain of loose bounds, one for each pair of fields that can be read.
- * Every bound is inclusive except the one for the last field of the rows, which uses `op`. */
+/* Reads a row comparison as a chain of index bounds, one for each pair of fields that can be read.
+ * The bounds are loose, which means that the condition must be rechecked. Every bound is inclusive
+ * except the one for the last field of the rows, which uses `op`. */
 static bool read_rows(const struct reader *r, struct expr *const *subjects,
                       enum opclass_strategy op, struct expr *const *values, uint32_t n,
                       struct bound *out)
@@ -188,8 +190,9 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
     }
 }
 
-/* Reads a comparison whose value converts only approximately to the subject's type. An equality
- * becomes a range around the value. Returns the number of loose bounds stored in `out`. */
+/* Derives index bounds from a comparison whose value converts only approximately to the type of the
+ * indexed column or expression. An equality becomes a range around the value. Returns the number of
+ * bounds stored in `out`. They may admit extra rows, so the condition must be rechecked. */
 static uint32_t read_near(const struct reader *r, const struct expr *term, struct bound out[2])
 {
     enum opclass_strategy op = term->op == EXPR_FUNC && term->oper && term->n_args == 2
@@ -229,8 +232,9 @@ static bool stays_within(const struct reader *r, struct expr *arm, const struct 
     return false;
 }
 
-/* Reads an OR as a loose bound. For example, a < x OR (a = x AND b > y) implies a <= x. Keyset
- * pagination with mixed sort directions produces such conditions. */
+/* Derives from an OR condition an index bound that all its arms imply. For example, a < x OR (a = x
+ * AND b > y) implies a <= x. Keyset pagination with mixed sort directions produces such conditions.
+ */
 static bool read_or_bound(const struct reader *r, const struct expr *term, struct bound *out)
 {
     uint32_t n = term->op == EXPR_OR && term->n_args <= ROW_PARTS_MAX ? term->n_args : 0;
@@ -269,7 +273,8 @@ static struct expr *text_const(struct planner *p, const struct buf *text)
     return expr_const(p->arena, TYPE_TEXT, -1, &d);
 }
 
-/* The range is valid because text keys are stored in bytewise order. */
+/* A prefix corresponds to one contiguous range of an index, because text keys are stored in
+ * bytewise order. */
 uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2])
 {
     if (term->op != EXPR_FUNC || (term->func != FUNC_TEXTLIKE && term->func != FUNC_STARTS_WITH))

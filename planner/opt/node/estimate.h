@@ -16,7 +16,8 @@
 struct column_facts {
     const struct rel *rel;
     double rows, distinct; /* The number of rows and of distinct values in the whole table. */
-    /* If the table has not been sampled, only its `distinct` field is meaningful. */
+    /* The column's statistics. If the table has not been sampled, only stats.distinct is
+     * meaningful. */
     struct stat_column stats;
 };
 /* Fills in *out if `e` is a column of a stored table, and returns whether it is. */
@@ -79,9 +80,9 @@ struct picked {
     uint32_t n_terms;
     double rows;
 };
-/* Returns the join selectivity, like keys_share, of the key of `picked` and the column `referring`
- * that references it. It evaluates the conditions on the rows that the most common values of
- * `referring` point to. Returns 0 if it cannot estimate. */
+/* Returns the selectivity of joining the filtered table `picked` with the column `referring`, which
+ * references its key. To account for skew, it evaluates the table's conditions on the rows that the
+ * most common values of `referring` point to. Returns 0 if it cannot estimate. */
 double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring);
 
 #endif

@@ -104,9 +104,10 @@ double terms_dependence(struct planner *p, struct expr *const *terms, uint32_t n
     return (together + 0.5) / expected;
 }
 
-/* This works only for columns with few distinct values, where each class is a single value. The
- * number of combinations that the sample missed is estimated from the rarest ones that it contains
- * (Chao's estimator). */
+/* Estimates the number of distinct combinations of `columns` from the sampled rows. This works only
+ * for columns with so few distinct values that the sample identifies each value exactly. The number
+ * of combinations that the sample missed is estimated from the rarest ones that it contains (Chao's
+ * estimator). */
 double columns_distinct(struct planner *p, struct expr *const *columns, uint32_t n)
 {
     enum { SLOTS = 4 * STAT_ROWS_KEPT };

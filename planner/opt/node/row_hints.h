@@ -18,8 +18,9 @@ struct pnode;
 enum { ROW_HINTS_SETS_MAX = 256, ROW_HINTS_RELS_MAX = 64 };
 
 struct row_hints {
-    /* Whether to measure the sets. EXPLAIN then names each node's set, and key filters are disabled
-     * so that they do not reduce the counts. */
+    /* True for EXPLAIN (SETS), which measures the true row count of each set of joined relations.
+     * EXPLAIN then names each node's set, and runtime join filters are disabled so that they do not
+     * reduce the counts. */
     bool counts;
     uint32_t n;
     struct {
@@ -40,11 +41,12 @@ int row_hints_set_of(const struct planner *p, uint32_t rel, uint64_t *set,
  * for it. */
 double row_hints_rows_or(const struct planner *p, uint64_t set, double estimated);
 
-/* When sets are being measured, appends the EXPLAIN line that names the set of node `n`, if it has
- * one. */
+/* Under EXPLAIN (SETS), appends the line that names the set of relations that node `n` has joined,
+ * if it has such a set. */
 void row_hints_describe(const struct planner *p, const struct pnode *n, struct buf *details);
-/* When sets are being measured and `n` is a hash join, returns a copy with a LIMIT ALL on its probe
- * side, which blocks key filters. Otherwise returns `n` unchanged. */
+/* Under EXPLAIN (SETS), if `n` is a hash join, returns a copy with a LIMIT ALL on its probe side.
+ * That keeps runtime join filters from reducing the measured row counts. Otherwise returns `n`
+ * unchanged. */
 struct pnode *row_hints_block_key_filter(struct planner *p, struct pnode *n);
 
 #endif

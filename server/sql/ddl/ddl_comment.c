@@ -13,8 +13,8 @@ static int comment_part(struct ddl *d, const struct cat_object *table, uint32_t 
     return ddl_put(d, table, copy, err);
 }
 
-/* Finds and locks the table of a column or constraint. Its name is the next-to-last part of the
- * qualified name in the statement. */
+/* Finds and locks the table of the column or constraint that is being commented on. The table's
+ * name is the next-to-last part of the qualified name in the statement. */
 static int find_table(struct ddl *d, const struct ast_comment_stmt *stmt, const char *kinds,
                       const struct cat_object **table, struct err *err)
 {

@@ -194,7 +194,8 @@ static int fill(struct ddl *d, struct err *err)
         struct bytes_view last = f.keys[f.done - 1];
         buf_reset(&b->after);
         buf_put(&b->after, view_data(&last), last.len);
-        /* Appending a zero byte gives the smallest key after the last one. */
+        /* The next batch starts after this batch's last key. Appending a zero byte to that key
+         * gives the smallest key that follows it. */
         buf_put_u8(&b->after, 0);
     }
     batch_destroy(rows);

@@ -82,7 +82,8 @@ static int drop_contents(struct ddl *d, uint32_t db_oid, struct err *err)
     if (lock_contents(d, db_oid, err))
         return err->code;
     for (;;) {
-        struct catalog_view inside = *d->view; /* Each drop changes the view, so copy it again. */
+        /* Copy the catalog view in every iteration, because each drop changes it. */
+        struct catalog_view inside = *d->view;
         inside.db_oid = db_oid;
         const struct cat_object *obj = catalog_view_next(&inside, 0, &at);
         if (!obj)

@@ -52,8 +52,8 @@ static int verify_users(struct ddl *d, const struct cat_object *changed, uint32_
     return rc;
 }
 
-/* Returns an array literal such as "{0,2,-1}" that gives the position of each new field in the old
- * row, or -1 for an added field. */
+/* Returns an array literal such as "{0,2,-1}" that gives, for each field of the altered row type
+ * `now`, its position in the `old` row type, or -1 for an added field. */
 static const char *list_sources(struct ddl *d, const struct cat_relation *old,
                                 const struct cat_relation *now)
 {
@@ -69,9 +69,10 @@ static const char *list_sources(struct ddl *d, const struct cat_relation *old,
     return text;
 }
 
-/* Checks that `table` can be rewritten. The changed type must not be in its partition key, because
- * partition bounds are stored as text. No running statement of this session may use the table,
- * because it would continue with the old physical tables. */
+/* Checks that `table` can be rewritten after a row type that it stores has changed. The changed
+ * type must not be in the table's partition key, because partition bounds are stored as text. No
+ * running statement of this session may use the table, because that statement would keep using the
+ * table's old storage. */
 static int check_rewritable(struct ddl *d, const struct cat_object *table,
                             const struct cat_object *const *holders, uint32_t n_holders,
                             struct err *err)
@@ -97,8 +98,8 @@ static int check_holder(struct ddl *d, const struct cat_object *table,
     return rc;
 }
 
-/* Returns the current version of `holder` if it is a relation that stores rows, and otherwise NULL.
- */
+/* Returns the current catalog version of `holder`, an object that contains values of the changed
+ * row type, if it is a relation that stores rows. Otherwise returns NULL. */
 static const struct cat_object *find_stored(struct ddl *d, const struct cat_object *holder)
 {
     const struct cat_object *table = catalog_view_object(d->view, holder->oid);
@@ -122,10 +123,10 @@ static int rewrite_holder(struct ddl *d, const struct cat_object *table, uint32_
         return 0;
     /* Run the rewrite as the table's owner. The user who alters a type must not run the check
      * expressions of other users' tables with that user's own privileges. */
-    struct run_as_owner loan;
-    run_as_owner_begin(d->s, table->owner, &loan);
+    struct run_as_owner as_owner;
+    run_as_owner_begin(d->s, table->owner, &as_owner);
     int rc = ddl_rewrite(d, table, cat_object_copy(table), values, n, err);
-    return run_as_owner_end(d->s, &loan, rc, err);
+    return run_as_owner_end(d->s, &as_owner, rc, err);
 }
 
 static int reshape_type(struct ddl *d, const struct cat_object *old, struct err *err)
@@ -135,7 +136,9 @@ static int reshape_type(struct ddl *d, const struct cat_object *old, struct err 
     int rc = 0;
     if (!now)
         return 0;
-    do { /* Repeat until no new holder has appeared while waiting for a lock. */
+    /* Lock all types and tables that contain the changed row type (`holders`). Repeat until no new
+     * one has appeared while waiting for a lock. */
+    do {
         n_locks = object_lock_count(d->s);
         n = catalog_type_holders(d->view, now, d->arena, &holders);
         for (uint32_t i = 0; i < n && !rc; i++)
@@ -151,7 +154,8 @@ static int reshape_type(struct ddl *d, const struct cat_object *old, struct err 
     for (uint32_t i = 1; i < n && !rc; i++)
         if ((table = find_stored(d, holders[i])))
             rc = rewrite_holder(d, table, cat_object_type(now), sources, holders, n, err);
-    /* Recheck foreign keys last, because only now do both of their sides have the new fields. */
+    /* Recheck foreign keys last, because only now have both the referencing and the referenced
+     * table been rewritten with the row type's new fields. */
     for (uint32_t i = 1; i < n && !rc; i++)
         if ((table = find_stored(d, holders[i])))
             rc = check_holder(d, table, holders, n, err);

@@ -25,8 +25,8 @@ enum { VALUES_AT_ONCE = 16384, TICK_OBJECT = 200 };
 /* A physical table whose rows are still to be restored. */
 struct target {
     const struct kv_schema *schema;
-    /* The table in the transaction's catalog overlay, or NULL for one of the catalog's own physical
-     * tables. */
+    /* The restored table's uncommitted catalog object, or NULL if the rows belong to one of the
+     * catalog's own physical tables. */
     const struct cat_object *table;
     /* The parts of the key if it contains ICU sort keys, otherwise NULL. */
     const struct phys_part *parts;
@@ -72,7 +72,8 @@ static int check_unused(struct ddl_restore *r, struct kv_txn *within, struct err
     row_update_cancel(d->task, &u);
     if (!found || next.u.i64 != CATALOG_OID_FIRST_FREE)
         return refuse_used(err);
-    /* An initial object that was dropped here cannot be re-created under its OID (node_catalog.h,
+    /* The backup may contain one of the objects that every new cluster starts with. If this cluster
+     * has dropped that object, it cannot be re-created under the same OID (node_catalog.h,
      * invariant 3). */
     for (size_t i = 0; i < r->wish.objects->entry_count; i++) {
         const struct cat_object *obj = r->wish.objects->entries[i].value;
@@ -220,8 +221,8 @@ static bool has_collated_keys(const struct cat_object *obj)
     return false;
 }
 
-/* Stores the tables whose keys have ICU collations, after all other objects. Such keys are stamped
- * with the version of their collation, which is visible only in a catalog view of the table's own
+/* Stores the tables whose keys have ICU collations, after all other objects. Such a key records the
+ * version of its collation, and the collation is visible only in a catalog view of the table's own
  * database. */
 static int put_collated_tables(struct ddl_restore *r, struct err *err)
 {
@@ -268,8 +269,9 @@ static int put_cluster(struct ddl_restore *r, struct err *err)
     return rc;
 }
 
-/* Returns the constraint of index `x`, or NULL. Only constraints whose name is still empty are
- * considered. They still have their OID from the backup, which a newly assigned OID might equal. */
+/* Returns the constraint of the restored index `x`, or NULL. Constraints that already have a name
+ * are skipped, because they have been given a new OID, which might equal the OID that `x` still has
+ * from the backup. */
 static struct cat_constraint *find_constraint(struct cat_relation *rel, const struct cat_index *x)
 {
     for (uint32_t i = 0; i < rel->n_constraints; i++)
@@ -383,9 +385,9 @@ static int fail_rows(storage_id id, const char *what, struct err *err)
                    (unsigned long long)id, what);
 }
 
-/* Recomputes a row's key from `values`, which are in schema order. This is needed because the sort
- * keys in a backup may come from another version of ICU, regardless of their stamps. `suffix` is 0
- * except when called by write_duplicate. */
+/* Recomputes a row's key from `values`, which are in schema order. This is needed because the
+ * collation sort keys in a backup may come from another version of ICU, whatever version the backup
+ * records. `suffix` is 0 except when called by write_duplicate. */
 static int compute_key(const struct target *t, const struct datum *values, uint32_t suffix,
                        struct arena *arena, struct bytes_view *out, struct err *err)
 {

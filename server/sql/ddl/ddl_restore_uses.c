@@ -48,7 +48,8 @@ static int refuse(const struct cat_object *table, const char *used, struct err *
                     "Restore the whole backup into a new cluster, and copy the table from there.");
 }
 
-/* The check follows the fields of types transitively. `seen` also serves as the work queue. */
+/* Checks the objects that `table` uses and, recursively, the types of their fields. The map `seen`
+ * holds the objects found so far and also serves as the work queue. */
 int ddl_restore_check_uses(struct ddl *d, const struct intmap *backup,
                            const struct cat_object *table, struct err *err)
 {

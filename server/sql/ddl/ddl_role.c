@@ -104,8 +104,8 @@ static int change_member(struct ddl *d, const struct membership_change *c, uint3
     return ddl_put(d, member, copy, err);
 }
 
-/* Applies the change to each of `members`. The permission is checked only once, because changing
- * the first member may take it away from the current user. */
+/* Grants or revokes the role membership `c` for each of `members`. The current user's permission is
+ * checked only once, because changing the first member may take that permission away. */
 static int change_members(struct ddl *d, const struct membership_change *c,
                           const struct ast_list *members, struct err *err)
 {
@@ -311,7 +311,8 @@ int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct
         return err->code;
     struct cat_object *copy = cat_object_copy(old);
     int rc = set_attributes(d, copy, stmt->options, err);
-    /* The node's internal work runs as this role. */
+    /* The cluster's first role must stay a superuser, because the node's internal work runs as that
+     * role. */
     if (!rc && oid == OID_ROLE_CAIRN && !copy->role->superuser)
         rc = err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                      "the cluster's first role must stay a superuser");

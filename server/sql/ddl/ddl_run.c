@@ -241,9 +241,9 @@ int ddl_begin(struct ddl *d, struct err *err)
     const struct kv_schema *schemas[] = {catalog_storage_schema(CATALOG_OBJECT),
                                          catalog_storage_schema(CATALOG_NAME)};
     struct kv_read read;
-    /* Catalog rows are always read at their latest version, and temporary objects have none. The
-     * catalog's leader is therefore contacted here only if the isolation level keeps one snapshot
-     * for the whole transaction. */
+    /* DDL itself needs no snapshot of the two catalog tables, because it always reads their latest
+     * rows, and temporary objects have no catalog rows. Their Raft leader is therefore asked for a
+     * snapshot only if the isolation level keeps one snapshot for the whole transaction. */
     uint32_t n = s->txn.isolation == KV_READ_COMMITTED ? 0 : 2;
     /* LOCK TABLE takes no snapshot, so that a REPEATABLE READ transaction sees the commits that the
      * lock waited for. */
@@ -291,8 +291,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = ddl_reshape(&d, err);
     if (rc)
         catalog_type_name_error(d.view, err);
-    /* Free unreachable temporary rows now, because a loop may create and drop tables indefinitely.
-     */
+    /* Free the rows of dropped temporary tables now, because a loop may create and drop such tables
+     * indefinitely. */
     else if (s->temp.storages)
         ddl_temp_forget(&d);
     ddl_access_end(&d, stmt, rc, err);
@@ -300,12 +300,12 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
     return rc;
 }
 
-/* For a weak lock mode, checks the replicated table locks of `obj` once. Afterwards no other
- * transaction can alter the table until this one ends, and later statements do not wait for table
- * locks.
+/* For LOCK TABLE in a weak mode (up to ROW EXCLUSIVE), asks the table's Raft leaders once whether
+ * another transaction holds a conflicting lock on `obj`. Afterwards no other transaction can alter
+ * the table until this one ends, and later statements do not wait for table locks.
  *
- * If a conflicting lock is held, this releases all but its first `n_locks` object locks so that it
- * blocks no other transaction, waits, and restarts the statement (transactions.md, S11).
+ * If a conflicting lock is held, the transaction releases all but its first `n_locks` object locks
+ * so that it blocks no other transaction, waits, and restarts the statement (transactions.md, S11).
  */
 static int check_replicated_lock(struct ddl *d, const struct cat_object *obj, uint8_t mode,
                                  uint32_t n_locks, struct err *err)

@@ -88,8 +88,8 @@ static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t
     for (uint32_t i = 0; i < copy->n_settings; i++) {
         const struct cat_setting *s = &copy->settings[i];
         bool gone = s->db_oid && !catalog_view_object(d->view, s->db_oid);
-        /* RESET ALL keeps the settings that the user has no permission to set. That error is
-         * discarded. */
+        /* RESET ALL keeps the settings that the user has no permission to set. `kept` receives the
+         * permission error, which is discarded. */
         struct err kept;
         bool is_meant =
             name ? strcasecmp(s->name, name) == 0 : !session_need_setting(d->s, s->name, &kept);

@@ -99,8 +99,8 @@ int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, st
                                            : "ALTER SYSTEM RESET ALL");
         return err_hint(err, "A node's settings are in its file.");
     }
-    /* This permission is enforced even when privilege violations are only reported, because ALTER
-     * SYSTEM is what switches that mode. */
+    /* The ALTER SYSTEM privilege is enforced even with `privileges = report`, which only logs other
+     * violations, because ALTER SYSTEM is the command that changes that setting. */
     acl_subject_parameter(d->view, known->name, &subject);
     if (!(acl_rights(d->view, d->s->role_oid, &subject) & ACL_ALTER_SYSTEM))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to set parameter \"%s\"",

@@ -28,8 +28,8 @@
 #include "server/sql/session/session_role.h"
 
 /* Returns the list of the session's temporary objects whose dependencies have changed. Objects that
- * the current transaction has modified are skipped, because they were consistent then and their
- * dependencies have been locked since. */
+ * the current transaction has modified are skipped, because they matched their dependencies at that
+ * time and the dependencies have been locked since. */
 static struct concern *list_concerns(struct task *task, struct session *s, struct arena *arena)
 {
     const struct intmap *objects = &s->temp.catalog->objects;
@@ -215,8 +215,8 @@ static int follow(struct ddl *d, const struct concern *c, struct err *err)
     return rc;
 }
 
-/* Returns whether the error is caused by the object's definition or data, so that it would recur on
- * every later statement. */
+/* Returns whether an error in updating a temporary object is caused by the object's definition or
+ * data, so that the error would recur on every later statement. */
 static bool is_permanent_error(int code)
 {
     static const char *const classes[] = {"0A", "22", "23", "2B", "2F", "42", "P0"};

@@ -201,8 +201,8 @@ int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct 
     /* Index expressions must find their functions in the new database. */
     if (!rc)
         rc = ddl_switch_database(d, to_oid, err);
-    /* Copy collations first, because table keys are stamped with the versions of their collations.
-     */
+    /* Copy collations first, because the key of each copied table records the version of its
+     * collation. */
     for (uint32_t i = 0; i < c.n && !rc; i++)
         if (c.pairs[i].from->class_oid == CLASS_COLLATION)
             rc = put_copy(&c, &c.pairs[i], err);

@@ -88,7 +88,8 @@ int ddl_alter_default_privileges(struct ddl *d,
  */
 int ddl_grant_on(struct ddl *d, const struct ast_grant_stmt *stmt, struct acl_subject *subject,
                  struct err *err) MUST_CHECK;
-/* Does REVOKE ALL ... FROM `role` CASCADE on an object or an ACL holder. If the current user is a
+/* Does REVOKE ALL ... FROM `role` CASCADE on `obj`, which is an ordinary catalog object or one that
+ * only stores the ACL of something else, such as a large object. If the current user is a
  * superuser, the grants of every grantor are removed. */
 int ddl_revoke_all(struct ddl *d, const struct cat_object *obj, uint32_t role,
                    struct err *err) MUST_CHECK;

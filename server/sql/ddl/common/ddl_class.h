@@ -19,8 +19,9 @@ struct ddl_class {
                 bool missing_ok, const struct cat_object **out, struct err *err);
     /* Describes the object for a message, for example as "function f(integer)". */
     const char *(*describe)(struct ddl *d, const struct cat_object *obj);
-    /* Fails if the new name is already taken in the schema. If this callback is NULL, the catalog's
-     * unique name row detects the conflict and gives a generic message. */
+    /* Fails if the object's new name is already taken in the schema. If this callback is NULL, the
+     * conflict is detected as a duplicate key in the catalog's table of names, with a generic
+     * message. */
     int (*check_name)(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
                       const char *name, struct err *err);
     /* Does what must happen before the object is dropped, such as locking its table. May be NULL.
@@ -80,8 +81,8 @@ const char *ddl_describe_part(struct ddl *d, const struct cat_object *obj,
  * The caller must have locked the object that it belongs to. */
 int ddl_drop_part(struct ddl *d, uint32_t oid, const struct cat_use *use,
                   struct err *err) MUST_CHECK;
-/* Validates an object before it is stored. Checks that every node can read it, and locks its new
- * dependencies so that they cannot be dropped concurrently. */
+/* Validates the catalog object `new` before it is stored. Checks that the software version of every
+ * node can read it, and locks its new dependencies so that they cannot be dropped concurrently. */
 int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
               struct err *err) MUST_CHECK;
 /* Returns whether two relations have the same column names and types. */

@@ -1,5 +1,5 @@
-/* ddl_collation_use.c: validates the use of collations in tables and indexes, and maintains sort
- * key stamps. */
+/* ddl_collation_use.c: validates the use of collations in tables and indexes, and maintains the
+ * stamps that record which ICU version produced an index's sort keys. */
 #include "server/sql/ddl/common/ddl_collation_use.h"
 
 #include <string.h>

@@ -9,21 +9,24 @@
 /* Checks an object that is about to be stored. The cluster version must support the collations that
  * it uses, and its indexes and foreign keys must be able to enforce their equality rules. */
 int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err *err) MUST_CHECK;
-/* Stamps the collated keys of `index` with the version of this node's ICU library. Call it when the
- * index gets a new physical table. */
+/* Records in each collated key of `index` the version of this node's ICU library (the key's
+ * "stamp"). Call it when the index gets a new physical table. */
 void ddl_stamp_keys(struct ddl *d, const struct cat_index *index);
-/* Copies the sort key stamps of `from` to `to`, undoing ddl_stamp_keys. Use it when the new
- * physical tables receive the stored keys of `from` unchanged. */
+/* Copies the recorded ICU versions (stamps) of the keys of `from` to `to`, undoing ddl_stamp_keys.
+ * Use it when the new physical tables receive the stored keys of `from` unchanged. */
 void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to);
 
 enum key_stamp {
-    KEY_STAMP_CURRENT, /* This node's library produced the sort keys, or there are none. */
-    /* An earlier release recorded only the ICU version, and that version matches. */
+    /* This node's ICU library produced the index's sort keys, or the index has none. */
+    KEY_STAMP_CURRENT,
+    /* An earlier Cairn release recorded only the ICU version, without a hash of a sample sort key,
+     * and that version matches this node's. */
     KEY_STAMP_WITHOUT_HASH,
-    /* Another library produced the sort keys, so this node cannot use the index. */
+    /* A different ICU library produced the sort keys, so this node cannot use the index. */
     KEY_STAMP_OTHER,
 };
-/* Compares the stamps of the index's own keys with this node's library. `index` may be NULL. */
+/* Compares the ICU versions that are recorded for the index's own keys (their stamps) with this
+ * node's ICU library. `index` may be NULL. */
 enum key_stamp ddl_compare_stamps(const struct catalog_view *view, const struct cat_index *index);
 
 #endif

@@ -195,8 +195,9 @@ static int check_names(const struct ddl *d, const struct cat_object *obj, struct
     return 0;
 }
 
-/* Locks the objects that the temporary object `obj` depends on. The session does not check `obj`
- * against concurrent changes again before the commit, so other sessions must wait. */
+/* Locks the objects that the temporary object `obj` depends on, so that other sessions cannot
+ * change them before this transaction ends. This session will not check `obj` against concurrent
+ * changes again before it commits. */
 static int lock_used(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     struct cat_use *uses;

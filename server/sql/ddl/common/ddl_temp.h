@@ -31,8 +31,8 @@ int ddl_temp_commit(struct task *task, struct session *s, struct err *err) MUST_
 /* Cleans up after a transaction has committed or aborted, and empties ON COMMIT DELETE ROWS tables.
  * Committed changes must already be in the catalogs. */
 void ddl_temp_end(struct session *s);
-/* Updates the session's temporary objects after other sessions changed their dependencies. This
- * implements session_above.follow_shared in ddl_temp_propagate.c. */
+/* Updates the session's temporary objects after other sessions changed objects that they depend on.
+ * It is the callback session_above.follow_shared, and is defined in ddl_temp_propagate.c. */
 int ddl_temp_follow(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
 /* ---- for other DDL code ---- */

@@ -100,7 +100,8 @@ int ddl_temp_check_followed(struct ddl *d, const struct cat_object *obj, struct 
     for (uint32_t i = 0; c && i < c->n_altered; i++) {
         const struct cat_object *was = c->altered[i],
                                 *now = catalog_find(d->view->catalog, was->oid);
-        /* The change is in the committed catalog, so another transaction made it. */
+        /* The row type's fields differ in the committed catalog, so another transaction changed
+         * them. Restart the statement. */
         if (now && !ddl_has_same_row(was->relation, now->relation))
             return ddl_again(d, now->name, err);
     }

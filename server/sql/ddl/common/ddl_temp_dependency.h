@@ -17,9 +17,10 @@ struct concern {
     const struct cat_use *defaults; /* The column defaults whose sequence has been dropped. */
 };
 
-/* Returns what has changed for `obj` between the older catalog `fitted` and the view `v`, or NULL
- * if nothing has. It examines the objects that `obj` uses or belongs to, and the types that those
- * are composed of. */
+/* Returns which dependencies of the temporary object `obj` have changed between `fitted`, the
+ * catalog version against which `obj` was last checked, and the current view `v`. Returns NULL if
+ * none has. It examines the objects that `obj` uses or belongs to, and the types that those are
+ * composed of. */
 struct concern *temp_dependency_find_changes(const struct catalog_view *v,
                                              const struct cat_object *obj,
                                              const struct catalog *fitted, struct arena *arena);

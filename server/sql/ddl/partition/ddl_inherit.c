@@ -327,8 +327,8 @@ int ddl_inherit_finish_alter(struct ddl *d, const struct cat_object *old, bool o
 
 /* ---- redeclaring an inherited check ---- */
 
-/* Verifies that the inherited check with the name of `said` has the same definition, and marks it
- * as locally defined. */
+/* Verifies that the newly declared check `said` has the same definition as the inherited check of
+ * the same name, and marks the inherited one as locally defined. */
 static int mark_check_local(struct ddl *d, const struct cat_object *table,
                             const struct ast_constraint *said, struct err *err)
 {

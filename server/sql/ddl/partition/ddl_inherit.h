@@ -33,8 +33,9 @@ int ddl_inherit_mark_new(struct ddl *d, const struct cat_object *before,
  * inherit.h). Columns and checks that no parent has any more become local. */
 int ddl_inherit_finish_alter(struct ddl *d, const struct cat_object *old, bool only,
                              struct err *err) MUST_CHECK;
-/* Handles ADD CONSTRAINT on a child table. Sets *merged if `said` repeats an inherited check. That
- * check is then marked as local, and the caller has nothing left to do. */
+/* Handles ADD CONSTRAINT on a child table. Sets *merged if the new constraint `said` repeats an
+ * inherited check. That check is then marked as locally defined, and the caller has nothing left to
+ * do. */
 int ddl_inherit_add_check(struct ddl *d, const struct cat_object *table,
                           const struct ast_constraint *said, bool *merged,
                           struct err *err) MUST_CHECK;

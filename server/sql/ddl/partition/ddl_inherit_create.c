@@ -220,8 +220,9 @@ int ddl_inherit_create(struct ddl *d, ddl_command *command, const struct ast_cre
                        "cannot create partitioned table as inheritance child");
     if (ddl_namespace_for(d, stmt->relation, &ns, err))
         return err->code;
+    /* Let the ordinary CREATE TABLE report that the name is taken. */
     if (ddl_name_taken(d, ns, stmt->relation->name))
-        return command(d, &plain.node, err); /* The plain command reports that the name is taken. */
+        return command(d, &plain.node, err);
     if (ddl_like_spell_out(d, stmt->elements, &own, err))
         return err->code;
     for (uint32_t i = 0; i < n; i++) {

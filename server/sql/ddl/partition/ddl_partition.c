@@ -49,8 +49,9 @@ static int add_options(struct ddl *d, struct ast_list *columns,
     return 0;
 }
 
-/* Removes the copied check constraint that the statement redeclares as `own`. The two definitions
- * are compared later, when the table is attached. */
+/* Removes from `elements` the check constraint that was copied from the parent, if the new
+ * partition declares its own check `own` with the same name. The two definitions are compared
+ * later, when the table is attached. */
 static void forget_check(struct ast_list *elements, const struct ast_constraint *own)
 {
     for (uint32_t i = 0; own->kind == AST_CONSTR_CHECK && own->name && i < ast_count(elements);
@@ -146,8 +147,9 @@ static int create_table(struct ddl *d, ddl_command *command, const struct ast_cr
     plain.partition_by = NULL;
     if (ddl_namespace_for(d, stmt->relation, &ns, err))
         return err->code;
+    /* Let the ordinary CREATE TABLE report that the name is taken. */
     if (ddl_name_taken(d, ns, stmt->relation->name))
-        return command(d, &plain.node, err); /* The plain command reports that the name is taken. */
+        return command(d, &plain.node, err);
     int rc =
         stmt->partition_of ? expand_partition_of(d, stmt->partition_of, &plain, &parent, err) : 0;
     if (rc || (rc = command(d, &plain.node, err)))

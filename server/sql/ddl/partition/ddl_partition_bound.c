@@ -133,8 +133,9 @@ struct bounding {
     const struct cat_object *parent;
     struct expr *key[PARTITION_KEYS_MAX];
     uint32_t n_parts;
-    /* The default input and output settings, so that every session reads the values alike, combined
-     * with this session's name lookup. */
+    /* The environment for converting bound values to and from text. It has the default format
+     * settings, so that every session reads the values alike, but looks up names as this session
+     * does. */
     struct type_env env;
     struct arena *arena;
     struct cat_texts *out;

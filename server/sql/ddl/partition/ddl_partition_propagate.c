@@ -9,8 +9,8 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 
-/* A list of the child tables with several parents that the statement has already reached through
- * one of them. */
+/* A list of the child tables that have several parents and to which the statement's change has
+ * already been propagated through one of those parents. */
 struct reached {
     struct reached *next;
     uint32_t oid;
@@ -153,7 +153,8 @@ static int keep_constraint(const struct propagation *f, const struct cat_constra
 
 static int propagate_existing_parts(const struct propagation *f, struct err *err)
 {
-    /* Take the partition before any change, while it still matches the old parent. */
+    /* Keep the partition's definition from before any change, because that version still matches
+     * the parent's old definition. */
     const struct cat_object *table = partition_now(f);
     const struct cat_relation *r = f->old->relation;
     int rc = 0;
@@ -298,12 +299,12 @@ static bool is_about_column(const struct ast_alter_table_cmd *cmd)
  * column that it defines locally or also inherits from another parent. */
 static bool loses_column(const struct propagation *f, const char *name)
 {
-    const struct cat_object *heir = partition_now(f);
+    const struct cat_object *child_table = partition_now(f);
     const struct cat_column *was = cat_column_named(f->old->relation, name),
-                            *own = cat_column_named(heir->relation, name);
+                            *own = cat_column_named(child_table->relation, name);
     uint32_t comes_again = cat_column_named(f->new->relation, name) != NULL;
     return was && cat_column_at(f->new->relation, was->attnum)->dropped && own && own->inherited &&
-           inherit_count_column(f->d->view, heir, name) == comes_again;
+           inherit_count_column(f->d->view, child_table, name) == comes_again;
 }
 
 static int concerns_child(const struct propagation *f, const struct ast_alter_table_cmd *cmd,
@@ -313,16 +314,16 @@ static int concerns_child(const struct propagation *f, const struct ast_alter_ta
     if (cmd->kind != AST_AT_ADD_COLUMN)
         return 0;
     const char *name = ast_to(column_def, cmd->def)->name;
-    const struct cat_object *heir = partition_now(f);
+    const struct cat_object *child_table = partition_now(f);
     const struct cat_column *c = cat_column_named(f->new->relation, name);
     bool is_new = c && !cat_column_at(f->old->relation, c->attnum);
-    *concerns = is_new && (!cat_column_named(heir->relation, name) || loses_column(f, name));
+    *concerns = is_new && (!cat_column_named(child_table->relation, name) || loses_column(f, name));
     if (!is_new || *concerns)
         return 0;
-    if (ddl_inherit_check_type(c, heir, err))
+    if (ddl_inherit_check_type(c, child_table, err))
         return err->code;
     session_notice(f->d->s, "NOTICE", ERR_OK,
-                   "merging definition of column \"%s\" for child \"%s\"", name, heir->name);
+                   "merging definition of column \"%s\" for child \"%s\"", name, child_table->name);
     return 0;
 }
 

@@ -42,8 +42,9 @@ static int create_table(struct ddl *d, ddl_command *command, ddl_partition_runne
     plain.of_type = NULL;
     if (find_type(d, stmt->of_type, &type, err) || ddl_namespace_for(d, stmt->relation, &ns, err))
         return err->code;
+    /* Let the ordinary CREATE TABLE report that the name is taken. */
     if (ddl_name_taken(d, ns, stmt->relation->name))
-        return command(d, &plain.node, err); /* The plain command reports that the name is taken. */
+        return command(d, &plain.node, err);
     if (ddl_like_all(d, ddl_partition_name(d, type), false, &plain.elements, err) ||
         ddl_partition_add_own(d, &plain.elements, stmt->elements, err) ||
         run(d, command, &plain.node, err))

@@ -120,9 +120,10 @@ static int read_statement(struct ddl *d, const struct ast_grant_stmt *stmt, stru
 
 /* ---- changing one ACL ---- */
 
-/* Returns whether `item` would grant options back to the grantor's own source. That is so if
- * removing the grantee's grant options would also remove the grantor's. As in PostgreSQL, a
- * column's ACL is checked without the ACL of its table. */
+/* Returns whether the GRANT described by `item` is circular, which means that the grantor got its
+ * own grant option from the grantee. That is so if removing the grantee's grant options would also
+ * remove the grantor's. As in PostgreSQL, a column's ACL is checked without the ACL of its table.
+ */
 static bool grants_back(struct ddl *d, const struct acl *acl, const struct acl_item *item,
                         uint32_t owner)
 {
@@ -273,8 +274,9 @@ static int change_lists(const struct grant *g, const struct acl_subject *subject
                        "sequence \"%s\" only supports USAGE, SELECT, and UPDATE privileges",
                        subject->name);
     }
-    /* PostgreSQL also revokes from system columns, and fails if the user has no privilege on them.
-     * Only the relation's own ACL can give such a privilege. Views have no system columns. */
+    /* A table-level REVOKE in PostgreSQL also revokes from the system columns, and fails if the
+     * user has no privilege on them. The same error is raised here. Only the relation's own ACL can
+     * give such a privilege. Views have no system columns. */
     uint32_t of_columns = acl_all(ACL_OF_COLUMN);
     bool has_system_columns =
         subject->kind != ACL_OF_TYPE && subject->relation && subject->relation->kind != 'v';
@@ -316,7 +318,7 @@ static int change_subject(const struct grant *g, struct acl_subject *subject, st
         old ? cat_object_copy(old)
             : cat_object_create(CLASS_ACL_HOLDER, 0,
                                 subject->kind == ACL_OF_PARAMETER ? 0 : d->s->db_oid, name);
-    /* The ACL of a table's row type belongs to that table. */
+    /* The catalog object that stores the ACL of a table's row type belongs to that table. */
     if (!old && subject->kind == ACL_OF_TYPE && subject->oid >= CATALOG_OID_FIRST)
         copy->parent_oid = user_type_object(subject->oid);
     if ((!old && ddl_oid(d, &copy->oid, err)) || change_lists(g, subject, copy, err)) {
@@ -535,8 +537,9 @@ static struct acl plain_defaults(struct ddl *d, enum acl_kind kind, uint32_t rol
     return schema ? (struct acl){0} : acl_default(kind, role, d->arena);
 }
 
-/* Stores `acl` as the default privileges `take_new`. If it equals the result of plain_defaults,
- * nothing is stored and any old entry is dropped. */
+/* Stores `acl` in `take_new`, the catalog object for one ALTER DEFAULT PRIVILEGES entry. If `acl`
+ * equals the defaults that apply without such an entry (plain_defaults), nothing is stored and any
+ * old entry is dropped. */
 static int put_defaults(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
                         struct acl *acl, struct err *err)
 {

@@ -23,8 +23,8 @@ static int take_owner(void *ctx, struct batch *batch, struct err *err)
     return 0;
 }
 
-/* Locks the metadata row and the catalog holder of the large object `oid`, and describes the object
- * in *out. out->owner is 0 if the object does not exist. */
+/* Locks the metadata row of the large object `oid` and the catalog object that stores its ACL, and
+ * describes the large object in *out. out->owner is 0 if it does not exist. */
 static int lock_object(struct ddl *d, uint32_t oid, struct acl_subject *out, struct err *err)
 {
     const uint32_t type = TYPE_OID;
@@ -61,10 +61,10 @@ static int copy_list(struct ddl *d, uint32_t oid, const struct acl *acl, struct 
                               types, values, 2, NULL, NULL, err);
 }
 
-/* ---- the holder in the catalog ---- */
+/* ---- the catalog object with a large object's ACL and comment ---- */
 
-/* Updates the holder's ACL if the large object has a new owner. The holder records who the owner
- * was when the ACL was written. */
+/* Updates the ACL of a large object if the object has a new owner. The catalog object that stores
+ * the ACL (object->lists) records who the owner was when the ACL was written. */
 static int follow_owner(struct ddl *d, const struct acl_subject *object, struct err *err)
 {
     const char *noted = cat_attribute(object->lists, "owner");
@@ -81,8 +81,9 @@ static int follow_owner(struct ddl *d, const struct acl_subject *object, struct 
     return ddl_put(d, object->lists, copy, err);
 }
 
-/* Synchronizes the holder of the large object `oid` with its metadata row. Drops the holder if the
- * object no longer exists. */
+/* Brings the catalog object that stores the ACL and comment of the large object `oid` up to date
+ * with the large object's metadata row. Drops that catalog object if the large object no longer
+ * exists. */
 static int follow_object(struct ddl *d, uint32_t oid, struct err *err)
 {
     struct acl_subject object;
@@ -163,8 +164,8 @@ int ddl_large_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
     return 0;
 }
 
-/* Synchronizes the holders of all large objects whose ACL names `role`, or of all large objects if
- * `role` is 0. */
+/* Brings the stored ACLs of large objects up to date with their metadata rows. It covers the ACLs
+ * that name `role`, or all of them if `role` is 0. */
 static int follow_all(struct ddl *d, uint32_t role, struct err *err)
 {
     const struct cat_object *obj;
@@ -178,9 +179,9 @@ static int follow_all(struct ddl *d, uint32_t role, struct err *err)
     return 0;
 }
 
-/* Updates the lomacl copies after a role was renamed to `name`. Fails if the role has privileges on
- * a large object in another database, because a transaction can write only rows of its own
- * database. */
+/* Updates the ACL texts in pg_largeobject_metadata.lomacl after a role was renamed to `name`. Fails
+ * if the role has privileges on a large object in another database, because a transaction can write
+ * only rows of its own database. */
 static int follow_name(struct ddl *d, const char *name, struct err *err)
 {
     const struct cat_object *obj, *role = catalog_view_named(d->view, CLASS_ROLE, 0, name);

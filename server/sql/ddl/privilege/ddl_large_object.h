@@ -17,7 +17,8 @@
 bool ddl_large_handles(const struct ast_node *stmt);
 int ddl_large_run(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
 /* Called after every DDL statement. If the statement changed the owner of large objects or renamed
- * a role, updates the affected holders and their lomacl copies. */
+ * a role, updates the catalog objects that store their ACLs, and the copies of these ACLs in
+ * pg_largeobject_metadata.lomacl. */
 int ddl_large_follow(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
 
 #endif

@@ -172,7 +172,8 @@ int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err)
     if (d->s->db_oid == db_oid)
         return 0;
     d->s->db_oid = db_oid;
-    /* No catalog has this number, which forces the view to be rebuilt. */
+    /* Set a version number that no catalog has, which forces the session's catalog view to be
+     * rebuilt for the new database. */
     d->s->view_number = UINT64_MAX;
     return session_view_refresh(d->task, d->s, err);
 }

@@ -29,16 +29,18 @@ enum {
     GROWTH = 4,
     /* A table larger than tablet_size_max / WORTH_MOVING is redistributed onto new Raft groups. */
     WORTH_MOVING = 8,
-    /* After a round this short, the next one will be short too, so it is time to lock the table. */
+    /* If one pass of copying changes takes less than this, the next pass will be short too, so it
+     * is time to lock the table for the final pass. */
     SHORT_ROUND_MS = 100,
-    /* After this many rounds, the writers are evidently as fast as the copy and must be blocked. */
+    /* After this many passes of copying changes, the table's writers are evidently as fast as the
+     * copy and must be blocked. */
     ROUNDS_MAX = 8,
     LOCK_TIMEOUT_MS = 100, /* The lock timeout of the first attempt. It doubles with each retry. */
     BACKGROUND_LOCK_TIMEOUT_MS = 400, /* The largest lock timeout for background resharding. */
     PAUSE_FACTOR = 4, /* The pause between attempts, as a multiple of the lock timeout. */
     BACKGROUND_TRIES = 20,
-    /* The longest pause after copying a page. It adds to the wait of a session that needs the
-     * table. */
+    /* The longest pause that background resharding makes after copying a page of rows. A session
+     * that needs to lock the table may have to wait that much longer. */
     REST_MS_MAX = 500,
 };
 #define MS UINT64_C(1000000)
@@ -194,8 +196,8 @@ struct resharding {
     struct kv_copy *copies; /* The copy of the table, followed by those of its secondary indexes. */
     uint32_t n_copies;
     bool is_locked;
-    /* The end of the last pause, used to throttle the first round of background resharding. It is 0
-     * in later rounds. */
+    /* The time at which the last throttling pause ended. Background resharding is throttled only in
+     * its first pass over the table, so this is 0 in later passes. */
     mono_ns rested_at;
 };
 
@@ -215,9 +217,9 @@ static int check_no_draining_node(const struct store *store, struct err *err)
     return 0;
 }
 
-/* Throttles background resharding to half of the elapsed time in its first round. It also aborts
- * the resharding if another transaction waits for a conflicting table lock, because all statements
- * on the table would queue behind that waiter. */
+/* Throttles background resharding so that it works only half of the time during its first pass over
+ * the table. It also aborts the resharding if another transaction waits for a conflicting table
+ * lock, because all statements on the table would queue behind that waiter. */
 static int pace_background_work(struct task *task, void *arg, struct err *err)
 {
     struct resharding *p = arg;

@@ -26,7 +26,7 @@ struct tablet_fit {
     /* `missing` means that a tablet does not exist, and `other` that one has a different schema
      * version. */
     bool missing, other;
-    enum fit_trust trust; /* The lowest trust among the mismatching tablets. */
+    enum fit_trust trust; /* How current the least current replica with a mismatching tablet is. */
     uint32_t newest;      /* The highest schema version in the catalog or in any of the tablets. */
 };
 
@@ -35,12 +35,12 @@ int tablet_list_read(struct task *task, struct sql_node *node, struct arena *are
                      struct tablet_list *out, struct err *err) MUST_CHECK;
 /* Compares the local tablets of one physical table with its `schema` in the catalog. */
 struct tablet_fit tablet_fit_of(const struct tablet_list *all, const struct kv_schema *schema);
-/* Returns whether the local tablets and the key of index `x` match the catalog. Lowers *trust to
- * the lowest trust among the mismatching tablets. */
+/* Returns whether the local tablets and the key of index `x` match the catalog. If a tablet does
+ * not match, lowers *trust to the level that says how current that tablet's replica is. */
 bool tablet_index_fits(const struct tablet_list *all, const struct cat_relation *r,
                        const struct cat_index *x, struct arena *arena, enum fit_trust *trust);
 /* Returns whether the local tablets of the table `r` and of all its indexes match the catalog. Sets
- * *trust to the lowest trust among the mismatching tablets. */
+ * *trust to say how current the least current replica with a mismatching tablet is. */
 bool tablet_table_fits(const struct tablet_list *all, const struct cat_relation *r,
                        struct arena *arena, enum fit_trust *trust);
 

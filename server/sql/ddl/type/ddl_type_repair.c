@@ -24,9 +24,10 @@ bool ddl_range_has_wrong_oid(const struct cat_object *obj)
 
 /* ---- references to the template ---- */
 
-/* Returns the correct value for `oid`, a reference in `obj` that may still point into the template.
- * The list obj->uses was renumbered correctly and has the user-defined objects in the order of
- * these references, so its next such entry, from position *next, is the answer. */
+/* Returns the correct value for `oid`, a reference in `obj` that may still name an object of the
+ * template database. The dependency list obj->uses was renumbered correctly, and lists the
+ * user-defined objects in the same order as these references. The result is therefore its next
+ * user-defined entry, starting at position *next. */
 static uint32_t correct_oid(const struct cat_object *obj, uint32_t oid, uint32_t *next)
 {
     if (oid < CATALOG_OID_FIRST)
@@ -77,9 +78,9 @@ static int repair_references(struct ddl *d, uint32_t oid, struct err *err)
     }
     copy->name = arena_printf(copy->arena, "%u,%u", cast.from, cast.to);
     cat_set_attribute(copy, "function", arena_printf(d->arena, "%u", cast.func));
-    const struct cat_object *twin = catalog_cast(d->view, cast.from, cast.to);
+    const struct cat_object *recreated = catalog_cast(d->view, cast.from, cast.to);
     /* The user has already re-created the missing cast, so drop the broken one. */
-    if (twin && twin != old) {
+    if (recreated && recreated != old) {
         cat_object_unref(copy);
         copy = NULL;
     }
