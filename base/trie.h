@@ -53,7 +53,8 @@ bool trie_next(const struct trie *t, struct trie_entry *at);
 void trie_put(struct trie *t, const void *key, uint32_t len, const void *value);
 void trie_remove(struct trie *t, const void *key, uint32_t len);
 
-/* Returns the number of nodes that no other version shares, which measures this version's cost. */
+/* Returns the number of tree nodes that `t` shares with no other snapshot of the map, which
+ * measures the memory that `t` alone uses. */
 size_t trie_count_own(const struct trie *t);
 
 #endif

@@ -9,13 +9,15 @@
 
 #include "storage/kv.h"
 
-/* Returns whether the statement that reads with `statement` may call kv_bulk_write for the table
- * and its indexes: kv_storage_is_private holds, and no earlier statement has loaded the table, not
- * even one that was rolled back. */
+/* Returns whether the statement whose read snapshot is `statement` may bulk load the table and its
+ * indexes with kv_bulk_write. It may if only this transaction can see the table
+ * (kv_storage_is_private) and no earlier statement has loaded it, not even one that was rolled
+ * back. */
 bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
                       const struct kv_read *statement);
-/* Returns whether the transaction has built an index on an older table since the read with this
- * sequence number began. That read would find the index empty, so its plan must not use it. */
+/* Returns whether the transaction has built an index on an existing table since the read with
+ * sequence number `read_seq` began. That read would find the index empty, so its query plan must
+ * not use the index. */
 bool kv_bulk_built_index_since(const struct kv_txn *txn, uint32_t read_seq);
 
 #endif

@@ -1,7 +1,8 @@
 /* kv_export.h: shares one snapshot among transactions on any nodes (pg_export_snapshot).
  *
  * The exporting transaction keeps the snapshot, and an importer requests it from the exporter's
- * gateway node. Clients see only a snapshot identifier and never supply a timestamp.
+ * gateway (the node that runs the exporting session). Clients see only a snapshot identifier and
+ * never supply a timestamp.
  */
 #ifndef CAIRN_STORAGE_KV_EXPORT_H
 #define CAIRN_STORAGE_KV_EXPORT_H
@@ -14,7 +15,8 @@ struct kv_export {
 };
 
 /* Exports the snapshot of a transaction that has begun at least one statement. Under READ COMMITTED
- * it takes a new snapshot and exports that. An importer must pass the same `realm` value. */
+ * it takes a new snapshot and exports that. `realm` is an opaque tag, and kv_import accepts the
+ * snapshot only if it is given the same tag. */
 int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_export *out,
               struct err *err) MUST_CHECK;
 

@@ -55,8 +55,9 @@ int kv_table_locks_check_version(struct kv *kv, struct err *err) MUST_CHECK;
  */
 int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                           uint8_t mode, uint8_t wait, struct err *err) MUST_CHECK;
-/* Waits until no table lock blocks the tables and modes that were passed to the last kv_stmt_begin.
- * Call it after a request has failed with KV_RETRY_GATE. */
+/* Waits until no other transaction's table lock conflicts with the tables and modes that were
+ * passed to the last kv_stmt_begin. Call it after a request was rejected because of such a lock
+ * (KV_RETRY_GATE). */
 int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* Waits for the end of every transaction that wrote to the table under a schema version older than
  * that of `schema`. Other transactions are not blocked, because they already follow the new version
@@ -125,8 +126,8 @@ bool kv_txn_may_jump_queue(struct kv_txn *txn);
 /* ---- locking rows and writing them in one request ------------------------------------------- */
 
 /* UPDATE and DELETE normally lock the rows that they have read, learn which of them have changed
- * since, and then write. Each row then passes through the leader twice, and twice through the spill
- * tablet of a large transaction, although few rows have changed. With the functions below, the
+ * since, and then write. Each row is then sent to the Raft leader twice, and a large transaction
+ * also spills it to disk twice, although few rows have changed. With the functions below, the
  * leader locks and writes a row in one step if the row is unchanged since it was read. */
 
 struct kv_read;

@@ -2,8 +2,8 @@
  * rollback without a session.
  *
  * The rows and row locks of a prepared transaction are stored in the Raft logs, so the transaction
- * survives the loss of its gateway node and of any leader. Its rows are invisible, and readers do
- * not wait for them. See transactions.md, K1 to K5.
+ * survives the loss of the node that ran it and of any leader. Its rows are invisible, and readers
+ * do not wait for them. See transactions.md, K1 to K5.
  *
  * The `names` argument is a physical table with one shard and must be the same in all calls. Its
  * keys are transaction names. They are locked but never written.

@@ -12,9 +12,10 @@
 
 enum kv_replica_state {
     KV_REPLICA_AGREES,
-    KV_REPLICA_DIFFERS,   /* Its rows differ from those of the reference replica. */
-    KV_REPLICA_CORRUPT,   /* Its files cannot be read. */
-    KV_REPLICA_UNCHECKED, /* It is down, lags behind, or runs an older release. */
+    /* The replica's rows differ from those of the replica with the most common checksum. */
+    KV_REPLICA_DIFFERS,
+    KV_REPLICA_CORRUPT,   /* The replica's files cannot be read. */
+    KV_REPLICA_UNCHECKED, /* The replica is down, lags behind, or runs an older release. */
 };
 
 struct kv_replica {

@@ -32,11 +32,12 @@ void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, uint32_t fi
 struct kv_copy {
     /* The source and the target. They have the same columns and key. */
     const struct kv_schema *from, *to;
-    /* An optional callback that runs between pages. It may sleep to throttle the copy, or return an
-     * error to end the round. */
+    /* An optional callback that runs after each page of rows is copied. It may sleep to throttle
+     * the copy, or return an error to end the current copy round. */
     int (*pace)(struct task *task, void *arg, struct err *err);
     void *arg;
-    hlc_time known; /* The timestamp of the last round, or 0 before the first round. */
+    /* The timestamp up to which rows have been copied, or 0 before the first copy round. */
+    hlc_time known;
 };
 
 /* Returns false if `txn` may have written to the table of `from`. A copy would miss those

@@ -4,7 +4,8 @@
 
 #include "storage/kv.h"
 
-/* Returns the sequence number that a write would have now. */
+/* Returns the transaction's current sequence number (like a command ID in PostgreSQL), with which a
+ * write made now would be tagged. */
 uint32_t kv_txn_seq(const struct kv_txn *txn);
 /* Returns whether kv_rollback_to has undone the statement or savepoint with this sequence number.
  * The rolled-back ranges in a struct kv_read cannot answer this, because they omit ranges whose

@@ -39,8 +39,8 @@ storage_id kv_temp_id_next(struct kv_temps *temps);
 int kv_temp_create(struct kv_txn *txn, struct kv_temps *temps, const struct kv_schema *schema,
                    struct err *err) MUST_CHECK;
 /* Declares that the transaction will never roll back to any existing savepoint newer than
- * `savepoint`, or to any existing savepoint if it is 0. Temporary tables that were both created and
- * dropped since then are freed now instead of at the end of the transaction. */
+ * `savepoint`, or to any existing savepoint if `savepoint` is 0. Temporary tables that were both
+ * created and dropped after `savepoint` are freed now instead of at the end of the transaction. */
 void kv_temp_forget_since(struct kv_txn *txn, uint32_t savepoint);
 /* Removes all rows of a temporary table. This cannot be rolled back, and is only allowed between
  * transactions. */

@@ -10,8 +10,9 @@
 void kv_unflushed_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows,
                       uint64_t *bytes);
 
-/* Estimates how many rows, and their bytes, the transaction has added to the table or index.
- * kv_size_est does not include them. Both are 0 for a few rows, and if `txn` is NULL. */
+/* Estimates how many uncommitted rows, and their bytes, the transaction has added to the table or
+ * index. kv_size_est does not include them. Both results are 0 if only a few rows were added or
+ * `txn` is NULL. */
 void kv_uncommitted_est(const struct kv_txn *txn, const struct kv_schema *schema, uint64_t *rows,
                         uint64_t *bytes);
 

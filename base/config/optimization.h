@@ -43,7 +43,8 @@ enum optimization_kind {
 };
 
 enum {
-    /* The value of a path that is taken wherever it is valid, whatever it is expected to cost. */
+    /* The value of a PATH entry (an optional fast path or rewrite) that must be used wherever it is
+     * valid, whatever its estimated cost. */
     OPTIMIZATION_FORCED = 2,
 };
 
@@ -61,7 +62,8 @@ struct optimization_info {
 
 extern int64_t optimization_values[OPTIMIZATION_COUNT];
 
-/* The current value of an entry. For a path or a retry it can be used as a condition. */
+/* The current value of an entry of optimization.def. The value of a PATH or RETRY entry can be used
+ * as a condition. */
 #define OPTIMIZATION(name) (+optimization_values[OPTIMIZATION_ID_##name])
 /* Whether a path that the planner normally chooses by cost must be chosen wherever it is valid. */
 #define OPTIMIZATION_IS_FORCED(name) (OPTIMIZATION(name) == OPTIMIZATION_FORCED)

@@ -47,7 +47,8 @@ struct operator_keys {
 
 /* Erases secret data in a way that the compiler cannot optimize away. */
 void aead_wipe(void *secret, size_t len);
-/* Derives the key of one file or run of records from a stored key and a salt. */
+/* Derives the key for one file, or for one writer's series of records, from a stored key and a
+ * salt. */
 struct aead_key aead_key_derive(const struct aead_key *key, const uint8_t *salt);
 
 /* ---- encrypting single messages ---- */

@@ -19,7 +19,9 @@ struct writing {
 
 struct encrypted_file {
     struct file base;
-    struct env env; /* A stub env that only directs the operations on `base` to this module. */
+    /* A stub I/O environment whose only purpose is to direct the file operations on `base` to this
+     * module. */
+    struct env env;
     struct file *below;
     char *path;
     struct aead_key key;

@@ -16,7 +16,9 @@ enum { PATH_BYTES = 512, COPIES = 2, AT_NONCE = 4 + AEAD_SALT_BYTES, AT_TEXT = A
 #define RUN_RECORDS_MAX (UINT64_C(1) << 24)
 
 struct keyring {
-    struct env_ops ops; /* A copy of the env's operations in which file_open is replaced. */
+    /* A copy of the I/O environment's operations in which file_open is replaced by one that
+     * encrypts and decrypts. */
+    struct env_ops ops;
     const struct env_ops *below;
     struct env *env;
     char store[PATH_BYTES];

@@ -293,7 +293,8 @@ static SSL *ssl_of(const struct sock *sock)
 
 bool tls_came_by_token(const struct sock *sock)
 {
-    /* Resumption is disabled, so only a token can cause a reused session. */
+    /* TLS session resumption is disabled, so OpenSSL reports a reused session only if a join token
+     * served as the pre-shared key. */
     return SSL_session_reused(ssl_of(sock));
 }
 

@@ -37,8 +37,8 @@ enum tls_use { TLS_SQL, TLS_HTTP, TLS_NODES };
 
 struct tls;
 
-/* A callback that fills in the key for token->name. It returns false if the token is not valid. It
- * may be called on any core. */
+/* A callback that fills in token->key for the join token named token->name. It returns false if the
+ * token is not valid. It may be called on any core. */
 typedef bool tls_token_fn(void *arg, struct token *token);
 
 /* Creates a TLS context without a certificate, so that only token authentication works until

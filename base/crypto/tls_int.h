@@ -10,7 +10,8 @@
 
 struct tls_sock {
     struct sock sock;
-    struct env env; /* The env of `sock`, which directs its operations to tls_sock.c. */
+    /* A stub I/O environment that directs the operations on `sock` to tls_sock.c. */
+    struct env env;
     struct sock *below;
     struct core *core;
     SSL *ssl;

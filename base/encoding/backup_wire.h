@@ -44,7 +44,8 @@ enum backup_request {
 
 enum {
     BACKUP_OBJECTS = 1, /* The ID of the physical table that holds the catalog's objects. */
-    /* The maximum size of a request or block, which allows for a page plus the longest row. */
+    /* The maximum size of a backup request or block, which allows for a page of row versions plus
+     * the longest row. */
     BACKUP_BYTES_MAX = 260 * 1024 * 1024,
 };
 

@@ -19,7 +19,7 @@ enum history_kind {
     HISTORY_KNOWN, /* A PUT whose row the requester already has. It is never stored in a backup. */
 };
 
-/* A page ends with the version that takes it past this size. */
+/* A page of row versions ends with the version that takes it past this size. */
 enum { HISTORY_PAGE_BYTES = 256 * 1024 };
 
 struct history_version {
@@ -55,10 +55,12 @@ struct history_range {
 void history_range_put(struct buf *out, const struct history_range *range);
 bool history_range_take(struct buf_reader *in, struct history_range *out);
 
-/* The flags of a page. A leader's response is a u8 of these flags, followed by versions. */
+/* The flags of a page of row versions. A leader's response is a u8 of these flags, followed by the
+ * versions. */
 enum history_flag {
     HISTORY_LAST = 1, /* This is the last page. */
-    /* Versions above `floor` may have been garbage collected, so `ts` was used as the floor. */
+    /* Row versions after the start of the requested range (`floor`) may have been garbage
+     * collected, so the range's end (`ts`) was used as its start too. */
     HISTORY_COLLECTED = 2,
     HISTORY_NARROWED = 4, /* A column was dropped after `ts`, and the rows may lack it. */
     HISTORY_DROPPED = 8,  /* The tablet has been dropped. */

@@ -37,8 +37,8 @@ struct rpc_guard {
     uint16_t for_gone[2]; /* The two RPC methods that a removed node may still call. */
 };
 
-/* Installs the guard. Call this before rpc_listen. The guard must stay valid until after rpc_stop.
- */
+/* Makes `rpc` authenticate its peers as `guard` specifies. Call this before rpc_listen. `guard`
+ * must stay valid until after rpc_stop. */
 void rpc_guard_set(struct rpc *rpc, const struct rpc_guard *guard);
 /* Sets the bit mask of removed nodes, in which node 1 is the lowest bit. May be called on any core.
  */

@@ -21,7 +21,8 @@
  * fail. */
 #define BLOCKED_NS (1000 * MS)
 #define BLOCKED_NS_WHEN_SHORT (10000 * MS)
-/* The primary is also replaced when it runs but has not grown for this long. */
+/* The one statement that may grow to its memory limit (the primary) also loses that role when it
+ * runs but has not grown for this long. */
 #define STEADY_NS (60000 * MS)
 
 enum {
@@ -29,7 +30,8 @@ enum {
      * prefetched batches and output. */
     UNCHARGED_BYTES = 1024 * 1024,
     STEP_BYTES_MIN = 64 * 1024,
-    /* The statements other than the primary share at least 1/SHARED_DIVISOR of the pool. */
+    /* One statement, the primary, may grow to its memory limit. All others share at least
+     * 1/SHARED_DIVISOR of the memory pool. */
     SHARED_DIVISOR = 4,
 };
 
@@ -39,8 +41,9 @@ struct admit_queue {
     struct lock lock;
     struct list waiters; /* The waiting tickets, ordered by admit_ticket.due. */
     struct admit_ticket *primary;
-    uint64_t granted_bytes; /* The memory granted to all tickets, including the primary. */
-    uint64_t exempt_bytes;  /* The amount currently subtracted from the pool's used bytes. */
+    uint64_t granted_bytes; /* The total memory granted to all statements, including `primary`. */
+    /* The granted memory that currently does not count toward the pool's limit. */
+    uint64_t exempt_bytes;
     uint32_t free_slots;
 };
 
@@ -80,7 +83,8 @@ static uint64_t free_bytes(const struct admit_queue *queue)
     return subtract(limit - limit / 8, mem_pool_used(queue->pool));
 }
 
-/* Returns the most memory that may be granted to a ticket that is not the primary. */
+/* Returns the most memory that may be granted to the ticket's statement, unless it is
+ * queue->primary, the one statement that may grow to its memory limit. */
 static uint64_t share_bytes(const struct admit_queue *queue, const struct admit_ticket *ticket)
 {
     const struct admit_ticket *primary = queue->primary;
@@ -89,7 +93,8 @@ static uint64_t share_bytes(const struct admit_queue *queue, const struct admit_
     uint64_t others =
         queue->granted_bytes - ticket->granted_bytes - (primary ? primary->granted_bytes : 0);
     budget = budget > limit / SHARED_DIVISOR ? budget : limit / SHARED_DIVISOR;
-    /* Leave half of the budget for short statements and for the growth of running ones. */
+    /* For an expensive statement that has yet to start, leave half of the shared memory budget to
+     * short statements and to the growth of running ones. */
     if (ticket->needs_slot)
         budget /= 2;
     uint64_t share = subtract(budget, others) / 2;
@@ -103,8 +108,9 @@ static void set_granted(struct admit_queue *queue, struct admit_ticket *ticket, 
     ticket->granted_bytes = bytes;
 }
 
-/* Updates the memory that is exempt from the pool's limit and releases the queue's lock. Every
- * critical section that may have changed a grant or the primary must end with this function. */
+/* Updates the amount of memory that is exempt from the pool's limit and releases the queue's lock.
+ * Every critical section that may have changed a memory grant or queue->primary must end with this
+ * function. */
 static void unlock(struct admit_queue *queue)
 {
     uint64_t most = queue->pool->limit_bytes / SHARED_DIVISOR;
@@ -174,9 +180,11 @@ static void add_waiter(struct admit_queue *queue, struct admit_ticket *ticket)
     list_push_back(&queue->waiters, &ticket->link);
 }
 
-/* Returns the waiter that should replace the primary, or NULL. A primary that does not grow yields
- * at once to a much larger waiter, because the exchange frees shared budget. A blocked primary
- * yields to an open transaction first, which may hold the lock that it waits for. */
+/* Returns the waiting statement that should become the primary (the one statement that may grow to
+ * its memory limit), or NULL to keep the current one. A primary that is not growing is replaced at
+ * once by a much larger waiter, because that frees memory in the budget that the others share. A
+ * blocked primary is preferably replaced by a waiter in an open transaction, which may hold the
+ * lock that blocks the primary. */
 static struct admit_ticket *find_successor(const struct admit_queue *queue, mono_ns now)
 {
     const struct admit_ticket *primary = queue->primary;
@@ -242,7 +250,8 @@ static void tick(struct core *core, struct core_timer *timer)
     core_timer_start(core, timer, core->now + TICK_NS);
 }
 
-/* Parks the fiber until its ticket is granted. Returns false if the task was canceled first. */
+/* Suspends the fiber until its statement is granted the memory and CPU slot that it waits for.
+ * Returns false if the task was canceled first. */
 static bool await_grant(struct task *task, struct admit_ticket *ticket)
 {
     struct admit_queue *queue = ticket->queue;
@@ -457,7 +466,8 @@ bool admit_should_spill(struct task *task, uint64_t more_bytes)
 {
     if (!task->ticket)
         return false;
-    /* The statement must notice the bound before its next check would make it wait. */
+    /* Add a margin, so that the operator spills before the statement's next admit_check would make
+     * it wait for memory. */
     uint64_t wanted = more_bytes + held_bytes(task->ticket) / 8;
     return wanted > free_bytes(task->ticket->queue) || wanted > admit_room_bytes(task);
 }

@@ -42,15 +42,18 @@ enum { ADMIT_BUFFER_BYTES_MIN = 256 * 1024 };
 
 enum admit_wait { ADMIT_WAIT_NONE, ADMIT_WAIT_CPU, ADMIT_WAIT_MEMORY };
 
-/* A session's state in the admission queue. A zeroed ticket is not in use. */
+/* A session's state in the admission queue, where statements wait for CPU and memory. A zeroed
+ * ticket is not in use. */
 struct admit_ticket {
     struct admit_queue *queue;
     struct task *task; /* The fiber that runs the statement, or NULL between statements. */
     const struct mem_account *account;
-    uint64_t base_bytes;  /* The account's usage when the statement started. */
-    uint64_t check_bytes; /* The queue is consulted when the account's usage exceeds this. */
+    uint64_t base_bytes; /* The memory account's usage when the statement started. */
+    /* The admission queue is consulted when the memory account's usage exceeds this. */
+    uint64_t check_bytes;
     uint64_t base_ran_ns;
-    uint64_t check_ran_ns; /* The queue is consulted when the fiber's run time exceeds this. */
+    /* The admission queue is consulted when the fiber's run time exceeds this. */
+    uint64_t check_ran_ns;
     uint8_t base_class;
     bool has_entered;
     bool is_woken;
@@ -64,7 +67,9 @@ struct admit_ticket {
 
     /* The remaining fields are shared between cores and protected by the queue's lock. */
     struct list_node link; /* The link in the queue's list of waiters. */
-    mono_ns due;           /* The time by which the list of waiters is ordered. */
+    /* The sort key in the list of waiters, which is the arrival time plus a delay that grows with
+     * the statement's cost. */
+    mono_ns due;
     uint64_t granted_bytes, wanted_bytes, limit_bytes;
     bool in_transaction; /* Earlier statements of the same transaction may hold locks. */
     bool is_expensive;
@@ -72,45 +77,50 @@ struct admit_ticket {
     _Atomic uint8_t wait; /* What the statement is waiting for, as an enum admit_wait. */
 };
 
-/* Creates a node's admission queue with `slot_count` CPU slots, at least 1. The pool must outlive
- * the queue. */
+/* Creates a node's admission queue, which lets `slot_count` expensive statements (at least 1) start
+ * at a time. The memory pool must outlive the queue. */
 struct admit_queue *admit_queue_create(struct mem_pool *pool, uint32_t slot_count);
 /* Frees the queue, in which no ticket may be in use. Does nothing if `queue` is NULL. */
 void admit_queue_destroy(struct admit_queue *queue);
 
 struct admit_statement {
-    /* Any growth of this account after admit_begin counts as the statement's. */
+    /* Any growth of this memory account after admit_begin counts as memory that the statement uses.
+     */
     const struct mem_account *account;
     uint64_t limit_bytes; /* The statement's memory limit. */
     bool in_transaction;
 };
 
-/* Attaches the ticket to the running fiber until admit_end. It does nothing if the ticket is
- * already in use. It does not touch the queue. */
+/* Puts the running fiber's statement under admission control until admit_end, by attaching the
+ * session's `ticket` to the fiber. Does nothing if the ticket is already in use. The statement does
+ * not enter the queue yet. */
 void admit_begin(struct task *task, struct admit_queue *queue, struct admit_ticket *ticket,
                  const struct admit_statement *statement);
-/* Releases the ticket's CPU slot and memory grant. Does nothing if the ticket is not in use. */
+/* Ends admission control for a statement, and releases the CPU slot and the memory that were
+ * granted to it. Does nothing if `ticket` is not in use. */
 void admit_end(struct admit_ticket *ticket);
 
-/* The following functions do nothing for a task without a ticket, such as a parallel worker. Those
- * that wait fail when the task is canceled or passes its deadline. */
+/* The following functions do nothing for a task that has not called admit_begin, such as a parallel
+ * worker. Those that wait fail when the task is canceled or passes its deadline. */
 
-/* Announces a plan that is expected to take cost_us of CPU time, and waits if it is expensive. */
+/* Tells admission control that the statement's plan is expected to take cost_us of CPU time. If
+ * that is expensive, waits for a CPU slot. */
 MUST_CHECK int admit_expect(struct task *task, double cost_us, struct err *err);
-/* Waits until the statement may hold what it has and more_bytes in addition. It cancels the
- * statement with out_of_memory (53200) if charges that could not be refused have taken the node
- * far beyond its limit. */
+/* Waits until the statement may use its current memory plus more_bytes. Cancels the statement with
+ * out_of_memory (53200) if allocations that could not be refused have taken the node far beyond its
+ * memory limit. */
 MUST_CHECK int admit_check(struct task *task, uint64_t more_bytes, struct err *err);
-/* Asks for a buffer that is charged to no account, such as the text of a row. It waits like
- * admit_check, and it fails with out_of_memory (53200) if the process has no room for the buffer.
- * `what` names the contents for the error. */
+/* Asks permission to allocate a buffer that is charged to no memory account, such as the text of a
+ * row. Waits like admit_check, and fails with out_of_memory (53200) if the process has no room for
+ * the buffer. `what` names the contents for the error. */
 MUST_CHECK int admit_buffer(struct task *task, uint64_t bytes, const char *what, struct err *err);
 /* Records whether the fiber is waiting for its parallel workers, which does not count as being
  * blocked. */
 void admit_set_delegating(struct task *task, bool is_delegating);
 /* Returns true if an operator that can spill should do so rather than take more_bytes. */
 bool admit_should_spill(struct task *task, uint64_t more_bytes);
-/* Returns by how much the statement can grow without waiting, or UINT64_MAX for no bound. */
+/* Returns how many more bytes of memory the statement can use without waiting, or UINT64_MAX if
+ * there is no bound. */
 uint64_t admit_room_bytes(struct task *task);
 
 #endif

@@ -15,7 +15,7 @@
 struct local_peer {
     bool is_here;     /* The peer is on this machine, so the traffic never leaves it. */
     bool has_user;    /* The kernel reported which user owns the peer's socket. */
-    bool is_own_user; /* That user is the one that this process runs as. */
+    bool is_own_user; /* The peer's user is the one that this process runs as. */
     uint32_t user;
 };
 

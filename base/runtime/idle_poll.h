@@ -29,7 +29,9 @@ enum { IDLE_POLL_NS = 200 * 1000, IDLE_POLL_SHORT_TIMES = 50 };
 struct idle_poll {
     mono_ns idle_since;
     mono_ns not_before;
-    uint32_t credit; /* A short idle period adds 1, and a long one subtracts 2. */
+    /* A score that must be high for the core to poll. A short idle period adds 1, and a long one
+     * subtracts 2. */
+    uint32_t credit;
 };
 
 /* Records that the core did work from `began` to `ended`. */

@@ -22,7 +22,8 @@ struct http_answer {
     int status;
     const char *type;
     struct buf body;
-    /* For the audit log: the role that access_check let in, or "" for the node's system user. */
+    /* For the audit log: the role that access_check authenticated, or "" for the operating system
+     * user that runs the node. */
     char role[64];
     char subject[160]; /* The object that the command acted on, for the audit log. */
 };

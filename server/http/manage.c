@@ -31,7 +31,8 @@ enum { ROLE_BYTES = 64, STEP_BYTES = 16 };
 #define STATUS_NS UINT64_C(2000000000)
 #define STEP_NS UINT64_C(25000000000)
 
-/* The pseudo-step that revokes all tokens. No URL can name it, because it contains a space. */
+/* The name of a pseudo-step of CA rotation that revokes all join tokens. No URL can name it,
+ * because it contains a space. */
 static const char end_tokens[] = "end tokens";
 
 static int lead_step(struct task *task, struct sql_node *node, const char *step, struct err *err);
@@ -295,8 +296,8 @@ static int lead_step(struct task *task, struct sql_node *node, const char *step,
     return rc;
 }
 
-/* Asks the node with the lowest ID to run a rotation step. If that node runs an older version that
- * lacks this RPC, the step runs on this node instead. */
+/* Asks the node with the lowest ID to run a step of the CA rotation. If that node runs an older
+ * version that lacks this RPC, the step runs on this node instead. */
 static int request_step(struct task *task, struct sql_node *node, const char *step, struct err *err)
 {
     struct rpc_call call = {.to = node_set_next(store_nodes(node->store), 0),

@@ -195,9 +195,9 @@ static int ask_once(struct task *task, struct node *node, struct err *err)
     return 0;
 }
 
-/* Prints the token that this node generated, for use in starting the other nodes of a new cluster.
- * Fails if the other nodes already form a cluster, because that cluster would not accept the token.
- */
+/* Prints the join token that this node generated, for use in starting the other nodes of a new
+ * cluster. Fails if the other nodes already form a cluster, because that cluster would not accept
+ * the token. */
 static int offer_token(struct node *node, bool is_first_round, struct err *err)
 {
     const struct admission *a = &node->security->admission;

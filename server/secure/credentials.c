@@ -248,7 +248,7 @@ int credentials_name(struct task *task, struct credentials *c, const char *uri, 
     return rc;
 }
 
-/* Sets the time until which the token that the node was started with is accepted. */
+/* Sets the time until which this node accepts the join token that it was started with. */
 static void set_token_expiry(struct credentials *c, int64_t until_s)
 {
     lock_take(&c->lock);
@@ -256,9 +256,9 @@ static void set_token_expiry(struct credentials *c, int64_t until_s)
     lock_give(&c->lock);
 }
 
-/* Starts the one-hour validity of the startup token. The hour counts from the creation of the CA,
- * so that a node that starts late does not extend it. A CA under --certs can be of any age, so
- * there the hour starts now. */
+/* Starts the one-hour validity of the join token that the node was started with. The hour counts
+ * from the creation of the CA, so that a node that starts late does not extend it. A CA given with
+ * --certs can be of any age, so in that case the hour starts now. */
 static void begin_token_hour(struct credentials *c)
 {
     struct cert_info facts;
@@ -285,8 +285,8 @@ static int store_authority(struct task *task, struct credentials *c,
     bool changed, is_first = !tls_has_certificate(c->tls);
     if (check_authority(c, authority, err))
         return err->code;
-    /* Invalidate the startup token, which could leak with the old key and then be used to fetch the
-     * new one. */
+    /* The CA key is changing. Invalidate the join token that the node was started with, which could
+     * leak with the old key and then be used to fetch the new one. */
     if (!is_first && !is_same(&authority->key, &c->files.authority.key))
         set_token_expiry(c, 0);
     if (mark_store(task, c, err) || write_key(task, c, &authority->key, err) ||
@@ -388,8 +388,8 @@ int64_t credentials_time_left(struct credentials *c)
 
 /* ---- tokens ---- */
 
-/* A token that a cluster has issued is ignored here. It carries its own expiry time, even if a node
- * was started with it. */
+/* A join token that a running cluster has issued is ignored here. Such a token carries its own
+ * expiry time, even if a node was started with it. */
 void credentials_set_token(struct credentials *c, const struct token *token)
 {
     if (load_be32(token->name))

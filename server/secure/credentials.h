@@ -76,7 +76,7 @@ MUST_CHECK int credentials_revoke(struct task *task, struct credentials *c, cons
                                   bool *changed, struct err *err);
 bool credentials_is_revoked(struct credentials *c, const char *serial);
 
-/* Sets the token that is accepted from nodes that form a new cluster with this node. */
+/* Sets the join token that is accepted from nodes that form a new cluster with this node. */
 void credentials_set_token(struct credentials *c, const struct token *token);
 
 #endif

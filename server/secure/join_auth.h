@@ -29,7 +29,8 @@ struct admission {
     int self;
     uint64_t nonce;
     struct token token;
-    /* For each address, the reason why the node is waiting for it, or "" if it is not. */
+    /* For each address in `list`, the reason why this node is still waiting for the node there, or
+     * "" if it is not. */
     char why[STORE_NODES_MAX][JOIN_AUTH_REASON_MAX];
     /* True if another node already has a certificate and does not accept the token. */
     bool met_cluster;

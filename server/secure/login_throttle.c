@@ -18,7 +18,7 @@ enum { SETS = 1024, WAYS = 4, FREE_GUESSES = 5, DOUBLINGS_MAX = 6 };
 struct entry {
     uint64_t key;
     uint32_t wrong;
-    mono_ns turn; /* The time at which the last attempt was or will be answered. */
+    mono_ns turn; /* The time at which the last login attempt was or will be answered. */
 };
 
 struct guesses {

@@ -15,9 +15,10 @@ static void wait_for_edits(struct task *task, struct lsm *lsm, struct lsm *from)
         wait_queue_wait_always(task, lsm->flushing ? &lsm->idle : &from->idle);
 }
 
-/* Returns the ID that an ingested sorted run gets in `lsm`. As in a flush (lsm_flush.c), a last run
- * (ID 0) whose keys come after all existing files joins the last run, so data loaded in key order
- * is never compacted. Any other run becomes the newest run. */
+/* Returns the ID that a sorted run from another tablet gets in `lsm`. ID 0 is a tablet's last
+ * (oldest) run. As in a flush (lsm_flush.c), an incoming run 0 whose keys come after all existing
+ * files joins run 0 of `lsm`, so data loaded in key order is never compacted. Any other run becomes
+ * the newest run. */
 static uint64_t place_run(const struct lsm *lsm, const struct lsm_run *run, uint64_t *next)
 {
     const struct manifest_file *first = &run->files[0]->meta;

@@ -56,8 +56,8 @@ int lsm_mend_begin(struct task *task, struct lsm *lsm, uint64_t *index, struct e
         lsm_mend_end(lsm);
         return code;
     }
-    /* This fiber has not waited since the flush ended, so everything in memory is newer than
-     * `flushed`. */
+    /* This fiber has not yielded since the flush ended, so every row in the memtables comes from a
+     * Raft log entry after lsm->flushed. */
     lsm->mend_run = lsm->version->n_runs ? lsm->version->runs[0].id : 0;
     lsm->run_floor = lsm->mend_run + REPAIR_ROOM;
     *index = lsm->flushed_mending = lsm->flushed;
@@ -89,8 +89,9 @@ static size_t list_old(const struct lsm *lsm, uint64_t **out)
     return n;
 }
 
-/* Renumbers the received runs into the gap that lsm_mend_begin reserved, preserving their order.
- * `files` lists the newest run first. The last run keeps the ID 0. */
+/* Gives the sorted runs received from another replica new IDs in the range that lsm_mend_begin
+ * reserved, preserving their order. `files` lists the newest run first. The last (oldest) run keeps
+ * the ID 0. */
 static int number_runs(const struct lsm *lsm, struct manifest_file *files, size_t n,
                        struct err *err)
 {

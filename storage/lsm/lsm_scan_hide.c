@@ -77,9 +77,9 @@ static uint32_t count_same(const struct scan_source *a, const struct scan_source
     return n;
 }
 
-/* Returns whether any row in `newer` supersedes a row with the same key in `older`. This holds if
- * both blocks have one version per key, and all rows of `newer` are visible to the scan and newer
- * than all rows of `older`. */
+/* Returns whether every row in the block `newer` supersedes the row with the same key in the block
+ * `older`, if there is one. This holds if both blocks have one version per key, and all rows of
+ * `newer` are visible to the scan and newer than all rows of `older`. */
 static bool hides(const struct lsm_scan *scan, const struct sst_block *newer,
                   const struct sst_block *older)
 {

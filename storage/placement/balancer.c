@@ -12,18 +12,19 @@
 
 enum {
     STATS_TIMEOUT_MS = 500, /* The timeout of a request for statistics. */
-    /* The timeout of a request that includes a pause and a leadership transfer. */
+    /* The timeout of a request that makes a leader pause new transactions and transfer its
+     * leadership. */
     TRANSFER_TIMEOUT_MS = 2000,
     SLOW_SYNC_MS = 20,
     SLOW_PER_MEDIAN = 8,
     SLOW_POLLS = 3,
     SLOW_DELAYS = 10,
     MOVED_DELAYS = 20,
-    /* The base retry interval of a transfer is rebalance_delay divided by this. */
+    /* The base retry interval of a leadership transfer is rebalance_delay divided by this. */
     TRANSFERS_PER_DELAY = 16,
     DOUBLINGS_MAX = 8,
-    /* After this many attempts, a transfer uses the long pause, or is forced if the leader's disk
-     * is slow. */
+    /* After this many attempts, a leadership transfer pauses new transactions for LONG_PAUSE_MS
+     * instead of SHORT_PAUSE_MS, or is forced if the leader's disk is slow. */
     GENTLE_ATTEMPTS = 2,
     SHORT_PAUSE_MS = 40,
     LONG_PAUSE_MS = 250,
@@ -213,8 +214,8 @@ static uint64_t ns_or_never(int64_t ms)
     return ms < 0 ? TABLE_LOAD_NEVER : (uint64_t)ms * MS;
 }
 
-/* Ends a round of table load measurement. Until the upgrade is finalized, some nodes may not count
- * requests, so the measurements are discarded. */
+/* Ends a round of table load measurement. Until a rolling upgrade is finalized, some nodes may not
+ * count requests, so the measurements are discarded. */
 static void classify_tables(struct balancer *b, struct store *store)
 {
     struct table_load_limits limits = {atomic_load(&b->hot_per_second),

@@ -30,8 +30,9 @@ struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir);
 void balancer_destroy(struct balancer *b);
 /* Sets `rebalance_delay`. A negative value disables rebalancing. */
 void balancer_set_delay(struct balancer *b, int64_t delay_ms);
-/* Sets the request rate above which a table is hot, and how long its load must stay low before it
- * is cold. If `cold_ms` is negative, no table becomes cold. */
+/* Sets the request rate above which a table is hot (should be spread over more nodes), and how long
+ * its load must stay low before it is cold (one tablet is enough). If `cold_ms` is negative, no
+ * table becomes cold. */
 void balancer_set_load_limits(struct balancer *b, uint64_t per_second, int64_t cold_ms);
 enum heat balancer_table_load(const struct balancer *b, uint64_t table);
 /* Discards all collected statistics. Called when this node does not lead the system group. */

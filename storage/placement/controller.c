@@ -15,13 +15,14 @@
 enum {
     STEP_INTERVAL_MS = 100,
     BALANCE_MS = 1000,
-    /* The time after which lease support granted under the previous membership record has expired,
+    /* The time after which all leases granted under the previous membership record have expired,
      * along with the locks of nodes that lost their lease (transactions.md, S13). */
     PROPAGATION_MS = 1700,
     JOINED_LATELY_MS = 600000,
     FIND_MS = 5000,
     FIND_AGAIN_MS = 50,
-    /* More than two attempts are needed only when other commands arrive in between. */
+    /* How often a command is sent to get its sequence number accepted. More than two attempts are
+     * needed only when other commands arrive in between. */
     SEQUENCE_TRIES = 8,
 };
 #define MS UINT64_C(1000000)
@@ -39,12 +40,14 @@ struct placement_controller {
      * loop, so that a pause of this process does not make other nodes look dead. */
     uint64_t silent_ms[STORE_NODES_MAX + 1];
     mono_ns joined_at; /* When this controller last admitted a new node, or 0 if it never has. */
-    /* The number of accepted commands, which is the low half of the next sequence number. */
+    /* The number of accepted administrative commands. It is the low 32 bits of the sequence number
+     * that the next command must carry. */
     uint32_t orders_taken;
     /* The version of the last membership record that was proposed for a command. */
     uint32_t ordered_version;
     uint32_t spread_version;
-    /* When a majority was first seen to have `spread_version`, or 0 if not yet. */
+    /* When a majority of the nodes was first seen to have version `spread_version` of the
+     * membership record, or 0 if not yet. */
     mono_ns spread_at;
 };
 
@@ -130,8 +133,8 @@ static bool is_sequenced(const struct admin_command *order)
     return !order->dry_run && order->verb != ADMIN_EXPLAIN;
 }
 
-/* Executes `order`, or takes the next automatic step if `order` is NULL. Proposes the resulting
- * membership record if there is a change. */
+/* Executes the administrative command `order`, or takes the next automatic membership step if
+ * `order` is NULL. Proposes the resulting membership record if there is a change. */
 static int decide(struct task *task, struct placement_controller *s, struct store *store,
                   const struct admin_command *order, struct admin_result *out, struct err *err)
 {
@@ -354,9 +357,9 @@ static int forward_to_controller(struct task *task, struct placement_controller 
     return fail_no_leader(err);
 }
 
-/* Handles an administrative command. A cluster member looks for the active controller itself, so
- * its command is executed here. An empty store has no node ID and cannot do that, so its command is
- * forwarded. */
+/* Handles an administrative command. A cluster member looks for the active controller itself, so a
+ * command from a member is executed here. A new node that asks to join has no node ID and cannot do
+ * that, so its command is forwarded. */
 static int on_command(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
                       struct err *err)
 {

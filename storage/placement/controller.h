@@ -50,7 +50,8 @@ bool controller_is_at_rest(const struct placement_controller *placement_controll
 /* Returns the cluster's free capacity in bytes (balancer_free_capacity). Valid only if
  * controller_is_at_rest is true. */
 uint64_t controller_free_capacity(const struct placement_controller *placement_controller);
-/* Sends an administrative command to the active controller and stores the result in *out.
+/* Sends an administrative command to the active placement controller (the one on the leader of the
+ * system group) and stores the result in *out.
  *
  * Fails with the errors of membership_apply_command, with object_not_in_prerequisite_state (55000)
  * while a node runs an older release, and with cannot_connect_now (57P03) if no active controller
@@ -64,9 +65,9 @@ int controller_send_command(struct task *task, struct placement_controller *plac
 int controller_explain(struct task *task, struct placement_controller *placement_controller,
                        bool plans, struct admin_result *out, struct buf *members,
                        struct err *err) MUST_CHECK;
-/* Must be called before store_leave. */
+/* Stops the controller's fibers. Must be called before store_leave. */
 void controller_stop(struct task *task, struct placement_controller *placement_controller);
-/* Call it after rpc_stop. NULL is allowed. */
+/* Frees the controller, which may be NULL. Must be called after rpc_stop. */
 void controller_destroy(struct placement_controller *placement_controller);
 
 #endif

@@ -12,13 +12,15 @@
 #include "storage/placement/bootstrap.h"
 
 enum join_verdict {
-    /* The list names only this node, or a present or former member, or an address that answers for
-     * the same cluster, or this single node together with an empty node that will join it. */
+    /* The --join list names only this node, or a present or former member, or an address that
+     * answers for the same cluster, or this single node together with an empty node that will join
+     * it. */
     JOIN_OWN_CLUSTER,
-    /* Nothing links the list to this cluster, and a listed node has another cluster ID or an
+    /* Nothing links the --join list to this cluster, and a listed node has another cluster ID or an
      * untrusted certificate. */
     JOIN_OTHER_CLUSTER,
-    /* The list names only unknown addresses, and their answers prove nothing. */
+    /* The --join list names only unknown addresses, and their answers do not show which cluster
+     * they belong to. */
     JOIN_UNCONFIRMED,
 };
 

@@ -217,9 +217,9 @@ static bool keeps_joining(const struct store_identity *id, const char *address)
     return n >= IN_A_ROW;
 }
 
-/* Adds a joining node to the membership. An empty store at a known address gets a new node ID, and
- * the old node is marked as leaving. The store has lost its Raft votes, so it must never vote under
- * the old ID. */
+/* Adds a joining node to the membership. A node with an empty data directory at a known address
+ * gets a new node ID, and the old ID is marked as leaving. The node has lost its Raft votes, so it
+ * must never vote under the old ID. */
 static int admit(struct store_identity *id, const struct cluster_observation *sight,
                  const struct admin_command *order, struct admin_result *out, struct err *err)
 {
@@ -243,8 +243,8 @@ static int admit(struct store_identity *id, const struct cluster_observation *si
             err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "this node keeps coming back empty, and is let in once in ten minutes: is its "
             "directory on a disk that lasts?");
-    /* The address of a single node was unused until now, so record the one that the new node
-     * dialed. */
+    /* The only node of a single-node cluster has not needed an address until now, so record the one
+     * at which the new node reached it. */
     if (node_set_count(known) == 1) {
         memcpy(id->nodes[node_set_next(known, 0) - 1].rpc, order->dialled, STORE_ADDRESS_MAX);
         before = 0;
@@ -358,8 +358,9 @@ static int recommission(struct store_identity *id, const struct cluster_observat
 {
     struct store_node *node = &id->nodes[out->node - 1];
     for (uint32_t i = node->id; i < id->n_nodes; i++) {
-        /* The old node and the new one at its address can briefly both appear alive, because lease
-         * support outlasts a node. The old node is back only if the new one is down. */
+        /* The old node and the new one at its address can briefly both appear alive, because a node
+         * counts as alive for a short time after its last heartbeat. The old node is back only if
+         * the new one is down. */
         bool is_back = node_set_has(sight->alive, node->id) && !node_set_has(sight->alive, i + 1);
         if (is_back || strcmp(id->nodes[i].rpc, node->rpc) != 0)
             continue;

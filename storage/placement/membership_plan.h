@@ -37,15 +37,17 @@ struct cluster_observation {
     /* Nodes that have been unresponsive for so long that their replicas are replaced. */
     node_set dead;
     node_set full; /* Nodes whose disk is full. */
-    /* Live nodes that have the current record and whose groups are on their assigned nodes. */
+    /* Live nodes that have the current membership record and whose Raft groups are on their
+     * assigned nodes. */
     node_set in_place;
-    node_set leading; /* Nodes that lead some group, or might because they have an older record. */
-    /* Whether the record has propagated, so that no node holds a lease under an older one
-     * (membership.md, M4). */
+    /* Nodes that lead some Raft group, or might because they have an older membership record. */
+    node_set leading;
+    /* Whether the current membership record has propagated, so that no node holds a lease under an
+     * older one (membership.md, M4). */
     bool has_propagated;
     bool joined_lately;
-    node_set current; /* Live nodes that have the current record. */
-    /* The supported version of each live node, indexed by node ID. */
+    node_set current; /* Live nodes that have the current membership record. */
+    /* The highest cluster version that each live node supports, indexed by node ID. */
     uint32_t levels[STORE_NODES_MAX + 1];
     uint32_t epochs[STORE_NODES_MAX + 1];
 };
@@ -73,7 +75,8 @@ struct admin_command {
     struct store_node node;
     /* For ADMIN_JOIN, the address at which the new node reached the cluster. */
     char dialled[STORE_ADDRESS_MAX];
-    /* False for commands from older releases and from stores that ask to join. */
+    /* Whether `sequence` is set. It is not in commands from older releases and from new nodes that
+     * ask to join. */
     bool has_sequence;
     /* The sequence number that the sender believes the controller expects next. */
     uint64_t sequence;

@@ -8,16 +8,17 @@
 enum {
     WARM_PER_HOT = 8,
     SMOOTHING =
-        /* The rate is averaged over about this many rounds, so that one late response does not end
-         * a hot period. */
+        /* The request rate is averaged over about this many measurement rounds, so that one late
+         * response does not make a busy table look idle. */
     4
 };
 
 struct table_rate {
-    uint64_t requests; /* The number of requests in the current round. */
+    uint64_t requests; /* The number of requests in the current measurement round. */
     double per_second;
-    /* When the table's rate rose above the limit (0 if it is not above it), and when it was last
-     * too high to be cold (0 if never). */
+    /* `hot_since` is when the table's request rate rose above the limit, or 0 if it is not above
+     * it. `warm_at` is when the rate was last too high for the table to count as cold, or 0 if
+     * never. */
     mono_ns hot_since, warm_at;
 };
 

@@ -31,19 +31,20 @@ struct table_load_limits {
 /* The load measurements of all tables. A zeroed struct is the initial state. */
 struct table_load_map {
     struct intmap tables;
-    struct table_load_limits limits; /* The limits that were passed for the last round. */
+    /* The limits that were passed to the last table_load_end_round. */
+    struct table_load_limits limits;
     mono_ns began_at, round_at;
 };
 
 /* Discards all measurements and returns the map to its initial state. */
 void table_load_reset(struct table_load_map *map);
-/* Adds requests for a table to the current round. May be called several times for the same table.
- */
+/* Adds requests for a table to the current measurement round. May be called several times for the
+ * same table. */
 void table_load_count(struct table_load_map *map, uint64_t table, uint64_t requests);
-/* Ends the current round and updates the request rate of each table. */
+/* Ends the current measurement round and updates the request rate of each table. */
 void table_load_end_round(struct table_load_map *map, const struct table_load_limits *limits,
                           mono_ns now);
-/* Returns the load class of the table as of the last completed round. */
+/* Returns whether the table was hot, cold or neither as of the last completed measurement round. */
 enum heat table_load_of(const struct table_load_map *map, uint64_t table);
 
 #endif

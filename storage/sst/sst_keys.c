@@ -28,8 +28,8 @@ static bool has_shared_prefix(const struct sst_block *b)
            (c->enc == ENC_CONST || (c->enc == ENC_DICT && c->count <= c->n / 2));
 }
 
-/* Shrinks the window to the rows that share the value of the first key column, and writes that
- * value to the window's buffer as the common key prefix. */
+/* Shrinks the range of rows cached in `w` to those that share the value of the first key column,
+ * and writes that value to w->bytes as the common key prefix. */
 static void encode_shared_prefix(struct sst_keys *w, const struct sst_block *b)
 {
     const struct enc_chunk *c = b->key[0];
@@ -73,8 +73,8 @@ static void store_nulls(const struct sst_keys *w, const struct key_part *part, u
     buf_done(&mark);
 }
 
-/* Encodes the keys and decodes the timestamps of all rows in the window. w->bytes must already hold
- * the common key prefix, if there is one. */
+/* Encodes the keys and decodes the timestamps of the w->n rows that start at w->first. w->bytes
+ * must already hold the common key prefix, if there is one. */
 static void fill_window(struct sst_keys *w, const struct sst_block *b)
 {
     int64_t values[WINDOW_ROWS];

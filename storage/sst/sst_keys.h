@@ -11,21 +11,22 @@
 
 #include "storage/sst/sst_block.h"
 
-/* A window of encoded keys. A zeroed struct is an empty window. */
+/* A window, which caches the encoded keys of consecutive rows of one block. A zeroed struct is an
+ * empty window. */
 struct sst_keys {
-    uint32_t first, n; /* The first row in the window and the number of rows. */
+    uint32_t first, n; /* The first row whose key is cached, and the number of cached keys. */
     uint32_t width;    /* The length of each key in bytes. */
     struct buf bytes;
-    hlc_time *ts; /* The timestamps of the rows. Valid only if the window has more than one row. */
+    hlc_time *ts; /* The timestamps of the cached rows. Valid only if n > 1. */
 };
 
-/* Empties the window. Must be called before the window is used with another block. */
+/* Discards the cached keys. Must be called before `w` is used with another block. */
 static inline void sst_keys_forget(struct sst_keys *w)
 {
     w->first = w->n = 0;
 }
 void sst_keys_done(struct sst_keys *w);
-/* Refills the window so that it starts at `row`. */
+/* Refills the key cache `w` with the keys of consecutive rows, starting at `row`. */
 void sst_keys_move(struct sst_keys *w, const struct sst_block *b, uint32_t row);
 
 /* Returns the encoded key of `row`. It is w->width bytes long and is valid until the next call. */
@@ -37,8 +38,8 @@ static inline const uint8_t *sst_keys_get(struct sst_keys *w, const struct sst_b
     return w->bytes.data + (size_t)(row - w->first) * w->width;
 }
 
-/* Returns the timestamp of `row`, as sst_block_ts does, but uses the window if it contains the row.
- * Does not move the window. */
+/* Returns the timestamp of `row`, as sst_block_ts does, but takes it from the cache `w` if that
+ * contains the row. Does not refill the cache. */
 static inline hlc_time sst_keys_ts(const struct sst_keys *w, const struct sst_block *b,
                                    uint32_t row)
 {

@@ -12,9 +12,11 @@
 #include "storage/tablet/group_int.h"
 
 enum {
-    /* The time between transfer attempts, during which new transactions are served. */
+    /* The time between two attempts to transfer leadership. New transactions are served during it.
+     */
     PAUSE_APART_MS = 750,
-    /* After this many attempts the transfer is forced, and long transactions lose their locks. */
+    /* After this many attempts the leadership transfer is forced, and transactions that are still
+     * running lose their locks. */
     PAUSE_TRIES = 30
 };
 #define MS UINT64_C(1000000)

@@ -78,8 +78,8 @@ static bool empty_replica(struct task *task, struct group *group, const struct r
         rc = group_restart_raft(group, &kept, end_index, end_term, &err);
     task_unmask(task);
     group_spawned_end(group);
-    /* If the disk was full and the state is untouched, the WAL has rejected the reset and nothing
-     * has changed. Any other error is fatal. */
+    /* If the disk was full and the replica's state is untouched, the WAL has rejected the record
+     * that resets the Raft log, and nothing has changed. Any other error is fatal. */
     if (rc && (rc != ERR_DISK_FULL || !group->applied)) {
         /* The replica is partly deleted, and only crash recovery can determine its state. */
         store_fail(store, &err);

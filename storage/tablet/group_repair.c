@@ -23,7 +23,8 @@
 
 enum {
     COPY_VERSION = 1,
-    /* How long the source replica waits until it has applied the requested index. */
+    /* How long the replica that supplies a tablet waits to apply its Raft log up to the requested
+     * index. */
     COPY_WAIT_MS = 5000,
     REPAIR_LAG_MS = 10,
     REPAIR_WAIT_MS = 500,
@@ -145,7 +146,7 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
         group_pause(task, group, REPAIR_LAG_MS);
     if (!rc && group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    /* The installation of the snapshot is waiting for this repair to end. */
+    /* Give up, because the installation of a Raft snapshot is waiting for this repair to end. */
     else if (!rc && group->installing)
         rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "a snapshot replaces the tablet");
     if (!rc && in.tablets->n_files && store_has_bug(store, STORE_BUG_MEND_SHORT))

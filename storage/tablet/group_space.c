@@ -43,9 +43,9 @@ static uint64_t count_file_bytes(const struct group *group)
     return bytes;
 }
 
-/* Discards the replica if its files occupy at least the missing number of bytes. The snapshot offer
- * is checked first, because a delayed duplicate or an offer from a deposed leader must not make a
- * replica delete its data. */
+/* Deletes the replica's data to make room for a Raft snapshot, if its files occupy at least the
+ * number of bytes that are missing. The leader's snapshot offer is checked first, because a delayed
+ * duplicate or an offer from a deposed leader must not make a replica delete its data. */
 static void discard_if_enough(struct task *task, void *arg)
 {
     struct discard_call *call = arg;
@@ -86,7 +86,8 @@ static int find_missing(struct task *task, struct store *store, uint64_t needed,
 int group_make_room(struct task *task, struct store *store, const struct store_route_entry *route,
                     const struct raft_message *offer, uint64_t bytes, struct err *err)
 {
-    /* The margin lets the other groups go on flushing. A small snapshot needs little of it. */
+    /* Require some free space beyond the snapshot's size, so that the other Raft groups can go on
+     * flushing. The margin is smaller for a small snapshot. */
     uint64_t needed = bytes + (bytes / 8 < STORE_LOG_BYTES ? bytes / 8 : STORE_LOG_BYTES);
     struct discard_call call = {.group = route->group, .offer = offer};
     int code = bytes ? find_missing(task, store, needed, &call.missing_bytes, err) : 0;
@@ -149,8 +150,8 @@ int group_on_list_tablets(struct task *task, void *ctx, const struct rpc_in *in,
 enum { LIST_ITEM_BYTES = 10 };
 
 /* Drops the local tablets that are missing from the leader's list in `reply`, unless a pending
- * ingestion may need them. Returns how many were dropped. Both lists are sorted and are traversed
- * backward. */
+ * ingestion of a large transaction's files may need them. Returns how many were dropped. The local
+ * list and the leader's are both sorted and are traversed backward. */
 static uint32_t drop_unlisted(struct group_apply *apply, const struct rpc_reply *reply)
 {
     struct group *group = apply->group;
@@ -189,7 +190,9 @@ void group_drop_ahead(struct group_apply *apply)
                             .msg_len = msg.len,
                             .timeout_ns = LIST_TIMEOUT_MS * UINT64_C(1000000)};
     struct rpc_reply reply;
-    struct err unanswered; /* The caller asks again for as long as it waits for room. */
+    /* A failure is ignored, because the caller repeats the request while it waits for disk space.
+     */
+    struct err unanswered;
     int code = rpc_call(apply->task, store->rpc, &call, &reply, &unanswered);
     buf_done(&msg);
     if (code)

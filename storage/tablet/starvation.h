@@ -23,16 +23,18 @@ enum {
 /* The starvation detector of one core. A zeroed struct is the initial state. */
 struct starvation {
     uint64_t waited_us; /* The core's total CPU wait time at the last sample. */
-    /* The start of the current measurement window, or 0 before the first sample. */
+    /* The start of the current interval over which CPU waits are measured, or 0 before the first
+     * sample. */
     uint64_t window_start_us;
-    uint64_t window_waited_us; /* The core's total CPU wait time at the start of the window. */
+    uint64_t window_waited_us; /* The core's total CPU wait time at `window_start_us`. */
     uint64_t starved_until_us;
     uint64_t peak_until_us;
     uint32_t patience_ms;
 };
 
-/* Records a sample of the core's total CPU wait time. Returns the grace period in milliseconds that
- * the node should ask for, or 0 if the core is not starved. */
+/* Records a sample of the core's total CPU wait time. Returns the extra time in milliseconds that
+ * the other nodes should wait before they declare this node dead, or 0 if the core is not starved
+ * of CPU. */
 uint32_t starvation_sample(struct starvation *s, uint64_t now_us, uint64_t waited_us);
 
 #endif

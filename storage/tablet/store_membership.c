@@ -63,8 +63,8 @@ static void merge_membership(struct store_identity *id, void *arg)
     id->n_nodes = newer_identity->n_nodes;
     id->n_data_groups = newer_identity->n_data_groups;
     id->roster = newer_identity->roster;
-    /* A single-node cluster may have raised its version locally in the meantime, so never lower it.
-     */
+    /* A single-node cluster may have raised the cluster version (`level`) locally in the meantime,
+     * so never lower it. */
     if (newer_identity->level > id->level)
         id->level = newer_identity->level;
 }
@@ -234,10 +234,11 @@ static void reconfigure_group(struct task *task, void *arg)
         group_shed(task, s->group, s->moved_to);
 }
 
-/* Returns `holders` if the local replica may be deleted, and the empty set otherwise. It may be
- * deleted once it is no longer assigned to this node and all its assigned nodes report that their
- * replicas are in place (resharding.md, P4). The cluster version must allow it, because older
- * releases cannot interpret what remains of a deleted replica. */
+/* Returns `holders`, the nodes to which the Raft group is assigned, if the local replica may be
+ * deleted, and the empty set otherwise. The replica may be deleted once this node is not among
+ * `holders` and all of them report that their replicas are in place (resharding.md, P4). The
+ * cluster version must allow the deletion, because older releases cannot interpret what remains of
+ * a deleted replica. */
 static node_set find_successors(const struct store *store, node_set holders)
 {
     if (node_set_has(holders, store->node) || store_level(store) < STORE_SPREAD_LEVEL)

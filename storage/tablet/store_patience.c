@@ -16,16 +16,18 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Returns the length of the current process pause, or 0 if there is none. A pause is detected from
- * the heartbeat timer being overdue, and lasts until the timer fires. */
+/* Returns for how long this process has been stalled (for example by SIGSTOP), or 0 if it is not
+ * stalled. Such a pause is detected from the heartbeat timer being overdue, and lasts until the
+ * timer fires. */
 static uint64_t open_pause_us(const struct store *store, uint64_t now_us)
 {
     uint64_t fired_us = atomic_load(&store->live_fired_us);
     return fired_us && now_us > fired_us + PAUSE_US_MIN ? now_us - fired_us : 0;
 }
 
-/* Returns the length of the current or most recent process pause, or 0. A finished pause is
- * reported for STORE_SUPPORT_MS more, which gives the other nodes time to answer a heartbeat. */
+/* Returns the length of the current or most recent stall of this process, or 0. A stall that has
+ * ended is reported for STORE_SUPPORT_MS more, which gives the other nodes time to answer a
+ * heartbeat. */
 static uint64_t recent_pause_us(const struct store *store)
 {
     uint64_t now_us = store_now_us(store);
@@ -64,8 +66,8 @@ bool store_patience_update(struct store *store, uint64_t now_us)
         atomic_store(&store->pause_us, pause_us);
         atomic_store(&store->pause_counts_until_us, now_us + STORE_SUPPORT_MS * UINT64_C(1000));
     }
-    /* The total is updated before the timer's timestamp. Another core may therefore count this
-     * pause twice for a moment, but it never misses it. */
+    /* The total pause time is updated before the time at which the heartbeat timer last fired.
+     * Another core may therefore count this pause twice for a moment, but never misses it. */
     atomic_fetch_add(&store->paused_us, pause_us ? pause_us - PAUSE_US_MIN : 0);
     atomic_store(&store->live_fired_us, now_us);
 

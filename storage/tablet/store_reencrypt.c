@@ -21,7 +21,8 @@ static int count_folder(struct task *task, struct store *store, const char *name
     store_dir_path(store->dir, name, folder, sizeof folder);
     int rc = fs_list(task, folder, &result, &entries, &n, err);
     for (size_t i = 0; !rc && i < n; i++) {
-        struct err unread; /* The error is not reported here. The repair of the file reports it. */
+        /* A read error is ignored here, because the repair of the corrupt file reports it. */
+        struct err unread;
         uint32_t number = 0;
         if (!entries[i].size_bytes)
             continue; /* Skip a file that has just been created and is still empty. */

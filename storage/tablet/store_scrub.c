@@ -51,7 +51,8 @@ static void read_tablet(struct task *task, struct lsm_snapshot *tablet, void *ar
     size_t n;
     const struct manifest_file *files = lsm_snapshot_files(tablet, &n);
     for (size_t i = 0; i < n && !atomic_load(&store->stopping); i++) {
-        struct err err; /* The error is not reported here. The repair of the file reports it. */
+        /* A verification error is only counted here. The repair of the corrupt file reports it. */
+        struct err err;
         if (!store_scrub_is_due(files[i].uid, due->after, due->upto))
             continue;
         if (lsm_file_verify(task, tablet, files[i].number, &err))

@@ -132,8 +132,8 @@ bool store_route(const struct store *store, uint32_t group_id, struct store_rout
 void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node)
 {
     struct store_route_entry *entry = store_find(store, group_id);
-    /* Every response from a leader calls this function and all cores read the hint, so write it
-     * only if it changes. */
+    /* Every response from a leader calls this function and all cores read `leader_hint`, so write
+     * it only if it changes, to avoid cache line contention. */
     if (entry && node <= store->n_nodes &&
         atomic_load_explicit(&entry->leader_hint, memory_order_relaxed) != node)
         atomic_store_explicit(&entry->leader_hint, node, memory_order_relaxed);

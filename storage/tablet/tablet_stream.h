@@ -62,8 +62,10 @@ struct tablets_in {
     struct received_tablet *tablets;
     uint32_t n_tablets, cap_tablets;
     struct lsm_incoming *incoming;
-    uint64_t run;   /* The sorted run that the file being received belongs to. */
-    hlc_time stamp; /* The ingestion timestamp of the file being received, or 0 if it has none. */
+    uint64_t run; /* The sorted run that the file being received belongs to. */
+    /* The commit timestamp that overrides the row timestamps of the file being received
+     * (lsm_ingest.h), or 0 if there is none. */
+    hlc_time stamp;
     bool ended;
 };
 

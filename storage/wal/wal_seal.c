@@ -99,8 +99,8 @@ int wal_wipe_spares(struct task *task, struct wal *wal, struct err *err)
     for (uint64_t i = 0; i < n && !code; i++)
         code = wipe_spare(task, wal, first + i, err);
     lock_take(&wal->lock);
-    /* If another writer took the freed disk space before the reallocation, try again in the next
-     * pass. */
+    /* If another writer took the freed disk space before a preallocated segment could be
+     * reallocated, erase the preallocated segments again in the next pass. */
     wal->wipes_spares = code != 0;
     lock_give(&wal->lock);
     return code == ERR_DISK_FULL ? 0 : code;

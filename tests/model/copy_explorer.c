@@ -118,7 +118,8 @@ static void move_copier(const bool *on, const struct state *s, struct taker *tak
         next.gate = true;
         take(taker, &next, "the gate closes");
     }
-    /* The clock of another group may be ahead. */
+    /* The copy round's timestamp may be ahead of this Raft group's clock, because it can come from
+     * another group. */
     for (int ahead = 0; ahead < 2 && (s->gate || s->rounds < ROUNDS); ahead++) {
         next = *s;
         next.copier = READING;

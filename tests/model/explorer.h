@@ -21,17 +21,20 @@ struct rule_words {
 
 struct world {
     const char *name, *about;
-    bool live;  /* Whether the scenario is small enough for a liveness check. */
-    bool quick; /* Whether `check` runs the scenario. */
+    /* Whether the scenario is small enough to also check that every state can reach a terminal
+     * state (liveness). */
+    bool live;
+    bool quick; /* Whether the quick `check` command runs the scenario. */
     /* The expected number of reachable states with all rules enabled, or 0 to skip that check. */
     uint32_t states;
 };
 
-/* An injected bug. It disables one rule, and any other rules that would mask its absence. */
+/* An injected bug. It disables one protocol rule, and any other rules that would mask that rule's
+ * absence. */
 struct planted {
     const char *world, *off[OFF_MAX];
     int expected; /* The violation that the search must find. */
-    bool slow;    /* If true, `check` skips this bug. */
+    bool slow;    /* If true, the quick `check` command skips this injected bug. */
 };
 
 struct protocol {
@@ -45,10 +48,12 @@ struct protocol {
     const struct planted *planted;
     struct world (*world)(int i);
     struct machine machine;
-    /* Returns the model for scenario i, with each rule r disabled for which on[r] is false. The
-     * model is valid until the next call. If this member is NULL, `on` itself is the model. */
+    /* Returns the model for scenario i, with each protocol rule r disabled for which on[r] is
+     * false. The model is valid until the next call. If this member is NULL, `on` itself is the
+     * model. */
     const void *(*make_model)(int i, const bool *on);
-    /* Implements the optional `sweep` command, and returns the exit status. */
+    /* Implements the optional `sweep` command, which checks generated scenarios, and returns the
+     * exit status. */
     int (*sweep)(const char *only);
 };
 

@@ -1,9 +1,10 @@
 /* lease_explorer.c: the model checker for table locks when a node's lease lapses (transactions.md,
  * S12).
  *
- * One node holds locks under a lease from its peers. A peer whose promise has expired may report
- * that to a schema change, which revokes the peer's support. Once a majority has done so, the
- * schema change may ignore the locks. After that, the node must never hold a lease while it
+ * One node holds locks under a lease. The lease lasts while a majority of its peers support it,
+ * each with a time-limited promise to respect those locks. A peer whose promise has expired may
+ * report that to a schema change, which revokes the peer's support. Once a majority has done so,
+ * the schema change may ignore the locks. After that, the node must never hold a lease while it
  * considers its locks intact. At any time, promises can expire, replies can be delayed or lost, and
  * peers can restart.
  */
@@ -29,8 +30,10 @@ static const char *const violations[] = {"none", "locks count as intact after th
 static const struct scenario {
     struct world world;
     int peers;
-    int changes_max; /* The limit on the total number of revocations and restarts. */
-    bool is_atomic;  /* A peer revokes in one step, and its answers arrive at once. */
+    /* The limit on how often, in total, peers may revoke their grant of the lease or restart. */
+    int changes_max;
+    /* A peer revokes its grant of the lease in one step, and its answers arrive at once. */
+    bool is_atomic;
 } scenarios[] = {
     {{"three", "three nodes with delayed answers and restarts", false, true, 12435}, 2, 3, false},
     {{"five", "five nodes", false, true, 14181}, 4, 3, true},
@@ -40,9 +43,10 @@ enum revocation_step { IDLE, SAW_EXPIRED, WAS_OVERTAKEN, HAS_COUNTED };
 
 struct peer {
     uint8_t has_promised, step, said_over, revocations, boot_epoch;
-    /* A reply in flight to the node. The promise that it carries has not expired. */
+    /* This peer's reply that is in flight to the lease holder. The grant of the lease that it
+     * carries has not expired. */
     uint8_t has_answer, answer_revocations, answer_boot_epoch;
-    /* What the node knows of this peer. */
+    /* What the node that holds the lease knows of this peer. */
     uint8_t supports, seen_revocations, seen_boot_epoch, changed_in_lapse;
 };
 

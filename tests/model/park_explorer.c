@@ -1,10 +1,11 @@
 /* park_explorer.c: the model checker for PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED
  * (transactions.md, K1 to K5).
  *
- * One transaction has its name in the anchor group and its rows in another group. Two sessions, the
- * finishers, race to commit it and to roll it back. Gateways fail, sessions give up, background
- * maintenance queries the anchor, and each group changes its leader once. A finisher's own commit
- * is simplified to prepare, decide and resolve, because txn_explorer checks that protocol.
+ * One transaction has its name in the anchor group (the Raft group that records whether it is
+ * prepared) and its rows in another group. Two sessions, the finishers, race to commit it and to
+ * roll it back. The nodes that run the sessions fail, sessions give up, background maintenance
+ * queries the anchor group, and each group changes its leader once. A finisher's own commit is
+ * simplified to prepare, decide and resolve, because txn_explorer checks that protocol.
  */
 #include <string.h>
 
@@ -13,7 +14,15 @@
 enum { ANCHOR, ROWS, GROUPS };
 enum { FINISHERS = 2 };
 
-enum rule { ANCHOR_LAST, NAME_COUNTS, RELOADED, GIVEN_BACK, ONE_HEIR, HEIR_RELOADED, RULES };
+enum rule {
+    ANCHOR_LAST,
+    NAME_COUNTS,
+    RELOADED,
+    GIVEN_BACK,
+    ONE_FINISHER,
+    FINISHER_RELOADED,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
     {"anchor-last", "K2", "the anchor parks when all others have"},
     {"name-counts", "K3", "parked rows stay while the anchor has the name's lock, parked or not"},
@@ -29,20 +38,31 @@ static const char *const violations[] = {"none", "a prepared transaction has los
 
 static const struct world world = {"park", "one is prepared, two end it", true, true, 2654};
 
-enum held { FREE, LOCKED, PARKED, ADOPTED /* plus the finisher's index */ };
+enum held {
+    FREE,
+    LOCKED,
+    PARKED,
+    ADOPTED /* plus the index of the session that took over the locks */
+};
 enum phase { RUNS, COMMITTED, ABORTED };
 
 struct state {
     uint8_t violation;
-    /* The anchor has reported that it does not know the transaction. */
+    /* `gateway_gone` means that the transaction's node has failed or given up. `is_disowned` means
+     * that the Raft group that records the transaction's name has reported that it does not know
+     * the transaction. */
     bool gateway_gone, is_disowned;
     struct {
         uint8_t held; /* The state of the locks in the leader's memory (enum held). */
         bool logged, has_failed;
-        uint8_t prepared; /* A bitmap of the finishers that have prepared in this group. */
+        /* A bitmap of the sessions running COMMIT PREPARED or ROLLBACK PREPARED whose own commit
+         * has prepared in this group. */
+        uint8_t prepared;
     } groups[GROUPS];
     struct {
-        uint8_t phase, adopted, prepared; /* `adopted` and `prepared` are bitmaps of groups. */
+        /* Bitmaps of the Raft groups in which this session has taken over the locks, and in which
+         * its own commit has prepared. */
+        uint8_t phase, adopted, prepared;
     } finishers[FINISHERS];
 };
 
@@ -69,7 +89,8 @@ static void move_gateway(const bool *on, const struct state *s, struct taker *ta
     next.gateway_gone = true;
     if (!s->gateway_gone)
         take(taker, next, "the gateway dies, or gives up");
-    /* The gateway's request may still arrive after the gateway has failed. */
+    /* The request to prepare the transaction may still arrive after the node that sent it has
+     * failed. */
     for (int g = 0; g < GROUPS; g++) {
         next = *s;
         next.groups[g].held = PARKED;
@@ -100,7 +121,7 @@ static void move_group(const bool *on, const struct state *s, int g, struct take
     next.groups[g].has_failed = true;
     next.groups[g].held = s->groups[g].logged && on[RELOADED] ? PARKED : FREE;
     for (int f = 0; f < FINISHERS; f++)
-        if (s->groups[g].prepared >> f & 1 && on[HEIR_RELOADED])
+        if (s->groups[g].prepared >> f & 1 && on[FINISHER_RELOADED])
             next.groups[g].held = (uint8_t)(ADOPTED + f);
     take(taker, next, "a leader changes");
 }
@@ -121,7 +142,7 @@ static void finish_in(const bool *on, const struct state *s, int f, int g, struc
         next.finishers[f].adopted |= bit;
         next.groups[g].held = mine;
         if ((g == ANCHOR || s->finishers[f].adopted) &&
-            (held == PARKED || (held >= ADOPTED && !on[ONE_HEIR])))
+            (held == PARKED || (held >= ADOPTED && !on[ONE_FINISHER])))
             take(taker, next, "a finisher adopts");
     } else if (s->finishers[f].adopted == 3 && !(s->finishers[f].prepared & bit) && held == mine) {
         next.finishers[f].prepared |= bit;

@@ -62,30 +62,37 @@ static const struct script {
     {{"group", "a fourth node gets a new group", false, true, 717903}, 3, "k4s4b0o0"},
 };
 
-struct roster {
+struct membership {
     unsigned known, serving, counted;
     bool has_group, is_open;
-    /* Whether this record is committed only after the previous one has reached a majority. */
+    /* Whether this membership record is committed only after the previous one has reached a
+     * majority of the nodes. */
     bool waits;
 };
 
 struct model {
     const bool *on;
-    int n_rosters;
-    struct roster rosters[MEMBERSHIPS_MAX];
+    int n_memberships;
+    struct membership memberships[MEMBERSHIPS_MAX];
 };
 
-enum support { NO_SUPPORT, SUPPORT, OLD_SUPPORT /* given under an earlier membership */ };
+enum support {
+    NO_SUPPORT,
+    SUPPORT,
+    OLD_SUPPORT /* a lease granted under an earlier membership record */
+};
 
 struct state {
-    uint8_t watched[2]; /* The two observed nodes. They are equal until the pair has been chosen. */
+    /* The node that changes tables and the node that runs statements, whose leases the model
+     * checks. They are equal until the pair has been chosen. */
+    uint8_t watched[2];
     uint8_t committed, violation;
     uint8_t version[NODES];
     uint8_t support[2][NODES];
 };
 
-/* Returns true if a disabled rule merges `step` into the same membership record as the step before
- * it. */
+/* Returns true if the membership change `step` goes into the same record as the change `before` it,
+ * because the protocol rule that separates them is disabled in `on`. */
 static bool is_merged(const bool *on, char before, char step)
 {
     if (step == 'o')
@@ -97,9 +104,9 @@ static bool is_merged(const bool *on, char before, char step)
 
 static void read_script(const struct script *script, struct model *m)
 {
-    struct roster r = {.known = (1u << script->founders) - 1};
+    struct membership r = {.known = (1u << script->founders) - 1};
     r.serving = r.counted = r.known;
-    m->rosters[m->n_rosters++] = r;
+    m->memberships[m->n_memberships++] = r;
     for (const char *at = script->steps; *at; at += 2) {
         unsigned node = 1u << (at[1] - '0') >> 1;
         r.has_group |= *at == 'b';
@@ -108,8 +115,8 @@ static void read_script(const struct script *script, struct model *m)
         r.serving = (r.serving & ~node) | (*at == 's' || *at == 'c' ? node : 0);
         r.counted = (r.counted & ~node) | (*at == 'c' ? node : 0);
         r.waits = *at != 'k';
-        m->n_rosters -= at != script->steps && is_merged(m->on, at[-2], *at);
-        m->rosters[m->n_rosters++] = r;
+        m->n_memberships -= at != script->steps && is_merged(m->on, at[-2], *at);
+        m->memberships[m->n_memberships++] = r;
     }
 }
 
@@ -128,18 +135,18 @@ static unsigned supporters(const struct state *s, int who)
 
 static bool has_lease(const struct model *m, const struct state *s, int who)
 {
-    const struct roster *r = &m->rosters[s->version[s->watched[who]]];
+    const struct membership *r = &m->memberships[s->version[s->watched[who]]];
     return r->serving >> s->watched[who] & 1 && is_majority(supporters(s, who), r->counted);
 }
 
 static enum violation judge(const struct model *m, const struct state *s)
 {
-    const struct roster *r = &m->rosters[s->version[s->watched[CHANGER]]];
+    const struct membership *r = &m->memberships[s->version[s->watched[CHANGER]]];
     if (!has_lease(m, s, CHANGER) || !has_lease(m, s, SERVER))
         return NONE;
     if (!(r->known >> s->watched[SERVER] & 1))
         return UNKNOWN;
-    if (r->is_open && !m->rosters[s->version[s->watched[SERVER]]].has_group)
+    if (r->is_open && !m->memberships[s->version[s->watched[SERVER]]].has_group)
         return UNSEEN;
     bool out = m->on[STRICT] ? is_majority(~supporters(s, SERVER), r->counted)
                              : !is_majority(supporters(s, SERVER), r->counted);
@@ -164,7 +171,7 @@ static bool has_propagated(const struct model *m, const struct state *s)
         if (s->version[i] == s->committed && !(old && m->on[RUN_OUT]))
             have |= 1u << i;
     }
-    return !m->on[SPREAD] || is_majority(have, m->rosters[s->committed].counted);
+    return !m->on[SPREAD] || is_majority(have, m->memberships[s->committed].counted);
 }
 
 static void move_node(const struct model *m, const struct state *s, int i, struct taker *taker)
@@ -201,8 +208,8 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         }
         return;
     }
-    if (++next.committed < m->n_rosters &&
-        (!m->rosters[next.committed].waits || has_propagated(m, s)))
+    if (++next.committed < m->n_memberships &&
+        (!m->memberships[next.committed].waits || has_propagated(m, s)))
         take(m, taker, next, "is the roster after", next.committed, s->committed);
     for (int i = 0; i < NODES; i++)
         move_node(m, s, i, taker);
@@ -215,7 +222,8 @@ static void start(const void *model, void *state)
 
 static bool is_at_rest(const void *model, const void *state)
 {
-    return ((const struct state *)state)->committed + 1 == ((const struct model *)model)->n_rosters;
+    return ((const struct state *)state)->committed + 1 ==
+           ((const struct model *)model)->n_memberships;
 }
 
 static struct world world_at(int i)

@@ -91,8 +91,9 @@ void move_write_object(struct moves *mv, int i)
     for (int k = 0; k < TABLES; k++) {
         if (!(t->held[k] & STRONG))
             continue;
+        /* Wait until the transaction that has locked the table's catalog row has finished. */
         if (locks && mv->from->object_lock[k])
-            return; /* Wait until the holder of the object lock has finished. */
+            return;
         if (locks) {
             n.object_lock[k] = (uint8_t)(i + 1);
             t->base[k] = n.object[k];
@@ -146,7 +147,8 @@ static void apply(const struct model *m, struct state *s, int i, int group)
     uint8_t version = t->new_version[m->table_of[group]];
     bool changes = has(txn_locked_groups(m, t), group);
     t->applied |= bit(group);
-    /* The copy includes rows that the transaction wrote after the schema change. */
+    /* The transaction's rewritten table or new index (`copy`) includes the rows that it wrote
+     * itself after the schema change. */
     if (has(t->wrote, group))
         t->copy[group] |= bit(i);
     if (t->change == 'A' && changes) {

@@ -10,13 +10,15 @@
 
 enum { MARK = 1, CLOSE = 2, CONFIRM = CLOSE + GROUPS };
 
-/* Returns true if `mode` conflicts with weak locks, so that every node must be asked. */
+/* Returns true if `mode` conflicts with the locks of ordinary reads or writes. Those exist only in
+ * each node's memory, so every node must be asked. */
 static bool needs_nodes(int mode)
 {
     return conflicts(mode) & 7;
 }
 
-/* Starts a new round of pending lock requests, and invalidates the replies to earlier rounds. */
+/* Makes transaction i announce its lock request to all nodes again, and invalidates the nodes'
+ * replies to earlier announcements. */
 static void begin_round(struct state *s, int i, int table)
 {
     for (int n = 0; n < NODES; n++) {
@@ -136,8 +138,8 @@ static void move_confirm(struct moves *mv, int i, int table, int node)
         if (t->clear == m->all_nodes)
             grant(m, &n, i, table);
     } else {
-        /* The node lost the pending lock, so a reader may have started before the groups were
-         * locked. */
+        /* The node lost its record of the lock request, so a reader may have started before the
+         * table was locked in the Raft groups. */
         for (int g = 0; g < GROUPS; g++)
             if (m->table_of[g] == table && !(t->held[table] & mode_bit(t->want)))
                 n.g[g].gate[i] &= (uint8_t)~mode_bit(t->want);
@@ -186,7 +188,8 @@ void move_rollback_to(struct moves *mv, int i)
     int g = t->step;
     for (int k = 0; k < TABLES; k++)
         t->held[k] &= (uint8_t)~STRONG;
-    /* The work under the lock is undone, so the two transactions no longer overlap. */
+    /* Transaction i's work under its lock is undone, so it no longer counts as having held a
+     * conflicting lock at the same time as another transaction (`overlaps`). */
     for (int o = 0; o < mv->model->txns; o++)
         if (!conflict_still(t, &n.t[o])) {
             t->overlaps &= (uint8_t)~bit(o);

@@ -58,22 +58,29 @@ enum phase { RUNNING, PREPARING, COMMITTED, ABORTED };
 enum {
     MARK_MODE = 0x0f,
     MARK_STATE = 0x30,
-    MARK_WAITS = 0x10, /* Users of the table block the request. */
-    MARK_SOUND = 0x20, /* The table had no conflicting users, and none has started since. */
-    MARK_STALE = 0x30  /* The mark is from an earlier round or a late message, or was abandoned. */
+    MARK_WAITS = 0x10, /* Transactions that use the table block the lock request. */
+    /* No transaction used the table in a conflicting mode, and none has started to since. */
+    MARK_SOUND = 0x20,
+    /* The lock request is from an earlier attempt or a late message, or was abandoned. */
+    MARK_STALE = 0x30
 };
 
 struct txn {
-    uint8_t op, step; /* The current operation of the plan, and the step within that operation. */
+    /* The current operation in the transaction's script (struct plan), and the step within that
+     * operation. */
+    uint8_t op, step;
     /* `victim` marks a deadlock victim. `told` is set once the client has received the result. */
     uint8_t phase, victim, told;
-    uint8_t orphan; /* The transaction's gateway has failed. */
-    /* One plus the node's lease period at the time of the transaction's first lock. */
+    uint8_t orphan; /* The node that ran the transaction has failed. */
+    /* One plus the serial number of the node's lease at the time of the transaction's first lock.
+     */
     uint8_t period;
-    uint8_t weak[TABLES]; /* The weak lock modes that the node has recorded for each table. */
-    uint8_t version;      /* The schema version that the current statement was planned with. */
-    uint8_t flight;       /* A message of this transaction is in flight. */
-    uint8_t sees;         /* The rows visible in the current statement's snapshot. */
+    /* For each table, the transaction's lock modes of ROW EXCLUSIVE or below, which only its node
+     * records. */
+    uint8_t weak[TABLES];
+    uint8_t version; /* The schema version that the current statement was planned with. */
+    uint8_t flight;  /* A message of this transaction is in flight. */
+    uint8_t sees;    /* The rows visible in the current statement's snapshot. */
     uint8_t wrote, wrote_version[GROUPS], epoch[GROUPS];
     /* The requested strong lock mode, and the set of nodes that no longer block the request. */
     uint8_t want, clear;
@@ -82,11 +89,14 @@ struct txn {
     uint8_t base[TABLES], new_version[TABLES];
     uint8_t prepared, applied, published;
     uint8_t snapshot[GROUPS], snapshot_version;
-    uint8_t held[TABLES], overlaps; /* Ghost fields, except for the strong modes in `held`. */
+    /* Only the property checks read these fields, except that the protocol also reads the strong
+     * lock modes in `held`. */
+    uint8_t held[TABLES], overlaps;
 };
 
 struct node {
-    /* The current lease period. The leases of all periods below `over` have expired. */
+    /* `period` is the serial number of the node's current lease. All leases with numbers below
+     * `over` have expired. */
     uint8_t period, over;
     uint8_t cut; /* The node is paused or unreachable. */
     uint8_t knows[TABLES];
@@ -101,7 +111,8 @@ struct group {
     /* For each transaction, the table lock modes that are queued, and those granted in the Raft
      * log. */
     uint8_t closing[TXNS], gate[TXNS];
-    /* The transactions whose table lock has a different number than their gateway received. */
+    /* The transactions whose table lock record in this group was created by a late message, so that
+     * its identifying number differs from the one that the transaction received. */
     uint8_t renumbered;
 };
 
@@ -112,7 +123,8 @@ struct state {
     uint8_t catalog[TABLES]; /* The committed schema version of each table. */
     uint8_t object[TABLES];  /* The transactions whose changes the table's catalog row contains. */
     uint8_t object_lock[TABLES];
-    /* Ghost field: the newest schema version that was acknowledged to a client. */
+    /* The newest schema version that was acknowledged to a client. Only the property checks read
+     * it. */
     uint8_t told_version[TABLES];
     uint8_t restarts, cuts, changes, quits, late;
     uint8_t violation;
@@ -144,22 +156,22 @@ struct scenario {
     struct plan plan[TXNS];
     /* How often each kind of fault may occur. A fault can occur at any step. */
     uint8_t restarts, cuts, changes, quits, late;
-    bool two; /* Group 1 stores the separate table U. */
+    bool two; /* If true, Raft group 1 stores a second table, U, instead of a part of table T. */
     enum calm calm;
     /* Leases are unreliable. Rows, indexes and strong locks must still be correct. */
     bool clocks_wrong;
     bool rows_only;  /* Conflicts with readers' locks are not checked. */
-    bool slow;       /* If true, `check` skips this scenario. */
+    bool slow;       /* If true, the quick `check` command skips this scenario. */
     uint32_t states; /* The expected number of reachable states with all rules enabled. */
 };
 
-/* A scenario, its enabled rules, and values derived from its plans. */
+/* A scenario, its enabled protocol rules, and values derived from its transactions' scripts. */
 struct model {
     const struct scenario *scenario;
     bool on[RULES];
     int txns, nodes;
     uint8_t all_nodes, table_of[GROUPS], groups_of[TABLES];
-    uint8_t strong[TXNS]; /* The last strong lock mode in each transaction's plan. */
+    uint8_t strong[TXNS]; /* The last strong lock mode that each transaction's script requests. */
 };
 
 extern const struct scenario scenarios[];
@@ -181,8 +193,9 @@ extern const char *const schema_violations[VIOLATIONS];
 /* Searches one scenario with the rules that schema_init() enables. */
 void schema_search(const struct scenario *scenario, uint64_t states_max, bool live,
                    struct search_result *result);
-/* Checks every pair from a fixed list of plans under each kind of fault. If `only` is not NULL,
- * checks only the pairs whose first plan is `only`. Returns 0 if no violation was found. */
+/* Model-checks every pair from a fixed list of transaction scripts under each kind of fault. If
+ * `only` is not NULL, checks only the pairs whose first script is `only`. Returns 0 if no violation
+ * was found. */
 int schema_sweep(const char *only);
 
 #endif

@@ -69,8 +69,8 @@ void txn_commit(const struct model *m, struct state *s, int i);
 /* Records that transaction i holds the lock, because its access was admitted or its strong lock was
  * granted. */
 void txn_get_lock(const struct model *m, struct state *s, int i, int mode, int table);
-/* Removes transaction i's pending locks from all nodes. On an unreachable node they become stale
- * instead. */
+/* Removes the nodes' in-memory records of transaction i's lock requests. On an unreachable node
+ * they become stale instead. */
 void txn_drop_marks(struct state *s, int i);
 /* Returns the groups of the tables on which `t` holds strong locks. txn_commit_groups() adds the
  * groups that it wrote to. */
@@ -93,15 +93,16 @@ int weak_mode(char op);
 /* Returns true if the lease under which transaction i took its locks has expired, so that every
  * leader rejects it. */
 bool lease_is_over(const struct model *m, const struct state *s, int i);
-/* Models the node's own check of its lease. If the lease has lapsed, emits a state in which
- * transaction i aborts and returns true. */
+/* Models the check by transaction i's node that it has held its lease without interruption. If the
+ * lease has lapsed, emits a state in which transaction i aborts and returns true. */
 bool move_lapse(struct moves *mv, int i);
 bool may_start(const struct model *m, const struct state *s, int i);
 void move_statement(struct moves *mv, int i);
 /* Lets transaction i overtake the requests that block it, if all of them are themselves still
  * waiting for the table. Returns false if that does not apply. */
 bool move_pass(struct moves *mv, int i);
-/* Lets transaction i proceed because it arrived before the pending locks that block it (S2). */
+/* Lets transaction i proceed because it arrived before the lock requests that block it on its node
+ * (transactions.md, S2). */
 void move_turn(struct moves *mv, int i);
 void move_commit_rows(struct moves *mv, int i);
 void index_row(const struct model *m, struct state *s, int i, int group);

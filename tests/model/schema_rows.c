@@ -1,4 +1,5 @@
-/* schema_rows.c: statements that read and write rows (S1, S10 to S13), and commits of rows. */
+/* schema_rows.c: models statements that read and write rows (transactions.md, S1, S10 to S13), and
+ * commits of rows. */
 #include <string.h>
 
 #include "tests/model/schema_model_int.h"
@@ -63,8 +64,9 @@ static void move_start(struct moves *mv, int i, char op, int group)
     leave(mv, &n, i, op, group);
 }
 
-/* Lets transaction i overtake the pending locks that block it, and returns true if it did. Their
- * owners notice the loss at the CONFIRM step at the latest, and ask the node again (S8). */
+/* Lets transaction i overtake the lock requests that block it on its node, and returns true if it
+ * did. The overtaken transactions notice this at the latest when they confirm their requests with
+ * all nodes, and then ask the node again (transactions.md, S8). */
 static bool go_ahead(struct moves *mv, int i, bool marks_stay)
 {
     const struct model *m = mv->model;
@@ -88,9 +90,10 @@ static bool go_ahead(struct moves *mv, int i, bool marks_stay)
     return way;
 }
 
-/* The model has no queue order, so a transaction may proceed at any time. The pending locks remain,
- * but with new numbers. Only the CONFIRM step detects that, and it does not exist when RULE_GATE is
- * off. */
+/* The model has no lock queue order, so a transaction may pass waiting lock requests at any time.
+ * Those requests remain on the node, but with new serial numbers. Only their final confirmation
+ * with all nodes detects that, and this step does not exist when replicated table locks (RULE_GATE)
+ * are off. */
 void move_turn(struct moves *mv, int i)
 {
     if (mv->model->on[RULE_GATE])
@@ -117,8 +120,10 @@ static void move_meets_table_lock(struct moves *mv, int i, int group)
     struct state n = *mv->from;
     struct txn *t = &n.t[i];
     int k = mv->model->table_of[group];
+    /* Without RULE_BEGIN_AGAIN, the blocked statement does not restart. It waits at the leader and
+     * keeps the table lock that it took on its own node. */
     if (!mv->model->on[RULE_BEGIN_AGAIN])
-        return; /* Without this rule, the statement waits at the leader and keeps its weak lock. */
+        return;
     t->flight = t->sees = 0;
     t->weak[k] &= t->held[k];
     moves_take(mv, &n, "g%d: T%d meets a gate, lets go, and will begin its statement again", group,

@@ -1,6 +1,6 @@
-/* schema_scenarios.c: the scenarios of the schema change model. struct plan explains the notation
- * of the plans, whose second member is the node. `states` is the state count of a complete search.
- */
+/* schema_scenarios.c: the scenarios of the schema change model. Each element of `plan` is a
+ * transaction's script, in the notation that struct plan explains, and the node that runs it.
+ * `states` is the state count of a complete search. */
 #include "tests/model/schema_model.h"
 
 const struct scenario scenarios[] = {

@@ -1,5 +1,5 @@
-/* schema_sweep.c: generated scenarios. Each pair of plans runs together with a writer or a reader,
- * under each kind of fault. */
+/* schema_sweep.c: generated scenarios for the schema change model. Each pair of transaction scripts
+ * (`plans`) runs together with a writer or a reader, under each kind of fault. */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,8 +7,8 @@
 
 enum { STATES_MAX = 700000, PLANS = 13, PLANS_WITH_LOCKS = 10, FAULTS = 5 };
 
-/* The first PLANS_WITH_LOCKS plans take a strong lock. The others are only paired with one of
- * those. */
+/* Transaction scripts in the notation of struct plan. The first PLANS_WITH_LOCKS of them take a
+ * strong table lock. The others are only paired with one of those. */
 static const char *const plans[PLANS] = {
     "L8A0",   "L5I0", "L8w0",     "L5I0L8A0", "r0L8A0", "w0L5I0", "L8A0w0",
     "L7r0w1", "L5w1", "L4O0L8A0", "w0r1w1",   "r0e0",   "s0r1q0",

@@ -1,4 +1,5 @@
-/* schema_trouble.c: the faults that can occur at any step, and the cleanup after them (S3, S20). */
+/* schema_trouble.c: the faults that can occur at any step of the schema change model, and the
+ * cleanup after them (transactions.md, S3, S20). */
 #include <string.h>
 
 #include "tests/model/schema_model_int.h"
@@ -180,8 +181,8 @@ static void move_give_up(struct moves *mv, int i)
     moves_take(mv, &n, "T%d: gives up (time-out, cancel, or its client is gone)", i + 1);
 }
 
-/* Emits the steps that remove transaction i's leftover locks from a group, after it has ended or
- * lost its gateway. */
+/* Emits the steps that remove transaction i's leftover locks from a Raft group, after the
+ * transaction has ended or its node has failed. */
 static void moves_leftovers(struct moves *mv, int i, int group)
 {
     const struct model *m = mv->model;

@@ -1,4 +1,5 @@
-/* schema_way.c: computes which transactions block each other, and detects deadlocks (S21). */
+/* schema_way.c: computes which transactions of the schema change model block each other, and
+ * detects deadlocks (transactions.md, S21). */
 #include "tests/model/schema_model_int.h"
 
 uint8_t conflicts(int mode)
@@ -8,8 +9,8 @@ uint8_t conflicts(int mode)
 }
 
 /* Returns the transactions whose table locks in `group` block reader or writer i. A transaction
- * that has already written may continue until the lock is granted (S6). Readers may too, because
- * the CONFIRM step detects any that were missed. */
+ * that has already written may continue until the lock is granted (transactions.md, S6). Readers
+ * may too, because the lock's requester finally confirms with all nodes that none was missed. */
 uint8_t way_table_locks(const struct model *m, const struct state *s, int i, int mode, int group)
 {
     const struct group *g = &s->g[group];
@@ -56,8 +57,8 @@ uint8_t way_old_writers(const struct model *m, const struct state *s, int group,
     return who;
 }
 
-/* Returns the transactions whose pending locks block transaction i on its node. A pending lock does
- * not block a transaction that it is already waiting for. */
+/* Returns the transactions whose lock requests, as recorded on transaction i's node, block
+ * transaction i. A request does not block a transaction that it is already waiting for. */
 uint8_t way_marks(const struct model *m, const struct state *s, int i, int mode, int table)
 {
     const struct node *n = &s->n[node_of(m, i)];
@@ -98,8 +99,8 @@ static uint8_t lock_waits_for(const struct model *m, const struct state *s, int 
     for (int n = 0; n < m->nodes; n++)
         if (!s->n[n].cut && !has(t->clear, n))
             who |= way_users(m, s, i, t->want, n, table);
-    /* This transaction's first request is still in flight, and will either get the lock or release
-     * it. */
+    /* Do not count a transaction as a blocker if it has not been granted a conflicting lock yet.
+     * Its first request is still in flight, and will either get the lock or release it. */
     for (int o = 0; o < m->txns && m->on[RULE_BEGIN_AGAIN]; o++)
         if (!(s->t[o].held[table] & conflicts(t->want)))
             who &= (uint8_t)~bit(o);
@@ -115,7 +116,9 @@ static uint8_t waits_for(const struct model *m, const struct state *s, int i)
     if (t->phase != RUNNING || t->orphan)
         return 0;
     switch (op[0]) {
-    case 0: /* The plan is finished, and the change must be written to the catalog. */
+    /* The transaction's script is finished, and its schema change must be written to the catalog.
+     */
+    case 0:
         for (int k = 0; k < TABLES; k++)
             if (t->change && t->held[k] & STRONG && s->object_lock[k])
                 who |= bit(s->object_lock[k] - 1);

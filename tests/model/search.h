@@ -52,9 +52,11 @@ struct search_result {
     int depth;
     bool complete;
     int violation;
-    uint64_t stuck; /* With `live`, the number of states that cannot reach a terminal state. */
+    /* If liveness was checked (`live`), the number of states that cannot reach a terminal state. */
+    uint64_t stuck;
     int steps;
-    /* The steps that lead to the violation or to the first stuck state. */
+    /* The steps that lead to the violation, or to the first state that cannot reach a terminal
+     * state. */
     char trace[STEPS_MAX][TEXT_MAX];
 };
 

@@ -1,11 +1,11 @@
 /* serial_explorer.c: the model checker for SERIALIZABLE isolation (transactions.md, V1 to V9).
  *
  * Three transactions use keys that are each in a separate group. A transaction takes a snapshot,
- * sets predicate locks, gets a stamp, is validated by each group in any order, commits, and
- * notifies each group. One leader may change. The committed transactions must have no dependency
- * cycle, even together with a DEFERRABLE reader. A commit is simplified to prepare and resolve,
- * because txn_explorer checks that protocol. The model omits discarding and merging records to save
- * memory.
+ * sets predicate locks, gets a certification timestamp (`stamp`), is validated by each group in any
+ * order, commits, and notifies each group. One leader may change. The committed transactions must
+ * have no dependency cycle, even together with a DEFERRABLE reader. A commit is simplified to
+ * prepare and resolve, because txn_explorer checks that protocol. The model omits discarding and
+ * merging records to save memory.
  */
 #include <string.h>
 
@@ -77,8 +77,8 @@ struct txn {
 
 struct state {
     uint8_t violation, clock;
-    /* The stamp floor that the new leader of group `may_fail` set, or 0 before the leader change.
-     */
+    /* The timestamp up to which the new leader of group `may_fail` assumes conflicts, because it
+     * has lost its predecessor's predicate locks. It is 0 before the leader change. */
     uint8_t floor;
     struct txn txns[TXNS];
 };
@@ -255,7 +255,7 @@ static void begin(const struct model *m, const struct state *s, int t, struct ta
 }
 
 /* Performs transaction t's reads and writes. It waits for row locks, and the first committer wins
- * (L2). */
+ * (transactions.md, L2). */
 static void mark(const struct model *m, const struct state *s, int t, struct taker *taker)
 {
     struct state next = *s;

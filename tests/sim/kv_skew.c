@@ -56,8 +56,8 @@ int kv_skew_play(struct task *task, struct kv *kv, struct kv_txn *txn, struct kv
     return code;
 }
 
-/* Marks every transaction whose writes were read as committed, even if its commit was never
- * acknowledged. */
+/* Marks a transaction as committed if another transaction read its writes, even if its commit was
+ * never acknowledged. */
 static void add_seen(struct kv_skew *skew)
 {
     for (uint32_t t = 1; t <= skew->n; t++)

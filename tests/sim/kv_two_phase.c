@@ -33,7 +33,8 @@ int kv_two_phase(struct task *task, struct kv *kv, struct kv_txn *txn,
     uint8_t commits = prng_chance(prng, 0.8);
     int code = kv_prepare_transaction(task, txn, names, view_of(&name, sizeof name),
                                       view_of(&commits, 1), err);
-    /* A transaction that has spilled cannot be prepared, which counts as a retryable failure. */
+    /* A transaction so large that its rows have spilled to disk cannot be prepared, which counts as
+     * a retryable failure. */
     if (code)
         return code == ERR_FEATURE_NOT_SUPPORTED ? ERR_SERIALIZATION_FAILURE : code;
     if (task_sleep(task, prng_below(prng, 100 * MS), err) || end_all(task, kv, names, err))

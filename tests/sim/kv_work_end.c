@@ -20,8 +20,8 @@ static int read_all(struct client *c, const struct kv_rows_table *t, struct kv_r
     }
 }
 
-/* Checks that a table lock can be acquired. During faults it may always be refused, but not
- * afterwards. */
+/* Checks that a table lock can be acquired. A refusal is acceptable while faults are injected, but
+ * not after they have ended. */
 static void check_lock(struct client *c)
 {
     for (uint32_t tries = 0; tries < 6; tries++) {

@@ -126,7 +126,8 @@ struct reading {
     struct buf key;
     hlc_time ts;
     struct cat_object *object;
-    /* Pairs of a schema OID (u32) and the time (u64) at which a table in that schema lost data. */
+    /* Pairs of a schema OID (u32) and the time (u64) at which a table in that schema lost data, for
+     * example because it or one of its columns was dropped. */
     struct buf losses;
     struct intmap temporary; /* The OIDs of temporary schemas, including dropped ones. */
 };
@@ -152,8 +153,9 @@ static int take_version(struct task *task, struct backup_view *view, struct read
     return is_newest && obj ? add_object(view, obj, err) : 0;
 }
 
-/* Returns the last time at which a table lost data, or `floor` if that is later. Temporary tables
- * are ignored, because they are not part of a backup. */
+/* Returns the last time at which DDL discarded a table's data, for example by dropping the table or
+ * a column, or `floor` if that is later. Temporary tables are ignored, because they are not part of
+ * a backup. */
 static hlc_time find_last_loss(const struct reading *r, hlc_time floor)
 {
     hlc_time last = floor;

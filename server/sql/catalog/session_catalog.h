@@ -25,8 +25,8 @@
 struct own_object {
     /* The committed version, or NULL if no transaction has committed the object yet. */
     const struct cat_object *object;
-    /* The version of the node's catalog with which the object was last consistent, or NULL if the
-     * object uses no shared object. */
+    /* The version of the node's catalog with which this session-private object was last consistent,
+     * or NULL if it depends on no object that other sessions can see. */
     struct catalog *fitted;
     struct own_values { /* For a sequence, the values that its stored row would have. */
         bool found;
@@ -37,19 +37,24 @@ struct own_object {
 struct session_catalog {
     struct intmap objects; /* Maps an OID to its struct own_object. */
     struct buf made;       /* The OIDs (u32) that the current transaction has added. */
-    /* The number of objects that use shared objects, that is, whose `fitted` is set. */
+    /* The number of session-private objects that depend on shared objects, that is, whose `fitted`
+     * is set. */
     uint32_t n_users;
-    /* The node's catalog with the private objects applied, or NULL if it must be rebuilt. */
+    /* The node's catalog with the session's temporary objects added, or NULL if it must be rebuilt.
+     */
     struct catalog *whole;
-    uint64_t node_number; /* The number of the node catalog that `whole` was built from. */
+    /* The version number of the node's catalog from which `whole` was built. */
+    uint64_t node_number;
     uint64_t number;
-    /* The number of the node catalog with which all private objects are known to be consistent. */
+    /* The version number of the node's catalog with which all session-private objects are known to
+     * be consistent. */
     uint64_t fitted_number;
-    /* The session.view_stamp of a view with which all private objects are consistent. */
+    /* The value of session.view_stamp, which counts changes of the session's catalog view, at which
+     * all session-private objects were consistent with that view. */
     uint64_t fitted_stamp;
 };
 
-/* Returns the number of the newest catalog as the session sees it, or UINT64_MAX if
+/* Returns the version number of the newest catalog as the session sees it, or UINT64_MAX if
  * session_catalog_get must rebuild that catalog first. */
 static inline uint64_t session_catalog_number(const struct session *s)
 {
@@ -59,8 +64,8 @@ static inline uint64_t session_catalog_number(const struct session *s)
         return number;
     return own->whole && own->node_number == number ? own->number : UINT64_MAX;
 }
-/* Returns a new reference to the newest catalog as the session sees it, and sets *number to its
- * number. */
+/* Returns a new reference to the newest catalog as the session sees it, including its temporary
+ * objects, and sets *number to that catalog's version number. */
 struct catalog *session_catalog_get(struct session *s, uint64_t *number);
 /* Returns the catalog that the session had when session_views_keep was called. The session's
  * private objects are consistent with that catalog. */
@@ -78,14 +83,15 @@ struct own_object *session_catalog_add(struct session *s, uint32_t oid);
  * visited. */
 void default_sequences_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx);
 
-/* Applies a committed transaction's changes to private objects. The transaction's other changes
- * must already be in the node's catalog. */
+/* Applies a committed transaction's changes to session-private objects, such as temporary tables.
+ * The transaction's other changes must already be in the node's catalog. */
 void session_catalog_commit(struct session *s, const struct catalog_change *changes, uint32_t n);
-/* Cleans up after a transaction has committed or aborted, by removing the entries that it added but
- * did not commit. */
+/* Cleans up after a transaction has committed or aborted, by removing the session-private objects
+ * that it added but did not commit. */
 void session_catalog_end(struct session *s);
-/* Records that all private objects are consistent with the node catalog `node_number`. Their
- * `fitted` references are advanced only if that catalog is still the newest. */
+/* Records that all session-private objects are consistent with version `node_number` of the node's
+ * catalog. Their `fitted` references are advanced to that version only if it is still the newest.
+ */
 void session_catalog_note_consistent(struct session *s, uint64_t node_number);
 void session_catalog_destroy(struct session *s);
 

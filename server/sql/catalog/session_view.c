@@ -135,9 +135,9 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     return 0;
 }
 
-/* Returns true if the session's private objects must be adapted to changes in the shared objects
- * that they use. This never happens in the middle of DDL, and only inside a transaction, because
- * the work becomes part of it. */
+/* Returns true if the session's private (temporary) objects must be adapted to changes in the
+ * shared objects that they depend on. This never happens in the middle of DDL, and only inside a
+ * transaction, because the adaptation becomes part of that transaction. */
 static bool must_adapt_private_objects(const struct session *s)
 {
     const struct session_catalog *own = s->temp.catalog;
@@ -162,8 +162,8 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
 
 uint64_t session_view_key(const struct session *s)
 {
-    /* Every overlay counts its changes from 0, so the key must also identify the transaction that
-     * owns the overlay. */
+    /* Each transaction counts its uncommitted catalog changes (`view_changes`) from 0, so the key
+     * must also identify the transaction. */
     const uint64_t parts[] = {s->view_number,
                               s->view_changes,
                               s->view_changes ? (uint64_t)s->txn.start_us : 0,

@@ -37,12 +37,12 @@ int check_count_rows(struct check *c, const char *condition, uint64_t *count, st
         arena_printf(c->d.arena, "SELECT pg_catalog.count(*) FROM ONLY %s AS c WHERE %s",
                      c->table_name, condition);
     bool was_tables_only = s->txn.tables_only;
-    struct run_as_owner loan;
+    struct run_as_owner saved;
     /* Do not use secondary indexes, because a corrupt index would hide rows. */
     s->txn.tables_only = true;
     s->view_stamp++;
-    run_as_owner_begin(s, c->table->owner, &loan);
-    int rc = run_as_owner_end(s, &loan, ddl_run_latest(&c->d, sql, take_count, count, err), err);
+    run_as_owner_begin(s, c->table->owner, &saved);
+    int rc = run_as_owner_end(s, &saved, ddl_run_latest(&c->d, sql, take_count, count, err), err);
     s->txn.tables_only = was_tables_only;
     s->view_stamp++;
     return rc;

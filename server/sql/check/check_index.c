@@ -172,9 +172,9 @@ static void report_progress(void *c, uint64_t row_count)
     check_progress(c, "%llu rows compared with the indexes", (unsigned long long)row_count);
 }
 
-/* Scans the table once and reports on the indexes marked in `wanted`. `is_first` marks the first
- * successful scan of the table, which also counts its rows and reports on its primary key and NOT
- * NULL columns. */
+/* Scans the table once and reports on each index i for which wanted[i] is set. `is_first` is set
+ * for the first successful scan of the table, which also counts its rows and reports on its primary
+ * key and NOT NULL columns. */
 static int verify(struct check *c, const bool *wanted, bool is_first, struct err *err)
 {
     const struct cat_relation *r = c->table->relation;

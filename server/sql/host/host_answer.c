@@ -1,4 +1,5 @@
-/* host_answer.c: helpers that read the arguments of a host function call and set its result. */
+/* host_answer.c: helpers that read the arguments and set the result of a host function, which is a
+ * built-in SQL function that needs the session or the catalog. */
 #include <string.h>
 
 #include "server/sql/host/host_int.h"

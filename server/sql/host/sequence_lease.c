@@ -1,5 +1,5 @@
-/* sequence_lease.c: the keeper fiber that ends a sequence lease and writes back the sequence's
- * state. */
+/* sequence_lease.c: locks a sequence's row for one session, and runs the background fiber that ends
+ * this lease and writes back the sequence's state. */
 #include "server/sql/host/sequence_lease.h"
 
 #include <assert.h>
@@ -10,8 +10,9 @@
 #include "base/runtime/env.h"
 #include "base/runtime/task.h"
 
-/* The longest time allowed for writing back a lease, which must cover the election of a new leader.
- * The session waits at most this long, and that wait cannot be canceled. */
+/* The longest time allowed for writing a leased sequence's state back to its row. It must cover the
+ * election of a new leader. The session waits at most this long, and that wait cannot be
+ * canceled. */
 #define WRITE_BACK_NS_MAX UINT64_C(10000000000)
 
 struct sequence_state sequence_state_of(const struct datum *columns)
@@ -40,8 +41,8 @@ int sequence_lease_open(struct task *task, const struct row_update *row,
     memcpy(loan->key, row->key, sizeof loan->key);
     loan->update = *row;
     loan->update.key = loan->key;
-    /* The lease's transaction is not tied to the client, because it continues while the session
-     * waits. */
+    /* The transaction that locks the sequence's row is not tied to the client, because it continues
+     * while the session waits. */
     loan->update.options.client = NULL;
     int rc = row_update_begin(task, &loan->update, columns, &found, err);
     if (!rc && !found)

@@ -20,7 +20,8 @@
 
 #include "server/sql/host/row_update.h"
 
-/* A lock on a sequence's row that is held for longer than this does not belong to a lease. */
+/* The longest time that a session holds a sequence's row locked to serve a series of nextval calls
+ * (a lease). A lock that is held for longer has another cause. */
 #define SEQUENCE_LEASE_WAIT_NS UINT64_C(2000000000)
 
 struct sequence_state {
@@ -36,7 +37,8 @@ struct sequence_lease {
     struct sequence_state state;
     uint32_t n_draws; /* The number of values handed out, which the session counts. */
     bool is_over;
-    /* The remaining fields belong to the keeper fiber. */
+    /* The remaining fields belong to the background fiber `keeper`, which ends the lease and writes
+     * the sequence's state back. */
     struct sequence_state found;
     struct datum key[2];
     struct row_update update;
@@ -49,10 +51,12 @@ struct sequence_lease {
  * caller must call sequence_lease_start immediately. */
 int sequence_lease_open(struct task *task, const struct row_update *row,
                         struct sequence_lease **out, struct err *err) MUST_CHECK;
-/* Starts the keeper fiber, which ends the lease after `duration_ns`. */
+/* Starts the background fiber that ends the lease `loan` after `duration_ns`, by writing the
+ * sequence's state back and unlocking its row. */
 void sequence_lease_start(struct task *task, struct sequence_lease *loan, uint64_t duration_ns);
-/* Ends the lease if it is still running, waits for the keeper fiber and frees the lease. Returns
- * false if the final state could not be written. */
+/* Ends the session's lease on the sequence's row if it is still running, waits for the background
+ * fiber that writes the row back, and frees the lease. Returns false if the sequence's final state
+ * could not be written. */
 bool sequence_lease_end(struct task *task, struct sequence_lease *loan) MUST_CHECK;
 
 #endif

@@ -1,8 +1,9 @@
-/* object_lock.c: acquires strong locks with the MARK, CLOSE and CONFIRM steps that object_lock.h
- * describes.
+/* object_lock.c: acquires strong locks (SHARE UPDATE EXCLUSIVE or above) on catalog objects. The
+ * MARK step records the lock request, called a mark, on every node. CLOSE takes the replicated
+ * table lock, and CONFIRM checks that the marks have stayed in place (object_lock.h).
  *
- * The RPC messages are little-endian. X is a transaction ID, which consists of the gateway, its
- * boot epoch and the transaction number.
+ * The RPC messages are little-endian. X is a transaction ID, which consists of the node that runs
+ * the transaction, that node's boot epoch and the transaction number.
  *
  *     MARK     X, oid, mode           -> u8 status, u64 mark number, then by status:
  *                                        0: the object is in use; X of each user
@@ -30,8 +31,8 @@ enum { MARK_BYTES = 21, ID_BYTES = 16, QUEUE_MAX = 16 };
 #define MS UINT64_C(1000000)
 #define LIFE_NS (1000 * MS)
 #define RENEW_NS (300 * MS)
-/* How long after a restart the node reports every object as in use. This covers the lease that it
- * held before the restart, plus twice the clock error. */
+/* How long after a restart the node reports every object as in use. This covers the lease on the
+ * cached catalog that the node held before the restart, plus twice the clock error. */
 #define RESTART_GRACE_NS (1600 * MS)
 
 /* ---- messages -------------------------------------------------------------------------------- */
@@ -67,8 +68,8 @@ static struct object_mark take_mark(struct buf_reader *in)
     return m;
 }
 
-/* Returns how long another node's mark lasts without renewal. The time is extended while the sender
- * or this node is starved of CPU, because a renewal may then be late. */
+/* Returns how long this node keeps another node's lock request `m` without a renewal. The time is
+ * extended while the sender or this node is starved of CPU, because a renewal may then be late. */
 static mono_ns mark_life_ns(const struct sql_node *node, const struct object_mark *m)
 {
     return LIFE_NS + (node->store ? store_patience_us(node->store, m->owner.gateway) * 1000 : 0);
@@ -79,7 +80,9 @@ static mono_ns mark_life_ns(const struct sql_node *node, const struct object_mar
 struct users_call {
     const struct object_mark *mark;
     uint32_t n;
-    struct buf *ids; /* The transaction IDs of the users that have been assigned one. */
+    /* The IDs of the transactions that use the object. A transaction without an ID is only counted
+     * in `n`. */
+    struct buf *ids;
 };
 
 static void list_users(struct task *task, void *arg)
@@ -103,8 +106,9 @@ static void list_users(struct task *task, void *arg)
     }
 }
 
-/* Handles a MARK request. The mark is set before the cores are searched for users, so every user is
- * either found by the search or sees the mark. */
+/* Handles a MARK message, which records the lock request `m` on this node. The request is recorded
+ * before the cores are searched for transactions that use the object, so each such transaction is
+ * either found by the search or sees the request. */
 static void answer_mark(struct task *task, struct sql_node *node, const struct object_mark *m,
                         struct buf *out)
 {
@@ -188,7 +192,8 @@ void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner)
 }
 
 /* Returns the next node after `after` in the current cluster membership. A node that has joined
- * since the MARK step is included, and fails CONFIRM because it has no mark. */
+ * since a lock request was sent to all nodes is included, and fails the CONFIRM step because it has
+ * no record of the request. */
 static uint32_t next_node(const struct sql_node *node, uint32_t after)
 {
     bool alone = !node->store || !node->rpc;
@@ -200,7 +205,7 @@ static void send_to_other_nodes(struct task *task, struct sql_node *node, uint16
 {
     struct rpc_call call = {
         .method = method, .cls = RPC_STATEMENT, .msg = msg->data, .msg_len = msg->len};
-    /* If the message is lost, the mark expires by itself. */
+    /* If the message is lost, the lock request expires on that node by itself. */
     while ((call.to = next_node(node, call.to)))
         if (call.to != kv_self(node->kv))
             (void)rpc_send(task_core(task), node->rpc, &call);
@@ -231,8 +236,9 @@ void object_locks_renew_loop(struct task *task, struct sql_node *node)
 /* ---- acquiring a strong lock ---- */
 
 struct asked {
-    /* `clear` means that the node has no conflicting users, and `gone` that its catalog lease has
-     * expired. */
+    /* `clear` means that no transaction on the node uses the object in a conflicting mode. `gone`
+     * means that the node's lease on its cached catalog has expired, so its transactions cannot
+     * commit. */
     bool clear, gone;
     uint64_t number;
 };
@@ -244,7 +250,8 @@ struct lock_request {
     uint32_t oid;
     uint8_t mode;
     bool nowait, passes;
-    /* The IDs of the conflicting users, and of the requests queued ahead of this one. */
+    /* The IDs of the transactions that use the object in a conflicting mode, and of those whose
+     * lock requests are queued ahead of this one. */
     struct buf users, before;
     bool soft; /* True if none of the requests ahead has been granted its lock yet. */
     struct asked nodes[NODE_SET_MAX + 1];
@@ -334,8 +341,8 @@ static enum kv_wait_kind hope_for_users(const struct lock_request *a, const stru
     return KV_WAIT_FOR_HOLDERS;
 }
 
-/* Marks the object on every node. Waits until no transaction uses it in a conflicting mode and no
- * conflicting request is queued ahead. */
+/* Records the lock request on every node. Waits until no transaction uses the object in a
+ * conflicting mode and no conflicting request is queued ahead. */
 static int wait_for_users(struct lock_request *a, struct object_wait *wait, struct err *err)
 {
     for (;;) {
@@ -345,8 +352,8 @@ static int wait_for_users(struct lock_request *a, struct object_wait *wait, stru
         a->soft = true;
         for (uint32_t to = 0; (to = next_node(a->s->node, to));) {
             const struct asked *n = &a->nodes[to];
-            /* Ask again even if the node had no users last time, because a waiter there may have
-             * been granted its lock since. */
+            /* Ask again even if no transaction on that node used the object last time, because a
+             * waiter there may have been granted its lock since. */
             int rc = n->gone ? 0 : mark_node(a, to, err);
             if (rc)
                 return rc;
@@ -389,15 +396,17 @@ static int confirm(struct lock_request *a, bool *confirmed, struct err *err)
     return rc;
 }
 
-/* Makes one attempt at MARK, CLOSE and CONFIRM. Sets *stood to false if a transaction may have
- * started to use the object before the replicated table lock was taken. */
+/* Makes one attempt to acquire a strong lock. It records the request on all nodes, takes the
+ * replicated table lock, and confirms that the request has stayed in place everywhere. Sets
+ * *confirmed to false if a transaction may have started to use the object before the replicated
+ * table lock was taken. */
 static int lock_once(struct lock_request *a, const struct kv_schema *table, bool *confirmed,
                      struct err *err)
 {
     struct kv_txn *txn = session_kv(a->s);
     uint32_t seq = kv_savepoint(txn);
-    /* SHARE UPDATE EXCLUSIVE on a table conflicts with no weak lock, so there are no users to wait
-     * for. */
+    /* SHARE UPDATE EXCLUSIVE on a table conflicts with no ordinary read or write, so there is no
+     * need to notify the nodes and wait for transactions that use the table. */
     bool marks = !table || a->mode != KV_SHARE_UPDATE_EXCLUSIVE;
     struct object_wait wait;
     int rc = 0;
@@ -478,8 +487,9 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
     return rc;
 }
 
-/* Confirms on all nodes the marks of objects that have no replicated table lock. Only marks protect
- * these objects, and the marks may have expired while this node's lease had lapsed. */
+/* Confirms that all nodes still record this transaction's strong locks on objects that have no
+ * replicated table lock. Only these in-memory records protect such objects, and they may have
+ * expired while this node was cut off from the cluster. */
 static int confirm_held(struct task *task, struct session *s, bool *confirmed, struct err *err)
 {
     const struct object_locks *l = s->txn.locks;
@@ -512,7 +522,7 @@ int object_locks_check(struct task *task, struct session *s, struct err *err)
     int rc = catalog_lease_unrevoked_since(task, s->node, l->since_us, &held, err);
     if (!rc && held && l->id.number) {
         rc = confirm_held(task, s, &held, err);
-        if (!rc && held) /* Check the lease again, because the confirmation took time. */
+        if (!rc && held) /* Check the catalog lease again, because the confirmation took time. */
             rc = catalog_lease_unrevoked_since(task, s->node, l->since_us, &held, err);
     }
     if (rc || held)

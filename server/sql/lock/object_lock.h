@@ -28,15 +28,16 @@
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_locks.h"
 
-/* Takes weak lock modes[i] on object oids[i]. A mode of 0 means that the plan only depends on the
- * object. Sets *stale and takes no locks if an object has changed since the catalog view was taken,
- * or if the call had to wait. The caller must then refresh the view and plan again. With `nowait`,
- * the call fails with lock_not_available (55P03) instead of waiting. */
+/* Takes a weak lock (ROW EXCLUSIVE or below) in mode modes[i] on each object oids[i]. A mode of 0
+ * means that the plan only depends on the object. Sets *stale and takes no locks if an object has
+ * changed since the catalog view was taken, or if the call had to wait. The caller must then
+ * refresh the view and plan again. With `nowait`, the call fails with lock_not_available (55P03)
+ * instead of waiting. */
 int object_use(struct task *task, struct session *s, const uint32_t *oids, const uint8_t *modes,
                uint32_t n, bool nowait, bool *stale, struct err *err) MUST_CHECK;
-/* Takes a weak lock on one object, such as a sequence, in the middle of a statement. Waits for any
- * transaction that is changing the object. Sets *out to a new reference to the object's current
- * version, or to NULL if it has been dropped. */
+/* Takes a weak lock (ROW EXCLUSIVE or below) on one object, such as a sequence, in the middle of a
+ * statement. Waits for any transaction that is changing the object. Sets *out to a new reference to
+ * the object's current version, or to NULL if it has been dropped. */
 int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
                    struct cat_object **out, struct err *err) MUST_CHECK;
 /* Decides whether a failed statement should be retried because concurrent DDL may fix its error.
@@ -47,15 +48,15 @@ bool object_await_change(struct task *task, struct session *s, const struct ast_
                          struct err *err);
 /* Returns the number of object locks that the transaction holds. */
 uint32_t object_lock_count(const struct session *s);
-/* Waits after KV_RETRY_GATE until the statement can be restarted. All but the transaction's first
- * `n` locks are released first, so that the statement does not block the holder of the table lock.
- */
+/* Waits until a statement that ran into another transaction's table lock (KV_RETRY_GATE) can be
+ * restarted. All but the transaction's first `n` locks are released first, so that the statement
+ * does not block the holder of the table lock. */
 int object_table_lock_wait(struct task *task, struct session *s, uint32_t n,
                            struct err *err) MUST_CHECK;
 
-/* Takes a strong lock on an object. Afterward the catalog may be newer than the session's view.
- * `table` is the object's current storage schema, or NULL if it stores no rows. Sets *held if the
- * transaction already had the lock. */
+/* Takes a strong lock (SHARE UPDATE EXCLUSIVE or above) on an object. Afterward the catalog may be
+ * newer than the session's view. `table` is the object's current storage schema, or NULL if it
+ * stores no rows. Sets *held if the transaction already had the lock. */
 int object_lock(struct task *task, struct session *s, uint32_t oid, const struct kv_schema *table,
                 uint8_t mode, bool nowait, bool *held, struct err *err) MUST_CHECK;
 /* Releases all but the transaction's first `n` object locks. It is the counterpart of
@@ -63,8 +64,8 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
 void object_unlock_to(struct task *task, struct session *s, uint32_t n);
 void object_unlock_all(struct task *task, struct session *s);
 /* Checks before a commit that the transaction's locks were respected on all nodes, and fails with
- * serialization_failure (40001) otherwise. It waits only if this node's catalog lease has lapsed.
- */
+ * serialization_failure (40001) otherwise. It waits only if this node's catalog lease (its
+ * permission to use its cached catalog) has lapsed. */
 int object_locks_check(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
 /* Returns PostgreSQL's name for a lock mode, such as "AccessExclusiveLock". */
@@ -72,10 +73,11 @@ const char *object_mode_name(uint8_t mode);
 
 /* Creates the node's lock state and registers its RPC handlers. Call it before rpc_listen. */
 void object_locks_open(struct sql_node *node);
-/* Periodically renews the marks of this node's transactions on the other nodes. Runs until the task
- * is canceled. */
+/* Periodically renews the entries that the other nodes keep for the strong lock requests of this
+ * node's transactions, which would otherwise expire. Runs until the task is canceled. */
 void object_locks_renew_loop(struct task *task, struct sql_node *node);
-/* Removes from this node all marks of `owner`, a transaction that has ended. */
+/* Removes from this node's memory all strong lock requests of `owner`, a transaction that has
+ * ended. */
 void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner);
 void object_locks_close(struct sql_node *node);
 

@@ -7,9 +7,10 @@
 
 struct mark {
     struct object_mark m;
-    /* The position in the queue, which is the number that the mark was first given. */
+    /* The position in the lock queue, which is the serial number that this lock request was first
+     * given. */
     uint64_t place;
-    struct mark *next; /* The next mark on the same object. */
+    struct mark *next; /* The next lock request on the same object. */
     struct list_node link;
 };
 
@@ -158,7 +159,7 @@ bool object_marks_pass(struct object_marks *m, const struct kv_txn_id *self, uin
     return free;
 }
 
-/* Removes all marks of `owner`, or all expired marks if `owner` is NULL. */
+/* Removes all lock requests of `owner`, or all expired requests if `owner` is NULL. */
 static void drop_all(struct object_marks *m, const struct kv_txn_id *owner, mono_ns now)
 {
     struct list kept;

@@ -30,8 +30,8 @@ struct object_mark {
     uint32_t oid;
     uint8_t mode; /* An enum kv_table_lock. */
     uint64_t number;
-    /* The expiry time. It is TASK_FOREVER for this node's own transactions, which remove their
-     * marks explicitly. */
+    /* When this lock request expires unless it is renewed. It is TASK_FOREVER for this node's own
+     * transactions, which remove their requests explicitly. */
     mono_ns until;
     /* True if the owner holds the lock as far as this node knows, and false if it is still waiting.
      */
@@ -41,13 +41,13 @@ struct object_mark {
 struct object_marks {
     _Atomic uint32_t count;
     struct lock lock;
-    struct intmap by_oid; /* Maps an OID to the first struct mark of that object. */
+    struct intmap by_oid; /* Maps an OID to the first lock request (struct mark) on that object. */
     struct list all;
     uint64_t last_number;
 };
 
-/* Initializes an empty table. New marks get numbers above `numbers`, which must not be below any
- * number used before the node's last restart. */
+/* Initializes an empty table of lock requests. New requests get serial numbers above `numbers`,
+ * which must not be below any serial number used before the node's last restart. */
 void object_marks_init(struct object_marks *m, uint64_t numbers);
 void object_marks_done(struct object_marks *m);
 static inline uint32_t object_marks_any(const struct object_marks *m)
@@ -65,46 +65,51 @@ bool object_modes_conflict(uint32_t set, uint8_t mode);
  * with. */
 bool object_modes_cover(uint32_t set, uint8_t mode);
 
-/* Creates or renews a mark and returns its number. A mark that had expired gets a new number. */
+/* Records or renews the lock request of `owner` on the object, and returns the request's serial
+ * number. A request that had expired gets a new number. */
 uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                           uint8_t mode, mono_ns until, mono_ns now);
-/* Returns true if the mark is unexpired and still has the same number, and in that case records it
- * as granted. The owner holds the lock once every node has confirmed this. */
+/* Returns true if the lock request `mark` is unexpired and still has the same serial number, and in
+ * that case records it as granted. Its owner holds the lock once every node has confirmed this. */
 bool object_marks_confirm(struct object_marks *m, const struct object_mark *mark, mono_ns now);
-/* Copies into `out` up to `max` marks of other transactions that conflict with `mark` and are ahead
- * of it in the queue. Returns their count. It also records `mark` as not granted, because its owner
- * is still waiting. */
+/* Copies into `out` up to `max` lock requests of other transactions that conflict with the request
+ * `mark` and are ahead of it in the queue. Returns their count. It also records `mark` as not
+ * granted, because its owner is still waiting. */
 uint32_t object_marks_before(struct object_marks *m, const struct object_mark *mark, mono_ns now,
                              struct object_mark *out, uint32_t max);
 /* Returns true if `owner` is waiting for a lock on the object that conflicts with a mode in `held`.
  */
 bool object_marks_await(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                         uint32_t held);
-/* Moves `self` ahead of all waiters for the object whose mode conflicts with `mode`, by removing
- * their marks. The waiters notice this when they next ask this node. Returns false if a conflicting
- * lock has already been granted. */
+/* Moves the transaction `self` ahead of all waiters for the object whose mode conflicts with
+ * `mode`, by removing their lock requests. The waiters notice this when they next ask this node.
+ * Returns false if a conflicting lock has already been granted. */
 bool object_marks_pass(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
                        uint8_t mode);
-/* Returns a queue position for a transaction that starts to wait for a weak lock. The position is
- * behind all existing marks and ahead of all future ones. */
+/* Returns a queue position for a transaction that starts to wait for a weak lock (ROW EXCLUSIVE or
+ * below). The position is behind all existing requests for strong locks and ahead of all future
+ * ones. */
 uint64_t object_marks_place(struct object_marks *m);
-/* Returns true if a waiter for a weak lock is blocked only by ungranted marks behind its queue
- * position (waiter->number). Those marks then get new numbers, which invalidates any earlier report
- * that the object had no users. */
+/* Returns true if `waiter`, a request for a weak lock (ROW EXCLUSIVE or below), is blocked only by
+ * ungranted lock requests behind its queue position (waiter->number). Those requests then get new
+ * serial numbers, which invalidates any earlier report to their owners that no transaction used the
+ * object. */
 bool object_marks_take_turn(struct object_marks *m, const struct object_mark *waiter, uint32_t held,
                             mono_ns now);
-/* Removes one mark of `owner`, or all of its marks if `oid` is 0. */
+/* Removes the lock request of `owner` for this object and mode, or all of its requests if `oid` is
+ * 0. */
 void object_marks_drop(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                        uint8_t mode);
-/* Removes the marks that have expired. */
+/* Removes the lock requests that have expired because they were not renewed. */
 void object_marks_drop_old(struct object_marks *m, mono_ns now);
-/* Returns true and sets *met if a mark prevents `self` from taking `mode` on the object. `held` is
- * the set of modes that `self` already holds there. As in PostgreSQL's lock queue, a mark that is
- * waiting for one of those modes does not block `self`. If several marks conflict, a granted one is
- * preferred. */
+/* Returns true and sets *met if another transaction's lock request prevents the transaction `self`
+ * from taking `mode` on the object. `held` is the set of modes that `self` already holds there. As
+ * in PostgreSQL's lock queue, a request that is waiting for one of those modes does not block
+ * `self`. If several requests conflict, a granted one is preferred. */
 bool object_marks_find_conflict(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
                                 uint8_t mode, uint32_t held, mono_ns now, struct object_mark *met);
-/* Copies into the arena the marks whose owners run on node `gateway`, and returns their count. */
+/* Copies into the arena the lock requests of the transactions that run on node `gateway`, and
+ * returns their count. */
 uint32_t object_marks_of(struct object_marks *m, node_id gateway, struct arena *arena,
                          struct object_mark **out);
 

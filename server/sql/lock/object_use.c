@@ -1,4 +1,5 @@
-/* object_use.c: takes weak locks, and waits for conflicting transactions. */
+/* object_use.c: takes weak locks (ROW EXCLUSIVE or below) on catalog objects, and waits for
+ * conflicting transactions. */
 #include <stdio.h>
 #include <string.h>
 
@@ -174,8 +175,8 @@ static int wait_for_mark(struct task *task, struct session *s, uint32_t oid, uin
     return rc;
 }
 
-/* Waits for a weak lock while holding a position in the queue, so that a series of strong locks
- * cannot starve the waiter. */
+/* Waits for a weak lock (ROW EXCLUSIVE or below) while holding a position in the queue, so that a
+ * series of stronger lock requests cannot starve the waiter. */
 static int wait_for_turn(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
                          struct err *err)
 {
@@ -184,8 +185,9 @@ static int wait_for_turn(struct task *task, struct session *s, uint32_t oid, uin
     l->place = object_marks_place(&s->node->locks->marks);
     int rc = wait_for_mark(task, s, oid, mode, err);
     l->place = 0;
-    /* Drop the lock state, so that the lease check at commit does not have to cover time spent only
-     * waiting. */
+    /* The transaction holds no locks, so drop its lock state. The commit checks that the node has
+     * held its catalog lease since that state was created, and time spent only waiting need not
+     * count. */
     if (!had_locks && !l->n)
         s->txn.locks = NULL;
     return rc;
@@ -215,8 +217,9 @@ int object_use(struct task *task, struct session *s, const uint32_t *oids, const
     if (rc)
         return rc;
     uint32_t before = object_lock_count(s);
-    /* Nothing else runs on this core until the last lock is recorded. A transaction that marks an
-     * object later therefore finds this session when it asks the core for users. */
+    /* Nothing else runs on this core until the last lock is recorded. A transaction that later
+     * requests a strong lock on one of the objects therefore finds this session when it searches
+     * the core for users of the object. */
     uint32_t marks = object_marks_any(&s->node->locks->marks);
     for (uint32_t i = 0; i < n; i++) {
         struct object_mark met;

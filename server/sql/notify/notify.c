@@ -112,8 +112,8 @@ const char *notify_next_channel(const struct session *s, size_t *at)
 
 /* ---- the commit ---- */
 
-/* Links the transaction's steps from oldest to newest through `after`, and returns the oldest. Sets
- * *notifies if any step is a NOTIFY. */
+/* Links the transaction's LISTEN, UNLISTEN and NOTIFY steps from oldest to newest through `after`,
+ * and returns the oldest. Sets *notifies if any step is a NOTIFY. */
 static const struct notify_step *order_steps(struct task *task, struct session *s, bool *notifies)
 {
     struct notify_step *after = NULL;

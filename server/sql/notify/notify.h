@@ -30,8 +30,8 @@ void notify_close(struct sql_node *node);
  * use. */
 double notify_queue_usage(struct sql_node *node);
 
-/* LISTEN, UNLISTEN and NOTIFY each add a step to session_txn.notify. The steps take effect at
- * commit, and a rollback discards them. */
+/* LISTEN, UNLISTEN and NOTIFY each add a pending action to the list session_txn.notify. The actions
+ * take effect at commit, and a rollback discards them. */
 
 int notify_listen(struct task *task, struct session *s, const char *channel,
                   struct err *err) MUST_CHECK;

@@ -2,9 +2,9 @@
  *
  *     offset  field
  *      0      u8 version
- *      1      u32 gateway node
- *      5      u32 boot epoch of the gateway
- *      9      u64 transaction number on the gateway
+ *      1      u32 ID of the node that runs the transaction
+ *      5      u32 boot epoch (start count) of that node
+ *      9      u64 transaction number on that node
  *     17      u32 database OID
  *     21      u32 PID of the sender
  *     25      channel NUL payload NUL, repeated for each notification

@@ -21,7 +21,8 @@ struct held_txn {
     size_t bytes; /* The total memory that this entry uses. */
     mono_ns since;
     bool ended, in_doubt, aborted;
-    uint32_t n_left;           /* The number of cores that have not delivered it yet. */
+    /* The number of cores that have not delivered the transaction's notifications yet. */
+    uint32_t n_left;
     struct held_copy copies[]; /* One inbox link per core. */
 };
 
@@ -96,8 +97,9 @@ static void release_txn(struct held *h, struct held_txn *t)
     free_txn(t);
 }
 
-/* Delivers the transactions in the current core's inbox. Only one fiber per core does this at a
- * time, which preserves the order. That fiber also delivers whatever arrives while it runs. */
+/* Delivers the notifications of the transactions in the current core's inbox to its listening
+ * sessions. Only one fiber per core does this at a time, which preserves the order. That fiber also
+ * delivers whatever arrives while it runs. */
 static void deliver_inbox(struct task *task, void *arg)
 {
     struct held *h = arg;

@@ -2,8 +2,9 @@
  * delivered, in order of arrival.
  *
  * A transaction's notifications are delivered once it has committed and all transactions ahead of
- * it have ended. Its INTENT message arrived while it still held its locks, so any transaction that
- * depends on it is behind it in the queue. Any core may call these functions.
+ * it have ended. The notifications arrived (in an INTENT message) while the transaction still held
+ * its locks, so any transaction that depends on it is behind it in the queue. Any core may call
+ * these functions.
  */
 #ifndef CAIRN_SERVER_SQL_NOTIFY_PENDING_H
 #define CAIRN_SERVER_SQL_NOTIFY_PENDING_H
@@ -12,8 +13,8 @@
 
 struct notify_queue_core {
     struct subscribers subscribers;
-    /* The transactions that this core must deliver, linked by held_copy.link. Protected by
-     * held.lock. */
+    /* The transactions whose notifications this core must deliver, linked by held_copy.link.
+     * Protected by held.lock. */
     struct list inbox;
     bool giving; /* True while a fiber is draining the inbox. */
 };

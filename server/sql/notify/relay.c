@@ -25,9 +25,11 @@ struct notify_node {
     struct list open;
     uint64_t last_number;
     node_set no_listeners; /* The nodes that are known to have no listeners. */
-    /* `no_listeners` is valid only if this node has held its lease continuously since this time. */
+    /* `no_listeners` is valid only if this node has held its catalog lease continuously since this
+     * time, because it may otherwise have missed a message. */
     uint64_t no_listeners_since_us;
-    /* Incremented by every LISTENS message and every reset of `no_listeners`. */
+    /* Incremented whenever a node announces a listener (a LISTENS message) and whenever
+     * `no_listeners` is reset. */
     uint64_t n_listens;
 };
 
@@ -88,8 +90,9 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
         rc = take_intent(n, in->msg, in->msg_len, &answer, err);
     else if (in->method == METHOD_OUTCOME)
         notify_pending_end(task, &n->held, &id, (enum notify_outcome)outcome);
-    /* IS_OPEN. The store is read only after a match, because a node whose store is not open yet has
-     * no open transactions. */
+    /* This is an IS_OPEN request, which asks whether a transaction is still committing. The boot
+     * epoch is read from the store only after the transaction number has matched, because the store
+     * may not be open yet. Such a node has no committing transactions. */
     else
         answer =
             is_open(n, id.number, id.number) && id.boot_epoch == store_boot_epoch(n->node->store);
@@ -133,7 +136,8 @@ struct broadcast {
     uint16_t method;
     const struct buf *msg;
     node_set left; /* The nodes that no fiber has started to contact yet. */
-    /* The nodes that have no listeners or no lease, and the nodes whose queue is full. */
+    /* `nobody` has the nodes with no listeners or an expired catalog lease. `no_room` has those
+     * whose notification queue is full. */
     node_set nobody, no_room;
     node_set unreached;
 };
@@ -180,8 +184,8 @@ void relay_begin(struct sql_node *node, struct relay_txn *t)
     lock_give(&n->lock);
 }
 
-/* Returns the other nodes that may have listeners, and sets *n_listens to the current value of that
- * counter. */
+/* Returns the other nodes that may have listeners. Sets *n_listens to n->n_listens, with which the
+ * caller can detect a listener that is announced later. */
 static node_set find_listening_nodes(struct notify_node *n, uint64_t *n_listens)
 {
     struct store *store = n->node->store;
@@ -214,7 +218,8 @@ int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
     rc = send_to_all(task, &all, err);
     t->told &= ~all.nobody;
     lock_take(&n->lock);
-    /* Trust the replies only if no LISTENS has arrived since, because they could predate it. */
+    /* Trust the replies that reported no listeners only if no node has announced a listener since,
+     * because they could predate the announcement. */
     if (n->n_listens == n_listens)
         n->no_listeners |= all.nobody;
     lock_give(&n->lock);
@@ -238,8 +243,8 @@ void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
     buf_put_u8(&msg, (uint8_t)outcome);
     notify_pending_end(task, &n->held, &t->id, outcome);
     task_mask(task);
-    /* A node that was not reached will ask with IS_OPEN, and then treat the transaction as in
-     * doubt. */
+    /* A node that was not reached will ask whether the transaction is still committing (IS_OPEN),
+     * and then treat its outcome as unknown. */
     if (send_to_all(task, &all, &err) || all.unreached)
         log_event(node->log, LOG_WARN, "notify_outcome_untold",
                   LOG_U64("node", node_set_next(all.unreached, 0)));

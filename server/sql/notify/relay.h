@@ -4,12 +4,12 @@
  *                                 transactions that may have skipped that node have ended.
  *     INTENT   notifications      See notify_codec.h. The reply is an enum intent_answer.
  *     OUTCOME  transaction, u8    The u8 is an enum notify_outcome.
- *     IS_OPEN  transaction        The reply is a u8, true if the gateway will still send OUTCOME.
+ *     IS_OPEN  transaction        The reply is a u8, true if its node will still send OUTCOME.
  *
  * A message counts as delivered when it has been answered, or when the receiver has lost its
  * catalog lease (catalog/catalog_lease.h). A node whose lease has lapsed may therefore have missed
  * messages. It disconnects its listeners and forgets which other nodes have none. A transaction
- * whose gateway never sends its outcome is in doubt.
+ * whose node never sends its outcome is in doubt.
  */
 #ifndef CAIRN_SERVER_SQL_NOTIFY_RELAY_H
 #define CAIRN_SERVER_SQL_NOTIFY_RELAY_H
@@ -17,11 +17,12 @@
 #include "server/sql/notify/subscribers.h"
 #include "storage/tablet/store.h"
 
-/* A transaction of this node that has begun to send INTENT but has not finished sending OUTCOME. */
+/* A transaction of this node that has begun to send its notifications to other nodes (INTENT) but
+ * has not finished telling them whether it committed (OUTCOME). */
 struct relay_txn {
     struct list_node link;
     struct kv_txn_id id;
-    node_set told; /* The nodes that may have queued its notifications. */
+    node_set told; /* The nodes that may have queued the transaction's notifications. */
 };
 
 /* Creates a subscriber that has no channels yet, and returns once every node knows that this node

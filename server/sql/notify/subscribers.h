@@ -15,8 +15,8 @@ struct subscriber {
     struct session *session;
     struct subscribers *of;
     struct list_node link;
-    /* The store clock at the time when the subscriber began to announce itself to the other nodes.
-     */
+    /* The node's clock (store_clock_us) at the time when the subscriber began to announce itself to
+     * the other nodes. */
     uint64_t since_us;
     struct hashmap channels; /* The subscriptions, keyed by channel name. */
     /* The queued notifications, each a u32 PID followed by channel NUL payload NUL. Charged to the

@@ -17,7 +17,8 @@ struct invocation {
     struct session *s;
     struct routine *routine;
     const struct datum *args; /* The values of the parameters that the caller passes. */
-    /* The read sequence number of the calling statement, or 0 if there is none. */
+    /* The sequence number (like a command ID) at which the calling statement reads, or 0 if there
+     * is no calling statement. */
     uint32_t read_seq;
     bool may_commit;
     struct arena *arena; /* The arena in which the result is allocated. */

@@ -1,9 +1,9 @@
 /* elements.c: assigns one element of an array variable, at a cost that does not depend on the size
  * of the array.
  *
- * A dense array (types/type/array_table.h) is changed in place, and any other array is changed in
- * its element table. Both can grow at the end. Any other change of the dimensions rebuilds the
- * whole array.
+ * A dense array (fixed-width elements without nulls) is changed in place. Any other array is
+ * changed in its element table, which holds the elements unpacked (types/type/array_table.h). Both
+ * can grow at the end. Any other change of the dimensions rebuilds the whole array.
  */
 #include <string.h>
 
@@ -11,7 +11,7 @@
 #include "server/sql/routine/embedded_sql.h"
 #include "types/type/array_assign.h"
 
-/* The offsets of the first dimension's length and lower bound. */
+/* The byte offsets of the first dimension's length and lower bound in an array value. */
 enum { LENGTH_AT = ARRAY_HEAD_BYTES, LOWER_AT = LENGTH_AT + 4 };
 
 int slot_flatten_array(struct frame *f, struct slot *slot, struct err *err)
@@ -26,8 +26,8 @@ int slot_flatten_array(struct frame *f, struct slot *slot, struct err *err)
     if (!made)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for an array of %u elements",
                        table->n);
-    /* Detach the table so that slot_put leaves it alone. It remains valid, and other values may
-     * point into it. */
+    /* Detach the unpacked copy of the array's elements (`table`) so that slot_put leaves it alone.
+     * It remains valid, and other values may point into it. */
     slot->table = NULL;
     int rc = slot_put(f, slot, &flat, err);
     slot->table = table;
@@ -119,7 +119,8 @@ static bool replace(struct frame *f, struct slot *slot, const struct array_place
     size_t dense = is_fixed ? array_dense_offset(array, place, phys_width[info->phys]) : 0;
     if (dense && !value->null) {
         memcpy(slot->bytes + dense, &value->u, phys_width[info->phys]);
-        /* The element table dates from when the array had nulls, and is now out of date. */
+        /* The unpacked copy of the elements (slot->table) dates from when the array had nulls, and
+         * is now out of date. */
         if (slot->table && slot->table->cells)
             array_table_forget(slot->table);
         return true;

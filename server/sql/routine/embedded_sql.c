@@ -1,6 +1,6 @@
-/* embedded_sql.c: prepares a site, which is one SQL expression or statement of a routine as a frame
- * caches it. The text is parsed, its variables become parameters, and it is compiled directly if it
- * needs no plan. The routine's own parameters keep their numbers, so that $n refers to them. */
+/* embedded_sql.c: prepares one SQL expression or statement of a routine, and caches the result in a
+ * struct site. The text is parsed, its variables become parameters, and it is compiled directly if
+ * it needs no plan. The routine's own parameters keep their numbers, so that $n refers to them. */
 #include "server/sql/routine/embedded_sql.h"
 
 #include <string.h>
@@ -47,9 +47,10 @@ static int count_names(struct ast_node *node, void *arg)
     return 0;
 }
 
-/* Adds a variable reference as a parameter of the site. A reference to an unassigned record or to a
- * missing field is an error only if the binder resolves the name to this variable. It still becomes
- * a parameter, so that the site is prepared again when the record changes. */
+/* Turns a reference to a routine's variable into a parameter of the embedded SQL. A reference to an
+ * unassigned record or to a missing field is an error only if the binder resolves the name to this
+ * variable. It still becomes a parameter, so that the SQL is prepared again when the record
+ * changes. */
 static void add_variable(struct variable_search *variable_search, const struct ast_list *names,
                          uint32_t var, const char *field_name, bool needs_shape)
 {
@@ -160,7 +161,8 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     }
     ast_walk(pr->node, &f->scratch, find_variable, &variable_search);
     site_add_tables(f, pr, variables);
-    /* Copy the field descriptions, because a cursor may outlive the frame and be planned again. */
+    /* Copy the field descriptions, because a cursor may outlive this call of the routine and be
+     * planned again. */
     for (struct planner_variable *v = variables->items; v < variables->items + variables->n; v++) {
         struct routine_column *fields =
             arena_array(&pr->arena, struct routine_column, v->n_fields + 1);
@@ -175,8 +177,9 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
 
 /* ---- preparing and using a site ---- */
 
-/* Binds the formula's inputs. A scalar variable or field is read directly from its slot. A whole
- * record is read from site->values, where site_get assembles it. */
+/* Tells the compiled expression of `site` where to read its inputs. A scalar variable or field is
+ * read directly from the variable's storage. A whole record is read from site->values, where
+ * site_get assembles it. */
 static void bind_inputs(struct site *site)
 {
     struct prepared *pr = site->prepared;
@@ -246,8 +249,9 @@ static bool site_is_valid(const struct frame *f, const struct site *site)
     return true;
 }
 
-/* Loads the current value of parameter `i` into site->values. Clears *in_place if a formula cannot
- * read this parameter directly from its slot, so that site_get must run every time. */
+/* Loads the current value of parameter `i` into site->values. Clears *in_place if a compiled
+ * expression cannot read this parameter directly from its variable, so that site_get must load it
+ * before every evaluation. */
 static int read_parameter(struct frame *f, struct site *site, uint32_t i, bool *in_place,
                           struct err *err)
 {

@@ -13,8 +13,9 @@
 #include "server/sql/routine/extra_checks.h"
 #include "server/sql/session/audit.h"
 
-/* Work is counted in steps. A statement on the machine-word fast path costs one step. Any other
- * statement costs QUICK_STEPS, which is one work unit of task.h. */
+/* The interpreter counts its work in steps, to decide when to yield. A statement on the fast path
+ * for values that fit in a machine word costs one step. Any other statement costs QUICK_STEPS,
+ * which is one work unit of task.h. */
 enum { QUICK_STEPS = 8, STEPS_BETWEEN_CHECKS = 64 * QUICK_STEPS };
 
 static int run_statements(struct frame *f, const struct pl_stmt *stmt, struct err *err);

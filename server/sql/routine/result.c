@@ -105,8 +105,8 @@ static int set_result(struct frame *f, const struct pl_stmt *stmt, struct err *e
     struct slot *result = result_slot(f);
     struct value value;
     struct row row;
-    /* A row variable such as NEW already has the result's shape, so it is returned without a copy.
-     */
+    /* A row variable such as NEW already has the result's field names and types (`shape`), so it is
+     * returned without a copy. */
     if (stmt->var && f->slots[stmt->var].shape == result->shape) {
         f->returned = &f->slots[stmt->var];
         return 0;

@@ -1,4 +1,5 @@
-/* routine.c: a session's cache of parsed routines, and the frames in which they run. */
+/* routine.c: a session's cache of parsed routines, and the frames (the state of one call) in which
+ * they run. */
 #include "server/sql/routine/routine.h"
 
 #include <stdio.h>
@@ -14,7 +15,7 @@
 
 enum {
     ROUTINES_MAX = 512,   /* The most routines that one session caches. */
-    IDLE_FRAMES_MAX = 32, /* The most idle frames that are kept for one routine. */
+    IDLE_FRAMES_MAX = 32, /* The most unused call frames that are kept for reuse by one routine. */
     /* The stack space that each call level requires, so that a statement in a routine starts with
      * as much stack as a client's statement. */
     LEVEL_STACK_BYTES = 3 * STACK_RESERVE,
@@ -146,9 +147,9 @@ int routine_read(struct session *s, const struct cat_object *function,
     return rc;
 }
 
-/* Returns a new reference to the function that an encoded call names, or NULL if it has been
- * dropped. In the call for a trigger, the type of the single column holds the trigger's OID
- * (trigger_call.c). */
+/* Returns a new reference to the function that the encoded struct routine_call in `bytes` names, or
+ * NULL if it has been dropped. If the call is for a trigger, the type field of its single column
+ * holds the trigger's OID (trigger_call.c). */
 static const struct cat_object *function_called(struct session *s, const struct bytes_view *bytes)
 {
     struct arena arena;

@@ -30,7 +30,8 @@ struct row {
     uint32_t n;
     const struct routine_column *columns;
     const struct datum *values; /* NULL means that all values are null. */
-    /* The record shape of the columns, or NULL if it has not been looked up. */
+    /* The interned description of the columns' names and types, or NULL if it has not been looked
+     * up. */
     const struct shape *shape;
 };
 
@@ -52,12 +53,13 @@ struct slot {
     /* True if the variable was declared with a row type. Otherwise it takes the shape of each value
      * assigned to it. */
     bool keeps_shape;
-    uint8_t *bytes; /* The slot's own copy of a value that is too long to be stored inline. */
+    uint8_t *bytes; /* The variable's own copy of a value that is too long to be stored inline. */
     size_t capacity;
-    /* The element table of an array variable, or NULL. If there is one, `value` is up to date only
-     * after slot_flatten_array. */
+    /* An unpacked copy of an array variable's elements, in which single elements are cheap to
+     * change, or NULL. If there is one, `value` is up to date only after slot_flatten_array. */
     struct array_table *table;
-    /* The shape of a row variable, or NULL for a record that has not been assigned yet. */
+    /* The field names and types of a row variable, or NULL for a record that has not been assigned
+     * yet. */
     const struct shape *shape;
     struct slot *fields;
     uint32_t n_fields; /* The allocated length of `fields`. */
@@ -76,7 +78,8 @@ struct routine {
     uint32_t n_outputs;
     uint32_t *outputs;
     uint32_t refs;
-    /* The session.view_stamp at which `object` was last found to be the current version. */
+    /* The version of the session's catalog view (session.view_stamp) at which `object` was last
+     * found to be the function's current definition. */
     uint64_t checked;
     struct frame *idle;
     uint32_t n_idle;
@@ -122,13 +125,17 @@ struct frame {
     struct shape *shapes;
     struct session_host host;
     struct plpgsql_settings extra;
-    /* The session.view_stamp and session_view_key at the last frame_refresh. */
+    /* The change counter (session.view_stamp) and the cache key (session_view_key) of the session's
+     * catalog view at the last frame_refresh. */
     uint64_t stamp, key;
-    /* The `key` for which the slots' types were resolved, or 0 if the key has changed since. */
+    /* The catalog view key (`key`) for which the variables' types were resolved, or 0 if the key
+     * has changed since. */
     uint64_t typed_key;
-    uint64_t epoch; /* Incremented whenever `key` or the type of a variable changes. */
+    /* Incremented whenever the catalog view key (`key`) or the type of a variable changes. */
+    uint64_t epoch;
     /* The remaining fields describe the current execution. */
-    /* The kv_read.read_seq that all statements share, or 0 if each statement takes its own. */
+    /* The sequence number (like a command ID) at which all statements of the routine read, or 0 if
+     * each statement takes its own. */
     uint32_t read_seq;
     bool may_commit;
     /* A counted reference to the caller's settings, or NULL if the routine has no SET clause. */
@@ -138,7 +145,7 @@ struct frame {
     /* The current statement, or NULL during entry and exit, which `phase` then describes. */
     const struct pl_stmt *stmt;
     const char *phase;
-    const char *running;   /* The text of the SQL statement that the frame is currently running. */
+    const char *running; /* The text of the SQL statement that the routine is currently running. */
     bool has_context_line; /* True if the current error already has this frame's CONTEXT line. */
     uint8_t flow;          /* An enum flow. */
     const struct pl_stmt *flow_to;
@@ -175,8 +182,9 @@ int routine_read(struct session *s, const struct cat_object *function,
                  const struct bytes_view *call, const char *source, struct routine **out,
                  struct err *err) MUST_CHECK;
 void routine_unref(struct routine *r);
-/* Opens a frame in which all variables have their declared types and are null. Until it is closed,
- * it is the session's innermost frame, and the routine's settings and role are in effect. */
+/* Begins a call of the routine by opening a frame (its execution state), in which all variables
+ * have their declared types and are null. Until the frame is closed, it is the session's innermost
+ * frame, and the routine's settings and role are in effect. */
 int frame_open(struct task *task, struct session *s, struct routine *r, struct frame **out,
                struct err *err) MUST_CHECK;
 /* Runs the routine's body. On failure, the frame's CONTEXT line is added to the error. */
@@ -185,17 +193,19 @@ void frame_close(struct frame *f);
 
 /* ---- slot.c: variables ---- */
 
-/* Gives the slot the type `declared` and sets it to null, regardless of its previous type. */
+/* Gives the variable in `slot` the type `declared` and sets it to null, regardless of its previous
+ * type. */
 int slot_declare(struct frame *f, struct slot *slot, uint32_t declared, int32_t typmod,
                  struct err *err) MUST_CHECK;
 void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *shape);
 /* Resolves the declared types of all variables of the frame. */
 int slots_declare(struct frame *f, struct err *err) MUST_CHECK;
 void slot_clear(struct frame *f, struct slot *slot);
-/* Sets the slot to null and frees its large buffers. If `all` is true, it also frees the small
- * buffers that are otherwise kept for reuse. */
+/* Sets the variable in `slot` to null and frees its large buffers. If `all` is true, it also frees
+ * the small buffers that are otherwise kept for reuse. */
 void slot_release(struct frame *f, struct slot *slot, bool all);
-/* Copies a value into a slot that is not a row. The value must have exactly the slot's type. */
+/* Copies a value into a variable that is not a row. The value must have exactly the variable's
+ * type. */
 int slot_put_any(struct frame *f, struct slot *slot, const struct datum *value,
                  struct err *err) MUST_CHECK;
 static inline int slot_put(struct frame *f, struct slot *slot, const struct datum *value,
@@ -206,15 +216,15 @@ static inline int slot_put(struct frame *f, struct slot *slot, const struct datu
     slot->value.datum = *value;
     return 0;
 }
-/* Appends `head` and then `bytes` to the slot's variable-length value. `bytes` may point into that
- * value. */
+/* Appends `head` and then `bytes` to the variable-length value of the variable in `slot`. `bytes`
+ * may point into that value. */
 int slot_append(struct frame *f, struct slot *slot, const void *head, uint32_t head_len,
                 const void *bytes, uint32_t len, struct err *err) MUST_CHECK;
 int slot_get(struct frame *f, struct slot *slot, struct value *out, struct err *err) MUST_CHECK;
 const struct shape *shape_of(struct frame *f, uint32_t type, const struct routine_column *columns,
                              uint32_t n);
 const struct shape *shape_of_table(struct frame *f, const struct cat_object *table);
-/* Returns the shape of a named row type, or NULL for any other type. */
+/* Returns the field names and types of a named row type, or NULL for any other type. */
 const struct shape *shape_of_type(struct frame *f, uint32_t type);
 /* Returns the index of the named field, or -1 if the shape has no such field. */
 int32_t shape_field(const struct shape *shape, const char *name);
@@ -230,7 +240,8 @@ int row_to_record(struct frame *f, const struct row *row, struct datum *out,
 
 /* ---- elements.c: in-place changes to array variables ---- */
 
-/* Rebuilds the slot's array value from its element table if the table has newer changes. */
+/* Rebuilds an array variable's value from the unpacked copy of its elements (slot->table), if that
+ * copy has newer changes. */
 int slot_flatten_array(struct frame *f, struct slot *slot, struct err *err) MUST_CHECK;
 /* Evaluates the consecutive subscripts that start at *step, and advances *step past them. */
 int read_subscripts(struct frame *f, const struct pl_step **step, int32_t at[ARRAY_DIMS_MAX],
@@ -271,9 +282,9 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
  */
 int targets_assign(struct frame *f, const struct pl_target *targets, const struct row *row,
                    struct err *err) MUST_CHECK;
-/* After targets_assign has stored one row, returns the slots into which further rows of the same
- * columns can be copied with slot_put alone. The result is valid while frame.epoch is unchanged.
- * Returns NULL if a conversion or a check is needed. */
+/* After targets_assign has stored one row in an INTO list, returns the variables into which further
+ * rows of the same columns can be copied with slot_put alone. The result is valid while frame.epoch
+ * is unchanged. Returns NULL if a conversion or a check is needed. */
 struct slot **targets_in_place(struct frame *f, const struct pl_target *targets,
                                const struct row *row, struct arena *arena);
 /* Evaluates an expression and casts the result to the built-in type `type`. */
@@ -301,11 +312,11 @@ struct formula {
     int32_t typmod;
 };
 
-/* Compiles an expression into a formula in `arena`. The formula is evaluated with the frame's host.
- */
+/* Compiles an expression in `arena` so that it can be evaluated without a plan. The expression
+ * calls back into the session through f->host. */
 int formula_create(struct frame *f, struct expr *e, struct expr_input *inputs, struct arena *arena,
                    struct formula **out, struct err *err) MUST_CHECK;
-void formula_destroy(struct formula *formula); /* Frees a formula. `formula` may be NULL. */
+void formula_destroy(struct formula *formula); /* Frees a compiled expression, which may be NULL. */
 int formula_run(struct frame *f, const struct formula *formula, struct err *err) MUST_CHECK;
 int formula_value(struct frame *f, const struct formula *formula, struct value *out,
                   struct err *err) MUST_CHECK;
@@ -313,8 +324,8 @@ int formula_value(struct frame *f, const struct formula *formula, struct value *
 int cast_scalar(struct frame *f, struct value *value, uint32_t to, int32_t typmod,
                 struct err *err) MUST_CHECK;
 void casts_drop(struct frame *f);
-/* Refreshes the session's catalog view, and updates the frame's host and settings to match. Cached
- * types and casts are invalidated if the meaning of names has changed. */
+/* Refreshes the session's catalog view, and updates the frame's evaluation context (f->host) and
+ * settings to match. Cached types and casts are invalidated if the meaning of names has changed. */
 int frame_refresh(struct frame *f, struct err *err) MUST_CHECK;
 void frame_planner_options(struct frame *f, struct planner_options *out);
 
@@ -368,8 +379,8 @@ int fetch_rows(struct frame *f, struct portal *p, uint8_t direction, int64_t cou
 /* Appends a formatted line to the error's CONTEXT. */
 void context_add(struct err *err, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void context_add_frame(const struct frame *f, struct err *err);
-/* Reports the problem in *err that an extra check has found. It is returned as an error if
- * plpgsql.extra_errors includes the check, and sent as a warning otherwise. */
+/* Reports the problem in *err that the optional PL/pgSQL check `check` has found. It is returned as
+ * an error if plpgsql.extra_errors includes the check, and sent as a warning otherwise. */
 int raise_finding(struct frame *f, enum plpgsql_check check, struct err *err) MUST_CHECK;
 int run_raise(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_assert(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
@@ -408,8 +419,9 @@ int run_call(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_
 /* Generates the PL/pgSQL function for a trigger that calls one of PostgreSQL's built-in trigger
  * functions (builtin.c). The caller receives a reference. */
 struct cat_object *builtin_trigger_function(const struct cat_object *trigger);
-/* Generates an SQL function of kind 'a' that computes an aggregate's next state. The caller
- * receives a reference. Returns NULL if the transition function no longer exists. */
+/* Generates an internal SQL function (of kind 'a') that computes a user-defined aggregate's next
+ * state. The caller receives a reference. Returns NULL if the transition function no longer exists.
+ */
 struct cat_object *builtin_aggregate_step(const struct catalog_view *view,
                                           const struct cat_object *aggregate);
 

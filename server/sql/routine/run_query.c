@@ -15,7 +15,9 @@ struct delivery {
     struct portal *portal;
     struct row_target target;
     struct routine_column *columns; /* The columns of the batch that is being delivered. */
-    const struct shape *shape; /* The shape of the columns, if a loop assigns them to a record. */
+    /* The columns' names and types as a record description, if a FOR loop assigns the rows to a
+     * record variable. */
+    const struct shape *shape;
     bool sink_failed;
 };
 
@@ -153,8 +155,9 @@ static void begin_delivery(struct delivery *d, struct frame *f, struct portal *p
     sink->first = (struct row){0};
 }
 
-/* Finishes a statement and fills in the sink's results. An error from the statement gets its text
- * as a CONTEXT line. An error from the sink already has its own context. */
+/* Finishes a statement and fills in the result fields of d->sink, the receiver of its rows. An
+ * error from the statement gets the statement's text as a CONTEXT line. An error from the receiver
+ * already has its own context. */
 static int end_delivery(struct delivery *d, const char *text, int rc, struct err *err)
 {
     struct frame *f = d->f;

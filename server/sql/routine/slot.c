@@ -1,5 +1,5 @@
-/* slot.c: the types and the memory of a frame's variables, and the conversion between records and
- * their fields. */
+/* slot.c: the types and the memory of a routine's variables, each of which is stored in a struct
+ * slot, and the conversion between records and their fields. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,7 +7,8 @@
 #include "server/sql/routine/routine_int.h"
 #include "types/type/record.h"
 
-enum { KEPT_BYTES_MAX = 4096 }; /* The largest buffer that a slot keeps between two executions. */
+/* The largest buffer that a variable keeps between two calls of its routine. */
+enum { KEPT_BYTES_MAX = 4096 };
 
 struct datum null_of(uint32_t type)
 {

@@ -129,7 +129,8 @@ static int set_variables(struct frame *f, const struct cat_object *trigger,
     struct slot *slots = f->slots + pl->first_trigger_var;
     if (bug_if(!table, err))
         return err->code;
-    /* The frame is new, or a catalog change has reset its variables. */
+    /* NEW and OLD have no row type yet. Either this is the first call with this frame, or a catalog
+     * change has reset its variables. */
     if (!slots[PL_TG_NEW].keeps_shape) {
         struct slot *rows[] = {&slots[PL_TG_NEW], &slots[PL_TG_OLD], &f->slots[pl->result_var],
                                NULL};

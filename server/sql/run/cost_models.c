@@ -1,5 +1,5 @@
-/* cost_models.c: loads, saves and switches a node's cost models, and records the results of plan
- * trials. */
+/* cost_models.c: loads, saves and switches a node's cost models, and records the results of trials,
+ * which time a model's plan against that of the cost formulas. */
 #include "server/sql/run/cost_models.h"
 
 #include <assert.h>

@@ -1,5 +1,6 @@
 /* cost_models.h: a node's trained cost models (planner/cost/model.h) and their records of plan
- * trials.
+ * trials. In a trial, the plan that a model chooses and the plan that the cost formulas choose are
+ * both run and timed.
  *
  * A node has up to four models. These are the shipped model, a locally trained model that replaces
  * it, the previous local model, and a candidate that is not used for planning. Models are not
@@ -31,9 +32,9 @@ void held_model_unref(struct held_model *m); /* Drops a reference. `m` may be NU
 /* Frees a node's models. `models` may be NULL. */
 void cost_models_destroy(struct cost_models *models);
 
-/* Returns a new reference to the model at `place`, or NULL if there is none. *kept is the number of
- * plan trials that kept the model's plan, and *pinned the number that pinned the analytic plan
- * instead. */
+/* Returns a new reference to the cost model at `place`, or NULL if there is none. Where the model
+ * and the cost formulas choose different plans, both plans are timed. *kept is the number of such
+ * trials that kept the model's plan, and *pinned the number that switched to the formulas' plan. */
 struct held_model *cost_models_get(struct task *task, struct sql_node *node, enum model_place place,
                                    uint32_t *kept, uint32_t *pinned);
 void cost_models_propose(struct sql_node *node, struct held_model *take_candidate);
@@ -47,8 +48,8 @@ int cost_models_roll_back(struct task *task, struct sql_node *node, const char *
                           struct err *err) MUST_CHECK;
 
 struct plan_machine cost_models_machine(struct task *task, struct sql_node *node);
-/* Saves and applies a new calibration. Fails with object_not_in_prerequisite_state (55000) while a
- * local model is installed. */
+/* Saves and applies new measurements of this machine's speed (calibration.h). Fails with
+ * object_not_in_prerequisite_state (55000) while a locally trained cost model is installed. */
 int cost_models_set_machine(struct task *task, struct sql_node *node,
                             const struct plan_machine *machine, struct err *err) MUST_CHECK;
 
@@ -60,15 +61,16 @@ struct session_judge {
     struct held_model *held; /* The model in use, set when the planner first asks for one. */
     uint64_t stamp;
 };
-/* Call session_judge_open before session_plan and session_judge_close after it. `plan` is the
- * resulting plan, or NULL if there is none. */
+/* Call session_judge_open before session_plan, to let the planner use the node's cost model, and
+ * session_judge_close after it. `plan` is the resulting plan, or NULL if there is none. */
 void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
                         struct planner_options *options);
 void session_judge_close(struct session_judge *j, struct cached_plan *plan);
 /* Returns true if the plan is still valid for the node's current cost models and calibration. */
 bool cost_models_plan_is_current(const struct sql_node *node, const struct cached_plan *plan);
-/* Records the running time of a plan that is part of a plan trial. Marks the plan as outgrown if
- * the competing plan should run next. */
+/* Records the running time of a plan that is being compared with a competing plan for the same
+ * statement. If the competing plan should run next, marks the cached plan as `outgrown`, so that
+ * the statement is planned again. */
 void cost_models_note(struct task *task, struct session *s, struct cached_plan *plan,
                       struct exec *x);
 

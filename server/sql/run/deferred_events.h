@@ -17,8 +17,10 @@ enum { DEFERRED_EVENTS_AT_ONCE_MAX = 512 };
 struct deferred_event {
     const struct deferred_kind *kind;
     struct deferred_event *next;
-    uint64_t number;     /* The event's position in the order of the queue. */
-    uint32_t queued_seq; /* The event does not fire if a rollback voids this number. */
+    uint64_t number; /* The event's position in the order of the queue. */
+    /* The transaction's sequence number when the event was queued. The event does not fire if that
+     * number is rolled back. */
+    uint32_t queued_seq;
     /* The transaction's sequence number when the event fired. Valid only after it has fired. */
     uint32_t fired_seq;
 };

@@ -28,7 +28,8 @@ static int refuse(const struct portal *p, const char *why, const char *table, st
 }
 
 /* Sets *first to the index of the table's first key column among the cursor's key columns. Fails
- * unless the cursor locks the table exactly once and is positioned on a row. */
+ * unless the cursor's query locks the table's rows through exactly one reference and the cursor is
+ * positioned on a row. */
 static int find_table(struct session *s, const struct portal *p, uint32_t oid, uint32_t *first,
                       struct err *err)
 {

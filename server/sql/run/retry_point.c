@@ -79,9 +79,9 @@ void retry_point_restore(struct task *task, const struct retry_point *point, str
     s->type_env = s->settings->env;
 }
 
-/* Returns true if a forced retry could have a visible effect. A real retry is allowed to skip
- * sequence values, to repeat notices, or to see what was committed while it waited for a lock, but
- * a forced one is not. */
+/* Returns true if a statement retry that is forced for testing could have a visible effect. A real
+ * retry is allowed to skip sequence values, to repeat notices, or to see what was committed while
+ * it waited for a lock, but a forced one is not. */
 static bool would_retry_show(const struct retry_point *point, const struct session *s,
                              const struct portal *p, bool to_client)
 {

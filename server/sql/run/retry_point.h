@@ -21,18 +21,20 @@ struct retry_point {
     uint32_t lock_count;
     uint64_t portal_count;
     uint64_t output; /* The position in the client's output buffer. */
-    /* The state behind these counters cannot be restored. They only show whether an attempt has
-     * changed it. */
+    /* The session state that these counters track cannot be restored for a retry. They only show
+     * whether an attempt to run the statement has changed it. */
     uint64_t catalog_stamp, large_moves, prepared_count, sequence_calls;
 };
 
 void retry_point_init(struct retry_point *point, struct session *s);
 void retry_point_done(struct retry_point *point);
-/* Returns whether the error of an attempt allows another one, and sets *retry to its kind. */
+/* Returns whether a statement that failed with `err` may be retried internally, and sets *retry to
+ * the kind of retry. */
 bool retry_point_judge_error(struct session *s, const struct portal *p, const struct err *err,
                              enum kv_retry *retry);
-/* Returns false if the attempt in portal `p` did something that cannot be undone and must not
- * happen twice, such as DDL in a function or a FETCH from an older cursor. */
+/* Returns whether the session can be restored to `point` for a retry. It cannot if the statement in
+ * portal `p` did something that cannot be undone and must not happen twice, such as DDL in a
+ * function or a FETCH from an older cursor. */
 bool retry_point_is_reachable(const struct retry_point *point, const struct session *s,
                               const struct portal *p);
 /* Restores the session to the retry point. The kind of `retry` determines whether storage releases

@@ -29,7 +29,8 @@ const char *audit_setting(const struct catalog *catalog);
 uint8_t audit_classes(const struct catalog *catalog);
 
 struct audit_login {
-    /* As the client sent them, so they may contain arbitrary bytes. */
+    /* The role and the database are as the client sent them, so they may contain arbitrary bytes.
+     */
     const char *role, *database, *address;
     const char *method;        /* The authentication method, such as "scram-sha-256". */
     const struct err *failure; /* The error, or NULL if the login succeeded. */
@@ -75,9 +76,10 @@ void audit_let_pass(struct session *s, const struct err *refusal);
  * with which the server denied access. */
 void audit_caught(struct session *s, const struct err *error);
 /* Preserves a statement's text for the audit record of a denied access. When the extended protocol
- * reports an error, only s->statement_text remains of the statement. If `rc` is
- * insufficient_privilege (42501) and the text is too long for that buffer, this function stores the
- * redacted text there, which contains no padding. Returns `rc`. */
+ * reports an error, only the fixed-size buffer s->statement_text remains of the statement. If `rc`
+ * is insufficient_privilege (42501) and the text is too long for that buffer, this function stores
+ * it there without constants and padding, so that the relevant part is not cut off. Returns `rc`.
+ */
 int audit_keep_refused_text(struct session *s, const char *text, size_t len, int rc);
 
 #endif

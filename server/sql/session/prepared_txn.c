@@ -38,8 +38,9 @@ int prepared_txn_prepare(struct task *task, struct session *s, const char *name,
                                   err);
 }
 
-/* Lists the prepared transactions in storage. Below KV_LEVEL_GRANTS the list is empty without
- * asking, because older leaders do not know this request and cannot have prepared transactions. */
+/* Lists the prepared transactions in storage. If the cluster version is below KV_LEVEL_GRANTS, it
+ * returns an empty list without sending a request, because older leaders do not know the request
+ * and cannot have prepared transactions. */
 static int list(struct task *task, const struct session *s, struct arena *arena,
                 struct kv_prepared_xact **out, uint32_t *n, struct err *err)
 {

@@ -21,7 +21,8 @@ struct run_as_owner {
     struct session_settings *settings, *settings_session;
 };
 
-/* Makes `owner` the current user until run_as_owner_end, and saves the session's state in *loan. */
+/* Makes `owner` the current user until run_as_owner_end, and saves the session's previous state in
+ * *loan. */
 void run_as_owner_begin(struct session *s, uint32_t owner, struct run_as_owner *loan);
 /* Restores the current user and the settings that run_as_owner_begin saved. Returns `rc`, or fails
  * with insufficient_privilege (42501) if the code queued a deferred trigger or changed the number

@@ -5,7 +5,8 @@
 
 #include "server/sql/session/session.h"
 
-/* Attaches the session's ticket for admission control to the fiber, if it is not attached yet. */
+/* Puts the statement that the fiber is running under admission control, which may make it wait for
+ * CPU or memory. Does nothing if that has already been done. */
 void session_admission_begin(struct task *task, struct session *s);
 /* Returns statement_mem_limit in bytes, or the node's memory limit for all statements if that is
  * lower. */

@@ -12,8 +12,9 @@ struct object_hold {
     storage_id storage;
     uint8_t mode; /* An enum kv_table_lock. */
     bool waits;
-    /* For a strong lock without a replicated table lock, the number of its pending lock (mark) on
-     * each node, indexed by node ID. */
+    /* For a strong lock (SHARE UPDATE EXCLUSIVE or above) without a replicated table lock, `marks`
+     * holds the serial number under which each node has recorded the lock request, indexed by node
+     * ID. */
     uint32_t n_marks;
     uint64_t *marks;
 };
@@ -21,14 +22,16 @@ struct object_hold {
 struct object_locks {
     uint32_t n, capacity;
     struct object_hold *held;
-    /* The store clock when the first lock was taken. The node's catalog lease must have been held
-     * since then. */
+    /* The node's clock (store_clock_us) when the first lock was taken. To commit, the node must
+     * have held the lease on its cached catalog without interruption since then. */
     uint64_t since_us;
-    /* The transaction ID that its marks carry. id.number is 0 if it has no marks. */
+    /* The transaction ID under which the nodes have recorded this transaction's strong lock
+     * requests. id.number is 0 if there are none. */
     struct kv_txn_id id;
-    /* The queue position for the weak lock in session.awaits, or 0 if it is not waiting for one. */
+    /* The queue position of the request for a weak lock (ROW EXCLUSIVE or below) in session.awaits,
+     * or 0 if the transaction is not waiting for one. */
     uint64_t place;
-    /* If not 0, replaces lock_timeout when waiting for the users of an object. */
+    /* If not 0, replaces lock_timeout when waiting for the transactions that use an object. */
     uint64_t patience_ms;
 };
 

@@ -21,7 +21,7 @@ struct session_temp {
     bool lends; /* True if the transaction has made a shared object depend on a temporary one. */
     /* The session's private objects (catalog/session_catalog.h), or NULL if it has none. */
     struct session_catalog *catalog;
-    /* The storage of its temporary tables, or NULL if it has had none. */
+    /* The storage of the session's temporary tables, or NULL if it has had none. */
     struct kv_temps *storages;
     /* The number of CREATE TABLE AS statements in progress. Retrying one undoes the DDL that its
      * functions have run. */

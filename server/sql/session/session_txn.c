@@ -7,7 +7,7 @@
 #include "server/sql/session/transaction_timeout.h"
 #include "storage/kv_serial.h"
 
-static uint8_t isolation_of(int choice) /* an index into the setting's enum values */
+static uint8_t isolation_of(int choice) /* `choice` is a default_transaction_isolation value. */
 {
     return choice == 3 ? KV_SERIALIZABLE : choice == 2 ? KV_REPEATABLE_READ : KV_READ_COMMITTED;
 }

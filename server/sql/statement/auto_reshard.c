@@ -15,7 +15,8 @@ enum {
     /* The interval between checks doubles after each check in which something failed, up to this
      * limit. */
     CHECK_MS_MAX = 3600000,
-    /* The free disk space required per byte of the table, for a second copy and its compactions. */
+    /* The free disk space that resharding requires per byte of the table, for a second copy and its
+     * compactions. */
     ROOM_PER_BYTE = 3,
     REST_MS = 600000,
     RESTING_MAX = 64,

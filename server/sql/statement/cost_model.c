@@ -1,4 +1,5 @@
-/* cost_model.c: trains and evaluates cost models on the pipelines that the node has recorded.
+/* cost_model.c: trains and evaluates cost models on the running times that the node has recorded
+ * for pipelines (chains of plan operators).
  *
  * The pipelines are split by their query template. Three quarters are used for training. The rest,
  * including those recorded after the training, are used to evaluate all models. Training and
@@ -51,7 +52,8 @@ static void take_example(void *ctx, uint64_t shape, const char *operators, uint6
     struct study *st = ctx;
     struct cost_example e = row->example;
     bool held_out = e.template % HELD_OUT_ONE_IN == 0;
-    /* Use the current calibration, because the example may have been recorded before it. */
+    /* Use the current measurements of this machine's speed, because the training example may have
+     * been recorded before they were taken. */
     e.machine = st->machine;
     if (cost_example_counts(&e) && count_examples(st, held_out) < EXAMPLES_MAX)
         buf_put(&st->examples[held_out], &e, sizeof e);

@@ -72,7 +72,7 @@ int internal_session_run_with_timeout(struct task *task, struct sql_node *node, 
                                       struct err *err)
 {
     /* In a deadlock, the first transaction to check for it is aborted. The short deadlock_timeout
-     * makes that this session rather than a client's. */
+     * ensures that this internal session is aborted rather than a client's. */
     const char *const options[] = {"statement_timeout", timeout, "lock_timeout", "0",
                                    "deadlock_timeout", "1ms", "default_transaction_isolation",
                                    "read committed", "default_transaction_read_only", "off",

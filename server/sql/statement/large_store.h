@@ -51,8 +51,8 @@ int large_store_remove(const struct large_object *o, struct err *err) MUST_CHECK
  * session's, only committed objects are seen. */
 int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
                       bool *owns, struct err *err) MUST_CHECK;
-/* Transfers all large objects that `role` owns in the session's database to the role `heir`, or
- * deletes them if `heir` is 0. */
+/* Transfers all large objects that `role` owns in the session's database to the new owner `heir`,
+ * or deletes them if `heir` is 0. */
 int large_store_reassign_owned(struct task *task, struct session *s, uint32_t role, uint32_t heir,
                                struct err *err) MUST_CHECK;
 

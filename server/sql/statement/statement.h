@@ -10,8 +10,8 @@
 
 int txn_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 void txn_abort(struct task *task, struct session *s);
-/* txn_mark sets an unnamed savepoint, and txn_unmark releases it or rolls back to it. See struct
- * routine_above. */
+/* txn_mark sets an unnamed savepoint. txn_unmark releases it if `keep` is true, and otherwise rolls
+ * back to it. See struct routine_above. */
 void txn_mark(struct session *s);
 bool txn_unmark(struct task *task, struct session *s, bool keep, struct err *err);
 /* Runs COMMIT or ROLLBACK inside a procedure, and begins the next transaction. */

@@ -15,7 +15,9 @@ enum { DROPS_MAX = 64 }; /* The most schemas that one statement drops. */
 struct sweep {
     struct sql_node *node;
     mono_ns last_alive[NODE_SET_MAX + 1]; /* The last time at which each node was seen alive. */
-    node_set gone; /* The departed nodes whose schemas this node must drop. */
+    /* The nodes that have left or are unreachable, and whose temporary schemas this node must drop.
+     */
+    node_set gone;
     bool failed;
 };
 
@@ -45,8 +47,9 @@ static bool is_left_behind(const struct sweep *w, const struct cat_object *schem
     return owner == store_node_id(w->node->store) || node_set_has(w->gone, owner);
 }
 
-/* Drops the listed schemas. A short lock timeout makes it yield to sessions that use a table that a
- * temporary view reads. A later sweep then tries again. */
+/* Drops the listed temporary schemas. The DROP has a short lock timeout, so that it does not hold
+ * up sessions that use a table that a temporary view reads. After a timeout, a later pass tries
+ * again. */
 static int drop_schemas(struct task *task, struct sweep *w, uint32_t db_oid, struct buf *names,
                         struct err *err)
 {

@@ -22,7 +22,8 @@ struct encryption {
     struct mutex writing; /* Held while the store's KEYS file is written. */
     struct task *rewriter;
     bool is_rewriting;
-    struct err failure; /* The error of the last rewrite, kept until it has been reported. */
+    /* The error of the last re-encryption of the store, kept until it has been reported. */
+    struct err failure;
 };
 
 /* ---- the node's keys ---- */

@@ -30,8 +30,8 @@ int encryption_open(struct task *task, struct sql_node *node, const struct store
                     struct err *err) MUST_CHECK;
 /* Registers the RPC handler for encryption commands. Call it once the node's RPC layer exists. */
 void encryption_serve(struct encryption *e);
-/* Stops any rewrite in progress and frees `e`, which may be NULL. Call it after RPC has stopped and
- * before the store closes. */
+/* Stops any re-encryption of the store that is in progress and frees `e`, which may be NULL. Call
+ * it after RPC has stopped and before the store closes. */
 void encryption_close(struct task *task, struct encryption *e);
 
 enum encryption_verb { ENCRYPTION_STATUS, ENCRYPTION_ROTATE, ENCRYPTION_REWRITE };

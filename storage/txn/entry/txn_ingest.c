@@ -1,4 +1,5 @@
-/* txn_ingest.c: encodes and decodes the metadata of ingest tablets. */
+/* txn_ingest.c: encodes and decodes the metadata of ingest tablets, the private tablets whose files
+ * a table takes over after a large transaction commits. */
 #include "storage/txn/entry/txn_ingest.h"
 
 #include <assert.h>
@@ -36,8 +37,8 @@ struct txn_ingest txn_ingest_get(const struct txn_held *held, uint16_t n)
 uint16_t txn_ingest_find(const struct txn_held *held, uint64_t storage, uint16_t shard)
 {
     for (uint16_t n = 1; n <= held->n_annexes; n++) {
-        struct txn_ingest annex = txn_ingest_get(held, n);
-        if (annex.storage == storage && annex.shard == shard)
+        struct txn_ingest ingest = txn_ingest_get(held, n);
+        if (ingest.storage == storage && ingest.shard == shard)
             return n;
     }
     return 0;
@@ -58,16 +59,16 @@ bool txn_ingests_note(struct txn_held *held, struct txn_ingests *mem,
     if (!head->n || head->n > TXN_ANNEXES_MAX || head->n > held->n_annexes + 1)
         return false;
     uint32_t seq = txn_ingest_version_of(head->ts).seq;
-    struct txn_ingest annex = {head->storage, head->shard, seq, seq};
+    struct txn_ingest ingest = {head->storage, head->shard, seq, seq};
     if (head->n <= held->n_annexes)
-        annex = txn_ingest_get(held, head->n);
+        ingest = txn_ingest_get(held, head->n);
     else
         held->n_annexes++;
     uint8_t *at = mem->bytes + (size_t)(head->n - 1) * TXN_ANNEX_BYTES;
-    store_le64(at, annex.storage);
-    store_le16(at + 8, annex.shard);
-    store_le32(at + 10, seq < annex.first_seq ? seq : annex.first_seq);
-    store_le32(at + 14, seq > annex.last_seq ? seq : annex.last_seq);
+    store_le64(at, ingest.storage);
+    store_le16(at + 8, ingest.shard);
+    store_le32(at + 10, seq < ingest.first_seq ? seq : ingest.first_seq);
+    store_le32(at + 14, seq > ingest.last_seq ? seq : ingest.last_seq);
     return true;
 }
 
@@ -104,8 +105,8 @@ const struct kv_schema *txn_ingest_schema(const struct txn_ingest_head *head, ui
     struct kv_schema *schema;
     if (kv_schema_decode(head->schema, head->schema_len, arena, &schema, NULL))
         return NULL;
-    /* Make it look like a base table, so that its files are written in the form for long-lived
-     * data. */
+    /* Make the private tablet look like a base table, so that its files are written in the format
+     * for long-lived data. */
     schema->id = schema->home = side;
     return schema;
 }

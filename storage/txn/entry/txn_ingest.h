@@ -36,7 +36,8 @@
 
 enum { TXN_INGEST_LOCK_AGE_MAX = (1 << 28) - 1 };
 
-/* The metadata that is packed into the timestamp of a row in an ingest tablet. */
+/* The metadata that is packed into the timestamp of an uncommitted row in an ingest tablet (a
+ * transaction's private tablet in the target table's format). */
 struct txn_ingest_version {
     uint32_t seq; /* The sequence number of the statement that wrote the row. */
     /* The sequence number of the statement that locked the row. It is at most
@@ -47,27 +48,34 @@ struct txn_ingest_version {
 hlc_time txn_ingest_ts(struct txn_ingest_version version);
 struct txn_ingest_version txn_ingest_version_of(hlc_time ts);
 
-/* Describes one ingest tablet. The transaction's 'H' record stores these fields in this order, in
+/* Describes one ingest tablet, a private tablet whose files the target tablet takes over after the
+ * commit. The transaction's replicated spill record (key 'H') stores these fields in this order, in
  * TXN_ANNEX_BYTES bytes. */
 struct txn_ingest {
     uint64_t storage;
     uint16_t shard;
-    /* The smallest and largest sequence numbers of the statements that wrote its rows. */
+    /* The smallest and largest sequence numbers of the statements that wrote rows to this tablet.
+     */
     uint32_t first_seq, last_seq;
 };
-/* Returns the description of ingest tablet `n`, which must be between 1 and held->n_annexes. */
+/* Returns element `n` of the transaction's list of ingest tablets (private tablets for its spilled
+ * rows). `n` must be between 1 and the length of the list, held->n_annexes. */
 struct txn_ingest txn_ingest_get(const struct txn_held *held, uint16_t n);
-/* Returns the number of the ingest tablet for the given target tablet, or 0 if there is none. */
+/* Returns the number of the transaction's private ingest tablet that collects rows for the given
+ * target tablet, or 0 if there is none. */
 uint16_t txn_ingest_find(const struct txn_held *held, uint64_t storage, uint16_t shard);
 
-/* Memory for a copy of the list of ingest tablets, with room for the list to grow. */
+/* Memory for a copy of a transaction's encoded list of struct txn_ingest, with room for the list to
+ * grow. */
 struct txn_ingests {
     uint8_t bytes[TXN_ANNEXES_MAX * TXN_ANNEX_BYTES];
 };
-/* Copies the list of ingest tablets into `mem`, and makes held->annexes point to the copy. */
+/* Copies the transaction's encoded list of struct txn_ingest (held->annexes) into `mem`, and makes
+ * held->annexes point to the copy. */
 void txn_ingests_copy(struct txn_held *held, struct txn_ingests *mem);
 
-/* The header item (LOCK_OP_ANNEX) that precedes the rows for an ingest tablet in a SPILL entry. */
+/* A header item (LOCK_OP_ANNEX) in a SPILL log entry. It names the transaction's private ingest
+ * tablet that receives the rows after it. */
 struct txn_ingest_head {
     uint16_t n;
     hlc_time ts;
@@ -77,18 +85,20 @@ struct txn_ingest_head {
     const uint8_t *schema;
     size_t schema_len;
 };
-/* Appends a header item to `out`. `side` is the ID of the spill tablet. `schema` must be NULL
- * unless this header creates the ingest tablet. */
+/* Appends a header item to the SPILL log entry in `out`. `side` is the physical table ID that the
+ * transaction's private tablets share. `schema` must be NULL unless this header creates the private
+ * tablet that it names. */
 void txn_ingest_head_put(struct buf *out, uint64_t side, const struct txn_ingest_head *head,
                          const struct kv_schema *schema);
 bool txn_ingest_head_decode(const struct txn_item *item, struct txn_ingest_head *out);
-/* Updates the list of ingest tablets for the rows that follow `head`. The list must have been
- * copied to `mem`. A header with the next unused number adds an ingest tablet. Returns false if the
- * number is neither that one nor in the list. */
+/* Updates the transaction's list of private ingest tablets for the rows that follow the header
+ * `head` in a log entry. The list must have been copied to `mem`. If the tablet number head->n is
+ * one past the end of the list, a tablet is added. Returns false if head->n is neither that number
+ * nor in the list. */
 bool txn_ingests_note(struct txn_held *held, struct txn_ingests *mem,
                       const struct txn_ingest_head *head);
-/* Returns the schema for the ingest tablet that `head` creates, or NULL if the header is malformed.
- */
+/* Returns the schema of the private ingest tablet that the log entry header `head` creates, or NULL
+ * if the header is malformed. `side` becomes the schema's physical table ID. */
 const struct kv_schema *txn_ingest_schema(const struct txn_ingest_head *head, uint64_t side,
                                           struct arena *arena);
 

@@ -1,5 +1,6 @@
-/* kv_certify.c: enrollment, safe snapshots and commit-time certification of SERIALIZABLE
- * transactions at the gateway. */
+/* kv_certify.c: the steps of a SERIALIZABLE transaction on its session's node. It registers with
+ * the Raft group leaders, may wait for a safe snapshot, and is certified (checked for conflicts)
+ * before it commits. */
 #include "storage/txn/gateway/kv_certify.h"
 
 #include "storage/kv_cluster_version.h"
@@ -63,7 +64,8 @@ void kv_serial_end(struct task *task, struct kv_txn *txn, bool committed, hlc_ti
 }
 
 /* Sends a TXN_OP_CERTIFY or TXN_OP_DEFER request to the group's leader. The request starts with the
- * enrollment ticket and the snapshot timestamp. The response starts with an enum serial_verdict. */
+ * time at which that leader registered the transaction (its `ticket`) and the snapshot timestamp.
+ * The response starts with an enum serial_verdict. */
 static int send_serial_request(struct task *task, struct kv_txn *txn, uint8_t op, uint32_t group,
                                bool read_only, struct txn_result *result, struct err *err)
 {
@@ -98,11 +100,11 @@ static int wait_for_writers(struct kv_txn *txn, const struct buf *answer, struct
     return kv_txn_victim(txn, err);
 }
 
-/* Detects writers whose conflicts are unknown. If a writer's stamp is at or below some leader's
- * `floor`, its predicate locks there are gone, so later writers have not waited for it and its
- * dependencies are incomplete. A safe snapshot must see such a writer. The floor and the writer may
- * be reported by different groups, so this struct accumulates over all of them (transactions.md,
- * V9). */
+/* Detects writing transactions whose conflicts are unknown, because a safe snapshot must see them
+ * (transactions.md, V9). Each leader reports a `floor`, the certification timestamp up to which it
+ * has forgotten transactions. A writer at or below it has lost its predicate locks there, so later
+ * writers have not waited for it and its dependencies are incomplete. The floor and the writer may
+ * be reported by different Raft groups, so this struct accumulates over all of them. */
 struct untracked_writers {
     hlc_time floor, first_unseen;
 };

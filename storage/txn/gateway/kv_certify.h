@@ -1,8 +1,9 @@
-/* kv_certify.h: the gateway's part of serializable snapshot isolation (transactions.md, V1 to V9).
+/* kv_certify.h: the part of serializable snapshot isolation that runs on the gateway, the node of
+ * the client's session (transactions.md, V1 to V9).
  *
- * A SERIALIZABLE transaction runs as REPEATABLE READ until it has enrolled with the group leaders,
- * and again once its snapshot is known to be safe. In between it has a struct kv_serial, and its
- * requests carry the isolation level SERIALIZABLE.
+ * A SERIALIZABLE transaction runs as REPEATABLE READ until it has enrolled (registered for conflict
+ * tracking) with the Raft group leaders, and again once its snapshot is known to be safe. In
+ * between it has a struct kv_serial, and its requests carry the isolation level SERIALIZABLE.
  */
 #ifndef CAIRN_STORAGE_TXN_KV_CERTIFY_H
 #define CAIRN_STORAGE_TXN_KV_CERTIFY_H
@@ -11,11 +12,12 @@
 
 struct kv_serial {
     hlc_time stamp, out;
-    /* The number of Raft groups at enrollment. A group created later refuses the transaction's
-     * reads and writes. */
+    /* The number of Raft groups when the transaction registered with their leaders. A group created
+     * later refuses the transaction's reads and writes. */
     uint32_t n_groups;
     struct kv_enrollment {
-        /* The leader's timestamp of the enrollment, or 0 if not enrolled in this group. */
+        /* The time at which this group's leader registered the transaction for conflict tracking,
+         * or 0 if it has not. */
         hlc_time ticket;
         bool used; /* Whether the transaction may hold predicate locks in this group. */
     } * groups;    /* Indexed by group ID. */
@@ -25,8 +27,9 @@ struct kv_serial {
  * the snapshot is acquired from these groups. */
 int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups,
                     struct err *err) MUST_CHECK;
-/* Records that the transaction is about to read the table or index, on this node or in a remote
- * plan fragment, so that its groups take part in certification. */
+/* Records that the SERIALIZABLE transaction is about to read the table or index, on this node or in
+ * a remote plan fragment. The Raft groups that store the table or index are then included in the
+ * conflict check before the commit. */
 void kv_serial_use(struct kv_txn *txn, const struct kv_schema *schema);
 /* Waits until the snapshot of a READ ONLY DEFERRABLE transaction is known to be safe or unsafe
  * (transactions.md, V9). Sets *again if the transaction needs a new snapshot. Otherwise the

@@ -1,5 +1,5 @@
-/* kv_export.c: passes an exported snapshot from the exporter's gateway to the importer's. The
- * messages of TXN_METHOD_EXPORT are:
+/* kv_export.c: passes an exported snapshot from the node of the exporting session to the node of
+ * the importing session. The messages of TXN_METHOD_EXPORT are:
  *
  *     request   transaction number (u64), boot epoch (u32), export number (u32)
  *     response  timestamp (u64), realm (u32), number of groups that the snapshot covers (u32),
@@ -87,8 +87,8 @@ static void install_snapshot(struct kv_txn *txn, hlc_time ts, uint32_t n_groups)
     txn->opened = opened;
     txn->n_opened = (uint16_t)n_groups;
     txn->n_pending = 0;
-    /* Only a transaction's first statement may retry with a newer snapshot. Advance the count so
-     * that no statement replaces the imported one. */
+    /* Only a transaction's first statement may retry with a newer snapshot. Advance the statement
+     * count so that no statement replaces the imported snapshot. */
     txn->statements += 2;
 }
 

@@ -1,4 +1,4 @@
-/* kv_history.c: the gateway's requests for pages of row versions (storage/kv_history.h). */
+/* kv_history.c: requests pages of row versions from Raft group leaders (storage/kv_history.h). */
 #include "storage/kv_history.h"
 
 #include "storage/txn/gateway/kv_txn.h"

@@ -1,5 +1,6 @@
-/* kv_prepared.c: the gateway's side of PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED.
- * The requests are described in leader/txn_prepared.h. The anchor group stores this record:
+/* kv_prepared.c: the side of PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED that runs
+ * on the session's node. The requests are described in leader/txn_prepared.h. The anchor group (the
+ * Raft group whose log decides whether the transaction is prepared) stores this record:
  *
  *     note := name (sized), n (varint), group (varint) x n, the caller's note (sized)
  */
@@ -70,8 +71,9 @@ static bool has_rows_elsewhere(const struct kv_txn *txn, const struct kv_part *p
     return part->incarnation && part->group != txn->anchor_group;
 }
 
-/* Prepares the transaction in all its groups. The anchor group comes last, because its log entry is
- * the point at which the transaction becomes prepared (transactions.md, K2). */
+/* Prepares the transaction in all its Raft groups. txn->anchor_group comes last, because the log
+ * entry in that group is the point at which the transaction becomes prepared (transactions.md, K2).
+ */
 static int prepare_in_all_groups(struct task *task, struct kv_txn *txn, struct bytes_view name,
                                  struct bytes_view own_note, bool *unsure, struct err *err)
 {
@@ -116,8 +118,8 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
         kv_abort(task, txn);
         return code;
     }
-    /* If the anchor did not prepare the transaction, the leaders' background maintenance releases
-     * what remains. */
+    /* If the transaction was not prepared in txn->anchor_group, whose log decides the outcome, the
+     * leaders' background maintenance releases its locks in the other Raft groups. */
     kv_txn_free(txn);
     return code ? err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
                           "whether the transaction was prepared could not be learnt")
@@ -191,8 +193,8 @@ static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
         code = kv_txn_request(task, finisher_txn, part, TXN_OP_ADOPT, 0, &body, NULL, &result, err);
         if (code || part->incarnation)
             continue;
-        /* If a later group no longer has the prepared transaction, this attempt has lost its locks
-         * at the anchor and another session has taken over. */
+        /* If a Raft group after the first no longer has the prepared transaction, this attempt has
+         * lost its locks in the first group, and another session has taken the transaction over. */
         if (i)
             code = err_set(err, ERR_SERIALIZATION_FAILURE, "the leader of a group changed");
         else

@@ -112,8 +112,9 @@ static int compare_once(struct task *task, struct kv *kv, const struct kv_schema
     return rc ? rc : task_check(task, err);
 }
 
-/* If the leader is lost after it has closed the timestamp, the most advanced replica that answers
- * may lack a write. So a difference counts only if a second comparison finds one too. */
+/* If the leader fails after it has ruled out further commits at the comparison's timestamp, even
+ * the most advanced replica that answers may lack a write. A difference between replicas therefore
+ * counts only if a second comparison finds one too. */
 int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema *schema,
                         uint16_t shard, struct arena *arena, struct kv_replicas *out,
                         struct err *err)

@@ -85,8 +85,8 @@ static int copy_page(struct round *r, struct buf_reader in, struct err *err)
 
 static int check_flags(const struct round *r, uint8_t flags, struct err *err)
 {
-    /* Garbage collection went ahead because this node was unreachable for a long time
-     * (resharding.md, T4). */
+    /* The needed row versions were garbage collected, because this node was unreachable for a long
+     * time (resharding.md, T4). */
     if (flags & HISTORY_COLLECTED)
         return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
     if (!(flags & (HISTORY_DROPPED | HISTORY_NARROWED)))
@@ -140,7 +140,8 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
     txn->retry = KV_RETRY_NONE;
     ts = ts > copy->known ? ts : copy->known;
     r.bulks = mem_zalloc(r.n_bulks, sizeof *r.bulks);
-    /* Each round gets a new sequence number (resharding.md, T3). */
+    /* Each copy round writes its rows under a new sequence number of the transaction
+     * (resharding.md, T3). */
     r.target->bulk_seq = r.target->filling = txn->used_seq = ++txn->seq;
     /* Forbid bulk loads into the target, because their rows would sort below this round's
      * tombstones and be hidden. */

@@ -112,8 +112,9 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     return code;
 }
 
-/* Asks one group's leader to release the locks taken since the savepoint. Returns whether the
- * leader is known to have no write from the savepoint on. */
+/* Asks one Raft group's leader to release the locks that the transaction took since the savepoint.
+ * Returns true if the leader is known to hold no write that the transaction made since the
+ * savepoint. */
 static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *part,
                         uint32_t savepoint)
 {
@@ -131,7 +132,8 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     store_le32(body, savepoint);
     store_le64(body + 4, part->gate);
     call.body = body;
-    /* Releases of version 1 accept only four bytes, and they never grant table locks. */
+    /* Releases at cluster version 1 accept only a four-byte body, and they never grant table locks.
+     */
     call.body_len = part->gate ? 12 : 4;
     /* A leader that does not receive this request keeps the locks until the transaction ends. */
     int code = txn_send(task, txn->kv, &call, true, &result, &err);
@@ -151,8 +153,9 @@ void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
     kv_gates_forget(txn, savepoint);
     for (uint32_t i = 0; i < txn->n_parts && txn->used_seq >= savepoint; i++)
         removed &= unlock_part(task, txn, &txn->parts[i], savepoint);
-    /* If no leader has a write in the range, stop sending it. Open reads began before the
-     * savepoint, so they do not include the range. */
+    /* If no leader holds a write in the rolled-back range of sequence numbers, stop sending that
+     * range with requests. Open reads began before the savepoint, so they do not include the range.
+     */
     if (removed && OPTIMIZATION(forget_rolled_back_ranges) && txn->n_void &&
         txn->voided[txn->n_void - 1].from == savepoint)
         txn->n_void--;

@@ -1,5 +1,5 @@
-/* kv_session_lock.c: the gateway's side of session locks, which survive a change of leader. The
- * leader's side is in leader/txn_keep.c. */
+/* kv_session_lock.c: persists and checks session-level locks, which survive a change of Raft
+ * leader. This code runs on the session's node. The leader's side is in leader/txn_keep.c. */
 #include <assert.h>
 
 #include "storage/txn/gateway/kv_txn.h"

@@ -1,5 +1,5 @@
-/* kv_table_lock.c: the gateway's side of table locks. A lock takes one request to the leader of
- * each Raft group that holds a part of the table. */
+/* kv_table_lock.c: acquires table locks from the session's node. A lock takes one request to the
+ * leader of each Raft group that holds a part of the table. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -27,8 +27,9 @@ static uint32_t list_groups(struct kv_txn *txn, const struct kv_schema *schema, 
             groups[n++] = group;
     }
     qsort(groups, n, sizeof *groups, compare_groups);
+    /* The Raft groups must be locked in ascending order of their IDs (transactions.md, S5). */
     for (uint32_t i = 1; i < n; i++)
-        assert(groups[i - 1] < groups[i]); /* See transactions.md, S5. */
+        assert(groups[i - 1] < groups[i]);
     return n;
 }
 
@@ -49,14 +50,15 @@ static void remember_table_lock(struct kv_txn *txn, storage_id table, uint8_t mo
     intmap_put(&txn->table_locks_by_table, table, gate);
 }
 
-static bool needs_gate(const struct kv_txn *txn, const struct kv_schema *schema, uint8_t mode)
+static bool needs_table_lock(const struct kv_txn *txn, const struct kv_schema *schema, uint8_t mode)
 {
     return !kv_is_temp(schema->id) && !kv_txn_private(txn, schema->home) &&
            !kv_gate_held(txn, schema->home, mode);
 }
 
-/* Acquires a strong table lock in one group. `what` is the encoded table, mode and wait policy.
- * `more` lists further tables and may be NULL. It is emptied if the leader has locked those too. */
+/* Acquires a strong table lock (SHARE UPDATE EXCLUSIVE or above) in one Raft group. `what` is the
+ * encoded table, mode and wait policy. `more` lists further tables and may be NULL. `more` is
+ * emptied if the leader has locked those tables too. */
 static int lock_table_in_group(struct task *task, struct kv_txn *txn, uint32_t group,
                                const struct buf *what, struct buf *more, struct err *err)
 {
@@ -85,8 +87,9 @@ static int lock_table_in_group(struct task *task, struct kv_txn *txn, uint32_t g
     return code;
 }
 
-/* Checks that no strong lock in the group conflicts with a weak lock, and waits if `wait` is
- * KV_WAIT. The leader stores nothing for a weak lock. */
+/* Checks that no table lock in the Raft group conflicts with a weak lock (ROW EXCLUSIVE or below),
+ * and waits for a conflicting one if `wait` is KV_WAIT. The leader stores nothing for a weak lock.
+ */
 static int check_weak_lock(struct task *task, struct kv_txn *txn, uint32_t group,
                            const struct buf *body, uint8_t wait, struct err *err)
 {
@@ -116,7 +119,7 @@ int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv
     bool strong = mode >= KV_SHARE_UPDATE_EXCLUSIVE;
     assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
     txn->retry = KV_RETRY_NONE;
-    if (!needs_gate(txn, schema, mode))
+    if (!needs_table_lock(txn, schema, mode))
         return 0;
     int code = strong ? kv_table_locks_check_version(txn->kv, err) : 0;
     uint32_t n = list_groups(txn, schema, groups);
@@ -133,7 +136,8 @@ int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv
     buf_done(&body);
     if (code || !strong)
         return code;
-    /* COMMIT must be able to identify the lock in every group (transactions.md, S16). */
+    /* COMMIT must present the number (`gate`) that identifies the transaction's table locks in each
+     * Raft group (transactions.md, S16). */
     for (uint32_t i = 0; i < n; i++)
         assert(kv_txn_part(txn, groups[i])->gate);
     remember_table_lock(txn, schema->home, mode);
@@ -175,7 +179,8 @@ int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
     for (uint32_t i = 0; i < n_schemas && !code; i++) {
         if (!OPTIMIZATION(table_locks_together))
             code = kv_table_lock_acquire(task, txn, schemas[i], mode, KV_WAIT, err);
-        uint32_t n = needs_gate(txn, schemas[i], mode) ? list_groups(txn, schemas[i], groups) : 0;
+        uint32_t n =
+            needs_table_lock(txn, schemas[i], mode) ? list_groups(txn, schemas[i], groups) : 0;
         while (n--)
             buf_put_varint(&tables[groups[n]], schemas[i]->home);
     }
@@ -186,7 +191,7 @@ int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
     }
     free(tables);
     for (uint32_t i = 0; i < n_schemas && !code; i++)
-        if (needs_gate(txn, schemas[i], mode))
+        if (needs_table_lock(txn, schemas[i], mode))
             remember_table_lock(txn, schemas[i]->home, mode);
     return code;
 }

@@ -1,5 +1,5 @@
-/* kv_temp_int.h: the functions that the gateway calls, instead of sending a request to a leader,
- * when the target is a temporary table (storage/kv_temp.h). */
+/* kv_temp_int.h: the functions that a transaction calls, instead of sending a request to a Raft
+ * leader, when the target is a temporary table (storage/kv_temp.h). */
 #ifndef CAIRN_STORAGE_TXN_KV_TEMP_INT_H
 #define CAIRN_STORAGE_TXN_KV_TEMP_INT_H
 

@@ -31,22 +31,29 @@
 
 enum txn_method {
     TXN_METHOD_CALL = 32, /* A request to a group's leader (txn_call.h). */
-    TXN_METHOD_GATEWAY,   /* Asks a gateway for the state of one of its transactions. */
-    TXN_METHOD_EDGES, /* One-way. Tells a gateway which transactions one of its own waits for. */
-    TXN_METHOD_PROBE, /* One-way. Asks a gateway to extend a path in the wait-for graph. */
-    /* One-way. Tells a gateway that one of its transactions is a deadlock victim. */
+    /* Asks the node that runs a transaction (its gateway) for that transaction's state. */
+    TXN_METHOD_GATEWAY,
+    /* One-way. Tells the node that runs a waiting transaction which transactions block it. */
+    TXN_METHOD_EDGES,
+    /* One-way. Asks the node that runs a transaction to extend a deadlock search along that
+     * transaction's edges in the wait-for graph. */
+    TXN_METHOD_PROBE,
+    /* One-way. Tells the node that runs a transaction that the transaction is a deadlock victim. */
     TXN_METHOD_KILL,
     TXN_METHOD_ACTIVE, /* One-way. Reports the oldest read timestamp in use at the sender. */
     TXN_METHOD_SIZES,  /* One-way. Reports table sizes (kv_size.h). */
-    TXN_METHOD_EXPORT, /* Asks a gateway for a snapshot that one of its transactions exported. */
+    /* Requests an exported snapshot from the node that runs the exporting transaction. */
+    TXN_METHOD_EXPORT,
 };
 
 enum {
     /* The highest possible group ID. IDs are checked against this constant because a node with an
      * outdated membership record may see the ID of a group that it has not opened yet. */
     TXN_GROUP_ID_MAX = 1 + PLACE_DATA_GROUPS_MAX,
-    TXN_CORE_SHIFT = 56,      /* The bit position of the core index in a transaction number. */
-    TXN_SLOT_CORE_SHIFT = 16, /* The bit position of the core index in a commit slot number. */
+    TXN_CORE_SHIFT = 56, /* The bit position of the core index in a transaction number. */
+    /* The bit position of the core index in the number of a commit slot, where a Raft group keeps a
+     * commit's outcome in case the response is lost. */
+    TXN_SLOT_CORE_SHIFT = 16,
     TXN_NODES_MAX = NODE_SET_MAX,
     TXN_ID_BATCH = 32,
     TXN_EDGES_MAX = 64, /* The maximum number of blocking transactions reported for one wait. */
@@ -57,12 +64,13 @@ enum {
 #define TXN_CALL_NS                                                                                \
     (UINT64_C(10000) *                                                                             \
      TXN_MS) /* How long a request without a deadline keeps looking for a leader. */
-/* How long the gateway keeps trying to learn the outcome of a commit. */
+/* How long the session's node keeps trying to learn the outcome of a commit. */
 #define TXN_COMMIT_NS (UINT64_C(30000) * TXN_MS)
 #define TXN_DEADLOCK_NS (UINT64_C(1000) * TXN_MS)
-/* A lock wait is reported to the waiter's gateway after this time. */
+/* After this time, a leader reports a lock wait to the node that runs the waiting transaction, for
+ * deadlock detection. */
 #define TXN_EDGE_NS (UINT64_C(100) * TXN_MS)
-/* How long the gateway keeps trying to notify a leader that a transaction has ended. */
+/* How long the session's node keeps trying to notify a leader that a transaction has ended. */
 #define TXN_RELEASE_NS (UINT64_C(1000) * TXN_MS)
 /* How long the session locks of an unresponsive node are retained. A session checks its locks every
  * KV_SESSION_LOCK_CHECK_MS, so it learns of their loss before another session can acquire them. */
@@ -82,7 +90,8 @@ struct kv {
     uint32_t boot_epoch;
     uint32_t faults;
     uint64_t lock_bytes_max;
-    /* A transaction spills (txn_spill) when its writes in one group exceed this size. */
+    /* When a transaction's writes in one Raft group exceed this size, they are moved from the
+     * leader's memory to a private tablet (txn_spill). */
     uint64_t spill_bytes;
     uint64_t retention_us;
     /* Recovery starts for a transaction whose outcome has been undecided for this long. */
@@ -98,7 +107,8 @@ struct kv {
     /* The local replicas, indexed by group ID. Each element is set by the group's core while the
      * store opens. */
     _Atomic(struct txn_group *) groups[PLACE_DATA_GROUPS_MAX + 2];
-    /* The last known generation of each group's key range. */
+    /* For each Raft group, the last known value of the counter that increases when keys move to
+     * another group. */
     _Atomic uint32_t generations[PLACE_DATA_GROUPS_MAX + 2];
     _Atomic bool ready; /* Whether the store is open and requests are served. */
     _Atomic bool stopping;
@@ -119,13 +129,14 @@ struct txn_edge {
     uint64_t started;
 };
 
-/* A lock wait, as recorded at the gateway of the waiting transaction. */
+/* A lock wait, as recorded on the node that runs the waiting transaction. */
 struct txn_wait {
     hlc_time since; /* When the wait began. This also distinguishes it from later waits. */
     /* The time of the next deadlock check. `pause_us` is the delay before the check after that. */
     uint64_t look_us;
     uint64_t pause_us;
-    /* The number of cycles found in which another transaction should have been the victim. */
+    /* The number of deadlock cycles found during this wait in which another transaction should have
+     * been the victim. */
     uint32_t found;
     uint32_t n, cap;
     struct txn_edge *edges;
@@ -139,7 +150,8 @@ struct kv_part {
     uint32_t group;
     bool rows;  /* Whether the transaction has written rows in the group, not just locked them. */
     bool gated; /* Whether the transaction has requested table locks in the group. */
-    /* The number that identifies its table locks in the group, or 0 if none are known. */
+    /* The number that the Raft group assigned to the transaction's table locks, or 0 if none are
+     * known. */
     uint64_t gate;
     uint64_t lock_epoch;
     uint64_t incarnation;
@@ -188,7 +200,7 @@ struct kv_txn {
      */
     bool serializable;
     bool only_reads, defers; /* READ ONLY and DEFERRABLE, as set by kv_txn_declare. */
-    /* The SERIALIZABLE state while the transaction is enrolled with the leaders, or NULL. */
+    /* The SERIALIZABLE state while the Raft leaders track the transaction's conflicts, or NULL. */
     struct kv_serial *serial;
     struct kv_txn *next_of_client, **link_of_client;
     struct kv_txn_id id;
@@ -204,23 +216,26 @@ struct kv_txn {
     /* The snapshot timestamp of the first statement. Open portals may still read at it. */
     hlc_time oldest_ts;
     bool committing;
-    /* Whether its locks may be in a Raft log, because kv_session_lock_persist or
+    /* Whether the transaction's locks may be in a Raft log, because kv_session_lock_persist or
      * kv_prepare_transaction was called. */
     bool kept;
     bool drops; /* Whether the transaction drops physical tables. */
-    /* Set if bulk rows with an unknown outcome may still arrive. The transaction can only abort. */
+    /* Set if a bulk load request with an unknown outcome may still reach a leader. The transaction
+     * can then only abort. */
     bool doomed;
     uint32_t statements; /* The number of statements begun so far. */
     /* The wait outside the storage layer that kv_txn_waits_for has reported. */
     struct txn_wait outside;
     /* Whether the transaction was chosen as a deadlock victim during the `outside` wait. */
     bool killed;
-    bool passes;        /* Whether the transaction may jump the lock queue to resolve a deadlock. */
-    const char *report; /* The text that describes the deadlock in which it is the victim. */
+    bool passes; /* Whether the transaction may jump the lock queue to resolve a deadlock. */
+    /* The text that describes the deadlock in which the transaction is the victim. */
+    const char *report;
     /* The most recent deadlock searches that have visited this transaction. */
     uint64_t looks[TXN_RECENT_PROBES];
     uint32_t look_next;
-    /* The first group in which it locked something, or 0 if it has no locks yet. */
+    /* The first Raft group in which the transaction took a lock, or 0 if it has no locks yet. That
+     * group's log records the transaction's outcome. */
     uint32_t anchor_group;
     uint32_t n_parts, cap_parts;
     struct kv_part *parts;
@@ -239,7 +254,8 @@ struct kv_txn {
     struct kv_exported *exported; /* The most recently exported snapshot (kv_export.c). */
     struct kv_private *privates;
     struct temp_storage *temps; /* The list of temporary tables that the transaction has changed. */
-    /* A bit mask with the kv_txn_table_bit of each table that it has written rows to. */
+    /* A bit mask with the kv_txn_table_bit of each table that the transaction has written rows to.
+     */
     uint64_t written;
     struct kv_growth growth[8]; /* The tables to which the transaction has added the most rows. */
     struct kv_held_table_lock *gates;
@@ -249,7 +265,7 @@ struct kv_txn {
     /* The tables and lock modes of the last kv_stmt_begin, encoded as a TXN_OP_OPEN body. */
     struct buf named;
     struct buf named_groups; /* The Raft groups of the tables in `named`, as a u32 each. */
-    struct list_node link;   /* The node in the core's `active` list. */
+    struct list_node link;   /* The link in the core's `active` list of transactions. */
 };
 
 struct kv_core {
@@ -260,7 +276,9 @@ struct kv_core {
     struct intmap txns; /* Maps a transaction number to its struct kv_txn. */
     struct list active; /* The list of the core's running transactions (struct kv_txn). */
     struct finisher *finishers;
-    uint32_t *free_slots; /* A stack of unused commit slot numbers (transactions.md, O9). */
+    /* A stack of unused commit slot numbers. A slot is where a Raft group keeps a commit's outcome
+     * in case the response is lost (transactions.md, O9). */
+    uint32_t *free_slots;
     uint32_t n_free_slots, cap_free_slots, slot_next;
     uint64_t order_next;
     struct mutex id_mutex;

@@ -33,8 +33,9 @@ struct replaced_log {
     size_t size_bytes;
 };
 
-/* Remembers a key and creates *rows if it is NULL. The first replacement of a key is the one that
- * counts, unless it was rolled back. */
+/* Records that the transaction deleted the row with this key and inserted a new one. Creates *rows
+ * if it is NULL. The first replacement of a key is the one that counts, unless it was rolled back.
+ */
 void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
                        struct replaced_row row, const struct kv_seq_range *voided, uint32_t n_void);
 /* Forgets the replacements that were rolled back. `rows` may be NULL. */

@@ -7,14 +7,16 @@
 #include "base/mem.h"
 
 enum {
-    /* This many ended transactions are kept although all snapshots see them, so that the table's
-     * `floor` rarely causes false conflicts. */
+    /* This many ended transactions are kept although all snapshots see them. Forgetting one raises
+     * the table's `floor`, below which conflicts must be assumed, so keeping a few makes false
+     * conflicts rare. */
     SEEN_KEPT = 32,
     /* serial_is_doomed skips its early check beyond this many transactions or key ranges. */
     EARLY_TXNS = 64,
     EARLY_RANGES = 64,
 };
-/* The position in the serial order of a writer that has no stamp yet, which is after all others. */
+/* The position in the serial order of a writing transaction that has not begun its commit-time
+ * certification. It comes after all others. */
 #define STILL_RUNNING (SERIAL_NEVER - 1)
 
 static hlc_time earlier(hlc_time a, hlc_time b)
@@ -122,8 +124,9 @@ static hlc_time place_of(const struct serial_txn *txn)
 }
 
 /* Adds the conflicts of `txn` with running transactions to *edges. Of two transactions with
- * overlapping predicate locks, the one with the smaller stamp must be certified and end first
- * (transactions.md, V4). Returns SERIAL_WAIT or SERIAL_AGAIN to enforce that order. */
+ * overlapping predicate locks, the one with the smaller certification timestamp (`stamp`) must be
+ * certified and end first (transactions.md, V4). Returns SERIAL_WAIT or SERIAL_AGAIN to enforce
+ * that order. */
 static enum serial_verdict check_open_txns(const struct serial_table *table,
                                            const struct serial_txn *txn, struct serial_edges *edges)
 {
@@ -163,8 +166,9 @@ static enum serial_verdict check_ended_txns(const struct serial_table *table,
         if (other->vague)
             edges->in = later(edges->in, earlier(other->place, txn->snapshot));
     }
-    /* Transactions that committed before the snapshot also come before `txn`. They matter if the
-     * snapshot was taken between some transaction's stamp and its commit. */
+    /* Transactions that committed before the snapshot also come before `txn` in the serial order.
+     * They matter if the snapshot was taken between some transaction's certification and its
+     * commit. */
     for (uint32_t n = 0; other && other->end > edges->in; other = ended_before(table, other))
         if (++n > SEEN_KEPT)
             edges->in = other->end;
@@ -355,8 +359,8 @@ void serial_abort(struct serial_table *table, struct serial_txn *txn)
 void serial_commit(struct serial_table *table, struct serial_txn *txn, hlc_time end, hlc_time out)
 {
     if (txn->phase != SERIAL_STAMPED || (!txn->reads.n && !txn->writes.n)) {
-        /* It was never stamped here or has no predicate locks here, so there is nothing to
-         * remember. */
+        /* The transaction never began certification in this Raft group, or has no predicate locks
+         * in it, so there is nothing to remember. */
         serial_abort(table, txn);
         return;
     }
@@ -378,6 +382,7 @@ void serial_commit(struct serial_table *table, struct serial_txn *txn, hlc_time 
 void serial_abandon(struct serial_table *table, struct serial_txn *txn, hlc_time now)
 {
     txn->vague = true;
-    /* With the smallest possible `out`, it is assumed to precede every transaction. */
+    /* Pass the smallest possible `out` timestamp, so that the transaction is assumed to have a
+     * rw-conflict out to every other transaction. */
     serial_commit(table, txn, now, 1);
 }

@@ -32,30 +32,34 @@
 #include "storage/txn/group/span_set.h"
 
 enum { SERIAL_ENDED_BYTES = 8 << 20 };
-#define SERIAL_NEVER HLC_MAX /* A stamp value that means that there is no such transaction. */
+#define SERIAL_NEVER HLC_MAX /* A timestamp value that means that there is no such transaction. */
 
 enum serial_phase { SERIAL_ENROLLED, SERIAL_STAMPED, SERIAL_ENDED };
 
 struct serial_txn {
     struct kv_txn_id id;
     uint8_t phase; /* An enum serial_phase. */
-    /* Whether it was declared READ ONLY. Once it is stamped, whether it actually only read. */
+    /* Whether the transaction was declared READ ONLY. From SERIAL_STAMPED on, whether it actually
+     * only read. */
     bool read_only;
-    /* Whether it was certified under its current stamp, and so will not check this group again. */
+    /* Whether the transaction was certified under its current `stamp`, and so will not check this
+     * Raft group for conflicts again. */
     bool judged;
-    /* Set for a summary of several transactions, or if the outcome is unknown. `end` is then only
-     * an upper bound. */
+    /* Set if this record summarizes several transactions, or if the transaction's outcome is
+     * unknown. `end` is then only an upper bound. */
     bool vague;
     hlc_time ticket;
     hlc_time snapshot; /* The snapshot timestamp, or SERIAL_NEVER until this leader learns it. */
     hlc_time stamp, first_stamp;
-    /* After the end, its position in the serial order: its stamp, or its snapshot if it only read.
-     */
+    /* The position of an ended transaction in the serial order. It is the certification timestamp
+     * (`stamp`), or the snapshot timestamp if the transaction only read. */
     hlc_time place;
     hlc_time end; /* The commit timestamp, or 0 if it is not known yet. */
-    /* After the end, the smallest stamp of the transactions that it precedes in any group. */
+    /* For an ended transaction, the smallest certification timestamp among the transactions to
+     * which it has a rw-conflict out, in any Raft group. */
     hlc_time out;
-    /* When its gateway last confirmed that it is running. Only the caller uses this field. */
+    /* When the node that runs the transaction last confirmed that it is still running. Only the
+     * callers of this module use the field. */
     uint64_t asked_ns;
     struct span_set reads, writes;
     struct list_node link;
@@ -68,36 +72,45 @@ struct serial_table {
     uint32_t n_applied;
     uint32_t n_ended;
     size_t ended_bytes;
-    /* An upper bound on the stamps of all transactions that this table has forgotten. */
+    /* An upper bound on the certification timestamps of all transactions that this table has
+     * forgotten. */
     hlc_time floor;
 };
 
 /* A summary of a transaction's dependencies, as seen by one group or combined over several. */
 struct serial_edges {
-    hlc_time in; /* The latest `place` of the transactions that must be serialized before it. */
-    /* The smallest stamp of the transactions that it precedes (its rw-conflicts out). */
+    /* The latest position in the serial order (`place`) among the transactions that must be
+     * serialized before this one. */
+    hlc_time in;
+    /* The smallest certification timestamp among the transactions to which this one has a
+     * rw-conflict out. */
     hlc_time out;
-    hlc_time ahead; /* The smallest `out` value of the transactions that it precedes. */
+    /* The smallest `out` value among the transactions to which this one has a rw-conflict out. */
+    hlc_time ahead;
 };
 #define SERIAL_NO_EDGES ((struct serial_edges){0, SERIAL_NEVER, SERIAL_NEVER})
 
 enum serial_verdict {
     SERIAL_DONE,
-    SERIAL_WAIT,  /* The transaction must wait for others to end. */
-    SERIAL_AGAIN, /* The transaction must retry with a later stamp or a later snapshot. */
-    SERIAL_LOST,  /* The transaction is not enrolled in this group. */
+    SERIAL_WAIT, /* The transaction must wait for others to end. */
+    /* The transaction must retry with a later certification timestamp or a later snapshot. */
+    SERIAL_AGAIN,
+    SERIAL_LOST, /* This Raft group's leader has no record of the transaction. */
 };
 
 void serial_table_init(struct serial_table *table);
 /* Removes all transactions. The table is empty and usable afterwards. */
 void serial_table_clear(struct serial_table *table);
-/* Raises the table's `floor` to at least the given timestamp. */
+/* Raises table->floor, the upper bound on the certification timestamps of forgotten transactions,
+ * to at least `floor`. */
 void serial_table_raise(struct serial_table *table, hlc_time floor);
 
-/* Returns the transaction with this ID, or NULL if it is not enrolled or has ended. */
+/* Returns the running SERIALIZABLE transaction with this ID, or NULL if it is not registered in the
+ * table or has ended. */
 struct serial_txn *serial_find(const struct serial_table *table, const struct kv_txn_id *id);
-/* Enrolls a transaction with the ticket `now`, which must be above the `end` of every transaction
- * so far. A transaction that is already enrolled keeps its ticket and predicate locks. */
+/* Registers a transaction for conflict tracking. `now` becomes its registration time (`ticket`),
+ * and must be above the commit timestamp of every transaction so far. A transaction that is already
+ * registered keeps its ticket and predicate locks. */
 struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn_id *id,
                                  bool read_only, hlc_time now);
 /* Returns true if the conflicts in this group alone would make the transaction fail certification
@@ -108,14 +121,15 @@ bool serial_is_doomed(const struct serial_table *table, const struct serial_txn 
 bool serial_precedes_writer(const struct serial_table *table, const struct serial_txn *txn,
                             storage_id storage, const struct kv_span *key);
 /* Records that the transaction's commit was applied at timestamp `end`. The Raft log reveals a
- * commit before the gateway reports it, and serial_is_doomed and serial_precedes_writer use this
- * early information. */
+ * commit before the session's node reports it, and serial_is_doomed and serial_precedes_writer use
+ * this early information. */
 void serial_note_applied(struct serial_table *table, const struct kv_txn_id *id, hlc_time end);
-/* Gives the transaction the stamp under which serial_certify certifies it. The stamp must not
- * decrease. */
+/* Sets the transaction's certification timestamp (`stamp`), under which serial_certify checks it
+ * for conflicts. That timestamp must not decrease. */
 void serial_stamp(struct serial_txn *txn, hlc_time snapshot, hlc_time stamp, bool read_only);
-/* Certifies a stamped transaction in this group. If the result is SERIAL_DONE, *edges holds its
- * dependencies in this group. */
+/* Checks the transaction for conflicts in this Raft group before it commits. serial_stamp must have
+ * been called. If the result is SERIAL_DONE, *edges holds the transaction's dependencies in this
+ * group. */
 enum serial_verdict serial_certify(const struct serial_table *table, struct serial_txn *txn,
                                    struct serial_edges *edges);
 /* Merges the dependencies of one group into the summary `to`. */
@@ -138,8 +152,8 @@ void serial_abandon(struct serial_table *table, struct serial_txn *txn, hlc_time
  * and stores between 1 and `max` of them in `others`. */
 enum serial_verdict serial_check_snapshot(const struct serial_table *table, hlc_time snapshot,
                                           struct kv_txn_id *others, uint32_t max, uint32_t *n);
-/* Returns the smallest stamp of an ended writer that `snapshot` does not see, or SERIAL_NEVER if
- * there is none. */
+/* Returns the smallest certification timestamp among the ended transactions whose writes `snapshot`
+ * does not see, or SERIAL_NEVER if there is none. */
 hlc_time serial_first_unseen(const struct serial_table *table, hlc_time snapshot);
 
 #endif

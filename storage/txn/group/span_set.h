@@ -21,7 +21,7 @@ struct span_range {
 };
 
 struct span_set {
-    struct span_range *ranges; /* Disjoint and in ascending order. */
+    struct span_range *ranges; /* The ranges are disjoint and in ascending order. */
     uint32_t n, cap;
 };
 

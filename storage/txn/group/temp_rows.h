@@ -37,7 +37,9 @@ struct temp_rows {
     struct lsm_node *node;
     struct mem_account *account;
     struct temp_form *form; /* The newest schema version and its tablet. */
-    hlc_time base; /* The base timestamp of the writing transaction, or 0 if there is none. */
+    /* The timestamp from which the writing transaction's row versions are numbered, or 0 if no
+     * transaction is writing. */
+    hlc_time base;
     /* The smallest timestamp of any row version, or 0 if there are no versions. */
     hlc_time first_ts;
     hlc_time last_ts;

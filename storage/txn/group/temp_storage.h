@@ -24,7 +24,7 @@ struct temp_storage {
     storage_id id;
     struct core *core;
     uint64_t session;
-    struct list_node link; /* The node in the session's list of temporary tables. */
+    struct list_node link; /* The link in the session's list of temporary tables. */
     struct temp_rows rows;
     /* The size at the last temp_storage_note_size, protected by the map's lock. */
     struct lsm_stats size;

@@ -53,8 +53,9 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     hlc_time ts = answer->verdict == TXN_COMMITTED ? answer->ts : 0;
     bool aborted = answer->verdict == TXN_ABORTED || answer->verdict == TXN_FORBIDDEN ||
                    answer->verdict == TXN_GONE;
-    /* Predicate locks on dropped tables and indexes can no longer conflict with writers, so raise
-     * the floor to account for them (transactions.md, V8). */
+    /* Predicate locks on dropped tables and indexes can no longer conflict with writers. Treat all
+     * SERIALIZABLE transactions up to this timestamp as forgotten, so that conflicts with them are
+     * assumed (transactions.md, V8). */
     if ((c->kind == TXN_COMMIT || c->kind == TXN_PREPARE) && c->flags & TXN_FREES)
         serial_table_raise(&g->serial, c->ts);
     switch ((enum txn_kind)c->kind) {
@@ -63,8 +64,8 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
             end_txn(g, &c->txn, ts, false);
         break;
     case TXN_PREPARE:
-        /* Even if this Prepare was refused, rows that were prepared in an earlier staging epoch
-         * stay locked until the transaction is resolved. */
+        /* Even if this Prepare entry was refused, rows that an earlier commit attempt prepared stay
+         * locked until the transaction's outcome is applied. */
         stands = answer->verdict == TXN_PREPARED || txn_state_prepared(g->group, &c->txn, &older);
         if (stands && (txn = lock_table_txn(&g->locks, &c->txn)))
             lock_txn_prepared(&g->locks, txn);
@@ -80,8 +81,8 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     case TXN_SETTLE:
         if (c->flags & TXN_LAST && answer->verdict == TXN_DONE &&
             (txn = lock_table_txn(&g->locks, &c->txn))) {
-            /* Readers find spilled rows outside their tablets only through a `settling`
-             * transaction. */
+            /* The transaction must be `settling` (moving its spilled rows to their tables), because
+             * readers look for committed rows in a spill tablet only in that state. */
             assert(txn->settling);
             lock_txn_end(&g->locks, txn, ERR_SERIALIZATION_FAILURE);
         }
@@ -126,7 +127,8 @@ void txn_group_apply(struct txn_group *g, struct group_apply *apply,
 
 static void load_spilled(struct txn_group *g, struct lock_txn *txn, const struct txn_held *held)
 {
-    /* The spill tablet must exist, or the transaction's rows are lost. */
+    /* The private tablet that holds the transaction's spilled rows must exist, or the rows are
+     * lost. */
     assert(group_tablet(g->group, held->storage, 0));
     lock_txn_spill(&g->locks, txn, held->storage);
     txn->spill_batches = held->batches;
@@ -148,8 +150,9 @@ static void load_settling(struct txn_group *g, const struct kv_txn_id *id,
     txn_settle_start(g, id);
 }
 
-/* Restores one lock from the state store. It is always granted, because no other transaction can
- * hold a conflicting lock on what the state store records. */
+/* Restores one lock from the Raft group's replicated state into the in-memory lock table. The lock
+ * is always granted, because no other transaction can hold one that conflicts with a replicated
+ * lock. */
 static struct lock_row *load_lock(struct txn_group *g, struct lock_txn *txn, uint64_t storage,
                                   const struct txn_item *item, uint8_t mode)
 {
@@ -223,7 +226,8 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
         lock_value_put(&g->locks, txn, row, 0, item.op, item.data, item.data_len);
         row->value->rewritten = item.op == LOCK_OP_CREATE && item.mode == TXN_MADE_REWRITTEN;
     }
-    /* Readers wait from the timestamp of the first Prepare on (transactions.md, C7). */
+    /* Readers at or above the timestamp of the transaction's first Prepare entry must wait for its
+     * outcome (transactions.md, C7). */
     assert(from && from <= c->ts);
     lock_txn_publish(&g->locks, txn, from, c->epoch);
     lock_txn_prepared(&g->locks, txn);
@@ -236,15 +240,16 @@ static void load_kept(struct txn_group *g, const struct txn_command *c)
     struct txn_item item;
     txn->kept = true;
     txn->gated = c->flags & TXN_GATES;
-    /* The state store never holds a lock record without locks. */
+    /* A replicated record of a transaction's locks always lists at least one lock. */
     assert(c->n_items && (!txn->gated || c->ts));
     txn->started = c->session;
     txn->parked = txn_parked_item(c, &item);
     txn->parked_anchor = c->anchor_group;
     for (uint32_t i = 0; txn->parked && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct lock_row *row = i ? load_row(g, txn, &item) : NULL;
-        /* The values stay in the state store. Copying hundreds of megabytes here would stall the
-         * new leader until it loses its leadership again. */
+        /* Point to the row values in the group's replicated state instead of copying them. Copying
+         * hundreds of megabytes here would stall the new leader until it loses its leadership
+         * again. */
         if (row && item.op != LOCK_OP_NONE)
             lock_value_borrow(&g->locks, txn, row, item.op, item.data, item.data_len);
     }

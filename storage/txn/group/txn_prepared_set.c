@@ -20,8 +20,8 @@ bool txn_is_kept(const struct txn_group *g, const struct kv_txn_id *id)
 void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn,
                       const struct kv_txn_id *finisher_id)
 {
-    /* The values may point into the state store record, which can be deleted before the adopting
-     * transaction ends. */
+    /* Copy the row values, because they may point into the prepared transaction's replicated
+     * record. That record can be deleted before the transaction that takes over its locks ends. */
     lock_txn_copy_values(txn);
     assert(txn->parked && !txn->dropping && txn->phase == LOCK_ACTIVE);
     txn->adopted = txn->id;

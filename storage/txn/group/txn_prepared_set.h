@@ -18,17 +18,20 @@
 
 #include "storage/txn/group/txn_group.h"
 
-/* Returns whether the command's first item is LOCK_OP_PARKED, and decodes that item into *item. */
+/* Returns whether the command's first item is LOCK_OP_PARKED, which marks the log entries of
+ * PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED. Decodes that item into *item. */
 bool txn_parked_item(const struct txn_command *command, struct txn_item *item);
 /* Returns whether the state store has a record of replicated locks (key 'K') for the transaction.
  */
 bool txn_is_kept(const struct txn_group *g, const struct kv_txn_id *id);
 /* Transfers the locks and values of the prepared transaction `txn` to the transaction that runs
- * COMMIT PREPARED or ROLLBACK PREPARED. `txn` must be parked and not being dropped. */
+ * COMMIT PREPARED or ROLLBACK PREPARED. `txn` must have been prepared with PREPARE TRANSACTION
+ * (`parked`), and its locks must not be in the process of being released (`dropping`). */
 void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn,
                       const struct kv_txn_id *finisher_id);
-/* Ends the transaction as lock_txn_end does. However, if it adopted a prepared transaction and did
- * not finish it, the locks return to that prepared transaction. */
+/* Ends `txn` as lock_txn_end does. However, if `txn` took over the locks of a prepared transaction
+ * for COMMIT PREPARED or ROLLBACK PREPARED and did not finish it, the locks return to that prepared
+ * transaction. */
 void txn_group_end(struct txn_group *g, struct lock_txn *txn, int code);
 
 #endif

@@ -8,8 +8,8 @@
 #include "storage/tablet/store.h"
 #include "storage/txn/entry/txn_spill.h"
 
-/* Reads the transaction's spill record from the state store. Returns false if there is none, or if
- * it belongs to an earlier incarnation of the transaction whose locks were lost. */
+/* Reads the replicated record that describes the transaction's spilled rows into *held. Returns
+ * false if there is none, or if the record dates from before the transaction lost its locks. */
 static bool find_held(const struct txn_group *g, const struct lock_txn *txn, struct txn_held *held)
 {
     return txn_state_held(g->group, &txn->id, held) && held->storage == txn->spill;
@@ -47,9 +47,9 @@ void txn_spill_entry_init(struct txn_spill_entry *e, struct task *task, struct t
                       NULL);
 }
 
-/* Returns the schema of the row's tablet, which is the schema that the row was written with.
- * Returns NULL if a transaction is creating or altering the table, because the two may then differ.
- */
+/* Returns the schema of the row's target tablet, which is normally the schema that the row was
+ * written with. Returns NULL if a transaction is creating or altering the table, because those two
+ * schemas may then differ. */
 static const struct kv_schema *find_schema(const struct txn_group *g,
                                            const struct txn_spilled_row *row)
 {
@@ -59,18 +59,20 @@ static const struct kv_schema *find_schema(const struct txn_group *g,
                                     : group_tablet_schema(g->group, row->storage, row->shard);
 }
 
-/* Returns whether ingest tablet `n` has an older major schema version than its table. ROLLBACK TO
- * releases the table lock but keeps the ingest tablet, so another transaction can alter the table,
- * and the ingest tablet's files would then omit the new columns. An ingest tablet that this entry
- * creates does not exist yet and is never outdated. */
+/* Returns whether the transaction's ingest tablet `n` (a private tablet whose files the table takes
+ * over after the commit) was created before the table's columns last changed. ROLLBACK TO releases
+ * the table lock but keeps the ingest tablet, so another transaction can alter the table, and the
+ * files would then omit the new columns. An ingest tablet that this entry creates does not exist
+ * yet and is never outdated. */
 static bool is_outdated(const struct txn_spill_entry *e, uint16_t n, const struct kv_schema *schema)
 {
     const struct kv_schema *own = group_tablet_schema(e->g->group, e->held.storage, n);
     return own && kv_version_form(own->version) != kv_version_form(schema->version);
 }
 
-/* Ensures that the last ingest tablet header in the entry applies to this row, and writes a new
- * header if necessary. Returns false if the row cannot go to an ingest tablet. */
+/* Directs the row to an ingest tablet (a private tablet in the target table's format) by writing a
+ * header item to the log entry, unless the last header already names that tablet. Returns false if
+ * the row cannot go to an ingest tablet. */
 static bool put_head(struct txn_spill_entry *e, const struct txn_spilled_row *row)
 {
     if (!row->is_first || row->op == LOCK_OP_NONE ||
@@ -91,7 +93,8 @@ static bool put_head(struct txn_spill_entry *e, const struct txn_spilled_row *ro
     if (!txn_ingests_note(&e->held, &e->annexes, &head))
         return false;
     struct task *task = e->command.task;
-    /* Do not yield here, because `schema` belongs to the tablet and is valid only until then. */
+    /* Do not yield here, because `schema` belongs to the tablet and is valid only until the next
+     * yield. */
     e->command.task = NULL;
     txn_ingest_head_put(&e->command, e->held.storage, &head, known ? NULL : schema);
     e->command.task = task;

@@ -73,9 +73,9 @@ struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *cal
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     bool lost = call->incarnation &&
                 (!txn || txn->incarnation != call->incarnation || call->lock_epoch != g->term);
-    /* Reject a delayed duplicate of the first request of a transaction that has since been
-     * prepared. Its locks may now be listed under the ID of the transaction that is finishing it.
-     */
+    /* Reject a delayed duplicate of the first request of a transaction that has since run PREPARE
+     * TRANSACTION. Its locks may now be listed under the ID of the transaction that runs COMMIT
+     * PREPARED or ROLLBACK PREPARED. */
     lost |= txn ? txn->parked : txn_is_kept(g, &call->txn);
     /* Reject an abandoned request that arrives after ROLLBACK TO. Its locks would be treated as
      * already released (transactions.md, L8). */
@@ -85,7 +85,8 @@ struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *cal
         return NULL;
     }
     if (!txn) {
-        /* Only a first request may create the transaction (transactions.md, L3). */
+        /* Only a transaction's first request to this group, which carries no incarnation number,
+         * may create its lock table entry (transactions.md, L3). */
         assert(!call->incarnation);
         txn = lock_table_txn_add(&g->locks, &call->txn);
         txn->started = call->started;

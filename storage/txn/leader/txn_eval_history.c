@@ -4,8 +4,8 @@
 #include "storage/txn/leader/txn_leader.h"
 
 /* Returns a transaction that may still change a tablet at or below `ts`, or NULL if there is none.
- * It may add committed rows, move spilled rows into the tablet (transactions.md, B4), or create the
- * tablet. */
+ * Such a transaction may add committed rows, move its spilled rows into the tablet
+ * (transactions.md, B4), or create the tablet. */
 static struct lock_txn *find_unfinished(const struct txn_group *g, hlc_time ts)
 {
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {

@@ -18,7 +18,7 @@ void txn_serve_register(struct kv *kv);
 
 /* Executes one request other than a scan. The sender's clock must already be merged into the local
  * one. Returns 0 or an error code. On an error, result->status is TXN_FAILED and result->retry
- * tells the gateway how to retry. */
+ * tells the sender how to retry. */
 int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call,
              struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -63,14 +63,15 @@ void txn_eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_
 
 /* ---- large transactions (txn_spill.h) ---- */
 
-/* Moves all row locks and values that the calling transaction has in this group to its spill
- * tablet. Changes to table definitions stay in memory. If result->status is not TXN_OK, some or all
- * rows were not spilled. */
+/* Moves all row locks and values that the calling transaction has in this group from memory to its
+ * private spill tablet. Changes to table definitions stay in memory. If result->status is not
+ * TXN_OK, some or all rows were not moved. */
 int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err) MUST_CHECK;
-/* The state of one row in a transaction's spill tablet and ingest tablets. */
+/* The state of one row in the private tablets to which a large transaction has spilled its writes
+ * and row locks. */
 struct txn_spill_lock {
-    bool met;  /* Whether any version of the row is in the spill tablet or an ingest tablet. */
+    bool met;  /* Whether the transaction has spilled any version of the row. */
     bool held; /* Whether the spilled row is still locked by the transaction. */
     uint8_t mode;
     /* The enum lock_op of the newest version that was not rolled back, or LOCK_OP_NONE. */
@@ -88,7 +89,8 @@ int txn_spill_find(struct task *task, struct txn_group *g, const struct kv_txn_i
 int txn_spill_meet(struct task *task, struct txn_group *g, const struct txn_call *call,
                    uint64_t storage, uint16_t shard, const uint8_t *key, uint32_t key_len,
                    bool *waited, struct err *err) MUST_CHECK;
-/* Sets result->status to TXN_ELSEWHERE, with the best available hint about the current leader. */
+/* Reports that this replica is not the leader. Sets result->status to TXN_ELSEWHERE, with the best
+ * available hint about the current leader. */
 void txn_result_elsewhere(const struct txn_group *g, struct txn_result *result);
 /* Fails with serialization_failure (40001) and KV_RETRY_STATEMENT, and returns the code. It is used
  * when a row or table turns out to have committed above the read timestamp. */
@@ -96,20 +98,23 @@ int txn_fail_restart(struct txn_result *result, struct err *err);
 /* Reports that the transaction's locks were lost, as serialization_failure (40001) with
  * KV_RETRY_TXN. Returns the code. */
 int txn_fail_locks_lost(struct txn_result *result, struct err *err);
-/* Returns whether the transaction still holds the locks that were granted under this leader term
- * (`lock_epoch`) and this incarnation of its lock table entry. */
+/* Returns whether the transaction still holds its locks in this group. It does if the leader's term
+ * still equals `lock_epoch` and the transaction's lock table entry still has the number
+ * `incarnation`. */
 bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64_t lock_epoch,
                    uint64_t incarnation);
 /* Returns whether this replica is the leader and has a valid lease, so that it may serve a read. If
  * not, it sets result->status accordingly. */
 bool txn_is_serving(const struct txn_group *g, struct txn_result *result);
-/* Checks that this replica may serve a read at read->read_ts. It checks leadership, the lease, the
- * read limit, the garbage collection threshold and the clock (transactions.md, R5). */
+/* Checks that this replica may serve a read at read->read_ts. It checks leadership, the leader
+ * lease, the highest read timestamp that a majority has allowed, the garbage collection threshold
+ * and the clock (transactions.md, R5). */
 int txn_check_read(struct task *task, struct txn_group *g, const struct kv_read *read,
                    struct txn_result *result, struct err *err) MUST_CHECK;
-/* Merges a gateway's timestamp into the local hybrid logical clock. If the timestamp is too far
- * ahead, it retries for up to 500 ms and then fails. A gateway whose wall clock was wrong and has
- * been corrected may still be far ahead, and its next heartbeat advances this node's clock. */
+/* Merges a timestamp from the requesting node `gateway` into the local hybrid logical clock. If the
+ * timestamp is too far ahead, the function retries for up to 500 ms and then fails. Retrying helps
+ * because a node whose wall clock was wrong and has been corrected may still be far ahead, and its
+ * next heartbeat advances this node's clock. */
 int txn_merge_clock(struct task *task, struct txn_group *g, node_id gateway, hlc_time ts,
                     struct err *err) MUST_CHECK;
 /* Reports that the table's schema has changed or that it was dropped, as
@@ -143,9 +148,10 @@ int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use
 int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
                  uint64_t deadline_ns, bool *ended, hlc_time *outcome_ts,
                  struct err *err) MUST_CHECK;
-/* An optimization to call before reading a whole tablet. If the tablet is about to ingest the files
- * of a committed transaction, it waits briefly for that, which is faster than merging the two
- * tablets row by row. The read is correct either way. */
+/* An optimization to call before reading a whole tablet. If the tablet is about to take over the
+ * files of a committed large transaction, the function waits briefly for that. This is faster than
+ * merging the tablet row by row with the transaction's private tablet. The read is correct either
+ * way. */
 void txn_wait_for_ingestion(struct task *task, struct txn_group *g, uint64_t storage,
                             uint16_t shard, const struct kv_read *read);
 /* Waits for a lock that lock_acquire did not grant, and sets *granted if it gets the lock. Returns

@@ -1,11 +1,13 @@
-/* txn_prepared.c: prepares, adopts and lists prepared transactions at a group's leader. */
+/* txn_prepared.c: the Raft leader's side of PREPARE TRANSACTION. It prepares transactions, lists
+ * them, and hands their locks to COMMIT PREPARED or ROLLBACK PREPARED. */
 #include "storage/txn/leader/txn_prepared.h"
 
 #include "storage/kv_prepared.h"
 #include "storage/txn/leader/txn_leader.h"
 
-/* Returns the number of prepared transactions whose anchor is this group. If `out` is not NULL, it
- * appends the ID and note of each. */
+/* Returns the number of prepared transactions whose outcome this Raft group records (as their
+ * anchor group). If `out` is not NULL, it appends the ID of each and the opaque note that was
+ * stored with it. */
 static uint32_t list_prepared(const struct txn_group *g, struct buf *out)
 {
     struct group_state_iter it;
@@ -29,9 +31,9 @@ static uint32_t list_prepared(const struct txn_group *g, struct buf *out)
     return n;
 }
 
-/* Builds the KEEP entry with the transaction's locks and values. Rolled-back values are also
- * removed from memory, because the transaction that later commits them does not know the
- * savepoints. */
+/* Builds the TXN_KEEP log entry that makes the transaction's locks and values durable. Rolled-back
+ * values are also removed from memory, because the transaction that later runs COMMIT PREPARED does
+ * not know the savepoints. */
 static void build_entry(const struct txn_call *call, struct lock_txn *txn, struct buf *out)
 {
     uint32_t n = 1;
@@ -45,7 +47,8 @@ static void build_entry(const struct txn_call *call, struct lock_txn *txn, struc
     list_each(struct lock_holder, h, &txn->holders, txn_link)
     {
         struct lock_row *row = h->row;
-        /* Weak table locks are not logged. They are restored together with the row locks. */
+        /* Weak table locks (ROW EXCLUSIVE or below) are not logged. A new leader restores them
+         * together with the row locks. */
         if (row->space->shard == LOCK_SHARD_CHANGES)
             continue;
         while (row->writer == txn && row->value &&
@@ -68,7 +71,9 @@ static void build_entry(const struct txn_call *call, struct lock_txn *txn, struc
 static int check_room(const struct txn_group *g, const struct txn_call *call,
                       const struct lock_txn *txn, size_t bytes, struct err *err)
 {
-    enum { ROW_BYTES_MIN = 160 }; /* A new leader rebuilds the lock of each row without yielding. */
+    /* This limits the number of rows, because a new leader rebuilds the lock of each row without
+     * yielding. */
+    enum { ROW_BYTES_MIN = 160 };
     uint64_t rows_max = g->kv->lock_bytes_max / ROW_BYTES_MIN;
     uint64_t bytes_max = 2 * g->kv->lock_bytes_max;
     if (txn->spill)
@@ -108,7 +113,8 @@ int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call 
     if (check_room(g, call, txn, bytes, err))
         return err->code;
     lock_txn_count_parked(&g->locks, txn, bytes);
-    /* From now on, background maintenance does not check whether the gateway is alive. */
+    /* From now on, background maintenance does not check whether the node that ran the transaction
+     * is alive. */
     txn->parked = txn->kept = true;
     txn->parked_anchor = call->anchor_group;
     replaced_rows_roll_back(txn->replaced, call->voided, call->n_void);

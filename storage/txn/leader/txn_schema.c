@@ -12,9 +12,9 @@ int txn_fail_schema(uint64_t storage, struct txn_result *result, struct err *err
                    "storage %llu changed its schema or was dropped", (unsigned long long)storage);
 }
 
-/* Returns whether the table locks on `row` allow the access. Every read and write goes through this
- * check, so a table lock is enforced even if the sender's node does not know about it. Reads are
- * blocked only by granted locks, not by waiting ones. */
+/* Returns whether the table locks in `row`, the table's entry in the lock table, allow the access.
+ * Every read and write goes through this check, so a table lock is enforced even if the sender's
+ * node does not know about it. Reads are blocked only by granted locks, not by waiting ones. */
 static bool may_pass(struct txn_group *g, const struct txn_use *use, struct lock_txn *user,
                      struct lock_row *row)
 {

@@ -112,7 +112,8 @@ static struct serial_txn *find_by_ticket(const struct txn_group *g, const struct
     return txn && txn->ticket == ticket ? txn : NULL;
 }
 
-/* Waits until some transaction in this group ends or takes a new stamp, for at most TXN_EDGE_NS. */
+/* Waits until some SERIALIZABLE transaction in this group ends or gets a new certification
+ * timestamp, for at most TXN_EDGE_NS. */
 static int wait_for_change(struct task *task, struct txn_group *g, const struct txn_call *call,
                            struct txn_result *result, struct err *err)
 {
@@ -139,7 +140,9 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
     if (in.bad)
         return fail_malformed(err);
     int code = g->read_floor && !read_only ? txn_wait_for_floor(task, g, err) : 0;
-    /* Treat the stamp as a read, which ensures that the next leader's floor is above it. */
+    /* Treat the certification timestamp as a read timestamp. A new leader assumes conflicts up to
+     * the highest timestamp at which its predecessor could have served reads, and that then covers
+     * this transaction (transactions.md, V7). */
     if (!code)
         code = txn_check_read(task, g, &read, result, err);
     while (!code && result->status == TXN_OK && verdict == SERIAL_WAIT) {
@@ -157,8 +160,9 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
         if (verdict == SERIAL_WAIT)
             code = wait_for_change(task, g, call, result, err);
     }
-    /* The gateway merges this clock, so its next stamp and its commit timestamp are above all
-     * timestamps in this group. */
+    /* The session's node merges this clock value into its own clock. The transaction's next
+     * certification timestamp and its commit timestamp are therefore above all timestamps in this
+     * group. */
     result->clock = hlc_now(g->kv->hlc);
     buf_put_u8(&result->body, (uint8_t)verdict);
     buf_put_le64(&result->body, edges.in);
@@ -178,8 +182,8 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
     uint32_t n = 0;
     if (in.bad)
         return fail_malformed(err);
-    /* After this check, any transaction that enrolls with this leader or a later one has a later
-     * snapshot. */
+    /* After this check, any SERIALIZABLE transaction that registers with this leader or a later one
+     * has a later snapshot. */
     int code = txn_check_read(task, g, &read, result, err);
     for (int turn = 0; !code && result->status == TXN_OK && verdict == SERIAL_WAIT && turn < 2;
          turn++) {
@@ -212,8 +216,8 @@ int txn_eval_end(struct txn_group *g, const struct txn_call *call, struct err *e
     if (!txn)
         return 0;
     if (end) {
-        /* Advance the clock, so that every transaction that enrolls from now on sees this commit.
-         */
+        /* Advance the clock, so that every SERIALIZABLE transaction that registers from now on sees
+         * this commit. */
         hlc_merge_trusted(g->kv->hlc, end);
         serial_commit(&g->serial, txn, end, out);
     } else {

@@ -19,7 +19,8 @@
 
 #include "storage/txn/group/txn_group.h"
 
-/* An ENROLL request contains an OPEN request. Call txn_serial_admit before serving the OPEN, and
+/* An ENROLL request registers a SERIALIZABLE transaction with the leader, and contains an OPEN
+ * request, which acquires its snapshot. Call txn_serial_admit before serving the OPEN, and
  * txn_serial_enroll directly after it, without yielding. */
 int txn_serial_admit(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err) MUST_CHECK;
@@ -40,8 +41,9 @@ struct txn_touch {
     uint32_t n_spans;
     bool writes;
 };
-/* Takes predicate locks for the access. Fails with serialization_failure (40001) if the transaction
- * is no longer enrolled in this group, or if it is already certain to fail certification. */
+/* Takes predicate locks for the access. Fails with serialization_failure (40001) if this leader no
+ * longer tracks the transaction, or if the transaction is already certain to fail the conflict
+ * check at commit. */
 int txn_take_predicate_locks(struct txn_group *g, const struct txn_touch *touch,
                              struct txn_result *result, struct err *err) MUST_CHECK;
 /* Handles an insert that found an existing row committed at `version`, which counts as a read of

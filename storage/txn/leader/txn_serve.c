@@ -57,9 +57,9 @@ static void save_response(struct task *task, struct txn_group *g, const struct t
 }
 
 /* Turns the cancellation of a remote request's fiber into a statement retry. The fiber is canceled
- * when its connection breaks, which does not mean that the statement was canceled. The gateway sees
- * this error only if it is alive and resends the request. It then does not know which rows were
- * processed, so the statement must start over. */
+ * when its connection breaks, which does not mean that the statement was canceled. The sending node
+ * sees this error only if it is alive and resends the request. That node then does not know which
+ * rows were processed, so the statement must start over. */
 static int retry_if_disconnected(const struct task *task, const struct txn_call *call,
                                  struct txn_result *result, int code, struct err *err)
 {

@@ -1,4 +1,5 @@
-/* txn_spill_direct.c: claims runs of rows and spills them without using the lock table. */
+/* txn_spill_direct.c: writes runs of a large transaction's rows to its spill tablet without using
+ * the lock table. A sorted array of their keys, called a claim, locks the rows in the meantime. */
 #include "storage/txn/leader/txn_spill_direct.h"
 
 #include <assert.h>
@@ -16,7 +17,8 @@ enum {
     CLAIM_ROW_BYTES = 8 * 1024,
     CLAIM_UNORDERED_ROWS = BATCH_ROWS,
     CLAIM_LOOKUPS = 1024,
-    /* Gives a minimum claim of about 64 rows at a spill threshold of 2 MiB. */
+    /* The spill threshold divided by this is the minimum number of rows to spill directly, which is
+     * about 64 at a threshold of 2 MiB. */
     SPILL_BYTES_A_ROW = 32 * 1024,
 };
 
@@ -59,8 +61,8 @@ uint8_t txn_claim_mode(const struct txn_claim *c, uint64_t storage, uint16_t sha
 
 /* ---- choosing the rows to claim ---- */
 
-/* Decodes rows of the request into the claim, and stops before the first row that is too long or is
- * in the lock table. */
+/* Decodes rows of the request into c->rows, and stops before the first row that is too long or is
+ * already in the lock table. */
 static void take_rows(struct txn_claim *c, struct buf_reader in, uint64_t left)
 {
     if (!c->rows) {
@@ -94,8 +96,8 @@ static void truncate_claim(struct txn_claim *c, uint32_t n)
     c->n = n;
 }
 
-/* Sorts the claimed rows by key. The claim is cut before the second occurrence of any key, because
- * that occurrence must see the result of the first. */
+/* Sorts the claimed rows by key into c->sorted. The run of rows is cut off before the second
+ * occurrence of any key, because that occurrence must see the result of the first. */
 static void sort_rows(struct txn_claim *c)
 {
     uint32_t n = c->n, ordered = 1;
@@ -120,8 +122,9 @@ static bool may_be_in_ingest_tablet(const struct txn_claim *c, const struct lock
         while (to + 1 < c->n && c->sorted[to + 1]->shard == first->shard)
             to++;
         const struct txn_claim_row *last = c->sorted[to];
-        struct lsm *annex = txn_find_ingest_tablet(c->g, txn, c->storage, first->shard);
-        if (annex && lsm_may_hold(annex, first->key, first->key_len, last->key, last->key_len, 0))
+        struct lsm *ingest_tablet = txn_find_ingest_tablet(c->g, txn, c->storage, first->shard);
+        if (ingest_tablet &&
+            lsm_may_hold(ingest_tablet, first->key, first->key_len, last->key, last->key_len, 0))
             return true;
     }
     return false;
@@ -157,8 +160,8 @@ static bool lacks_key(struct lsm *lsm, const uint8_t *key, size_t key_len)
     return !lsm || (lsm_newest_now(lsm, key, (uint32_t)key_len, &info) && !info.found);
 }
 
-/* Cuts the claim before the first row that the transaction `other` holds, or for which that cannot
- * be ruled out without reading from disk. */
+/* Cuts off the run of rows in `c` before the first row that the transaction `other` has locked, or
+ * for which that cannot be ruled out without reading from disk. */
 static void exclude_rows_held_by(struct txn_claim *c, const struct lock_txn *other,
                                  uint32_t *lookups)
 {
@@ -173,9 +176,9 @@ static void exclude_rows_held_by(struct txn_claim *c, const struct lock_txn *oth
             continue;
         buf_reset(&key);
         txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
-        struct lsm *annex = txn_find_ingest_tablet(c->g, other, c->storage, row->shard);
+        struct lsm *ingest_tablet = txn_find_ingest_tablet(c->g, other, c->storage, row->shard);
         if (++*lookups > CLAIM_LOOKUPS || !lacks_key(side, key.data, key.len) ||
-            !lacks_key(annex, row->key, row->key_len))
+            !lacks_key(ingest_tablet, row->key, row->key_len))
             break;
     }
     buf_done(&key);
@@ -271,8 +274,8 @@ static int spill_rows(struct task *task, struct txn_claim *c, struct lock_txn *t
     return 0;
 }
 
-/* Releases the claimed rows that do not stay locked. A transaction that ran into the claim may have
- * copied their locks into the lock table. */
+/* Releases the rows of `c` that do not stay locked. Another transaction that tried to lock one of
+ * them may have copied its lock into the lock table. */
 static void release_others(const struct txn_claim *c, struct lock_txn *txn)
 {
     for (const struct txn_claim_row *r = c->rows; r < c->rows + c->n; r++) {
@@ -302,8 +305,8 @@ static void remove_claim(const struct txn_claim *c, struct lock_txn *txn)
     assert(has_kept_others_out(c, txn));
     txn->claim = NULL;
     txn->spilling = false;
-    /* Make concurrent lookups start again, because rows that they saw in the claim may no longer be
-     * locked. */
+    /* Make concurrent lock lookups start again, because rows that they found in `c` may no longer
+     * be locked. */
     c->g->locks.moves++;
 }
 
@@ -350,8 +353,9 @@ static void end_trailing(struct txn_behind *behind, bool is_done)
         remove_claim(&t->claim, txn);
     if (txn && is_done)
         txn->spill_batches++;
-    /* The gateway was told that these rows are written, but they may not be. A new incarnation
-     * makes it lose its locks (transactions.md, L3). */
+    /* The session's node was told that these rows are written, but they may not be. Renumber the
+     * transaction's lock table entry, so that its next request finds its locks lost
+     * (transactions.md, L3). */
     else if (txn)
         txn->incarnation = g->locks.incarnation_next++;
     free_trailing(t);
@@ -380,9 +384,10 @@ static void take_claim(struct trailing *t, struct txn_claim *c)
     c->n = 0;
 }
 
-/* Returns whether the response may be sent before the claim's entry is applied. All rows must be
- * writes that stay locked, so that only the entry remains to be done. The gateway must also know
- * its incarnation, so that it would detect lost locks. */
+/* Returns whether the response may be sent before the log entry with the claimed rows is applied.
+ * All rows must be writes that stay locked, so that only the entry remains to be done. The sender
+ * must also know the number of its lock table entry (`incarnation`), so that it would detect lost
+ * locks. */
 static bool may_trail(const struct txn_claim *c)
 {
     for (uint32_t i = 0; i < c->n; i++)
@@ -413,8 +418,8 @@ int txn_claim_end_last(struct task *task, struct txn_claim *c, int code, struct 
         txn->claim = &t->claim;
     else
         txn_result_elsewhere(c->g, result);
-    /* Entries are sent at the end of the event loop iteration. Yield now, because the caller may
-     * run for a long time. */
+    /* Raft log entries are sent at the end of the event loop iteration. Yield now, because the
+     * caller may run for a long time. */
     struct err ignored; /* The caller notices a cancellation at its next check. */
     (void)!task_sleep(task, 1, &ignored);
     return 0;

@@ -34,12 +34,14 @@ struct txn_claim_row {
     uint16_t shard;
     bool kept;  /* Set when the row is evaluated: whether it stays locked. */
     uint8_t op; /* Set when the row is evaluated: the enum lock_op to spill. */
-    /* Set when the row is evaluated: what the transaction has spilled for it earlier. */
+    /* Set when the row is evaluated: the lock and write that the transaction has spilled for this
+     * row earlier, if any. */
     struct txn_spill_lock own;
 };
 
 struct txn_claim {
-    /* The caller sets the fields up to `after` once, for all claims of a request. */
+    /* The caller sets the fields up to `after` once per request. They stay the same for each run of
+     * rows that the request claims. */
     struct txn_group *g;
     const struct txn_call *call;
     uint64_t storage;
@@ -56,29 +58,32 @@ struct txn_claim {
     raft_term term;
     uint64_t incarnation;
     uint32_t seq; /* The sequence number of the request that made the claim. */
-    /* Whether the claim has outlived its request. `call` is then NULL, and rows have only their
-     * keys. */
+    /* Whether the request that claimed the rows has already been answered. `call` is then NULL, and
+     * the rows have only their keys. */
     bool trails;
 };
 
-/* Returns the minimum number of rows in a claim. Fewer rows are not worth a separate log entry. */
+/* Returns the minimum number of rows in a claim (a run of rows that is locked as a whole and
+ * spilled directly). Fewer rows are not worth a separate log entry. */
 uint32_t txn_claim_rows_min(const struct kv *kv);
-/* Claims a prefix of the `left` remaining rows of the request, which are read from `in`. Returns
- * false and claims nothing if fewer than txn_claim_rows_min rows qualify. Never waits. */
+/* Claims a prefix of the `left` remaining rows of the request, which locks them without entering
+ * them in the lock table. The rows are read from `in`. Returns false and claims nothing if fewer
+ * than txn_claim_rows_min rows qualify. Never waits. */
 bool txn_claim_begin(struct txn_claim *c, struct lock_txn *txn, struct buf_reader in,
                      uint64_t left);
-/* Ends the claim and spills the rows that stay locked, unless `code` or result->status shows that
- * the request has failed. Returns the request's resulting error code. The transaction may have
- * ended since txn_claim_begin. */
+/* Ends the claim that txn_claim_begin made, and writes the rows that stay locked to the
+ * transaction's spill tablet, unless `code` or result->status shows that the request has failed.
+ * Returns the request's resulting error code. The transaction may have ended since txn_claim_begin.
+ */
 int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_result *result,
                   struct err *err) MUST_CHECK;
-/* Acts as txn_claim_end for the last claim of a request, but may return before the entry is
- * applied. A copy of the claim then remains as a trailing claim. */
+/* Acts as txn_claim_end for the last rows of a request, but may return before their log entry is
+ * applied. A copy of the claim (a trailing claim) then keeps the rows locked until that happens. */
 int txn_claim_end_last(struct task *task, struct txn_claim *c, int code, struct txn_result *result,
                        struct err *err) MUST_CHECK;
-/* Waits until the transaction has no trailing claim from a request with a sequence number below
- * `before`. Returns whether it waited. The wait cannot be canceled, because the entry is already
- * being replicated. */
+/* Waits until the transaction has no trailing claim (rows whose request was answered before their
+ * log entry was applied) from a request with a sequence number below `before`. Returns whether it
+ * waited. The wait cannot be canceled, because the entry is already being replicated. */
 bool txn_claim_await(struct task *task, struct txn_group *g, const struct kv_txn_id *id,
                      uint32_t before);
 void txn_claim_done(struct txn_claim *c);

@@ -87,10 +87,12 @@ static int record_table_locks(struct task *task, struct txn_group *g, struct loc
     buf_done(&entry);
     if (code || result->status != TXN_OK)
         return code;
-    /* A record exists exactly if locks remain, unless the transaction ended in the meantime. */
+    /* The replicated record of the transaction's table locks exists exactly if it still holds some,
+     * unless the transaction ended in the meantime. */
     assert(answer.verdict != TXN_DONE || !n == !txn_state_gates(g->group, &id, NULL) ||
            !lock_table_txn(&g->locks, &id) || g->kv->faults);
-    /* An earlier version of the record was still being replicated, so the gateway must retry. */
+    /* An earlier version of the table lock record was still being replicated, so the sender must
+     * retry. */
     if (answer.verdict == TXN_STALE)
         result->status = TXN_BUSY;
     else if (answer.verdict != TXN_DONE)
@@ -164,8 +166,8 @@ static int acquire_in_memory(struct task *task, struct txn_group *g, const struc
     *txn = NULL;
     if (!requester)
         return ERR_SERIALIZATION_FAILURE;
-    /* Do not give the gateway an incarnation. A logged table lock survives the loss of the
-     * in-memory entry that the incarnation identifies. */
+    /* Do not return the identity of the in-memory lock table entry (`lock_epoch` and `incarnation`)
+     * to the sender. A logged table lock survives the loss of that entry. */
     if (!call->incarnation)
         result->lock_epoch = result->incarnation = 0;
     if (!(g->kv->faults & TXN_FAULT_WRITERS_PASSED))
@@ -210,8 +212,8 @@ int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn
     assert(mode < KV_SHARE || has_no_writers(g, txn, storage) || g->kv->faults);
     if (!several && is_recorded(g, &txn->id, storage, mode))
         code = 0;
-    /* The earlier table locks were lost, and a new record must not hide that (transactions.md,
-     * S16). */
+    /* The transaction's earlier table locks were lost, and logging a new table lock record must not
+     * hide that (transactions.md, S16). */
     else if (known && known != txn_state_gates(g->group, &txn->id, NULL))
         code = txn_fail_locks_lost(result, err);
     else

@@ -1,6 +1,6 @@
 /* txn_wait.c: waits for a lock or for the end of a transaction. A waiter periodically checks the
  * transactions that block it. It starts recovery for one whose outcome stays undecided, and reports
- * running ones to its own gateway for deadlock detection. */
+ * running ones to the node of its own session for deadlock detection. */
 #include <assert.h>
 
 #include "storage/txn/group/txn_spill_tablet.h"
@@ -33,14 +33,14 @@ static int fail_deadline(bool lock_timeout, struct err *err)
 
 static int fail_wait(int code, struct err *err)
 {
-    /* The gateway adds the details of the deadlock to this error. */
+    /* The session's node adds the details of the deadlock to this error. */
     if (code == ERR_DEADLOCK_DETECTED)
         return err_set(err, ERR_DEADLOCK_DETECTED, "deadlock detected");
     return err_set(err, code, "the transaction was ended while it waited for a lock");
 }
 
 /* Starts recovery for blocking transactions whose outcome has been undecided for too long, and
- * reports running blockers to the waiter's gateway for deadlock detection. */
+ * reports running blockers to the node of the waiting session for deadlock detection. */
 static void check_blockers(struct txn_group *g, const struct lock_waiter *waiter, hlc_time since)
 {
     struct lock_txn *blockers[TXN_EDGES_MAX];
@@ -52,7 +52,8 @@ static void check_blockers(struct txn_group *g, const struct lock_waiter *waiter
         if (blockers[i]->phase != LOCK_ACTIVE)
             continue;
         waits_for_running = true;
-        /* Makes txn_upkeep.c ask the blocker's gateway whether the transaction still exists. */
+        /* Makes txn_upkeep.c ask the node that runs the blocking transaction whether that
+         * transaction still exists. */
         blockers[i]->in_the_way = true;
     }
     if (waits_for_running)
@@ -152,14 +153,15 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
     return 0;
 }
 
-/* Returns whether the tablet sizes suggest that the transaction's rows for this shard will be
- * ingested as files, which takes little more than a flush (transactions.md, B10). */
+/* Returns whether the tablet sizes suggest that the table will take over the transaction's spilled
+ * rows for this shard as whole files, which takes little more than a flush (transactions.md, B10).
+ */
 static bool is_about_to_ingest(const struct txn_group *g, const struct lock_txn *txn,
                                uint64_t storage, uint16_t shard)
 {
-    const struct lsm *annex = txn_find_ingest_tablet(g, txn, storage, shard);
+    const struct lsm *ingest_tablet = txn_find_ingest_tablet(g, txn, storage, shard);
     const struct lsm *side = group_tablet(g->group, txn->spill, 0);
-    return annex && side && txn_spill_tablet_is_large(g->kv, annex) &&
+    return ingest_tablet && side && txn_spill_tablet_is_large(g->kv, ingest_tablet) &&
            !txn_spill_tablet_is_large(g->kv, side);
 }
 
@@ -171,8 +173,8 @@ void txn_wait_for_ingestion(struct task *task, struct txn_group *g, uint64_t sto
         if (!t->settling || t->outcome_ts > read->read_ts ||
             !is_about_to_ingest(g, t, storage, shard))
             continue;
-        /* The time limit counts from the commit, so that a slow ingestion does not delay one read
-         * after another. */
+        /* The time limit counts from the commit, so that a slow handover of the transaction's files
+         * does not delay one read after another. */
         uint64_t now_us = hlc_wall_us(g->kv->hlc), at_us = hlc_micros(t->outcome_ts);
         uint64_t age_ns = now_us > at_us ? (now_us - at_us) * 1000 : 0;
         if (age_ns >= INGEST_WAIT_NS)

@@ -17,8 +17,8 @@ struct txn_decided {
     uint32_t anchor_group;
     uint32_t epoch;
     uint8_t outcome; /* Either TXN_COMMITTED or TXN_ABORTED. */
-    /* Whether the groups passed with it are all of its participants. Only then can the transaction
-     * record and the resolution records be deleted afterwards. */
+    /* Whether the Raft groups passed with this struct are all of the transaction's participants.
+     * Only then can the records that the groups keep of its outcome be deleted afterwards. */
     bool all;
     uint32_t n_groups;
     hlc_time ts;
@@ -37,17 +37,18 @@ void txn_maintenance_register(struct kv *kv);
 void txn_maintenance_start(struct task *task, struct kv *kv);
 void txn_finishers_stop(struct kv_core *core);
 
-/* Returns whether the transaction's gateway can be reached and reports that it is committing the
- * transaction. */
+/* Returns whether the node that runs the transaction (its gateway) can be reached and reports that
+ * it is committing the transaction. */
 bool txn_gateway_is_committing(struct task *task, struct kv *kv, const struct kv_txn_id *txn);
-/* Returns whether the transaction still exists at its gateway. Also returns true if the gateway
- * cannot be reached. */
+/* Returns whether the transaction still exists on the node that runs it (its gateway). Also returns
+ * true if that node cannot be reached. */
 bool txn_gateway_knows(struct task *task, struct kv *kv, const struct kv_txn_id *txn);
 
 /* ---- deadlocks ---- */
 
-/* Reports to the waiter's gateway that the transaction is waiting for `others` in this group.
- * `since` is the start of the wait and also identifies it. */
+/* Reports to the node that runs the transaction `waiter` that the transaction is waiting for
+ * `others` in this Raft group. `since` is the start time of the wait and also identifies the wait.
+ */
 void txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_time since,
                     struct lock_txn *const *others, uint32_t n);
 /* Sets the error deadlock_detected (40P01) with the transaction's deadlock report, and returns the

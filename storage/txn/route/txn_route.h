@@ -16,9 +16,10 @@
 void kv_txn_call_init(const struct kv_txn *txn, const struct kv_part *part, uint8_t op,
                       uint32_t group, struct txn_call *call);
 
-/* Sends the request to the group's leader, and retries as long as that is safe. The statuses
- * TXN_ELSEWHERE and TXN_BUSY are retried until the deadline. A request that may already have been
- * executed is retried only if `repeatable` is set. Otherwise the status is TXN_UNSURE. */
+/* Sends the request to the Raft group's leader, and retries as long as that is safe. The statuses
+ * TXN_ELSEWHERE (not the leader) and TXN_BUSY are retried until the deadline. A request that may
+ * already have been executed is retried only if `repeatable` is set. Otherwise the status is
+ * TXN_UNSURE (outcome unknown). */
 int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repeatable,
              struct txn_result *result, struct err *err) MUST_CHECK;
 /* Asks the group's leader to propose `command` as a Raft log entry, and returns the result of

@@ -33,8 +33,8 @@ struct cluster_audit {
 /* Starts the checks on `node`. The simulation driver calls this between events, and audit->done is
  * set when they have finished. */
 void cluster_audit_start(struct cluster_audit *audit, struct node *node, struct intmap *sums);
-/* Returns a description of the state that finished transactions have left in group `id`, or NULL if
- * there is none. */
+/* Returns a description of any locks or rows that finished transactions have left behind in Raft
+ * group `id`, or NULL if there are none. */
 const char *cluster_audit_group(struct kv *kv, uint32_t id);
 /* Compares the local replica of a tablet with the checksum in `sums`, or records it if it is the
  * first. Fails if the replica differs or cannot be read. */

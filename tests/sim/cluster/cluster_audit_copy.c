@@ -38,7 +38,7 @@ int cluster_audit_copy(struct task *task, struct store *store, uint32_t group,
         return err->code;
     uint64_t *first = intmap_get(sums, key);
     if (!first) {
-        /* This is never freed, because each run has its own process. */
+        /* This is never freed, because each simulation run has its own process. */
         first = mem_alloc(sizeof *first);
         *first = sum;
         intmap_put(sums, key, first);

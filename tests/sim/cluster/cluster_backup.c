@@ -103,7 +103,8 @@ void backup_operate(struct task *task, void *arg)
     struct err err;
     cl.c.answer_ns = 30 * SIM_SECOND;
     cl.c.log = w->verbose ? stderr : NULL;
-    /* Wait so that no recovery point predates the tables. */
+    /* Wait before the first backup, so that no point in time that it can restore predates the
+     * workload's tables. */
     (void)!task_sleep(task, SIM_SECOND / 2, &err);
     while (!w->stop && !w->result->failed)
         run_verb(&cl, client_chance(&cl, 0.6) ? backup_create : backup_archive, job);

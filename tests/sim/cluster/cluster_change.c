@@ -97,7 +97,8 @@ static void insert_row(struct client *cl, uint32_t t)
         return;
     uint32_t id = ch->n_rows[t]++;
     ch->rows[t][id].made = FATE_UNKNOWN;
-    /* 23503 is expected because the referenced row of `keepers` may be temporarily deleted. */
+    /* A foreign key violation (23503) is expected, because the referenced row of the table
+     * `keepers` may be temporarily deleted. */
     ch->rows[t][id].made =
         fate(cl,
              sql_run(cl->task, &cl->c, "INSERT INTO c%u (id, v, k, n) VALUES (%u, %u, %u, 0)", t,

@@ -54,7 +54,9 @@ struct change_thing {
 /* An operation and its interval in logical time. It is the INSERT of row i into `spool`, a TRUNCATE
  * of `spool`, or the redefinition of the view `mark` as i. */
 struct change_tick {
-    uint32_t from, to; /* The start and end ticks. `to` is UINT32_MAX if the end is unknown. */
+    /* The start and end of the operation in logical time. `to` is UINT32_MAX if the end is unknown.
+     */
+    uint32_t from, to;
     uint8_t fate;
     bool truncate;
 };
@@ -72,8 +74,8 @@ void change_prepare(struct task *task, struct cluster_work *w, struct sql_client
 void change_work(struct client *cl);
 /* Writes the catalog name of ch->things[i] to `out`. */
 void change_thing_name(const struct changes *ch, uint32_t i, char *out, size_t size);
-/* Checks the rows, things and constraints that `node` returns against the recorded history, and
- * checks that no table is still locked. */
+/* Checks the rows, indexes, columns and constraints that `node` returns against the recorded
+ * history, and checks that no table is still locked. */
 void change_check(struct task *task, struct cluster_work *w, struct sql_client *c, uint32_t node);
 
 #endif

@@ -9,7 +9,7 @@
 #include "tests/sim/env_sim.h"
 
 /* Recommissions a node that would otherwise wait for the operator forever. That is a drained node,
- * or one that was marked for replacement and returned before it had a successor. */
+ * or one that was marked for replacement and came back before a new node had replaced it. */
 static void take_back(struct client *cl, uint32_t node)
 {
     if (client_change_node(cl))

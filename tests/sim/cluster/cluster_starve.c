@@ -1,9 +1,9 @@
 /* cluster_starve.c: checks that nodes that are starved of CPU keep their leaderships and
  * transactions.
  *
- * All nodes report long waits for a CPU, and each in turn is paused for several support intervals.
- * No group may change its term, and no client may lose its locks (work_judge). Then a leader
- * crashes, and its group must fail over as quickly as usual.
+ * All nodes report long waits for a CPU, and each in turn is paused for several times as long as a
+ * leader lease lasts. No group may change its term, and no client may lose its locks (work_judge).
+ * Then a leader crashes, and its group must fail over as quickly as usual.
  */
 #include "server/node/node.h"
 #include "storage/tablet/group_int.h"

@@ -57,8 +57,8 @@ void versions_watch(struct world *w)
         return;
     bool is_due = sim_now(w->sim) >= w->upgrade_at;
     w->result->finalised = is_any_finalised(w);
-    /* With membership changes, the holdout may have been removed, which allows early finalization.
-     */
+    /* With membership changes, the node that stays on the old version (`holdout`) may have been
+     * removed, which allows the upgrade to be finalized early. */
     if (w->result->finalised && !is_due && !w->config->members)
         cluster_work_fail(w->work, "finalised, though node %u was never upgraded",
                           w->holdout->i + 1);

@@ -55,7 +55,8 @@ uint32_t world_count_settled(const struct world *w);
 /* Flips a bit in a table file, the WAL or the manifest of the machine w->frail. */
 void damage_disk(struct world *w);
 
-/* Returns the supported version of the program that machine `m` is about to start. */
+/* Chooses whether machine `m` starts the old or the new release, and returns the highest cluster
+ * version that this release supports. */
 uint32_t versions_choose(struct world *w, const struct machine *m);
 /* Checks that the upgrade was not finalized too early. Once the upgrade is due, also restarts a
  * random machine if it is outdated. The driver calls this periodically. */
