@@ -294,7 +294,9 @@ static void put_select(struct rand_gen *g, const char *types, int depth, const c
     /* PostgreSQL 15 does not sort by a column that a condition equates with a constant, even if
      * grouping sets make it null. A subquery hides the condition from the ORDER BY. */
     bool hides = strstr(from.text, " = ") && has_grouping_sets(from.text);
-    fprintf(g->out, "SELECT %s%s", distinct, hides ? "* FROM (SELECT " : "");
+    fprintf(g->out, "SELECT %s", distinct);
+    for (int i = 0; hides && types[i]; i++)
+        fprintf(g->out, "sets.%c%s", 'a' + i, types[i + 1] ? ", " : " FROM (SELECT ");
     put_targets(g, types, depth > 1 ? depth : 1);
     fprintf(g->out, " FROM %s%s", from.text, hides ? " OFFSET 0) AS sets" : "");
     free(from.text);
