@@ -145,6 +145,14 @@ static bool put_ready(struct task *task, struct sql_node *node, struct buf *out)
     return in_the_way == 0;
 }
 
+bool http_is_ready(struct task *task, struct sql_node *node)
+{
+    struct buf page = {0};
+    bool is_ready = put_ready(task, node, &page);
+    buf_done(&page);
+    return is_ready;
+}
+
 static void show_health(struct task *task, const struct http_request *r, struct http_answer *a)
 {
     buf_put_text(&a->body, "ok\n");
@@ -184,6 +192,7 @@ static const struct page {
 } pages[] = {
     {"/health", show_health, .is_open = true},
     {"/ready", show_ready, .is_open = true},
+    {"/leader", leader_check, .is_open = true},
     {"/metrics", show_metrics},
     {"/status", show_status},
     {"/status/of", manage_status_of, .is_of_secure_nodes = true},

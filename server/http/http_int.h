@@ -31,6 +31,13 @@ struct http_answer {
 /* Sets the HTTP status of the response and makes one formatted line of text its body. */
 void http_refuse(struct http_answer *a, int status, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
+/* Returns whether the node serves statements, as /ready reports it. */
+bool http_is_ready(struct task *task, struct sql_node *node);
+
+/* ---- leader_check.c ---- */
+/* The handler of /leader. */
+void leader_check(struct task *task, const struct http_request *r, struct http_answer *a);
+
 /* ---- access.c ---- */
 enum http_right { HTTP_MAY_WATCH, HTTP_MAY_MANAGE };
 /* Checks that the sender of the request has the given right. If not, returns false and puts the
@@ -42,6 +49,9 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
 void access_audit(const struct http_request *r, const char *command, const struct http_answer *a);
 
 /* ---- manage.c ---- */
+enum { HTTP_NAME_BYTES = 64 };
+/* Decodes a percent-encoded SQL name. Returns false if it is empty, too long or has a zero byte. */
+bool http_decode_name(const char *text, char out[HTTP_NAME_BYTES]);
 /* The handlers of the management routes. The caller must already have checked that the sender is
  * authorized. */
 void manage_status_of(struct task *task, const struct http_request *r, struct http_answer *a);

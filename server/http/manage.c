@@ -27,7 +27,7 @@
 #include "storage/tablet/store.h"
 
 enum { METHOD_STATUS = 250, METHOD_AUTHORITY = 251, METHOD_STEP = 252 };
-enum { ROLE_BYTES = 64, STEP_BYTES = 16 };
+enum { STEP_BYTES = 16 };
 #define STATUS_NS UINT64_C(2000000000)
 #define STEP_NS UINT64_C(25000000000)
 
@@ -150,12 +150,10 @@ void manage_token(struct task *task, const struct http_request *r, struct http_a
     cert_pair_done(&authority);
 }
 
-/* Decodes a percent-encoded role name (%41 becomes A). Returns false if the name is empty, is too
- * long, or contains a NUL. */
-static bool decode_role(const char *text, char out[ROLE_BYTES])
+bool http_decode_name(const char *text, char out[HTTP_NAME_BYTES])
 {
     size_t n = 0;
-    for (; *text && n < ROLE_BYTES - 1; n++) {
+    for (; *text && n < HTTP_NAME_BYTES - 1; n++) {
         bool is_coded =
             text[0] == '%' && isxdigit((unsigned char)text[1]) && isxdigit((unsigned char)text[2]);
         out[n] = is_coded ? (char)strtoul((char[]){text[1], text[2], 0}, NULL, 16) : *text;
@@ -167,12 +165,12 @@ static bool decode_role(const char *text, char out[ROLE_BYTES])
 
 void manage_client(struct task *task, const struct http_request *r, struct http_answer *a)
 {
-    char role[ROLE_BYTES];
+    char role[HTTP_NAME_BYTES];
     struct cert_pair authority = {0}, made = {0};
     struct cert_request wish = {
         .common_name = role, .now_s = now_of(task), .days = CERT_CLIENT_DAYS};
     struct err err;
-    if (!decode_role(r->query, role)) {
+    if (!http_decode_name(r->query, role)) {
         http_refuse(a, 400, "a role's name must follow the question mark");
     } else if (find_authority(r, &authority, a) && cert_issue(&authority, &wish, &made, &err)) {
         http_refuse(a, 409, "%s", err.message);

@@ -474,6 +474,8 @@ void node_apply_settings(struct node *node)
     controller_set_dead_node_timeout(node->sql.placement_controller,
                                      (uint64_t)set->node_dead_timeout);
     controller_set_delay(node->sql.placement_controller, set->rebalance_delay);
+    controller_set_leader_policy(node->sql.placement_controller, set->leader_follows_workload,
+                                 (uint32_t)set->preferred_leader_node);
     controller_set_load_limits(node->sql.placement_controller, (uint64_t)set->tablet_load_max,
                                set->tablet_merge_delay);
     if (node->store)

@@ -10,6 +10,7 @@
 enum {
     GAIN_PER_MEAN = 20,
     ROOM_PER_BYTE = 2,
+    IDLE_PER_SATURATED = 100,
     LEADS_PERCENT_MAX =
         120 /* The most leaderships that a node should need to have, as a percentage of the mean. */
 };
@@ -250,7 +251,57 @@ static bool transfer_leadership_first(const struct cluster_load *s, uint32_t gro
     return true;
 }
 
-/* ---- rule 5: moving leaderships ---- */
+/* ---- rule 5: moving leaderships to the preferred node or to the clients ---- */
+
+static bool may_lead(const struct balance_view *v, const struct balance_group *g, uint32_t node)
+{
+    return node_set_has(g->holders & find_leaders(v), node);
+}
+
+/* Returns whether the group's leader must not be moved merely to even out the counts. */
+static bool is_pinned(const struct balance_view *v, const struct balance_group *g)
+{
+    return g->demand.is_resting || g->leader == v->preferred || g->leader == g->demand.majority;
+}
+
+/* Returns the node that attracts the group's leadership, or 0 if there is none. led[n] is the
+ * request rate of the groups that node n leads. A node whose groups are almost idle accepts even a
+ * group that exceeds the limit alone, because that group would saturate any other node too. */
+static uint32_t find_attracting_node(const struct balance_view *v, const struct balance_group *g,
+                                     const uint64_t *led)
+{
+    uint32_t node = g->demand.dominant;
+    if (may_lead(v, g, v->preferred))
+        return v->preferred;
+    if (g->demand.is_resting || !may_lead(v, g, node))
+        return 0;
+    bool is_idle = led[node] <= v->node_requests_max / IDLE_PER_SATURATED;
+    return is_idle || led[node] + g->demand.requests <= v->node_requests_max ? node : 0;
+}
+
+/* Chooses the busiest group whose leadership is attracted by another node. */
+static bool attract_leader(const struct balance_view *v, struct balance_step *step)
+{
+    uint64_t led[NODE_SET_MAX + 1] = {0};
+    for (uint32_t i = 1; i < v->n_groups; i++)
+        led[v->groups[i].leader] += v->groups[i].demand.requests;
+    for (uint32_t i = 1; i < v->n_groups; i++) {
+        const struct balance_group *g = &v->groups[i];
+        uint32_t to = find_attracting_node(v, g, led);
+        if (to && to != g->leader && !g->demand.is_backing_off &&
+            (!step->kind || g->demand.requests > v->groups[step->group - 1].demand.requests))
+            *step = (struct balance_step){BALANCE_ATTRACT, i + 1, g->leader, to};
+    }
+    if (step->kind)
+        snprintf(step->text, sizeof step->text,
+                 "transfer the leadership of group %u from node %u to node %u, which %s",
+                 step->group, step->from, step->to,
+                 step->to == v->preferred ? "is the preferred leader"
+                                          : "sends most of its requests");
+    return step->kind != BALANCE_NONE;
+}
+
+/* ---- rule 6: evening out leaderships ---- */
 
 /* Searches breadth-first for a chain of leadership transfers from the node `start` to a node that
  * leads at least two fewer groups. successors[n] is the set of nodes to which node n could transfer
@@ -280,7 +331,8 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
     node_set successors[NODE_SET_MAX + 1] = {0};
     uint32_t shortest = UINT32_MAX, busiest = 0;
     for (uint32_t i = 1; i < v->n_groups; i++)
-        successors[v->groups[i].leader] |= v->groups[i].holders & find_leaders(v);
+        if (!is_pinned(v, &v->groups[i]))
+            successors[v->groups[i].leader] |= v->groups[i].holders & find_leaders(v);
     for (uint32_t node = 0; (node = node_set_next(v->nodes, node));) {
         uint32_t from, to, length = find_transfer_chain(s, successors, node, &from, &to);
         if (!length || length >= shortest)
@@ -291,7 +343,7 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
     }
     for (uint32_t i = 1; busiest && i < v->n_groups; i++) {
         const struct balance_group *g = &v->groups[i];
-        if (g->leader == step->from && node_set_has(g->holders, step->to) &&
+        if (g->leader == step->from && node_set_has(g->holders, step->to) && !is_pinned(v, g) &&
             (!step->group || g->bytes < v->groups[step->group - 1].bytes))
             step->group = i + 1;
     }
@@ -306,6 +358,17 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
 
 /* ---- choosing and applying a step ---- */
 
+/* Returns whether a node leads at least two groups more than another, and one of them is pinned. */
+static bool has_pinned_surplus(const struct cluster_load *s)
+{
+    const struct balance_view *v = s->view;
+    uint32_t fewest = s->of[find_transfer_target(s, v->nodes)].leads;
+    for (const struct balance_group *g = v->groups + 1; g < v->groups + v->n_groups; g++)
+        if (is_pinned(v, g) && s->of[g->leader].leads >= fewest + 2)
+            return true;
+    return false;
+}
+
 static void explain_no_step(const struct cluster_load *s, struct balance_step *step)
 {
     double skew = balance_skew(s->view);
@@ -314,9 +377,13 @@ static void explain_no_step(const struct cluster_load *s, struct balance_step *s
     uint32_t emptiest = find_emptiest(s, s->view->nodes), most = 0;
     for (uint32_t node = 0; (node = node_set_next(s->view->nodes, node));)
         most = s->of[node].copies > most ? s->of[node].copies : most;
+    bool are_bytes_even = skew <= SKEW_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN;
     if (most >= s->of[emptiest].copies + 2)
         snprintf(step->text, sizeof step->text, "node %u has no room for its share", emptiest);
-    else if (skew <= SKEW_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN)
+    else if (are_bytes_even && has_pinned_surplus(s))
+        snprintf(step->text, sizeof step->text,
+                 "replicas are even, and leaders stay with their clients or on the preferred node");
+    else if (are_bytes_even)
         snprintf(step->text, sizeof step->text, "copies and leaders are even");
     else
         snprintf(step->text, sizeof step->text,
@@ -334,7 +401,7 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
         return;
     assert(!s.of[0].leads);
     if (!add_group(&s, step) && !balance_replicas(&s, step) && !balance_bytes(&s, step) &&
-        !balance_leaders(&s, step))
+        !attract_leader(view, step) && !balance_leaders(&s, step))
         explain_no_step(&s, step);
     if (step->kind == BALANCE_COPY &&
         !transfer_leadership_first(&s, step->group, step->from, step) && step->back)

@@ -9,14 +9,17 @@
  *    more than 1.2 times the mean.
  * 3. Move a replica from a node to one that has at least two fewer replicas.
  * 4. Move a replica, or swap two, if a node stores more than 1.1 times the mean number of bytes.
- * 5. Move the leadership of a data group, until no transfer can reduce a difference of two
- *    leaderships between nodes.
+ * 5. Move the leadership of a data group to the preferred node, or else to the node that sends most
+ *    of its requests (leader_affinity.h), unless that node is saturated.
+ * 6. Move the leadership of a data group, until no transfer can reduce a difference of two
+ *    leaderships between nodes. Leaders that are on the preferred node or with their clients count,
+ *    but are not moved.
  *
  * If the replica to be moved is the leader, its leadership is transferred first, as a separate
  * step.
  *
  * With as many groups as nodes, rule 3 leaves three replicas on each node. By Hall's theorem, each
- * node can then lead exactly one group. Rule 5 finds that assignment, if necessary by a chain of
+ * node can then lead exactly one group. Rule 6 finds that assignment, if necessary by a chain of
  * transfers through other nodes. The system group is small and is not moved.
  *
  * Invariants:
@@ -24,7 +27,8 @@
  *    lexicographically: the leaderships on slow nodes, the missing groups, the sums of squares of
  *    the nodes' replicas, bytes and leaderships, and the length of the shortest chain of transfers
  *    that lowers the last sum. A transfer that prepares a replica move is followed by a replica
- *    move.
+ *    move. Rule 5 may raise the last two values, but under a steady load it moves a leader to
+ *    a node from which rules 5 and 6 never move it again.
  * 2. A replica is moved for its size only if the gain is at least one twentieth of the mean and at
  *    least BALANCE_GAIN_BYTES_MIN, so that noise causes no moves.
  * 3. Every group keeps three replicas on eligible nodes. A replica is moved only to a disk with
@@ -33,6 +37,7 @@
 #ifndef CAIRN_STORAGE_PLACEMENT_BALANCE_H
 #define CAIRN_STORAGE_PLACEMENT_BALANCE_H
 
+#include "storage/placement/leader_affinity.h"
 #include "storage/tablet/place.h"
 
 enum { BALANCE_GAIN_BYTES_MIN = 32 << 20, BALANCE_TEXT_MAX = 200 };
@@ -43,6 +48,7 @@ struct balance_group {
     uint64_t bytes;
     /* Whether a replica moved recently. The group is then not moved again because of its size. */
     bool has_moved;
+    struct leader_demand demand;
 };
 
 struct balance_view {
@@ -51,13 +57,23 @@ struct balance_view {
     /* Whether all replicas are on eligible nodes and no move is in progress. If not, the only
      * possible step is to move leadership off a slow disk. */
     bool is_calm;
+    uint32_t preferred; /* The node that should lead all data groups that it can, or 0 for none. */
+    /* The most requests per second that the groups led by an unsaturated node receive. */
+    uint64_t node_requests_max;
     uint64_t free_bytes[NODE_SET_MAX + 1]; /* The free disk space, indexed by node ID. */
     uint32_t n_groups;
     /* Element i describes the group with ID i + 1. */
     struct balance_group groups[1 + PLACE_DATA_GROUPS_MAX];
 };
 
-enum balance_kind { BALANCE_NONE, BALANCE_RELIEVE, BALANCE_ADD, BALANCE_COPY, BALANCE_LEAD };
+enum balance_kind {
+    BALANCE_NONE,
+    BALANCE_RELIEVE,
+    BALANCE_ADD,
+    BALANCE_COPY,
+    BALANCE_LEAD,
+    BALANCE_ATTRACT
+};
 
 struct balance_step {
     enum balance_kind kind;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/log.h"
@@ -52,12 +53,15 @@ struct group_watch {
     /* When a replica was last moved and a leadership transfer last requested, or 0 for never. */
     mono_ns moved_at, advised_at;
     uint32_t transfer_requests; /* The number of consecutive leadership transfer requests. */
+    struct leader_affinity affinity;
 };
 
 struct watch {
     node_set nodes;      /* The nodes that were eligible for replicas at the last check. */
     mono_ns nodes_since; /* When `nodes` last changed, or 0 before the first check. */
     bool is_at_rest;
+    node_set reported;     /* The nodes that have reported their sent requests in this round. */
+    mono_ns round_started; /* When the previous round ended, or 0 if its counts were incomplete. */
     struct node_watch of_node[NODE_SET_MAX + 1];
     struct group_watch of_group[2 + PLACE_DATA_GROUPS_MAX]; /* Indexed by group ID. */
 };
@@ -67,6 +71,8 @@ struct balancer {
     const struct store_dir *dir;
     _Atomic int64_t delay_ms, cold_ms;
     _Atomic uint64_t hot_per_second;
+    _Atomic bool follows_workload;
+    _Atomic uint32_t preferred_node;
     struct watch seen;
     struct table_load_map heat;
     struct balance_view view;
@@ -98,6 +104,12 @@ void balancer_set_load_limits(struct balancer *b, uint64_t per_second, int64_t c
     atomic_store(&b->cold_ms, cold_ms);
 }
 
+void balancer_set_leader_policy(struct balancer *b, bool follows_workload, uint32_t preferred_node)
+{
+    atomic_store(&b->follows_workload, follows_workload);
+    atomic_store(&b->preferred_node, preferred_node);
+}
+
 enum heat balancer_table_load(const struct balancer *b, uint64_t table)
 {
     return table_load_of(&b->heat, table);
@@ -106,7 +118,7 @@ enum heat balancer_table_load(const struct balancer *b, uint64_t table)
 void balancer_forget(struct balancer *b)
 {
     table_load_reset(&b->heat);
-    if (b->seen.nodes_since)
+    if (b->seen.nodes_since || b->seen.round_started)
         memset(&b->seen, 0, sizeof b->seen);
 }
 
@@ -128,6 +140,27 @@ static void note_disk(struct node_watch *w, const struct node_stats_answer *answ
     w->sync_ns = answer->sync_ns;
 }
 
+/* Records the per-group entries of a node's response. */
+static void note_groups(struct watch *seen, uint32_t node, struct node_stats_answer *answer,
+                        uint8_t *leaders)
+{
+    uint32_t entry;
+    uint64_t value;
+    while (node_stats_next_group(answer, &entry, &value)) {
+        uint32_t group = entry & ~(uint32_t)NODE_STATS_SENT;
+        if (group > 1 + PLACE_DATA_GROUPS_MAX)
+            return;
+        struct group_watch *w = &seen->of_group[group];
+        if (entry & NODE_STATS_SENT) {
+            seen->reported |= node_set_of(node);
+            leader_affinity_count(&w->affinity, node, value);
+        } else {
+            w->bytes = w->bytes ? w->bytes - w->bytes / SMOOTHING + value / SMOOTHING : value;
+            leaders[group] = (uint8_t)node;
+        }
+    }
+}
+
 /* Sends a statistics request, which may include a leadership transfer, to one node. If `leaders` is
  * not NULL, the response is recorded, and leaders[g] is set to the node for each group g that it
  * leads. */
@@ -139,9 +172,8 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
     struct node_stats_answer answer;
     struct err ignored; /* If the request fails, the node's groups simply have no known leader. */
     bool counts = leaders && rpc_version_of(b->rpc, node).level >= NODE_STATS_REQUESTS_LEVEL;
-    uint32_t group;
-    uint64_t bytes, table, requests;
-    node_stats_request_put(&msg, advice, counts);
+    uint64_t table, requests;
+    node_stats_request_put(&msg, advice, counts, leaders && atomic_load(&b->follows_workload));
     struct rpc_call call = {.to = node,
                             .method = STORE_METHOD_SURVEY,
                             .cls = RPC_STATEMENT,
@@ -155,12 +187,7 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
         return;
     if (leaders && !node_stats_answer_take(reply.msg, reply.msg_len, &answer, &ignored)) {
         note_disk(&b->seen.of_node[node], &answer);
-        while (node_stats_next_group(&answer, &group, &bytes) &&
-               group <= 1 + PLACE_DATA_GROUPS_MAX) {
-            struct group_watch *w = &b->seen.of_group[group];
-            w->bytes = w->bytes ? w->bytes - w->bytes / SMOOTHING + bytes / SMOOTHING : bytes;
-            leaders[group] = (uint8_t)node;
-        }
+        note_groups(&b->seen, node, &answer, leaders);
         struct buf_reader tables = buf_reader_of(reply.payload, reply.payload_len);
         while (node_stats_next_table(&tables, &table, &requests))
             table_load_count(&b->heat, table, requests);
@@ -227,6 +254,23 @@ static void classify_tables(struct balancer *b, struct store *store)
         table_load_end_round(&b->heat, &limits, env_mono_ns(store_env(store)));
 }
 
+/* Ends a round of counting each node's requests. The shares are known only if all the nodes in
+ * `asked` have reported, in this round and at its start. Nodes of earlier releases never do. */
+static void end_request_round(struct watch *seen, struct store *store, node_set asked)
+{
+    mono_ns now = env_mono_ns(store_env(store));
+    bool is_complete = seen->reported == asked;
+    struct leader_round round = {
+        .now = now,
+        .elapsed_ns = is_complete && seen->round_started ? now - seen->round_started : 0,
+        .requests_min = (uint64_t)OPTIMIZATION(leader_follow_requests)};
+    for (uint32_t group = 1; group <= store_group_count(store); group++)
+        leader_affinity_end_round(&seen->of_group[group].affinity, &round,
+                                  seen->of_group[group].leader);
+    seen->round_started = is_complete ? now : 0;
+    seen->reported = 0;
+}
+
 void balancer_collect_stats(struct task *task, struct balancer *b, struct store *store)
 {
     uint8_t leaders[2 + PLACE_DATA_GROUPS_MAX] = {0};
@@ -243,6 +287,7 @@ void balancer_collect_stats(struct task *task, struct balancer *b, struct store 
         b->seen.of_group[group].leader = leaders[group];
     detect_slow_disks(task, b, asked);
     classify_tables(b, store);
+    end_request_round(&b->seen, store, asked);
 }
 
 /* ---- building the view of the cluster ---- */
@@ -257,6 +302,8 @@ static void fill_view(struct balancer *b, struct store *store,
         v->nodes &= store_node_drains(store, node) ? ~node_set_of(node) : UINT64_MAX;
     v->slow = find_slow(&b->seen, v->nodes, now);
     v->full = sight->full;
+    v->preferred = atomic_load(&b->preferred_node);
+    v->node_requests_max = (uint64_t)OPTIMIZATION(leader_follow_node_requests);
     for (uint32_t node = 1; node <= NODE_SET_MAX; node++)
         v->free_bytes[node] = b->seen.of_node[node].free_bytes;
     v->n_groups = store_group_count(store);
@@ -266,6 +313,7 @@ static void fill_view(struct balancer *b, struct store *store,
             .holders = store_group_holders(store, i + 1),
             .leader = w->leader,
             .bytes = w->bytes,
+            .demand = leader_affinity_demand(&w->affinity, now),
             .has_moved = w->moved_at && now - w->moved_at < MOVED_DELAYS * delay_ns(b)};
     }
     if (!b->seen.nodes_since || b->seen.nodes != v->nodes)
@@ -327,8 +375,11 @@ static void plan_step(struct balancer *b, const struct cluster_observation *sigh
 static uint64_t wait_ns(const struct balancer *b, const struct balance_step *step, mono_ns now)
 {
     const struct group_watch *w = &b->seen.of_group[step->group];
-    mono_ns at = step->kind == BALANCE_RELIEVE ? 0 : b->seen.nodes_since + delay_ns(b);
-    if (w->advised_at && (step->kind == BALANCE_LEAD || w->transfer_requests > GENTLE_ATTEMPTS)) {
+    bool follows_clients = step->kind == BALANCE_ATTRACT && step->to != b->view.preferred;
+    mono_ns at =
+        step->kind == BALANCE_RELIEVE || follows_clients ? 0 : b->seen.nodes_since + delay_ns(b);
+    if (w->advised_at && step->kind != BALANCE_ATTRACT &&
+        (step->kind == BALANCE_LEAD || w->transfer_requests > GENTLE_ATTEMPTS)) {
         uint32_t doublings =
             w->transfer_requests < DOUBLINGS_MAX ? w->transfer_requests : DOUBLINGS_MAX;
         mono_ns again = w->advised_at + (delay_ns(b) << doublings) / TRANSFERS_PER_DELAY;
@@ -341,7 +392,8 @@ static uint64_t wait_ns(const struct balancer *b, const struct balance_step *ste
 
 static bool moves_lead(const struct balance_step *step)
 {
-    return step->kind == BALANCE_LEAD || step->kind == BALANCE_RELIEVE;
+    return step->kind == BALANCE_LEAD || step->kind == BALANCE_RELIEVE ||
+           step->kind == BALANCE_ATTRACT;
 }
 
 void balancer_choose(struct balancer *b, struct store *store,
@@ -364,6 +416,10 @@ void balancer_choose(struct balancer *b, struct store *store,
     if (!moves_lead(step))
         return;
     struct group_watch *w = &b->seen.of_group[step->group];
+    if (step->kind == BALANCE_ATTRACT) {
+        leader_affinity_note_attempt(&w->affinity, step->to, now);
+        return;
+    }
     w->transfer_requests =
         now - w->advised_at > MOVED_DELAYS * delay_ns(b) + 2 * TRANSFER_TIMEOUT_MS * MS
             ? 1
@@ -374,12 +430,16 @@ void balancer_choose(struct balancer *b, struct store *store,
 void balancer_request_transfer(struct task *task, struct balancer *b,
                                const struct balance_step *step)
 {
-    uint32_t tries = b->seen.of_group[step->group].transfer_requests;
+    const struct group_watch *w = &b->seen.of_group[step->group];
+    uint32_t tries = step->kind == BALANCE_ATTRACT ? w->affinity.attempts : w->transfer_requests;
     struct leadership_transfer advice = {.group = step->group, .target = step->to};
     advice.anyway = step->kind == BALANCE_RELIEVE && tries > GENTLE_ATTEMPTS;
     advice.lull_ms =
-        step->kind == BALANCE_LEAD && tries <= GENTLE_ATTEMPTS ? SHORT_PAUSE_MS : LONG_PAUSE_MS;
-    log_event(task->env->log, LOG_INFO, "lead_advised", LOG_TEXT("reason", step->text));
+        step->kind != BALANCE_RELIEVE && tries <= GENTLE_ATTEMPTS ? SHORT_PAUSE_MS : LONG_PAUSE_MS;
+    if (step->kind == BALANCE_ATTRACT)
+        log_event(task->env->log, LOG_INFO, "leader_attracted", LOG_TEXT("reason", step->text));
+    else
+        log_event(task->env->log, LOG_INFO, "lead_advised", LOG_TEXT("reason", step->text));
     poll_node(task, b, step->from, &advice, NULL);
 }
 

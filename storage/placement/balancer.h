@@ -1,10 +1,11 @@
 /* balancer.h: the rebalancing part of the placement controller. It collects statistics from the
  * nodes once per second, asks balance.h for the next step, and decides when to take it.
  *
- * All delays are multiples of the setting `rebalance_delay`, called d here:
+ * Delays are multiples of the setting `rebalance_delay`, called d here:
  *
  * - No step starts until the set of available nodes has been stable for d, except for moving
- *   leadership off a slow disk.
+ *   leadership off a slow disk or to a group's clients. leader_affinity.h has the delays of the
+ *   latter, which do not depend on d.
  * - After a replica has moved, its group is not moved because of its size for 20 d.
  * - Repeated attempts to transfer the leadership of one group back off exponentially.
  * - A disk is slow if, in three consecutive polls, its syncs take more than 20 ms and more than 8
@@ -30,6 +31,8 @@ struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir);
 void balancer_destroy(struct balancer *b);
 /* Sets `rebalance_delay`. A negative value disables rebalancing. */
 void balancer_set_delay(struct balancer *b, int64_t delay_ms);
+/* Sets `leader_follows_workload` and `preferred_leader_node`. */
+void balancer_set_leader_policy(struct balancer *b, bool follows_workload, uint32_t preferred_node);
 /* Sets the request rate above which a table is hot (should be spread over more nodes), and how long
  * its load must stay low before it is cold (one tablet is enough). If `cold_ms` is negative, no
  * table becomes cold. */

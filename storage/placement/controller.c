@@ -200,7 +200,7 @@ static int rebalance_once(struct task *task, struct placement_controller *s, str
         return 0;
     observe_nodes(s, store, &sight);
     balancer_choose(s->balancer, store, &sight, &step);
-    if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE)
+    if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE || step.kind == BALANCE_ATTRACT)
         balancer_request_transfer(task, s->balancer, &step);
     if (step.kind != BALANCE_ADD && step.kind != BALANCE_COPY)
         return 0;
@@ -447,6 +447,12 @@ void controller_set_dead_node_timeout(struct placement_controller *placement_con
 void controller_set_delay(struct placement_controller *placement_controller, int64_t delay_ms)
 {
     balancer_set_delay(placement_controller->balancer, delay_ms);
+}
+
+void controller_set_leader_policy(struct placement_controller *placement_controller,
+                                  bool follows_workload, uint32_t preferred_node)
+{
+    balancer_set_leader_policy(placement_controller->balancer, follows_workload, preferred_node);
 }
 
 void controller_set_load_limits(struct placement_controller *placement_controller,

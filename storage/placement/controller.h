@@ -37,6 +37,9 @@ void controller_set_dead_node_timeout(struct placement_controller *placement_con
                                       uint64_t patience_ms);
 /* Sets `rebalance_delay`. A negative value disables rebalancing. */
 void controller_set_delay(struct placement_controller *placement_controller, int64_t delay_ms);
+/* Applies the settings `leader_follows_workload` and `preferred_leader_node`. */
+void controller_set_leader_policy(struct placement_controller *placement_controller,
+                                  bool follows_workload, uint32_t preferred_node);
 /* Applies the settings `tablet_load_max` and `tablet_merge_delay`. */
 void controller_set_load_limits(struct placement_controller *placement_controller,
                                 uint64_t per_second, int64_t cold_ms);

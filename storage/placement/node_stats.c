@@ -4,18 +4,32 @@
 #include "base/rpc/rpc.h"
 #include "base/runtime/env.h"
 #include "storage/lsm/lsm.h"
+#include "storage/tablet/store_requests.h"
 #include "storage/wal/wal.h"
 
 enum { NODE_STATS_VERSION = 1, NODE_STATS_VERSION_REQUESTS = 2, GROUP_BYTES = 12 };
 
 void node_stats_request_put(struct buf *out, const struct leadership_transfer *advice,
-                            bool with_requests)
+                            bool with_requests, bool with_sent)
 {
     buf_put_u8(out, with_requests ? NODE_STATS_VERSION_REQUESTS : NODE_STATS_VERSION);
     buf_put_le32(out, advice->group);
     buf_put_le32(out, advice->target);
     buf_put_le16(out, advice->lull_ms);
     buf_put_u8(out, advice->anyway);
+    if (with_sent)
+        buf_put_u8(out, 1);
+}
+
+static void put_sent_requests(struct store *store, struct buf *out)
+{
+    for (uint32_t group = 0; group <= store_group_count(store); group++) {
+        uint64_t requests = store_take_request_count(store, group);
+        if (group && !requests)
+            continue;
+        buf_put_le32(out, NODE_STATS_SENT + group);
+        buf_put_le64(out, requests);
+    }
 }
 
 int node_stats_serve(struct task *task, struct store *store, const char *path, const void *msg,
@@ -27,6 +41,7 @@ int node_stats_serve(struct task *task, struct store *store, const char *path, c
     uint32_t advised = buf_take_le32(&in), target = buf_take_le32(&in);
     uint16_t lull_ms = buf_take_le16(&in);
     bool anyway = buf_take_u8(&in);
+    bool with_sent = buf_reader_left(&in) && buf_take_u8(&in) == 1;
     struct wal_stats log;
     struct lsm_node_stats tablets;
     struct buf *requests = version == NODE_STATS_VERSION_REQUESTS ? &answer->payload : NULL;
@@ -49,6 +64,8 @@ int node_stats_serve(struct task *task, struct store *store, const char *path, c
         buf_put_le32(out, group);
         buf_put_le64(out, bytes);
     }
+    if (with_sent)
+        put_sent_requests(store, out);
     return 0;
 }
 

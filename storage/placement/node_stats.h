@@ -3,12 +3,17 @@
  * leadership.
  *
  *     request   u8 version | u32 group to transfer, or 0 | u32 target node | u16 pause in ms |
- *               u8 force
+ *               u8 force | optional u8 1, which asks for the requests that the node has sent
  *     response  u64 number of WAL syncs | u64 their total nanoseconds (both since startup) |
  *               u64 free disk space
  *               for each group that the node leads: u32 group | u64 bytes in files
+ *               if asked, for each group to which the node has sent requests since it was last
+ *               asked, and always for group 0: u32 group + NODE_STATS_SENT | u64 requests
  *     payload   version 2 only; for each tablet that the node leads and that had requests:
  *               u64 table | u64 requests from other nodes since the last version 2 request
+ *
+ * Earlier releases ignore the optional byte. The entry for group 0, which does not exist, shows
+ * that a node has understood it.
  *
  * A transfer request changes no stored state, so it may safely be lost, delayed or duplicated.
  * Malformed messages fail with protocol_violation (08P01).
@@ -21,6 +26,9 @@
 
 /* Nodes that support this cluster version understand version 2 of the request. */
 enum { NODE_STATS_REQUESTS_LEVEL = 8 };
+
+/* Marks an entry of the response that holds a request count instead of a size. */
+enum { NODE_STATS_SENT = 1 << 30 };
 
 struct rpc_out;
 
@@ -40,7 +48,7 @@ struct node_stats_answer {
 };
 
 void node_stats_request_put(struct buf *out, const struct leadership_transfer *advice,
-                            bool with_requests);
+                            bool with_requests, bool with_sent);
 /* Serves a request. It first attempts the leadership transfer, if one is requested, and then writes
  * the statistics to `answer`. `path` is the store's directory. May be called on any core. */
 int node_stats_serve(struct task *task, struct store *store, const char *path, const void *msg,

@@ -93,6 +93,8 @@ struct store_route_entry {
     bool is_new; /* has come in this boot: no log was ever written for it here */
     uint32_t core;
     _Atomic uint32_t leader_hint;
+    /* The requests that this node has sent to the group since they were last reported. */
+    _Atomic uint64_t requests_sent;
 };
 
 struct store {

@@ -2,6 +2,7 @@
  * handling of fatal store errors. */
 #include "storage/tablet/store_int.h"
 #include "storage/tablet/store_lsm.h"
+#include "storage/tablet/store_requests.h"
 
 /* ---- fatal errors ---- */
 
@@ -137,6 +138,19 @@ void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node)
     if (entry && node <= store->n_nodes &&
         atomic_load_explicit(&entry->leader_hint, memory_order_relaxed) != node)
         atomic_store_explicit(&entry->leader_hint, node, memory_order_relaxed);
+}
+
+void store_count_request(struct store *store, uint32_t group_id)
+{
+    struct store_route_entry *entry = store_find(store, group_id);
+    if (entry)
+        atomic_fetch_add_explicit(&entry->requests_sent, 1, memory_order_relaxed);
+}
+
+uint64_t store_take_request_count(struct store *store, uint32_t group_id)
+{
+    struct store_route_entry *entry = store_find(store, group_id);
+    return entry ? atomic_exchange_explicit(&entry->requests_sent, 0, memory_order_relaxed) : 0;
 }
 
 uint32_t store_group_count(const struct store *store)

@@ -117,7 +117,13 @@ start_cluster() {
     # STALL_MS limits the CPU time between yields. A sanitizer multiplies that time, so only the plain
     # build is held to the limit.
     case ${BUILD%/} in */asan | */tsan) STALL_MS=0 ;; esac
-    printf 'core_stall_abort_ms = %s\n%s\n' "${STALL_MS:-0}" "${SETTINGS:-}" >"$DIR/settings"
+    echo "core_stall_abort_ms = ${STALL_MS:-0}" >"$DIR/settings"
+    # Many scripts rely on a leader staying where it is, or mean to test requests between nodes.
+    # SETTINGS can override this line. Earlier releases would refuse it.
+    if grep -qaF leader_follows_workload "$BUILD/cairnd"; then
+        echo 'leader_follows_workload = off' >>"$DIR/settings"
+    fi
+    printf '%s\n' "${SETTINGS:-}" >>"$DIR/settings"
     [ -z "${OPTIMIZATIONS:-}" ] || echo "debug_optimizations = '$OPTIMIZATIONS'" >>"$DIR/settings"
     "$BUILD/cairnd" demo --nodes "${NODES:-3}" --cores "${CORES:-1}" --dir "$DIR/nodes" --sql-port "$PORT" --no-shell \
         --settings "$DIR/settings" \

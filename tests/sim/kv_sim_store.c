@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_command.h"
 #include "tests/sim/kv_sim_int.h"
 #include "tests/sim/kv_sim_lsm.h"
@@ -676,6 +677,10 @@ bool store_route(const struct store *store, uint32_t id, struct store_route *rou
 void store_leader_hint(struct store *store, uint32_t group, uint32_t node)
 {
     store->node->hints[group] = node;
+}
+
+void store_count_request(struct store *store, uint32_t group_id)
+{
 }
 
 struct group *store_group(const struct store *store, uint32_t id)

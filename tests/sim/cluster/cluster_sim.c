@@ -49,6 +49,7 @@ static void note_ready(void *arg)
     const struct cluster_config *config = m->w->config;
     struct settings *set = &m->node->sql.defaults->s;
     m->ready = true;
+    set->leader_follows_workload = false; /* The checks count leader changes. */
     if (config->members) {
         set->node_dead_timeout = 1500;
         set->rebalance_delay = m->w->evens_out ? 300 : -1;
