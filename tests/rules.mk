@@ -38,6 +38,10 @@ $(B)/tests/bench/tpch_gen: $(B)/obj/tests/bench/tpch_gen.o $(B)/obj/tests/bench/
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^
+$(B)/tests/bench/relay: $(B)/obj/tests/bench/relay.o
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^
 # libpq's include path is Debian's; pg_config itself belongs to a package the build does not need.
 $(B)/obj/tests/bench/bench_%.o: CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/bench/bench_%: $(B)/obj/tests/bench/bench_%.o
@@ -51,6 +55,7 @@ model: $(EXPLORERS)
 model-all: $(EXPLORERS)
 	@failed=; for e in $^; do $$e all || failed=1; done; [ -z "$$failed" ]
 bench-tools: $(B)/tests/bench/tpch_gen $(B)/tests/bench/bench_failover $(B)/tests/bench/bench_idle
+bench-tools: $(B)/tests/bench/relay $(B)/tests/bench/relay_connect.so
 include tests/bench/adversity/rules.mk
 include tests/bench/plans/rules.mk
 bench-test: $(B)/tests/bench/tpch_gen
@@ -237,7 +242,7 @@ $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/crowd.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
-$(B)/tests/cluster/clock.so $(B)/tests/cluster/other_icu.so: $(B)/%.so: %.c
+$(B)/tests/cluster/clock.so $(B)/tests/cluster/other_icu.so $(B)/tests/bench/relay_connect.so: $(B)/%.so: %.c
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $<

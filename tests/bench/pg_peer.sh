@@ -11,7 +11,7 @@
 # It reads PEER_DIR (default BENCH_DIR/pg), PEER_PORT (5632; standbys use the next ports), PEER_CONF
 # (extra postgresql.conf lines) and PGBIN (the newest /usr/lib/postgresql/*/bin). fsync and
 # full_page_writes are on, so that both systems are durable. If root runs the script, the servers
-# run as the user postgres.
+# run as the user postgres. PEER_REPLICATION_PORT makes the standbys connect to a relay.
 set -eu
 . "$(dirname "$0")/lib.sh"
 DIR=${PEER_DIR:-$BENCH_DIR/pg} PORT=${PEER_PORT:-5632} U=postgres
@@ -59,7 +59,7 @@ make_standby() { # number
     as tee -a "$DIR/s$1/postgresql.conf" >/dev/null <<CONF
 port = $((PORT + $1))
 shared_buffers = 512MB
-primary_conninfo = 'host=127.0.0.1 port=$PORT user=$U application_name=s$1'
+primary_conninfo = 'host=127.0.0.1 port=${PEER_REPLICATION_PORT:-$PORT} user=$U application_name=s$1'
 CONF
 }
 
