@@ -114,6 +114,8 @@ static struct lsm_version *build_version(struct lsm_node *node, struct lsm_file 
             lsm_file_ref(all[i]);
             run->files[run->n_files - (k - i)] = all[i];
             run->bytes += all[i]->meta.size_bytes;
+            v->bytes += f->size_bytes;
+            v->rows += f->row_count;
         }
     }
     return v;
@@ -373,12 +375,14 @@ bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const 
 
 struct lsm_snapshot *lsm_snapshot_take(struct lsm *lsm)
 {
+    lsm_account_skipped_keys(lsm);
     size_t n = 1 + lsm->n_frozen;
     struct lsm_snapshot *s = mem_alloc(sizeof *s + n * sizeof s->mems[0]);
     *s = (struct lsm_snapshot){.node = lsm->node, .version = lsm->version};
     atomic_init(&s->refs, 1);
     atomic_fetch_add_explicit(&lsm->version->refs, 1, memory_order_relaxed);
     s->schema = lsm_schema_ref(lsm->schema);
+    s->horizon = atomic_load(&lsm->horizon);
     s->mems[s->n_mems++] = lsm->mem;
     for (size_t i = lsm->n_frozen; i-- > 0;)
         s->mems[s->n_mems++] = lsm->frozen[i];

@@ -220,6 +220,8 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
     atomic_fetch_add(&job.version->refs, 1);
     atomic_fetch_add(&job.schema->refs, 1);
     choose_inputs(&job, pick);
+    if (pick->whole)
+        lsm->purge_wanted = false;
     job.gc = (struct lsm_gc){.horizon = atomic_load(&lsm->horizon),
                              .bottom = is_bottom(job.version, pick)};
     uint64_t run = pick->into_last ? 0 : job.version->runs[pick->first_run].id;
@@ -234,6 +236,8 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
         code = manifest_commit_wait(task, start_commit(task, lsm, &job), err);
         if (code == 0)
             install_output(lsm, &job);
+        if (pick->whole)
+            lsm->skipped_keys = 0;
         lsm->editing = false;
         wait_queue_wake_all(&lsm->idle);
     }
@@ -249,8 +253,20 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
 
 /* ---- when ---- */
 
+static struct lsm_pick pick_everything(const struct lsm *lsm)
+{
+    return (struct lsm_pick){
+        .n_runs = lsm->version->n_runs, .into_last = true, .whole = true, .only_file = -1};
+}
+
 static bool pick_now(struct lsm *lsm, struct lsm_pick *pick)
 {
+    if (lsm->purge_wanted && !lsm->n_frozen) {
+        *pick = pick_everything(lsm);
+        if (pick->n_runs && !lsm_is_damaged(lsm))
+            return true;
+        lsm->purge_wanted = false;
+    }
     uint64_t unit = lsm->node->config.memtable_bytes_one / 4;
     return lsm_pick_compaction(lsm->version, unit, atomic_load(&lsm->horizon), pick);
 }
@@ -303,8 +319,7 @@ int lsm_compact(struct task *task, struct lsm *lsm, struct err *err)
     if (lsm->version->n_runs && !atomic_load(&lsm->dropped)) {
         lsm->compacting = true;
         lsm_slot_take(task, lsm);
-        struct lsm_pick pick = {
-            .n_runs = lsm->version->n_runs, .into_last = true, .whole = true, .only_file = -1};
+        struct lsm_pick pick = pick_everything(lsm);
         code = lsm_run_compaction(task, lsm, &pick, err);
         lsm_slot_give(lsm->node);
         lsm->compacting = false;

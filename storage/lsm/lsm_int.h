@@ -62,6 +62,9 @@ struct lsm_version {
     struct lsm_node *node;
     size_t n_runs;
     struct lsm_run *runs; /* newest first */
+    uint64_t rows, bytes; /* The totals of all files. Rows include old versions and tombstones. */
+    /* The deleted keys that scans have skipped and the tablet has not yet collected. */
+    _Atomic uint64_t skipped_keys;
 };
 
 struct lsm_snapshot {
@@ -71,6 +74,7 @@ struct lsm_snapshot {
     struct lsm_schema *schema;
     struct manifest_file *listed; /* lsm_snapshot_files, made on demand */
     size_t n_listed;
+    hlc_time horizon; /* The tablet's horizon when the snapshot was taken. */
     size_t n_mems;
     struct memtable *mems[]; /* newest first */
 };
@@ -96,7 +100,9 @@ struct lsm {
     _Atomic bool dropped;
     bool closing;
     bool held; /* no freezing */
-    bool flushing, compacting, compact_wanted;
+    bool flushing, compacting;
+    bool purge_wanted;     /* All runs are to be merged once the frozen memtables are flushed. */
+    uint64_t skipped_keys; /* The deleted keys that scans have skipped since the last purge. */
     bool editing; /* the manifest has a compaction's edit, and `version` not yet */
     uint32_t background;        /* fibers of ours */
     struct wait_queue idle;     /* something in the background ended */
@@ -136,6 +142,9 @@ void lsm_file_ref(struct lsm_file *f);
 void lsm_file_unref(struct lsm_file *f);
 void lsm_fail(struct lsm_node *node, const struct err *err); /* on_fatal, once */
 void lsm_account_memory(struct lsm *lsm);
+/* Collects what scans have skipped, and requests a purge if that has cost more than a purge would.
+ * A purge flushes the memtable and merges all runs. This function never waits. */
+void lsm_account_skipped_keys(struct lsm *lsm);
 /* Waits for a compaction slot of the node. */
 void lsm_slot_take(struct task *task, struct lsm *lsm);
 void lsm_slot_give(struct lsm_node *node);

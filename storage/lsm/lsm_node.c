@@ -168,8 +168,11 @@ static void freeze_there(struct core *core, struct core_msg *msg)
 {
     struct lsm *lsm = container_of(msg, struct lsm, freeze_msg);
     atomic_store(&lsm->freeze_posted, false);
-    if (!atomic_load(&lsm->dropped) && !lsm->closing && lsm_freeze(lsm))
+    bool is_open = !atomic_load(&lsm->dropped) && !lsm->closing;
+    if (is_open && lsm_freeze(lsm))
         lsm_schedule_flush(lsm);
+    else if (is_open && lsm->purge_wanted)
+        lsm_schedule_compaction(lsm);
     lsm_unref(lsm);
 }
 
@@ -213,6 +216,30 @@ void lsm_account_memory(struct lsm *lsm)
         post_freeze(lsm);
     else if (total > node->config.memtable_bytes_max)
         freeze_biggest(node);
+}
+
+/* Estimates the work of a purge, in units of one deleted key that a scan skips. The fixed part
+ * stands for creating and syncing files. */
+static uint64_t purge_cost(const struct lsm *lsm)
+{
+    enum { KEYS_PER_ROW = 16, BYTES_PER_KEY = 8 };
+    return (uint64_t)OPTIMIZATION(purge_skipped_keys) +
+           (lsm->version->rows + lsm->mem->count) * KEYS_PER_ROW +
+           (lsm->version->bytes + memtable_bytes(lsm->mem)) / BYTES_PER_KEY;
+}
+
+void lsm_account_skipped_keys(struct lsm *lsm)
+{
+    if (!atomic_load_explicit(&lsm->version->skipped_keys, memory_order_relaxed))
+        return;
+    lsm->skipped_keys += atomic_exchange(&lsm->version->skipped_keys, 0);
+    if (lsm->flushing || lsm->compacting || lsm->n_frozen || lsm->skipped_keys < purge_cost(lsm))
+        return;
+    lsm->skipped_keys = 0;
+    if (lsm_is_damaged(lsm))
+        return;
+    lsm->purge_wanted = true;
+    post_freeze(lsm); /* The caller may be between two writes of one log entry. */
 }
 
 bool lsm_node_is_throttling(const struct lsm_node *node)

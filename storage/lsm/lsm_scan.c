@@ -86,6 +86,8 @@ void lsm_scan_close(struct lsm_scan *scan)
     scan_drop_pins(scan);
     for (size_t i = 0; i < scan->n_sources; i++)
         scan_source_done(&scan->sources[i]);
+    if (scan->skipped_keys)
+        atomic_fetch_add(&scan->snapshot->version->skipped_keys, scan->skipped_keys);
     lsm_snapshot_release(scan->snapshot);
     scan_counters_unref(scan->counters);
     buf_done(&scan->bytes);
@@ -215,6 +217,9 @@ static int merge_key(struct task *task, struct lsm_scan *scan, struct err *err)
         best.node ? best.node->deleted : best.block && sst_block_is_deleted(best.block, best.row);
     if (code == 0 && (best.node || best.block) && (!deleted || scan->spec.with_row))
         code = test_and_append(task, scan, &best, err);
+    /* A purge helps even if it must keep the tombstone, as the key then needs no merging. */
+    if (deleted && !scan->spec.with_row)
+        scan->skipped_keys += best.node || scan->n_sources > 1;
     for (size_t i = 0; i < scan->n_sources && code == 0; i++)
         if (scan->sources[i].is_first)
             code = scan_source_next(task, scan, &scan->sources[i], err);
@@ -235,8 +240,12 @@ static int64_t visible_row(struct lsm_scan *scan, const struct sst_block *b, uin
     for (; row < end; row++) {
         hlc_time ts = sst_block_ts(b, row);
         note_version(scan, ts);
-        if (ts <= scan->spec.ts)
-            return sst_block_is_deleted(b, row) && !scan->spec.with_row ? -1 : (int64_t)row;
+        if (ts > scan->spec.ts)
+            continue;
+        if (!sst_block_is_deleted(b, row) || scan->spec.with_row)
+            return row;
+        scan->skipped_keys += ts <= scan->snapshot->horizon;
+        break;
     }
     return -1;
 }
@@ -436,6 +445,37 @@ static bool may_prune(const struct lsm_scan *scan, const struct scan_source *s,
     return key_compare(e.last_key, e.last_len, limit->key, limit->len) < 0;
 }
 
+/* Returns the first row in [lo, hi) that is the newest version of a key and no tombstone, or hi. */
+static uint32_t first_live_key(const struct sst_block *b, uint32_t lo, uint32_t hi)
+{
+    for (uint32_t row = lo; row < hi; row = (row / 64 + 1) * 64) {
+        uint64_t newest = b->first ? b->first[row / 64] : UINT64_MAX;
+        uint64_t live = (newest & ~b->deleted[row / 64]) >> (row % 64);
+        if (live) {
+            row += (uint32_t)__builtin_ctzll(live);
+            return row < hi ? row : hi;
+        }
+    }
+    return hi;
+}
+
+/* Returns the first row of the stretch [lo, hi) that does not belong to a deleted key at its start.
+ * No other source has keys in a stretch, so its tombstones hide nothing elsewhere. If the scan sees
+ * all versions in the block, the newest version decides, and none of them is uncertain. */
+static uint32_t skip_deleted_keys(struct lsm_scan *scan, const struct sst_block *b, uint32_t lo,
+                                  uint32_t hi)
+{
+    enum { ROWS_PER_KEY = 64 }; /* This many rows take as long here as one merged key. */
+    if (!b->deleted || b->max_ts > scan->spec.ts || scan->spec.reverse || scan->spec.with_row ||
+        !OPTIMIZATION(skip_deleted_keys))
+        return lo;
+    uint32_t row = first_live_key(b, lo, hi);
+    scan->stats.versions_seen += row - lo;
+    if (b->max_ts <= scan->snapshot->horizon)
+        scan->skipped_keys += (row - lo) / ROWS_PER_KEY;
+    return row;
+}
+
 static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_source *s,
                         const struct limit *limit, uint32_t rows_max, struct mem_account *account,
                         struct batch **out, struct err *err)
@@ -451,6 +491,9 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
         return merge_key(task, scan, err); /* how far the stretch goes is of no interest */
     uint32_t lo = 0, hi = 0;
     find_stretch(scan, s, limit, &lo, &hi);
+    uint32_t live = skip_deleted_keys(scan, s->block, lo, hi);
+    if (live > lo)
+        return scan_source_at(task, scan, s, live, err);
     if (scan->span.wants_one)
         return take_keys(task, scan, s, lo, hi, scan->n_pending + 1, err);
     /* A short block too is tested at once. */

@@ -90,6 +90,8 @@ struct lsm_scan {
     struct sst_cached **pins; /* blocks of pending rows */
     size_t n_pins, cap_pins;
     struct kv_scan_stats stats;
+    /* The work spent on deleted keys that a purge would save, in units of one merged key. */
+    uint64_t skipped_keys;
     struct sst_reads reads;
     struct scan_counters *counters;
     uint64_t *scratch_mask;

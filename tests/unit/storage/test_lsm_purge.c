@@ -1,0 +1,185 @@
+/* Tests that the deleted rows of a job queue do not make its scans ever slower. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/config/optimization.h"
+#include "base/encoding/key.h"
+#include "base/encoding/row.h"
+#include "storage/lsm/lsm_scan_int.h"
+#include "tests/support/rt_test.h"
+
+enum {
+    WAITING_JOBS = 100,
+    PERIOD_JOBS = 500,
+    PERIODS = 10,
+    HORIZON_LAG = 200, /* The horizon follows this many writes behind. */
+    PAUSE_NS = 1000000,
+};
+
+static struct kv_column columns[1] = {{.id = 1, .kind = PHYS_INT64, .dec_scale = -1}};
+static struct kv_key_part key_parts[1] = {{.column = 0}};
+static uint32_t groups[1] = {1};
+static const struct kv_schema schema = {.id = 1,
+                                        .home = 1,
+                                        .version = 1,
+                                        .n_columns = 1,
+                                        .n_key = 1,
+                                        .n_shards = 1,
+                                        .groups = groups,
+                                        .columns = columns,
+                                        .key = key_parts};
+
+struct queue {
+    const char *optimizations;
+    bool has_old_snapshot; /* The horizon does not advance. */
+    int periods;
+    struct lsm *lsm;
+    hlc_time now;
+    uint64_t skipped[PERIODS]; /* The deleted keys that scans skipped one by one in each period. */
+    struct lsm_stats stats;    /* The state of the tablet at the end. */
+};
+
+static void write_job(struct queue *queue, enum lsm_write_op op, int64_t id)
+{
+    struct key_part part = {.kind = PHYS_INT64, .dec_scale = -1};
+    struct datum value = datum_i64(id);
+    struct buf key = {0}, row = {0};
+    key_append(&key, &part, &value);
+    if (op == LSM_PUT)
+        row_begin(&row);
+    struct lsm_write write = {.op = (uint8_t)op,
+                              .key = key.data,
+                              .key_len = (uint32_t)key.len,
+                              .ts = ++queue->now,
+                              .row = row.data,
+                              .row_len = (uint32_t)row.len};
+    lsm_write(NULL, queue->lsm, queue->now, &write);
+    if (!queue->has_old_snapshot && queue->now > HORIZON_LAG)
+        lsm_horizon_set(queue->lsm, queue->now - HORIZON_LAG);
+    buf_done(&key);
+    buf_done(&row);
+}
+
+/* Returns the first job that is visible at `ts`, and adds the keys skipped to `*skipped`. */
+static int64_t oldest_job(struct task *task, struct queue *queue, hlc_time ts, uint64_t *skipped)
+{
+    static const uint32_t ids[1] = {1};
+    struct lsm_scan_spec spec = {.schema = &schema, .column_ids = ids, .n_columns = 1, .ts = ts};
+    struct lsm_snapshot *snapshot = lsm_snapshot_take(queue->lsm);
+    struct lsm_scan *scan;
+    struct batch *batch;
+    struct err err;
+    rt_ok(lsm_scan_open(task, snapshot, &spec, &scan, &err), &err);
+    rt_ok(lsm_scan_next(task, scan, 1, NULL, &batch, &err), &err);
+    rt_check(batch != NULL);
+    vec_flatten(&batch->cols[0], batch->sel, batch->n_sel, batch->arena);
+    int64_t id = vec_datum(&batch->cols[0], batch_row(batch, 0)).u.i64;
+    *skipped += scan->skipped_keys;
+    batch_destroy(batch);
+    lsm_scan_close(scan);
+    lsm_snapshot_release(snapshot);
+    return id;
+}
+
+/* Waits for a purge to end, so that the counts do not depend on the speed of the disk. */
+static void await_purge(struct task *task, struct lsm *lsm)
+{
+    struct err err;
+    while (atomic_load(&lsm->freeze_posted) || lsm->background)
+        rt_ok(task_sleep(task, PAUSE_NS, &err), &err);
+}
+
+static void run_queue(struct task *task, void *arg)
+{
+    struct queue *queue = arg;
+    struct lsm_node_config config = {0};
+    struct lsm_node *node;
+    enum fs_result result;
+    struct err err;
+    rt_ok(fs_mkdir(task, "store", &result, &err), &err);
+    rt_ok(lsm_node_open(task, "store", &config, &node, &err), &err);
+    queue->lsm = lsm_create(node, task->core, (struct tablet_id){.storage = 1}, 1, &schema);
+    for (int64_t id = 0; id < WAITING_JOBS; id++)
+        write_job(queue, LSM_PUT, id);
+    int64_t jobs = (int64_t)queue->periods * PERIOD_JOBS;
+    for (int64_t id = 0; id < jobs; id++) {
+        write_job(queue, LSM_PUT, id + WAITING_JOBS);
+        rt_check(oldest_job(task, queue, queue->now, &queue->skipped[id / PERIOD_JOBS]) == id);
+        write_job(queue, LSM_DELETE, id);
+        await_purge(task, queue->lsm);
+    }
+    /* Every snapshot above the horizon still finds the job that was the oldest at its time. */
+    uint64_t ignored = 0;
+    for (int64_t id = queue->has_old_snapshot ? 0 : jobs - HORIZON_LAG / 2; id < jobs; id += 37)
+        rt_check(oldest_job(task, queue, (hlc_time)(WAITING_JOBS + 2 * id), &ignored) == id);
+    await_purge(task, queue->lsm);
+    lsm_stats_get(queue->lsm, &queue->stats);
+    lsm_close(task, queue->lsm);
+    lsm_node_close(task, node);
+}
+
+static void run(struct queue *queue)
+{
+    struct err err;
+    assert_int_equal(optimization_configure(queue->optimizations, &err), 0);
+    rt_test_run(run_queue, queue);
+    print_message("skipped keys for each job:");
+    for (int i = 0; i < queue->periods; i++)
+        print_message(" %llu", (unsigned long long)(queue->skipped[i] / PERIOD_JOBS));
+    print_message("; %llu compactions\n", (unsigned long long)queue->stats.compactions);
+}
+
+static void test_work_grows_without_purges(void **state)
+{
+    struct queue queue = {.optimizations = "purge_skipped_keys=off", .periods = 3};
+    run(&queue);
+    assert_true(queue.skipped[2] > 4 * queue.skipped[0]);
+    assert_int_equal(queue.stats.flushes, 0);
+}
+
+static void test_work_stays_level(void **state)
+{
+    struct queue queue = {.optimizations = "purge_skipped_keys=20000", .periods = PERIODS};
+    run(&queue);
+    /* A single period spans too few purges to be compared with another. */
+    uint64_t halves[2] = {0};
+    for (int i = 0; i < PERIODS; i++)
+        halves[i >= PERIODS / 2] += queue.skipped[i];
+    assert_true(halves[1] <= halves[0] + halves[0] / 10);
+    assert_int_equal(queue.stats.runs, 1);
+    assert_true(queue.stats.compactions < PERIODS * 3);
+}
+
+/* The tablet grows, so purges become rarer. The work for a job grows with the root of its size. */
+static void test_old_snapshot(void **state)
+{
+    struct queue queue = {
+        .optimizations = "purge_skipped_keys=20000", .has_old_snapshot = true, .periods = PERIODS};
+    run(&queue);
+    assert_true(queue.skipped[PERIODS - 1] < 4 * queue.skipped[0]);
+    assert_true(queue.stats.compactions < PERIODS * 3);
+}
+
+static void test_same_jobs_without_bitmap_skipping(void **state)
+{
+    struct queue queue = {.optimizations = "purge_skipped_keys=eager,skip_deleted_keys=off",
+                          .periods = 2};
+    run(&queue);
+    assert_true(queue.stats.compactions > 0);
+}
+
+int main(void)
+{
+    columns[0].absent = datum_null(PHYS_INT64);
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_work_grows_without_purges),
+        cmocka_unit_test(test_work_stays_level),
+        cmocka_unit_test(test_old_snapshot),
+        cmocka_unit_test(test_same_jobs_without_bitmap_skipping),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
