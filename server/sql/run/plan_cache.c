@@ -4,6 +4,8 @@
  *          same of those its constants are read by, whether the transaction is SERIALIZABLE,
  *          parameter types, statement text
  *
+ * A shared plan (plan_sharing.h) has the statement's template in place of its text.
+ *
  * A plan found is good for the catalog it was made from: in the next one its text may mean other
  * objects though its own are unchanged (a new table earlier in the search path, a renamed schema).
  * What was the best way into a table of ten rows may be the worst into one of a million: plans
@@ -13,9 +15,13 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/metric.h"
+#include "planner/catalog/privilege/acl.h"
 #include "server/sql/run/cost_models.h"
+#include "server/sql/run/plan_shape.h"
+#include "server/sql/run/plan_sharing.h"
 #include "storage/kv_unflushed.h"
 
 enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
@@ -24,13 +30,15 @@ struct plan_cache {
     struct hashmap by_key;
     struct list lru; /* struct cached_plan.lru, oldest first */
     uint64_t bytes;  /* The sum of cached_plan.cached_bytes. */
+    struct plan_sharing *sharing;
 };
 
-struct plan_cache *plan_cache_create(void)
+struct plan_cache *plan_cache_create(struct mem_account *account)
 {
     struct plan_cache *cache = mem_zalloc(1, sizeof *cache);
     hashmap_init(&cache->by_key);
     list_init(&cache->lru);
+    cache->sharing = plan_sharing_create(account);
     return cache;
 }
 
@@ -51,6 +59,7 @@ void plan_cache_destroy(struct plan_cache *cache)
     while ((at = list_first(&cache->lru)))
         forget(cache, container_of(at, struct cached_plan, lru));
     hashmap_done(&cache->by_key);
+    plan_sharing_destroy(cache->sharing);
     free(cache);
 }
 
@@ -261,6 +270,96 @@ static void put_in(struct session *s, struct cached_plan *p, const struct buf *k
         forget(cache, container_of(list_first(&cache->lru), struct cached_plan, lru));
 }
 
+/* ---- shared plans ---- */
+
+/* Under `privileges = report`, planning writes an audit record for a missing schema privilege. A
+ * shared plan would omit those records. */
+static bool may_share(const struct session *s, size_t len)
+{
+    return OPTIMIZATION(shared_plan_statements) != OPTIMIZATION_NEVER && OPTIMIZATION(plan_cache) &&
+           len <= PLAN_TEXT_MAX && s->settings->s.standard_conforming_strings &&
+           catalog_overlay_empty(s->txn.overlay) && !s->txn.tables_only &&
+           (s->who.is_superuser || acl_is_enforced(&s->view));
+}
+
+/* Plans `pr` with parameters in place of its literals. Returns NULL unless that plan can replace
+ * `own`, the plan that was made with the literals. */
+static struct cached_plan *make_shared_plan(struct task *task, struct session *s,
+                                            const struct prepared *pr,
+                                            const struct cached_plan *own)
+{
+    struct literal_target *targets;
+    struct prepared *generic = plan_shape_is_stable(&s->view, own)
+                                   ? plan_sharing_parameterize(task, s, pr, &targets)
+                                   : NULL;
+    if (!generic)
+        return NULL;
+    struct cached_plan *p = NULL;
+    struct err ignored;
+    if (!make_pruned_plan(task, s, generic, NULL, &p, &ignored) &&
+        !(plan_shape_is_stable(&s->view, p) && plan_shape_equal(own, p) &&
+          plan_sharing_settle_types(s, generic, targets, p))) {
+        cached_plan_unref(p);
+        p = NULL;
+    }
+    prepared_unref(generic);
+    return p;
+}
+
+/* Caches a shared plan under `key` if one is due, and puts it in place of *plan. */
+static void start_sharing(struct task *task, struct session *s, struct prepared *pr,
+                          const struct buf *key, struct cached_plan **plan)
+{
+    struct plan_sharing *sharing = s->sql_core->plans->sharing;
+    uint64_t hash = hash_bytes(key->data, key->len, s->view_number);
+    if (!plan_sharing_is_due(sharing, hash))
+        return;
+    struct cached_plan *shared = make_shared_plan(task, s, pr, *plan);
+    if (!shared) {
+        plan_sharing_postpone(sharing, hash);
+        return;
+    }
+    put_in(s, shared, key);
+    metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
+    if (plan_sharing_read_values(s, pr, shared)) {
+        cached_plan_unref(*plan);
+        *plan = shared;
+    } else {
+        cached_plan_unref(shared);
+    }
+}
+
+/* Returns a shared plan for `pr` if there is one or one is due, and otherwise a plan of its own. */
+static int share_or_make(struct task *task, struct session *s, struct prepared *pr,
+                         struct cached_plan **out, struct err *err)
+{
+    struct plan_cache *cache = s->sql_core->plans;
+    if (!pr->may_share || !may_share(s, pr->len) ||
+        (!pr->literals && !plan_sharing_find_literals(cache->sharing, pr)))
+        return make_plan(task, s, pr, out, err);
+    struct buf key = {0};
+    /* A template contains a zero byte followed by a literal's kind, which no other key's text does.
+     */
+    make_key(s, NULL, (const char *)pr->literals->key, pr->literals->key_len, NULL, 0, &key);
+    struct cached_plan *p = look_up(s, &key);
+    if (p && !sizes_hold(task, s, p)) {
+        forget(cache, p);
+        p = NULL;
+    }
+    bool is_cached = p != NULL;
+    int rc = 0;
+    *out = p ? cached_plan_ref(p) : NULL;
+    if (!is_cached || !plan_sharing_read_values(s, pr, p)) {
+        cached_plan_unref(p);
+        *out = NULL;
+        rc = make_plan(task, s, pr, out, err);
+        if (!rc && !is_cached)
+            start_sharing(task, s, pr, &key, out);
+    }
+    buf_done(&key);
+    return rc;
+}
+
 /* ---- for a prepared statement ---- */
 
 /* The first plan says what the parameters are, for good, and what the client is promised. */
@@ -325,8 +424,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
         cached_plan_ref(p);
     } else {
         rc = is_generic ? make_pruned_plan(task, s, pr, NULL, &p, err)
-                        : make_plan(task, s, pr, &p, err);
-        if (!rc && !p->momentary) {
+                        : share_or_make(task, s, pr, &p, err);
+        if (!rc && !p->momentary && !p->literal_typmods) {
             put_in(s, p, &key);
             metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
         }
@@ -373,4 +472,19 @@ struct prepared *prepared_known(struct session *s, const char *text, size_t len,
     p->len = inner_len;
     p->plannable = true;
     return p;
+}
+
+struct prepared *prepared_from_template(struct session *s, const char *text, size_t len)
+{
+    if (!may_share(s, len))
+        return NULL;
+    struct prepared *p = prepared_create(s, "");
+    p->whole = p->text = text;
+    p->whole_len = p->len = len;
+    p->plannable = true;
+    trim(&p->text, &p->len);
+    if (plan_sharing_find_literals(s->sql_core->plans->sharing, p))
+        return p;
+    prepared_unref(p);
+    return NULL;
 }

@@ -288,6 +288,10 @@ static int plan_prepared(struct task *task, struct session *s, struct portal *p,
         cached_plan_unref(p->plan);
         p->plan = NULL;
         int rc = portal_plan(task, s, p->prepared, &p->plan, err);
+        if (!rc && p->prepared->may_share) {
+            p->params = p->prepared->literal_values;
+            p->n_params = p->plan->n_params;
+        }
         if (rc || !p->plan->needs_values)
             return rc;
         struct cached_plan *custom;

@@ -51,11 +51,14 @@ struct cached_plan {
     bool needs_values;
     /* How many such plans were made, and how many of them kept a large share of the partitions. */
     uint64_t n_custom, n_custom_wide;
+    /* For a plan whose parameters stand for literals (plan_sharing.h), the type modifier with which
+     * each literal is read. NULL for any other plan. */
+    const int32_t *literal_typmods;
 };
 
 /* Returns the size of a cache of one core: `most`, or less on a node with little memory. */
 uint64_t core_cache_limit(const struct sql_node *node, uint64_t most);
-struct plan_cache *plan_cache_create(void);
+struct plan_cache *plan_cache_create(struct mem_account *account);
 void plan_cache_destroy(struct plan_cache *cache);
 void cached_plan_unref(struct cached_plan *p);
 struct cached_plan *cached_plan_ref(struct cached_plan *p);
@@ -78,6 +81,10 @@ int plan_promise(struct session *s, struct prepared *p, struct cached_plan *plan
  * such a text. */
 struct prepared *prepared_known(struct session *s, const char *text, size_t len,
                                 const uint32_t *types, uint32_t n_types, const char *name);
+/* Returns a prepared statement for a Query message without parsing it, if the text is one statement
+ * that differs from an earlier one only in its literals. Otherwise returns NULL. The statement
+ * borrows `text`. */
+struct prepared *prepared_from_template(struct session *s, const char *text, size_t len);
 /* Are the objects it was made of still the same? The view is fresh. */
 bool plan_holds(struct session *s, struct cached_plan *p);
 /* Loads a plan made elsewhere (COPY, nested statements), uncached. One reference. */
@@ -136,6 +143,10 @@ struct prepared {
     const struct planner_variables *variables; /* in its arena, of a routine; NULL = none */
     bool promised; /* its client was told the shape, which may not change any more */
     struct result_shape shape;
+    /* True if the statement came in a Query message and may use a shared plan (plan_sharing.h). */
+    bool may_share;
+    struct statement_literals *literals; /* NULL until literals are found that can be parameters. */
+    struct datum *literal_values;        /* The parameter values for its shared plan. */
     struct cached_plan *plan; /* the last one */
     uint64_t plan_stamp;      /* session.view_stamp it was good for */
     uint64_t prepared_us;

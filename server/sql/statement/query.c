@@ -50,6 +50,7 @@ static int run_planned_statement(struct task *task, struct session *s, struct pr
                                  bool last, struct err *err)
 {
     pr->settled = true; /* no parameters */
+    pr->may_share = true;
     struct portal *p;
     portal_create_internal(s, NULL, &p);
     p->prepared = prepared_ref(pr);
@@ -157,6 +158,8 @@ void session_query(struct task *task, struct session *s, const char *text, size_
     int rc = refresh_view(task, s, text, len, &err);
     struct prepared *known =
         !rc && s->txn.block != TXN_FAILED ? prepared_known(s, text, len, NULL, 0, "") : NULL;
+    if (!rc && !known && s->txn.block != TXN_FAILED)
+        known = prepared_from_template(s, text, len);
     if (!rc && known) {
         txn_enter(s, false);
         rc = run_planned_statement(task, s, known, true, &err);

@@ -66,10 +66,10 @@ void sql_core_open(struct core *core, struct sql_node *node)
     list_init(&sc->connections);
     list_init(&sc->strangers);
     intmap_init(&sc->by_pid);
-    sc->plans = plan_cache_create();
+    sc->account = mem_pool_account(&node->memory);
+    sc->plans = plan_cache_create(&sc->account);
     sc->stats = stat_cache_create();
     sc->pipelines = cost_log_create();
-    sc->account = mem_pool_account(&node->memory);
     core->local[CORE_LOCAL_SERVER] = sc;
 }
 
