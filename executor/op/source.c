@@ -2,15 +2,18 @@
  */
 #include <string.h>
 
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/write/after_queue.h"
+#include "types/expr/leaf.h"
 
 /* ---- VALUES ---- */
 
 struct values_op {
     struct op op;
     const struct plan_values *plan;
-    struct program *programs;
+    struct program **programs; /* NULL for a cell that is a constant or parameter (leaf.h). */
     uint32_t at;
     bool keeps; /* plan->once, and no $outer value is read */
     struct batch_list kept;
@@ -40,6 +43,18 @@ static int give_kept(struct values_op *v, struct batch **out, struct err *err)
     return 0;
 }
 
+static int evaluate_cell(struct values_op *v, uint32_t cell, struct arena *arena, struct datum *out,
+                         struct err *err)
+{
+    struct exec *x = v->op.x;
+    if (v->programs[cell])
+        return program_scalar(x, v->programs[cell], arena, out, err);
+    uint32_t len;
+    plan_off at = plan_list_get(&x->plan->plan, v->plan->programs, cell);
+    *out = expr_leaf_value(plan_program_code(&x->plan->plan, at, &len), x->env.params, arena);
+    return compute_check(1, err);
+}
+
 static int next_values(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct values_op *v = (struct values_op *)op;
@@ -58,8 +73,7 @@ static int next_values(struct op *op, uint32_t rows_max, struct batch **out, str
     for (uint32_t r = 0; r < n; r++) {
         for (uint32_t c = 0; c < n_cols; c++) {
             struct datum d;
-            int rc = program_scalar(op->x, &v->programs[(size_t)(v->at + r) * n_cols + c], b->arena,
-                                    &d, err);
+            int rc = evaluate_cell(v, (v->at + r) * n_cols + c, b->arena, &d, err);
             if (rc) {
                 /* The rows before this one come first. */
                 op_fail_later(op, err);
@@ -86,6 +100,13 @@ static void close_values(struct op *op)
 
 static const struct op_vtable values_vtable = {next_values, rewind_values, close_values};
 
+static bool is_leaf_cell(const struct exec *x, plan_off at)
+{
+    uint32_t len = 0;
+    const void *code = at ? plan_program_code(&x->plan->plan, at, &len) : NULL;
+    return code && OPTIMIZATION(values_leaf_cells) && expr_leaf_check(code, len, x->env.n_params);
+}
+
 int op_plan_values(struct exec *x, const struct plan_values *plan, struct op **out, struct err *err)
 {
     int rc = op_new(x, &plan->op, sizeof(struct values_op), &values_vtable, out, err);
@@ -96,12 +117,16 @@ int op_plan_values(struct exec *x, const struct plan_values *plan, struct op **o
     v->programs = op_alloc(x, sizeof *v->programs * (plan->programs.n + 1));
     uint32_t traits = 0;
     for (uint32_t i = 0; i < plan->programs.n; i++) {
-        rc =
-            program_open(x, plan_list_get(&x->plan->plan, plan->programs, i), &v->programs[i], err);
+        plan_off at = plan_list_get(&x->plan->plan, plan->programs, i);
+        compute_tick(1);
+        v->programs[i] = is_leaf_cell(x, at) ? NULL : op_alloc(x, sizeof(struct program));
+        if (!v->programs[i])
+            continue;
+        rc = program_open(x, at, v->programs[i], err);
         if (rc)
             return rc;
-        op_runs(&v->op, &v->programs[i]);
-        traits |= v->programs[i].traits;
+        op_runs(&v->op, v->programs[i]);
+        traits |= v->programs[i]->traits;
     }
     v->keeps = plan->once && (traits & EXPR_HAS_VOLATILE) && !(traits & EXPR_HAS_OUTER);
     return 0;

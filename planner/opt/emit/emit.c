@@ -2,12 +2,15 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/mem.h"
+#include "base/runtime/compute.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/system_table.h"
 #include "planner/cost/cost.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/node/row_hints.h"
+#include "types/expr/leaf.h"
 
 static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err);
 
@@ -255,16 +258,34 @@ static int emit_catalog_scan(struct planner *p, struct pnode *n, plan_off *out, 
     return rc;
 }
 
+/* Emits the program of one cell of a VALUES list. `scratch` is reused from cell to cell. */
+static int emit_cell(struct planner *p, struct expr *e, struct buf *scratch, plan_off *out,
+                     struct err *err)
+{
+    struct plan_program head = {0};
+    scratch->len = 0;
+    buf_put(scratch, &head, sizeof head);
+    if (!e || !OPTIMIZATION(values_leaf_cells) || !expr_leaf_write(e, scratch))
+        return emit_one(p, NULL, e, out, err);
+    head.len = (uint32_t)(scratch->len - sizeof head);
+    memcpy(scratch->data, &head, sizeof head);
+    *out = plan_put(&p->pb, scratch->data, (uint32_t)scratch->len);
+    int rc = compute_check(2, err);
+    return rc ? rc : mem_check(p->arena->account, err);
+}
+
 static int emit_values(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
     struct plan_values v = {.n_rows = n->n_rows, .once = n->rel != NULL};
     uint32_t total = n->n_rows * n->n_outs, *items = arena_array(p->arena, uint32_t, total + 1);
     emit_base(p, n, NULL, &v.op);
-    for (uint32_t i = 0; i < total; i++) {
-        int rc = emit_one(p, NULL, n->rows_exprs[i], &items[i], err);
-        if (rc)
-            return rc;
-    }
+    struct buf scratch = {0};
+    int rc = 0;
+    for (uint32_t i = 0; i < total && !rc; i++)
+        rc = emit_cell(p, n->rows_exprs[i], &scratch, &items[i], err);
+    buf_done(&scratch);
+    if (rc)
+        return rc;
     v.programs = plan_put_list(&p->pb, items, total);
     *out = plan_put(&p->pb, &v, sizeof v);
     return 0;

@@ -70,6 +70,13 @@ static bool is_serializable(const struct session *s)
     return s->txn.isolation == KV_SERIALIZABLE;
 }
 
+/* A long text is likely to be sent again only if it has parameters. */
+static bool is_text_cacheable(const char *text, size_t len)
+{
+    return len <= PLAN_TEXT_MAX ||
+           (len <= (size_t)OPTIMIZATION(cached_parameter_text_bytes) && memchr(text, '$', len));
+}
+
 static void make_key(struct session *s, const struct session_settings *reads, const char *text,
                      size_t len, const uint32_t *types, uint32_t n_types, struct buf *out)
 {
@@ -162,7 +169,8 @@ static struct cached_plan *look_up(struct session *s, const struct buf *key)
 static bool plan_is_cached(struct session *s, const char *text, size_t len, const uint32_t *types,
                            uint32_t n_types)
 {
-    if (len > PLAN_TEXT_MAX || !catalog_overlay_empty(s->txn.overlay) || s->txn.tables_only)
+    if (!is_text_cacheable(text, len) || !catalog_overlay_empty(s->txn.overlay) ||
+        s->txn.tables_only)
         return false;
     struct buf key = {0};
     make_key(s, NULL, text, len, types, n_types, &key);
@@ -401,7 +409,7 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
                         struct cached_plan **out, struct err *err)
 {
     if (!catalog_overlay_empty(s->txn.overlay) || s->txn.tables_only || pr->composed ||
-        pr->len > PLAN_TEXT_MAX)
+        !is_text_cacheable(pr->text, pr->len))
         return make_plan(task, s, pr, out, err);
     struct buf key = {0};
     make_key(s, pr->settings, pr->text, pr->len, pr->types, pr->n_types, &key);
@@ -425,7 +433,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
     } else {
         rc = is_generic ? make_pruned_plan(task, s, pr, NULL, &p, err)
                         : share_or_make(task, s, pr, &p, err);
-        if (!rc && !p->momentary && !p->literal_typmods) {
+        if (!rc && !p->momentary && !p->literal_typmods &&
+            (pr->len <= PLAN_TEXT_MAX || p->n_params)) {
             put_in(s, p, &key);
             metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
         }
