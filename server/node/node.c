@@ -15,6 +15,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/common/ddl.h"
 #include "server/sql/host/host.h"
+#include "server/sql/host/sequence_draw.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/run/calibration.h"
 #include "server/sql/run/cost_models.h"
@@ -319,6 +320,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
     session_txids_open(&node->sql);
+    sequence_draws_open(&node->sql);
     encryption_serve(node->encryption);
     http_serve_nodes(&node->sql);
     notify_open(&node->sql);
@@ -662,6 +664,7 @@ static void stop_all(struct task *task, struct node *node)
         ddl_node_done(&node->sql);
     notify_close(&node->sql);
     session_txids_close(&node->sql);
+    sequence_draws_close(&node->sql);
     controller_destroy(node->sql.placement_controller);
     if (node->placement)
         placement_destroy(node->placement);

@@ -8,7 +8,9 @@
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_store.h"
+#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
+#include "server/sql/host/sequence_draw.h"
 #include "server/sql/host/sequence_lease.h"
 #include "server/sql/lock/object_lock.h"
 
@@ -20,9 +22,14 @@ struct seq_memory {
     bool has_last;
     int64_t last;     /* currval */
     int64_t ahead;    /* next value taken but not given out */
-    uint32_t n_ahead; /* how many of those */
+    uint64_t n_ahead; /* how many of those */
     uint32_t n_calls; /* how many calls their run has yet to make; more than n_ahead near an end */
     int64_t increment;
+    /* With CACHE, the values ahead outlive the statement. They are valid as long as the sequence
+     * has this version and the node has not reloaded the catalog, which can hide a RESTART. */
+    bool is_cached;
+    hlc_time cached_version;
+    uint64_t cached_catalog_read;
     uint64_t statement_us; /* of the client's statement that drew last, */
     uint32_t n_draws;      /* and how often it has */
     struct sequence_lease *loan;
@@ -68,7 +75,10 @@ static void end_loan(struct task *task, struct session *s, struct seq_memory *m)
         return;
     if (m->loan->n_draws == 1) /* it has only kept others waiting */
         m->n_draws = 0;
-    all->is_lost |= !sequence_lease_end(task, m->loan);
+    if (!sequence_lease_end(task, m->loan)) {
+        all->is_lost = true;
+        m->n_ahead = 0; /* Another session may get the same values. */
+    }
     all->n_loans--;
     m->loan = NULL;
 }
@@ -139,29 +149,6 @@ static int find_sequence(const struct catalog_view *view, uint32_t oid,
     return 0;
 }
 
-/* The value behind `last`; false: past the end and no cycle. */
-static bool step(const struct cat_sequence *q, int64_t last, int64_t *next)
-{
-    if (q->increment > 0 ? last > q->max - q->increment : last < q->min - q->increment) {
-        if (!q->cycle)
-            return false;
-        *next = q->increment > 0 ? q->min : q->max;
-        return true;
-    }
-    *next = last + q->increment;
-    return true;
-}
-
-/* How many of n values lie ahead without passing an end. */
-static uint32_t count_ahead(const struct cat_sequence *q, int64_t first, uint32_t n)
-{
-    uint64_t room =
-        q->increment > 0 ? (uint64_t)q->max - (uint64_t)first : (uint64_t)first - (uint64_t)q->min;
-    uint64_t by = q->increment > 0 ? (uint64_t)q->increment : UINT64_C(0) - (uint64_t)q->increment;
-    uint64_t most = room / by + 1;
-    return most < n ? (uint32_t)most : n;
-}
-
 static int report_end(const struct cat_object *obj, struct err *err)
 {
     const struct cat_sequence *q = obj->relation->sequence;
@@ -196,16 +183,9 @@ static struct own_values *find_values(struct session *s, uint32_t oid)
 static void init_row(struct sequence_row *row, struct session *s, const struct cat_object *obj,
                      struct kv_txn *within)
 {
-    row->key[0] = datum_i64(obj->db_oid);
-    row->key[1] = datum_i64(obj->oid);
-    row->update = (struct row_update){.node = s->node,
-                                      .storage = CATALOG_SEQUENCE,
-                                      .key = row->key,
-                                      .n_key = 2,
-                                      .column_ids = {3, 4},
-                                      .n_columns = 2,
-                                      .within = within,
-                                      .options = session_kv_options(s)};
+    row->update = sequence_row_update(s->node, obj->db_oid, obj->oid, row->key);
+    row->update.within = within;
+    row->update.options = session_kv_options(s);
     /* Who alters the sequence is waited for at the object's lock: this one is only for a turn. */
     row->update.options.lock_timeout_ns = 0;
     if (obj->namespace_oid == s->temp.oid)
@@ -224,7 +204,10 @@ static bool is_held(const struct session *s, uint32_t oid)
 static void hold_row(struct task *task, struct sequence_row *row, struct session *s,
                      const struct cat_object *obj)
 {
-    end_loan(task, s, find_memory(s, obj->oid));
+    struct seq_memory *m = find_memory(s, obj->oid);
+    end_loan(task, s, m);
+    if (m && m->is_cached)
+        m->n_ahead = 0;
     init_row(row, s, obj, session_kv(s));
     if (is_held(s, obj->oid) && !row->update.memory)
         return;
@@ -272,41 +255,15 @@ static int use_sequence(struct task *task, struct session *s, const struct catal
     return rc;
 }
 
-/* The next n values behind a state, or as many as there are: ahead in the session's memory. */
-static int advance(const struct cat_object *obj, struct sequence_state *state, uint32_t n,
-                   struct seq_memory *m, struct err *err)
+/* Puts the values ahead in the session's memory. Fails if there are none. */
+static int keep_range(const struct cat_object *obj, struct sequence_range range,
+                      struct seq_memory *m, struct err *err)
 {
-    const struct cat_sequence *q = obj->relation->sequence;
-    int64_t first = state->last;
-    if (state->is_called && !step(q, state->last, &first))
+    if (!range.count)
         return report_end(obj, err);
-    m->ahead = first;
-    m->n_ahead = count_ahead(q, first, n);
-    m->increment = q->increment;
-    state->last = (int64_t)(first + (int128)(m->n_ahead - 1) * q->increment);
-    state->is_called = true;
-    return 0;
-}
-
-static int take_values(struct task *task, struct sequence_row *row, const struct cat_object *obj,
-                       uint32_t n, struct seq_memory *m, struct err *err)
-{
-    for (bool again = true; again;) {
-        struct datum values[2];
-        struct sequence_state state = {.last = obj->relation->sequence->start};
-        bool found;
-        if (row_update_begin(task, &row->update, values, &found, err))
-            return err->code;
-        if (found)
-            state = sequence_state_of(values);
-        if (advance(obj, &state, n, m, err)) {
-            row_update_cancel(task, &row->update);
-            return err->code;
-        }
-        sequence_state_put(state, values);
-        if (row_update_end(task, &row->update, values, &again, err))
-            return err->code;
-    }
+    m->ahead = range.first;
+    m->n_ahead = range.count;
+    m->increment = range.increment;
     return 0;
 }
 
@@ -331,6 +288,9 @@ static int draw_from(struct task *task, struct session *s, const struct cat_obje
                      struct kv_txn *changer, uint32_t n, struct seq_memory *m, struct err *err)
 {
     enum { FEW = 64 };
+    const struct cat_sequence *q = obj->relation->sequence;
+    uint64_t unit = m->is_cached ? (uint64_t)q->cache : 1;
+    uint64_t wanted = (n + unit - 1) / unit * unit;
     if (m->statement_us != s->statement_us) {
         m->statement_us = s->statement_us;
         m->n_draws = 0;
@@ -348,11 +308,14 @@ static int draw_from(struct task *task, struct session *s, const struct cat_obje
             borrow(task, s, &row, obj, m, err))
             return err->code;
         m->n_draws += m->n_draws < OPTIMIZATION(sequence_lease_calls);
-        if (!m->loan)
-            return take_values(task, &row, obj, n, m, err);
+        if (!m->loan) {
+            struct sequence_range range;
+            int rc = sequence_draw(task, &row.update, q, wanted, &range, err);
+            return rc ? rc : keep_range(obj, range, m, err);
+        }
     }
     m->loan->n_draws++;
-    return advance(obj, &m->loan->state, n, m, err);
+    return keep_range(obj, sequence_advance(q, &m->loan->state, wanted), m, err);
 }
 
 /* At least one value is ahead afterwards, or none. */
@@ -361,13 +324,24 @@ static int draw(struct task *task, struct session *s, const struct catalog_view 
 {
     struct cat_object *now;
     struct kv_txn *changer = changer_of(s, view, obj);
-    int rc = use_sequence(task, s, view, obj, &now, err);
-    if (!rc) {
-        rc = draw_from(task, s, now, changer, n, m, err);
-        cat_object_unref(now);
-    }
-    if (rc)
+    uint64_t catalog_read = node_catalog_read_at(s->node->catalog);
+    if (!m->is_cached)
         m->n_ahead = 0;
+    int rc = use_sequence(task, s, view, obj, &now, err);
+    if (rc)
+        return rc;
+    /* A transaction that has changed the sequence does not cache, because it may roll back. */
+    bool may_cache = now->relation->sequence->cache > 1 && !changer &&
+                     catalog_find(view->catalog, obj->oid) == obj;
+    if (!may_cache || !m->n_ahead || m->cached_version != now->version ||
+        m->cached_catalog_read != catalog_read) {
+        m->n_ahead = 0;
+        m->is_cached = may_cache;
+        m->cached_version = now->version;
+        m->cached_catalog_read = catalog_read;
+        rc = draw_from(task, s, now, changer, n, m, err);
+    }
+    cat_object_unref(now);
     return rc;
 }
 
@@ -384,8 +358,8 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
         return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
                        "cannot execute nextval() in a read-only transaction");
     struct seq_memory *m = need_memory(s, oid);
-    /* Values taken ahead are good only for the run of calls they were taken for. */
-    if ((m->n_ahead == 0 || m->n_calls != n_ahead) &&
+    /* Without CACHE, values taken ahead are good only for the run of calls they were taken for. */
+    if ((m->is_cached || m->n_ahead == 0 || m->n_calls != n_ahead) &&
         draw(task, s, view, obj, n_ahead ? n_ahead : 1, m, err))
         return err->code;
     m->has_last = true;

@@ -5,7 +5,8 @@
  * and the user's rollback gives none back. Only a transaction that has made or altered the sequence
  * draws from it within itself. There is no row until the first use: the sequence starts at its
  * start value. Several values may be taken at once (the rows of one INSERT); they are used up by
- * the statement that took them.
+ * the statement that took them. With CACHE, the session keeps further values for later statements.
+ * Concurrent sessions share one transaction (sequence_draw.h).
  *
  * A client's statement that draws again and again (a loop, a trigger) borrows the row for some
  * milliseconds at a time (sequence_lease.h). Nobody can tell that from a transaction a value.

@@ -95,6 +95,7 @@ struct sql_node {
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
     _Atomic uint64_t last_txid_tick;   /* session_txid.h */
     struct txid_table *txids;
+    struct sequence_draws *sequence_draws; /* host/sequence_draw.h */
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;
     uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */

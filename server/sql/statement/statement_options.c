@@ -104,9 +104,7 @@ static int check_sequence(struct option_check *c, const struct ast_list *options
 {
     for (uint32_t i = 0; i < ast_count(options); i++) {
         const struct ast_def_elem *option = ast_to(def_elem, options->items[i]);
-        const char *value = option_value(option, &c->arena);
-        bool caches = strcmp(option->name, "cache") == 0 && value && strcmp(value, "1") != 0;
-        if (caches || strcmp(option->name, "unlogged") == 0)
+        if (strcmp(option->name, "unlogged") == 0)
             add_keyword(c, option->name);
     }
     return option_check_unique(options, c->err);
