@@ -92,8 +92,9 @@ int mem_check(const struct mem_account *account, struct err *err)
     const struct mem_account *full = find_full(account, 0);
     bool own = !full || (account->limit_bytes && account->used_bytes > account->limit_bytes &&
                          account->limit_bytes < full->limit_bytes);
-    err_detail(err, own ? "The statement needs more than the %llu MB it may take."
-                        : "The statements of the node hold more than the %llu MB they may take.",
+    err_detail(err,
+               own ? "The statement exceeded its memory limit of %llu MB."
+                   : "The statements on this node exceeded their shared memory limit of %llu MB.",
                (unsigned long long)((own ? account : full)->limit_bytes >> 20));
     return err_hint(err, own ? "Raise statement_mem_limit, or make the statement smaller."
                              : "Run fewer large statements at once, or raise node_mem_limit.");

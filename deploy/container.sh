@@ -46,11 +46,11 @@ choose_engine() {
         elif command -v podman >/dev/null; then
             ENGINE=podman
         else
-            skip "neither a docker engine nor podman is here (deploy/deps.sh image installs podman)"
+            skip "neither Docker nor Podman is available (deploy/deps.sh image installs podman)"
         fi
     fi
     [ "$ENGINE" = docker ] && return
-    [ "$(id -u)" = 0 ] || skip "podman with a store of its own needs root"
+    [ "$(id -u)" = 0 ] || skip "podman needs root to use a separate image store"
     command -v runc >/dev/null || skip "no runc (deploy/deps.sh image)"
     configure_podman
     if ! podman info >"$CONTAINER_DIR/info" 2>&1; then
@@ -75,12 +75,12 @@ fetch_base() {
     if timeout 60 "$ENGINE" pull -q "$BASE" >/dev/null 2>&1; then
         return
     fi
-    command -v mmdebstrap >/dev/null || skip "no registry answers and mmdebstrap is not here"
-    note "no registry answers: the base image is made from Debian's packages"
+    command -v mmdebstrap >/dev/null || skip "no registry is reachable and mmdebstrap is not installed"
+    note "no registry is reachable: building the base image from Debian's packages"
     tar=$CONTAINER_DIR/base.tar
     mkdir -p "$CONTAINER_DIR"
     mmdebstrap --quiet --variant=minbase --mode=root bookworm "$tar" >&2 ||
-        skip "mmdebstrap cannot make a Debian base image here"
+        skip "mmdebstrap cannot build a Debian base image here"
     engine import "$tar" "$BASE" >/dev/null || skip "$ENGINE cannot import the base image"
     rm -f "$tar"
 }

@@ -69,17 +69,17 @@ other ports)"
 }
 
 greet() {
-    say "Three nodes run on this machine. Any of them serves any statement:"
+    say "Three nodes run on this machine. You can connect to any of them:"
     for n in 1 2 3; do echo "    psql $(of $n sql)      pid $(of $n pid)"; done
-    say "The sample: peaks (12 mountains) and climbs (5000 ascents, spread over three tablets)"
+    say "Sample tables: peaks (12 mountains) and climbs (5000 ascents, spread over three tablets)"
     cat <<END
     SELECT name, height_m FROM peaks ORDER BY height_m DESC LIMIT 3;
     SELECT name, count(*), min(hours) FROM climbs JOIN peaks ON peaks.id = peak GROUP BY name;
 END
     say "In another terminal"
-    echo "    $B/cairnctl status --url http://$(of 1 http)      who leads what"
-    echo "    kill -9 $(of 2 pid)      and go on here: nothing is lost"
-    say "\\q ends the shell and the nodes; the data stays in $DIR for the next time."
+    echo "    $B/cairnctl status --url http://$(of 1 http)      shows the nodes and leaders"
+    echo "    kill -9 $(of 2 pid)      stops a node; this shell keeps working"
+    say "\\q quits the shell and stops the nodes. The data remains in $DIR."
     echo
 }
 
@@ -95,7 +95,7 @@ same_answer() { [ "$(sql "$1" -A -t -c "$SUM")" = "$(sql "$2" -A -t -c "$SUM")" 
 
 tour() {
     cat "$NODES"
-    say "1. Any node serves any statement"
+    say "1. Any node can run any statement"
     show 2 'SELECT name, height_m FROM peaks ORDER BY height_m DESC LIMIT 3'
     show 3 "$SUM"
 
@@ -104,14 +104,14 @@ tour() {
     say "2. Node $victim leads the table peaks: kill -9 $(of "$victim" pid)"
     kill -KILL "$(of "$victim" pid)"
 
-    say "3. Writing goes on through the two others"
+    say "3. Writes continue on the other two nodes"
     soon "the next write" sql $other -c \
         "INSERT INTO peaks VALUES (13, 'Rigi', 'Switzerland', 1798) ON CONFLICT DO NOTHING"
     show $other "INSERT INTO climbs VALUES (5001, 13, 'Ada', '2026-01-01', 2.5)"
     show $third 'SELECT name, climber, hours FROM climbs JOIN peaks ON peaks.id = peak WHERE peak = 13'
     "$B/cairnctl" status --plain --url "$(of $other http)" || true # its status says "degraded"
 
-    say "4. The node comes back with the command that started it"
+    say "4. The node restarts with its original command"
     set -- "$B/cairnd" start --store "$(of "$victim" store)" --sql "127.0.0.1:$((PORT + victim - 1))" \
         --rpc "$(of "$victim" rpc)" --http "$(of "$victim" http)" \
         --join "$(of 1 rpc),$(of 2 rpc),$(of 3 rpc)"
@@ -121,10 +121,10 @@ tour() {
     soon "the return of node $victim" "$B/cairnctl" status --url "$(of "$victim" http)"
     "$B/cairnctl" status --plain --url "$(of "$victim" http)"
 
-    say "5. Three nodes, one answer"
+    say "5. All three nodes return the same result"
     for n in 1 2 3; do show $n "$SUM"; done
     same_answer 1 2 && same_answer 2 3 || fail "the nodes do not agree"
-    say "That was Cairn. At a terminal \`make demo\` opens a SQL shell."
+    say "The tour is over. In a terminal, \`make demo\` opens a SQL shell."
 }
 
 start_nodes

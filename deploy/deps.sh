@@ -45,7 +45,7 @@ install_with_apt() {
     for entry in $entries; do
         is_installed "$entry" || missing="$missing $entry"
     done
-    [ -n "$missing" ] || { echo "deps: everything is there"; return; }
+    [ -n "$missing" ] || { echo "deps: all dependencies are installed"; return; }
     as_root apt-get update -q
     # shellcheck disable=SC2046
     as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
@@ -94,7 +94,7 @@ check_without_apt() {
         exit 1
     fi
     missing=$(list_missing)
-    [ -n "$missing" ] || { echo "deps: everything is there"; return; }
+    [ -n "$missing" ] || { echo "deps: all dependencies are installed"; return; }
     cat >&2 <<END
 deps: this system has no apt, so nothing was installed. These packages (by their Debian names) are missing:
 $missing

@@ -225,7 +225,7 @@ static int read_segment(struct task *task, struct batch_store *store, struct bat
                    err))
         return err->code;
     if (got < size)
-        return err_set(err, ERR_IO_ERROR, "temporary file \"%s\" ends early", store->path);
+        return err_set(err, ERR_IO_ERROR, "unexpected end of temporary file \"%s\"", store->path);
     reader->next_row = first_row;
     reader->end_row = end_row;
     return 0;

@@ -28,13 +28,15 @@ int exec_no_memory(struct exec *x, const char *what, struct err *err)
 {
     if (is_node_full(x->env.account)) {
         err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-        err_detail(err, "%s found the memory of the node's statements in use.", what);
+        err_detail(err,
+                   "%s could not get memory because other statements on this node are using it.",
+                   what);
         return err_hint(err, "Run fewer large statements at once, or raise node_mem_limit.");
     }
     err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     err_detail(err, "%s needs more than the statement's limit of %llu MB.", what,
                (unsigned long long)(x->env.account ? x->env.account->limit_bytes >> 20 : 0));
-    return err_hint(err, "Raise statement_mem_limit, or make the statement handle less at once.");
+    return err_hint(err, "Raise statement_mem_limit, or process less data in one statement.");
 }
 
 struct batch *batch_for(struct exec *x, uint32_t n_cols)

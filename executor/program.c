@@ -16,7 +16,7 @@ int program_open(struct exec *x, plan_off at, struct program *out, struct err *e
     const void *code = plan_program_code(&x->plan->plan, at, &len);
     struct expr_program_info info;
     if (!expr_program_info(code, len, &info))
-        return err_set(err, ERR_DATA_CORRUPTED, "a plan holds a malformed expression");
+        return err_set(err, ERR_DATA_CORRUPTED, "a plan contains a malformed expression");
     int rc = expr_exec_create(&x->arena, code, len, &x->expr_env, &out->exec, err);
     if (rc)
         return rc;

@@ -70,7 +70,7 @@ static int read_bytes(struct task *task, const struct record_log *log, uint64_t 
         return 0;
     char path[PATH_BYTES];
     format_path(log, path);
-    return err_set(err, ERR_IO_ERROR, "temporary file \"%s\" ends early", path);
+    return err_set(err, ERR_IO_ERROR, "unexpected end of temporary file \"%s\"", path);
 }
 
 int record_log_read(struct task *task, const struct record_log *log, uint64_t offset, uint64_t end,

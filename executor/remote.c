@@ -230,7 +230,7 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
             break;
         case 'P':
             if (s->with_plan)
-                return err_set(err, ERR_INTERNAL_ERROR, "node %u refuses a plan it was sent",
+                return err_set(err, ERR_INTERNAL_ERROR, "node %u rejected a query plan",
                                s->place.node);
             rpc_stream_close(task, s->stream);
             s->stream = NULL;
@@ -241,7 +241,8 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
             break;
         default:
             return err_set(err, ERR_PROTOCOL_VIOLATION,
-                           "node %u sent an unknown answer to a fragment", s->place.node);
+                           "node %u sent an unrecognized response to a plan fragment",
+                           s->place.node);
         }
     }
     return 0;
@@ -449,8 +450,8 @@ static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
     int rc = same_build(r, in->from)
                  ? decode_start(in, &arena, &s, err)
                  : err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                           "this node runs another version of Cairn than the one asked: ask a node "
-                           "of the newer version, or upgrade all");
+                           "this node runs a different version of Cairn than the session's node: "
+                           "connect to a node with the newer version, or upgrade all nodes");
     if (rc == 0)
         rc = find_plan(task, core_of(r, task), &s, &plan, err);
     if (rc == 0 && !plan) {

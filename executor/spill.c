@@ -108,7 +108,7 @@ static int need(struct spill *s, size_t n, struct err *err)
         file_pread(s->x->env.task, s->file, buf_extend(&s->buf, count), count, s->read, &got, err);
     s->read += got;
     if (rc == 0 && (got < count || left + got < n))
-        return err_set(err, ERR_IO_ERROR, "temporary file \"%s\" ends early", s->path);
+        return err_set(err, ERR_IO_ERROR, "unexpected end of temporary file \"%s\"", s->path);
     return rc;
 }
 

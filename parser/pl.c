@@ -248,7 +248,7 @@ static struct pl_stmt *read_statements(struct pl_reader *r)
     struct pl_stmt *first = NULL, **last = &first;
     if (++r->depth > PL_DEPTH_MAX)
         pl_fail(r, pl_peek(r, 0), ERR_STATEMENT_TOO_COMPLEX,
-                "statements of a routine may nest at most %d deep", PL_DEPTH_MAX);
+                "statements in a routine can be nested at most %d levels deep", PL_DEPTH_MAX);
     while (pl_peek(r, 0)->code && !pl_at(r, "end else elsif elseif when exception")) {
         if (pl_take(r, "null")) {
             pl_expect(r, ";");

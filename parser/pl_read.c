@@ -39,7 +39,8 @@ static void check_interrupts(struct pl_reader *r, uint32_t units)
     if (!r->failed && compute_check(units, r->err))
         r->failed = true;
     if (mem_is_over(r->arena->account))
-        pl_fail(r, NULL, ERR_OUT_OF_MEMORY, "out of memory: the statement's limit was reached");
+        pl_fail(r, NULL, ERR_OUT_OF_MEMORY,
+                "out of memory: the statement's memory limit was reached");
 }
 
 /* ---- tokens ---- */

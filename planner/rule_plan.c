@@ -134,7 +134,7 @@ static int check_rule_recursion(struct expansion *e, const struct derivation *t,
                            "infinite recursion detected in rules for relation \"%s\"", name);
     if (t->depth < RULE_DEPTH_MAX)
         return 0;
-    return err_set(err, ERR_STATEMENT_TOO_COMPLEX, "rules are nested more than %d deep",
+    return err_set(err, ERR_STATEMENT_TOO_COMPLEX, "rules are nested more than %d levels deep",
                    RULE_DEPTH_MAX);
 }
 
@@ -144,8 +144,8 @@ static int expand(struct expansion *e, const struct derivation *t, struct err *e
     const struct cat_object **rules;
     struct query *q;
     if (++e->n_bound > STEPS_MAX)
-        return err_set(err, ERR_STATEMENT_TOO_COMPLEX, "rules make more than %d statements of one",
-                       STEPS_MAX);
+        return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
+                       "rules expand one statement into more than %d statements", STEPS_MAX);
     if (compute_check(100, err) || bind_derivation(e, b, t, &q, err))
         return err->code;
     uint32_t n = rules_of_statement(b, q, &rules);

@@ -188,7 +188,7 @@ static int load_entries(struct raft *r, const struct raft_start *start, bool *ov
 
         if (entry->index == 0 || entry->term == 0 || (i > 0 && entry->index != before + 1) ||
             entry->term < term_before)
-            return err_set(err, ERR_DATA_CORRUPTED, "replica log is not consecutive");
+            return err_set(err, ERR_DATA_CORRUPTED, "Raft log entries are not consecutive");
         before = entry->index;
         term_before = entry->term;
         if (entry->index < r->log.start)
@@ -201,12 +201,12 @@ static int load_entries(struct raft *r, const struct raft_start *start, bool *ov
             continue;
         }
         if (entry->index != r->log.last + 1 || entry->term < r->log.start_term)
-            return err_set(err, ERR_DATA_CORRUPTED, "replica log does not reach its snapshot");
+            return err_set(err, ERR_DATA_CORRUPTED, "Raft log has a gap after its snapshot");
         adopt_term(r, entry->term);
         raft_log_append(&r->log, entry);
         if (entry->kind == RAFT_ENTRY_CONF && !has_bug(r, RAFT_BUG_CONF_NOT_RECOVERED) &&
             !raft_change_take(r, entry))
-            return err_set(err, ERR_DATA_CORRUPTED, "replica log holds a malformed configuration");
+            return err_set(err, ERR_DATA_CORRUPTED, "Raft log contains a malformed configuration");
     }
     *overtaken = before != 0 && before < r->log.start;
     return 0;
@@ -233,7 +233,7 @@ static int recover(struct raft *r, const struct raft_start *start, struct raft_e
         r->hs.commit = start->snapshot.index;
     if (r->hs.commit > r->log.last) {
         if (r->hs.quarantine == RAFT_HEALTHY)
-            return err_set(err, ERR_DATA_CORRUPTED, "replica log lacks committed entries");
+            return err_set(err, ERR_DATA_CORRUPTED, "Raft log is missing committed entries");
         r->hs.commit = r->log.last;
     }
     r->durable = r->log.last;

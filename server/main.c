@@ -193,7 +193,8 @@ static int read_options(int argc, char **argv, struct options *o)
         if (k == sizeof known / sizeof *known)
             return complain("unknown option", argv[i]);
         if (known[k].only && strcmp(known[k].only, argv[1]))
-            fprintf(stderr, "cairnd: warning: %s does nothing here: it is an option of cairnd %s\n",
+            fprintf(stderr,
+                    "cairnd: warning: %s has no effect here: it is an option of cairnd %s\n",
                     known[k].name, known[k].only);
         const char *value = argv[i][n] == '=' ? argv[i] + n + 1
                             : known[k].flag   ? "true"
@@ -224,8 +225,8 @@ static void say_ready(void *arg)
             server->node.config.http, server->node.config.store);
     if (server->node.config.is_secure)
         fprintf(stderr,
-                "  you, here              psql postgresql://cairn@%s/cairn\n"
-                "  a program, anywhere    cairnctl user add NAME --url %s\n",
+                "  connect locally        psql postgresql://cairn@%s/cairn\n"
+                "  add a remote user      cairnctl user add NAME --url %s\n",
                 server->node.config.sql, server->node.config.http);
     fflush(stderr);
 }
@@ -254,7 +255,7 @@ static void note_failed(void *arg, const struct err *err)
 static void end_at_once(void *arg, const struct err *err)
 {
     say_why(err);
-    fprintf(stderr, "cairnd: the store cannot go on; start again to recover\n");
+    fprintf(stderr, "cairnd: the store has failed; restart the node to recover\n");
     _exit(70);
 }
 
@@ -287,7 +288,7 @@ static void obey_signals(struct server *server, const sigset_t *signals)
         } else if (signal != SIGUSR1 && asked++ == 0) {
             node_stop(&server->node);
         } else if (signal != SIGUSR1) {
-            fprintf(stderr, "cairnd: asked to stop twice: stopped at once\n");
+            fprintf(stderr, "cairnd: received a second stop signal; stopping immediately\n");
             _exit(0);
         }
     }
@@ -342,9 +343,9 @@ static void warn_of_insecure(const struct options *o)
 {
     const char *reached = !is_loopback(o->sql) ? o->sql : !is_loopback(o->rpc) ? o->rpc : NULL;
     if (reached || !is_loopback(o->http))
-        fprintf(stderr,
-                "cairnd: warning: --insecure on %s: everybody who reaches this address %s\n",
-                reached ? reached : o->http, reached ? "has all rights" : "sees its status");
+        fprintf(stderr, "cairnd: warning: --insecure on %s: anyone who can reach this address %s\n",
+                reached ? reached : o->http,
+                reached ? "has full access" : "can see the node's status");
 }
 
 static int read_security(const struct options *o, struct node_config *config)
@@ -356,11 +357,14 @@ static int read_security(const struct options *o, struct node_config *config)
         return complain("could not read a token from", o->token_file);
     word = o->token_file ? text : word && *word ? word : NULL;
     if (word && !token_parse(word, &token))
-        return complain("this is no token, or not all of one: cairnctl token new makes them", NULL);
+        return complain(
+            "the join token is invalid or incomplete; create one with cairnctl token new", NULL);
     if (o->insecure && (o->socket_dir || (o->names && !word)))
-        return complain("--socket-dir and --names are for secure nodes, not for", "--insecure");
+        return complain(
+            "--socket-dir and --names apply only to secure nodes and cannot be combined with",
+            "--insecure");
     if (o->certs && o->names)
-        return complain("with --certs the names stand in the certificate; leave out", "--names");
+        return complain("with --certs, the host names come from the certificate; omit", "--names");
     if (o->insecure)
         warn_of_insecure(o);
     config->local = &env_uv_local;
@@ -534,10 +538,11 @@ static bool are_ports_free(const struct demo *d)
         const char *address = i % 3 == 0 ? n->sql : i % 3 == 1 ? n->rpc : n->http;
         if (knock(address, false) == NOBODY)
             continue;
-        fprintf(stderr,
-                "cairnd: %s is in use; is another demo running? --sql-port PORT takes other "
-                "ports (PORT, PORT + 100, PORT + 200 and what follows them)\n",
-                address);
+        fprintf(
+            stderr,
+            "cairnd: %s is in use, possibly by another demo. Choose other ports with --sql-port "
+            "PORT (the demo uses three ports each from PORT, PORT + 100 and PORT + 200)\n",
+            address);
         return false;
     }
     return true;
@@ -559,7 +564,10 @@ static void print_log_tail(const struct demo_node *n)
             memcpy(last, line, sizeof last);
     if (f)
         fclose(f);
-    fprintf(stderr, "cairnd: node with store %s ended; its log is %s\n%s", n->store, log, last);
+    fprintf(stderr,
+            "cairnd: node with store %s exited; its log is %s\n"
+            "%s",
+            n->store, log, last);
 }
 
 static void stop_demo(struct demo *d)
@@ -617,7 +625,8 @@ static pid_t spawn_shell(const char *program, const char *port)
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     execlp(name, name, "-h", "127.0.0.1", "-p", port, "-U", "cairn", "cairn", (char *)NULL);
-    fprintf(stderr, "cairnd: no shell found; connect with psql -h 127.0.0.1 -p %s -U cairn cairn\n",
+    fprintf(stderr,
+            "cairnd: no SQL shell found; connect with psql -h 127.0.0.1 -p %s -U cairn cairn\n",
             port);
     _exit(127);
 }
@@ -657,7 +666,7 @@ static int run_demo(const char *argv0, const struct options *o)
     if (!are_ports_free(&d))
         return 1;
     if (mkdir(d.dir, 0700) && errno != EEXIST) {
-        fprintf(stderr, "cairnd: could not make directory %s: %s\n", d.dir, strerror(errno));
+        fprintf(stderr, "cairnd: could not create directory %s: %s\n", d.dir, strerror(errno));
         return 1;
     }
     sigset_t signals;

@@ -249,7 +249,8 @@ int cert_make_authority(int64_t now_s, struct cert_pair *out, struct err *err)
               X509_sign(cert, key, EVP_sha256()) && write_pair(cert, key, out);
     X509_free(cert);
     EVP_PKEY_free(key);
-    return ok ? 0 : cert_fail(err, ERR_CONFIG_FILE_ERROR, "could not make an authority");
+    return ok ? 0
+              : cert_fail(err, ERR_CONFIG_FILE_ERROR, "could not create a certificate authority");
 }
 
 static X509 *find_issuer(const struct buf *pem, const EVP_PKEY *key)
@@ -279,9 +280,9 @@ int cert_issue(const struct cert_pair *authority, const struct cert_request *wis
               add_extension(cert, issuer, NID_authority_key_identifier, "keyid") &&
               (!wish->uri || add_names(cert, wish)) && X509_sign(cert, signer, EVP_sha256()) &&
               write_pair(cert, key, out);
-    const char *what = !signer   ? "could not read the authority's key"
-                       : !issuer ? "the authority's key fits none of its certificates"
-                                 : "could not make a certificate";
+    const char *what = !signer   ? "could not read the CA key"
+                       : !issuer ? "the CA key does not match any CA certificate"
+                                 : "could not create a certificate";
     X509_free(cert);
     X509_free(issuer);
     EVP_PKEY_free(key);

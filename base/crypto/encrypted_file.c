@@ -41,16 +41,17 @@ static size_t least(uint64_t a, uint64_t b)
 
 static int fail_damaged(const char *path, uint64_t offset, struct err *err)
 {
-    return err_set(err, ERR_IO_ERROR, "encrypted file \"%s\" is damaged at offset %llu", path,
+    return err_set(err, ERR_IO_ERROR, "encrypted file \"%s\" is corrupt at offset %llu", path,
                    (unsigned long long)offset);
 }
 
 int encrypted_fail_key(const char *what, struct err *err)
 {
-    err_set(err, ERR_CONFIG_FILE_ERROR, "%s is encrypted with a key that this store's KEYS lacks",
-            what);
-    return err_hint(err, "KEYS and KEYS.copy were lost, or replaced by older ones or another "
-                         "store's. Put them back, and give --store-key.");
+    err_set(err, ERR_CONFIG_FILE_ERROR,
+            "%s is encrypted with a key that is missing from this store's KEYS file", what);
+    return err_hint(err,
+                    "The files KEYS and KEYS.copy were lost, or were replaced by older ones or by "
+                    "those of another store. Restore them, and start the node with --store-key.");
 }
 
 /* ---- reading ---- */
@@ -167,7 +168,8 @@ static int sync_text(struct task *task, struct file *file, struct err *err)
 
 static int refuse_size(struct task *task, struct file *file, uint64_t size, struct err *err)
 {
-    return err_set(err, ERR_INTERNAL_ERROR, "encrypted file \"%s\" grows only by writing",
+    return err_set(err, ERR_INTERNAL_ERROR,
+                   "encrypted file \"%s\" can only be extended by writing to it",
                    encrypted_of(file)->path);
 }
 

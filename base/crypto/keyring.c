@@ -200,22 +200,23 @@ static struct copy read_copy(struct task *task, struct keyring *ring, int which,
 static int fail_unopened(const char *store, bool is_locked, struct err *err)
 {
     if (is_locked) {
-        err_set(err, ERR_CONFIG_FILE_ERROR, "the key is not that of store \"%s\"", store);
-        return err_hint(err, "Nothing was changed. After a change of keys give both: the new one "
-                             "in the first line, the old one below.");
+        err_set(err, ERR_CONFIG_FILE_ERROR, "the key does not match store \"%s\"", store);
+        return err_hint(err, "Nothing was changed. After a key rotation, supply both keys: the new "
+                             "one on the first line and the old one on the second.");
     }
-    err_set(err, ERR_DATA_CORRUPTED, "KEYS and KEYS.copy of store \"%s\" are damaged", store);
-    return err_hint(err, "Start this node on an empty directory, with --join naming another: it "
-                         "gets its copies anew.");
+    err_set(err, ERR_DATA_CORRUPTED, "files KEYS and KEYS.copy of store \"%s\" are corrupt", store);
+    return err_hint(err, "Start this node with an empty directory and with --join set to another "
+                         "node. Its replicas are then rebuilt.");
 }
 
 /* Reports that KEYS and KEYS.copy hold unrelated keys. A node that starts without both files
  * creates new ones, and one old file may have been restored later. The node cannot tell which. */
 static int fail_mismatched_copies(const char *store, struct err *err)
 {
-    err_set(err, ERR_CONFIG_FILE_ERROR, "KEYS and KEYS.copy of store \"%s\" hold different keys",
-            store);
-    return err_hint(err, "Nothing was changed. If one was put back, take the other away.");
+    err_set(err, ERR_CONFIG_FILE_ERROR,
+            "files KEYS and KEYS.copy of store \"%s\" contain different keys", store);
+    return err_hint(err,
+                    "Nothing was changed. If you restored one of the two files, remove the other.");
 }
 
 int keyring_open(struct task *task, struct keyring *ring, const char *store,
@@ -252,8 +253,9 @@ int keyring_rotate(struct task *task, struct keyring *ring, const struct operato
 {
     uint32_t next = keyring_current(ring) + 1;
     if (next > KEYRING_KEYS_MAX) {
-        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a store has %d keys at most", KEYRING_KEYS_MAX);
-        return err_hint(err, "Replace the node by one with an empty directory.");
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a store can have at most %d keys",
+                KEYRING_KEYS_MAX);
+        return err_hint(err, "Replace the node with a new node that has an empty directory.");
     }
     env_random(ring->env, &ring->keys[next], sizeof *ring->keys);
     if (write_keys(task, ring, keys->keys, next, keyring_renewed(ring), err))

@@ -126,9 +126,10 @@ static int add_trusted(SSL_CTX *context, const struct buf *trusted, struct err *
                   SSL_CTX_add_client_CA(context, cert);
         X509_free(cert);
         if (!ok)
-            return cert_fail(err, ERR_CONFIG_FILE_ERROR, "could not trust an authority");
+            return cert_fail(err, ERR_CONFIG_FILE_ERROR,
+                             "could not add a CA certificate to the trusted certificates");
     }
-    return n ? 0 : err_set(err, ERR_CONFIG_FILE_ERROR, "there is no certificate of an authority");
+    return n ? 0 : err_set(err, ERR_CONFIG_FILE_ERROR, "no CA certificate was found");
 }
 
 static int add_own(SSL_CTX *context, const struct cert_pair *own, struct err *err)
@@ -169,7 +170,9 @@ static int check_own(SSL_CTX *context, int purpose, struct err *err)
     err_set(err, ERR_CONFIG_FILE_ERROR, "the node's certificate is not valid: %s",
             X509_verify_cert_error_string(verdict));
     if (verdict == X509_V_ERR_INVALID_PURPOSE)
-        err_hint(err, "It needs both serverAuth and clientAuth as its extended key usage.");
+        err_hint(
+            err,
+            "The certificate's extended key usage must include both serverAuth and clientAuth.");
     return err->code;
 }
 
@@ -256,7 +259,7 @@ int tls_accept(struct task *task, struct tls *tls, enum tls_use use, const void 
 {
     struct tls_sock *s = wrap(task, tls, use, sock);
     if (!s)
-        return cert_fail(err, ERR_CONNECTION_FAILURE, "could not begin TLS");
+        return cert_fail(err, ERR_CONNECTION_FAILURE, "could not start a TLS session");
     SSL_set_accept_state(s->ssl);
     SSL_set_verify(
         s->ssl, SSL_VERIFY_PEER | (use == TLS_NODES ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), NULL);
@@ -274,7 +277,7 @@ int tls_connect(struct task *task, struct tls *tls, const struct token *token, s
     const char *protocol = protocols[TLS_NODES];
     struct tls_sock *s = wrap(task, tls, TLS_NODES, sock);
     if (!s || SSL_set_alpn_protos(s->ssl, (const unsigned char *)protocol, strlen(protocol)))
-        return cert_fail(err, ERR_CONNECTION_FAILURE, "could not begin TLS");
+        return cert_fail(err, ERR_CONNECTION_FAILURE, "could not start a TLS session");
     s->token = token;
     SSL_set_connect_state(s->ssl);
     SSL_set_verify(s->ssl, token ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);

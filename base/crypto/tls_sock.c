@@ -78,10 +78,10 @@ static int fail(struct tls_sock *s, const char *what, struct err *err)
     ERR_clear_error();
     s->has_failed = true;
     if (cause == SSL_R_CERTIFICATE_VERIFY_FAILED)
-        return err_set(err, ERR_CONNECTION_FAILURE, REFUSED_PREFIX "%s is refused: %s",
+        return err_set(err, ERR_CONNECTION_FAILURE, REFUSED_PREFIX "%s was rejected: %s",
                        sock_peer(s->below), X509_verify_cert_error_string(verdict));
     if (cause == SSL_R_WRONG_VERSION_NUMBER && !SSL_is_server(s->ssl))
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "%s does not speak TLS", sock_peer(s->below));
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "%s does not use TLS", sock_peer(s->below));
     return err_set(err, ERR_CONNECTION_FAILURE, "%s %s: %s", what, sock_peer(s->below),
                    reason ? reason : "the connection was lost");
 }
@@ -135,7 +135,7 @@ static int check_unasked(struct tls_sock *s, uint64_t queued_before, struct err 
     if (s->unasked_bytes <= UNASKED_BYTES_MAX)
         return 0;
     s->has_failed = true;
-    return err_set(err, ERR_CONNECTION_FAILURE, "%s goes on asking what TLS has refused",
+    return err_set(err, ERR_CONNECTION_FAILURE, "%s sent too many TLS requests that were refused",
                    sock_peer(s->below));
 }
 
@@ -355,8 +355,8 @@ struct tls_sock *tls_sock_create(struct core *core, const BIO_METHOD *method, SS
 static int fail_ended(struct tls_sock *s, struct err *err)
 {
     if (!s->has_heard && !SSL_is_server(s->ssl))
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "%s does not speak TLS", sock_peer(s->below));
-    return fail(s, "no TLS with", err);
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "%s does not use TLS", sock_peer(s->below));
+    return fail(s, "could not establish TLS with", err);
 }
 
 int tls_sock_handshake(struct task *task, struct tls_sock *s, const void *early, size_t early_len,
@@ -372,7 +372,7 @@ int tls_sock_handshake(struct task *task, struct tls_sock *s, const void *early,
         if (done == 1)
             break;
         if (SSL_get_error(s->ssl, done) != SSL_ERROR_WANT_READ) {
-            rc = fail(s, "no TLS with", err);
+            rc = fail(s, "could not establish TLS with", err);
             break;
         }
         task_tick(task, STEP_UNITS);

@@ -110,7 +110,7 @@ static int run_command(const char *line, struct text *text, struct err *err)
         close(fds[0]);
     }
     if (failure)
-        return err_set(err, ERR_CONFIG_FILE_ERROR, "the key command gave no key: %s",
+        return err_set(err, ERR_CONFIG_FILE_ERROR, "could not get a key from the key command: %s",
                        strerror(failure));
     if (status)
         return err_set(err, ERR_CONFIG_FILE_ERROR, "the key command ended with %s %d",
@@ -148,9 +148,10 @@ static int take_keys(const struct text *text, struct operator_keys *out, struct 
     }
     if (good && out->n)
         return 0;
-    err_set(err, ERR_CONFIG_FILE_ERROR, "a key is a line of 64 hex digits, and there are 1 to %d",
+    err_set(err, ERR_CONFIG_FILE_ERROR,
+            "invalid store key: expected 1 to %d lines of 64 hexadecimal digits each",
             OPERATOR_KEYS_MAX);
-    return err_hint(err, "\"openssl rand -hex 32\" makes one.");
+    return err_hint(err, "Generate a key with \"openssl rand -hex 32\".");
 }
 
 int key_source_read(const char *source, struct operator_keys *out, struct err *err)
@@ -159,7 +160,8 @@ int key_source_read(const char *source, struct operator_keys *out, struct err *e
     const char *path = after(source, file_prefix), *line = after(source, command_prefix);
     int rc = path   ? read_file(path, &text, err)
              : line ? run_command(line, &text, err)
-                    : err_set(err, ERR_CONFIG_FILE_ERROR, "a key is file:PATH or command:LINE");
+                    : err_set(err, ERR_CONFIG_FILE_ERROR,
+                              "a key must be specified as file:PATH or command:LINE");
     if (!rc)
         rc = take_keys(&text, out, err);
     aead_wipe(&text, sizeof text);

@@ -178,7 +178,7 @@ int uv_sock_read(struct task *task, struct sock *sock, void *out, size_t len, si
     if (s->shut || s->read_end)
         return read_ended(s, got, err);
     if (s->reader)
-        return err_set(err, ERR_INTERNAL_ERROR, "two tasks read one socket");
+        return err_set(err, ERR_INTERNAL_ERROR, "two tasks are reading from the same socket");
     s->reader = task;
     s->read_to = out;
     s->read_cap = len;
@@ -372,7 +372,7 @@ int uv_sock_write(struct task *task, struct sock *sock, const struct file_iov *i
     struct uv_sock *s = sock_of(sock);
     if (s->queued > SOCK_QUEUE_HIGH) {
         if (s->writer)
-            return err_set(err, ERR_INTERNAL_ERROR, "two tasks write one socket");
+            return err_set(err, ERR_INTERNAL_ERROR, "two tasks are writing to the same socket");
         s->writer = task;
         enum park_result r = PARK_WOKEN;
         while (r == PARK_WOKEN && s->queued > SOCK_QUEUE_LOW && !s->write_error && !s->shut)

@@ -199,7 +199,7 @@ static void break_accepted(struct rpc_core *rc, node_id id)
     list_each_safe(struct rpc_conn, conn, &rc->conns, link)
     {
         if (!conn->dialled && conn->remote == id)
-            rpc_conn_break(conn, "the node is silent");
+            rpc_conn_break(conn, "the node is not responding");
     }
 }
 
@@ -305,9 +305,11 @@ void rpc_version_note(struct rpc *rpc, const struct rpc_hello *theirs)
     *known = theirs->is;
     lock_give(&rpc->versions_lock);
     if (news && theirs->is.build != rpc->config.version.build)
-        log_event(rpc->env->log, LOG_INFO, "other_build", LOG_U64("node", theirs->self),
-                  LOG_U64("level", theirs->is.level),
-                  LOG_TEXT("effect", "its data is read row by row, not by parts of plans"));
+        log_event(
+            rpc->env->log, LOG_INFO, "other_build", LOG_U64("node", theirs->self),
+            LOG_U64("level", theirs->is.level),
+            LOG_TEXT("effect",
+                     "query fragments are not sent to that node, so its data is read row by row"));
 }
 
 struct why_call {
@@ -508,7 +510,7 @@ static int call_self(struct task *task, struct rpc *rpc, const struct rpc_call *
 {
     const struct rpc_method *m = &rpc->methods[call->method];
     if (!m->fn)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "node %u does not serve method %u",
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "node %u does not support RPC method %u",
                        atomic_load(&rpc->self), call->method);
     struct rpc_in in = {
         .from = atomic_load(&rpc->self),

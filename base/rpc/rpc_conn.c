@@ -153,15 +153,15 @@ void rpc_conn_break(struct rpc_conn *conn, const char *why)
         struct rpc_service *s = conn->services.entries[i].value;
         if (s && s->task)
             task_cancel(s->task, ERR_QUERY_CANCELED,
-                        "canceling request because its caller went away");
+                        "canceling request because its caller disconnected");
     }
     if (conn->in_handler)
         task_cancel(conn->fiber, ERR_QUERY_CANCELED,
-                    "canceling request because its caller went away");
+                    "canceling request because its caller disconnected");
     if (conn->sock)
         sock_shutdown(conn->sock);
     else if (conn->fiber)
-        task_cancel(conn->fiber, ERR_CONNECTION_FAILURE, "connection attempt was given up");
+        task_cancel(conn->fiber, ERR_CONNECTION_FAILURE, "connection attempt was canceled");
 }
 
 /* ---- writing ---- */
@@ -348,7 +348,7 @@ static void refuse_request(struct rpc_conn *conn, const struct rpc_header *heade
 {
     struct err err;
     struct buf msg = {0};
-    err_set(&err, ERR_FEATURE_NOT_SUPPORTED, "node %u does not serve method %u",
+    err_set(&err, ERR_FEATURE_NOT_SUPPORTED, "node %u does not support RPC method %u",
             conn->rc->rpc->self, header->method);
     rpc_err_store(&msg, &err);
     struct rpc_header h = {.kind = stream ? RPC_STREAM_ERROR : RPC_ANSWER_ERROR,
@@ -583,7 +583,7 @@ static int read_hello(struct task *task, struct rpc_conn *conn, struct rpc_hello
         rc = rpc_err_load(body, h.msg_len, err);
     else if (h.kind != (conn->dialled ? RPC_HELLO_OK : RPC_HELLO) ||
              !rpc_hello_load(body, h.msg_len, out))
-        rc = err_set(err, ERR_PROTOCOL_VIOLATION, "expected a hello");
+        rc = err_set(err, ERR_PROTOCOL_VIOLATION, "expected a handshake message");
     free(owned);
     return rc;
 }
@@ -626,7 +626,7 @@ static int dial(struct task *task, struct rpc_conn *conn, struct err *err)
     if (conn->state != RPC_BROKEN && rpc_guard_dial(task, conn, err))
         return err->code;
     if (conn->state == RPC_BROKEN)
-        return err_set(err, ERR_CONNECTION_FAILURE, "given up");
+        return err_set(err, ERR_CONNECTION_FAILURE, "connection attempt was canceled");
     conn->in = mem_alloc(RPC_READ_BYTES);
     rc = greet(task, conn, err);
     task_deadline_set(task, TASK_FOREVER, ERR_OK, NULL);
@@ -680,8 +680,9 @@ static void run_dialled(struct task *task, void *arg)
 {
     struct rpc_conn *conn = arg;
     struct err err = {0};
-    int rc = conn->state == RPC_BROKEN ? err_set(&err, ERR_CONNECTION_FAILURE, "given up")
-                                       : dial(task, conn, &err);
+    int rc = conn->state == RPC_BROKEN
+                 ? err_set(&err, ERR_CONNECTION_FAILURE, "connection attempt was canceled")
+                 : dial(task, conn, &err);
     if (!rc && conn->state == RPC_DIALLING) {
         mark_up(conn);
         flush_now(conn);
@@ -773,7 +774,7 @@ static void run_greeter(struct task *task, void *arg)
     struct accepted a = {.rpc = rc->rpc};
     struct err err = {0};
     task_deadline_set(task, env_mono_ns(task->env) + HELLO_TIMEOUT_NS, ERR_CONNECTION_FAILURE,
-                      "no hello in time");
+                      "handshake timed out");
     conn->in = mem_alloc(RPC_READ_BYTES);
     bool over = false;
     int bad = rpc_guard_accept(task, conn, &over, &err);
@@ -810,7 +811,7 @@ static void join_strangers(struct rpc_core *rc, struct rpc_conn *conn)
     if (rc->stranger_count == RPC_STRANGERS_MAX) {
         metric_add(rc->core->metrics, METRIC_strangers_dropped, 1);
         rpc_conn_break(container_of(list_first(&rc->strangers), struct rpc_conn, stranger_link),
-                       "too many connections have not said hello");
+                       "too many connections have not completed the handshake");
     }
     conn->is_stranger = true;
     list_push_back(&rc->strangers, &conn->stranger_link);

@@ -77,7 +77,8 @@ static int check_plaintext_peer(const struct rpc_guard *guard, const struct rpc_
     if (guard->plain == RPC_PLAIN_ANYBODY || peer.is_own_user)
         return 0;
     return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                   "the nodes of this cluster need TLS: start without --insecure, with a token");
+                   "this cluster requires TLS between nodes: start the node with a join token and "
+                   "without --insecure");
 }
 
 static bool names_one_of(const struct sock *sock, const char *addresses)
@@ -140,10 +141,11 @@ int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
         return 0;
     if (theirs->self)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                       "certificate \"%s\" is not that of node %u", facts.peer_dn, theirs->self);
+                       "certificate \"%s\" does not belong to node %u", facts.peer_dn,
+                       theirs->self);
     return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                   "certificate \"%s\" is no node's: it has neither the URI %s nor a host of the "
-                   "cluster among its names",
+                   "certificate \"%s\" is not a node certificate: its names include neither the "
+                   "URI %s nor a host of the cluster",
                    facts.peer_dn, any_node);
 }
 

@@ -168,7 +168,7 @@ int rpc_read_frame(struct task *task, struct rpc_conn *conn, struct rpc_header *
     bool large = RPC_HEADER_BYTES + total > RPC_READ_BYTES;
     /* Do not allocate memory for a peer that has not completed the hello exchange. */
     if (large && conn->state != RPC_UP)
-        return refuse_frame(conn, "too large before the hello", err);
+        return refuse_frame(conn, "frame is too large for a connection without a handshake", err);
     if (large || h->kind == RPC_PART) {
         rc = h->kind == RPC_PART ? read_part(task, conn, h, owned, ended, err)
                                  : read_large(task, conn, h, owned, ended, err);

@@ -50,7 +50,7 @@ static void replay_stream(struct task *task, struct rpc_conn *conn, struct rpc_f
     struct rpc_stream *stream = intmap_get(&conn->streams, corr);
     if (stream && stream->handler)
         task_cancel(stream->handler, ERR_QUERY_CANCELED,
-                    "canceling request because its caller went away");
+                    "canceling request because its caller disconnected");
 }
 
 static void replay_call(struct task *task, const struct rpc_conn *conn,
@@ -60,7 +60,7 @@ static void replay_call(struct task *task, const struct rpc_conn *conn,
     rpc_in_fill(&in, &frame->header, frame->bytes, conn->remote, task->core);
     mono_ns end = env_mono_ns(task->env) + COPY_LIFE_MS * MS;
     task_deadline_set(task, in.deadline < end ? in.deadline : end, ERR_QUERY_CANCELED,
-                      "canceling request because its caller went away");
+                      "canceling request because its caller disconnected");
     rpc_run_oneway(task, &conn->rc->rpc->methods[frame->header.method], &in);
 }
 

@@ -107,7 +107,7 @@ void rpc_stream_conn_broken(struct rpc_stream *s, const struct err *err)
         s->err = *err;
     if (s->handler)
         task_cancel(s->handler, ERR_QUERY_CANCELED,
-                    "canceling request because its caller went away");
+                    "canceling request because its caller disconnected");
     wake_waiters(s);
 }
 
@@ -261,8 +261,8 @@ static int open_self(struct rpc_core *rc, const struct rpc_call *call, struct rp
     if (rc->stopping)
         return err_set(err, ERR_CONNECTION_DOES_NOT_EXIST, "the node is shutting down");
     if (!rc->rpc->methods[call->method].stream_fn)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "node %u does not serve method %u", self,
-                       call->method);
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "node %u does not support RPC method %u",
+                       self, call->method);
     struct rpc_stream *mine = make_stream(rc, (uint8_t)call->cls, self);
     struct rpc_stream *theirs = make_stream(rc, (uint8_t)call->cls, self);
     mine->twin = theirs;

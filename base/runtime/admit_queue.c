@@ -437,9 +437,9 @@ int admit_buffer(struct task *task, uint64_t bytes, const char *what, struct err
     if (mem_pool_used(pool) + bytes <= pool->limit_bytes + pool->limit_bytes / 4)
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-    err_detail(err, "The buffers for %s need %llu MB, which the node does not have.", what,
-               (unsigned long long)(bytes >> 20));
-    return err_hint(err, "Transfer less at once, or raise node_mem_limit.");
+    err_detail(err, "The buffers for %s need %llu MB, which is more than the node has available.",
+               what, (unsigned long long)(bytes >> 20));
+    return err_hint(err, "Transfer less data at a time, or raise node_mem_limit.");
 }
 
 void admit_set_delegating(struct task *task, bool is_delegating)

@@ -382,7 +382,7 @@ struct task *task_group_spawn(struct task_group *group, enum task_class cls, con
     group->running++;
     if (group->first.code)
         task_cancel(task, ERR_QUERY_CANCELED,
-                    "canceling statement due to an error in another part");
+                    "canceling statement due to an error in another of its tasks");
     return task;
 }
 
@@ -397,7 +397,7 @@ void task_group_fail(struct task_group *group, const struct err *err)
         return;
     group->first = *err;
     task_group_cancel(group, ERR_QUERY_CANCELED,
-                      "canceling statement due to an error in another part");
+                      "canceling statement due to an error in another of its tasks");
 }
 
 int task_group_wait(struct task *task, struct task_group *group, struct err *err)

@@ -105,9 +105,9 @@ static int list_page(struct bucket *b, char *token, size_t size, uint64_t *highe
     if (!rc && (!s3_xml_text(in, "IsTruncated", more, sizeof more) ||
                 (strcmp(more, "true") == 0 &&
                  !(s3_xml_text(in, "NextContinuationToken", token, size) && *token)))) {
-        rc =
-            err_set(err, ERR_IO_ERROR, "the answer about %s is no list of objects", b->store.place);
-        err_hint(err, "Is the endpoint that of an S3-compatible store?");
+        rc = err_set(err, ERR_IO_ERROR, "the response for %s is not a list of objects",
+                     b->store.place);
+        err_hint(err, "Check that the endpoint is an S3-compatible object store.");
     }
     if (!rc)
         take_page(b, in, highest);
@@ -213,8 +213,8 @@ static int read_file(struct backup_store *s, uint64_t number, uint64_t at, size_
     struct s3_request r = {.method = "GET", .key = key.s, .at = at, .len = len};
     int rc = s3_ask(b->s3, &r, err);
     if (!rc && r.answer.len > len)
-        rc =
-            err_set(err, ERR_IO_ERROR, "the store of %s does not serve parts of objects", s->place);
+        rc = err_set(err, ERR_IO_ERROR, "the object store of %s does not support range requests",
+                     s->place);
     if (!rc)
         buf_put(out, r.answer.data, r.answer.len);
     buf_done(&r.answer);
@@ -233,9 +233,9 @@ static int lock_bucket(struct backup_store *s, struct err *err)
     if (b->lease)
         return 0;
     err_set(err, ERR_OBJECT_IN_USE, "another cairnctl is writing to %s: %s", s->place, holder);
-    return err_hint(err,
-                    "Wait for it (--wait), or stop it. If it was killed, its lock ends %d s later.",
-                    S3_LEASE_S);
+    return err_hint(
+        err, "Wait for it with --wait, or stop it. If it was killed, its lock expires after %d s.",
+        S3_LEASE_S);
 }
 
 static int check_lock(struct backup_store *s, bool *is_held, struct err *err)
@@ -250,7 +250,8 @@ static int begin_file(struct backup_store *s, uint64_t number, struct err *err)
     memcpy(b->key, key_of(b, number).s, sizeof b->key);
     /* Abort any upload that a killed writer left behind, which can only be for this file. */
     if (!b->number && s3_upload_tidy(b->s3, b->key, &why))
-        fprintf(stderr, "cairnctl: parts of interrupted uploads may stay: %s\n", why.message);
+        fprintf(stderr, "cairnctl: could not remove the parts of interrupted uploads: %s\n",
+                why.message);
     b->upload.key = b->key;
     b->number = number;
     b->written_bytes = 0;
@@ -270,9 +271,9 @@ static int append_bytes(struct backup_store *s, const void *data, size_t len, st
 
 static int fail_overtaken(const struct bucket *b, struct err *err)
 {
-    err_set(err, ERR_OBJECT_IN_USE, "another cairnctl has written %s of %s meanwhile",
+    err_set(err, ERR_OBJECT_IN_USE, "another cairnctl has concurrently written %s of %s",
             backup_store_name_of(b->number).s, b->store.place);
-    return err_hint(err, "The backup is whole. Let only one write to it.");
+    return err_hint(err, "The backup is intact. Run only one cairnctl at a time for each backup.");
 }
 
 /* Completes the upload of the new file. Some stores ignore the condition against overwriting, so
@@ -289,8 +290,8 @@ static int commit_file(struct backup_store *s, struct err *err)
     if (s3_upload_finish(&b->upload, err) || find_size(s, b->number, true, &size, err))
         return err->code;
     if (size == BACKUP_MISSING)
-        return err_set(err, ERR_IO_ERROR, "the store of %s has lost the upload of %s", s->place,
-                       backup_store_name_of(b->number).s);
+        return err_set(err, ERR_IO_ERROR, "the object store of %s has lost the upload of %s",
+                       s->place, backup_store_name_of(b->number).s);
     if (size != b->written_bytes)
         return fail_overtaken(b, err);
     int rc = read_file(s, b->number, size - b->mark.len, b->mark.len, &found, err);
@@ -349,8 +350,8 @@ int backup_bucket_open(const char *place, const struct s3_config *config, struct
     while (len && prefix[len - 1] == '/')
         len--;
     if (!name_len || len >= PREFIX_BYTES_MAX)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "%.200s is not s3://BUCKET[/PREFIX]",
-                       place);
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "%.200s is not of the form s3://BUCKET[/PREFIX]", place);
     struct bucket *b = mem_zalloc(1, sizeof *b);
     b->store = (struct backup_store){&ops, place, READ_AHEAD_BYTES};
     arena_init(&b->arena, NULL);

@@ -18,9 +18,10 @@ static int load_next(struct backup_chain *c, struct err *err)
     if (backup_file_load(c->store, c->n_files + 1, &c->arena, f, err))
         return err->code;
     if (memcmp(f->sum_before, before->sum, BACKUP_SUM_BYTES) != 0 || f->ts <= before->ts)
-        return err_set(err, ERR_DATA_CORRUPTED,
-                       "%s does not follow the file before: it was renamed, or is another backup's",
-                       f->path);
+        return err_set(
+            err, ERR_DATA_CORRUPTED,
+            "%s does not continue the previous file: it was renamed or belongs to another backup",
+            f->path);
     for (struct backup_run *run = f->runs; run; run = run->next)
         run->older = intmap_put(&c->shards, name_shard(run->storage, run->shard), run);
     c->files = mem_resize(c->files, (c->n_files + 1) * sizeof(struct backup_file *));
@@ -90,9 +91,10 @@ static int check_in_place(const struct backup_chain *c, struct err *err)
         return 0;
     err_set(err, ERR_IO_ERROR, "%s of %s %s removed or replaced during the backup",
             is_whole ? "the lock" : "files", store->place, is_whole ? "was" : "were");
-    return err_hint(err, is_whole ? "Has another cairnctl taken over? Else run the command again."
-                                  : "Each file needs all before it: put them back, or begin a new "
-                                    "directory.");
+    return err_hint(err, is_whole ? "Check whether another cairnctl is writing to this backup. If "
+                                    "not, run the command again."
+                                  : "Each backup file depends on all earlier files. Restore the "
+                                    "missing files, or start a new backup in another directory.");
 }
 
 int backup_chain_begin(struct backup_chain *c, struct backup_file *file, struct err *err)

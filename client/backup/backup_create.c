@@ -95,7 +95,7 @@ static int request_with_retries(struct round *r, const struct shard *s, struct e
     int rc = s ? ask_page(r, s, err) : ask_open(r, err);
     uint64_t until = backup_clock_us() + PATIENCE_US;
     if (backup_link_may_retry(rc))
-        fprintf(stderr, "cairnctl: %s; trying the nodes in turn\n", err->message);
+        fprintf(stderr, "cairnctl: %s; trying the other nodes\n", err->message);
     while (backup_link_may_retry(rc)) {
         rc = backup_link_connect(&r->job->link, err);
         if (!rc)
@@ -143,10 +143,10 @@ static int compare_up_to(struct round *r, struct shard *s, const struct history_
     }
     if (!v || v->kind != HISTORY_KNOWN || is_known)
         return 0;
-    err_set(err, ERR_DATA_CORRUPTED, "%s has an old row that the backup does not have",
+    err_set(err, ERR_DATA_CORRUPTED, "%s has an old row that is missing from the backup",
             *s->table->name ? s->table->name : "the catalog");
-    return err_hint(err, "Has the cluster lost writes? Keep this backup, and begin a new one in "
-                         "another directory.");
+    return err_hint(err, "The cluster may have lost writes. Keep this backup, and start a new one "
+                         "in another directory.");
 }
 
 static int take_page(struct round *r, struct shard *s, uint8_t flags, struct buf_reader *in,
@@ -234,9 +234,10 @@ static int open_round(struct round *r, struct err *err)
         return err->code;
     }
     if (last && strcmp(last->cluster, link->cluster) != 0) {
-        err_set(err, ERR_OBJECT_IN_USE, "%s is a backup of cluster %.8s, and this is %.8s",
+        err_set(err, ERR_OBJECT_IN_USE, "%s is a backup of cluster %.8s, but this is cluster %.8s",
                 r->job->chain.store->place, last->cluster, link->cluster);
-        return err_hint(err, "Each cluster, a restored one too, needs a directory of its own.");
+        return err_hint(err, "Use a separate directory for each cluster. A restored cluster counts "
+                             "as a new cluster.");
     }
     if (request_with_retries(r, NULL, err))
         return err->code;
@@ -253,7 +254,8 @@ static int open_round(struct round *r, struct err *err)
     if (in.bad)
         return backup_link_fail_answer(err);
     if (last && r->file.ts <= last->ts)
-        return err_set(err, ERR_SERIALIZATION_FAILURE, "the cluster's clock is behind the backup");
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "the cluster's clock is earlier than the latest time in the backup");
     return 0;
 }
 
@@ -323,7 +325,8 @@ static int run_rounds(struct round *r, struct err *err)
             return rc;
         if (n == ROUNDS_MAX)
             return err_set(err, ERR_SERIALIZATION_FAILURE,
-                           "%d times over a table or a column went before it was read, last of %s",
+                           "the backup failed %d times because a table or column was dropped "
+                           "before it was read, most recently in %s",
                            n, r->lost);
         *r = (struct round){.job = r->job, .is_archive = r->is_archive, .floor = r->file.ts};
     }
@@ -358,14 +361,14 @@ int backup_archive(struct backup_job *job, struct err *err)
                 job->chain.store->ops->persist(job->chain.store, &is_stopping);
         }
         if (rc)
-            fprintf(stderr, "cairnctl: %s; beginning the round again\n", err->message);
+            fprintf(stderr, "cairnctl: %s; restarting this backup pass\n", err->message);
         else if (last && r.file.from > last->ts)
-            fprintf(stderr, "cairnctl: moments between %s and %s cannot be restored\n",
+            fprintf(stderr, "cairnctl: points in time between %s and %s cannot be restored\n",
                     backup_text_timestamp(last->ts).s, backup_text_timestamp(r.file.from).s);
         if (!rc && (job->json || !has_begun || is_last))
             report(&r, first);
         if (!rc && !job->json && !has_begun)
-            fprintf(stderr, "from now on every moment, written every %g s; Ctrl-C ends it\n",
+            fprintf(stderr, "archiving all changes every %g s; press Ctrl-C to stop\n",
                     (double)job->every_us / 1e6);
         if (is_last)
             return 0;

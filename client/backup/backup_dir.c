@@ -110,7 +110,7 @@ static int lock_dir(struct backup_store *s, struct err *err)
     struct path lock = path_of(s, "lock");
     bool is_new = mkdir(s->place, 0700) == 0;
     if (!is_new && errno != EEXIST)
-        return backup_fail_system("make the directory", s->place, err);
+        return backup_fail_system("create directory", s->place, err);
     if (is_new && sync_dir(path_of(s, "..").s, err))
         return err->code;
     if (d->lock_fd < 0)
@@ -120,7 +120,7 @@ static int lock_dir(struct backup_store *s, struct err *err)
     if (errno != EWOULDBLOCK)
         return backup_fail_system("lock", lock.s, err);
     err_set(err, ERR_OBJECT_IN_USE, "another cairnctl is writing to %s", s->place);
-    return err_hint(err, "Wait for it (--wait), stop it, or take another directory.");
+    return err_hint(err, "Wait for it with --wait, stop it, or use another directory.");
 }
 
 static bool has_lock(struct backup_store *s)

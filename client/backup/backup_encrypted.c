@@ -35,11 +35,10 @@ static void fill_random(void *out, int len)
 static int fail_damaged(const struct encrypted_store *s, uint64_t number, uint64_t at,
                         struct err *err)
 {
-    err_set(err, ERR_DATA_CORRUPTED,
-            "%s/%s is damaged: what lies at byte %llu is not what was written", s->base.place,
-            backup_store_name_of(number).s, (unsigned long long)at);
-    return err_hint(err, "Moments before this file can be restored with --as-of. Put a good copy "
-                         "in its place, or back up into a new directory.");
+    err_set(err, ERR_DATA_CORRUPTED, "%s/%s is corrupt: the data at byte %llu failed verification",
+            s->base.place, backup_store_name_of(number).s, (unsigned long long)at);
+    return err_hint(err, "You can restore to a point in time before this file with --as-of. "
+                         "Replace the file with an intact copy, or back up into a new directory.");
 }
 
 static int fail_key(const struct encrypted_store *s, uint64_t number, bool is_plain,
@@ -48,8 +47,9 @@ static int fail_key(const struct encrypted_store *s, uint64_t number, bool is_pl
     err_set(err, ERR_CONFIG_FILE_ERROR, "%s/%s is %s", s->base.place,
             backup_store_name_of(number).s,
             is_plain ? "not encrypted" : "encrypted with another key");
-    return err_hint(err, is_plain ? "Leave --key out, or begin a new directory."
-                                  : "Give every key that was used for this backup, a line each.");
+    return err_hint(err, is_plain
+                             ? "Omit --key, or start a new backup in another directory."
+                             : "Supply every key that was used for this backup, one on each line.");
 }
 
 static int read_key(struct encrypted_store *s, uint64_t number, struct aead_key *key,

@@ -26,7 +26,7 @@ static int await_bytes(struct backup_link *l, struct err *err)
     if (socket.fd < 0 || poll(&socket, 1, ms ? ms : -1) != 0)
         return PQconsumeInput(l->conn) ? 0 : fail_connection(l, err);
     l->silence_ms_max = ms < INT32_MAX / 2 ? 2 * ms : ms;
-    return err_set(err, ERR_CONNECTION_FAILURE, "%s:%s has said nothing for %d s", PQhost(l->conn),
+    return err_set(err, ERR_CONNECTION_FAILURE, "%s:%s has not responded for %d s", PQhost(l->conn),
                    PQport(l->conn), ms / 1000);
 }
 

@@ -19,10 +19,10 @@ static const uint8_t head[HEAD_BYTES] = {'C', 'A', 'I', 'R', 'N', 'B', 'A', 'K',
 
 static int fail_damaged(const char *path, const char *what, uint64_t at, struct err *err)
 {
-    err_set(err, ERR_DATA_CORRUPTED, "%s is damaged: the %s at byte %llu is not what was written",
-            path, what, (unsigned long long)at);
-    err_hint(err, "Moments before this file can be restored with --as-of. Put a good copy in its "
-                  "place, or back up into a new directory.");
+    err_set(err, ERR_DATA_CORRUPTED, "%s is corrupt: the %s at byte %llu failed verification", path,
+            what, (unsigned long long)at);
+    err_hint(err, "You can restore to a point in time before this file with --as-of. Replace the "
+                  "file with an intact copy, or back up into a new directory.");
     return ERR_DATA_CORRUPTED;
 }
 
@@ -94,14 +94,15 @@ static int check_head(const struct backup_file *f, struct buf *bytes, struct err
     if (read_at(f, bytes, HEAD_BYTES, 0, err))
         return err->code;
     if (memcmp(bytes->data, AEAD_MAGIC, MAGIC_BYTES) == 0)
-        return err_set(err, ERR_CONFIG_FILE_ERROR, "%s is encrypted: give its key with --key",
+        return err_set(err, ERR_CONFIG_FILE_ERROR, "%s is encrypted: specify its key with --key",
                        f->path);
     if (memcmp(bytes->data, head, MAGIC_BYTES) != 0)
         return fail_damaged(f->path, "head", 0, err);
     if (load_le32(bytes->data + MAGIC_BYTES) != FORMAT)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "%s has format %u, not %d: it needs a later cairnctl, or is damaged",
-                       f->path, load_le32(bytes->data + MAGIC_BYTES), FORMAT);
+        return err_set(
+            err, ERR_FEATURE_NOT_SUPPORTED,
+            "%s has format version %u instead of %d: it requires a newer cairnctl or is corrupt",
+            f->path, load_le32(bytes->data + MAGIC_BYTES), FORMAT);
     return 0;
 }
 
@@ -187,7 +188,7 @@ int backup_cursor_next(struct backup_cursor *c, struct err *err)
                        ? c->version.kind != HISTORY_KNOWN && c->version.ts <= run->file->ts &&
                              (!c->passed_versions++ || history_compare(&before, &c->version) < 0)
                        : !c->in.bad && c->passed_versions == run->n_versions;
-    return is_good ? 0 : fail_damaged(run->file->path, "run of rows", run->offset, err);
+    return is_good ? 0 : fail_damaged(run->file->path, "block of rows", run->offset, err);
 }
 
 void backup_cursor_done(struct backup_cursor *c)

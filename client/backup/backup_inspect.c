@@ -86,7 +86,7 @@ int backup_verify(struct backup_job *job, struct err *err)
         good = c->files[i]->from ? c->files[i]->ts : good;
     backup_progress_clear();
     if (err->code && good)
-        return err_detail(err, "The backup is good up to %s.", backup_text_timestamp(good).s);
+        return err_detail(err, "The backup is intact up to %s.", backup_text_timestamp(good).s);
     if (err->code)
         return err->code;
     if (!good)

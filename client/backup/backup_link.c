@@ -7,7 +7,7 @@
 
 int backup_link_fail_answer(struct err *err)
 {
-    return err_set(err, ERR_PROTOCOL_VIOLATION, "the node's answer is malformed");
+    return err_set(err, ERR_PROTOCOL_VIOLATION, "the node's response is malformed");
 }
 
 struct buf *backup_link_request(struct backup_link *l, enum backup_request request)
@@ -50,7 +50,9 @@ int backup_link_handshake(struct backup_link *l, struct err *err)
     backup_link_request(l, BACKUP_ASK_HELLO);
     int rc = backup_link_ask(l, err);
     if (rc == ERR_FEATURE_NOT_SUPPORTED)
-        return err_set(err, rc, "the node at %s runs a version without backups: upgrade it", peer);
+        return err_set(err, rc,
+                       "the node at %s runs a version that does not support backups: upgrade it",
+                       peer);
     if (rc)
         return rc;
     struct buf_reader in = buf_reader_of(l->answer.data, l->answer.len);
@@ -58,8 +60,8 @@ int backup_link_handshake(struct backup_link *l, struct err *err)
     l->level = buf_take_le32(&in);
     l->boot_ts = buf_take_le64(&in);
     if (in.bad || len != strlen(l->cluster) || memcmp(cluster, l->cluster, len) != 0)
-        return err_set(err, ERR_CONNECTION_FAILURE, "from here, %s is a node of another cluster",
-                       peer);
+        return err_set(err, ERR_CONNECTION_FAILURE,
+                       "from this machine, address %s leads to a node of another cluster", peer);
     return 0;
 }
 
@@ -73,7 +75,7 @@ static int connect_next(struct backup_link *l, struct err *err)
 
 int backup_link_connect(struct backup_link *l, struct err *err)
 {
-    int rc = err_set(err, ERR_CONNECTION_FAILURE, "no node has told its SQL address");
+    int rc = err_set(err, ERR_CONNECTION_FAILURE, "no node has reported its SQL address");
     for (size_t i = 0; i < l->n_nodes && backup_link_may_retry(rc); i++)
         rc = connect_next(l, err);
     return rc;

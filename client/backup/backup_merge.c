@@ -101,7 +101,8 @@ int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct b
     for (; base && base->kind == BACKUP_CHANGES; base = base->older)
         n++;
     if (!base || base->kind != BACKUP_BASE)
-        return err_set(err, ERR_DATA_CORRUPTED, "the backup lacks the rows of one of its tables");
+        return err_set(err, ERR_DATA_CORRUPTED,
+                       "the rows of one table are missing from the backup");
     struct backup_merge *m = mem_zalloc(1, sizeof *m);
     m->moment = moment;
     arena_init(&m->arena, NULL);

@@ -39,9 +39,12 @@ static const struct backup_file *find_moment(const struct backup_job *job, struc
     if (!after && job->chain.broken.code)
         *err = job->chain.broken;
     else
-        err_set(err, ERR_INVALID_PARAMETER_VALUE, "the backup does not have the moment %s",
-                job->as_of ? backup_text_timestamp(job->as_of).s : "it was begun for");
-    err_hint(err, "Nearest for --as-of: %s before, %s after. \"cairnctl backup ls\" lists all.",
+        err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                "the backup does not contain the point in time %s",
+                job->as_of ? backup_text_timestamp(job->as_of).s : "for which it was started");
+    err_hint(err,
+             "The nearest values for --as-of: %s before, %s after. \"cairnctl backup ls\" lists "
+             "all recovery points.",
              before ? backup_text_timestamp(before->ts).s : "none",
              after ? backup_text_timestamp(after->from).s : "none");
     return NULL;
@@ -70,7 +73,7 @@ static int send_shard(struct restoring *r, const struct backup_table *table, uin
         }
         if (!rc && (is_objects || !r->job->dry_run))
             rc = backup_link_send(link, err);
-        backup_progress(&r->shown_us, "%llu rows; at %s", r->n_rows, table->name);
+        backup_progress(&r->shown_us, "%llu rows; restoring %s", r->n_rows, table->name);
     }
     backup_merge_close(merge);
     return rc;
@@ -114,8 +117,9 @@ static int commit(struct backup_link *link, struct err *err)
     backup_link_request(link, BACKUP_ASK_COMMIT);
     if (!backup_link_ask(link, err) && !backup_link_finish(link, err))
         return 0;
-    return err_detail(err, "That was at the commit: all of it is restored, or nothing. If all, the "
-                           "same command is refused.");
+    return err_detail(err,
+                      "The failure occurred during the commit, so either everything or nothing was "
+                      "restored. Run the command again: it is refused if the restore succeeded.");
 }
 
 int backup_restore(struct backup_job *job, struct err *err)
@@ -126,8 +130,8 @@ int backup_restore(struct backup_job *job, struct err *err)
     r.moment = job->as_of && job->as_of < r.file->ts ? job->as_of : r.file->ts;
     if (r.file->level > job->link.level)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "the backup is of a later version of Cairn (level %u) than this cluster "
-                       "(level %u): upgrade the cluster, and finalise that",
+                       "the backup has cluster version %u, which is newer than this cluster's "
+                       "version %u: upgrade the cluster and finalize the upgrade",
                        r.file->level, job->link.level);
     if (send_all(&r, err))
         return err_detail(err, "Nothing was restored.");

@@ -26,6 +26,6 @@ int backup_fail_system(const char *verb, const char *path, struct err *err)
     int why = errno;
     err_set(err, ERR_IO_ERROR, "could not %s %s: %s", verb, path, strerror(why));
     if (why == ENOSPC || why == EDQUOT || why == EFBIG)
-        err_hint(err, "Make room and run the command again. What was backed up before is whole.");
+        err_hint(err, "Free some space and run the command again. The earlier backups are intact.");
     return ERR_IO_ERROR;
 }

@@ -92,7 +92,8 @@ static enum ctl_exit ask_node(const struct ctl_cluster *c, const struct ctl_node
     PGconn *conn = ctl_sql_connect(c, node, NULL);
     enum ctl_exit status = call(conn, order, true, a);
     if (is_answer(status) && strcmp(json_text(a->text, "cluster", id, sizeof id), c->id) != 0) {
-        snprintf(why, sizeof why, "%s is a node of another cluster from here", node->sql);
+        snprintf(why, sizeof why,
+                 "from this machine, address %s leads to a node of another cluster", node->sql);
         status = fail(a, "08006", why);
     }
     if (is_answer(status) && !dry_run && !order->is_read_only)
@@ -180,9 +181,10 @@ static enum ctl_exit wait_until_done(const struct ctl_cluster *c, const struct c
         status = ask_any(c, order, true, a);
         if (is_answer(status) && json_true(a->text, "changed")) {
             char why[80];
-            snprintf(why, sizeof why, "node %u was recommissioned or restarted meanwhile",
+            snprintf(why, sizeof why, "node %u was recommissioned or restarted in the meantime",
                      order->node);
-            return fail(a, "55000", order->has_node ? why : "the order was taken back meanwhile");
+            return fail(a, "55000",
+                        order->has_node ? why : "the operation was canceled in the meantime");
         }
         if (is_answer(status))
             print_text(order, a->text, last);

@@ -62,14 +62,14 @@ static void explain(CURL *curl, CURLcode code, const char *text, char why[CTL_WH
     long system_error = 0;
     curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &system_error);
     if (code == CURLE_PEER_FAILED_VERIFICATION)
-        snprintf(why, CTL_WHY_BYTES, "%.120s (PGSSLROOTCERT names the cluster's ca.crt)", text);
+        snprintf(why, CTL_WHY_BYTES, "%.120s (set PGSSLROOTCERT to the cluster's ca.crt)", text);
     else
         snprintf(why, CTL_WHY_BYTES, "%.190s",
-                 code == CURLE_OPERATION_TIMEDOUT                ? "no answer in time"
+                 code == CURLE_OPERATION_TIMEDOUT                ? "the request timed out"
                  : code == CURLE_COULDNT_CONNECT && system_error ? strerror((int)system_error)
-                 : code == CURLE_URL_MALFORMAT ? "not an address like http://host:port"
+                 : code == CURLE_URL_MALFORMAT ? "the address is not of the form http://host:port"
                  : code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_GOT_NOTHING
-                     ? "the answer is not one of a Cairn node's"
+                     ? "the response is not from a Cairn node"
                      : text);
 }
 
@@ -110,7 +110,7 @@ const char *ctl_ask(const char *address, struct ctl_question *q, struct buf *in)
     bool is_https = strncasecmp(address, "https://", 8) == 0;
     q->has_tls = is_https || (!q->stays_plain && (q->has_tls || must_verify()));
     q->status = 0;
-    snprintf(q->why, sizeof q->why, "not an address like http://host:port");
+    snprintf(q->why, sizeof q->why, "the address is not of the form http://host:port");
     if (!memchr(host, ':', strcspn(host, "/")) || memchr(host, '@', strcspn(host, "/")) ||
         (scheme_end && !is_https && strncasecmp(address, "http://", 7) != 0))
         return NULL;
@@ -124,8 +124,8 @@ const char *ctl_ask(const char *address, struct ctl_question *q, struct buf *in)
         return buf_text(in);
     if (q->status == NEEDS_ROLE || q->status == 403 || q->status == 409 || q->status == 503)
         snprintf(q->why, sizeof q->why, "%.*s%s", (int)strcspn(buf_text(in), "\n"), buf_text(in),
-                 q->status == NEEDS_ROLE ? " (PGUSER, PGPASSWORD)" : "");
+                 q->status == NEEDS_ROLE ? " (set PGUSER and PGPASSWORD)" : "");
     else if (q->status)
-        snprintf(q->why, sizeof q->why, "the answer is not one of a Cairn node's");
+        snprintf(q->why, sizeof q->why, "the response is not from a Cairn node");
     return NULL;
 }

@@ -187,26 +187,28 @@ static int read_values(const char *const *values, const struct verb *verb, struc
     const char *as = values[AS] ? values[AS] : values[TABLE];
     for (int o = 0; o < OPTION_COUNT; o++)
         if (values[o] && !(options[o].verbs & verb->kind))
-            return complain("this command does not take", options[o].name);
+            return complain("this command does not accept the option", options[o].name);
     if (values[PACE] && !read_number(values[PACE], 1, 100, &pace))
-        return complain("--pace takes 1 to 100, not", values[PACE]);
+        return complain("--pace must be between 1 and 100, not", values[PACE]);
     if (values[EVERY] && !read_number(values[EVERY], 0.01, 3600, &every))
-        return complain("--every takes 0.01 to 3600 seconds, not", values[EVERY]);
+        return complain("--every must be between 0.01 and 3600 seconds, not", values[EVERY]);
     if (values[PART_SIZE] && (!read_number(values[PART_SIZE], 5, 5120, &part_mb) ||
                               values[PART_SIZE][strspn(values[PART_SIZE], "0123456789")]))
-        return complain("--part-size takes 5 to 5120 megabytes, not", values[PART_SIZE]);
+        return complain("--part-size must be between 5 and 5120 megabytes, not", values[PART_SIZE]);
     if (values[ADDRESSING] && strcmp(values[ADDRESSING], "path") != 0 &&
         strcmp(values[ADDRESSING], "virtual") != 0)
-        return complain("--addressing takes path or virtual, not", values[ADDRESSING]);
+        return complain("--addressing must be path or virtual, not", values[ADDRESSING]);
     if (values[AS_OF] && !(job->as_of = backup_text_parse_timestamp(values[AS_OF])))
-        return complain("--as-of takes date, time and zone, as '2026-12-19 14:31:07.811+01', not",
-                        values[AS_OF]);
+        return complain(
+            "--as-of must be a date, time and zone such as '2026-12-19 14:31:07.811+01', not",
+            values[AS_OF]);
     if (values[TABLE] && !read_name(values[TABLE], "public", &job->table))
-        return complain("--table takes NAME or SCHEMA.NAME, not", values[TABLE]);
+        return complain("--table must be NAME or SCHEMA.NAME, not", values[TABLE]);
     if (as && (!values[TABLE] || !read_name(as, job->table.schema, &job->as)))
-        return complain("--as goes with --table, and takes NAME or SCHEMA.NAME:", as);
+        return complain("--as requires --table and must be NAME or SCHEMA.NAME:", as);
     if (values[TIMEOUT] && !(values[WAIT] && read_number(values[TIMEOUT], 0, 1e9, &timeout)))
-        return complain("--timeout goes with --wait, and takes seconds:", values[TIMEOUT]);
+        return complain("--timeout requires --wait and must be a number of seconds:",
+                        values[TIMEOUT]);
     job->lock_wait_us = (uint64_t)(timeout * 1e6);
     job->pace_percent = (uint32_t)pace;
     job->every_us = (uint64_t)(every * 1e6);
@@ -264,7 +266,7 @@ static int connect_cluster(const char *const *values, struct arena *arena, struc
     if (link->cluster)
         return backup_link_connect(link, err);
     err_set(err, ERR_CONNECTION_FAILURE, "no node answered (%s: %s)", c->cluster.url, q.why);
-    return err_hint(err, "Name the http address of one that runs with --url http://HOST:PORT.");
+    return err_hint(err, "Specify the HTTP address of a running node with --url http://HOST:PORT.");
 }
 
 /* ---- running ---- */
@@ -285,8 +287,9 @@ static int open_store(const char *place, const char *const *values, struct backu
     if (is_bucket(place))
         return backup_bucket_open(place, &config, out, err);
     if (strstr(place, "://")) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "places like %.200s are not supported", place);
-        err_hint(err, "Most object stores speak S3 too: s3://BUCKET/PREFIX --endpoint URL.");
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "backup location %.200s is not supported", place);
+        err_hint(err, "Most object stores also support the S3 protocol. Use s3://BUCKET/PREFIX "
+                      "--endpoint URL.");
         return ERR_FEATURE_NOT_SUPPORTED;
     }
     *out = backup_dir_open(place);
@@ -347,7 +350,8 @@ static int report_error(struct err *err, bool json)
                  : may_retry                         ? CTL_NOT_YET
                                                      : CTL_REFUSED;
     if (status == CTL_NOT_YET && !*err->hint)
-        err_hint(err, "Run the command again once \"cairnctl status\" says that all is served.");
+        err_hint(err, "Run the command again when \"cairnctl status\" reports that the cluster is "
+                      "available.");
     backup_progress_clear();
     fflush(stdout);
     for (int i = 0; i < 3; i++)
@@ -379,18 +383,18 @@ int ctl_backup_main(int argc, char **argv)
     if (!verb)
         return complain("unknown command", words[0]);
     if (line.wrong)
-        return complain("unknown option, or one without its value:", line.wrong);
+        return complain("unknown option or missing option value:", line.wrong);
     if (!words[1] || !*words[1])
         return complain("a directory is missing after", words[0]);
     if (words[2])
-        return complain("one argument too many:", words[2]);
+        return complain("unexpected extra argument", words[2]);
     if ((line.values[ENDPOINT] || line.values[REGION]) && !is_bucket(words[1]))
-        return complain("--endpoint and --region are for s3://BUCKET, not for", words[1]);
+        return complain("--endpoint and --region apply only to s3://BUCKET, not to", words[1]);
     for (int o = 0; o < OPTION_COUNT; o++)
         if (line.is_replaced[o])
             flag_warn_repeated("cairnctl", options[o].name);
     if ((line.values[ADDRESSING] || line.values[PART_SIZE]) && !is_bucket(words[1]))
-        return complain("--addressing and --part-size are for s3://BUCKET, not for", words[1]);
+        return complain("--addressing and --part-size apply only to s3://BUCKET, not to", words[1]);
     if (read_values(line.values, verb, &job))
         return CTL_WRONG_ARGUMENTS;
     /* Exceeding the file size limit then fails the write instead of killing the process. */

@@ -203,7 +203,8 @@ static enum ctl_exit report_failure(struct checking *c, PGresult *take_result)
     backup_progress_clear();
     if (sqlstate && strcmp(sqlstate, "42883") == 0)
         ctl_print_error("this node runs a version without cairn_check()",
-                        "Upgrade it, or name an upgraded node with --url.", "0A000", c->json);
+                        "Upgrade the node, or specify an upgraded node with --url.", "0A000",
+                        c->json);
     else
         status = ctl_report_failure(c->conn, take_result, c->json);
     PQclear(take_result);
@@ -234,7 +235,8 @@ static enum ctl_exit run_check(struct checking *c, const char *sql, const char *
     const char *result = PQntuples(r) ? PQgetvalue(r, 0, 0) : NULL;
     char id[sizeof c->cluster.id];
     if (*json_text(result, "cluster", id, sizeof id) && strcmp(id, c->cluster.id) != 0) {
-        ctl_print_error("from here that node's address is another cluster's", "", "08006", c->json);
+        ctl_print_error("from this machine, that node's address leads to another cluster", "",
+                        "08006", c->json);
         status = CTL_UNAVAILABLE;
     } else if (result) {
         take_result(c, result);
@@ -374,7 +376,7 @@ static enum ctl_exit find_node(struct checking *c)
         return CTL_UNAVAILABLE;
     }
     (void)snprintf(text, sizeof text, "no node answered (%s: %s)", cluster->url, q.why);
-    ctl_print_error(text, "Name the http address of one that runs with --url http://HOST:PORT.",
+    ctl_print_error(text, "Specify the HTTP address of a running node with --url http://HOST:PORT.",
                     "08006", c->json);
     return CTL_NO_ANSWER;
 }

@@ -63,7 +63,8 @@ static enum ctl_exit check_cluster(PGconn *conn, const struct ctl_cluster *c, bo
     enum ctl_exit status = PQntuples(r) == 1 ? CTL_DONE : ctl_report_failure(conn, r, json);
     if (status == CTL_DONE &&
         strcmp(json_text(PQgetvalue(r, 0, 0), "cluster", id, sizeof id), c->id) != 0) {
-        ctl_print_error("from here that node's address is another cluster's", "", "08006", json);
+        ctl_print_error("from this machine, that node's address leads to another cluster", "",
+                        "08006", json);
         status = CTL_UNAVAILABLE;
     }
     PQclear(r);

@@ -310,11 +310,12 @@ static void print_troubles(const struct ctl_cluster *c)
     bool any = false;
     for (int i = 0; i < c->n_nodes; i++) {
         const struct ctl_node *n = &c->nodes[i];
-        if (!n->alive && n->why[0] && printf("node %u is not reached: %s\n", n->id, n->why) > 0)
+        if (!n->alive && n->why[0] && printf("node %u is unreachable: %s\n", n->id, n->why) > 0)
             any = true;
         if (!n->alive)
-            any |= printf(n->leaving ? "node %u leaves; how that goes: cairnctl node replace %u\n"
-                                     : "if node %u is lost for good: cairnctl node replace %u\n",
+            any |= printf(n->leaving
+                              ? "node %u is leaving; for progress, run: cairnctl node replace %u\n"
+                              : "if node %u is permanently lost, run: cairnctl node replace %u\n",
                           n->id, n->id) > 0;
         for (const char *t = json_next(n->troubles, NULL); t; t = json_next(n->troubles, t)) {
             printf("node %u: %s\n", n->id, json_text(t, "text", text, sizeof text));
@@ -636,7 +637,7 @@ static int read_options(int argc, char **argv, struct options *o, const char *wo
                                                      : "an address is missing after",
                             argv[i]);
         else if (*n_words == 3)
-            return complain("one argument too many:", argv[i]);
+            return complain("unexpected extra argument", argv[i]);
         else
             words[(*n_words)++] = argv[i];
     }
@@ -651,7 +652,7 @@ static int read_timeout(struct options *o)
         return 0;
     double seconds = strtod(o->timeout, &end);
     if (!o->wait || end == o->timeout || *end || !(seconds >= 0 && seconds < 1e9))
-        return complain("--timeout goes with --wait, and takes seconds:", o->timeout);
+        return complain("--timeout requires --wait and must be a number of seconds:", o->timeout);
     o->until_ms = ctl_clock_ms() + (uint64_t)(seconds * 1000);
     return 0;
 }
@@ -692,7 +693,7 @@ static int report_no_cluster(const struct options *o, struct look *l)
     if (!l->first) {
         buf_put(&l->complaints, "no node answered", sizeof "no node answered");
         ctl_print_error((const char *)l->complaints.data,
-                        "Name the http address of one that runs with --url http://HOST:PORT.",
+                        "Specify the HTTP address of a running node with --url http://HOST:PORT.",
                         "08006", o->json);
         return CTL_NO_ANSWER;
     }
@@ -700,8 +701,8 @@ static int report_no_cluster(const struct options *o, struct look *l)
         fputs(l->first, stdout);
         return o->wait ? CTL_UNAVAILABLE : CTL_DONE;
     }
-    ctl_print_error("the node is up but has not joined its cluster yet (are enough of the others "
-                    "running?)",
+    ctl_print_error("the node is up but has not joined its cluster yet (check that a majority of "
+                    "the nodes is running)",
                     "", "57P03", o->json);
     char text[500];
     const char *list = json_member(l->first, "troubles");
@@ -776,10 +777,10 @@ static int run_order(struct options *o, const char *const words[3])
         return complain(verbs, words[0]);
     }
     if (!o->order.has_node && number)
-        return complain("one argument too many:", number);
+        return complain("unexpected extra argument", number);
     if (o->order.has_node &&
         (!number || !*number || strlen(number) > 9 || number[strspn(number, "0123456789")]))
-        return complain("a node's number, as in cairnctl status, must follow", words[1]);
+        return complain("a node number, as shown by cairnctl status, is missing after", words[1]);
     o->order.node = number ? (uint32_t)strtoul(number, NULL, 10) : 0;
     o->order.dry_run = o->dry_run;
     o->order.wait = o->wait;

@@ -103,7 +103,7 @@ static int write_file(const char *dir, const char *name, const char *suffix, con
 {
     char path[PATH_MAX];
     if (strchr(name, '/'))
-        return fail(CTL_REFUSED, name, "no file can have this name");
+        return fail(CTL_REFUSED, name, "not a valid file name");
     snprintf(path, sizeof path, "%s/%s%s", dir, name, suffix);
     mkdir(dir, 0700);
     int fd =
@@ -113,8 +113,8 @@ static int write_file(const char *dir, const char *name, const char *suffix, con
     if (fd < 0)
         return holds(path, text) ? 0
                                  : fail(CTL_REFUSED, path,
-                                        "it exists already with other contents: move it away, or "
-                                        "name another directory with --out");
+                                        "the file already exists with different contents: move it, "
+                                        "or specify another directory with --out");
     bool written = write(fd, text, strlen(text)) == (ssize_t)strlen(text) && fsync(fd) == 0;
     close(fd);
     return written ? 0 : fail(CTL_REFUSED, path, "could not be written");
@@ -155,7 +155,7 @@ static int ask(struct command *c, const char *path, bool is_order, struct buf *i
             return 0;
     }
     if (q.status == 404 || q.status == 405)
-        return fail(CTL_REFUSED, c->cluster.url, "this node is not a secure one");
+        return fail(CTL_REFUSED, c->cluster.url, "this node is not running in secure mode");
     return fail(!q.status         ? CTL_NO_ANSWER
                 : q.status == 503 ? CTL_UNAVAILABLE
                                   : CTL_REFUSED,
@@ -208,12 +208,12 @@ static int connect_sql(struct command *c, PGconn **conn)
         rc = fail(CTL_UNAVAILABLE, c->cluster.url, "it has not joined its cluster yet");
     *conn = rc ? NULL : ctl_sql_connect(&c->cluster, first_node(&c->cluster), NULL);
     if (!rc && PQstatus(*conn) != CONNECTION_OK)
-        rc = fail(CTL_UNAVAILABLE, "no session", PQerrorMessage(*conn));
+        rc = fail(CTL_UNAVAILABLE, "could not connect", PQerrorMessage(*conn));
     if (!rc)
         rc = run_sql(*conn, "SELECT pg_catalog.cairn_status()::text", &id);
     if (!rc && !strstr(buf_text(&id), c->cluster.id))
         rc = fail(CTL_UNAVAILABLE, first_node(&c->cluster)->sql,
-                  "is a node of another cluster from here");
+                  "from this machine, this address leads to a node of another cluster");
     buf_done(&in);
     buf_done(&id);
     return rc;
@@ -291,10 +291,10 @@ static int add_user(struct command *c)
     char password[2 * PASSWORD_BYTES + 1];
     PGconn *conn = NULL;
     if (strlen(c->argument) > NAME_BYTES_MAX)
-        return fail(CTL_WRONG_ARGUMENTS, c->argument, "a role's name can have at most 63 bytes");
+        return fail(CTL_WRONG_ARGUMENTS, c->argument, "a role name can have at most 63 bytes");
     if (RAND_bytes(random, sizeof random) != 1 ||
         !OPENSSL_buf2hexstr_ex(password, sizeof password, NULL, random, sizeof random, 0))
-        return fail(CTL_UNAVAILABLE, "the system has no random bytes", "");
+        return fail(CTL_UNAVAILABLE, "could not generate random bytes", "");
     int rc = ask(c, "/ca.crt", false, &authority);
     if (!rc)
         rc = write_file(c->out, "cairn-ca", ".crt", buf_text(&authority));
@@ -305,9 +305,11 @@ static int add_user(struct command *c)
     if (!rc) {
         put_address(c, password, &address);
         bool is_kept = write_file(c->out, c->argument, ".url", buf_text(&address)) == 0;
-        fprintf(stderr, "role %s owns the new database %s. Its address (this once%s%s%s):\n",
-                c->argument, c->argument, is_kept ? "; also in " : "", is_kept ? c->argument : "",
-                is_kept ? ".url, mode 0600, beside cairn-ca.crt" : "");
+        fprintf(
+            stderr,
+            "role %s owns the new database %s. Its connection string (shown only once%s%s%s):\n",
+            c->argument, c->argument, is_kept ? "; also in " : "", is_kept ? c->argument : "",
+            is_kept ? ".url, mode 0600, beside cairn-ca.crt" : "");
         fputs(buf_text(&address), stdout);
     }
     PQfinish(conn);
@@ -327,7 +329,7 @@ static int revoke_tokens(struct command *c)
 {
     int rc = print_page(c, "/token/revoke", true);
     if (!rc)
-        puts("no token made so far lets a node in");
+        puts("all existing join tokens are revoked");
     return rc;
 }
 
@@ -372,13 +374,13 @@ static int set_rules(struct command *c)
         rc = connect_sql(c, &conn);
     char *literal = rc ? NULL : PQescapeLiteral(conn, buf_text(&text), text.len);
     if (!rc && !literal)
-        rc = fail(CTL_REFUSED, "the rules are no text", PQerrorMessage(conn));
+        rc = fail(CTL_REFUSED, "the login rules are not valid text", PQerrorMessage(conn));
     if (!rc) {
         buf_printf(&sql, "ALTER SYSTEM SET login_rules = %s", c->argument ? literal : "DEFAULT");
         rc = run_sql(conn, buf_text(&sql), NULL);
     }
     if (!rc)
-        puts("in force on every node, for logins from now on");
+        puts("the rules apply to new logins on every node");
     PQfreemem(literal);
     PQfinish(conn);
     buf_done(&text);
@@ -443,7 +445,7 @@ static int sign_here(struct command *c, struct cert_request *wish, const char *n
     wish->now_s = time(NULL);
     wish->days = c->days ? strtol(c->days, &end, 10) : CERT_CLIENT_DAYS;
     if (end && (end == c->days || *end || wish->days < 0 || wish->days > DAYS_MAX))
-        return fail(CTL_WRONG_ARGUMENTS, "not a number of days", c->days);
+        return fail(CTL_WRONG_ARGUMENTS, "invalid number of days", c->days);
     int rc = read_in(c->certs, "ca.crt", &authority.cert);
     if (!rc)
         rc = read_in(c->certs, "ca.key", &authority.key);
@@ -481,7 +483,7 @@ static int create_client(struct command *c)
     }
     if (!rc)
         rc = key ? write_pair(c->out, c->argument, &made)
-                 : fail(CTL_NO_ANSWER, c->cluster.url, "its answer has no key");
+                 : fail(CTL_NO_ANSWER, c->cluster.url, "the response contains no private key");
     buf_done(&path);
     cert_pair_done(&made);
     return rc;
@@ -496,7 +498,7 @@ static int find_serial(const char *argument, char out[CERT_SERIAL_BYTES])
     if (is_number && strlen(argument) < sizeof facts.serial)
         snprintf(facts.serial, sizeof facts.serial, "%s", argument);
     else if (!rc && (!cert_describe(&pem, 0, &facts) || facts.is_authority || !*facts.serial))
-        rc = fail(CTL_REFUSED, argument, "it is no certificate of a client or a node");
+        rc = fail(CTL_REFUSED, argument, "not a client or node certificate");
     memcpy(out, facts.serial, sizeof facts.serial);
     buf_done(&pem);
     return rc;
@@ -517,7 +519,8 @@ static int revoke_certificate(struct command *c)
     if (!rc)
         rc = run_sql(conn, "SHOW revoked_certificates", &list);
     if (!rc && !cert_serials_are_valid(buf_text(&list)))
-        rc = fail(CTL_REFUSED, c->cluster.url, "its list is not one of serial numbers");
+        rc = fail(CTL_REFUSED, c->cluster.url,
+                  "revoked_certificates is not a list of serial numbers");
     if (!rc && !cert_serials_have(buf_text(&list), serial)) {
         buf_printf(&sql, "ALTER SYSTEM SET revoked_certificates = '%s%s%s'", buf_text(&list),
                    list.len ? "," : "", serial);
@@ -537,9 +540,11 @@ static int revoke_certificate(struct command *c)
 static int rotate_authority(struct command *c)
 {
     static const char *const steps[][2] = {
-        {"trust", "every node trusts a new authority too: give clients the new `cairnctl cert ca`"},
-        {"sign", "the nodes' certificates are the new authority's: make those of clients anew"},
-        {"finish", "any authority but the one that signs is trusted no more"}};
+        {"trust",
+         "every node now also trusts a new CA: give clients the new output of `cairnctl cert ca`"},
+        {"sign",
+         "the node certificates are now signed by the new CA: reissue the client certificates"},
+        {"finish", "only the CA that signs certificates is now trusted"}};
     bool all = strcmp(c->argument, "now") == 0;
     int rc = -1;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && rc <= 0; i++) {
@@ -551,7 +556,8 @@ static int rotate_authority(struct command *c)
         if (!rc)
             puts(steps[i][1]);
     }
-    return rc < 0 ? fail(CTL_WRONG_ARGUMENTS, "the steps are trust, sign, finish and now", "") : rc;
+    return rc < 0 ? fail(CTL_WRONG_ARGUMENTS, "the step must be trust, sign, finish or now", "")
+                  : rc;
 }
 
 /* ---- the command line ---- */
@@ -641,12 +647,12 @@ int ctl_security_main(int argc, char **argv)
         return c.wants_help ? CTL_DONE : CTL_WRONG_ARGUMENTS;
     }
     if (c.wrong || (c.argument && !v->has_argument))
-        return fail(CTL_WRONG_ARGUMENTS, "not understood", c.wrong ? c.wrong : c.argument);
+        return fail(CTL_WRONG_ARGUMENTS, "unexpected argument", c.wrong ? c.wrong : c.argument);
     if (v->has_argument && (!c.argument || !*c.argument))
-        return fail(CTL_WRONG_ARGUMENTS, "an argument must follow", v->verb);
+        return fail(CTL_WRONG_ARGUMENTS, "an argument is missing after", v->verb);
     if (v->files == (c.certs ? NO_FILES : FILES_ONLY) || (c.days && !c.certs))
         return fail(CTL_WRONG_ARGUMENTS, v->verb,
-                    c.certs ? "it takes no --certs" : "--certs DIR is missing");
+                    c.certs ? "this command does not accept --certs" : "--certs DIR is missing");
     warn_of_unused_flags(&c, v);
     c.out = c.out ? c.out : ".";
     int rc = v->run(&c);

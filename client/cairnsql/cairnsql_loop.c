@@ -15,7 +15,7 @@ static void drop_mark(struct cairnsql *shell, char *line, size_t len)
     if (memcmp(line, "\xef\xbb\xbf", len < 3 ? len : 3) == 0 && len >= 3)
         memmove(line, line + 3, strlen(line + 3) + 1);
     if (len >= 2 && (memcmp(line, "\xff\xfe", 2) == 0 || memcmp(line, "\xfe\xff", 2) == 0))
-        cairnsql_error(shell, "the script is UTF-16: save it as UTF-8");
+        cairnsql_error(shell, "the script is encoded in UTF-16: save it as UTF-8");
 }
 
 /* A carriage return at the very end may belong to a CRLF line. */

@@ -147,8 +147,8 @@ int s3_open(const struct s3_config *config, struct s3 **out, struct err *err)
     if (!c.endpoint || strpbrk(c.endpoint, "?#@") ||
         (strncmp(c.endpoint, "http://", 7) != 0 && strncmp(c.endpoint, "https://", 8) != 0)) {
         err_set(err, ERR_INVALID_PARAMETER_VALUE, "the object store's endpoint is %s",
-                c.endpoint ? "not of the form http(s)://HOST[:PORT]" : "not given");
-        return err_hint(err, "Name it with --endpoint or AWS_ENDPOINT_URL.");
+                c.endpoint ? "not of the form http(s)://HOST[:PORT]" : "not specified");
+        return err_hint(err, "Specify it with --endpoint or AWS_ENDPOINT_URL.");
     }
     if (c.is_virtual_host && check_virtual_host(&c, err))
         return err->code;
@@ -158,7 +158,7 @@ int s3_open(const struct s3_config *config, struct s3 **out, struct err *err)
     s3->config = c;
     int rc = find_credentials(&s3->credentials, err);
     if (!rc && (curl_global_init(CURL_GLOBAL_DEFAULT) || !(s3->multi = curl_multi_init())))
-        rc = err_set(err, ERR_IO_ERROR, "could not set libcurl up");
+        rc = err_set(err, ERR_IO_ERROR, "could not initialize libcurl");
     if (rc)
         free(s3);
     else
@@ -399,7 +399,7 @@ void s3_try_all(struct s3 *s3, struct s3_request *requests, size_t n)
 /* ---- interpreting responses ---- */
 
 static const char renew_hint[] =
-    "Credentials in a file are read again when this happens: renew them there.";
+    "Renew the credentials. A credentials file is read again after this error.";
 
 static const struct refusal {
     const char *name;
@@ -407,22 +407,24 @@ static const struct refusal {
     const char *hint;
 } refusals[] = {
     {"SignatureDoesNotMatch", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-     "Is the secret that of this key, and the region the bucket's?"},
+     "Check that the secret key belongs to this access key, and that the region is that of the "
+     "bucket."},
     {"InvalidAccessKeyId", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-     "The store does not know this key: is the endpoint the right one?"},
+     "The object store does not know this access key. Check the key and the endpoint."},
     {"ExpiredToken", ERR_INVALID_AUTHORIZATION_SPECIFICATION, renew_hint},
     {"TokenRefreshRequired", ERR_INVALID_AUTHORIZATION_SPECIFICATION, renew_hint},
     {"InvalidToken", ERR_INVALID_AUTHORIZATION_SPECIFICATION, renew_hint},
     {"AccessDenied", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-     "Reading takes the rights to list and to get; writing also to put and to delete."},
-    {"RequestTimeTooSkewed", ERR_IO_ERROR, "Set the clock of this machine right."},
+     "Reading requires permission to list and get objects. Writing also requires permission to put "
+     "and delete them."},
+    {"RequestTimeTooSkewed", ERR_IO_ERROR, "Correct the clock of this machine."},
     {"NoSuchBucket", ERR_INVALID_PARAMETER_VALUE, "Create the bucket first."},
     {"PermanentRedirect", ERR_INVALID_PARAMETER_VALUE,
-     "Name the endpoint and the region of the bucket with --endpoint and --region."},
+     "Specify the endpoint and the region of the bucket with --endpoint and --region."},
     {"AuthorizationHeaderMalformed", ERR_INVALID_PARAMETER_VALUE,
-     "Name the region of the bucket with --region."},
+     "Specify the region of the bucket with --region."},
     {"InvalidPart", ERR_IO_ERROR,
-     "If the store requires parts of equal size, give their size with --part-size."},
+     "If the object store requires parts of equal size, specify their size with --part-size."},
     {"OperationAborted", ERR_CONNECTION_FAILURE, NULL},
     {"IncompleteBody", ERR_CONNECTION_FAILURE, NULL},
     {"BadDigest", ERR_CONNECTION_FAILURE, NULL},
@@ -449,9 +451,9 @@ static int check_response(const struct s3 *s3, const struct s3_request *r, struc
     for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
         if (strcmp(refusals[i].name, name) == 0)
             refusal = refusals[i];
-    err_set(err, refusal.code, "%s answers %s of s3://%s/%s with %ld%s%s%s%s", s3->config.endpoint,
-            r->method, s3->config.bucket, r->key, r->status, *name ? " " : "", name,
-            *words ? ": " : "", words);
+    err_set(err, refusal.code, "%s answered %s of s3://%s/%s with status %ld%s%s%s%s",
+            s3->config.endpoint, r->method, s3->config.bucket, r->key, r->status, *name ? " " : "",
+            name, *words ? ": " : "", words);
     return refusal.hint ? err_hint(err, "%s", refusal.hint) : refusal.code;
 }
 
@@ -464,12 +466,13 @@ static int try_once(struct s3 *s3, struct s3_request *r, struct err *err)
     const char *why = *s3->transfers->why ? s3->transfers->why : curl_easy_strerror(result);
     if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
         err_set(err, ERR_IO_ERROR, "%s is not trusted: %s", s3->config.endpoint, why);
-        return err_hint(err, "AWS_CA_BUNDLE names a file with the certificates to trust.");
+        return err_hint(err, "Set AWS_CA_BUNDLE to a file with the certificates to trust.");
     }
     if (result == CURLE_ABORTED_BY_CALLBACK)
-        why = "the connection has been silent for too long";
+        why = "the connection timed out";
     if (result == CURLE_WRITE_ERROR)
-        return err_set(err, ERR_IO_ERROR, "%s sends more than was asked for", s3->config.endpoint);
+        return err_set(err, ERR_IO_ERROR, "%s sent more data than was requested",
+                       s3->config.endpoint);
     return err_set(err, ERR_CONNECTION_FAILURE, "%s does not answer: %s", s3->config.endpoint, why);
 }
 
@@ -483,8 +486,9 @@ static int explain_head(struct s3 *s3, const struct s3_request *head, struct err
     int rc = try_once(s3, &get, err);
     buf_done(&get.answer);
     return rc ? rc
-              : err_set(err, ERR_CONNECTION_FAILURE, "%s answers HEAD of s3://%s/%s with %ld",
-                        s3->config.endpoint, s3->config.bucket, head->key, head->status);
+              : err_set(err, ERR_CONNECTION_FAILURE,
+                        "%s answered HEAD of s3://%s/%s with status %ld", s3->config.endpoint,
+                        s3->config.bucket, head->key, head->status);
 }
 
 /* Returns true if the error is an expired token that comes from a credentials file, where it may
@@ -517,7 +521,7 @@ int s3_ask(struct s3 *s3, struct s3_request *r, struct err *err)
             return rc;
         }
         if (tries == FIRST_TRIES)
-            fprintf(stderr, "cairnctl: %s; trying on\n", why.message);
+            fprintf(stderr, "cairnctl: %s; retrying\n", why.message);
         nanosleep(&(struct timespec){pause_ms / 1000, pause_ms % 1000 * 1000000}, NULL);
         pause_ms = 2 * pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
     }

@@ -44,7 +44,8 @@ static int begin_parts(struct s3_upload *u, struct err *err)
     int rc = s3_ask(u->s3, &r, err);
     if (!rc &&
         !s3_xml_text(buf_reader_of(r.answer.data, r.answer.len), "UploadId", u->id, sizeof u->id))
-        rc = err_set(err, ERR_IO_ERROR, "the object store does not take %s in parts", u->key);
+        rc = err_set(err, ERR_IO_ERROR, "the object store did not accept a multipart upload of %s",
+                     u->key);
     buf_done(&r.answer);
     buf_put_text(&u->parts, "<CompleteMultipartUpload>");
     return rc;
@@ -57,7 +58,7 @@ static int send_part(struct s3_upload *u, struct err *err)
     char number[64];
     if (u->n_parts == PARTS_MAX) {
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "%s needs more than %d parts", u->key, PARTS_MAX);
-        return err_hint(err, "Give a larger --part-size.");
+        return err_hint(err, "Specify a larger --part-size.");
     }
     if (!u->n_parts && begin_parts(u, err))
         return err->code;

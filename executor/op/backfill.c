@@ -362,7 +362,7 @@ static const struct op_vtable fill_vtable = {.next = next_fill, .close = close_f
 int op_plan_fill(struct exec *x, const struct plan_fill *plan, struct op **out, struct err *err)
 {
     if (!x->env.txn)
-        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not write");
+        return err_set(err, ERR_INTERNAL_ERROR, "a plan fragment cannot write rows");
     int rc = op_new(x, &plan->op, sizeof(struct fill_op), &fill_vtable, out, err);
     if (rc)
         return rc;

@@ -66,7 +66,7 @@ static int fail_lost(struct exchange_op *e, struct err *err)
     struct err why = *err;
     if (e->op.x->env.txn)
         kv_txn_note_error(e->op.x->env.txn, err);
-    err_set(err, ERR_SERIALIZATION_FAILURE, "could not read on: %s", why.message);
+    err_set(err, ERR_SERIALIZATION_FAILURE, "could not continue reading: %s", why.message);
     return err_hint(err, "The transaction might succeed if retried.");
 }
 

@@ -111,7 +111,7 @@ static const struct op_vtable fire_vtable = {next_fire, rewind_fire, NULL};
 int op_plan_fire(struct exec *x, const struct plan_fire *plan, struct op **out, struct err *err)
 {
     if (!x->env.txn)
-        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not write");
+        return err_set(err, ERR_INTERNAL_ERROR, "a plan fragment cannot write rows");
     writers_open(x);
     if (op_new(x, &plan->op, sizeof(struct fire_op), &fire_vtable, out, err))
         return err->code;

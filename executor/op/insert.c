@@ -536,7 +536,7 @@ static int take_over(struct insert_op *ins, struct exec *before, struct err *err
 int op_plan_insert(struct exec *x, const struct plan_insert *plan, struct op **out, struct err *err)
 {
     if (!x->env.txn)
-        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not write");
+        return err_set(err, ERR_INTERNAL_ERROR, "a plan fragment cannot write rows");
     writers_open(x);
     int rc = op_new(x, &plan->op, sizeof(struct insert_op), &insert_vtable, out, err);
     if (rc)

@@ -220,7 +220,7 @@ int op_plan_key_scan(struct exec *x, const struct plan_key_scan *plan, struct op
 {
     const struct plan *bytes = &x->plan->plan;
     if (!x->env.txn)
-        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not search by keys");
+        return err_set(err, ERR_INTERNAL_ERROR, "a plan fragment cannot run a key set scan");
     int rc = op_new(x, &plan->op, sizeof(struct key_scan_op), &key_scan_vtable, out, err);
     if (rc)
         return rc;

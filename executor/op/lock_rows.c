@@ -169,7 +169,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
                       struct err *err)
 {
     if (!x->env.txn)
-        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not lock");
+        return err_set(err, ERR_INTERNAL_ERROR, "a plan fragment cannot lock rows");
     int rc = op_new(x, &plan->op, sizeof(struct lock_op), &lock_vtable, out, err);
     if (rc)
         return rc;

@@ -485,7 +485,7 @@ static const struct op_vtable modify_vtable = {next_modify, rewind_modify, close
 int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **out, struct err *err)
 {
     if (!x->env.txn)
-        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not write");
+        return err_set(err, ERR_INTERNAL_ERROR, "a plan fragment cannot write rows");
     writers_open(x);
     int rc = op_new(x, &plan->op, sizeof(struct modify_op), &modify_vtable, out, err);
     if (rc)

@@ -64,7 +64,7 @@ static const struct op_vtable steps_vtable = {next_steps, NULL, close_steps};
 int op_plan_steps(struct exec *x, const struct plan_steps *plan, struct op **out, struct err *err)
 {
     if (!x->env.txn || !x->env.triggers)
-        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not write");
+        return err_set(err, ERR_INTERNAL_ERROR, "a plan fragment cannot write rows");
     if (op_new(x, &plan->op, sizeof(struct steps_op), &steps_vtable, out, err))
         return err->code;
     ((struct steps_op *)*out)->plan = plan;

@@ -118,7 +118,7 @@ static int refuse_cycle(const struct foreign_key *key, struct err *err)
     const struct plan *bytes = &key->target->x->plan->plan;
     err_set(err, ERR_FEATURE_NOT_SUPPORTED,
             "rows that exchange their keys under ON UPDATE CASCADE are not supported");
-    err_detail(err, "Foreign key constraint \"%s\" on table \"%s\" follows the keys.",
+    err_detail(err, "Foreign key constraint \"%s\" on table \"%s\" cascades updates of these keys.",
                plan_str(bytes, key->plan->name), plan_str(bytes, key->plan->other_table));
     return err_hint(err, "Move one of the rows to an unused key first.");
 }

@@ -362,7 +362,8 @@ int target_ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_
     if (has_room)
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-    return err_detail(err, "The node has no memory to store %zu bytes at once.", bytes);
+    return err_detail(err, "The node does not have enough memory to store %zu bytes at once.",
+                      bytes);
 }
 
 int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *rows, const bool *pick,

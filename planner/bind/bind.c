@@ -49,7 +49,7 @@ int bind_check_rels(const struct binder *b, struct err *err)
 {
     return b->n_rels < REL_MAX ? 0
                                : err_set(err, ERR_STATEMENT_TOO_COMPLEX,
-                                         "a statement may name at most %d relations", REL_MAX);
+                                         "a statement can reference at most %d relations", REL_MAX);
 }
 
 struct rel *bind_rel(const struct binder *b, uint32_t number)

@@ -63,7 +63,7 @@ static int add_check(struct binder *b, struct tests *t, const struct cat_constra
     struct expr *passes;
     if (b->view_depth >= DOMAIN_DEPTH_MAX)
         return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
-                       "checks of domains are nested more than %d deep", DOMAIN_DEPTH_MAX);
+                       "domain constraints are nested more than %d levels deep", DOMAIN_DEPTH_MAX);
     int rc = parse_expression(c->check_expr, strlen(c->check_expr), b->arena, &tree, err);
     if (rc)
         return rc;

@@ -188,7 +188,7 @@ static int expand_view(struct binder *b, struct rel *rel, struct err *err)
 {
     const struct cat_object *obj = rel->object;
     if (b->view_depth >= VIEW_DEPTH_MAX)
-        return err_set(err, ERR_STATEMENT_TOO_COMPLEX, "views are nested more than %d deep",
+        return err_set(err, ERR_STATEMENT_TOO_COMPLEX, "views are nested more than %d levels deep",
                        VIEW_DEPTH_MAX);
     struct parse_result parsed;
     const char *text = obj->relation->view_query;
@@ -550,8 +550,9 @@ static int check_singles(struct side *sides, uint32_t n, struct err *err)
     for (uint32_t i = 0; i < n; i++) {
         uint32_t type = sides[i].single = has_set ? sides[i].single : 0;
         if (type && (type == TYPE_RECORD || array_element_type(type) || !array_type_of(type)))
-            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                           "a single array or record beside a set is not supported in ROWS FROM");
+            return err_set(
+                err, ERR_FEATURE_NOT_SUPPORTED,
+                "combining a single array or record with a set in ROWS FROM is not supported");
     }
     return 0;
 }

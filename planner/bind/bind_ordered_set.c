@@ -138,7 +138,7 @@ static int put_computed(struct binder *b, enum ordered which, const char *values
     }
     if (fraction->type != TYPE_FLOAT8 ||
         (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_HAS_WINDOW | EXPR_HAS_SRF))) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s of what is no constant is not supported",
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s with a non-constant argument is not supported",
                 names[which]);
         return bind_error(b, node, err);
     }
@@ -256,7 +256,7 @@ static int hypothetical_tree(struct binder *b, const struct ast_func_call *call,
         if (!varies && !ast_count(by->using_op))
             continue;
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s %s is not supported", names[which],
-                varies ? "of what is no constant" : "with ORDER BY ... USING");
+                varies ? "with a non-constant argument" : "with ORDER BY ... USING");
         return bind_error(b, parts[n + i], err);
     }
     parts[(size_t)2 * n] = call->filter;
@@ -288,13 +288,14 @@ int ordered_argument(struct binder *b, const struct ast_func_call *call,
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "OVER is not supported for ordered-set aggregate %s", names[which]);
     else if (which >= ORDERED_RANK && ast_count(call->args) != ast_count(call->order_by))
-        err_set(err, ERR_UNDEFINED_FUNCTION, "%s takes as many arguments as it is ordered by",
-                names[which]);
+        err_set(err, ERR_UNDEFINED_FUNCTION,
+                "%s requires as many direct arguments as ORDER BY expressions", names[which]);
     else if (which < ORDERED_RANK &&
              (ast_count(call->args) != n || ast_count(call->order_by) != 1 ||
               ast_count(ast_to(sort_by, call->order_by->items[0])->using_op)))
-        err_set(err, ERR_UNDEFINED_FUNCTION, "%s takes %u argument%s and is ordered by one",
-                names[which], n, n == 1 ? "" : "s");
+        err_set(err, ERR_UNDEFINED_FUNCTION,
+                "%s requires %u direct argument%s and one ORDER BY expression", names[which], n,
+                n == 1 ? "" : "s");
     else
         *out = ast_to(sort_by, call->order_by->items[0])->expr;
     return *out ? 0 : bind_error(b, &call->node, err);

@@ -315,7 +315,7 @@ static struct expr *substitute(struct expr *e, void *arg, struct err *err)
     if (e->rel != s->rel && s->action->command != PLAN_INSERT)
         return add_to_rows(s->a, e);
     err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-            "RETURNING asks for a column that the rule does not give");
+            "RETURNING references a column that the rule does not return");
     return NULL;
 }
 

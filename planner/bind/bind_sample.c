@@ -33,7 +33,7 @@ static int read_number(struct binder *b, struct expr *e, struct datum *out, stru
         return err->code;
     if (e->op != EXPR_CONST)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "TABLESAMPLE of what is no constant is not supported");
+                       "TABLESAMPLE with a non-constant argument is not supported");
     *out = e->value;
     return 0;
 }

@@ -540,7 +540,7 @@ static int spread_values(struct binder *b, struct scope *s, const struct ast_sel
     int rc = b->view_depth ? 0 : bind_spread_values(b, s, stmt, err);
     if (rc || *stmt == written || !bind_stores(b))
         return rc;
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "a star in the VALUES of a view is not supported");
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"*\" in the VALUES list of a view is not supported");
     return bind_error(b, &written->node, err);
 }
 

@@ -145,7 +145,7 @@ int bind_sub_row(struct binder *b, struct scope *s, const struct ast_node *query
         return rc;
     if (*n > 1 && (first->sub & EXPR_SUB_VOLATILE)) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "a volatile function in a subquery for several columns is not supported");
+                "a volatile function in a multiple-column subquery is not supported");
         return bind_error(b, query, err);
     }
     *columns = arena_array(b->arena, struct expr *, *n);

@@ -298,9 +298,10 @@ int collate_recursion(struct binder *b, const struct cte *cte, const struct quer
         const struct expr *first = q->arms[0]->targets[c].expr, *next = q->arms[1]->targets[c].expr;
         if (next->derivation > COLLATE_NONE && next->collation != first->collation &&
             (!b->view_depth || collation_is_icu(next->collation))) {
-            err_set(err, ERR_COLLATION_MISMATCH,
-                    "recursive query \"%s\" column %u has another collation in its recursive term",
-                    cte->name, c + 1);
+            err_set(
+                err, ERR_COLLATION_MISMATCH,
+                "recursive query \"%s\" column %u has a different collation in its recursive term",
+                cte->name, c + 1);
             return err_hint(err, "Use the COLLATE clause to set the collation of the "
                                  "non-recursive term.");
         }

@@ -129,7 +129,7 @@ static int report_system_column(struct binder *b, const char *name, const struct
                                 struct err *err)
 {
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "system column \"%s\" is not supported", name);
-    err_hint(err, "Rows have no physical address here; use the primary key.");
+    err_hint(err, "Rows have no physical address in Cairn. Use the primary key instead.");
     return bind_error(b, at, err);
 }
 

@@ -16,8 +16,8 @@ static int check_pattern_key(struct binder *b, const char *name, const struct ex
     if (!collation_is_icu(key->collation))
         return 0;
     err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-            "ORDER BY ... USING %s of a text with a collation is not supported", name);
-    return err_hint(err, "Order it with COLLATE \"C\".");
+            "ORDER BY ... USING %s on text with a collation is not supported", name);
+    return err_hint(err, "Add COLLATE \"C\" to the sort expression.");
 }
 
 static int bind_operator(struct binder *b, const struct ast_list *op, const struct expr *key,

@@ -160,12 +160,12 @@ void cost_model_grade(const struct cost_model *m, const struct cost_example *exa
 const char *cost_grade_objection(const struct cost_grade *candidate, const struct cost_grade *now)
 {
     if (candidate->n_examples < JUDGED_LEAST || candidate->n_pairs < JUDGED_LEAST)
-        return "too few pipelines were held out of its training";
+        return "too few pipelines were held out for validation";
     if (candidate->regret > now->regret)
         return "its regret is larger";
     if (candidate->ranked <= now->ranked)
-        return "it does not rank better";
+        return "it does not rank plans better";
     if (candidate->errors[0] > now->errors[0] || candidate->errors[1] > now->errors[1])
-        return "its errors are larger";
+        return "its prediction errors are larger";
     return NULL;
 }

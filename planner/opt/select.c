@@ -212,7 +212,7 @@ static int call_oper(struct planner *p, const char *name, struct expr *a, struct
 static struct expr *refuse_grouping(struct err *err)
 {
     err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-            "GROUPING of a column after the 63rd of GROUP BY is not supported");
+            "GROUPING of a column after the first 63 columns of GROUP BY is not supported");
     return NULL;
 }
 

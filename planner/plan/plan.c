@@ -290,15 +290,15 @@ static int check_op(void *arg)
     if (c->ops_left-- == 0)
         return bad(c, "operators do not form a tree");
     if (!has_range(c, a->at, sizeof(struct plan_op)))
-        return bad(c, "an operator lies outside");
+        return bad(c, "an operator is out of bounds");
     const struct plan_op *op = plan_at(c->plan, a->at, struct plan_op);
     if (op->kind >= PLAN_OP_COUNT || !has_range(c, a->at, op_bytes[op->kind]))
         return bad(c, "unknown operator");
     if (op->id >= c->head->n_ops || op->pipeline >= c->head->n_pipelines)
-        return bad(c, "an operator's number is too high");
+        return bad(c, "an operator number is out of range");
     if (op->n_children > 2 ||
         !has_range(c, op->cols, (uint64_t)op->n_cols * sizeof(struct plan_col)))
-        return bad(c, "an operator's columns lie outside");
+        return bad(c, "an operator's columns are out of bounds");
     uint32_t n[2] = {0, 0};
     for (uint32_t i = 0; i < op->n_children; i++) {
         /* Children are put before their parents, so offsets fall towards the leaves: no cycle is
@@ -315,7 +315,7 @@ static int check_op(void *arg)
         return 0;
     return bad(c, c->volatile_there
                       ? "a volatile expression is where its calls would not be counted"
-                      : "an operator refers to what is not there");
+                      : "an operator has an invalid reference");
 }
 
 int plan_check(const struct plan *plan, struct err *err)
@@ -336,12 +336,12 @@ int plan_check(const struct plan *plan, struct err *err)
         !has_list(&c, c.head->depends) || !has_list(&c, c.head->locks) ||
         c.head->locks.n != c.head->depends.n || !has_list(&c, c.head->params) ||
         !has_structs(&c, c.head->columns, sizeof(struct plan_result_column)))
-        return bad(&c, "a table of the header lies outside");
+        return bad(&c, "a header table is out of bounds");
     for (uint32_t i = 0; i < c.head->schemas.n; i++) {
         const struct plan_bytes *b =
             plan_at(plan, plan_list_get(plan, c.head->schemas, i), struct plan_bytes);
         if (!has_range(&c, b->at, b->len))
-            return bad(&c, "a schema lies outside");
+            return bad(&c, "a schema is out of bounds");
     }
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < c.head->fragments.n; i++) {
@@ -355,7 +355,7 @@ int plan_check(const struct plan *plan, struct err *err)
         const struct plan_subplan *s =
             plan_at(plan, plan_list_get(plan, c.head->subplans, i), struct plan_subplan);
         if (!has_list(&c, s->outer))
-            return bad(&c, "a subplan's parameters lie outside");
+            return bad(&c, "a subplan's parameters are out of bounds");
         struct check_args a = {&c, s->root};
         c.repeats = s->memoise;
         rc = check_op(&a);

@@ -82,7 +82,8 @@ static int check_right(struct sql_node *node, const char *name, enum http_right 
                                         : role_is_superuser(&view, role->oid));
     catalog_unref(view.catalog);
     return may ? 0
-               : err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied: this is for %s",
+               : err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                         "permission denied: this request is restricted to %s",
                          right == HTTP_MAY_WATCH ? "members of pg_monitor" : "superusers");
 }
 
@@ -118,7 +119,9 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
         return true;
     login_facts_collect(r->node, r->sock, &facts);
     if (r->is_from_page || (right == HTTP_MAY_MANAGE && !r->is_from_tool)) {
-        http_refuse(a, 403, "not for other sites' pages; an order needs the header X-Cairn");
+        http_refuse(a, 403,
+                    "cross-site requests are not allowed, and administrative requests require the "
+                    "header X-Cairn");
         return false;
     }
     if (facts.peer.has_user && !is_own_host(r))
@@ -127,11 +130,12 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
     if (facts.peer.is_own_user && (!has_role || r->is_from_tool))
         return true;
     if (!facts.has_tls && !facts.peer.is_here)
-        http_refuse(a, 426, "this node is secure: use https");
+        http_refuse(a, 426, "this node runs in secure mode: use https");
     else if (!has_role)
-        http_refuse(a, 401, "this node is secure: give a role and its password");
+        http_refuse(a, 401,
+                    "this node runs in secure mode: authenticate with a role and its password");
     else if (!atomic_load(&r->node->accepting))
-        http_refuse(a, 503, "the node is starting, and knows no roles yet");
+        http_refuse(a, 503, "the node is starting and has not loaded the roles yet");
     else if (log_in(task, r, &t, right, &err))
         http_refuse(a, err.code == ERR_INSUFFICIENT_PRIVILEGE ? 403 : 401, "%s", err.message);
     else

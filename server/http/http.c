@@ -215,7 +215,7 @@ static void serve(struct task *task, struct http_conn *h, char *text)
             page = &pages[i];
     bool head = strcmp(r.method, "HEAD") == 0, is_order = page && page->command;
     if (is_order ? strcmp(r.method, "POST") != 0 : !head && strcmp(r.method, "GET") != 0) {
-        http_refuse(&a, 405, "only %s is served", is_order ? "POST" : "GET");
+        http_refuse(&a, 405, "only method %s is allowed", is_order ? "POST" : "GET");
     } else if (!page) {
         http_refuse(&a, 404, "known paths: /health /ready /metrics /status");
     } else if (page->is_open ||

@@ -56,7 +56,7 @@ void leader_check(struct task *task, const struct http_request *r, struct http_a
 {
     char name[HTTP_NAME_BYTES];
     if (!http_decode_name(r->query, name))
-        http_refuse(a, 400, "the name of a database must follow the question mark");
+        http_refuse(a, 400, "the query string must be a database name");
     else if (http_is_ready(task, r->node) && leads_database(task, r->node, name))
         buf_put_text(&a->body, "leader\n");
     else

@@ -130,9 +130,10 @@ static bool find_authority(const struct http_request *r, struct cert_pair *out,
 {
     credentials_authority(r->node->login->credentials, out);
     if (!out->key.len)
-        http_refuse(a, 409,
-                    "this node has no key to sign with: make certificates where the authority is "
-                    "(cairnctl cert ... --certs DIR); a node with one needs no token");
+        http_refuse(
+            a, 409,
+            "this node does not have the CA key: create certificates on the machine that has it "
+            "(cairnctl cert ... --certs DIR). A node with a certificate needs no join token");
     return out->key.len;
 }
 
@@ -171,7 +172,7 @@ void manage_client(struct task *task, const struct http_request *r, struct http_
         .common_name = role, .now_s = now_of(task), .days = CERT_CLIENT_DAYS};
     struct err err;
     if (!http_decode_name(r->query, role)) {
-        http_refuse(a, 400, "a role's name must follow the question mark");
+        http_refuse(a, 400, "the query string must be a role name");
     } else if (find_authority(r, &authority, a) && cert_issue(&authority, &wish, &made, &err)) {
         http_refuse(a, 409, "%s", err.message);
     } else if (made.key.len) {
@@ -281,14 +282,15 @@ static int lead_step(struct task *task, struct sql_node *node, const char *step,
     if (mutex_lock(task, &node->login->signing, err))
         return err->code;
     credentials_authority(node->login->credentials, &authority);
-    int rc = send_ca_to_all_nodes(task, node, &authority, "every node must be up and secure", err);
+    int rc = send_ca_to_all_nodes(task, node, &authority,
+                                  "every node must be up and in secure mode", err);
     if (!rc && strcmp(step, end_tokens) == 0)
         renew_secret(task, &authority.key);
     else if (!rc)
         rc = take_step(step, now_of(task), &authority, err);
     if (!rc)
         rc = send_ca_to_all_nodes(task, node, &authority,
-                                  "not every node was told; give the step again", err);
+                                  "not every node was updated: repeat this step", err);
     mutex_unlock(task, &node->login->signing);
     cert_pair_done(&authority);
     return rc;
@@ -321,7 +323,7 @@ static bool answer_step(struct task *task, const struct http_request *r, const c
     else if (!find_authority(r, &authority, a) || !request_step(task, r->node, step, &err))
         ;
     else if (err.code == ERR_CONNECTION_DOES_NOT_EXIST || err.code == ERR_CONNECTION_FAILURE)
-        http_refuse(a, 503, "every node must be up and secure: %s", err.message);
+        http_refuse(a, 503, "every node must be up and in secure mode: %s", err.message);
     else
         http_refuse(a, err.code == ERR_CANNOT_CONNECT_NOW ? 503 : 409, "%s", err.message);
     cert_pair_done(&authority);

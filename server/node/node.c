@@ -71,7 +71,9 @@ static int check_free(struct task *task, const char *text, const char *what, str
     sock_close(sock);
     err_set(err, ERR_OBJECT_IN_USE, "could not listen on %s address %s: the port is in use", what,
             text);
-    return err_hint(err, "Is another server running there? Give a free port with --%s HOST:PORT.",
+    return err_hint(err,
+                    "Check whether another server is using the port, or specify a free port with "
+                    "--%s HOST:PORT.",
                     what);
 }
 
@@ -238,9 +240,9 @@ static int check_apart(const char *one, const char *one_text, const char *other,
     if (rc || a.port != b.port || !a.port ||
         (is_numeric_host(a.host) && is_numeric_host(b.host) && strcmp(a.host, b.host) != 0))
         return rc;
-    err_set(err, ERR_INVALID_PARAMETER_VALUE, "--%s %s and --%s %s are one port", one, one_text,
-            other, other_text);
-    return err_hint(err, "Clients, other nodes and http need a port each.");
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "--%s %s and --%s %s use the same port", one,
+            one_text, other, other_text);
+    return err_hint(err, "The SQL, RPC and HTTP addresses each need their own port.");
 }
 
 static int check_all_apart(const struct node_config *config, struct err *err)
@@ -269,9 +271,8 @@ static int open_directory(struct task *task, struct node *node, struct err *err)
 {
     int rc = store_dir_open(task, node->config.store, &node->dir, err);
     if (rc == ERR_OBJECT_IN_USE)
-        return err_hint(
-            err,
-            "Another server runs on this directory; stop it, or give another one with --store.");
+        return err_hint(err, "Stop the server that is using this directory, or specify another "
+                             "directory with --store.");
     if (!rc)
         rc = encryption_open(task, &node->sql, node->dir, &node->config.store_key,
                              &node->encryption, err);
@@ -350,8 +351,9 @@ static int open_store(struct task *task, struct node *node, struct err *err)
         return rc;
     if (node->config.accept_loss &&
         node_set_count(store_identity_known(&node->dir->identity)) > 1) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "--accept-loss is for a node that is alone");
-        return err_hint(err, "Start the other nodes: what this one lost comes from them.");
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "--accept-loss applies only to a single-node cluster");
+        return err_hint(err, "Start the other nodes. This node recovers the lost data from them.");
     }
     /* The watchdog may write a line at any moment. */
     __atomic_store_n(&node->sql.log->node_id, node->dir->identity.node_id, __ATOMIC_RELAXED);
@@ -406,7 +408,7 @@ static int wait_to_serve(struct task *task, struct node *node, struct err *err)
         if (has_left(node)) {
             node->failed_for_good = true;
             err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                    "this is the store of node %u, which has left its cluster", self);
+                    "this store belongs to node %u, which has left its cluster", self);
             return err_hint(err, "Start with an empty directory to join as a new node.");
         }
         uint32_t held, moving = store_groups_moving(node->store, &held);
@@ -562,7 +564,7 @@ static int recover_alone(struct task *task, struct node *node, struct err *err)
     struct survivor survivor = {.dir = node->dir, .word = node->config.recover};
     if (!node->dir->identity.complete)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "directory \"%s\" holds nothing to recover", node->config.store);
+                       "directory \"%s\" contains no store to recover", node->config.store);
     int rc = open_store(task, node, err);
     survivor.store = node->store;
     survivor.answering = placement_met(node->placement);

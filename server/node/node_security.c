@@ -48,14 +48,16 @@ static int check_may_be_insecure(struct task *task, const struct node *node, str
     if (!was_secure || is_demo)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "store \"%s\" belongs to a secure cluster: --insecure is refused", node->config.store);
-    return err_hint(err,
-                    "Start without it. Its system user always gets in through the Unix socket.");
+            "store \"%s\" belongs to a secure cluster and cannot be started with --insecure",
+            node->config.store);
+    return err_hint(err, "Start without --insecure. The operating system user who runs the node "
+                         "can always connect through the Unix socket.");
 }
 
 static int mark_demo(struct task *task, const struct node *node, struct err *err)
 {
-    static const char text[] = "Nodes of the same system user may take part with --insecure.\n";
+    static const char text[] =
+        "Nodes run by the same operating system user can join with --insecure.\n";
     char path[256];
     enum fs_result result;
     store_dir_path(node->dir, "certs", path, sizeof path);
@@ -189,8 +191,10 @@ static int ask_once(struct task *task, struct node *node, struct err *err)
         return err->code;
     if (!is_admitted(s))
         return 0;
-    snprintf(text, sizeof text, "%s the cluster's authority; clients verify with %s/certs/ca.crt",
-             s->admission.made_authority ? "made" : "got", node->config.store);
+    snprintf(
+        text, sizeof text,
+        "%s the cluster's certificate authority; clients verify the server with %s/certs/ca.crt",
+        s->admission.made_authority ? "created" : "received", node->config.store);
     node->config.tell(node->config.arg, text);
     return 0;
 }
@@ -205,15 +209,14 @@ static int offer_token(struct node *node, bool is_first_round, struct err *err)
     if (a->met_cluster) {
         err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
                 "joining a secure cluster needs a token");
-        return err_hint(err, "Get one with \"cairnctl token new\" at any of its nodes, and give it "
-                             "with --token or --token-file.");
+        return err_hint(err, "Create one with \"cairnctl token new\" on any node of the cluster, "
+                             "and specify it with --token or --token-file.");
     }
     if (!is_first_round)
         return 0;
     token_format(&a->token, word);
     snprintf(text, sizeof text,
-             "start the other nodes as this one, with their own addresses and:  "
-             "--token %s",
+             "start the other nodes like this one, with their own addresses and:  --token %s",
              word);
     node->config.tell(node->config.arg, text);
     return 0;

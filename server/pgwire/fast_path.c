@@ -28,7 +28,7 @@ static int prepare_call(struct task *task, struct session *s, uint32_t oid, uint
     const struct func_info *f = func_info(oid);
     struct buf sql = {0};
     if (oid >= CATALOG_OID_FIRST)
-        return session_unsupported(err, "the function call protocol for a user's function");
+        return session_unsupported(err, "the function call protocol for a user-defined function");
     if (!f)
         return err_set(err, ERR_UNDEFINED_FUNCTION, "function with OID %u does not exist", oid);
     if (f->kind != 'f' || (f->flags & FUNC_RETSET))

@@ -83,7 +83,7 @@ static int read_pair(struct task *task, const struct credentials *c, const char 
         return rc;
     err_set(err, ERR_CONFIG_FILE_ERROR, "private key file \"%.200s\" has group or world access",
             path);
-    return err_hint(err, "It must have mode 0600, or 0640 if it is root's.");
+    return err_hint(err, "The file must have mode 0600, or 0640 if it is owned by root.");
 }
 
 static int write_file(struct task *task, const struct credentials *c, const char *name,
@@ -126,7 +126,7 @@ static int decrypt_key(struct task *task, const struct credentials *c, struct bu
     struct buf sealed = *key;
     *key = (struct buf){0};
     int rc = keyring_decrypt(keyring_of(c->env), encrypted_mark, MARK_LEN, sealed.data + MARK_LEN,
-                             sealed.len - MARK_LEN, "the authority's key", key, err);
+                             sealed.len - MARK_LEN, "the CA key", key, err);
     buf_done(&sealed);
     return rc;
 }
@@ -187,7 +187,7 @@ static int try_files(struct credentials *c, const struct files *files, struct tl
     const struct cert_pair *own = files->given.cert.len ? &files->given : made;
     if (own == made && !files->authority.key.len)
         return err_set(err, ERR_CONFIG_FILE_ERROR,
-                       "there is neither a certificate of the node nor a key to sign one");
+                       "found neither a node certificate nor a CA key to sign one");
     if (own == made && cert_issue(&files->authority, &wish, made, err))
         return err->code;
     return tls_set_certificate(tls, own, &files->authority.cert, err);
@@ -230,7 +230,8 @@ void credentials_refresh(struct task *task, struct credentials *c)
     mutex_unlock(task, &c->changing);
     if (rc && strcmp(c->complaint, err.message) != 0)
         log_event(c->env->log, LOG_ERROR, "certificate_refused", LOG_TEXT("directory", c->dir),
-                  LOG_TEXT("reason", err.message), LOG_TEXT("effect", "the old one stays in use"));
+                  LOG_TEXT("reason", err.message),
+                  LOG_TEXT("effect", "the previous certificate remains in use"));
     snprintf(c->complaint, sizeof c->complaint, "%s", rc ? err.message : "");
     if (!rc && changed)
         log_event(c->env->log, LOG_INFO, "certificate_loaded", LOG_TEXT("directory", c->dir),

@@ -95,7 +95,7 @@ struct line {
 
 static int refuse(const struct line *l, const char *what, const char *word, struct err *err)
 {
-    return err_set(err, ERR_INVALID_PARAMETER_VALUE, "login rule in line %u: %s%s%.100s%s",
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid login rule on line %u: %s%s%.100s%s",
                    l->number, what, word ? " \"" : "", word ? word : "", word ? "\"" : "");
 }
 
@@ -127,7 +127,7 @@ static int split_line(struct line *l, const char **at, struct err *err)
         next = next ? next : &l->fields[l->n_fields++];
         *next = take_word(l->arena, at);
         if (!*next)
-            return refuse(l, "a word is empty or wrongly quoted", NULL, err);
+            return refuse(l, "a field is empty or incorrectly quoted", NULL, err);
         next = **at == ',' ? &(*next)->next : NULL;
         *at += next != NULL;
     }
@@ -155,7 +155,7 @@ static int find_name(const char *const *names, const char *word)
 static int take_list(struct line *l, struct rule_word **out, struct err *err)
 {
     if (l->at == l->n_fields)
-        return refuse(l, "a database and a role must follow", NULL, err);
+        return refuse(l, "the database or the role is missing", NULL, err);
     *out = l->fields[l->at++];
     for (const struct rule_word *w = *out; w; w = w->next)
         if (!w->is_quoted && (w->text[0] == '@' || w->text[0] == '/'))
@@ -211,7 +211,7 @@ static int take_method(struct line *l, struct rule *rule, struct err *err)
     if (method == RULE_CERT)
         rule->cert = RULE_CERT_OF_ROLE;
     if (rule->cert && rule->kind != RULE_HOSTSSL)
-        return refuse(l, "certificates need a line that begins with", "hostssl", err);
+        return refuse(l, "certificate authentication requires the connection type", "hostssl", err);
     return 0;
 }
 

@@ -53,18 +53,19 @@ static int fetch_answer(struct task *task, struct admission *a, struct sock **so
 {
     int rc = tls_connect(task, credentials_tls(a->credentials), &a->token, sock, err);
     if (rc == ERR_PROTOCOL_VIOLATION)
-        return err_set(err, rc, "it runs with --insecure, and has no token");
+        return err_set(err, rc, "it runs with --insecure and has no join token");
     if (rc && !strstr(err->message, "alert"))
         return rc;
     if (rc && load_be32(a->token.name))
-        return err_set(err, rc, "it does not take this token: one revoked, or another cluster's");
+        return err_set(
+            err, rc, "it rejected the join token, which is revoked or belongs to another cluster");
     if (rc)
-        return err_set(err, rc, "it was started with another token");
+        return err_set(err, rc, "it was started with a different join token");
     if (!tls_came_by_token(*sock)) {
         a->met_cluster = true;
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                       "it belongs to a cluster that does not take this token; cairnctl token new "
-                       "makes one there");
+                       "its cluster does not accept this join token; create one there with "
+                       "cairnctl token new");
     }
     for (size_t got = 1; !rc && got && out->len < MESSAGE_BYTES_MAX; out->len += rc ? 0 : got) {
         buf_reserve(out, READ_BYTES);
@@ -82,17 +83,18 @@ static int take_answer(struct question *q, const struct buf *msg, struct err *er
     uint64_t nonce = buf_take_le64(&in), sum = buf_take_le64(&in);
     const uint8_t *cert = buf_take_sized(&in, &cert_len), *key = buf_take_sized(&in, &key_len);
     if (in.bad || version != MESSAGE_VERSION)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "its answer is not understood");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "its response is malformed");
     if (nonce == a->nonce && a->self >= 0)
         return err_set(err, ERR_CONFIG_FILE_ERROR,
-                       "the name leads back to this node; look at its address in /etc/hosts");
+                       "the host name resolves to this node; check its address in /etc/hosts");
     if (nonce == a->nonce)
         a->self = (int)q->at;
     if (cert_len && !key_len)
-        return err_set(err, ERR_CONFIG_FILE_ERROR, "it has no key to sign with: give --certs");
+        return err_set(err, ERR_CONFIG_FILE_ERROR,
+                       "it does not have the CA key: start this node with --certs");
     if (!cert_len && sum != join_list_checksum(&a->list))
         return err_set(err, ERR_CONFIG_FILE_ERROR,
-                       "it was started with another list of addresses (--join)");
+                       "it was started with a different list of addresses (--join)");
     if (cert_len) {
         buf_put(&q->authority.cert, cert, cert_len);
         buf_put(&q->authority.key, key, key_len);

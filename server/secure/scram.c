@@ -176,13 +176,13 @@ static int take_header(struct scram *s, bool plus, const char **at, struct err *
     bool fits = plus ? strncmp(text, binding_header, strlen(binding_header)) == 0
                      : (text[0] == 'n' || text[0] == 'y') && text[1] == ',';
     if (!fits)
-        return refuse(err, "What it says of channel binding does not fit the mechanism.");
+        return refuse(err, "The channel binding flag does not match the selected mechanism.");
     size_t len = plus ? strlen(binding_header) : 2;
     if (text[len] == 'a')
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "client uses authorization identity, but it is not supported");
     if (text[len] != ',')
-        return refuse(err, "A comma must end its header.");
+        return refuse(err, "Expected a comma at the end of the header.");
     buf_put(&s->header, text, len + 1);
     if (plus)
         buf_put(&s->header, s->binding, s->binding_len);
@@ -200,7 +200,7 @@ int scram_first(struct scram *s, const char *mechanism, const char *message, siz
         return err_set(err, ERR_PROTOCOL_VIOLATION,
                        "client selected an invalid SASL authentication mechanism");
     if (!copy_message(message, len, text))
-        return refuse(err, "It is empty, too long, or has a NUL in it.");
+        return refuse(err, "The message is empty, is too long, or contains a zero byte.");
     if (take_header(s, plus, &at, err))
         return err->code;
     if (*at == 'm')
@@ -244,7 +244,7 @@ int scram_final(struct scram *s, const char *message, size_t len, bool *proved, 
     const char *at = text;
     size_t n, header_len;
     if (!s->nonces.len || !copy_message(message, len, text))
-        return refuse(err, "It is empty, too long, or has a NUL in it.");
+        return refuse(err, "The message is empty, is too long, or contains a zero byte.");
     const char *value = take_attribute(&at, 'c', &n);
     if (!value || !scram_decode(value, n, header, sizeof header, &header_len))
         return refuse(err, "Expected attribute \"c\".");

@@ -132,7 +132,7 @@ static int verify_incoming(struct task *task, struct lsm_incoming *in, struct ar
     if (code)
         return code;
     if (got != sizeof head || !sst_header_read(head, &uid, &generation))
-        return err_set(err, ERR_DATA_CORRUPTED, "a received file is no sst");
+        return err_set(err, ERR_DATA_CORRUPTED, "a received file is not an SST file");
     struct sst_file *f = sst_file_create(in->node->store, in->path, in->size, uid, generation);
     struct sst_info info;
     code = sst_file_verify(task, f, arena, &info, err);

@@ -98,7 +98,7 @@ static int number_runs(const struct lsm *lsm, struct manifest_file *files, size_
     uint64_t was = 0, now = 0, next = lsm->mend_run;
     for (size_t i = n; i-- > 0;) {
         if (files[i].run < was || next >= lsm->run_floor)
-            return err_set(err, ERR_DATA_CORRUPTED, "received files are in no order");
+            return err_set(err, ERR_DATA_CORRUPTED, "received files are out of order");
         if (files[i].run > was)
             now = ++next;
         was = files[i].run;
@@ -114,7 +114,7 @@ int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *fi
     while (!code && lsm->flushing)
         wait_queue_wait_always(task, &lsm->idle);
     if (!code && atomic_load(&lsm->dropped))
-        code = err_set(err, ERR_UNDEFINED_OBJECT, "the tablet was dropped meanwhile");
+        code = err_set(err, ERR_UNDEFINED_OBJECT, "the tablet was dropped concurrently");
     if (code)
         return code;
     assert(lsm->compacting && index >= lsm->flushed_mending);

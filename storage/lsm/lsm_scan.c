@@ -61,7 +61,7 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
 {
     for (uint16_t i = 0; i < spec->n_columns; i++)
         if (kv_schema_column(spec->schema, spec->column_ids[i]) < 0)
-            return err_set(err, ERR_INTERNAL_ERROR, "storage %llu has no column %u",
+            return err_set(err, ERR_INTERNAL_ERROR, "physical table %llu has no column %u",
                            (unsigned long long)spec->schema->id, spec->column_ids[i]);
     struct lsm_scan *scan = mem_zalloc(1, sizeof *scan);
     scan->snapshot = lsm_snapshot_ref(snapshot);

@@ -306,7 +306,7 @@ static int value_of_block(struct task *task, struct lsm_scan *scan, const struct
 
 static int malformed(struct lsm_scan *scan, struct err *err)
 {
-    return err_set(err, ERR_DATA_CORRUPTED, "a row of storage %llu in memory is malformed",
+    return err_set(err, ERR_DATA_CORRUPTED, "a memtable row of physical table %llu is malformed",
                    (unsigned long long)scan->spec.schema->id);
 }
 

@@ -170,7 +170,8 @@ static int seek_forward(struct task *task, struct lsm_scan *scan, struct scan_so
         s->block_at = sst_index_seek(s->index, span->start, span->start_len);
     }
     if (s->block_at >= s->index->n_blocks)
-        return err_set(err, ERR_DATA_CORRUPTED, "the index of an sst ends before its last key");
+        return err_set(err, ERR_DATA_CORRUPTED,
+                       "the index of an SST file ends before its last key");
     stand_at_edge(scan, s);
     if (key_compare(s->key, s->key_len, span->start, span->start_len) >= 0)
         return 0;

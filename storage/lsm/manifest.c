@@ -712,10 +712,10 @@ static int load_generation(struct task *task, struct manifest *m, uint64_t gener
     uint64_t proven = code == 0 ? proven_behind(copies, whole->len, generation) : 0;
     if (code == 0 && proven > whole->len) {
         code = err_set(err, ERR_DATA_CORRUPTED,
-                       "manifest generation %llu is damaged at offset %llu in both copies",
+                       "manifest generation %llu is corrupt at offset %llu in both copies",
                        (unsigned long long)generation, (unsigned long long)whole->len);
-        err_hint(err, "Start this node on an empty directory, with --join naming another: it gets "
-                      "its copies anew.");
+        err_hint(err, "Start this node with an empty directory and with --join set to another "
+                      "node. Its replicas are then rebuilt.");
     }
     buf_done(&copies[0].data);
     buf_done(&copies[1].data);

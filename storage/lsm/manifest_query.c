@@ -72,7 +72,7 @@ static int read_state_file(struct task *task, struct manifest *m, uint64_t numbe
     code = file_pread(task, file, buf_extend(out, len), len, 0, &got, err);
     file_close(task, file);
     if (code == 0 && (got != len || crc32c(0, out->data + at, len) != crc))
-        code = err_set(err, ERR_DATA_CORRUPTED, "group checkpoint \"%s\" is damaged", path);
+        code = err_set(err, ERR_DATA_CORRUPTED, "group checkpoint \"%s\" is corrupt", path);
     if (code)
         out->len = at;
     return code;

@@ -33,7 +33,7 @@ int admin_command_take(const void *msg, size_t len, struct admin_command *order,
     order->has_sequence = buf_reader_left(&in) != 0;
     order->sequence = order->has_sequence ? buf_take_le64(&in) : 0;
     if (in.bad || version != ORDER_VERSION || !order->verb || order->verb >= ADMIN_COMMANDS_END)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed order about a node");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed node administration request");
     return 0;
 }
 
@@ -55,5 +55,6 @@ int admin_result_take(const void *msg, size_t len, struct admin_result *outcome,
     outcome->done = buf_take_u8(&in);
     store_text_take(&in, outcome->text, sizeof outcome->text);
     outcome->expected_sequence = buf_reader_left(&in) ? buf_take_le64(&in) : 0;
-    return in.bad ? err_set(err, ERR_PROTOCOL_VIOLATION, "malformed answer about a node") : 0;
+    return in.bad ? err_set(err, ERR_PROTOCOL_VIOLATION, "malformed node administration response")
+                  : 0;
 }

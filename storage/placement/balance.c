@@ -106,9 +106,10 @@ static bool relieve_slow_disk(const struct cluster_load *s, struct balance_step 
         if (!to || !node_set_has(v->slow, from))
             continue;
         *step = (struct balance_step){BALANCE_RELIEVE, i + 1, from, to};
-        snprintf(step->text, sizeof step->text,
-                 "the lead of group %u from node %u to %u: the disk of node %u is slow", i + 1,
-                 from, to, from);
+        snprintf(
+            step->text, sizeof step->text,
+            "transfer the leadership of group %u from node %u to %u: the disk of node %u is slow",
+            i + 1, from, to, from);
         return true;
     }
     return false;
@@ -134,7 +135,7 @@ static bool add_group(const struct cluster_load *s, struct balance_step *step)
         holders |= node_set_of(find_emptiest(s, find_replica_targets(v) & ~holders));
     *step =
         (struct balance_step){.kind = BALANCE_ADD, .group = v->n_groups + 1, .holders = holders};
-    snprintf(step->text, sizeof step->text, "a new group %u: %u nodes share %u data groups",
+    snprintf(step->text, sizeof step->text, "add group %u: %u nodes share %u data groups",
              step->group, node_set_count(v->nodes), v->n_groups - 1);
     return true;
 }
@@ -175,8 +176,8 @@ static bool find_replica_to_move(const struct cluster_load *s, uint32_t to,
     }
     if (best_rank)
         snprintf(step->text, sizeof step->text,
-                 "a copy of group %u from node %u to %u: they hold %u and %u", step->group,
-                 step->from, to, s->of[step->from].copies, s->of[to].copies);
+                 "move a replica of group %u from node %u to %u: they hold %u and %u replicas",
+                 step->group, step->from, to, s->of[step->from].copies, s->of[to].copies);
     return best_rank != 0;
 }
 
@@ -228,9 +229,10 @@ static bool balance_bytes(const struct cluster_load *s, struct balance_step *ste
     if (!step->kind)
         return false;
     if (step->back)
-        snprintf(back, sizeof back, ", one of group %u back", step->back);
+        snprintf(back, sizeof back, ", in exchange for group %u", step->back);
     snprintf(step->text, sizeof step->text,
-             "a copy of group %u from node %u to %u%s: node %u holds %.2f times the mean of bytes",
+             "move a replica of group %u from node %u to %u%s: node %u holds %.2f times the "
+             "average amount of data",
              step->group, from, step->to, back, from, balance_skew(v));
     return true;
 }
@@ -247,7 +249,9 @@ static bool transfer_leadership_first(const struct cluster_load *s, uint32_t gro
         return false;
     *step = (struct balance_step){BALANCE_LEAD, group, from, to};
     snprintf(step->text, sizeof step->text,
-             "the lead of group %u from node %u to %u: its copy there is to move", group, from, to);
+             "transfer the leadership of group %u from node %u to %u: the leader's replica is "
+             "about to move",
+             group, from, to);
     return true;
 }
 
@@ -349,8 +353,8 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
     }
     if (busiest)
         snprintf(step->text, sizeof step->text,
-                 "the lead of group %u from node %u to %u: node %u leads %u data groups, node %u "
-                 "%u",
+                 "transfer the leadership of group %u from node %u to %u: node %u leads %u data "
+                 "groups and node %u leads %u",
                  step->group, step->from, step->to, busiest, s->of[busiest].leads, step->to,
                  s->of[step->to].leads);
     return busiest != 0;
@@ -379,16 +383,18 @@ static void explain_no_step(const struct cluster_load *s, struct balance_step *s
         most = s->of[node].copies > most ? s->of[node].copies : most;
     bool are_bytes_even = skew <= SKEW_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN;
     if (most >= s->of[emptiest].copies + 2)
-        snprintf(step->text, sizeof step->text, "node %u has no room for its share", emptiest);
-    else if (are_bytes_even && has_pinned_surplus(s))
         snprintf(step->text, sizeof step->text,
-                 "replicas are even, and leaders stay with their clients or on the preferred node");
+                 "node %u does not have enough disk space for its share", emptiest);
+    else if (are_bytes_even && has_pinned_surplus(s))
+        snprintf(
+            step->text, sizeof step->text,
+            "replicas are balanced, and leaders stay with their clients or on the preferred node");
     else if (are_bytes_even)
-        snprintf(step->text, sizeof step->text, "copies and leaders are even");
+        snprintf(step->text, sizeof step->text, "replicas and leaders are balanced");
     else
         snprintf(step->text, sizeof step->text,
-                 "node %u holds %.2f times the mean of bytes, but no move pays now: groups move "
-                 "as a whole. Give the largest tables more tablets",
+                 "node %u holds %.2f times the average amount of data, but no move would help, "
+                 "because groups move as a whole. Give the largest tables more tablets",
                  heaviest, skew);
 }
 

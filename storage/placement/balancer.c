@@ -332,9 +332,9 @@ static bool check_groups(const struct balance_view *v, const struct cluster_obse
         uint32_t behind = node_set_next(g->holders & ~sight->in_place, 0);
         if (away)
             snprintf(why, BALANCE_TEXT_MAX, "node %u is %s", away,
-                     node_set_has(sight->alive, away) ? "coming or going" : "down");
+                     node_set_has(sight->alive, away) ? "joining or leaving" : "down");
         else if (behind)
-            snprintf(why, BALANCE_TEXT_MAX, "copies of node %u are on their way", behind);
+            snprintf(why, BALANCE_TEXT_MAX, "replicas of node %u are being copied", behind);
         else if (!node_set_has(g->holders, g->leader))
             snprintf(why, BALANCE_TEXT_MAX, "the leader of group %u is not known yet", i + 1);
         else
@@ -350,11 +350,11 @@ static bool is_off(const struct balancer *b, const struct store *store, struct b
 {
     const char *why = NULL;
     if (node_set_count(store_group_holders(store, PLACE_SYSTEM_GROUP)) < PLACE_REPLICAS)
-        why = "nothing is evened out among fewer than three nodes";
+        why = "rebalancing requires at least three nodes";
     else if (store_level(store) < STORE_SPREAD_LEVEL)
-        why = "nothing is evened out before the upgrade is finalised";
+        why = "rebalancing is disabled until the upgrade is finalized";
     else if (atomic_load(&b->delay_ms) < 0)
-        why = "nothing is evened out: rebalance_delay is -1";
+        why = "rebalancing is disabled: rebalance_delay is -1";
     *step = (struct balance_step){0};
     if (why)
         snprintf(step->text, sizeof step->text, "%s", why);
@@ -499,7 +499,7 @@ void balancer_explain(struct balancer *b, struct store *store,
     *out = (struct admin_result){.done = off || (b->view.is_calm && !step.kind)};
     uint64_t left_ms = step.kind ? wait_ns(b, &step, env_mono_ns(store_env(store))) / MS : 0;
     if (out->done && !off && b->dir->identity.roster.n_closed)
-        *out = (struct admin_result){.text = "waiting: a new group takes no tablets yet"};
+        *out = (struct admin_result){.text = "waiting: a new group does not accept tablets yet"};
     else if (left_ms)
         snprintf(out->text, sizeof out->text, "in %llu s: %s",
                  (unsigned long long)(left_ms + 999) / 1000, step.text);

@@ -15,8 +15,8 @@ static int fail_other_cluster(const struct bootstrap_stand *me, const struct boo
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "store directory belongs to cluster %s, but node at %s belongs to cluster %s", ours,
             address, theirs);
-    return err_hint(err, "Start with the directory of this cluster, or without the other's "
-                         "addresses.");
+    return err_hint(err, "Start with a store directory of that cluster, or remove that cluster's "
+                         "addresses from --join.");
 }
 
 static int fail_empty_store(const struct bootstrap_stand *other, const char *address,
@@ -26,9 +26,10 @@ static int fail_empty_store(const struct bootstrap_stand *other, const char *add
     store_cluster_text(other->cluster_id, theirs);
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "store directory is empty, but node at %s belongs to cluster %s, which this node had "
-            "begun to form",
+            "started to form",
             address, theirs);
-    return err_hint(err, "That cluster holds nothing yet: empty all its stores and begin anew.");
+    return err_hint(err, "That cluster has no data yet. Empty the store directories of all its "
+                         "nodes and start them again.");
 }
 
 /* What any node must refuse, whoever coordinates. 0 = nothing. */
@@ -93,7 +94,7 @@ int bootstrap_check_offer(const struct join_list *list, int self, const struct b
         same = strcmp(offer->nodes[i].rpc, list->addresses[i]) == 0;
     return same ? 0
                 : err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                          "the lists of addresses to join differ between nodes");
+                          "the nodes were started with different --join lists");
 }
 
 static void put_list(struct buf *out, const struct join_list *list)
@@ -154,7 +155,7 @@ void bootstrap_put_offer(struct buf *out, const struct store_identity *identity)
 
 static int refuse_message(struct err *err)
 {
-    return err_set(err, ERR_DATA_CORRUPTED, "malformed message while the cluster is formed");
+    return err_set(err, ERR_DATA_CORRUPTED, "malformed cluster bootstrap message");
 }
 
 int bootstrap_kind_of(const void *msg, size_t len, enum bootstrap_kind *kind, struct err *err)
@@ -164,7 +165,7 @@ int bootstrap_kind_of(const void *msg, size_t len, enum bootstrap_kind *kind, st
         return refuse_message(err);
     if (p[0] != MESSAGE_VERSION)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "node speaks version %u of the bootstrap protocol", p[0]);
+                       "node uses unsupported version %u of the bootstrap protocol", p[0]);
     if (p[1] < BOOTSTRAP_ASK || p[1] > BOOTSTRAP_IDENTITY)
         return refuse_message(err);
     *kind = p[1];

@@ -96,8 +96,8 @@ static int check_versions(struct placement_controller *s, node_set alive, uint8_
     uint32_t needed = finalizes               ? rpc_own_level(s->rpc)
                       : verb == ADMIN_EXPLAIN ? STORE_SPREAD_LEVEL
                                               : STORE_ROSTER_LEVEL;
-    const char *what = finalizes               ? "the upgrade cannot be finalised"
-                       : verb == ADMIN_EXPLAIN ? "nothing is evened out"
+    const char *what = finalizes               ? "the upgrade cannot be finalized"
+                       : verb == ADMIN_EXPLAIN ? "rebalancing is disabled"
                                                : "nodes cannot join, drain or leave";
     for (uint32_t node = 0; (node = node_set_next(alive, node));) {
         if (rpc_version_of(s->rpc, node).level >= needed)
@@ -111,8 +111,10 @@ static int check_versions(struct placement_controller *s, node_set alive, uint8_
 
 static int fail_no_leader(struct err *err)
 {
-    err_set(err, ERR_CANNOT_CONNECT_NOW, "the cluster cannot decide now: group 1 has no leader");
-    return err_hint(err, "A majority of its nodes must be up; cairnctl status names the others.");
+    err_set(err, ERR_CANNOT_CONNECT_NOW,
+            "cannot change the cluster now: the system group (group 1) has no leader");
+    return err_hint(err, "A majority of the group's nodes must be up. Run \"cairnctl status\" to "
+                         "see which nodes are down.");
 }
 
 static int propose(struct task *task, struct store *store, const struct store_identity *next,

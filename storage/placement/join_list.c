@@ -38,7 +38,7 @@ static int insert_address(struct join_list *list, const char *address, struct er
         int c = strcmp(list->addresses[at - 1], address);
         if (c == 0)
             return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                           "address \"%s\" stands twice in the list to join", address);
+                           "address \"%s\" appears twice in the --join list", address);
         if (c < 0)
             break;
     }

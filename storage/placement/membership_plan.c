@@ -92,12 +92,12 @@ static void reassign_replicas(struct store_identity *id, const struct cluster_ob
         if (!to || (is_single && !also))
             continue;
         *holders = (*holders & ~node_set_of(from)) | node_set_of(to) | node_set_of(also);
-        append_text(out, "%sgroup %u to node %u", out->changed ? "; " : "", i + 1, to);
+        append_text(out, "%smoving group %u to node %u", out->changed ? "; " : "", i + 1, to);
         if (also)
             append_text(out, " and %u", also);
         if (from)
-            append_text(out, ", %u %s", from,
-                        node_set_has(id->roster.leaving, from) ? "leaves" : "is dead");
+            append_text(out, ", because node %u %s", from,
+                        node_set_has(id->roster.leaving, from) ? "is leaving" : "is dead");
         out->changed = true;
     }
 }
@@ -109,9 +109,10 @@ enum node_state { INACTIVE, SPARE, VOTING, GONE };
 static bool set_node_state(struct store_roster *r, node_set nodes, enum node_state to,
                            struct admin_result *out)
 {
-    static const char *const words[] = {[INACTIVE] = "serves no more: its copies are elsewhere",
-                                        [SPARE] = "is a spare: no copy belongs there",
-                                        [VOTING] = "counts: it has its copies",
+    static const char *const words[] = {[INACTIVE] =
+                                            "is inactive: its replicas have moved to other nodes",
+                                        [SPARE] = "is a spare node without replicas",
+                                        [VOTING] = "is a voting node: it has all its replicas",
                                         [GONE] = "has left"};
     uint32_t node = node_set_next(nodes, 0);
     node_set it = node_set_of(node);
@@ -164,7 +165,7 @@ static bool open_groups(struct store_identity *id, const struct cluster_observat
     if (!id->roster.n_closed || !is_settled(id, sight))
         return false;
     id->roster.n_closed = 0;
-    append_text(out, "%u data groups take tablets", id->n_data_groups);
+    append_text(out, "%u data groups accept tablets", id->n_data_groups);
     return true;
 }
 
@@ -234,15 +235,17 @@ static int admit(struct store_identity *id, const struct cluster_observation *si
         before |= node_set_of(node);
     }
     if (id->n_nodes == STORE_NODES_MAX) {
-        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "all %d node numbers of this cluster are used up",
-                STORE_NODES_MAX);
-        return err_hint(err, "Nodes that have left keep theirs. Restore into a new cluster.");
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                "all %d node numbers of this cluster have been used", STORE_NODES_MAX);
+        return err_hint(
+            err,
+            "The numbers of removed nodes are not reused. Restore a backup into a new cluster.");
     }
     if (sight->joined_lately && keeps_joining(id, order->node.rpc))
         return err_set(
             err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "this node keeps coming back empty, and is let in once in ten minutes: is its "
-            "directory on a disk that lasts?");
+            "this node has rejoined with an empty store too often and can join only once every ten "
+            "minutes: check that its --store directory is on persistent storage");
     /* The only node of a single-node cluster has not needed an address until now, so record the one
      * at which the new node reached it. */
     if (node_set_count(known) == 1) {
@@ -251,7 +254,7 @@ static int admit(struct store_identity *id, const struct cluster_observation *si
     }
     append_text(out, "node %u joins at %s", id->n_nodes + 1, order->node.rpc);
     if (before)
-        append_text(out, ", in the place of node %u", out->node);
+        append_text(out, ", replacing node %u", out->node);
     id->nodes[id->n_nodes] = order->node;
     out->node = id->nodes[id->n_nodes].id = id->n_nodes + 1;
     id->n_nodes++;
@@ -278,8 +281,10 @@ static int drain(struct store_identity *id, const struct cluster_observation *si
         is_dispensable &= node_set_is_majority(rest, id->roster.holders[i]);
     if (!is_dispensable) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "without node %u no majority would be left", node);
-        return err_hint(err, "Bring back the nodes that are down or drained, or add some.");
+                "the cluster would lose its quorum without node %u", node);
+        return err_hint(
+            err,
+            "Restart the nodes that are down, recommission those that are drained, or add nodes.");
     }
     out->changed = id->nodes[node - 1].drained_epoch != sight->epochs[node];
     id->nodes[node - 1].drained_epoch = sight->epochs[node];
@@ -287,7 +292,10 @@ static int drain(struct store_identity *id, const struct cluster_observation *si
     if (out->done)
         append_text(out, "node %u leads nothing and may be stopped", node);
     else
-        append_text(out, "node %u gives away what it leads, once no copies are being moved", node);
+        append_text(out,
+                    "draining node %u: its leaderships move to other nodes once no replicas are "
+                    "being moved",
+                    node);
     return 0;
 }
 
@@ -304,7 +312,7 @@ static int reduce_replication(struct store_identity *id, uint32_t node, struct e
                      (node_set_count(counted) > 1 || !(counted & rest));
     if (has_three || !(rest & store_identity_serving(id))) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "no node could take the copies of node %u: %u would be left", node,
+                "no node can take over the replicas of node %u: only %u would remain", node,
                 node_set_count(rest));
         return err_hint(err, "First start another node with --join, or recommission one that is "
                              "leaving.");
@@ -319,23 +327,25 @@ static void describe_leaving(const struct store_identity *id,
                              const struct cluster_observation *sight, struct admin_result *out)
 {
     node_set awaited = 0;
-    append_text(out, "node %u leaves: ", out->node);
+    append_text(out, "removing node %u: ", out->node);
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
         node_set holders = id->roster.holders[i];
         awaited |= holders & ~sight->alive & ~node_set_of(out->node);
         if (!node_set_has(holders, out->node) || choose_replica_target(id, sight, holders))
             continue;
-        append_text(out, "no other node can take its copy of group %u; start one with --join",
-                    i + 1);
+        append_text(
+            out,
+            "no other node can take over its replica of group %u; start a new node with --join",
+            i + 1);
         return;
     }
     if (!count_copies(id, out->node) && !node_set_has(store_identity_counted(id), out->node))
-        append_text(out, "its copies are elsewhere, the other nodes are being told");
+        append_text(out, "its replicas have moved, and the other nodes are being notified");
     else if (awaited)
-        append_text(out, "its copies are made anew, but node %u is down",
+        append_text(out, "its replicas are being rebuilt, but node %u is down",
                     node_set_next(awaited, 0));
     else
-        append_text(out, "its copies, and what it leads, move to other nodes");
+        append_text(out, "moving its replicas and leaderships to other nodes");
 }
 
 static int mark_leaving(struct store_identity *id, const struct cluster_observation *sight,
@@ -344,7 +354,7 @@ static int mark_leaving(struct store_identity *id, const struct cluster_observat
     out->changed = !node_set_has(id->roster.leaving, out->node);
     if (out->changed && verb == ADMIN_REPLACE && node_set_has(sight->alive, out->node)) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is up", out->node);
-        return err_hint(err, "Only a dead node is replaced. Decommission it instead.");
+        return err_hint(err, "Only a dead node can be replaced. Decommission this node instead.");
     }
     int rc =
         out->changed && verb == ADMIN_DECOMMISSION ? reduce_replication(id, out->node, err) : 0;
@@ -365,14 +375,14 @@ static int recommission(struct store_identity *id, const struct cluster_observat
         if (is_back || strcmp(id->nodes[i].rpc, node->rpc) != 0)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "node %u is down, and node %u has joined at its address since", node->id, i + 1);
-        return err_hint(err, "If its store still exists, start that first.");
+                "node %u is down, and node %u has since joined at its address", node->id, i + 1);
+        return err_hint(err, "If the node's store still exists, start the node with it first.");
     }
     out->changed = node->drained_epoch || node_set_has(id->roster.leaving, node->id);
     out->done = true;
     node->drained_epoch = 0;
     id->roster.leaving &= ~node_set_of(node->id);
-    append_text(out, "node %u stays, and may lead", node->id);
+    append_text(out, "node %u remains in the cluster and can lead groups", node->id);
     return 0;
 }
 
@@ -383,7 +393,7 @@ static int answer_for_removed(uint8_t verb, struct admin_result *out, struct err
     if (verb == ADMIN_DECOMMISSION || verb == ADMIN_REPLACE)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s", out->text);
-    return err_hint(err, "Started with an empty directory, its machine joins as a new node.");
+    return err_hint(err, "To add its machine as a new node, start it with an empty directory.");
 }
 
 /* Raises the cluster version to the version that all nodes support. Every node must be up, because
@@ -402,18 +412,22 @@ static int finalize(struct store_identity *id, const struct cluster_observation 
         if (is_alive && sight->levels[node] == level)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "the upgrade cannot be finalised while node %u %s", node,
+                "the upgrade cannot be finalized while node %u %s", node,
                 is_alive ? "runs an older version of Cairn" : "is down");
-        return is_alive ? err_hint(err, "Upgrade that node first.")
-                        : err_hint(err, "Start it, or give it up: cairnctl node replace %u", node);
+        return is_alive
+                   ? err_hint(err, "Upgrade that node first.")
+                   : err_hint(err, "Start the node, or remove it with: cairnctl node replace %u",
+                              node);
     }
     if (out->changed)
         id->level = level;
     out->done = !out->changed && !(sight->alive & ~sight->current);
     if (out->done)
-        append_text(out, "the cluster is finalised at level %u", level);
+        append_text(out, "the upgrade is finalized at cluster version %u", level);
     else
-        append_text(out, "the cluster goes to level %u: older versions will not open its stores",
+        append_text(out,
+                    "finalizing the upgrade to cluster version %u: older releases will no longer "
+                    "open the stores",
                     level);
     return 0;
 }

@@ -46,7 +46,7 @@ int node_stats_serve(struct task *task, struct store *store, const char *path, c
     struct lsm_node_stats tablets;
     struct buf *requests = version == NODE_STATS_VERSION_REQUESTS ? &answer->payload : NULL;
     if (in.bad || (version != NODE_STATS_VERSION && !requests))
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed survey");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed node statistics request");
     if (advised)
         store_give_lead(task, store, advised, target, lull_ms, anyway);
     uint64_t free_bytes, total_bytes;
@@ -77,7 +77,7 @@ int node_stats_answer_take(const void *msg, size_t len, struct node_stats_answer
     answer->sync_ns = buf_take_le64(&answer->groups);
     answer->free_bytes = buf_take_le64(&answer->groups);
     if (answer->groups.bad || buf_reader_left(&answer->groups) % GROUP_BYTES)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed answer to a survey");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed node statistics response");
     return 0;
 }
 

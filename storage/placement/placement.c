@@ -113,12 +113,12 @@ static void note_missing(struct placement *p, uint32_t at, const struct bootstra
                  err->code ? err->message : "it does not answer");
     else if (stand->nonce == p->nonce)
         snprintf(why, PLACEMENT_WHY_MAX,
-                 "the name leads back to this node; look at its address in /etc/hosts");
+                 "the host name resolves to this node; check its address in /etc/hosts");
     else
         snprintf(why, PLACEMENT_WHY_MAX, "%s",
                  stand->same_list || stand->complete
                      ? ""
-                     : "it was started with another list of addresses (--join)");
+                     : "it was started with a different list of addresses (--join)");
 }
 
 /* Asks all others at once; waits for the slowest, at most the timeout. */
@@ -164,10 +164,10 @@ static int find_self(struct placement *p, const struct bootstrap_stand *stands, 
     }
     if (p->self >= 0 || !hopeless)
         return 0;
-    err_set(err, ERR_INVALID_PARAMETER_VALUE, "none of the addresses to join is this node (%s)",
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "the --join list does not include this node (%s)",
             p->rpc);
-    return err_hint(err, "None of them has a cluster yet. The nodes that form one are started with "
-                         "the same list, their own addresses included.");
+    return err_hint(err, "None of the listed nodes belongs to a cluster yet. To form one, start "
+                         "all nodes with the same list, which must include their own addresses.");
 }
 
 /* ---- forming ---- */
@@ -288,9 +288,9 @@ int placement_check_newcomer(struct task *task, struct placement *p, const struc
     if (nonce && nonce == node->nonce)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "node %u does not find this one at %s: %.200s", p->config.dir->identity.node_id,
-            node->rpc, nonce ? "another node answers there" : why.message);
-    return err_hint(err, "Give an address that all nodes can reach with --rpc.");
+            "node %u cannot reach this node at %s: %.200s", p->config.dir->identity.node_id,
+            node->rpc, nonce ? "a different node answers at that address" : why.message);
+    return err_hint(err, "Use --rpc to specify an address that all nodes can reach.");
 }
 
 static int take_welcome(struct task *task, struct placement *p, const struct rpc_reply *reply,
@@ -303,7 +303,7 @@ static int take_welcome(struct task *task, struct placement *p, const struct rpc
         rc = store_identity_decode(reply->payload, reply->payload_len, id, err);
     if (!rc && (!node_set_has(store_identity_known(id), outcome.node) ||
                 id->nodes[outcome.node - 1].nonce != p->nonce))
-        rc = err_set(err, ERR_PROTOCOL_VIOLATION, "the roster does not name this node");
+        rc = err_set(err, ERR_PROTOCOL_VIOLATION, "this node is not in the cluster membership");
     id->node_id = outcome.node;
     id->boot_epoch = 0;
     if (!rc)
@@ -323,8 +323,10 @@ static int join_through(struct task *task, struct placement *p, uint32_t at, str
     memcpy(order.node.http, p->http, STORE_ADDRESS_MAX);
     memcpy(order.dialled, p->list.addresses[at], STORE_ADDRESS_MAX);
     if (is_any_host(order.node.rpc)) {
-        err_set(err, ERR_INVALID_PARAMETER_VALUE, "other nodes cannot find this one at %s", p->rpc);
-        return err_hint(err, "Give its own name with --rpc, or add it to the list of --join.");
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "other nodes cannot reach this node at %s",
+                p->rpc);
+        return err_hint(
+            err, "Specify this node's own address with --rpc, or add it to the --join list.");
     }
     struct buf msg = {0};
     struct rpc_reply reply = {0};
@@ -386,8 +388,8 @@ static int check_list(const struct placement *p, struct err *err)
     if (same)
         return 0;
     err_set(err, ERR_INVALID_PARAMETER_VALUE,
-            "the list of addresses to join is not the one this store's cluster was formed with");
-    return err_hint(err, "Restart with the same list, or with none.");
+            "the --join list differs from the one that this store's cluster was formed with");
+    return err_hint(err, "Restart with the original list, or without --join.");
 }
 
 /* Alone, the address is nobody's business and may change. Behind a forwarded port a node may not
@@ -405,8 +407,9 @@ static int check_address(struct task *task, struct placement *p, const char *kno
     if (nonce ? nonce == p->nonce : p->self >= 0 || is_any_host(p->rpc))
         return 0;
     err_set(err, ERR_INVALID_PARAMETER_VALUE, "the cluster knows node %u at %s%s, not at %s",
-            id->node_id, known_as, nonce ? ", where another process runs" : "", p->rpc);
-    return err_hint(err, "Start it there, or with an empty directory to join as a new node.");
+            id->node_id, known_as, nonce ? ", where another process is running" : "", p->rpc);
+    return err_hint(err, "Start the node at that address, or start it with an empty directory to "
+                         "join as a new node.");
 }
 
 /* Once the cluster is formed the list only says whom to ask; without --join the roster does. */
@@ -438,9 +441,10 @@ static int check_join_list(struct task *task, struct placement *p,
         return 0;
     if (verdict == JOIN_UNCONFIRMED && id->n_nodes > 1) {
         if (p->config.log)
-            log_event(p->config.log, LOG_WARN, "join_list_unconfirmed",
-                      LOG_TEXT("address", p->list.addresses[at]),
-                      LOG_TEXT("effect", "the node starts in the cluster of its store"));
+            log_event(
+                p->config.log, LOG_WARN, "join_list_unconfirmed",
+                LOG_TEXT("address", p->list.addresses[at]),
+                LOG_TEXT("effect", "the node starts in the cluster that its store belongs to"));
         return 0;
     }
     *waits = verdict == JOIN_UNCONFIRMED &&
@@ -772,9 +776,10 @@ static int check_reach(const struct placement *p, struct err *err)
     if (local)
         return 0;
     err_set(err, ERR_INVALID_PARAMETER_VALUE,
-            "rpc address %s is reached from this machine alone, but other machines are to join",
+            "RPC address %s is reachable only from this machine, but the --join list names only "
+            "other machines",
             p->rpc);
-    return err_hint(err, "Give this node's own address, as it stands in --join, with --rpc.");
+    return err_hint(err, "Set --rpc to this node's own address as it appears in --join.");
 }
 
 int placement_create(const struct placement_config *config, struct placement **out,
@@ -793,7 +798,7 @@ int placement_create(const struct placement_config *config, struct placement **o
     bool alone = !config->join || !*config->join;
     int rc = join_list_parse(alone ? p->rpc : config->join, &p->list, err);
     if (!rc && p->config.n_data_groups > PLACE_DATA_GROUPS_MAX)
-        rc = err_set(err, ERR_INVALID_PARAMETER_VALUE, "at most %d data groups",
+        rc = err_set(err, ERR_INVALID_PARAMETER_VALUE, "a cluster can have at most %d data groups",
                      PLACE_DATA_GROUPS_MAX);
     if (!rc && !alone)
         rc = check_reach(p, err);

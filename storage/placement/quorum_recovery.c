@@ -29,13 +29,14 @@ static int report_groups(struct task *task, struct store *store, struct buf *rep
         const struct store_group_status *g = &groups[i];
         if (i == n || g->group_id != i + 1 || !is_voter(g, store_node_id(store))) {
             err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                    "this node has no whole copy of group %u", i + 1);
-            rc = err_hint(err, "Recover a node that has every group, or restore a backup.");
+                    "this node has no complete replica of group %u", i + 1);
+            rc = err_hint(err,
+                          "Recover a node that has a replica of every group, or restore a backup.");
             break;
         }
         buf_printf(report, "  group %u up to entry %llu%s\n", g->group_id,
                    (unsigned long long)g->last_index,
-                   g->quarantine ? ", where its log is damaged: needs --accept-loss" : "");
+                   g->quarantine ? ", where its Raft log is corrupt: requires --accept-loss" : "");
     }
     arena_done(&arena);
     return rc;
@@ -60,17 +61,17 @@ static int check_preconditions(const struct survivor *s, node_set others, const 
 {
     if (!others)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "this node is alone in its cluster: start it without --recover");
+                       "this is the only node of its cluster: start it without --recover");
     if (s->answering) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u of this cluster is up",
                 node_set_next(s->answering, 0));
-        return err_hint(err,
-                        "If those that are left make a majority, start them all: nothing is "
-                        "lost. Else stop them, and recover the one whose logs reach furthest.");
+        return err_hint(
+            err, "If the remaining nodes form a majority, start them all, and no data is lost. "
+                 "Otherwise, stop them and recover the node with the most recent Raft logs.");
     }
     if (strcmp(s->word, "plan") != 0 && strcmp(s->word, cluster) != 0)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                       "--recover takes \"plan\", or the id that the plan names");
+                       "--recover must be \"plan\" or the ID that the plan shows");
     return 0;
 }
 
@@ -81,21 +82,24 @@ int quorum_recovery_run(struct task *task, const struct survivor *survivor, stru
     node_set others = store_identity_known(id) & ~node_set_of(id->node_id);
     char cluster[33];
     store_cluster_text(id->cluster_id, cluster);
-    buf_printf(report, "Node %u goes on alone, as a new cluster, with\n", id->node_id);
+    buf_printf(report, "Node %u will continue as a new single-node cluster, with\n", id->node_id);
     if (check_preconditions(survivor, others, cluster, err) ||
         report_groups(task, survivor->store, report, err))
         return err->code;
-    buf_put_text(report, "Never let in again with their stores:\n");
+    buf_put_text(report, "These nodes can never rejoin with their current stores:\n");
     for (uint32_t node = 0; (node = node_set_next(others, node));)
         buf_printf(report, "  node %u at %s\n", node, id->nodes[node - 1].rpc);
-    buf_put_text(report, "What they acknowledged without this node is lost. The last transactions "
-                         "over several\ngroups may be here by half.\n\n");
+    buf_put_text(report,
+                 "Transactions that they committed without this node will be lost. The most\n"
+                 "recent transactions that span several groups may be only partly present.\n\n");
     if (strcmp(survivor->word, cluster) != 0) {
-        buf_printf(report, "Nothing is given up yet. Copy the directory; then: --recover %s\n",
+        buf_printf(report,
+                   "Nothing has been changed yet. Copy the directory, then run with --recover %s\n",
                    cluster);
         return 0;
     }
-    buf_put_text(report, "Done. Start it without --recover. Then dump the databases (pg_dump) and "
-                         "load them into a\nnew cluster, which checks every constraint.\n");
+    buf_put_text(report,
+                 "Done. Start the node without --recover. Then dump the databases (pg_dump)\n"
+                 "and load them into a new cluster, which checks every constraint.\n");
     return store_dir_update(task, survivor->dir, make_single_node_cluster, task->env, err);
 }

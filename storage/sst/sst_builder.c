@@ -347,7 +347,7 @@ static int verify_block(struct sst_builder *b, size_t at, struct err *err)
     else
         free(copy);
     if (!block)
-        return err_set(err, ERR_DATA_CORRUPTED, "an sst block cannot be read back after encoding");
+        return err_set(err, ERR_DATA_CORRUPTED, "an SST block cannot be read back after encoding");
     if (!b->config.without_hash)
         b->hash += hash_block(b, block);
     block->cached.destroy(&block->cached);
@@ -531,7 +531,8 @@ int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
     struct datum spare;
     uint32_t next = 0; /* those before it are filled; mostly it is the one that comes */
     if (!row_reader_init(&r, row, len))
-        return err_set(err, ERR_DATA_CORRUPTED, "a row of storage %llu has an unknown version",
+        return err_set(err, ERR_DATA_CORRUPTED,
+                       "a row of physical table %llu has an unknown version",
                        (unsigned long long)schema->id);
     while (next < schema->n_key && schema->key[next].column == next)
         values[next++].null = true;
@@ -544,15 +545,16 @@ int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
         if (got == 0)
             break;
         if (got < 0)
-            return err_set(err, ERR_DATA_CORRUPTED, "a row of storage %llu is malformed",
+            return err_set(err, ERR_DATA_CORRUPTED, "a row of physical table %llu is malformed",
                            (unsigned long long)schema->id);
         int i = d != &spare && schema->columns[next].id == id ? (int)next
                                                               : kv_schema_column(schema, id);
         if (i < 0)
             continue; /* dropped since */
         if (d->kind != schema->columns[i].kind)
-            return err_set(err, ERR_DATA_CORRUPTED, "column %u of storage %llu has kind %u, not %u",
-                           id, (unsigned long long)schema->id, d->kind, schema->columns[i].kind);
+            return err_set(err, ERR_DATA_CORRUPTED,
+                           "column %u of physical table %llu has kind %u, not %u", id,
+                           (unsigned long long)schema->id, d->kind, schema->columns[i].kind);
         if (d != &values[i])
             values[i] = *d;
         values[i].dec_scale = schema->columns[i].dec_scale;
@@ -612,13 +614,13 @@ static int put_key_columns(struct sst_builder *b, const struct sst_row *row, str
     for (uint16_t k = 0; k < b->keys->n_parts; k++) {
         struct datum d;
         if (!key_decode(&at, end, &b->keys->parts[k].part, &d, &b->scratch))
-            return err_set(err, ERR_DATA_CORRUPTED, "a key of storage %llu is malformed",
+            return err_set(err, ERR_DATA_CORRUPTED, "a key of physical table %llu is malformed",
                            (unsigned long long)b->config.schema->id);
         if (b->key_col[k] != KEY_COLUMN_AGAIN)
             enc_build_put(&b->cols[b->key_col[k]], &d);
     }
     if (at != end)
-        return err_set(err, ERR_DATA_CORRUPTED, "a key of storage %llu has bytes to spare",
+        return err_set(err, ERR_DATA_CORRUPTED, "a key of physical table %llu has trailing bytes",
                        (unsigned long long)b->config.schema->id);
     b->block_bytes += row->key_len;
     return 0;

@@ -286,7 +286,7 @@ int sst_file_pread(struct task *task, struct sst_file *f, void *out, size_t len,
 static int damaged(struct sst_file *f, uint64_t offset, struct err *err)
 {
     note_damage(f, offset);
-    return err_set(err, ERR_DATA_CORRUPTED, "block at offset %llu of file \"%s\" is damaged",
+    return err_set(err, ERR_DATA_CORRUPTED, "block at offset %llu of file \"%s\" is corrupt",
                    (unsigned long long)offset, f->path);
 }
 

@@ -63,7 +63,7 @@ int group_checkpoint_decode(const void *data, size_t len, struct group_checkpoin
     h.clock = version > 1 ? buf_take_le64(&in) : 0;
     const uint8_t *conf = buf_take(&in, conf_len);
     if (in.bad || version < 1 || version > CHECKPOINT_VERSION)
-        return err_set(err, ERR_DATA_CORRUPTED, "checkpoint of a group is damaged");
+        return err_set(err, ERR_DATA_CORRUPTED, "checkpoint of a group is corrupt");
     size_t used;
     int rc = raft_conf_decode(conf, conf_len, &h.conf, &used, err);
     if (!rc && state)
@@ -138,7 +138,8 @@ static int flush_tablets(struct task *task, struct group *group, raft_index inde
     if (f.rc)
         *err = f.err;
     else if (f.next < f.n)
-        f.rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing; the log keeps the rest");
+        f.rc = err_set(err, ERR_ADMIN_SHUTDOWN,
+                       "the store is closing; the remaining changes stay in the WAL");
     return f.rc;
 }
 
@@ -379,7 +380,8 @@ static int read_entries(struct task *task, struct group *group, raft_index after
         if (rc)
             return rc;
         if (n == 0)
-            return err_set(err, ERR_DATA_CORRUPTED, "the log lacks entries of group %u", group->id);
+            return err_set(err, ERR_DATA_CORRUPTED, "the WAL is missing entries of group %u",
+                           group->id);
         rec->count += n;
     }
     return 0;
@@ -534,12 +536,12 @@ static int refuse_loss(const struct group *group, const struct wal_group_info *i
     if (at)
         wal_place(group->store->wal, at, place, sizeof place);
     err_set(err, ERR_DATA_CORRUPTED,
-            "%s is damaged: the entries of group %u (%s) from number %llu on are lost", place,
+            "%s is corrupt: the entries of group %u (%s) from number %llu on are lost", place,
             group->id, group->id == 1 ? "definitions of tables and roles" : "rows of tables",
             (unsigned long long)first);
-    return err_hint(err, "Copy the directory first. Start with --accept-loss to go on without what "
-                         "was committed in that group from there on, then dump the databases "
-                         "(pg_dump) and load them into a new store.");
+    return err_hint(err, "Copy the directory first. Start with --accept-loss to continue without "
+                         "the transactions committed in that group from that entry on. Then dump "
+                         "the databases (pg_dump) and load them into a new store.");
 }
 
 /* Entries that say nothing take the places of those that are lost, and of all whose rows files may

@@ -139,7 +139,7 @@ static int add_page(struct task *task, const struct kv_schema *schema, const str
         uint64_t hash = hash_bytes(v.key, v.key_len, 0);
         if (!kv_schema_row_decode(schema, v.key, (uint32_t)v.key_len, v.row, (uint32_t)v.row_len,
                                   values, &arena))
-            rc = err_set(err, ERR_DATA_CORRUPTED, "a row does not fit the columns of its tablet");
+            rc = err_set(err, ERR_DATA_CORRUPTED, "a row does not match the columns of its tablet");
         for (uint32_t c = 0; !rc && c < schema->n_columns; c++)
             hash = hash_value(&values[c], hash);
         sum->row_count++;
@@ -238,7 +238,7 @@ int group_on_digest(struct task *task, void *ctx, const struct rpc_in *in, struc
         return fail_malformed(err);
     const struct store_route_entry *route = store_find(store, id);
     if (!route)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica here", id);
+        return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
     s.group = route->group;
     core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, serve, &s);
     return s.rc;

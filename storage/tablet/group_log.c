@@ -24,7 +24,7 @@ static void finish_write(struct wal_write *wal)
     group->writes_out--;
     if (wal->code) {
         struct err err;
-        err_set(&err, ERR_IO_ERROR, "the log of this node failed");
+        err_set(&err, ERR_IO_ERROR, "the WAL of this node has failed");
         store_fail(group->store, &err);
     } else if (write->seq) {
         struct raft_event event = {.kind = RAFT_EV_PERSISTED, .seq = write->seq};

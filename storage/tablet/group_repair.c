@@ -118,7 +118,7 @@ static int check_copy(const struct tablets_in *in, struct tablet_id id, uint64_t
     const struct received_tablet *got = in->tablets;
     if (in->n_tablets == 1 && tablet_id_compare(got->id, id) == 0 && got->flushed >= index)
         return 0;
-    return err_set(err, ERR_DATA_CORRUPTED, "another tablet came than was asked for");
+    return err_set(err, ERR_DATA_CORRUPTED, "received a different tablet than was requested");
 }
 
 static int repair_from(struct task *task, struct group *group, struct lsm *lsm, uint32_t node,
@@ -148,7 +148,8 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
     /* Give up, because the installation of a Raft snapshot is waiting for this repair to end. */
     else if (!rc && group->installing)
-        rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "a snapshot replaces the tablet");
+        rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                     "the tablet is being replaced by a snapshot");
     if (!rc && in.tablets->n_files && store_has_bug(store, STORE_BUG_MEND_SHORT))
         in.tablets->n_files--;
     if (!rc)
@@ -247,7 +248,7 @@ int group_tablet_refetch(struct task *task, struct group *group, struct tablet_i
                        "this replica is behind, or has no such tablet");
     if (group->mender) {
         err_set(err, ERR_OBJECT_IN_USE, "this replica is already fetching a tablet");
-        return err_hint(err, "Try again when \"cairnctl status\" reports no damage.");
+        return err_hint(err, "Try again when \"cairnctl status\" reports no corruption.");
     }
     group->mender = task;
     group_tablet_use(tablet);
@@ -290,7 +291,7 @@ static void pin_copy(struct task *task, void *arg)
         group_tablet_use(tablet);
         c->rc = lsm_flush(task, tablet->lsm, c->err);
         if (!c->rc && tablet->dropped)
-            c->rc = err_set(c->err, ERR_UNDEFINED_OBJECT, "the tablet was dropped meanwhile");
+            c->rc = err_set(c->err, ERR_UNDEFINED_OBJECT, "the tablet was dropped concurrently");
         if (!c->rc)
             tablet_pin(tablet->lsm, applied, &c->sent);
         group_tablet_unuse(tablet);
@@ -312,7 +313,7 @@ static int send_copy(struct task *task, struct store *store, const struct rpc_in
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed request for a tablet");
     const struct store_route_entry *route = store_find(store, id);
     if (!route)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica here", id);
+        return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
     c.group = route->group;
     core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, pin_copy, &c);
     if (c.rc)

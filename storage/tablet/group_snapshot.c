@@ -58,7 +58,8 @@ static int open_stream(struct task *task, struct sending *s, struct err *err)
 {
     struct raft_message message;
     if (!raft_snapshot_message(s->group->raft, s->request.to, &s->meta, &message))
-        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "no longer the leader");
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "this node is no longer the leader");
     struct buf msg = {0}, raft = {0};
     size_t size = raft_message_encoded_size(&message);
     raft_message_encode(&message, buf_extend(&raft, size));
@@ -208,7 +209,7 @@ static int read_opening(const struct store *store, struct receiving *r, const st
         return refuse(err);
     r->route = store_find(store, id);
     if (!r->route)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica here", id);
+        return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
     int rc = raft_message_decode(raft, raft_len, &r->message, &used, err);
     if (!rc && r->message.kind != RAFT_MSG_SNAPSHOT)
         rc = refuse(err);

@@ -99,9 +99,11 @@ int group_make_room(struct task *task, struct store *store, const struct store_r
     }
     if (code || !call.missing_bytes)
         return code;
-    err_set(err, ERR_DISK_FULL,
-            "node %u has no room for a snapshot of group %u: it needs %llu kB more", store->node,
-            route->config.group_id, (unsigned long long)(call.missing_bytes + 1023) / 1024);
+    err_set(
+        err, ERR_DISK_FULL,
+        "node %u does not have enough disk space for a snapshot of group %u: it needs %llu kB more",
+        store->node, route->config.group_id,
+        (unsigned long long)(call.missing_bytes + 1023) / 1024);
     return err_hint(err, "Free space on the disk of that node. The snapshot is then sent again.");
 }
 

@@ -235,5 +235,5 @@ int state_map_decode(struct state_map *map, struct buf_reader *in, struct err *e
     if (!in->bad)
         return 0;
     state_map_clear(map);
-    return err_set(err, ERR_DATA_CORRUPTED, "state store of a group is damaged");
+    return err_set(err, ERR_DATA_CORRUPTED, "state store of a group is corrupt");
 }

@@ -236,7 +236,7 @@ int store_open(struct task *task, struct env *env, struct store_dir *take_dir,
     if (!take_dir->has_identity || !take_dir->identity.complete) {
         store_dir_close(task, take_dir);
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "the store belongs to no cluster yet");
+                       "the store does not belong to a cluster yet");
     }
     int rc = store_dir_boot(task, take_dir, err);
     if (rc) {

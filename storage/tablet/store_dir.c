@@ -157,10 +157,10 @@ int store_identity_decode(const void *data, size_t len, struct store_identity *o
     const uint8_t *m = buf_take(&in, sizeof magic);
     uint32_t version = buf_take_le32(&in), crc = buf_take_le32(&in);
     if (in.bad || memcmp(m, magic, sizeof magic) != 0)
-        return err_set(err, ERR_DATA_CORRUPTED, "store identity is damaged");
+        return err_set(err, ERR_DATA_CORRUPTED, "store identity file is corrupt");
     if (version < 1 || version > STORE_IDENTITY_VERSION)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "store has format version %u, this server knows %d", version,
+                       "store has format version %u, but this server supports version %d", version,
                        STORE_IDENTITY_VERSION);
     struct store_identity *id = calloc(1, sizeof *id);
     if (!id)
@@ -171,11 +171,13 @@ int store_identity_decode(const void *data, size_t len, struct store_identity *o
         *out = *id;
     free(id);
     if (level > RPC_LEVEL) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "store has level %u, this server knows %d", level,
-                RPC_LEVEL);
-        return err_hint(err, "It was finalised with a later version of Cairn: start that one.");
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "store has cluster version %u, but this server supports only up to version %d",
+                level, RPC_LEVEL);
+        return err_hint(err, "The cluster was finalized with a newer release of Cairn. Start the "
+                             "node with that release.");
     }
-    return ok ? 0 : err_set(err, ERR_DATA_CORRUPTED, "store identity is damaged");
+    return ok ? 0 : err_set(err, ERR_DATA_CORRUPTED, "store identity file is corrupt");
 }
 
 uint32_t store_identity_roster_version(const void *data, size_t len)
@@ -222,7 +224,7 @@ static int check_fresh(struct task *task, struct store_dir *dir, struct err *err
         return rc;
     if (result == FS_OK)
         return err_set(err, ERR_DATA_CORRUPTED,
-                       "store directory \"%s\" holds a log but no identity", dir->path);
+                       "store directory \"%s\" contains a WAL but no identity file", dir->path);
     return 0;
 }
 
@@ -253,9 +255,9 @@ static int check_not_foreign(struct task *task, const struct store_dir *dir, str
         if (is_of_fresh_store(entries[i].name, locked))
             continue;
         rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                     "directory \"%s\" is no store, but not empty either: it holds \"%.60s\"",
+                     "directory \"%s\" is not a store and is not empty: it contains \"%.60s\"",
                      dir->path, entries[i].name);
-        err_hint(err, "Give an empty directory, or one that does not exist yet, with --store.");
+        err_hint(err, "Set --store to an empty directory or to one that does not exist yet.");
     }
     free(entries);
     return rc;
@@ -308,7 +310,8 @@ int store_dir_open(struct task *task, const char *path, struct store_dir **out, 
     if (!rc)
         rc = fs_mkdir(task, path, &result, err);
     if (!rc && result == FS_NOT_FOUND)
-        rc = err_set(err, ERR_IO_ERROR, "could not create store directory \"%s\": no such parent",
+        rc = err_set(err, ERR_IO_ERROR,
+                     "could not create store directory \"%s\": its parent directory does not exist",
                      path);
     if (!rc && result == FS_OK)
         rc = sync_parent(task, path, err);

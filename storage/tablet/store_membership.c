@@ -85,7 +85,8 @@ static int persist_if_newer(struct task *task, struct store *store, const struct
     struct store_identity *newer_identity = mem_alloc(sizeof *newer_identity);
     int rc = store_identity_decode(bytes->data, bytes->len, newer_identity, err);
     if (!rc && memcmp(newer_identity->cluster_id, id->cluster_id, sizeof id->cluster_id) != 0)
-        rc = err_set(err, ERR_PROTOCOL_VIOLATION, "the roster is that of another cluster");
+        rc = err_set(err, ERR_PROTOCOL_VIOLATION,
+                     "the membership record belongs to another cluster");
     if (!rc)
         rc = store_dir_update(task, store->dir, merge_membership, newer_identity, err);
     free(newer_identity);
@@ -136,7 +137,7 @@ static void raise_level(struct task *task, void *arg)
     mutex_unlock(task, &r->store->adopting);
     if (store_level(r->store) > before && r->store->log)
         log_event(r->store->log, LOG_WARN, "finalised", LOG_U64("level", store_level(r->store)),
-                  LOG_TEXT("effect", "older versions of Cairn do not open this store any more"));
+                  LOG_TEXT("effect", "older releases of Cairn can no longer open this store"));
 }
 
 int store_level_raise_alone(struct task *task, struct store *store, struct err *err)

@@ -40,9 +40,10 @@ void wal_spare_path(const struct wal *wal, uint64_t n, char *out, size_t size)
 
 int wal_disk_error(struct err *err)
 {
-    err_set(err, ERR_DISK_FULL, "the disk of the log is full");
-    return err_hint(err,
-                    "Free space on the volume that holds the store; writes resume by themselves.");
+    err_set(err, ERR_DISK_FULL, "the disk that holds the WAL is full");
+    return err_hint(
+        err,
+        "Free some space on the volume that holds the store. Writes then resume automatically.");
 }
 
 /* ---- appending (under the lock) ---- */
@@ -402,7 +403,7 @@ static int make_segment_file(struct task *task, struct wal *wal, struct wal_segm
     if (code)
         return code;
     if (result != FS_OK)
-        return err_set(err, ERR_IO_ERROR, "log segment \"%s\" disappeared", to);
+        return err_set(err, ERR_IO_ERROR, "WAL segment \"%s\" disappeared", to);
     if (seg->size_bytes > wal->config.segment_bytes)
         code = file_allocate(task, file, seg->size_bytes, err);
     else if (seg->size_bytes < wal->config.segment_bytes)
@@ -736,12 +737,12 @@ int wal_append_wait(struct task *task, struct wal *wal, struct wal_write *write,
             while (!wait.ended)
                 task_park_always(task);
             if (write->code)
-                return err_set(err, (enum err_code)write->code, "the log could not be written");
+                return err_set(err, (enum err_code)write->code, "could not write to the WAL");
             return 0;
         case WAL_DISK_FULL:
             return wal_disk_error(err);
         case WAL_STOPPED:
-            return err_set(err, ERR_IO_ERROR, "the log has stopped after a failed write");
+            return err_set(err, ERR_IO_ERROR, "the WAL has stopped after a failed write");
         case WAL_BUSY:
             break;
         }

@@ -71,7 +71,7 @@ static int check_entry(struct env *env, const uint8_t *at, uint64_t left, wal_po
         rec.index != index)
         return err_set(
             err, ERR_DATA_CORRUPTED,
-            "log record of group %llu, entry %llu is damaged (segment %llu, offset %llu)",
+            "WAL record of group %llu, entry %llu is corrupt (segment %llu, offset %llu)",
             (unsigned long long)group, (unsigned long long)index,
             (unsigned long long)wal_pos_segment(pos), (unsigned long long)wal_pos_offset(pos));
     return wal_record_entry(env, &rec, out, err);

@@ -173,7 +173,7 @@ static int read_segment(struct task *task, struct recovery *r, struct seg_file *
     if (code)
         return code;
     if (result != FS_OK)
-        return err_set(err, ERR_IO_ERROR, "log segment \"%s\" disappeared", path);
+        return err_set(err, ERR_IO_ERROR, "WAL segment \"%s\" disappeared", path);
     uint8_t *bytes = mem_alloc(seg->size);
     size_t got = 0;
     code = seg->has_unread ? ERR_IO_ERROR : file_pread(task, file, bytes, seg->size, 0, &got, err);

@@ -55,7 +55,7 @@ int wal_record_entry(struct env *env, const struct wal_rec *rec, struct raft_ent
     put_context(rec, context);
     int code = !is_sealed ? 0
                           : keyring_decrypt(keyring_of(env), context, sizeof context, rec->body,
-                                            rec->body_bytes, "an entry of the log", &text, err);
+                                            rec->body_bytes, "a WAL entry", &text, err);
     if (!code) {
         *out = raft_entry_create((enum raft_entry_kind)(rec->entry_kind & ~WAL_ENTRY_SEALED),
                                  is_sealed ? text.data : rec->body,
@@ -115,7 +115,7 @@ int wal_renew(struct task *task, struct wal *wal, struct err *err)
     wal->wipes_spares = true;
     while (!code && (wal->wipes_spares || !wal_begin_segment(wal, wal->config.segment_bytes))) {
         if (wal->stopped)
-            code = err_set(err, ERR_IO_ERROR, "the log has stopped after a failed write");
+            code = err_set(err, ERR_IO_ERROR, "the WAL has stopped after a failed write");
         else if (wal->disk_full)
             code = wal_disk_error(err);
         wal_start_lane_job(wal);

@@ -57,7 +57,7 @@ while [ $n -lt "$flips" ]; do
     start_3
     eventually has_started_or_ended
     if ! is_up "$(node_pid 3)" && ! cmp -s "$store/IDENTITY" "$DIR/IDENTITY"; then
-        check "round $round: it says why" 1 "$(tail -n 5 "$store.log" | grep -c -m 1 'store identity is damaged\|store has')"
+        check "round $round: it says why" 1 "$(tail -n 5 "$store.log" | grep -c -m 1 'store identity file is corrupt\|store has')"
         cp "$DIR/IDENTITY" "$store/IDENTITY"
         start_3
         eventually has_started_or_ended

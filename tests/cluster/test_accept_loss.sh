@@ -19,7 +19,7 @@ begin() { # OPTIONS...: execs the node, so call it in a subshell
 for round in 1 2; do
     (begin)
     check "round $round: refused" 1 $?
-    check 'it names the place' 1 "$(grep -c "$file at offset [0-9]* is damaged.*(rows of tables) from number" "$DIR/log")"
+    check 'it names the place' 1 "$(grep -c "$file at offset [0-9]* is corrupt.*(rows of tables) from number" "$DIR/log")"
     check 'and the way on' 1 "$(grep -c 'accept-loss' "$DIR/log")"
 done
 served() { # Waits until t is readable, and prints its rows.

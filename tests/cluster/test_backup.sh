@@ -48,7 +48,7 @@ q "ALTER SYSTEM SET revoked_certificates = '12'"
 make_tables
 
 ends 2 'date, time and zone' restore "$BAK" --as-of '2026-01-01 10:00:00'
-ends 2 'does not take' backup create "$BAK" --table big
+ends 2 'does not accept the option' backup create "$BAK" --table big
 ends 5 'no backup' backup ls "$BAK"
 ends 0 'would back up all rows' backup create "$BAK" --dry-run
 check "a dry run makes nothing" "" "$(ls -d "$BAK" 2>/dev/null)"
@@ -56,8 +56,8 @@ check "superusers only" 1 "$(PGUSER=clerk status backup create "$BAK" 2>&1 | gre
 # The protocol is spoken directly, because versions of psql differ in what they do with a COPY that they did not ask for.
 printf 'Q CALL cairn_backup()\nd x\nc\n----\n' >"$DIR/by_hand.wire"
 "$BUILD/tests/sql/wire" --record --url "$(node_url 1)" "$DIR/by_hand.wire" >/dev/null
-check "by hand" 1 "$(grep -c '^E:08P01 .*out of turn' "$DIR/by_hand.wire")"
-check "no room" "1 lock" "$( (ulimit -f 100 && status backup create "$BAK") 2>&1 | grep -c 'Make room') $(ls "$BAK")"
+check "by hand" 1 "$(grep -c '^E:08P01 .*out of sequence' "$DIR/by_hand.wire")"
+check "no room" "1 lock" "$( (ulimit -f 100 && status backup create "$BAK") 2>&1 | grep -c 'Free some space') $(ls "$BAK")"
 
 # Pause the first backup in the middle of `big`, and remove rows and columns from tables that it has
 # not read yet.
@@ -111,7 +111,7 @@ BIG_LAST=$(big big)
 
 ends 0 'every byte' backup verify "$BAK"
 ends 0 '"moments":[{"from"' backup ls "$BAK" --json
-ends 5 'Nearest for --as-of' restore "$BAK" --table cut --as-of "$UNREAD"
+ends 5 'The nearest values for --as-of' restore "$BAK" --table cut --as-of "$UNREAD"
 ends 5 'none before' restore "$BAK" --as-of '2020-01-01T00:00:00Z'
 ends 5 'has no table' restore "$BAK" --table cut
 ends 0 '1 rows' restore "$BAK" --table cut --as-of "$BETWEEN"
@@ -120,10 +120,10 @@ ends 0 'restored shop.again' restore "$BAK" --table shop.customer --as again
 check "its keys" 1 "$(q "INSERT INTO shop.again VALUES (9, 'c1')" | grep -c '"again_name_key"')"
 check "it is tied to nothing" "$LOOK_LAST" "$(q 'ALTER TABLE shop.again DROP CONSTRAINT again_name_key; DROP TABLE shop.again' && look)"
 ends 0 '3 rows' restore "$BAK" --database other --table bulk --as bulk2
-ends 5 'something was created' restore "$BAK"
+ends 5 'objects have been created' restore "$BAK"
 
 new_cluster 5
-ends 5 'directory of its own' backup create "$BAK"
+ends 5 'separate directory for each cluster' backup create "$BAK"
 ends 0 'restored as of' restore "$BAK"
 check "what is audited and revoked" "refusal, role|12" "$(q "SELECT current_setting('audit'), current_setting('revoked_certificates')")"
 check "five nodes" "$LOOK_LAST $BIG_LAST" "$(look) $(big big)"
@@ -135,7 +135,7 @@ check "foreign keys hold" 1 "$(q "DELETE FROM shop.customer" | grep -c 'violates
 new_cluster 1
 cp -r "$BAK" "$DIR/bad"
 printf 'harm' | dd of="$DIR/bad/0000000001.backup" bs=1 seek=300000 conv=notrunc 2>/dev/null
-ends 5 '0000000001.backup is damaged' backup verify "$DIR/bad"
+ends 5 '0000000001.backup is corrupt' backup verify "$DIR/bad"
 ends 5 'Nothing was restored' restore "$DIR/bad"
 ends 0 'would restore' restore "$BAK" --dry-run
 ends 0 "restored as of $BETWEEN" restore "$BAK" --as-of "$BETWEEN"

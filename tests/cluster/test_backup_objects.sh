@@ -53,16 +53,16 @@ check 'without triggers and checks' 1 "$(q 'INSERT INTO booking2 (id) VALUES (50
 check 'with its exclusion' 1 "$(q "INSERT INTO booking2 (id, during) VALUES (20, '[11,12)')" | grep -c 'ERROR.*"booking2_during_excl"')"
 check 'and its deferrable key' 1 "$(q "INSERT INTO booking2 (id, seat) VALUES (20, 1)" | grep -c 'ERROR.*"booking2_seat_key"')"
 ends 0 ': 9 rows' restore "$BAK" --table reading_early --as early2
-ends 5 'are in its partitions' restore "$BAK" --table reading --as reading2
+ends 5 'Restore its partitions instead' restore "$BAK" --table reading --as reading2
 ends 0 ': 3 rows' restore "$BAK" --table per_hue --as per_hue2
 check 'a materialized view as a table' 'r' "$(q "DELETE FROM per_hue2; SELECT relkind FROM pg_class WHERE relname = 'per_hue2'")"
 q "ALTER TYPE hue RENAME VALUE 'red' TO 'white'"
-ends 5 'it uses "hue"' restore "$BAK" --table paint --as paint3
+ends 5 'it depends on "hue"' restore "$BAK" --table paint --as paint3
 
 new_cluster 1
 q "CREATE TABLE paint (id int PRIMARY KEY); CREATE TYPE hue AS ENUM ('other')"
-ends 5 'is not here as it was' restore "$BAK" --table paint --as paint2
-ends 5 'it uses "citext"' restore "$BAK" --table booking
+ends 5 'is missing or has changed since the backup' restore "$BAK" --table paint --as paint2
+ends 5 'it depends on "citext"' restore "$BAK" --table booking
 
 new_cluster 3
 ends 0 'restored as of' restore "$BAK"

@@ -32,8 +32,8 @@ fi
 NAME="week $$/a&b+ä"
 BAK=s3://$STORE_BUCKET/$NAME
 
-ends 5 'endpoint is not given' backup create "$BAK"
-ends 2 'are for s3://' backup create "$DIR/plain" --endpoint "$STORE_ENDPOINT"
+ends 5 'endpoint is not specified' backup create "$BAK"
+ends 2 'apply only to s3://' backup create "$DIR/plain" --endpoint "$STORE_ENDPOINT"
 ends 5 'no credentials' backup create "$BAK" --endpoint "$STORE_ENDPOINT"
 export AWS_ENDPOINT_URL="$STORE_ENDPOINT"
 write_credentials "$STORE_KEY_ID" wrong
@@ -42,8 +42,8 @@ AWS_ACCESS_KEY_ID=$STORE_KEY_ID AWS_SECRET_ACCESS_KEY=$STORE_SECRET ends 5 'no b
 unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
 write_credentials "$STORE_KEY_ID" "$STORE_SECRET"
 ends 5 'NoSuchBucket' backup ls s3://no-such-bucket/x
-ends 5 'is not s3://BUCKET' backup ls s3:///x
-ends 5 'are not supported' backup ls gs://bucket
+ends 5 'is not of the form s3://BUCKET' backup ls s3:///x
+ends 5 'gs://bucket is not supported' backup ls gs://bucket
 
 # This table is large enough to need a multipart upload.
 q "CREATE TABLE big AS SELECT id, (SELECT string_agg(sha512((id * 1000 + i)::text::bytea), '') FROM generate_series(1, 100) i) AS noise
@@ -66,7 +66,7 @@ rm -f "$STORE/flaky"
 q "INSERT INTO small VALUES (1, 'first')"
 await_rounds 2
 BETWEEN=$(sed -n '$s/.*"as_of":"\([^"]*\)".*/\1/p' "$DIR/beside")
-$is_own && touch "$STORE/out" && eventually grep 'with 503.*trying on' "$DIR/beside.err"
+$is_own && touch "$STORE/out" && eventually grep 'with status 503.*retrying' "$DIR/beside.err"
 q "INSERT INTO small VALUES (2, 'second')"
 rm -f "$STORE/out"
 await_rounds 2
@@ -91,13 +91,13 @@ ends 0 'every byte' backup verify "$objects"
 cp -r "$(dirname "$0")/backups/format-1" "$STORE/vault/copied"
 ends 0 'every byte' backup verify s3://vault/copied
 printf 'harm' | dd of="$objects/0000000001.backup" bs=1 seek=9000000 conv=notrunc 2>/dev/null
-ends 5 '0000000001.backup is damaged' backup verify "$BAK"
+ends 5 '0000000001.backup is corrupt' backup verify "$BAK"
 rm "$objects/0000000002.backup"
 ends 5 '0000000002.backup is missing' backup create "$BAK"
 
 # The mock now requires parts of equal size, and sends blanks before its completion response.
 touch "$STORE/equal" "$STORE/slow"
-ends 2 'takes 5 to 5120' backup create s3://vault/equal --part-size 4
+ends 2 'between 5 and 5120' backup create s3://vault/equal --part-size 4
 ends 0 'whole as of' backup create s3://vault/equal --part-size 5 --pace 100
 rm "$STORE/equal" "$STORE/slow"
 
@@ -126,7 +126,7 @@ for fault in 'PUT 522 Timeout' 'PUT 409 OperationAborted' 'PUT 400 IncompleteBod
     await_rounds 2
 done
 echo first >"$DIR/next" && mv "$DIR/next" "$STORE/expire"
-eventually grep 'ExpiredToken.*trying on' "$DIR/beside.err"
+eventually grep 'ExpiredToken.*retrying' "$DIR/beside.err"
 write_credentials "$STORE_KEY_ID" "$STORE_SECRET" second
 await_rounds 2
 kill -TERM "$archive"

@@ -16,10 +16,10 @@ certs create-node 127.0.0.1 --certs "$DIR/foreign" --out "$DIR/stranger"
 node_up 3 --join "$JOIN"
 said 3 --token
 token=$(grep -o 'cairn1_[0-9a-f]*' "$DIR/n3.log")
-has 'a token with a slip' '2 cairnd: this is no token' "$(node_ends 1 --join "$JOIN" --token "${token%?}")"
+has 'a token with a slip' '2 cairnd: the join token is invalid' "$(node_ends 1 --join "$JOIN" --token "${token%?}")"
 node_up 1 --join "$JOIN" --token "$("$BUILD/cairnctl" token first)"
 waits() { curl -s --noproxy '*' "http://$(http_of 1)/ready" | grep -q "$1"; }
-eventually waits 'started with another token'
+eventually waits 'started with a different join token'
 node_down 1
 echo "$token" >"$DIR/token"
 node_up 1 --join "$JOIN" --token "$token"
@@ -42,14 +42,14 @@ node_down 3
 rm -r "$DIR/n3"
 has 'without a token' '1 cairnd: joining a secure cluster needs a token' "$(node_ends 3 --join "$JOIN")"
 node_up 3 --join "$JOIN" --insecure
-said 1 'event=rpc_hello_failed .*need TLS'
+said 1 'event=rpc_hello_failed .*requires TLS'
 node_down 3
 node_up 3 --join "$JOIN" --token "$(at 2 token new)"
 said 3 '^ready'
 check 'with one' 6 "$(ask 3 'SELECT count(*) FROM t')"
 eventually at 1 status
 
-is_answered() { [ -e "$DIR/n4/certs/ca.key" ] || curl -s --noproxy '*' "http://$(http_of 4)/ready" | grep -q 'does not take this token'; }
+is_answered() { [ -e "$DIR/n4/certs/ca.key" ] || curl -s --noproxy '*' "http://$(http_of 4)/ready" | grep -q 'rejected the join token\|does not accept this join token'; }
 # fetched TOKEN prints the CA key if a fourth node can obtain it with TOKEN.
 fetched() {
     node_up 4 --join "$JOIN" --token "$1"
@@ -82,7 +82,7 @@ at 2 cert ca >"$DIR/both.crt"
 check 'both are trusted' '1 1' "$(verified 3 "$DIR/first.crt") $(verified 3 "$DIR/both.crt")"
 at 2 cert rotate-ca sign >/dev/null
 crashed 3 ca.crt "$DIR/both.crt"
-has 'the last step' 'is trusted no more' "$(at 3 cert rotate-ca finish)"
+has 'the last step' 'only the CA that signs certificates is now trusted' "$(at 3 cert rotate-ca finish)"
 check 'the new one signs' '1 1' "$(verified 1 "$DIR/both.crt") $(grep -c BEGIN "$DIR/n1/certs/ca.crt")"
 has 'the old one is gone' 'certificate verify failed' "$(verified 1 "$DIR/first.crt")"
 check 'the first token does not fetch the new one' '' "$(fetched "$token")"
@@ -102,12 +102,12 @@ roll() {
     done
 }
 roll --insecure --token "$token"
-for n in 1 2 3; do said $n "the cluster's authority"; done
+for n in 1 2 3; do said $n "the cluster's certificate authority"; done
 cp -r "$DIR/n1/certs" "$DIR/drawer"
 certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/own"
 roll --certs "$DIR/own"
 check 'secure now' 't|report|t' "$(ask 2 "SELECT (SELECT bool_and(ssl) FROM pg_stat_ssl), current_setting('privileges'), count(*) >= 6 FROM u")"
-has 'no key to sign with' 'no key to sign with' "$(at 1 token new)"
+has 'no key to sign with' 'does not have the CA key' "$(at 1 token new)"
 
 # A node reloads new certificate files without a restart, and rejects invalid ones.
 certs create-node localhost,127.0.0.1,db.example --certs "$DIR/drawer" --out "$DIR/renewed"
@@ -124,7 +124,7 @@ has 'the new one' db.example "$(at 1 cert ls)"
 certs create-node other.example --certs "$DIR/drawer" --out "$DIR/other"
 node_down 3
 node_up 3 --join "$JOIN" --certs "$DIR/other"
-said 2 'is not that of node 3'
+said 2 'does not belong to node 3'
 
 # Revoking a certificate closes its connections, and applies even before the catalog is loaded.
 certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/third"
@@ -134,14 +134,14 @@ node_up 2 --join "$JOIN" --certs "$DIR/second"
 node_up 3 --join "$JOIN" --certs "$DIR/third"
 all_ready
 eventually at 1 status
-has "not the node's own" "this node's own" "$(at 1 cert revoke "$DIR/renewed/node.crt")"
+has "not the node's own" 'is in use by this node' "$(at 1 cert revoke "$DIR/renewed/node.crt")"
 eventually at 1 cert revoke "$DIR/third/node.crt"
 for n in 1 2; do said $n 'certificate [0-9]* is revoked'; done
 
 # A revocation must not cost the cluster its quorum. A replaced certificate can be revoked although
 # open connections were established with it.
 cp "$DIR/second/node.crt" "$DIR/replaced.crt"
-is_needed() { at 1 cert revoke "$DIR/replaced.crt" | grep 'too few nodes would be left'; }
+is_needed() { at 1 cert revoke "$DIR/replaced.crt" | grep 'too few nodes would remain'; }
 eventually is_needed
 cp "$DIR/renewed/node.crt" "$DIR/renewed/node.key" "$DIR/second"
 kill -HUP "$(cat "$DIR/n2.pid")"

@@ -15,7 +15,7 @@ check 'findings' "unique person_pkey, index person_pkey, range_type span, cast $
 check 'only a superuser repairs types' 'ERROR:  must be superuser to repair types' \
     "$(DB=twin q 'CREATE ROLE clerk; GRANT EXECUTE ON FUNCTION cairn_repair_types TO clerk; SET ROLE clerk; SELECT cairn_repair_types()')"
 ends 0 'whole as of' backup create "$DIR/backup" --pace 100
-ends 0 'rows with the same primary key' restore "$DIR/backup" --table person --as restored
+ends 0 'rows with duplicate primary keys' restore "$DIR/backup" --table person --as restored
 check 'a restore keeps the duplicate' '3 2' "$(q 'SELECT count(*) FROM restored') $(q "SELECT age FROM restored WHERE name = 'bob'")"
 check 'and it is found' 'unique restored_pkey, index restored_pkey' "$(findings restored)"
 findings >/dev/null

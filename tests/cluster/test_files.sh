@@ -28,13 +28,13 @@ copy_is 'windows-1252' "(FORMAT csv, ENCODING 'win1252')" '1,\200\351,2\n' '1|â‚
 copy_is 'a byte that is no character' '(FORMAT csv)' '1,x,2\n2,\351,3\n' 'ERROR:  invalid byte sequence for encoding "UTF8": 0xe9 0x2c 0x33
 CONTEXT:  COPY f, line 2\n'
 copy_is 'UTF-16' '(FORMAT csv, HEADER)' '\377\376a\0,\0b\0' 'ERROR:  invalid byte sequence for encoding "UTF8": 0xff
-HINT:  The data looks like UTF-16, which COPY does not read: save the file as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8.
+HINT:  The data appears to be UTF-16, which COPY does not support. Save the file as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8.
 CONTEXT:  COPY f, line 1\n'
 copy_is 'a byte-order mark' '(FORMAT csv, HEADER match)' '\357\273\277a,b,c\n1,x,2\n' '1|x|2|x!\n'
 copy_is 'an empty file' '(FORMAT csv, HEADER match)' '' 'ERROR:  wrong number of fields in header line: got 1, expected 3
 CONTEXT:  COPY f, line 1: ""\n'
 copy_is 'semicolons' '(FORMAT csv)' '1;x;2\n' 'ERROR:  invalid input syntax for type integer: "1;x;2"
-HINT:  The line was read as a single value; it has 2 '"';'"' in it. Options DELIMITER and FORMAT say how a file is written.
+HINT:  The line was read as a single value, but it has 2 '"';'"' in it. Check the DELIMITER and FORMAT options.
 CONTEXT:  COPY f, line 1, column a: "1;x;2"\n'
 copy_is 'a value of another type' '' '1\tx\t2\n2\tx\tzz\n' 'ERROR:  invalid input syntax for type integer: "zz"
 CONTEXT:  COPY f, line 2, column c: "zz"\n'

@@ -89,9 +89,9 @@ check 'an unknown role hears what a known one does' 28P01 "$(try 'user=ghost pas
 check 'pg_hba_file_rules' '2|hostssl|{+staff}|10.0.0.0|255.0.0.0' \
     "$(ask 1 'SELECT line_number, type, user_name, address, netmask FROM pg_hba_file_rules WHERE line_number = 2')"
 has 'a faulty rule' 'line 1: unsupported authentication method "ldap"' "$(echo 'host all all all ldap' | at 1 rules set -)"
-has 'rules that lock their maker out' 'would keep this session out' "$(echo 'host all all all reject' | at 1 rules set -)"
+has 'rules that lock their maker out' 'would lock out the current session' "$(echo 'host all all all reject' | at 1 rules set -)"
 for method in cert scram-sha-256; do
-    has "or ask for what he lacks: $method" 'would keep this session out' \
+    has "or ask for what he lacks: $method" 'would lock out the current session' \
         "$(ask 1 "ALTER SYSTEM SET login_rules = 'hostssl all all all $method'")"
     by_socket cairn 'ALTER SYSTEM RESET login_rules'
 done
@@ -120,9 +120,9 @@ ask 1 "CREATE ROLE boss SUPERUSER LOGIN IN ROLE staff PASSWORD 'x' VALID UNTIL '
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=boss -set_serial 7 \
     -CA "$CA" -CAkey "$DIR/n1/certs/ca.key" -keyout "$DIR/boss.key" -out "$DIR/boss.crt" 2>/dev/null
 as_boss() { sql -w "host=127.0.0.1 port=$PORT dbname=cairn user=boss sslcert=$DIR/boss.crt sslkey=$DIR/boss.key" -c "$1" 2>&1; }
-has 'a RESET that locks its maker out' 'would keep this session out' "$(as_boss 'ALTER SYSTEM RESET login_rules')"
+has 'a RESET that locks its maker out' 'would lock out the current session' "$(as_boss 'ALTER SYSTEM RESET login_rules')"
 check 'a short serial number' 7 "$(as_boss 'SELECT client_serial FROM pg_stat_ssl WHERE pid = pg_backend_pid()')"
-has 'or a revocation' "this session's own" "$(as_boss "ALTER SYSTEM SET revoked_certificates = '7'")"
+has 'or a revocation' 'is in use by this session' "$(as_boss "ALTER SYSTEM SET revoked_certificates = '7'")"
 at 1 cert revoke "$DIR/ann.crt" >/dev/null
 check 'a revoked certificate' '28000 401 boss' "$(try "user=ann sslcert=$DIR/ann.crt sslkey=$DIR/ann.key") $(
     page /status --cert "$DIR/ann.crt" --key "$DIR/ann.key") $(as_boss 'SELECT user')"
@@ -134,7 +134,7 @@ at 1 rules reset >/dev/null
 
 has 'cairnctl, told to verify, does not ask in the clear' PGSSLROOTCERT "$(export PGSSLMODE=verify-full && at 1 cert ca)"
 for head in htps:// ann:opensesame@; do
-    has "nor after $head" 'not an address' "$("$BUILD/cairnctl" cert ca --url "$head$(http_of 1)" 2>&1)"
+    has "nor after $head" 'address is not of the form' "$("$BUILD/cairnctl" cert ca --url "$head$(http_of 1)" 2>&1)"
 done
 
 has 'bytes before TLS' 'C08P01 Mreceived unencrypted data after SSL request' "$(raw '\0\0\0\10\4\322\26\57Q')"

@@ -72,8 +72,8 @@ done >"$DIR/hosts"
 mount --bind "$DIR/hosts" /etc/hosts
 
 start_machine 1 "$JOIN"
-until_status h1:7480 'waits for h3:7500'
-check 'who is missing' 'waits for h2:7500 to form the cluster: .*(refused|route|timed out)' "$DIR/status"
+until_status h1:7480 'waiting for h3:7500'
+check 'who is missing' 'waiting for h2:7500 to form the cluster: .*(refused|route|timed out)' "$DIR/status"
 start_machine 2 "$JOIN"
 start_machine 3 "$JOIN"
 until_status h2:7480 '^healthy'
@@ -86,7 +86,7 @@ until_status h4:7480 '^healthy: 4'
 check 'a fourth machine' 'healthy: 4 of 4 nodes up' "$DIR/status"
 
 ip link set port3 down
-until_status h1:7480 'node 3 is not reached: .+'
-check 'a cable that was pulled' 'node 3 is not reached: .+' "$DIR/status"
+until_status h1:7480 'node 3 is unreachable: .+'
+check 'a cable that was pulled' 'node 3 is unreachable: .+' "$DIR/status"
 check 'its log' 'event=node_unreachable peer=3 ' "$DIR/log1"
 end_rounds

@@ -29,13 +29,13 @@ URLS=$URLS,$(node_url 2),$(node_url 3)
 start_load
 eventually status status
 check 'no such node' '5 cairnctl: node 9 does not exist' "$(ctl node drain 9)"
-check 'a node that is up' '5 Only a dead node is replaced. Decommission it instead.' "$(ctl node replace 2)"
+check 'a node that is up' '5 Only a dead node can be replaced. Decommission this node instead.' "$(ctl node replace 2)"
 check 'three stay three' 5 "$(ctl node decommission 2 | cut -c 1)"
 check 'a dry run' '0 dry run' "$(ctl node drain 1 --dry-run | cut -d : -f 1)"
 check 'does nothing' true "$(sql "$(node_url 3)" -c "SELECT cairn_node_drain(1, true) ->> 'changed'")"
 check 'drained' '0 node 1 leads nothing and may be stopped' "$(ctl node drain 1 --wait)"
 check 'not two of three' 5 "$(ctl node drain 2 | cut -c 1)"
-check 'taken back' '0 node 1 stays, and may lead' "$(ctl node recommission 1)"
+check 'taken back' '0 node 1 remains in the cluster and can lead groups' "$(ctl node recommission 1)"
 
 stop_node 3
 rm -rf "$(node_store 3)"

@@ -66,7 +66,7 @@ round_is 'a snapshot beside a large WAL' $?
 
 # The snapshot is refused once the files of the replica are all that can be freed. The node may
 # still have spare WAL segments to give up, and then the step is repeated with the space they took.
-was_refused() { logged 'event=snapshot_failed.*node 1 has no room for a snapshot of group 2'; }
+was_refused() { logged 'event=snapshot_failed.*node 1 does not have enough disk space for a snapshot of group 2'; }
 is_answered() { was_refused || has_installed "$installed"; }
 rows=2100
 for _ in 1 2 3 4 5; do

@@ -28,9 +28,9 @@ for n in 4 5; do
     start_node $n
 done
 for n in 4 5; do eventually sql "$(node_url $n)" -c 'SELECT 1'; done
-check 'switched off' '0 nothing is evened out: rebalance_delay is -1' "$(ctl rebalance status)"
+check 'switched off' '0 rebalancing is disabled: rebalance_delay is -1' "$(ctl rebalance status)"
 set_everywhere 'rebalance_delay = 3600000'
-plans() { status rebalance plan >"$DIR/plan"; grep -q '1\. a new group 5: 5 nodes share 3 data groups' "$DIR/plan"; }
+plans() { status rebalance plan >"$DIR/plan"; grep -q '1\. add group 5: 5 nodes share 3 data groups' "$DIR/plan"; }
 eventually plans
 check 'a plan does nothing' '6 3/ 3/ 3/ 0/ 0/' "$(ctl rebalance plan | cut -c 1) $(shares | sed 's#/.#/#g')"
 set_everywhere 'rebalance_delay = 500'

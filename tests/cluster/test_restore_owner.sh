@@ -15,7 +15,7 @@ check 'it has its owner' 'tenant|5' "$(owner_and_indexes before)"
 check 'a later REINDEX' '' "$(q 'REINDEX TABLE tenant.before')"
 
 q 'REASSIGN OWNED BY tenant TO heir; DROP ROLE tenant'
-ends 0 'index "w_who_idx" is not restored' restore "$DIR/backup" --table tenant.w --as tenant.orphan
+ends 0 'index "w_who_idx" was not restored' restore "$DIR/backup" --table tenant.w --as tenant.orphan
 check 'without the role, only the indexes that are safe' 'cairn|2' "$(owner_and_indexes orphan)"
 check 'it can be written' '' "$(q 'INSERT INTO tenant.orphan VALUES (2); REINDEX TABLE tenant.orphan')"
 end_rounds

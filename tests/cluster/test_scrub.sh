@@ -20,5 +20,5 @@ until grep -q 'event=tablet_damaged' "$(node_store 1).log" || [ "$i" -gt 300 ]; 
 done
 check 'it is found' 1 "$(grep -c "event=tablet_damaged .*file=$file" "$(node_store 1).log")"
 check 'and counted' 1 "$(status status --json | grep -c '"scrub":{[^}]*"damaged":1}')"
-check 'status names the table' 1 "$(status status | grep -c 'rows of "t" cannot be read here')"
+check 'status names the table' 1 "$(status status | grep -c 'rows of "t" cannot be read on this node')"
 end_rounds

@@ -19,19 +19,19 @@ refusal() { # WANTED STORE OPTIONS...: prints the exit status and the output tha
     echo "exit $?: $(grep -o -e "$wanted" "$DIR/refusal" | head -n 1)"
 }
 
-check 'one port for two' 'exit 1: are one port' \
-    "$(refusal 'are one port' "$DIR/new" --rpc "127.0.0.1:$PORT")"
-check 'a name and an address for one port' 'exit 1: are one port' \
-    "$(refusal 'are one port' "$DIR/new" --http "localhost:$PORT")"
-check 'loopback for others' 'exit 1: from this machine alone' \
-    "$(refusal 'from this machine alone' "$DIR/new" --join "0.0.0.0:$((PORT + 101)),0.0.0.0:$((PORT + 102))")"
-check 'an option of the other command' 'exit 1: --dir does nothing here: it is an option of cairnd demo' \
-    "$(refusal '--dir does nothing here: it is an option of cairnd demo' "$DIR/new" --dir x --rpc "127.0.0.1:$PORT")"
+check 'one port for two' 'exit 1: use the same port' \
+    "$(refusal 'use the same port' "$DIR/new" --rpc "127.0.0.1:$PORT")"
+check 'a name and an address for one port' 'exit 1: use the same port' \
+    "$(refusal 'use the same port' "$DIR/new" --http "localhost:$PORT")"
+check 'loopback for others' 'exit 1: only from this machine' \
+    "$(refusal 'only from this machine' "$DIR/new" --join "0.0.0.0:$((PORT + 101)),0.0.0.0:$((PORT + 102))")"
+check 'an option of the other command' 'exit 1: --dir has no effect here: it is an option of cairnd demo' \
+    "$(refusal '--dir has no effect here: it is an option of cairnd demo' "$DIR/new" --dir x --rpc "127.0.0.1:$PORT")"
 
 mkdir -p "$DIR/mine/temp"
 echo precious >"$DIR/mine/temp/1"
-check 'a directory of something else' 'exit 1: is no store, but not empty' \
-    "$(refusal 'is no store, but not empty' "$DIR/mine")"
+check 'a directory of something else' 'exit 1: is not a store and is not empty' \
+    "$(refusal 'is not a store and is not empty' "$DIR/mine")"
 check 'what it holds' "precious temp" "$(cat "$DIR/mine/temp/1") $(ls "$DIR/mine")"
 
 # Control a running node with signals and its settings file.

@@ -50,7 +50,7 @@ start_node 1
 start_node 3
 CLOCK_SHIFT=$DIR/shift LD_PRELOAD=$(realpath "$BUILD/tests/cluster/clock.so") start_node 2
 eventually status status
-all_tell 2 clock_drift 200 'ms ahead of the others'
+all_tell 2 clock_drift 200 'ms ahead of the other nodes'
 check 'in SQL' clock_drift "$(sql "$(node_url 2)" -c "SELECT kind FROM json_to_recordset(cairn_status() -> 'warnings') w (kind text) WHERE kind ~ 'clock'")"
 printf '\000' | dd of="$DIR/shift" conv=notrunc status=none
 all_tell_the_end 2 clock_drift
@@ -63,7 +63,7 @@ all_tell_the_end 1 disk_low
 
 freeze --freeze
 eventually sql "$(node_url 2)" -c 'INSERT INTO t VALUES (1)'
-all_tell 1 disk_stall 503 'has finished no write'
+all_tell 1 disk_stall 503 'has not completed a WAL write'
 check 'degraded, however long it is waited for' 3 "$(ctl status --wait --timeout 0.3 | cut -c 1)"
 freeze --unfreeze
 all_tell_the_end 1 disk_stall

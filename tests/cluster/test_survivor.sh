@@ -39,7 +39,7 @@ recover yes
 check 'not by another word' 1 "$ended"
 recover plan
 check 'the plan' '0 2' "$ended $(logged 1 '^  node [23] at')"
-recover "$(sed -n 's/.*then: --recover //p' "$(node_store 1).log")"
+recover "$(sed -n 's/.*then run with --recover //p' "$(node_store 1).log")"
 check 'carried out' '0 1' "$ended $(logged 1 '^Done')"
 start_node 1
 eventually status status

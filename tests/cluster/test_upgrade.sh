@@ -14,7 +14,7 @@ new_form() { sql "$(node_url "$1")" -c "CREATE TYPE mood AS ENUM ('fine')" 2>&1;
 
 NODES=1 start_cluster "$1"
 program=$(level 1)
-check 'a new cluster' "0 the cluster is finalised at level $program" "$(ctl upgrade check)"
+check 'a new cluster' "0 the upgrade is finalized at cluster version $program" "$(ctl upgrade check)"
 check 'its format' 3 "$(format_of 1)"
 stop_cluster
 
@@ -43,21 +43,21 @@ done
 check 'nodes that join take its level' '5 2' "$(level 3) $(format_of 3)"
 check 'a new form names the command' 1 "$(new_form 2 | grep -c 'HINT.*cairnctl upgrade finalize')"
 for text in "MATERIALIZED VIEW m AS SELECT 1" "VIEW v AS SELECT lower(int4range(1, 2))" "TABLE c (a text CHECK (a::inet IS NOT NULL))" "TABLE q (a text DEFAULT current_query())"; do
-    check "$text" 1 "$(sql "$(node_url 1)" -c "CREATE $text" 2>&1 | grep -c 'before the upgrade is finalised')"
+    check "$text" 1 "$(sql "$(node_url 1)" -c "CREATE $text" 2>&1 | grep -c 'before the upgrade is finalized')"
 done
 check 'names that only look new' '' "$(sql "$(node_url 1)" -c 'CREATE VIEW v AS WITH host (inet) AS (SELECT lower($$A$$)) TABLE host' 2>&1)"
 check 'a dry run' '0 dry run' "$(ctl upgrade finalize --dry-run | cut -d : -f 1)"
 eventually status status
 stop_node 3
-is_held_up() { [ "$(ctl upgrade check)" = '6 the upgrade cannot be finalised while node 3 is down' ]; }
+is_held_up() { [ "$(ctl upgrade check)" = '6 the upgrade cannot be finalized while node 3 is down' ]; }
 eventually is_held_up
-check 'a node is down' '5 Start it, or give it up: cairnctl node replace 3' "$(ctl upgrade finalize)"
+check 'a node is down' '5 Start the node, or remove it with: cairnctl node replace 3' "$(ctl upgrade finalize)"
 check 'as JSON' 1 "$(status upgrade finalize --json 2>/dev/null | grep -c '^{"error":.*"sqlstate":"55000"}$')"
 check 'waiting ends' 6 "$(ctl upgrade check --wait --timeout 0.3 | cut -c 1)"
 check 'nothing has changed' 5 "$(level 1)"
 start_node 3
 eventually status upgrade check --wait
-check 'finalised' "0 the cluster is finalised at level $program" "$(ctl upgrade finalize --wait)"
+check 'finalised' "0 the upgrade is finalized at cluster version $program" "$(ctl upgrade finalize --wait)"
 check 'in every store' '3 3 3' "$(format_of 1) $(format_of 2) $(format_of 3)"
 check 'a new form' '' "$(new_form 3)"
 check 'twice' false "$(sql "$(node_url 2)" -c "SELECT cairn_upgrade_finalize() ->> 'changed'")"

@@ -38,7 +38,7 @@ for round in $(seq "${ROUNDS:-1}"); do
         switch_to "$new" $n
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
-    check 'a new form waits' 1 "$(new_form | grep -c 'before the upgrade is finalised')"
+    check 'a new form waits' 1 "$(new_form | grep -c 'before the upgrade is finalized')"
     check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
     for n in 2 3 1; do
         switch_to "$old" $n
@@ -48,7 +48,7 @@ done
 for n in 3 1 2; do
     switch_to "$new" $n
 done
-check 'finalised' '0 the cluster is finalised' "$(ctl upgrade finalize --wait | cut -c 1-26)"
+check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
 check 'a new form' '' "$(new_form)"
 
 stop_node 2
@@ -56,7 +56,7 @@ BUILD=$old
 start_node 2
 BUILD=$new
 wait "$(node_pid 2)"
-check 'the old version ends' 1 "$(tail -n 3 "$(node_store 2).log" | grep -c 'store has .*, this server knows')"
+check 'the old version ends' 1 "$(tail -n 3 "$(node_store 2).log" | grep -c 'store has .*this server \(knows\|supports\)')"
 start_node 2
 eventually status status
 check 'the new version has every table' "$changes" "$(has_all_changes 2)"

@@ -52,7 +52,7 @@ absent three program:cairn_absent
 absent four path:CAIRN_TEST_DIR=$DIR/absent
 END
 deps() { env PATH="$DIR/bin" CC=gcc "$@"; }
-expect 'nothing is missing' 0 'everything is there' deps "$DIR/deps.sh" present
+expect 'nothing is missing' 0 'all dependencies are installed' deps "$DIR/deps.sh" present
 expect 'a header' 1 'libone-dev: the header cairn_absent.h' deps "$DIR/deps.sh" absent
 expect 'a library' 1 'libtwo-dev: the library libcairn_absent.so' deps "$DIR/deps.sh" absent
 expect 'a program' 1 'three: the program cairn_absent' deps "$DIR/deps.sh" absent
@@ -67,7 +67,7 @@ cp deploy/packages.txt "$DIR/"
 for program in $(grep -v '^#' deploy/packages.txt | grep -o 'program:[^ ]*'); do
     ln -sf "$(command -v "${program#*:}")" "$DIR/bin/"
 done
-expect 'the real list' 0 'everything is there' deps "$DIR/deps.sh" build test
+expect 'the real list' 0 'all dependencies are installed' deps "$DIR/deps.sh" build test
 
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -267,7 +267,7 @@ int scalar_run_concat(struct expr_scalar *x, struct scalar_node *node)
     uint8_t small[2 * VIEW_INLINE];
     uint8_t *all = len <= VIEW_INLINE ? small : arena_try_alloc(x->arena, len + VIEW_INLINE);
     if (!all)
-        return err_set(x->err, ERR_OUT_OF_MEMORY, "out of memory for a text of %llu bytes",
+        return err_set(x->err, ERR_OUT_OF_MEMORY, "out of memory for a string of %llu bytes",
                        (unsigned long long)len);
     uint8_t *at = all;
     for (uint32_t i = 0; i < node->n_args && !rc; i++) {

@@ -181,7 +181,8 @@ ROW_KERNEL(pg_crypt)
     bool is_blowfish = strncmp(h.salt, "$2", 2) == 0 && strlen(h.salt) >= 29;
     int cost = is_blowfish ? (h.salt[4] - '0') * 10 + (h.salt[5] - '0') : 0;
     if (cost > BLOWFISH_COST_MAX && cost <= 31)
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a cost of more than %d takes too long",
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "a cost above %d is not allowed because it takes too long",
                        BLOWFISH_COST_MAX);
     if (bug_if(!r->call->task, err))
         return err->code;

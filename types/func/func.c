@@ -321,8 +321,9 @@ enum { LONG_BYTES = 1024 * 1024 };
 static int refuse(size_t bytes, struct err *err)
 {
     err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-    err_detail(err, "A value of %zu bytes needs more than the statement may take.", bytes);
-    return err_hint(err, "Raise statement_mem_limit, or node_mem_limit if statements share it.");
+    err_detail(err, "A value of %zu bytes exceeds the memory available to the statement.", bytes);
+    return err_hint(err, "Raise statement_mem_limit, or raise node_mem_limit if concurrent "
+                         "statements are using the memory.");
 }
 
 /* A long buffer that grows is copied in pieces; realloc would do it in one go. */

@@ -254,7 +254,7 @@ static int put_name(const struct arguments *a, uint32_t i, const char *before, c
 {
     struct datum name = argument(a, i);
     if (a->r->call->arg_types[i] != TYPE_TEXT || name.null || !name.u.bytes.len)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "an XML name must be a text");
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "an XML name must be a string");
     buf_put_text(a->r->text, before);
     xml_put_name(chars_of(&name), name.u.bytes.len, a->r->text);
     buf_put_text(a->r->text, behind);

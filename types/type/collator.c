@@ -26,7 +26,7 @@ int collator_open(struct collator *c, const char *rules, struct err *err)
 {
     UErrorCode status = U_ZERO_ERROR;
     if ((rules[0] != 'd' && rules[0] != 'n') || strlen(rules) >= COLLATOR_RULES_MAX)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid name of a locale");
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid locale name");
     *c = (struct collator){ucol_open(rules + 1, &status), rules[0] == 'd'};
     if (U_SUCCESS(status))
         return 0;
@@ -159,10 +159,11 @@ static int units_read(struct units *u, const uint8_t *text, uint32_t len, struct
     units_init(u, len <= COLLATOR_TEXT_MAX ? len + 1 : 0);
     if (len > COLLATOR_TEXT_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                       "a text of %u bytes is too long for an ICU collation, the most is %d", len,
-                       COLLATOR_TEXT_MAX);
+                       "a string of %u bytes is too long for an ICU collation (the maximum is %d)",
+                       len, COLLATOR_TEXT_MAX);
     u_strFromUTF8(u->at, u->capacity, &u->n, (const char *)text, (int32_t)len, &status);
-    return U_FAILURE(status) ? report(status, "read a text", err) : compute_check(len / 8 + 1, err);
+    return U_FAILURE(status) ? report(status, "read a string", err)
+                             : compute_check(len / 8 + 1, err);
 }
 
 /* ---- keys ---- */
@@ -185,7 +186,7 @@ int collator_put_key(const struct collator *c, uint32_t type, const struct bytes
         buf_reserve(out, (size_t)room);
         need = ucol_getSortKey(c->icu, u.at, u.n, out->data + out->len, room);
         if (need == 0)
-            rc = report(U_INTERNAL_PROGRAM_ERROR, "make a sort key", err);
+            rc = report(U_INTERNAL_PROGRAM_ERROR, "create a sort key", err);
         if (need <= room) {
             out->len += (size_t)need; /* The length includes the terminating zero byte. */
             break;
@@ -221,7 +222,7 @@ int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t ty
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "an index was built with another version of the collation for locale \"%s\"",
                 rules + 1);
-        rc = err_hint(err, "Give all nodes the same ICU library, then REINDEX the table.");
+        rc = err_hint(err, "Install the same ICU library on all nodes, then REINDEX the table.");
     }
     collator_close(&c);
     return rc;
@@ -302,5 +303,5 @@ int collator_put_case(const char *rules, enum collator_case to, const struct byt
     }
     units_done(&from);
     units_done(&made);
-    return rc ? rc : U_FAILURE(status) ? report(status, "change the case of a text", err) : 0;
+    return rc ? rc : U_FAILURE(status) ? report(status, "change the case of a string", err) : 0;
 }

@@ -219,8 +219,8 @@ int jsonb_out(struct jsonb v, bool pretty, struct buf *out, struct err *err)
     jsonb_walk_close(&w);
     if (out->len - start <= JSONB_TEXT_MAX)
         return 0;
-    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "text of a jsonb exceeds %d bytes",
-                   JSONB_TEXT_MAX);
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                   "text representation of a jsonb value exceeds %d bytes", JSONB_TEXT_MAX);
 }
 
 int jsonb_put_text(struct jsonb v, struct buf *out, struct err *err)

@@ -90,7 +90,7 @@ int record_end(const struct buf *out, struct err *err)
 
 static int refuse_text(struct err *err)
 {
-    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the text of a row is too long");
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "text representation of a row is too long");
 }
 
 /* Quoted where empty, or holding one of ,()"\ or white space. */

@@ -242,7 +242,7 @@ int type_check_size(size_t bytes, struct err *err)
 {
     if (bytes <= TYPE_BYTES_MAX)
         return 0;
-    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a value cannot take more than %d bytes",
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a value cannot exceed %d bytes",
                    TYPE_BYTES_MAX);
 }
 

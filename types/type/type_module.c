@@ -38,8 +38,8 @@ int type_check_room(const struct arena *arena, size_t bytes, struct err *err)
         return rc;
     if (bytes + arena->total_bytes > UNASKED_BYTES && !mem_has_room(arena->account, 2 * bytes)) {
         err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-        return err_hint(err,
-                        "Raise statement_mem_limit, or node_mem_limit if statements share it.");
+        return err_hint(err, "Raise statement_mem_limit, or raise node_mem_limit if concurrent "
+                             "statements are using the memory.");
     }
     return compute_check(1, err);
 }

@@ -402,7 +402,8 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
             continue;
         const struct cat_index *primary = phys_primary(rel);
         if (!has_columns_of(rel, &rel->indexes[i]) || (primary && !has_columns_of(rel, primary)))
-            return err_set(err, ERR_DATA_CORRUPTED, "an index names a column that its table lacks");
+            return err_set(err, ERR_DATA_CORRUPTED,
+                           "an index references a column that its table does not have");
         restore_schema(arena, rel, &rel->indexes[i]);
     }
     *out = rel;
@@ -563,7 +564,7 @@ int cat_object_decode(const uint8_t *data, size_t len, hlc_time version, struct 
         uint32_t format = pb->format;
         cairn__cat_object__free_unpacked(pb, NULL);
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "catalog format %u is newer than this server", format);
+                       "catalog format %u is newer than this server supports", format);
     }
     struct cat_object *obj = cat_object_create(pb->class_oid, pb->oid, pb->db_oid, pb->name);
     obj->version = version;

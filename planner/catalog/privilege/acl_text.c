@@ -163,7 +163,7 @@ int acl_refuse(const struct catalog_view *v, uint32_t role, const struct acl_sub
         put_subject(v, subject, &grant);
         buf_put_text(&grant, " TO ");
         put_name(role_name(v, role), &grant);
-        err_hint(err, "Its owner can allow it: %s", buf_text(&grant));
+        err_hint(err, "The owner can grant the privilege with: %s", buf_text(&grant));
     }
     buf_done(&grant);
     return err->code;

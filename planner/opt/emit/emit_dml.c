@@ -730,6 +730,6 @@ int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, 
     case PLAN_OP_LOCK_ROWS:
         return emit_lock_rows(p, n, kids, out, err);
     default:
-        return err_set(err, ERR_INTERNAL_ERROR, "planner: no way to emit operator %u", n->kind);
+        return err_set(err, ERR_INTERNAL_ERROR, "planner: cannot emit operator %u", n->kind);
     }
 }

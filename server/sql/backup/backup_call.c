@@ -32,8 +32,9 @@ struct call {
 
 static int refuse_request(struct err *err)
 {
-    err_set(err, ERR_PROTOCOL_VIOLATION, "backup request is malformed or out of turn");
-    return err_hint(err, "cairn_backup() is for cairnctl: see \"cairnctl backup --help\".");
+    err_set(err, ERR_PROTOCOL_VIOLATION, "backup request is malformed or out of sequence");
+    return err_hint(
+        err, "cairn_backup() is for internal use by cairnctl. See \"cairnctl backup --help\".");
 }
 
 static void put_table(struct buf *out, const struct kv_schema *schema, const char *name)
@@ -101,7 +102,8 @@ static int serve_open(struct call *c, struct buf_reader *in, struct err *err)
     c->ts = ts ? ts : now;
     floor = floor ? floor : c->ts;
     if (c->ts > now || floor > c->ts)
-        return err_set(err, ERR_SERIALIZATION_FAILURE, "the cluster's clock is behind the backup");
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "the cluster's clock is earlier than the latest time in the backup");
     kv_history_keep(c->keeper, floor);
     backup_view_clear(c->task, &c->view);
     if (backup_view_read(c->task, &c->view, c->keeper, floor, c->ts, &from, err))
@@ -145,9 +147,10 @@ static int serve_plan(struct call *c, struct buf_reader *in, struct err *err)
     if (*names[1] &&
         !(wish.table = backup_view_table(&c->view, c->s->database, names[0], names[1]))) {
         err_set(err, ERR_UNDEFINED_TABLE,
-                "the backup has no table \"%s.%s\" in database \"%s\" at that moment", names[0],
-                names[1], c->s->database);
-        return err_hint(err, "Name its database with --database, or another moment with --as-of.");
+                "the backup has no table \"%s.%s\" in database \"%s\" at that point in time",
+                names[0], names[1], c->s->database);
+        return err_hint(
+            err, "Specify its database with --database, or another point in time with --as-of.");
     }
     if (wish.table)
         snprintf(c->restored_table, sizeof c->restored_table, "%s.%s", names[2], names[3]);

@@ -79,7 +79,7 @@ void catalog_lease_watch(struct task *task, struct sql_node *node)
         if (changes != seen && store_has_quorum(node->store)) {
             /* A leader without a lease says "not now" for as long as the others are away. */
             task_deadline_set(task, env_mono_ns(node->env) + LOAD_NS, ERR_QUERY_CANCELED,
-                              "the catalog cannot be read now");
+                              "timed out while reading the catalog");
             if (!node_catalog_load(task, node, &err))
                 seen = changes;
             task_deadline_set(task, TASK_FOREVER, ERR_QUERY_CANCELED, "");

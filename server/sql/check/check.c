@@ -85,7 +85,7 @@ static int check_named_table(struct check *c, uint32_t oid, struct err *err)
     if (indexed) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is an index",
                 indexed->relation->indexes[at].name);
-        return err_hint(err, "Check its table, \"%s\".", indexed->name);
+        return err_hint(err, "Check its parent table \"%s\".", indexed->name);
     }
     if (!table || !table->relation)
         return err_set(err, ERR_UNDEFINED_TABLE, "relation with OID %u does not exist", oid);
@@ -174,7 +174,7 @@ static int repair_replica(struct ddl *d, const struct datum *args, struct buf *j
     const struct kv_schema *schema = find_storage(d, (storage_id)args[0].u.i64);
     int32_t shard = args[1].u.i32;
     if (!schema || shard < 0 || shard >= schema->n_shards) {
-        err_set(err, ERR_UNDEFINED_OBJECT, "this database has no storage %lld with a shard %d",
+        err_set(err, ERR_UNDEFINED_OBJECT, "this database has no physical table %lld with shard %d",
                 (long long)args[0].u.i64, shard);
         return err_hint(err, "The table may have been rewritten. Run the check again.");
     }
@@ -204,7 +204,8 @@ int check_call(struct task *task, struct session *s, enum host_func func, const 
                struct arena *arena, struct datum *out, struct err *err)
 {
     if (s->keeps_seen)
-        return session_unsupported(err, "a check or repair within another, or within DDL");
+        return session_unsupported(err,
+                                   "running a check or repair inside another one or inside DDL");
     struct arena own;
     struct command_result result = {0};
     struct buf json = {0};

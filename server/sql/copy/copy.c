@@ -9,9 +9,9 @@ int copy_run(struct task *task, struct utility_run *u, const struct ast_copy_stm
 {
     if (stmt->filename || stmt->is_program) {
         session_unsupported(err, stmt->is_program ? "COPY to or from a program"
-                                                  : "COPY to or from a file of the server");
-        return err_hint(
-            err, "COPY ... STDIN and STDOUT move data through the client; see also psql's \\copy.");
+                                                  : "COPY to or from a file on the server");
+        return err_hint(err, "Use COPY ... FROM STDIN, COPY ... TO STDOUT, or psql's \\copy to "
+                             "transfer data through the client.");
     }
     /* Its plan is made of a table, not of names that planning would look through. */
     if (stmt->is_from && session_need_schemas(u->s, &stmt->node, NULL, err))

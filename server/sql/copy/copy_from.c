@@ -166,8 +166,8 @@ static int hint_delimiter(struct copy_in *c, const char *line, size_t len, struc
         if (others[k].c == c->o.delimiter || found + 1 < c->columns.n)
             continue;
         err_hint(err,
-                 "The line was read as a single value; it has %u %s in it. Options DELIMITER and "
-                 "FORMAT say how a file is written.",
+                 "The line was read as a single value, but it has %u %s in it. Check the DELIMITER "
+                 "and FORMAT options.",
                  found, others[k].shown);
         break;
     }
@@ -274,8 +274,9 @@ static void look_for_mark(struct copy_in *c)
         return;
     struct err notice;
     err_set(&notice, ERR_WARNING, "the data begins with a byte-order mark");
-    err_detail(&notice, "It has become part of the first value.");
-    err_hint(&notice, "Save the file as UTF-8 without it, or with a header line and HEADER.");
+    err_detail(&notice, "The byte-order mark was read as part of the first value.");
+    err_hint(&notice, "Save the file as UTF-8 without a byte-order mark, or add a header line and "
+                      "use the HEADER option.");
     session_notice_err(c->s, "WARNING", &notice);
 }
 

@@ -27,8 +27,8 @@ static void convert(struct copy_reader *r)
     if (!rc)
         err_clear(&r->fault);
     else if (r->looks_utf16)
-        err_hint(&r->fault, "The data looks like UTF-16, which COPY does not read: save the file "
-                            "as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8.");
+        err_hint(&r->fault, "The data appears to be UTF-16, which COPY does not support. Save the "
+                            "file as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8.");
     buf_consume(&r->raw, used < r->raw.len ? used : r->raw.len);
 }
 

@@ -465,7 +465,7 @@ static int rebuild_deferrable(struct ddl *d, const struct cat_object *old, struc
     while (x->oid != con->index_oid)
         x++;
     if (find_pointing(d, old, x->oid, &child))
-        return session_unsupported(err, "deferring an index that a foreign key points at");
+        return session_unsupported(err, "deferring an index that a foreign key references");
     int rc = kv_storage_drop(d->task, d->txn, x->schema, err);
     return rc ? rc : ddl_build_index(d, old, copy, x, err);
 }

@@ -124,7 +124,7 @@ static int store_attributes(struct ddl *d, struct cat_object *database,
 {
     database_attributes_set(database, attributes);
     return database->n_settings ? kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
-                                                 "keep attributes of a database", err)
+                                                 "store database attributes", err)
                                 : 0;
 }
 

@@ -47,8 +47,10 @@ struct ddl_restore {
 static int refuse_used(struct err *err)
 {
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "cannot restore a whole backup into a cluster where something was created or dropped");
-    return err_hint(err, "Start nodes on empty directories, or restore one table with --table.");
+            "cannot restore a full backup into a cluster in which objects have been created or "
+            "dropped");
+    return err_hint(
+        err, "Start a new cluster with empty directories, or restore a single table with --table.");
 }
 
 /* Fails unless no object was ever created or dropped in this cluster. If `within` is not NULL, the
@@ -93,7 +95,7 @@ static int check_name(struct ddl_restore *r, struct err *err)
     if (rc || !ddl_name_taken(&r->d, r->namespace_oid, place.name))
         return rc;
     err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", place.name);
-    return err_hint(err, "Give the restored table another name with --as.");
+    return err_hint(err, "Specify another name for the restored table with --as.");
 }
 
 /* Removes everything from `table` that could refer to another object, such as defaults, checks,
@@ -123,7 +125,7 @@ static int check_table(struct ddl_restore *r, struct err *err)
 {
     if (is_partitioned(r->wish.table)) {
         session_unsupported(err, "restoring a partitioned table by itself");
-        return err_hint(err, "Its rows are in its partitions: restore those.");
+        return err_hint(err, "Restore its partitions instead, which contain the rows.");
     }
     struct cat_object *table = cat_object_copy(r->wish.table);
     remove_references(table);
@@ -333,8 +335,8 @@ static void leave_out_computed_indexes(struct ddl *d, struct cat_object *table)
         if (!(x->predicate || index_has_expressions(x)) || !calls_routine(d, table, x))
             continue;
         session_notice(d->s, "WARNING", ERR_INSUFFICIENT_PRIVILEGE,
-                       "index \"%s\" is not restored: it uses functions or types of users, and "
-                       "the role that owned the table does not exist",
+                       "index \"%s\" was not restored: it uses user-defined functions or types, "
+                       "and the role that owned the table does not exist",
                        x->name);
         for (uint32_t k = 0; k < rel->n_constraints; k++)
             if (rel->constraints[k].oid != x->constraint_oid)
@@ -381,7 +383,7 @@ int ddl_restore_begin(struct ddl_restore *r, struct err *err)
 
 static int fail_rows(storage_id id, const char *what, struct err *err)
 {
-    return err_set(err, ERR_DATA_CORRUPTED, "rows of storage %llu of the backup %s",
+    return err_set(err, ERR_DATA_CORRUPTED, "rows of physical table %llu in the backup %s",
                    (unsigned long long)id, what);
 }
 
@@ -425,7 +427,7 @@ static int take_rows(struct task *task, const struct target *t, storage_id id,
                      struct buf_reader *versions, struct arena *arena, struct kv_write *write,
                      struct err *err)
 {
-    static const char misfit[] = "do not fit their table";
+    static const char misfit[] = "do not match the table definition";
     const struct kv_schema *schema = write->schema;
     uint32_t rows_max = 1 + VALUES_AT_ONCE / (schema->n_columns + 16u), n_values = 0;
     struct bytes_view *keys = arena_array(arena, struct bytes_view, rows_max);
@@ -501,7 +503,7 @@ static int write_duplicates(struct ddl *d, const struct target *t, const struct 
                             const uint8_t *results, struct arena *arena, struct err *err)
 {
     session_notice(d->s, "WARNING", ERR_UNIQUE_VIOLATION,
-                   "table \"%s\" has rows with the same primary key: run \"cairnctl check\"",
+                   "table \"%s\" has rows with duplicate primary keys: run \"cairnctl check\"",
                    t->table->name);
     for (uint32_t i = 0; i < all->n_rows; i++)
         if (results[i] == KV_ROW_EXISTS && write_duplicate(d, t, all, i, arena, err))
@@ -521,7 +523,7 @@ static int write_rows(struct ddl *d, const struct target *t, storage_id id,
                       : kv_write(d->task, d->txn, &write, results, err);
     if (!rc && memchr(results, KV_ROW_EXISTS, write.n_rows))
         return t->parts ? write_duplicates(d, t, &write, results, arena, err)
-                        : fail_rows(id, "have the same key", err);
+                        : fail_rows(id, "have duplicate keys", err);
     return rc;
 }
 
@@ -531,7 +533,7 @@ int ddl_restore_rows(struct ddl_restore *r, storage_id id, struct buf_reader *ve
     const struct target *t = intmap_get(&r->targets, id);
     int rc = 0;
     if (!t)
-        return fail_rows(id, "are not expected", err);
+        return fail_rows(id, "were not expected", err);
     while (!rc && buf_reader_left(versions)) {
         struct arena arena;
         arena_init(&arena, &r->d.s->account);
@@ -561,7 +563,7 @@ int ddl_restore_index(struct ddl_restore *r, storage_id id, struct err *err)
 {
     const struct target *t = intmap_remove(&r->targets, id);
     if (!t)
-        return fail_rows(id, "are not expected", err);
+        return fail_rows(id, "were not expected", err);
     return t->table ? fill_indexes(&r->d, t->table, err) : 0;
 }
 
@@ -569,6 +571,6 @@ int ddl_restore_check_whole(const struct ddl_restore *r, struct err *err)
 {
     for (size_t i = 0; i < r->targets.entry_count; i++)
         if (r->targets.entries[i].value)
-            return fail_rows(r->targets.entries[i].key, "have not come", err);
+            return fail_rows(r->targets.entries[i].key, "were not received", err);
     return 0;
 }

@@ -42,10 +42,11 @@ static bool is_same(const struct cat_object *here, const struct cat_object *then
 static int refuse(const struct cat_object *table, const char *used, struct err *err)
 {
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "cannot restore table \"%s\" alone: it uses \"%s\", which is not here as it was then",
+            "cannot restore table \"%s\" by itself: it depends on \"%s\", which is missing or has "
+            "changed since the backup",
             table->name, used);
     return err_hint(err,
-                    "Restore the whole backup into a new cluster, and copy the table from there.");
+                    "Restore the full backup into a new cluster, and copy the table from there.");
 }
 
 /* Checks the objects that `table` uses and, recursively, the types of their fields. The map `seen`

@@ -167,13 +167,13 @@ static int set_password(struct ddl *d, struct cat_object *role, const char *pass
     role->role->password = NULL;
     if (!password)
         return 0;
-    if (!ddl_need_level(d, "keep a password", err))
+    if (!ddl_need_level(d, "store a password", err))
         return login_make_verifier(d->task, d->s, password, role->arena, &role->role->password,
                                    err);
     if (err->code != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
         return err->code;
     session_notice(d->s, "WARNING", ERR_WARNING,
-                   "passwords are not kept before the upgrade is finalised");
+                   "passwords are not stored until the upgrade is finalized");
     return 0;
 }
 
@@ -241,7 +241,7 @@ static int set_attributes(struct ddl *d, struct cat_object *obj, const struct as
     const struct cat_role *r = obj->role;
     bool is_recent = r->no_inherit || r->expires || r->is_limited ||
                      (!r->superuser && (r->replication || r->bypass_rls));
-    return is_recent ? ddl_need_level(d, "keep this attribute of a role", err) : 0;
+    return is_recent ? ddl_need_level(d, "store this role attribute", err) : 0;
 }
 
 static int check_creation(struct ddl *d, const struct cat_role *role, struct err *err)
@@ -315,7 +315,7 @@ int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct
      * role. */
     if (!rc && oid == OID_ROLE_CAIRN && !copy->role->superuser)
         rc = err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
-                     "the cluster's first role must stay a superuser");
+                     "the cluster's first role must remain a superuser");
     if (rc) {
         cat_object_unref(copy);
         return rc;

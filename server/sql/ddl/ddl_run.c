@@ -267,8 +267,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
             struct command_result *result, struct err *err)
 {
     if (s->keeps_seen)
-        return session_unsupported(err, "a change of the catalog by a function that another such "
-                                        "change calls");
+        return session_unsupported(
+            err, "changing the catalog in a function that is called by another catalog change");
     struct arena arena;
     arena_init(&arena, &s->account);
     struct ddl d = {.task = task,

@@ -79,7 +79,7 @@ static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t
     int rc = set->kind == AST_SET_RESET_ALL ? 0 : read_value(d, set, &name, &value, err);
     if (!rc && value)
         rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
-                            "keep settings of roles and databases", err);
+                            "store settings for roles and databases", err);
     if (rc)
         return rc;
     struct cat_object *copy = cat_object_copy(old);

@@ -69,7 +69,7 @@ static const struct known_setting *find_setting(const char *name)
 static int store(struct ddl *d, const char *name, const char *value, struct err *err)
 {
     const struct cat_object *old;
-    if (ddl_need_level(d, "alter the system", err) || ddl_take(d, OID_CLUSTER, &old, err))
+    if (ddl_need_level(d, "run ALTER SYSTEM", err) || ddl_take(d, OID_CLUSTER, &old, err))
         return err->code;
     struct cat_object *new =
         old ? cat_object_copy(old) : cat_object_create(CLASS_CLUSTER, OID_CLUSTER, 0, "cluster");
@@ -97,7 +97,7 @@ int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, st
     if (!known) {
         session_unsupported(err, set->name ? "ALTER SYSTEM of this parameter"
                                            : "ALTER SYSTEM RESET ALL");
-        return err_hint(err, "A node's settings are in its file.");
+        return err_hint(err, "Set this parameter in the settings file of each node.");
     }
     /* The ALTER SYSTEM privilege is enforced even with `privileges = report`, which only logs other
      * violations, because ALTER SYSTEM is the command that changes that setting. */

@@ -46,15 +46,15 @@ static struct concern *list_concerns(struct task *task, struct session *s, struc
 
 static void warn_changed(struct ddl *d, const struct cat_object *obj, const char *what)
 {
-    session_notice(
-        d->s, "WARNING", ERR_OK,
-        "temporary object \"%s\" %s: another session has changed or dropped what it uses",
-        obj->name, what);
+    session_notice(d->s, "WARNING", ERR_OK,
+                   "temporary object \"%s\" %s: another session changed or dropped an object that "
+                   "it depends on",
+                   obj->name, what);
 }
 
 static int drop_whole(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
-    warn_changed(d, obj, "is dropped");
+    warn_changed(d, obj, "was dropped");
     return ddl_drop_cascading(d, obj->oid, err);
 }
 
@@ -68,7 +68,7 @@ static int drop_part(struct ddl *d, uint32_t oid, const struct cat_use *use, str
     const char *name = obj ? ddl_part_name(d, obj, use) : NULL;
     if (!name)
         return 0;
-    warn_changed(d, obj, arena_printf(d->arena, "loses %s \"%s\"", parts[use->part], name));
+    warn_changed(d, obj, arena_printf(d->arena, "lost %s \"%s\"", parts[use->part], name));
     return ddl_drop_part(d, oid, use, err);
 }
 
@@ -111,7 +111,7 @@ static int detach_from_parent(struct ddl *d, const struct cat_object *table,
         inherit_is_child |= was->parents[i] == above->oid;
     if (inherit_is_child ? has_columns_of(was, above->relation) : was->of_type != above->oid)
         return 0;
-    warn_changed(d, table, arena_printf(d->arena, "no longer follows \"%s\"", above->name));
+    warn_changed(d, table, arena_printf(d->arena, "no longer inherits from \"%s\"", above->name));
     struct cat_object *copy = cat_object_copy(table);
     struct cat_relation *r = copy->relation;
     r->of_type = 0;

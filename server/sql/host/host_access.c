@@ -54,8 +54,7 @@ static int admit_signal(struct task *task, const struct host_answer *a, const ch
             s,
             role_acts_as(a->view, s->role_oid, all[i].role_oid) ||
                 role_acts_as(a->view, s->role_oid, ROLE_SIGNAL_BACKEND),
-            err,
-            "must be a member of the role whose session it is, or of pg_signal_backend, to %s it",
+            err, "must be a member of the session's role or of pg_signal_backend to %s the session",
             what);
     }
     return rc;

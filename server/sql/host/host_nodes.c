@@ -111,7 +111,7 @@ static int finalize(struct task *task, struct host_answer *a, struct err *err)
     struct admin_command order = {.verb = ADMIN_FINALIZE, .dry_run = a->n_args && a->args[0].u.b};
     struct admin_result outcome;
     if (!role || !role->role || !role->role->superuser)
-        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to finalise an upgrade");
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to finalize an upgrade");
     audit_admin_command(a, "FINALIZE UPGRADE", order.dry_run);
     if (controller_send_command(task, s->node->placement_controller, &order, &outcome, err))
         return err->code;
@@ -138,8 +138,8 @@ static int check_upgrade(struct task *task, struct host_answer *a, struct err *e
         snprintf(outcome.text, sizeof outcome.text, "%.200s", err->message);
     else if (outcome.changed)
         snprintf(outcome.text, sizeof outcome.text,
-                 "every node is upgraded, and may go back to a version of level %u until: "
-                 "cairnctl upgrade finalize",
+                 "every node is upgraded; a downgrade to a release that supports cluster version "
+                 "%u is possible until you run: cairnctl upgrade finalize",
                  store_level(node->store));
     err_clear(err);
     outcome.changed = false;

@@ -96,7 +96,7 @@ static int check_loans(const struct session *s, struct err *err)
     if (!all || !all->is_lost)
         return 0;
     return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "could not keep the values drawn from a sequence: its leader has changed");
+                   "could not record the values taken from a sequence because its leader changed");
 }
 
 int sequence_settle(struct task *task, struct session *s, struct err *err)

@@ -149,7 +149,7 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
         if (in->method == METHOD_CONFIRM)
             m.number = buf_take_le64(&r);
         if (r.bad)
-            return err_set(err, ERR_PROTOCOL_VIOLATION, "a message about marks is malformed");
+            return err_set(err, ERR_PROTOCOL_VIOLATION, "object lock message is malformed");
         if (in->method == METHOD_MARK)
             answer_mark(task, node, &m, &out->msg);
         else if (in->method == METHOD_CONFIRM)
@@ -528,7 +528,8 @@ int object_locks_check(struct task *task, struct session *s, struct err *err)
     if (rc || held)
         return rc;
     err_set(err, ERR_SERIALIZATION_FAILURE,
-            "could not commit: this node was cut off while the transaction held object locks");
+            "could not commit: this node was cut off from the cluster while the transaction held "
+            "object locks");
     return err_hint(err, "The transaction might succeed if retried.");
 }
 

@@ -195,8 +195,9 @@ int login_check_rules(struct session *s, const char *text, struct err *err)
     if (!authenticate(s->task, s->node, &s->view, text, &login, err) &&
         (!login.wants_password || login.verifier.is_real))
         return 0;
-    err_set(err, ERR_INVALID_PARAMETER_VALUE, "these login rules would keep this session out");
-    return err_hint(err, "If that is meant, set them through a node's Unix socket.");
+    err_set(err, ERR_INVALID_PARAMETER_VALUE,
+            "these login rules would lock out the current session");
+    return err_hint(err, "If that is intended, set the rules through a node's Unix socket.");
 }
 
 /* ---- the result ---- */
@@ -212,10 +213,10 @@ static int wait_turn(struct task *task, struct sql_node *node, const struct logi
     mono_ns now = env_mono_ns(node->env);
     mono_ns turn = login_throttle_record(node->login->guesses, key_of(node, login), is_right, now);
     if (turn == TASK_FOREVER)
-        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                       "too many wrong passwords for user \"%.63s\" from this address; try again "
-                       "later",
-                       login->role);
+        return err_set(
+            err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+            "too many failed logins for user \"%.63s\" from this address; try again later",
+            login->role);
     return turn > now ? task_sleep_until(task, turn, err) : 0;
 }
 
@@ -307,8 +308,9 @@ int login_make_verifier(struct task *task, struct session *s, const char *text, 
         return 0;
     }
     if (is_md5(text))
-        session_notice(s, "WARNING", ERR_OK,
-                       "an MD5 hash lets nobody log in: set the role's password anew");
+        session_notice(
+            s, "WARNING", ERR_OK,
+            "an MD5 password hash cannot be used to log in: set the role's password again");
     if (is_md5(text) || scram_verifier_parse(text, &job.verifier)) {
         *out = arena_strdup(arena, text);
         return 0;

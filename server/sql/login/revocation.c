@@ -75,11 +75,12 @@ static int check_nodes(struct task *task, struct sql_node *node, const char *ser
         return err->code;
     if (keeps_quorum(node->store, cut, left))
         return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "too few nodes would be left: of %u, %u would be cut off and %u do not answer",
-            node_set_count(store_nodes(node->store)), node_set_count(cut),
-            node_set_count(store_nodes(node->store) & ~(cut | left)));
-    return err_hint(err, "Give the nodes new certificates first, and revoke the old ones then.");
+    err_set(
+        err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+        "too few nodes would remain: of %u nodes, %u would be disconnected and %u do not answer",
+        node_set_count(store_nodes(node->store)), node_set_count(cut),
+        node_set_count(store_nodes(node->store) & ~(cut | left)));
+    return err_hint(err, "Give the nodes new certificates before you revoke the old ones.");
 }
 
 int revocation_check(struct task *task, struct session *s, const char *serials, struct err *err)
@@ -88,13 +89,14 @@ int revocation_check(struct task *task, struct session *s, const char *serials, 
     if (!cert_serials_are_valid(serials)) {
         err_set(err, ERR_INVALID_PARAMETER_VALUE,
                 "invalid value for parameter \"revoked_certificates\"");
-        return err_hint(err, "It lists serial numbers in decimal, as pg_stat_ssl shows them.");
+        return err_hint(err,
+                        "The value is a list of decimal serial numbers, as shown in pg_stat_ssl.");
     }
     if (cert_serials_have(serials, own.serial))
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is this node's own",
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is in use by this node",
                        own.serial);
     if (s->login && cert_serials_have(serials, s->login->tls.serial))
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is this session's own",
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is in use by this session",
                        s->login->tls.serial);
     return *serials && s->node->login ? check_nodes(task, s->node, serials, err) : 0;
 }

@@ -143,7 +143,7 @@ static int write_notes(struct task *task, const struct notify_step *step, struct
     if (out->len <= NOTIFY_MESSAGE_BYTES_MAX)
         return 0;
     return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                   "a transaction's notifications may take at most %d MB",
+                   "the notifications of a transaction cannot exceed %d MB",
                    NOTIFY_MESSAGE_BYTES_MAX >> 20);
 }
 

@@ -227,7 +227,7 @@ int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "too many notifications in the NOTIFY queue");
     if (!rc && all.unreached)
-        return err_set(err, ERR_CANNOT_CONNECT_NOW, "could not hand notifications to node %u",
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "could not deliver notifications to node %u",
                        node_set_next(all.unreached, 0));
     return rc;
 }

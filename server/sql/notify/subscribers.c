@@ -188,11 +188,12 @@ static int report_loss(const struct subscriber *l, struct err *err)
 {
     if (l->state == SUBSCRIBER_FULL)
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                "terminating connection because too many notifications wait for it");
+                "terminating connection because it has too many pending notifications");
     else
         err_set(err, ERR_CONNECTION_FAILURE,
                 "terminating connection because it may have missed a notification");
-    return err_hint(err, "Connect and LISTEN again, then look at what has changed.");
+    return err_hint(err,
+                    "Reconnect, run LISTEN again, and check for changes that you may have missed.");
 }
 
 int subscriber_next(struct subscriber *l, struct notification *out, bool *got, struct err *err)

@@ -52,7 +52,8 @@ struct cat_object *builtin_trigger_function(const struct cat_object *trigger)
     if (suppresses)
         buf_put_text(&body, "if new::text = old::text then return null; end if;\n");
     else if (t->n_args < 3)
-        put_demand(&body, name, "false", "be given a column, a configuration and columns of text");
+        put_demand(&body, name, "false",
+                   "be given a tsvector column, a configuration and text columns");
     else
         put_search_vector(&body, t);
     buf_put_text(&body, "return new; end");

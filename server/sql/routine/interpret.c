@@ -265,7 +265,7 @@ static int run_for_rows(struct frame *f, const struct pl_stmt *loop, struct err 
         return err->code;
     if (!sink.has_rows)
         return err_set(err, ERR_INVALID_CURSOR_DEFINITION,
-                       "cannot open a query without rows as cursor");
+                       "cannot open a query that does not return rows as a cursor");
     int rc = sink.rows ? 0 : targets_assign(f, loop->into, &sink.first, err);
     frame_set_found(f, sink.rows > 0);
     return rc;

@@ -49,11 +49,12 @@ static int add_to_set(struct frame *f, bool of_outputs, struct err *err)
     array_add(&f->set, &value);
     size_t grown = f->set.bytes.cap - f->set_charged;
     if (grown && !mem_charge(&f->s->routines->account, grown))
-        return err_set(err, ERR_OUT_OF_MEMORY,
-                       "out of memory: the rows of a function exceed the statement's limit");
+        return err_set(
+            err, ERR_OUT_OF_MEMORY,
+            "out of memory: the result of a function exceeds the statement's memory limit");
     f->set_charged += grown;
     if (f->set.n == ARRAY_ELEMENTS_MAX)
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a function returns at most %d rows",
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a function can return at most %d rows",
                        ARRAY_ELEMENTS_MAX - 1);
     return type_check_size(f->set.bytes.len, err);
 }

@@ -316,7 +316,7 @@ static int check_depth(struct task *task, struct session *s, struct err *err)
     if (s->routine_depth < ROUTINE_DEPTH_MAX)
         return task_check(task, err) ? err->code : mem_check(&s->routines->account, err);
     err_set(err, ERR_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
-    return err_hint(err, "Routines call each other at most %d deep.", ROUTINE_DEPTH_MAX);
+    return err_hint(err, "Routine calls can be nested at most %d levels deep.", ROUTINE_DEPTH_MAX);
 }
 
 int frame_open(struct task *task, struct session *s, struct routine *r, struct frame **out,

@@ -12,7 +12,8 @@ int stale_row_type_check(struct frame *f, uint32_t type, const struct datum *val
     if (row_is_current(f->task, &f->s->view, type, value))
         return 0;
     session_unsupported(err, "using a variable whose row type was altered since it was assigned");
-    return err_hint(err, "Assign the variable after the change, or name its fields one by one.");
+    return err_hint(
+        err, "Assign the variable again after the change, or reference its fields individually.");
 }
 
 void stale_row_type_refresh(struct frame *f, struct slot *slot)

@@ -125,8 +125,9 @@ static void read_file(struct task *task, struct sql_node *node, const char *name
     if (rc)
         log_event(node->log, LOG_WARN, "cost_model_not_read", LOG_ERR(&err));
     else if (bytes.len && !use(node->models, &bytes))
-        log_event(node->log, LOG_WARN, "cost_model_not_read", LOG_TEXT("file", name),
-                  LOG_TEXT("why", "it is damaged, or of another version: train it anew"));
+        log_event(
+            node->log, LOG_WARN, "cost_model_not_read", LOG_TEXT("file", name),
+            LOG_TEXT("why", "the file is corrupt or from another version: train the model again"));
     buf_done(&path);
     buf_done(&bytes);
 }
@@ -258,8 +259,8 @@ int cost_models_set_machine(struct task *task, struct sql_node *node,
     int rc = 0;
     if (local) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "the local cost model was trained with the present calibration");
-        rc = err_hint(err, "ROLLBACK COST MODEL takes it back.");
+                "the local cost model was trained with the current calibration");
+        rc = err_hint(err, "Roll it back with ROLLBACK COST MODEL first.");
     } else {
         cost_machine_encode(machine, &bytes);
         rc = write_file(task, node, "cost_machine", &bytes, err);

@@ -489,9 +489,10 @@ int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event
         return judge_violation(task, s, event, settled, err);
     *settled = true;
     if (s->txn.foreign_depth == ACTION_DEPTH_MAX)
-        return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
-                       "foreign keys act through more than %d rows that point at each other",
-                       ACTION_DEPTH_MAX);
+        return err_set(
+            err, ERR_STATEMENT_TOO_COMPLEX,
+            "foreign key actions cascade through more than %d rows that reference each other",
+            ACTION_DEPTH_MAX);
     struct action a = {.task = task, .s = s, .event = event, .err = err};
     s->txn.foreign_depth++;
     int rc = stack_call_roomy(ACTION_STACK_BYTES, run_action, &a, err);

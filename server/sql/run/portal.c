@@ -276,7 +276,7 @@ static int check_params(struct task *task, struct session *s, const struct porta
         return 0;
     for (uint32_t i = 0; i < p->n_params && i < p->plan->n_params; i++)
         if (!row_is_current(task, &s->view, p->plan->params[i], &p->params[i]))
-            return session_unsupported(err, "a parameter whose row type was altered meanwhile");
+            return session_unsupported(err, "a parameter whose row type has since been altered");
     return 0;
 }
 
@@ -461,7 +461,8 @@ static int check_memory(struct portal *p, struct err *err)
     if (!mem_is_over(&p->account))
         return 0;
     p->state = PORTAL_FAILED;
-    return err_set(err, ERR_OUT_OF_MEMORY, "out of memory: the statement's limit was reached");
+    return err_set(err, ERR_OUT_OF_MEMORY,
+                   "out of memory: the statement's memory limit was reached");
 }
 
 /* Values are written as the session's settings and names are now: a cursor may be older. */

@@ -47,8 +47,8 @@ static int find_table(struct session *s, const struct portal *p, uint32_t oid, u
         return refuse(p, "has multiple FOR UPDATE/SHARE references", name, err);
     if (!found) {
         refuse(p, "does not have a FOR UPDATE/SHARE reference", name, err);
-        return err_hint(err, "WHERE CURRENT OF needs a cursor that is declared FOR UPDATE or FOR "
-                             "SHARE, and names that table in its own FROM.");
+        return err_hint(err, "WHERE CURRENT OF requires a cursor that is declared FOR UPDATE or "
+                             "FOR SHARE and has the table in its top-level FROM clause.");
     }
     return p->current ? 0
                       : err_set(err, ERR_INVALID_CURSOR_STATE,
@@ -59,7 +59,7 @@ int portal_key_get(struct session *s, const struct datum *args, struct arena *ar
                    struct datum *out, struct err *err)
 {
     if (args[ARG_CURSOR].null)
-        return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "the cursor's variable is null");
+        return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "the cursor variable is null");
     const struct bytes_view *given = &args[ARG_CURSOR].u.bytes;
     const char *name = arena_strndup(arena, (const char *)view_data(given), given->len);
     const struct portal *p = *name ? portal_find(s, name) : NULL;
@@ -77,9 +77,10 @@ int portal_key_get(struct session *s, const struct datum *args, struct arena *ar
     if (vec_datum(&p->current->cols[first], 0).u.i64 != args[ARG_STORAGE].u.i64 ||
         at >= p->plan->n_keys || keys[at].attnum != args[ARG_NUMBER].u.i64 ||
         keys[at].type_oid != args[ARG_TYPE].u.i64)
-        return err_set(err, ERR_OBJECT_IN_USE,
-                       "cursor \"%s\" knows the table's rows by other keys than this statement",
-                       name);
+        return err_set(
+            err, ERR_OBJECT_IN_USE,
+            "cursor \"%s\" identifies the table's rows by a different key than this statement",
+            name);
     struct datum value = vec_datum(&p->current->cols[at], 0);
     value = datum_copy(&value, arena);
     if (keys[at].type_oid == TYPE_NUMERIC && value.kind != PHYS_BYTES)

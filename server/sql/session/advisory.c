@@ -146,9 +146,11 @@ static int take_kept(struct task *task, struct session *s, const struct advisory
 /* Storage would let the session wait for itself. */
 static int refuse_own(const struct advisory_wish *wish, struct err *err)
 {
-    return session_unsupported(err, wish->shared
-                                        ? "a shared advisory lock beside the transaction's own"
-                                        : "an exclusive advisory lock beside the session's other");
+    return session_unsupported(
+        err, wish->shared
+                 ? "a shared advisory lock on a key that the transaction has locked exclusively"
+                 : "an exclusive advisory lock on a key that the session already holds in another "
+                   "mode or scope");
 }
 
 static void note_step(struct session *s, const struct advisory_wish *wish, bool taken)
@@ -254,8 +256,8 @@ int advisory_check(struct task *task, struct session *s, struct err *err)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%u advisory lock%s of this session %s lost",
             lost, lost == 1 ? "" : "s", lost == 1 ? "was" : "were");
-    return err_hint(err, "The other nodes did not hear of this one for too long. Somebody else may "
-                         "have taken the lock since.");
+    return err_hint(err, "This node was out of contact with the other nodes for too long. Another "
+                         "session may have acquired the lock since then.");
 }
 
 void advisory_release_all(struct task *task, struct session *s)

@@ -50,7 +50,7 @@ static int serve_fate(struct task *task, void *book, const struct rpc_in *in, st
                       struct err *err)
 {
     if (in->msg_len != sizeof(uint64_t) || !out)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed question about a transaction");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed transaction status request");
     buf_put_u8(&out->msg, txid_table_find(book, load_le64(in->msg)));
     return 0;
 }
@@ -67,7 +67,7 @@ static int ask_fate(struct task *task, struct sql_node *node, node_id owner_node
                             .msg_len = sizeof msg};
     store_le64(msg, txid);
     if (rpc_call(task, node->rpc, &call, &reply, err))
-        return err_hint(err, "Only node %u knows what became of this transaction.", owner_node);
+        return err_hint(err, "Only node %u knows the outcome of this transaction.", owner_node);
     *fate = reply.msg_len == 1 && reply.msg[0] <= TXID_NOT_ASSIGNED ? reply.msg[0] : TXID_UNKNOWN;
     rpc_reply_done(&reply);
     return 0;

@@ -21,7 +21,7 @@ static const char *find_reason(const char *name)
     int own = setting_find(name);
     if (own == SETTING_ID_transaction_isolation || own == SETTING_ID_transaction_read_only ||
         own == SETTING_ID_transaction_deferrable)
-        return "it belongs to one transaction; put \"default_\" before its name";
+        return "it applies to a single transaction; add the prefix \"default_\" to its name";
     const struct pg_setting *known = own < 0 ? pg_setting_find(name) : NULL;
     return known && !pg_setting_effect(known) ? known->group->no_effect : NULL;
 }

@@ -94,7 +94,8 @@ static int check_room(const struct sql_node *node, uint64_t bytes, struct err *e
 {
     if (controller_free_capacity(node->placement_controller) / ROOM_PER_BYTE >= bytes)
         return 0;
-    return err_set(err, ERR_DISK_FULL, "a node has no room for a second copy of the table");
+    return err_set(err, ERR_DISK_FULL,
+                   "a node does not have enough disk space for a second copy of the table");
 }
 
 /* Runs the ALTER TABLE statement that reshards a table. An error of that statement is returned in

@@ -198,9 +198,10 @@ static int train(struct task *task, struct study *st, struct err *err)
 {
     if (count_examples(st, false) < EXAMPLES_LEAST) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "this node has recorded %u pipelines to learn from, and needs %d",
+                "this node has recorded %u pipelines for training, but needs %d",
                 count_examples(st, false), EXAMPLES_LEAST);
-        return err_hint(err, "Statements of a millisecond or more are recorded as they run.");
+        return err_hint(err,
+                        "Statements that take at least one millisecond are recorded as they run.");
     }
     held_model_unref(st->models[MODEL_CANDIDATE]);
     struct held_model *candidate = st->models[MODEL_CANDIDATE] = held_model_create();
@@ -217,7 +218,7 @@ static int promote(struct task *task, struct study *st, bool forced, struct err 
 {
     if (!st->models[MODEL_CANDIDATE]) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "this node has no candidate cost model");
-        return err_hint(err, "TRAIN COST MODEL makes one.");
+        return err_hint(err, "Create one with TRAIN COST MODEL.");
     }
     job_run(task, run_study, st);
     if (task_check(task, err))
@@ -225,7 +226,7 @@ static int promote(struct task *task, struct study *st, bool forced, struct err 
     const char *objection = forced ? NULL : find_objection(st);
     if (!objection)
         return cost_models_promote(task, st->node, st->models[MODEL_CANDIDATE], err);
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the candidate cost model is refused: %s",
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the candidate cost model was rejected: %s",
             objection);
     return err_hint(err, "SHOW COST MODELS compares it with the others.");
 }

@@ -286,7 +286,7 @@ int prepare_execute(struct task *task, struct utility_run *u, const struct ast_e
     if (!pr)
         return err->code;
     if (!pr->plannable)
-        return session_unsupported(err, "EXECUTE of a statement that is no query");
+        return session_unsupported(err, "EXECUTE of a statement that is not a query");
     prepared_ref(pr);
     int rc = run_prepared(task, u, pr, stmt, err);
     prepared_unref(pr);

@@ -113,9 +113,10 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "EXPLAIN option %s requires ANALYZE",
                        on[WAL] ? "WAL" : "TIMING");
     if ((x->cost_model || on[ADVISE]) && x->show.format != EXPLAIN_TEXT)
-        return session_unsupported(err, "COST MODEL or ADVISE in another format than text");
+        return session_unsupported(err, "COST MODEL or ADVISE in a format other than text");
     if (on[ADVISE] && on[ANALYZE])
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "EXPLAIN option ADVISE excludes ANALYZE");
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "EXPLAIN options ADVISE and ANALYZE cannot be used together");
     x->sets = on[SETS];
     x->advise = on[ADVISE];
     x->analyze = on[ANALYZE];

@@ -50,7 +50,7 @@ static int check_level(const struct store_dir *dir, struct err *err)
         node_set_count(store_identity_known(&dir->identity)) == 1)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "cannot encrypt a store before the upgrade is finalised");
+            "cannot encrypt a store before the upgrade is finalized");
     return err_hint(err, "Start without --store-key, and run \"cairnctl upgrade finalize\".");
 }
 
@@ -63,7 +63,8 @@ static int open_keys(struct task *task, struct encryption *e, const struct store
         return err->code;
     if (!e->config.source && exists) {
         err_set(err, ERR_CONFIG_FILE_ERROR, "store \"%s\" is encrypted", dir->path);
-        return err_hint(err, "Give its key with --store-key file:PATH or command:LINE.");
+        return err_hint(err,
+                        "Specify its key with --store-key file:PATH or --store-key command:LINE.");
     }
     if (!e->config.source)
         return 0;
@@ -199,9 +200,9 @@ static int serve_command(struct task *task, void *ctx, const struct rpc_in *in, 
 {
     struct encryption *e = ctx;
     if (!out || in->msg_len != 2 || in->msg[0] > ENCRYPTION_REWRITE)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "order about keys is malformed");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "encryption key request is malformed");
     if (!atomic_load(&e->node->accepting))
-        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node does not serve");
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is not ready");
     struct request q = {.e = e, .verb = in->msg[0], .dry_run = in->msg[1]};
     if (e->ring)
         core_call(task, e->node->runtime->cores[0], TASK_BACKGROUND, run_request, &q);
@@ -293,30 +294,31 @@ static int check_all_ready(const struct tally *t, enum encryption_verb verb, str
 {
     if (t->silent && verb == ENCRYPTION_ROTATE)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "%u of %u nodes did not answer, and may still need the key they have",
+                       "%u of %u nodes did not answer and may still need their current key",
                        t->silent, t->nodes);
     if (verb == ENCRYPTION_STATUS || t->off < t->nodes)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "no node encrypts its store");
-    return err_hint(err, "Start them with --store-key, one after the other.");
+    return err_hint(err, "Restart the nodes with --store-key, one at a time.");
 }
 
 static void put_text(const struct tally *t, enum encryption_verb verb,
                      struct encryption_outcome *outcome)
 {
     uint32_t n = t->nodes;
-    const char *state = "have all under their newest key";
+    const char *state = "have all data encrypted with their newest key";
     if (verb == ENCRYPTION_ROTATE) {
         n = t->changed;
-        state = "write under a new key; for what is older: cairnctl encryption rewrite";
+        state = "encrypt new data with a new key; to re-encrypt older data, run: cairnctl "
+                "encryption rewrite";
     } else if (t->behind) {
         n = t->behind;
-        state = verb == ENCRYPTION_REWRITE
-                    ? "are rewriting their stores"
-                    : "have data that is plain or under an older key: cairnctl encryption rewrite";
+        state = verb == ENCRYPTION_REWRITE ? "are rewriting their stores"
+                                           : "have data that is unencrypted or has an older key; "
+                                             "run: cairnctl encryption rewrite";
     } else if (t->off || t->silent) {
         n = t->off ? t->off : t->silent;
-        state = t->off ? "do not encrypt: start them with --store-key" : "did not answer";
+        state = t->off ? "are not encrypted: start them with --store-key" : "did not answer";
     }
     snprintf(outcome->text, sizeof outcome->text, "%u of %u nodes %s", n, t->nodes, state);
 }

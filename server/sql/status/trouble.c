@@ -53,7 +53,7 @@ static bool list_admission(const struct login_node *login, struct troubles *t)
     for (uint32_t i = 0; i < a->list.count; i++)
         if (a->why[i][0])
             snprintf(add(t, TROUBLE_WAITING)->text, sizeof t->list->text,
-                     "waits for %s to form the cluster: %s", a->list.addresses[i], a->why[i]);
+                     "waiting for %s to form the cluster: %s", a->list.addresses[i], a->why[i]);
     return t->n > 0;
 }
 
@@ -62,7 +62,7 @@ static void list_certificate(const struct login_node *login, struct troubles *t)
     int64_t left_s = credentials_time_left(login->credentials);
     if (left_s < CERTIFICATE_LOW_DAYS * CERT_DAY_S)
         snprintf(add(t, TROUBLE_CERTIFICATE)->text, sizeof t->list->text,
-                 "its certificate or authority is good for %lld more days; see cairnctl cert ls",
+                 "the node or CA certificate expires in %lld days; see cairnctl cert ls",
                  (long long)(left_s > 0 ? left_s / CERT_DAY_S : 0));
 }
 
@@ -72,13 +72,13 @@ static void list_start(struct task *task, struct sql_node *node, struct troubles
     size_t n = node->placement ? placement_missing(task, node->placement, t->arena, &missing) : 0;
     for (size_t i = 0; i < n; i++) {
         struct trouble *one = add(t, TROUBLE_WAITING);
-        snprintf(one->text, sizeof one->text, "waits for %s to %s the cluster: %s",
+        snprintf(one->text, sizeof one->text, "waiting for %s to %s the cluster: %s",
                  missing[i].address, missing[i].joins ? "join" : "form", missing[i].why);
     }
     bool joins =
         node->store && !node_set_has(store_nodes_serving(node->store), store_node_id(node->store));
     if (!n && !joins)
-        snprintf(add(t, TROUBLE_STARTING)->text, sizeof t->list->text, "loads its tables");
+        snprintf(add(t, TROUBLE_STARTING)->text, sizeof t->list->text, "loading its tables");
 }
 
 static void describe_majority(struct task *task, struct sql_node *node, struct trouble *one)
@@ -92,11 +92,11 @@ static void describe_majority(struct task *task, struct sql_node *node, struct t
                  "no majority: all nodes answer, but they have not renewed this node's lease yet");
         return;
     }
-    size_t len = (size_t)snprintf(one->text, sizeof one->text,
-                                  "no majority: this node reaches %u of %u nodes%s", alive, count,
-                                  node_set_has(counted, store_node_id(node->store))
-                                      ? ", itself included"
-                                      : " that hold copies");
+    size_t len =
+        (size_t)snprintf(one->text, sizeof one->text,
+                         "no majority: this node reaches %u of %u nodes%s", alive, count,
+                         node_set_has(counted, store_node_id(node->store)) ? ", including itself"
+                                                                           : " that hold replicas");
     for (uint32_t id = 0; len + 1 < sizeof one->text && (id = node_set_next(counted, id));) {
         char why[RPC_WHY_MAX];
         if (store_node_alive(node->store, id))
@@ -115,21 +115,24 @@ static void list_standing(struct task *task, struct sql_node *node, struct troub
     mono_ns claimed = rpc_claimed_at(node->rpc);
     if (store_node_drains(node->store, self))
         snprintf(add(t, TROUBLE_DRAINING)->text, sizeof t->list->text,
-                 "is %s; to take that back: cairnctl node recommission %u",
+                 "the node is %s; to cancel, run: cairnctl node recommission %u",
                  node_set_has(store_nodes_leaving(node->store), self) ? "leaving"
                                                                       : "drained until it restarts",
                  self);
     else if (!serves && !moving)
         snprintf(add(t, TROUBLE_JOINING)->text, sizeof t->list->text,
-                 "joins the cluster: waits until the others know it and have all their copies");
+                 "joining the cluster: waiting until the other nodes know this node and have all "
+                 "their replicas");
     else if (!serves)
         snprintf(add(t, TROUBLE_JOINING)->text, sizeof t->list->text,
-                 "joins the cluster: %u of its %u groups are here", held - moving, held);
+                 "joining the cluster: %u of its %u replicas have been copied", held - moving,
+                 held);
     if (claimed && env_mono_ns(node->env) - claimed < CLAIM_NS &&
         store_nodes(node->store) == node_set_of(self) && !store_roster_version(node->store))
         snprintf(add(t, TROUBLE_CLAIMED)->text, sizeof t->list->text,
-                 "is a cluster of its own, but another has a node at this address; to be that one, "
-                 "start on an empty directory with --join naming one of the others");
+                 "this node forms its own cluster, but another cluster has a node at this address; "
+                 "to join that cluster, start with an empty directory and with --join set to one "
+                 "of its nodes");
     /* Of a node that has fallen silent, the others are not to blame. */
     if (serves && !store_has_quorum(node->store) && !store_log_stalled_ms(node->store))
         describe_majority(task, node, add(t, TROUBLE_MAJORITY));
@@ -157,13 +160,12 @@ static void list_clock(struct sql_node *node, struct troubles *t)
     long long max_ms = (long long)store_max_clock_offset_us(node->store) / 1000;
     bool is_fenced = hlc_is_fenced(store_hlc(node->store));
     if (is_fenced || 2 * llabs(off_ms) > max_ms)
-        snprintf(add(t, is_fenced ? TROUBLE_CLOCK : TROUBLE_CLOCK_DRIFT)->text,
-                 sizeof t->list->text,
-                 "the clock of this machine is %lld ms %s the others', more than %s"
-                 "max_clock_offset_ms (%lld) allows; set it right (NTP)%s",
-                 llabs(off_ms), off_ms < 0 ? "behind" : "ahead of",
-                 is_fenced ? "" : "half of what ", max_ms,
-                 is_fenced ? ", the node then goes on by itself" : "");
+        snprintf(
+            add(t, is_fenced ? TROUBLE_CLOCK : TROUBLE_CLOCK_DRIFT)->text, sizeof t->list->text,
+            "the clock of this machine is %lld ms %s the other nodes, more than "
+            "%smax_clock_offset_ms (%lld) allows; synchronize it (NTP)%s",
+            llabs(off_ms), off_ms < 0 ? "behind" : "ahead of", is_fenced ? "" : "half of what ",
+            max_ms, is_fenced ? ", and the node will resume automatically" : "");
 }
 
 static void list_disk(struct task *task, struct sql_node *node, struct troubles *t)
@@ -172,16 +174,16 @@ static void list_disk(struct task *task, struct sql_node *node, struct troubles 
     struct err err;
     if (stalled_ms)
         snprintf(add(t, TROUBLE_DISK_STALL)->text, sizeof t->list->text,
-                 "the disk of %s has finished no write to the log for %llu s", node->store_path,
+                 "the disk of %s has not completed a WAL write for %llu s", node->store_path,
                  (unsigned long long)stalled_ms / 1000);
     else if (store_is_disk_full(node->store))
         snprintf(add(t, TROUBLE_DISK_FULL)->text, sizeof t->list->text,
-                 "the disk of %s is full: nothing can be written until there is room",
+                 "the disk of %s is full: nothing can be written until space is freed",
                  node->store_path);
     else if (!fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err) &&
              free_bytes < total_bytes / 100 * (100 - DISK_LOW_PERCENT))
         snprintf(add(t, TROUBLE_DISK_LOW)->text, sizeof t->list->text,
-                 "the disk of %s is %llu %% full, %llu MB are left", node->store_path,
+                 "the disk of %s is %llu %% full, with %llu MB left", node->store_path,
                  (unsigned long long)(100 - free_bytes * 100 / total_bytes),
                  (unsigned long long)free_bytes >> 20);
 }
@@ -197,7 +199,7 @@ static const char *table_of(const struct catalog *catalog, uint64_t storage)
         if (own)
             return obj->name;
     }
-    return "a table of the system";
+    return "a system table";
 }
 
 static void list_damage(struct task *task, struct sql_node *node, struct troubles *t)
@@ -218,9 +220,9 @@ static void list_damage(struct task *task, struct sql_node *node, struct trouble
             if (!tablet->damage)
                 continue;
             snprintf(add(t, TROUBLE_DAMAGE)->text, sizeof t->list->text,
-                     "rows of \"%.63s\" cannot be read here, %s is damaged%s",
+                     "rows of \"%.63s\" cannot be read on this node because %s is corrupt%s",
                      table_of(catalog, tablet->storage), tablet->damage,
-                     groups[i].n_replicas > 1 ? "; they are fetched from another node" : "");
+                     groups[i].n_replicas > 1 ? "; they are being copied from another node" : "");
         }
     }
     catalog_unref(catalog);
@@ -235,12 +237,13 @@ static void list_replicas(struct task *task, struct sql_node *node, struct troub
         return;
     for (const struct store_group_status *g = groups; g < groups + n; g++) {
         if (g->quarantine)
-            snprintf(add(t, TROUBLE_DAMAGE)->text, sizeof t->list->text,
-                     "the copy of group %u here is damaged, and counts again once it is refilled",
-                     g->group_id);
+            snprintf(
+                add(t, TROUBLE_DAMAGE)->text, sizeof t->list->text,
+                "this node's replica of group %u is corrupt and cannot vote until it is rebuilt",
+                g->group_id);
         else if (g->behind >= LAG_ENTRIES)
             snprintf(add(t, TROUBLE_LAG)->text, sizeof t->list->text,
-                     "the copy of group %u here is %llu entries behind", g->group_id,
+                     "this node's replica of group %u is %llu entries behind", g->group_id,
                      (unsigned long long)g->behind);
     }
     list_damage(task, node, t);

@@ -59,7 +59,7 @@ int kv_read_decode(const uint8_t *data, size_t len, struct arena *arena, struct 
     struct buf_reader r = buf_reader_of(data, len);
     struct kv_read read = {0};
     if (buf_take_u8(&r) != READ_FORMAT)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "reading has an unknown format");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "read snapshot has an unknown format");
     read.txn.gateway = buf_take_le32(&r);
     read.txn.boot_epoch = buf_take_le32(&r);
     read.txn.number = buf_take_le64(&r);
@@ -107,7 +107,7 @@ int kv_read_decode(const uint8_t *data, size_t len, struct arena *arena, struct 
         read.opened = opened;
     }
     if (r.bad)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "reading is malformed");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "read snapshot is malformed");
     *out = read;
     return 0;
 }

@@ -17,7 +17,7 @@ static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
         return err_set(err, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
     kv_txn_fail(txn, KV_RETRY_TXN);
     return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "bulk rows were lost on their way: the leader of a group changed");
+                   "bulk-loaded rows were lost in transit because the leader of a group changed");
 }
 
 /* The tablets are made as the storage was created: what was changed since may be rolled back, the
@@ -49,7 +49,7 @@ int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct
     if (!code && result.status == TXN_UNSURE)
         code = fail_unsure(task, txn, err);
     if (!code && results && result.body.len != bulk->n)
-        code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to bulk rows is malformed");
+        code = err_set(err, ERR_PROTOCOL_VIOLATION, "response to a bulk load is malformed");
     for (uint32_t i = 0; results && i < bulk->n && !code; i++)
         results[bulk->rows[i]] = result.body.data[i];
     bulk->n = 0;
@@ -123,7 +123,7 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
     struct kv_private *p = kv_txn_private(txn, schema->id);
     if (!p)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "bulk rows need a storage created by the same transaction");
+                       "a bulk load requires a physical table created by the same transaction");
     /* A savepoint or an ordinary write to the table ends the load, also in the middle of a
      * statement. The remaining rows go through the lock table. */
     if (!kv_storage_is_private(txn, schema))

@@ -176,7 +176,8 @@ static int certify_in(struct task *task, struct round *round, uint32_t group, st
     if (code)
         return code;
     if (in.bad)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a stamp is malformed");
+        return err_set(err, ERR_PROTOCOL_VIOLATION,
+                       "response to a serialization check is malformed");
     if (verdict == SERIAL_LOST)
         return txn_fail_predicate_locks_lost(err);
     hlc_merge_trusted(round->txn->kv->hlc, result.clock);

@@ -369,7 +369,7 @@ static int fail_commit(struct commit *c, struct err *err)
         log_event(c->txn->kv->env->log, LOG_WARN, "commit_unknown",
                   LOG_U64("number", c->txn->id.number), LOG_U64("anchor", c->anchor));
         return err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
-                       "the outcome of the commit could not be learnt in time");
+                       "timed out while determining the outcome of the commit");
     }
     if (!c->reason.code)
         err_set(&c->reason, ERR_SERIALIZATION_FAILURE,

@@ -28,7 +28,9 @@ int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schem
     *page = result.body;
     /* Every release answers an unknown request with this error. */
     if (code == ERR_PROTOCOL_VIOLATION)
-        return err_hint(err, "The leader of group %u runs a version without backups: upgrade it.",
+        return err_hint(err,
+                        "The leader of group %u runs a version that does not support backups. "
+                        "Upgrade that node.",
                         call.group);
     if (!code && (result.status != TXN_OK || !page->len))
         return err_set(err, ERR_SYSTEM_ERROR, "group %u did not answer", call.group);

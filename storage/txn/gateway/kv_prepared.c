@@ -122,7 +122,7 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
      * leaders' background maintenance releases its locks in the other Raft groups. */
     kv_txn_free(txn);
     return code ? err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
-                          "whether the transaction was prepared could not be learnt")
+                          "could not determine whether the transaction was prepared")
                 : 0;
 }
 
@@ -169,8 +169,9 @@ int kv_prepared_xact_list(struct task *task, struct kv *kv, const struct kv_sche
     *out = arena_array(arena, struct kv_prepared_xact, len / 16 + 1);
     for (*n = 0; buf_reader_left(&in) && !in.bad; ++*n)
         decode_prepared(&in, arena, &(*out)[*n]);
-    return in.bad ? err_set(err, ERR_PROTOCOL_VIOLATION, "list of parked transactions is malformed")
-                  : 0;
+    return in.bad
+               ? err_set(err, ERR_PROTOCOL_VIOLATION, "list of prepared transactions is malformed")
+               : 0;
 }
 
 /* ---- COMMIT PREPARED and ROLLBACK PREPARED ---- */

@@ -79,7 +79,7 @@ static int copy_page(struct round *r, struct buf_reader in, struct err *err)
     r->range.after = r->after.data;
     r->range.after_len = r->after.len;
     if (!code && in.bad)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "a page of versions is malformed");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "a page of row versions is malformed");
     return code;
 }
 
@@ -92,7 +92,7 @@ static int check_flags(const struct round *r, uint8_t flags, struct err *err)
     if (!(flags & (HISTORY_DROPPED | HISTORY_NARROWED)))
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "the tablets of storage %llu are not as the catalog says",
+            "the tablets of physical table %llu do not match the catalog",
             (unsigned long long)r->copy->from->id);
     return err_hint(err, "REINDEX the table first.");
 }

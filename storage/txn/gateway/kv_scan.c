@@ -113,7 +113,7 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
                  const struct kv_scan_spec *spec, struct kv_scan **out, struct err *err)
 {
     if (spec->lock && !txn)
-        return err_set(err, ERR_INTERNAL_ERROR, "a locking scan runs at the gateway only");
+        return err_set(err, ERR_INTERNAL_ERROR, "a locking scan can run only on the gateway node");
     uint32_t n = spec->shards ? spec->n_shards : spec->schema->n_shards;
     assert(read->read_ts); /* kv_stmt_begin gave it */
     struct kv_scan *scan = mem_zalloc(1, sizeof *scan);

@@ -40,7 +40,7 @@ int kv_session_locks_check(struct task *task, struct kv_txn *const *txns, uint32
     call.body_len = numbers.len;
     int code = txn_send(task, txns[0]->kv, &call, true, &result, err);
     if (!code && result.body.len != n)
-        code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer about kept locks is malformed");
+        code = err_set(err, ERR_PROTOCOL_VIOLATION, "response about session locks is malformed");
     for (uint32_t i = 0; i < n && !code; i++)
         held[i] = result.body.data[i];
     buf_done(&numbers);

@@ -351,7 +351,7 @@ static int put_changed(const struct kv_lock_request *request, uint32_t i, uint8_
     const struct bytes_view *key = &request->keys[i];
     if (!kv_schema_row_decode(request->schema, view_data(key), key->len, bytes, (uint32_t)len,
                               values, batch->arena))
-        return err_set(err, ERR_DATA_CORRUPTED, "row of storage %llu is malformed",
+        return err_set(err, ERR_DATA_CORRUPTED, "row of physical table %llu is malformed",
                        (unsigned long long)request->schema->id);
     for (uint32_t c = 0; c < request->n_columns; c++)
         vec_put(&batch->cols[c], i,
@@ -502,7 +502,7 @@ static int check_nodes_know(const struct kv_txn *txn, const struct kv_schema *sc
         if (v.level != 1 || v.build)
             continue;
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "cannot change the columns of a table that the same transaction has filled while "
+                "cannot change the columns of a table that the same transaction has loaded while "
                 "node %u runs the first version of Cairn",
                 node);
         return err_hint(err, "Upgrade that node, or commit before the change.");

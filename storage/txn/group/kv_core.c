@@ -48,7 +48,7 @@ static int check_node_versions(struct kv *kv, uint32_t level, const char *what, 
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "cannot %s while node %u runs an older version of Cairn", what, node);
-        return err_hint(err, "Upgrade that node first. Reading and writing rows goes on.");
+        return err_hint(err, "Upgrade that node first. Reading and writing rows is not affected.");
     }
     return 0;
 }
@@ -64,10 +64,9 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
         return err->code;
     if (store_level(kv->store) >= level)
         return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s before the upgrade is finalised",
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s before the upgrade is finalized",
             what);
-    return err_hint(err, "Run \"cairnctl upgrade finalize\". There is no way back to the older "
-                         "version afterwards.");
+    return err_hint(err, "Run \"cairnctl upgrade finalize\". You cannot downgrade afterward.");
 }
 
 int kv_table_locks_check_version(struct kv *kv, struct err *err)

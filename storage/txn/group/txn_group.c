@@ -184,7 +184,7 @@ static int start_proposal(struct txn_group *g, const struct buf *command, struct
     if (is_late_bulk(g, command)) {
         *status = TXN_FAILED;
         return err_set(err, ERR_SERIALIZATION_FAILURE,
-                       "bulk rows arrived after their transaction had ended");
+                       "bulk-loaded rows arrived after their transaction had ended");
     }
     switch (group_propose_start(g->group, p)) {
     case GROUP_PROPOSE_ACCEPTED:
@@ -200,7 +200,7 @@ static int start_proposal(struct txn_group *g, const struct buf *command, struct
     case GROUP_PROPOSE_DISK_FULL:
         *status = TXN_FAILED;
         err_set(err, ERR_DISK_FULL, "could not write: the disk of node %u is full", g->kv->self);
-        return err_hint(err, "Free some space there; writes go on by themselves.");
+        return err_hint(err, "Free some space on that disk. Writes then resume automatically.");
     }
     *status = TXN_OK;
     return 0;

@@ -34,7 +34,7 @@ int txn_merge_clock(struct task *task, struct txn_group *g, node_id gateway, hlc
         limit = limit ? limit : now + 500 * TXN_MS;
         if (now >= limit) {
             err_set(err, ERR_SYSTEM_ERROR, "clock of node %u is too far ahead", gateway);
-            return err_hint(err, "Set the clock of that machine right (NTP).");
+            return err_hint(err, "Synchronize the clock of that machine (NTP).");
         }
         int code = task_sleep(task, 10 * TXN_MS, err);
         if (code)
@@ -46,8 +46,9 @@ int txn_merge_clock(struct task *task, struct txn_group *g, node_id gateway, hlc
 int txn_fail_restart(struct txn_result *result, struct err *err)
 {
     result->retry = KV_RETRY_STATEMENT;
-    return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "could not serialize access: a row was committed while the statement began");
+    return err_set(
+        err, ERR_SERIALIZATION_FAILURE,
+        "could not serialize access: a row was committed while the statement was starting");
 }
 
 int txn_fail_locks_lost(struct txn_result *result, struct err *err)
@@ -55,9 +56,8 @@ int txn_fail_locks_lost(struct txn_result *result, struct err *err)
     result->retry = KV_RETRY_TXN;
     err_set(err, ERR_SERIALIZATION_FAILURE,
             "could not serialize access: locks of the transaction were lost");
-    return err_hint(err,
-                    "The leader of a group changed, or the node of the session was not heard of. "
-                    "The transaction might succeed if retried.");
+    return err_hint(err, "The leader of a group changed, or it lost contact with the session's "
+                         "node. The transaction might succeed if retried.");
 }
 
 bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64_t lock_epoch,

@@ -56,7 +56,8 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
         use.table = buf_take_varint(&in);
         use.mode = buf_take_u8(&in);
         if (in.bad || !use.mode || use.mode > KV_ACCESS_EXCLUSIVE)
-            return err_set(err, ERR_PROTOCOL_VIOLATION, "opening message is malformed");
+            return err_set(err, ERR_PROTOCOL_VIOLATION,
+                           "snapshot acquisition message is malformed");
         while (waited) {
             int code = txn_check_table_locks(task, g, &use, &waited, result, err);
             if (code || result->status != TXN_OK)

@@ -57,7 +57,7 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     id.storage = buf_take_le64(&in);
     id.shard = buf_take_le16(&in);
     if (!history_range_take(&in, &range))
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "request for versions is malformed");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "request for row versions is malformed");
     int code = close_timestamp(task, g, call, id, range.ts, result, err);
     if (code || result->status != TXN_OK)
         return code;

@@ -493,7 +493,7 @@ static int forbid_repeat(struct serving *s, struct err *err)
         return 0;
     result->retry = KV_RETRY_STATEMENT;
     return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "could not serialize access: group %u took only a part of a write",
+                   "could not serialize access: group %u accepted only part of a write",
                    group_id(s->g->group));
 }
 
@@ -776,7 +776,7 @@ int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_cal
     if (code || !row)
         return code;
     if (op == LOCK_OP_CREATE && is_created(g, s.storage))
-        return err_set(err, ERR_DUPLICATE_OBJECT, "storage %llu already exists",
+        return err_set(err, ERR_DUPLICATE_OBJECT, "physical table %llu already exists",
                        (unsigned long long)s.storage);
     assert(mode >= KV_SHARE_UPDATE_EXCLUSIVE && !(row->writer && row->writer != s.txn));
     code = op == LOCK_OP_DROP ? mark_span(&s, (struct kv_span){0}, 0, err) : 0;

@@ -38,7 +38,7 @@ int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call 
     if (!txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation) || txn->dropping)
         return txn_fail_locks_lost(result, err);
     if (txn->lock_count != 1 || txn->spill)
-        return err_set(err, ERR_INTERNAL_ERROR, "only a single lock can be kept");
+        return err_set(err, ERR_INTERNAL_ERROR, "a session lock must consist of a single lock");
     txn->kept = true; /* from now on it ends by an entry behind this one */
     build_entry(txn, &entry);
     int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);

@@ -91,7 +91,8 @@ static int check_room(const struct txn_group *g, const struct txn_call *call,
     if (!call->body_len || list_prepared(g, NULL) < KV_PREPARED_XACTS_MAX)
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "maximum number of prepared transactions reached");
-    return err_hint(err, "End some of the %d in pg_prepared_xacts.", KV_PREPARED_XACTS_MAX);
+    return err_hint(err, "Commit or roll back some of the %d transactions in pg_prepared_xacts.",
+                    KV_PREPARED_XACTS_MAX);
 }
 
 int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -140,7 +141,7 @@ int txn_eval_adopt(struct txn_group *g, const struct txn_call *call, struct txn_
     bool commits = buf_take_u8(&in);
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION,
-                       "request for a parked transaction is malformed");
+                       "request for a prepared transaction is malformed");
     /* If this request is a duplicate, the calling transaction already exists. */
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     if (!txn) {

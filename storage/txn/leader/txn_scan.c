@@ -444,7 +444,7 @@ static int check_age(const struct txn_group *g, const struct kv_read *read,
     if (schema->home != schema->id) {
         result->retry = KV_RETRY_SCHEMA;
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "index %llu is younger than the snapshot", (unsigned long long)schema->id);
+                       "index %llu is newer than the snapshot", (unsigned long long)schema->id);
     }
     if (made == TXN_MADE_REWRITTEN) {
         result->retry = KV_RETRY_TXN;
@@ -791,7 +791,8 @@ static int put_own_row(struct merging *m, const struct own_row *own, struct err 
         !kv_schema_tests_pass(spec->schema, spec->tests, spec->n_tests, scan->values))
         return 0;
     if (!ok || !decode_own_row(m, own))
-        return err_set(err, ERR_INTERNAL_ERROR, "provisional row of storage %llu is malformed",
+        return err_set(err, ERR_INTERNAL_ERROR,
+                       "provisional row of physical table %llu is malformed",
                        (unsigned long long)spec->schema->id);
     end_row(m, own->key, own->key_len, own->span);
     scan->own_rows_out++;

@@ -9,7 +9,8 @@ int txn_fail_schema(uint64_t storage, struct txn_result *result, struct err *err
 {
     result->retry = KV_RETRY_SCHEMA;
     return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                   "storage %llu changed its schema or was dropped", (unsigned long long)storage);
+                   "physical table %llu changed its schema or was dropped",
+                   (unsigned long long)storage);
 }
 
 /* Returns whether the table locks in `row`, the table's entry in the lock table, allow the access.

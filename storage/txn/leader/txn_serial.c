@@ -12,11 +12,11 @@ int txn_fail_dependencies(struct err *err)
 
 int txn_fail_predicate_locks_lost(struct err *err)
 {
-    err_set(err, ERR_SERIALIZATION_FAILURE,
-            "could not serialize access: what the transaction has read is not known any more");
-    return err_hint(err,
-                    "The leader of a group changed, or the node of the session was not heard of. "
-                    "The transaction might succeed if retried.");
+    err_set(
+        err, ERR_SERIALIZATION_FAILURE,
+        "could not serialize access: the transaction's predicate locks are no longer available");
+    return err_hint(err, "The leader of a group changed, or it lost contact with the session's "
+                         "node. The transaction might succeed if retried.");
 }
 
 static int fail_malformed(struct err *err)

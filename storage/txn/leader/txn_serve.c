@@ -67,7 +67,7 @@ static int retry_if_disconnected(const struct task *task, const struct txn_call 
         return code;
     result->retry = KV_RETRY_STATEMENT;
     return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "could not serialize access: the node of the session was not heard of");
+                   "could not serialize access: the session's node stopped responding");
 }
 
 /* If the request failed on an unreadable file, tries to transfer leadership to another replica and

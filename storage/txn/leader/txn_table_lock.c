@@ -280,7 +280,7 @@ int txn_eval_drain(struct task *task, struct txn_group *g, const struct txn_call
     uint32_t version = buf_take_le32(&in);
     struct lock_row *row;
     if (in.bad)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "request for writers' end is malformed");
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "request to wait for writers is malformed");
     int code = wait_for_change(task, g, call, table, result, err);
     if (code || result->status != TXN_OK)
         return code;

@@ -36,7 +36,7 @@ static int fail_wait(int code, struct err *err)
     /* The session's node adds the details of the deadlock to this error. */
     if (code == ERR_DEADLOCK_DETECTED)
         return err_set(err, ERR_DEADLOCK_DETECTED, "deadlock detected");
-    return err_set(err, code, "the transaction was ended while it waited for a lock");
+    return err_set(err, code, "the transaction was aborted while it waited for a lock");
 }
 
 /* Starts recovery for blocking transactions whose outcome has been undecided for too long, and

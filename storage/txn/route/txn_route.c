@@ -103,7 +103,7 @@ static int fail_no_leader(const struct txn_call *call, uint64_t now_ns, uint8_t 
     if (call->deadline_ns && now_ns >= call->deadline_ns)
         return err_set(err, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
     if (status == TXN_BUSY)
-        return err_set(err, ERR_SYSTEM_ERROR, "group %u had no room for the request for too long",
+        return err_set(err, ERR_SYSTEM_ERROR, "group %u was too busy to accept the request in time",
                        call->group);
     return err_set(err, ERR_SYSTEM_ERROR, "group %u has no leader", call->group);
 }

@@ -15,7 +15,7 @@ static void take_back(struct client *cl, uint32_t node)
     if (client_change_node(cl))
         sql_run(cl->task, &cl->c,
                 "SELECT cairn_node_recommission(%u) WHERE cairn_node_replace(%u, true)::text "
-                "LIKE '%%start one with%%'",
+                "LIKE '%%start a new node with%%'",
                 node, node);
     if (client_change_node(cl))
         sql_run(cl->task, &cl->c,

@@ -143,7 +143,7 @@ static void ask_again_and_again(struct task *task, void *arg)
     struct server s = {.tls = make_tls(task)};
     rt_ok(sock_listen(task, "127.0.0.1", 0, &s.listener, &err), &err);
     rt_check(renegotiate(task, &s, 1, false) == 0);
-    rt_check(renegotiate(task, &s, 100, false) && strstr(err.message, "goes on asking"));
+    rt_check(renegotiate(task, &s, 100, false) && strstr(err.message, "too many TLS requests"));
     rt_check(renegotiate(task, &s, 0, true) && strstr(err.message, "could not read"));
     listener_close(s.listener);
     tls_destroy(s.tls);

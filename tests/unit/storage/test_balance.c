@@ -180,16 +180,17 @@ static void test_says_why_not(void **state)
     prng_init(&prng, 1);
     draw_groups(&prng, node_set_upto(5), 5, 0);
     settle();
-    assert_string_equal(step.text, "copies and leaders are even");
+    assert_string_equal(step.text, "replicas and leaders are balanced");
     view.groups[1].bytes = 10 * GIB;
     assert_int_equal(settle(), 0);
-    assert_non_null(strstr(step.text, "1.67 times the mean of bytes, but no move pays"));
+    assert_non_null(
+        strstr(step.text, "1.67 times the average amount of data, but no move would help"));
     draw_groups(&prng, node_set_upto(3), 5, GIB);
     view.nodes = node_set_upto(5);
     view.free_bytes[4] = 3 * GIB;
     settle();
     assert_true(shares[4].copies == 2 && shares[5].copies == 3);
-    assert_string_equal(step.text, "node 4 has no room for its share");
+    assert_string_equal(step.text, "node 4 does not have enough disk space for its share");
 }
 
 static void test_only_relief_while_not_calm(void **state)

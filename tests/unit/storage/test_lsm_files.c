@@ -187,7 +187,7 @@ static void body_stream(struct task *task, void *arg)
     /* A file with a flipped byte is refused. */
     struct lsm_incoming *in;
     rt_ok(lsm_incoming_open(task, b, &in, &err), &err);
-    rt_ok(lsm_incoming_write(task, in, "no sst", 6, &err), &err);
+    rt_ok(lsm_incoming_write(task, in, "not an SST file", 6, &err), &err);
     struct manifest_file bad;
     rt_check(lsm_incoming_finish(task, in, &arena, &bad, &err) == ERR_DATA_CORRUPTED);
     struct manifest_edit *edit = manifest_edit_create();

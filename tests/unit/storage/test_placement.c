@@ -194,7 +194,7 @@ static void refuse_body(struct task *task, void *arg)
     rt_ok(start_node(task, &c, 0, NULL, &err), &err);
     rt_ok(start_node(task, &c, 2, c.nodes[0].address, &err), &err);
     rt_check(placement_bootstrap(task, c.nodes[2].placement, &err) == ERR_INVALID_PARAMETER_VALUE);
-    rt_check(strstr(err.message, "is this node") != NULL);
+    rt_check(strstr(err.message, "does not include this node") != NULL);
     stop_node(task, &c, 2);
     for (int i = 0; i < 2; i++) { /* two clusters of one */
         if (i)

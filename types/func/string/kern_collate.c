@@ -21,7 +21,7 @@ static const char *rules_of(const struct kern_row *r, struct err *err)
 {
     if (row_len(r, 1) < COLLATOR_RULES_MAX)
         return arena_strndup(r->arena, (const char *)row_data(r, 1), row_len(r, 1));
-    err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid name of a locale");
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid locale name");
     return NULL;
 }
 

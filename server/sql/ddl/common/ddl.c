@@ -578,7 +578,7 @@ int ddl_check_type(struct ddl *d, const char *column, uint32_t type, struct err 
     const struct type_info *t = type_info(type);
     if (type_needs_objects_level(type))
         return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
-                              "make a column of this type", err);
+                              "create a column of this type", err);
     if (t && !(t->flags & TYPE_PSEUDO))
         return 0;
     return err_set(err, ERR_INVALID_TABLE_DEFINITION, "column \"%s\" has pseudo-type %s", column,

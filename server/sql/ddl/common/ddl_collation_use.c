@@ -101,8 +101,8 @@ static int check_foreign_key(struct ddl *d, const struct cat_object *table,
         err_set(err, ERR_COLLATION_MISMATCH, "foreign key constraint \"%s\" cannot be implemented",
                 c->name);
         return err_detail(err,
-                          "Key columns \"%s\" and \"%s\" must have the same collation, as one of "
-                          "them is nondeterministic.",
+                          "Key columns \"%s\" and \"%s\" must have the same collation, because one "
+                          "of the collations is nondeterministic.",
                           x->name, y->name);
     }
     return 0;

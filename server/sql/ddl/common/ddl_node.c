@@ -262,7 +262,7 @@ int ddl_node_publish(struct task *task, struct session *s, const struct catalog_
     task_unmask(task);
     if (rc)
         rc = err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
-                     "committed, but not every node was told: %s", why.message);
+                     "the change was committed, but not every node was notified: %s", why.message);
     for (uint32_t i = 0; i < n; i++)
         cat_object_unref(own[i].object);
     free(own);
@@ -295,8 +295,8 @@ static int take_oid_range(struct task *task, struct sql_node *node, uint32_t *fi
         struct datum after = datum_i64(next + OID_RANGE);
         if (after.u.i64 > DDL_OID_OWN_FIRST) {
             row_update_cancel(task, &u);
-            return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the cluster has used up its %d OIDs",
-                           DDL_OID_OWN_FIRST);
+            return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                           "the cluster has used all of its %d OIDs", DDL_OID_OWN_FIRST);
         }
         bool again;
         rc = row_update_end(task, &u, &after, &again, err);
@@ -352,5 +352,6 @@ int ddl_oid_in(struct ddl *d, uint32_t namespace_oid, uint32_t *oid, struct err 
             return 0;
         task_tick(d->task, 10);
     }
-    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the session has %d temporary objects", N_OWN);
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                   "the session has reached its limit of %d temporary objects", N_OWN);
 }

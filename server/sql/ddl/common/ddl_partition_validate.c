@@ -72,7 +72,7 @@ static int check_referenced(struct ddl *d, const struct cat_object *old,
                                     *is = cat_column_at(r, x->keys[k].attnum);
             if (was && (was->type_oid != is->type_oid || was->typmod != is->typmod))
                 return session_unsupported(
-                    err, "changing the type of a key of a partitioned table that is referenced");
+                    err, "changing the type of a referenced key column of a partitioned table");
         }
     }
     return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "reference a partitioned table",

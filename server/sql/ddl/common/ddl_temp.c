@@ -245,8 +245,10 @@ int ddl_temp_check_shared_dependents(struct ddl *d, const void *arg, struct err 
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "\"%s\" is not temporary and cannot use temporary object \"%s\"", obj->name,
                 used->name);
-        err_detail(err, "Other sessions do not know the temporary objects of this one.");
-        return err_hint(err, "It may within a transaction block, if the use ends before COMMIT.");
+        err_detail(err, "Temporary objects are not visible to other sessions.");
+        return err_hint(
+            err,
+            "The dependency is allowed inside a transaction block if it is removed before COMMIT.");
     }
     return 0;
 }

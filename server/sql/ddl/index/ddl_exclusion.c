@@ -40,7 +40,8 @@ static int set_operator(struct ddl *d, struct cat_index *x, uint32_t k, const st
 
 static int check_level(struct ddl *d, struct err *err)
 {
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add such a constraint", err);
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add this kind of constraint",
+                          err);
 }
 
 int ddl_shape_exclusion(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,

@@ -77,7 +77,8 @@ static int check_level(struct ddl *d, const struct cat_index *x, struct err *err
 {
     if (!x->method && !x->predicate && !index_has_expressions(x))
         return 0;
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "create such an index", err);
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "create this kind of index",
+                          err);
 }
 
 int ddl_shape_index(struct ddl *d, struct cat_object *table, const struct ast_index_stmt *stmt,

@@ -48,7 +48,7 @@ static int mend_table(struct ddl *d, const struct cat_object *old, const struct 
 {
     struct tablet_fit fit = tablet_fit_of(all, old->relation->schema);
     if (fit.missing)
-        return err_set(err, ERR_DATA_CORRUPTED, "rows of table \"%s\" are missing in this store",
+        return err_set(err, ERR_DATA_CORRUPTED, "rows of table \"%s\" are missing from this store",
                        old->name);
     struct cat_object *copy = cat_object_copy(old);
     struct cat_relation *r = copy->relation;

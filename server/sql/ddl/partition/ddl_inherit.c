@@ -153,8 +153,8 @@ static int check_place(struct ddl *d, const struct cat_object *parent,
         return err_detail(err, "\"%s\" is already a child of \"%s\".", parent->name, table->name);
     }
     if (count_levels(d, parent, true) + count_levels(d, table, false) > PARTITION_DEPTH_MAX)
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "tables may inherit at most %d deep",
-                       PARTITION_DEPTH_MAX);
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "table inheritance can be at most %d levels deep", PARTITION_DEPTH_MAX);
     return 0;
 }
 

@@ -33,8 +33,8 @@ static int check_place(const struct ddl *d, const struct cat_object *parent,
         if (up->oid == table->oid)
             return err_set(err, ERR_DUPLICATE_TABLE, "circular inheritance not allowed");
     if (levels > PARTITION_DEPTH_MAX)
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "partitions may nest at most %d deep",
-                       PARTITION_DEPTH_MAX);
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "partitions can be nested at most %d levels deep", PARTITION_DEPTH_MAX);
     if (temporary == temp_is_schema(d->view, parent->namespace_oid))
         return 0;
     return err_set(err, ERR_WRONG_OBJECT_TYPE,

@@ -100,8 +100,8 @@ static int read_part(struct ddl *d, struct cat_object *table, enum partition_kin
     *out = arena_strdup(table->arena, bound);
     rc = check_part(d, table, kind, bound, e, err);
     if (!rc && ast_count(elem->opclass) && !is_own_class(d, kind, e->type, elem->opclass))
-        return session_unsupported(err, "in a partition key, an operator class that compares "
-                                        "otherwise than the type's own");
+        return session_unsupported(
+            err, "a partition key operator class whose ordering differs from the type's default");
     return rc;
 }
 

@@ -306,11 +306,11 @@ static int change_subject(const struct grant *g, struct acl_subject *subject, st
     struct ddl *d = g->d;
     const struct cat_object *old = subject->lists;
     char name[ACL_NAME_BYTES];
-    if (ddl_need_level(d, "keep privileges", err)) {
+    if (ddl_need_level(d, "store privileges", err)) {
         if (err->code != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE || !changes_nothing(g))
             return err->code;
         session_notice(d->s, "WARNING", ERR_WARNING,
-                       "privileges are not kept before the upgrade is finalised");
+                       "privileges are not stored until the upgrade is finalized");
         return 0;
     }
     acl_holder_name(subject, name);
@@ -561,7 +561,7 @@ static int change_defaults(const struct grant *g, uint32_t role, uint32_t schema
     if (schema && g->kind == ACL_OF_SCHEMA)
         return err_set(err, ERR_INVALID_GRANT_OPERATION,
                        "cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS");
-    if (ddl_need_level(d, "keep default privileges", err) ||
+    if (ddl_need_level(d, "store default privileges", err) ||
         (schema && ddl_lock_object(d, schema, KV_ACCESS_SHARE, err)))
         return err->code;
     acl_default_name(role, g->kind, name);

@@ -125,7 +125,7 @@ static int define_aggregate(struct ddl *d, const struct ast_create_function_stmt
             catalog_type_base(d->view, types[0], NULL) &&
         !(routine_type_is_polymorphic(found.result) && routine_type_is_polymorphic(types[0])))
         return err_set(err, ERR_DATATYPE_MISMATCH,
-                       "return type of transition function is not that of the state");
+                       "return type of transition function does not match the state type");
     if (found.strict && !initial && (!f->n_params || types[0] != types[1]))
         return refuse(err, "must not omit initial value when transition function is strict and "
                            "transition type is not compatible with input type");

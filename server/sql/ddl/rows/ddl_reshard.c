@@ -203,7 +203,8 @@ struct resharding {
 
 static int fail_table_needed(const struct resharding *p, struct err *err)
 {
-    return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is needed by others", p->table->name);
+    return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is in use by other sessions",
+                   p->table->name);
 }
 
 /* Fails if a live node is being drained. That node could not transfer the leadership of the table's
@@ -213,7 +214,7 @@ static int check_no_draining_node(const struct store *store, struct err *err)
     for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
         if (store_node_drains(store, node) && store_node_alive(store, node))
             return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                           "node %u gives away what it leads", node);
+                           "node %u is transferring its leaderships to other nodes", node);
     return 0;
 }
 
@@ -354,10 +355,10 @@ int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *
     if (d->s->is_background &&
         (!is_copied || ddl_tablets_requested(r) != ddl_tablets_requested(old->relation)))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "table \"%s\" was changed meanwhile, or needs a REINDEX", old->name);
+                       "table \"%s\" was changed concurrently or needs a REINDEX", old->name);
     if (!n)
         return 0;
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "change a table's tablets", err))
+    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "reshard a table", err))
         return err->code;
     /* The shard count is all that ddl_create_storages reads from this schema. */
     r->schema->n_shards = n;

@@ -500,7 +500,8 @@ static int take_set_columns(struct ddl *d, struct cat_object *table, struct cat_
                          ast_string_at(names, i));
     }
     return rc ? rc
-              : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add such a key", err);
+              : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add this kind of key",
+                               err);
 }
 
 /* No action may assign to a generated column. */

@@ -265,9 +265,10 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "value out of bounds for option \"tablets\" (1 to %d)", DDL_TABLETS_MAX);
     if (tablets && number > 1 && table->namespace_oid == d->s->temp.oid)
-        session_notice(d->s, "NOTICE", ERR_OK,
-                       "temporary table \"%s\" has one tablet, whatever \"tablets\" says",
-                       table->name);
+        session_notice(
+            d->s, "NOTICE", ERR_OK,
+            "temporary table \"%s\" has one tablet, regardless of the option \"tablets\"",
+            table->name);
     const char *text = ddl_text_of(e->arg);
     if (!text)
         text = ddl_int_of(e->arg, &number) ? arena_printf(d->arena, "%lld", (long long)number)

@@ -158,7 +158,8 @@ static int check_order(const struct cat_index *x, struct err *err)
     if (!x || x->primary)
         return 0;
     session_unsupported(err, "CLUSTER by an index other than the primary key");
-    return err_hint(err, "An index with INCLUDE keeps the columns that are read in its order.");
+    return err_hint(err,
+                    "To read columns in index order, create an index that lists them in INCLUDE.");
 }
 
 int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt, struct err *err)

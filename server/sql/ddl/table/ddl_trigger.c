@@ -253,7 +253,7 @@ int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
     for (uint32_t i = 0; i < table->relation->n_constraints; i++)
         has_keys |= table->relation->constraints[i].kind == 'f';
     if (session_require(d->s, d->s->who.is_superuser || !keys || !has_keys, err,
-                        "must be superuser to switch the triggers of foreign keys"))
+                        "must be superuser to enable or disable foreign key triggers"))
         return err->code;
     if (keys && disables &&
         kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "disable foreign keys", err))

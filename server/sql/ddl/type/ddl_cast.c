@@ -68,7 +68,7 @@ static int read_function(struct ddl *d, const struct ast_object_with_args *said,
     uint32_t takes = c->from;
     int32_t typmod;
     if (!said->args_unspecified && ast_count(said->args) != 1)
-        return session_unsupported(err, "a cast function with other than one argument");
+        return session_unsupported(err, "a cast function that does not have exactly one argument");
     const struct ast_node *arg = said->args_unspecified ? NULL : said->args->items[0];
     if (arg && bind_declared_type(&d->po,
                                   ast_is(func_param, arg) ? ast_to(func_param, arg)->type

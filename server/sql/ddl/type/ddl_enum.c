@@ -66,10 +66,10 @@ static int find_place(const struct user_labels *labels, uint32_t at, int64_t *pl
         *place = split_gap(labels, at);
         return 0;
     }
-    err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "no room is left between the labels \"%s\" and \"%s\"",
-            below->name, above->name);
-    return err_hint(err,
-                    "Create the type anew, and change its columns with ALTER COLUMN ... TYPE.");
+    err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+            "no sort position is left between enum labels \"%s\" and \"%s\"", below->name,
+            above->name);
+    return err_hint(err, "Create a new type, and convert the columns with ALTER COLUMN ... TYPE.");
 }
 
 /* Inserts the label `name` at index `at`. The array of labels must have room for one more. */
@@ -172,7 +172,8 @@ static int rename_in_partitions(struct ddl *d, const struct renaming *r,
         if (types[i] != r->type->oid &&
             catalog_column_holds(&(struct cat_column){.type_oid = types[i]}, holders, n_holders))
             rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                         "cannot rename a label within the partition key of \"%s\"", table->name);
+                         "cannot rename a label that is used in the partition key of \"%s\"",
+                         table->name);
     }
     if (!rc && uses)
         rc = ddl_lock_object(d, table->oid, KV_SHARE_UPDATE_EXCLUSIVE, err);

@@ -40,9 +40,10 @@ static int read_options(const struct ast_create_extension_stmt *stmt, const stru
         if (strcmp(e->name, "schema") == 0)
             *schema = value;
         if (strcmp(e->name, "version") == 0 && strcmp(value, x->version) != 0)
-            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                           "version \"%s\" of extension \"%s\" is not supported, only %s is", value,
-                           x->name, x->version);
+            return err_set(
+                err, ERR_FEATURE_NOT_SUPPORTED,
+                "version \"%s\" of extension \"%s\" is not supported; the supported version is %s",
+                value, x->name, x->version);
     }
     return 0;
 }
@@ -66,7 +67,7 @@ int ddl_create_extension(struct ddl *d, const struct ast_create_extension_stmt *
         return report_existing(d, stmt, err);
     if (!x) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "extension \"%s\" is not available", stmt->name);
-        return err_hint(err, "pg_available_extensions lists those that are.");
+        return err_hint(err, "The view pg_available_extensions lists the supported extensions.");
     }
     /* Lock the database to serialize installations. The catalog's name check is per schema, so it
      * would let two sessions install the same extension into different schemas. */

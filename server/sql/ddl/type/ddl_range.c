@@ -65,7 +65,7 @@ static int check_order(struct ddl *d, const struct ast_def_elem *const *said,
         ddl_collation(d, name_in(d, said[COLLATION])->names, base->type_oid, &base->collation, err))
         return err->code;
     return collation_is_icu(base->collation)
-               ? session_unsupported(err, "a range type with a collation of ICU")
+               ? session_unsupported(err, "a range type with an ICU collation")
                : 0;
 }
 

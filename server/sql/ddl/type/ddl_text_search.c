@@ -32,7 +32,7 @@ static int find_object(struct ddl *d, enum ast_object_kind kind, const struct as
     if (oid < CATALOG_OID_FIRST) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "changing the built-in %s \"%s\" is not supported",
                 noun, name);
-        return err_hint(err, "Create one of your own.");
+        return err_hint(err, "Create your own text search object and change that instead.");
     }
     *out = catalog_view_object(d->view, oid);
     return 0;
@@ -111,7 +111,8 @@ static int check_option(uint32_t template, const char *name, const char **value,
     if (template != TEMPLATE_UNACCENT && strcmp(name, "stopwords") == 0)
         return is_named && dictionary_has_stop_words(&languages[language])
                    ? 0
-                   : err_set(err, ERR_CONFIG_FILE_ERROR, "there are no stop words \"%s\"", *value);
+                   : err_set(err, ERR_CONFIG_FILE_ERROR, "stop word list \"%s\" does not exist",
+                             *value);
     if (template == TEMPLATE_SNOWBALL && strcmp(name, "language") == 0)
         return is_named ? 0
                         : err_set(err, ERR_UNDEFINED_OBJECT,
@@ -119,7 +120,8 @@ static int check_option(uint32_t template, const char *name, const char **value,
     if (template == TEMPLATE_UNACCENT && strcmp(name, "rules") == 0)
         return strcmp(*value, "unaccent") == 0
                    ? 0
-                   : err_set(err, ERR_CONFIG_FILE_ERROR, "there are no rules \"%s\"", *value);
+                   : err_set(err, ERR_CONFIG_FILE_ERROR, "unaccent rules \"%s\" do not exist",
+                             *value);
     if (template != TEMPLATE_SIMPLE || strcmp(name, "accept") != 0)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "unrecognized dictionary parameter: \"%s\"", name);
@@ -204,7 +206,7 @@ static int read_dictionaries(struct ddl *d, const struct ast_list *names,
 {
     if (ast_count(names) > CHAIN_STEPS_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                       "a kind of token can have at most %d dictionaries", CHAIN_STEPS_MAX);
+                       "a token type can have at most %d dictionaries", CHAIN_STEPS_MAX);
     for (uint32_t i = 0; i < ast_count(names); i++) {
         const char *schema, *name = ddl_last_name(names->items[i], &schema);
         if ((schema && session_need(d->s, ACL_OF_SCHEMA, catalog_view_namespace(d->view, schema),
