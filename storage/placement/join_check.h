@@ -16,8 +16,8 @@ enum join_verdict {
      * answers for the same cluster, or this single node together with an empty node that will join
      * it. */
     JOIN_OWN_CLUSTER,
-    /* Nothing links the --join list to this cluster, and a listed node has another cluster ID or an
-     * untrusted certificate. */
+    /* None of the conditions of JOIN_OWN_CLUSTER holds, and a listed node has another cluster ID or
+     * an untrusted certificate. */
     JOIN_OTHER_CLUSTER,
     /* The --join list names only unknown addresses, and their answers do not show which cluster
      * they belong to. */

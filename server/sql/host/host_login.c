@@ -15,7 +15,7 @@ static void add_unless_empty(struct system_rows *rows, const char *column, const
     system_row_text(rows, column, *text ? text : NULL);
 }
 
-/* Sets the client_serial column. The column accepts only the long representation of numeric, so
+/* Sets the client_serial column. The column accepts only arbitrary-precision numerics, so
  * even a small number is converted to it. */
 static void add_serial(struct system_rows *rows, const char *text, struct arena *arena)
 {

@@ -4,39 +4,41 @@
 #include <string.h>
 #include <strings.h>
 
-static const struct pg_group autovacuum = {"Autovacuum", "storage cleans up after itself"};
+static const struct pg_group autovacuum = {"Autovacuum",
+                                           "compaction removes old row versions automatically"};
 static const struct pg_group locale_and_formatting = {
     "Client Connection Defaults / Locale and Formatting",
     "messages and formats are those of the C locale"};
 static const struct pg_group other_defaults = {"Client Connection Defaults / Other Defaults",
-                                               "nothing here depends on it"};
+                                               "Cairn has no such feature"};
 static const struct pg_group shared_library_preloading = {
     "Client Connection Defaults / Shared Library Preloading",
     "no libraries are loaded into the server"};
 static const struct pg_group statement_behavior = {
-    "Client Connection Defaults / Statement Behavior", "nothing here depends on it"};
+    "Client Connection Defaults / Statement Behavior", "Cairn has no such feature"};
 static const struct pg_group authentication = {"Connections and Authentication / Authentication",
-                                               "passwords are SCRAM-SHA-256 alone"};
+                                               "passwords always use SCRAM-SHA-256"};
 static const struct pg_group connection_settings = {
     "Connections and Authentication / Connection Settings",
-    "where a node listens stands on its command line"};
+    "command-line flags set the addresses of a node"};
 static const struct pg_group ssl = {"Connections and Authentication / SSL",
-                                    "certificates lie in the store, or where --certs says"};
+                                    "certificates are in the store or in the --certs directory"};
 static const struct pg_group developer_options = {"Developer Options",
-                                                  "they steer PostgreSQL's own code"};
+                                                  "they control PostgreSQL's internals"};
 static const struct pg_group error_handling = {
-    "Error Handling", "a node starts again by itself where its service manager does"};
+    "Error Handling", "a service manager, not Cairn, restarts a failed node"};
 static const struct pg_group file_locations = {
-    "File Locations", "where a node keeps its data stands on its command line"};
+    "File Locations", "the flag --store sets the data directory"};
 static const struct pg_group lock_management = {"Lock Management",
-                                                "locks have no table of a fixed size"};
-static const struct pg_group preset_options = {"Preset Options", "a fact of the server"};
+                                                "the lock table has no fixed size"};
+static const struct pg_group preset_options = {"Preset Options",
+                                               "they report fixed properties of the server"};
 static const struct pg_group genetic_query_optimizer = {"Query Tuning / Genetic Query Optimizer",
                                                         "the planner has one way to order joins"};
 static const struct pg_group other_planner_options = {
     "Query Tuning / Other Planner Options", "the planner compares plans by their cost alone"};
 static const struct pg_group planner_cost_constants = {
-    "Query Tuning / Planner Cost Constants", "costs are those of this server's operators"};
+    "Query Tuning / Planner Cost Constants", "Cairn has its own cost model"};
 static const struct pg_group planner_method_configuration = {
     "Query Tuning / Planner Method Configuration",
     "the planner compares plans by their cost alone"};
@@ -51,40 +53,42 @@ static const struct pg_group subscribers = {"Replication / Subscribers",
 static const struct pg_group process_title = {"Reporting and Logging / Process Title",
                                               "a node is one process"};
 static const struct pg_group what_to_log = {"Reporting and Logging / What to Log",
-                                            "the node's log has lines of its own"};
+                                            "Cairn's server log has its own format and events"};
 static const struct pg_group when_to_log = {"Reporting and Logging / When to Log",
-                                            "the node's log has lines of its own"};
+                                            "Cairn's server log has its own format and events"};
 static const struct pg_group where_to_log = {"Reporting and Logging / Where to Log",
                                              "the node writes its log to standard error"};
 static const struct pg_group asynchronous_behavior = {
     "Resource Usage / Asynchronous Behavior",
     "max_parallel_workers_per_gather alone bounds the cores of a statement"};
 static const struct pg_group background_writer = {"Resource Usage / Background Writer",
-                                                  "storage decides when it writes"};
-static const struct pg_group cost_based_vacuum_delay = {"Resource Usage / Cost-Based Vacuum Delay",
-                                                        "storage cleans up after itself"};
+                                                  "the storage engine schedules its own writes"};
+static const struct pg_group cost_based_vacuum_delay = {
+    "Resource Usage / Cost-Based Vacuum Delay",
+    "compaction removes old row versions automatically"};
 static const struct pg_group disk = {"Resource Usage / Disk",
                                      "statements spill as much as they need"};
 static const struct pg_group kernel_resources = {"Resource Usage / Kernel Resources",
-                                                 "a node takes the files it needs"};
+                                                 "only the operating system limits open files"};
 static const struct pg_group memory = {"Resource Usage / Memory",
                                        "statement_mem_limit and node_mem_limit bound memory"};
 static const struct pg_group cumulative_query_and_index_statistics = {
-    "Statistics / Cumulative Query and Index Statistics", "the /metrics page measures always"};
+    "Statistics / Cumulative Query and Index Statistics",
+    "the metrics at /metrics are always collected"};
 static const struct pg_group monitoring = {"Statistics / Monitoring",
-                                           "the /metrics page measures always"};
+                                           "the metrics at /metrics are always collected"};
 static const struct pg_group other_platforms_and_clients = {
     "Version and Platform Compatibility / Other Platforms and Clients",
-    "there are no older clients to agree with"};
+    "Cairn does not emulate other systems' behavior"};
 static const struct pg_group previous_postgresql_versions = {
     "Version and Platform Compatibility / Previous PostgreSQL Versions",
-    "there are no older versions to agree with"};
+    "Cairn does not emulate earlier PostgreSQL versions"};
 static const struct pg_group archive_recovery = {
     "Write-Ahead Log / Archive Recovery", "there is no archive: Raft replicates every write"};
 static const struct pg_group archiving = {"Write-Ahead Log / Archiving",
                                           "there is no archive: Raft replicates every write"};
 static const struct pg_group checkpoints = {"Write-Ahead Log / Checkpoints",
-                                            "storage decides when it writes"};
+                                            "the storage engine schedules its own writes"};
 static const struct pg_group recovery = {"Write-Ahead Log / Recovery",
                                          "a node recovers from its own log and its peers"};
 static const struct pg_group recovery_target = {"Write-Ahead Log / Recovery Target",

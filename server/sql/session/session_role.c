@@ -129,9 +129,9 @@ static const char *qualifier_of(const struct ast_list *names, uint32_t parts)
     return n > parts ? ast_string_at(names, n - parts - 1) : NULL;
 }
 
-/* Returns the OID of the schema that a name is qualified with, or 0. Stored expressions name
- * objects by OID (catalog.h). Such a name yields its object's schema, so that it cannot be used to
- * bypass the USAGE check. */
+/* Returns the OID of the schema that a name is qualified with, or 0. Stored expressions contain
+ * OID markers in place of names (catalog.h). For a marker, this returns the schema of its object,
+ * so that a marker cannot be used to bypass the USAGE check. */
 static uint32_t find_schema(const struct catalog_view *v, const char *schema, const char *name)
 {
     const char *bound = schema && schema[0] == 1 ? schema : name && name[0] == 1 ? name : NULL;
