@@ -307,12 +307,20 @@ static void print_nodes(const struct ctl_cluster *c, const struct options *o)
 static void print_troubles(const struct ctl_cluster *c)
 {
     char text[500];
-    bool any = false;
+    int n_alive = 0;
+    for (int i = 0; i < c->n_nodes; i++)
+        n_alive += c->nodes[i].alive;
+    /* `node replace` is a membership change, which needs a quorum. */
+    bool lacks_majority = n_alive < c->n_nodes && 2 * n_alive <= c->n_nodes;
+    bool any = lacks_majority;
+    if (lacks_majority)
+        printf("no majority of the nodes is up: start the others; if they are permanently lost, "
+               "see --recover in cairnd --help\n");
     for (int i = 0; i < c->n_nodes; i++) {
         const struct ctl_node *n = &c->nodes[i];
         if (!n->alive && n->why[0] && printf("node %u is unreachable: %s\n", n->id, n->why) > 0)
             any = true;
-        if (!n->alive)
+        if (!n->alive && !lacks_majority)
             any |= printf(n->leaving
                               ? "node %u is leaving; for progress, run: cairnctl node replace %u\n"
                               : "if node %u is permanently lost, run: cairnctl node replace %u\n",
