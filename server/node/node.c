@@ -612,7 +612,7 @@ static void drain_core(struct task *task, void *arg)
 static bool drain_sessions(struct task *task, struct node *node, int looks)
 {
     for (int i = 1; i <= looks; i++) {
-        struct drain d = {.empty = !node->is_growing};
+        struct drain d = {.empty = !node->is_growing && !sequence_draws_are_running(&node->sql)};
         struct err err;
         on_each_core(task, node, drain_core, &d);
         if (d.empty)

@@ -324,12 +324,13 @@ static int draw(struct task *task, struct session *s, const struct catalog_view 
 {
     struct cat_object *now;
     struct kv_txn *changer = changer_of(s, view, obj);
-    uint64_t catalog_read = node_catalog_read_at(s->node->catalog);
     if (!m->is_cached)
         m->n_ahead = 0;
     int rc = use_sequence(task, s, view, obj, &now, err);
     if (rc)
         return rc;
+    /* This is read after use_sequence, which may have waited for a RESTART of the sequence. */
+    uint64_t catalog_read = node_catalog_read_at(s->node->catalog);
     /* A transaction that has changed the sequence does not cache, because it may roll back. */
     bool may_cache = now->relation->sequence->cache > 1 && !changer &&
                      catalog_find(view->catalog, obj->oid) == obj;

@@ -381,6 +381,17 @@ void sequence_draws_open(struct sql_node *node)
     rpc_handle(node->rpc, METHOD_DRAW, "sequence_draw", serve_draw, node);
 }
 
+bool sequence_draws_are_running(struct sql_node *node)
+{
+    struct sequence_draws *draws = node->sequence_draws;
+    if (!draws)
+        return false;
+    lock_take(&draws->lock);
+    bool any = !list_is_empty(&draws->running);
+    lock_give(&draws->lock);
+    return any;
+}
+
 void sequence_draws_close(struct sql_node *node)
 {
     struct sequence_draws *draws = node->sequence_draws;

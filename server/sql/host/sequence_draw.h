@@ -47,5 +47,8 @@ int sequence_draw(struct task *task, struct row_update *row, const struct cat_se
 /* Creates the node's queue of draws and registers the RPC handler. */
 void sequence_draws_open(struct sql_node *node);
 void sequence_draws_close(struct sql_node *node);
+/* Returns whether a call is updating a sequence. Shutdown waits for such a call as it does for a
+ * session, because a call that another node has forwarded has no session on this node. */
+bool sequence_draws_are_running(struct sql_node *node);
 
 #endif
