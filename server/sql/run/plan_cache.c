@@ -403,6 +403,14 @@ int plan_promise(struct session *s, struct prepared *pr, struct cached_plan *p, 
     return 0;
 }
 
+/* Counts a planning of the statement, and returns whether it has been planned several times. The
+ * plan of a long statement takes megabytes, so one that runs only once must not evict others. */
+static bool is_repeated(struct session *s, const struct buf *key)
+{
+    return plan_sharing_is_due(s->sql_core->plans->sharing,
+                               hash_bytes(key->data, key->len, s->view_number));
+}
+
 /* From the core's cache, else the planner. A plan is shared only if it was made of nothing but its
  * key: not of this transaction's own DDL, nor of the time. */
 static int find_or_make(struct task *task, struct session *s, struct prepared *pr,
@@ -434,7 +442,7 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
         rc = is_generic ? make_pruned_plan(task, s, pr, NULL, &p, err)
                         : share_or_make(task, s, pr, &p, err);
         if (!rc && !p->momentary && !p->literal_typmods &&
-            (pr->len <= PLAN_TEXT_MAX || p->n_params)) {
+            (pr->len <= PLAN_TEXT_MAX || (p->n_params && is_repeated(s, &key)))) {
             put_in(s, p, &key);
             metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
         }
