@@ -449,6 +449,27 @@ static bool has_before_update_trigger(struct planner *p, const struct cat_object
     return false;
 }
 
+static uint32_t root_oid(const struct catalog_view *view, const struct cat_object *table)
+{
+    const struct cat_object *parent = inherit_parent(view, table, 0);
+    return parent ? root_oid(view, parent) : table->oid;
+}
+
+/* Returns whether a table of the same partition tree has a foreign key that references `table` or
+ * one of its ancestors. */
+static bool is_self_referencing(const struct catalog_view *view, const struct cat_object *table)
+{
+    uint32_t root = root_oid(view, table);
+    for (; table; table = inherit_parent(view, table, 0))
+        for (uint32_t i = 0; i < table->relation->n_referenced_by; i++) {
+            const struct cat_object *referencing =
+                catalog_view_object(view, table->relation->referenced_by[i]);
+            if (referencing && root_oid(view, referencing) == root)
+                return true;
+        }
+    return false;
+}
+
 static struct pnode *update_or_move(struct writing *w, struct query *q, struct pnode *source,
                                     const struct partition_node *tables)
 {
@@ -465,10 +486,12 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
     if (w->rc)
         return source;
     /* If there are triggers, route row by row, so that they see the DELETE and INSERT of one row
-     * before those of the next. */
-    struct pnode *both = dispatch_create(
-        p, q, all, &stays, 2,
-        dispatch_has_triggers(p, w->rel->object) ? PLAN_ROUTE_ROWS : PLAN_ROUTE_GROUPS);
+     * before those of the next. Likewise, the ON UPDATE actions for one row must precede the
+     * foreign key checks of the next, which may reference it. */
+    bool row_by_row =
+        dispatch_has_triggers(p, w->rel->object) || is_self_referencing(p->b->view, w->rel->object);
+    struct pnode *both =
+        dispatch_create(p, q, all, &stays, 2, row_by_row ? PLAN_ROUTE_ROWS : PLAN_ROUTE_GROUPS);
     struct query *parts = arena_array(p->arena, struct query, 3);
     struct columns moved = {.p = p};
     parts[0] = parts[1] = parts[2] = *q;
