@@ -238,6 +238,8 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
             install_output(lsm, &job);
         if (pick->whole)
             lsm->skipped_keys = 0;
+        if (pick->whole && code == 0)
+            lsm->purge_backoff = 0;
         lsm->editing = false;
         wait_queue_wake_all(&lsm->idle);
     }
@@ -277,6 +279,25 @@ static bool met_damage(const struct lsm *lsm, const struct lsm_pick *pick)
     return lsm_sound_runs(lsm->version) < pick->first_run + pick->n_runs;
 }
 
+/* Cancels the requested purge, and doubles the work that scans must do to request the next one. */
+static void postpone_purge(struct lsm *lsm)
+{
+    enum { BACKOFF_MAX = 6 };
+    lsm->purge_wanted = false;
+    lsm->skipped_keys = 0;
+    if (lsm->purge_backoff < BACKOFF_MAX)
+        lsm->purge_backoff++;
+}
+
+/* A purge is optional, so it must not take the space that the log and flushes need meanwhile. */
+static bool has_space_for_purge(struct task *task, const struct lsm *lsm)
+{
+    uint64_t free_bytes, total_bytes;
+    struct err err;
+    return !fs_free_space(task, lsm->node->manifest->dir, &free_bytes, &total_bytes, &err) &&
+           free_bytes >= 2 * lsm->version->bytes + lsm->node->config.memtable_bytes_max;
+}
+
 static void compact_in_background(struct task *task, void *arg)
 {
     struct lsm *lsm = arg;
@@ -285,6 +306,8 @@ static void compact_in_background(struct task *task, void *arg)
     int code = 0;
     while (code == 0 && !lsm->closing && !atomic_load(&lsm->dropped) && pick_now(lsm, &pick)) {
         lsm_slot_take(task, lsm);
+        if (lsm->purge_wanted && !has_space_for_purge(task, lsm))
+            postpone_purge(lsm);
         if (!lsm->closing && !atomic_load(&lsm->dropped) && pick_now(lsm, &pick))
             code = lsm_run_compaction(task, lsm, &pick, &err);
         lsm_slot_give(lsm->node);
@@ -292,6 +315,8 @@ static void compact_in_background(struct task *task, void *arg)
             code = 0; /* the next pick leaves it alone */
     }
     /* On a full disk the runs stay as they are: the next flush asks again. */
+    if (code == ERR_DISK_FULL)
+        postpone_purge(lsm);
     if (code && code != ERR_DISK_FULL)
         lsm_fail(lsm->node, &err);
     lsm->compacting = false;

@@ -103,6 +103,7 @@ struct lsm {
     bool flushing, compacting;
     bool purge_wanted;     /* All runs are to be merged once the frozen memtables are flushed. */
     uint64_t skipped_keys; /* The deleted keys that scans have skipped since the last purge. */
+    uint8_t purge_backoff; /* The next purge waits for 2^purge_backoff times the usual work. */
     bool editing; /* the manifest has a compaction's edit, and `version` not yet */
     uint32_t background;        /* fibers of ours */
     struct wait_queue idle;     /* something in the background ended */

@@ -233,7 +233,8 @@ void lsm_account_skipped_keys(struct lsm *lsm)
     if (!atomic_load_explicit(&lsm->version->skipped_keys, memory_order_relaxed))
         return;
     lsm->skipped_keys += atomic_exchange(&lsm->version->skipped_keys, 0);
-    if (lsm->flushing || lsm->compacting || lsm->n_frozen || lsm->skipped_keys < purge_cost(lsm))
+    if (lsm->flushing || lsm->compacting || lsm->n_frozen ||
+        lsm->skipped_keys >> lsm->purge_backoff < purge_cost(lsm))
         return;
     lsm->skipped_keys = 0;
     if (lsm_is_damaged(lsm))

@@ -36,6 +36,7 @@ static const struct kv_schema schema = {.id = 1,
 struct queue {
     const char *optimizations;
     bool has_old_snapshot; /* The horizon does not advance. */
+    bool has_little_space;
     int periods;
     struct lsm *lsm;
     hlc_time now;
@@ -122,11 +123,27 @@ static void run_queue(struct task *task, void *arg)
     lsm_node_close(task, node);
 }
 
+static int report_little_space(struct task *task, struct env *env, const char *path,
+                               uint64_t *free_bytes, uint64_t *total_bytes, struct err *err)
+{
+    *free_bytes = 4096;
+    *total_bytes = UINT64_C(1) << 30;
+    return 0;
+}
+
+static void use_nearly_full_disk(struct env *env)
+{
+    static struct env_ops ops;
+    ops = *env->ops;
+    ops.fs_free_space = report_little_space;
+    env->ops = &ops;
+}
+
 static void run(struct queue *queue)
 {
     struct err err;
     assert_int_equal(optimization_configure(queue->optimizations, &err), 0);
-    rt_test_run(run_queue, queue);
+    rt_test_run_env(queue->has_little_space ? use_nearly_full_disk : NULL, 1, run_queue, queue);
     print_message("skipped keys for each job:");
     for (int i = 0; i < queue->periods; i++)
         print_message(" %llu", (unsigned long long)(queue->skipped[i] / PERIOD_JOBS));
@@ -172,6 +189,16 @@ static void test_same_jobs_without_bitmap_skipping(void **state)
     assert_true(queue.stats.compactions > 0);
 }
 
+/* Each request for a purge flushes the memtable, so the flushes count the requests. */
+static void test_no_purge_on_nearly_full_disk(void **state)
+{
+    struct queue queue = {
+        .optimizations = "purge_skipped_keys=20000", .has_little_space = true, .periods = 2};
+    run(&queue);
+    assert_int_equal(queue.stats.compactions, 0);
+    assert_in_range(queue.stats.flushes, 1, 3);
+}
+
 int main(void)
 {
     columns[0].absent = datum_null(PHYS_INT64);
@@ -180,6 +207,7 @@ int main(void)
         cmocka_unit_test(test_work_stays_level),
         cmocka_unit_test(test_old_snapshot),
         cmocka_unit_test(test_same_jobs_without_bitmap_skipping),
+        cmocka_unit_test(test_no_purge_on_nearly_full_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
