@@ -76,6 +76,12 @@ static bool lull(void *machine, bool on, bool anyway)
     hlc_time long_ago = hlc_make(hlc_wall_us(g->kv->hlc) - 1000000, 0);
     bool is_calm = list_is_empty(&g->serial.open); /* marks are in no log (V7) */
     g->lull = on;
+    if (!is_calm && !anyway) {
+        const struct serial_txn *oldest =
+            container_of(g->serial.open.head.next, struct serial_txn, link);
+        if (oldest->ticket < long_ago)
+            g->lull = false;
+    }
     for (size_t i = 0; g->leading && i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (!txn || txn->phase != LOCK_ACTIVE || (txn->kept && !txn->gated))
