@@ -46,7 +46,7 @@ static bool leads_database(struct task *task, struct sql_node *node, const char 
         count_tablets(task, catalog, node->store, database, tablets);
     catalog_unref(catalog);
     uint64_t own = tablets[store_node_id(node->store)];
-    for (uint32_t other = 0; other <= NODE_SET_MAX; other++)
+    for (uint32_t other = 1; other <= NODE_SET_MAX; other++)
         if (tablets[other] > own)
             return false;
     return database != 0;

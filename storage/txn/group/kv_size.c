@@ -148,6 +148,9 @@ static int serve_sizes(struct task *task, void *ctx, const struct rpc_in *in, st
         return err_set(err, ERR_PROTOCOL_VIOLATION, "sizes of tablets are malformed");
     }
     replace_sizes(kv, (uint32_t)group, sizes);
+    /* Only the leader sends sizes. A node without a replica otherwise learns of a new leader only
+     * when it sends a request to the group. */
+    store_leader_hint(kv->store, (uint32_t)group, in->from);
     return 0;
 }
 
