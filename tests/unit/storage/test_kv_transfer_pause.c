@@ -27,7 +27,7 @@ static void run_readers(struct task *task, void *arg)
     static struct cluster cluster;
     start_cluster(task, &cluster, 1, 1);
     struct kv *kv = cluster.nodes[0].kv;
-    /* The recent ticket lies in the future, so that it stays recent on a slow machine. */
+    /* The recent ticket is in the future, so that it stays recent on a slow machine. */
     hlc_time recent = hlc_make(hlc_wall_us(kv->hlc) + MINUTE_US, 0);
     hlc_time old = hlc_make(hlc_wall_us(kv->hlc) - MINUTE_US, 0);
     rt_check(pauses_writers(kv, recent, false));
