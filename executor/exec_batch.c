@@ -97,7 +97,7 @@ int batch_list_add(struct exec *x, struct batch_list *s, const struct batch *b, 
 {
     if (s->n == s->cap) {
         s->cap = s->cap ? s->cap * 2 : 8;
-        s->batches = mem_resize(s->batches, s->cap * sizeof *s->batches);
+        s->batches = mem_resize(s->batches, s->cap * sizeof(struct batch *));
     }
     struct batch *copy = batch_keep(x, b, what, err);
     if (!copy)

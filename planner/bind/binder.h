@@ -296,7 +296,7 @@ int bind_grouping(struct binder *b, struct scope *s, const struct ast_grouping_f
 int ordered_argument(struct binder *b, const struct ast_func_call *call,
                      const struct ast_node **out, struct err *err);
 int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t type,
-                 struct expr *share, struct ast_node **out, struct err *err);
+                 struct expr *fraction, struct ast_node **out, struct err *err);
 /* bind_in.c */
 int bind_in(struct binder *b, struct scope *s, const struct ast_a_expr *e, struct expr **out,
             struct err *err);

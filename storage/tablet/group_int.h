@@ -224,8 +224,8 @@ void group_steer(struct group *group);
 /* Gives the lead to the node (0 = the best one) in a lull, or `anyway` after waiting for one. */
 bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, uint32_t lull_ms,
                      bool anyway);
-/* The same once, unless it has other steps to take or the heir could not lead. */
-void group_follow_advice(struct task *task, struct group *group, uint32_t heir, uint32_t lull_ms,
+/* The same once, unless it has other steps to take or the target could not lead. */
+void group_follow_advice(struct task *task, struct group *group, uint32_t target, uint32_t lull_ms,
                          bool anyway);
 
 /* ---- group_remove.c ---- */

@@ -173,7 +173,7 @@ bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, 
 void store_set_copy_rate(struct store *store, uint64_t bytes_per_second);
 /* One try to give the group's lead to the node, if it is led here and in place: in a lull that
  * comes within lull_ms, or then `anyway`. */
-void store_give_lead(struct task *task, struct store *store, uint32_t group_id, uint32_t heir,
+void store_give_lead(struct task *task, struct store *store, uint32_t group_id, uint32_t target,
                      uint32_t lull_ms, bool anyway);
 
 /* ---- the roster (membership.md) ---- */

@@ -65,7 +65,7 @@ static int lock_contents(struct ddl *d, uint32_t db_oid, struct err *err)
         if (obj->db_oid != db_oid || !obj->relation || obj->relation->kind != 'r' ||
             !obj->relation->schema)
             continue;
-        buf_put(&schemas, &obj->relation->schema, sizeof obj->relation->schema);
+        buf_put(&schemas, &obj->relation->schema, sizeof(struct kv_schema *));
         n++;
     }
     int rc = kv_table_locks_acquire(d->task, d->txn, (const struct kv_schema *const *)schemas.data,
