@@ -6,7 +6,11 @@ start_cluster "$1"
 build=$1
 set --
 for file in tests/sql/isolation/*.iso; do
-    # A node with several cores refreshes the row estimates in pg_class only periodically.
-    [ "${CORES:-1}" -gt 1 ] && [ "${file##*/}" = analyze.iso ] || set -- "$@" "$file"
+    # A node with several cores refreshes its estimates of table sizes only periodically. These
+    # files need the estimate right after a load, for pg_class and for the choice of an index.
+    case ${file##*/} in
+    analyze.iso | serializable_index.iso) [ "${CORES:-1}" -eq 1 ] || continue ;;
+    esac
+    set -- "$@" "$file"
 done
 "$build/tests/sql/iso" --url "$URLS" "$@"
