@@ -73,6 +73,14 @@ static void fill_random(struct env *env, void *out, size_t len)
 extern int mallctl(const char *name, void *old, size_t *old_len, void *new_value, size_t new_len)
     __attribute__((weak));
 
+/* Returns the part of an address space limit that is left for data. Libraries, thread stacks and
+ * the allocator's arenas take about 256 MB of it in an idle node, without using that memory. */
+static uint64_t usable_bytes(uint64_t address_space)
+{
+    const uint64_t reserved = (uint64_t)256 << 20;
+    return address_space > 2 * reserved ? address_space - reserved : address_space / 2;
+}
+
 static void get_memory(struct env *env, struct env_memory *out)
 {
     *out = (struct env_memory){0};
@@ -104,8 +112,8 @@ static void get_memory(struct env *env, struct env_memory *out)
     if (allowed && allowed < out->system_total_bytes)
         out->system_total_bytes = allowed;
     struct rlimit space; /* ulimit -v */
-    if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur < out->system_total_bytes)
-        out->system_total_bytes = space.rlim_cur;
+    if (getrlimit(RLIMIT_AS, &space) == 0 && usable_bytes(space.rlim_cur) < out->system_total_bytes)
+        out->system_total_bytes = usable_bytes(space.rlim_cur);
     if (mallctl) {
         uint64_t epoch = 1;
         size_t n = sizeof epoch, allocated = 0, m = sizeof allocated;
