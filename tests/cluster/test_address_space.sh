@@ -25,5 +25,6 @@ refused "copies in an ordered aggregate" \
     "SELECT max(x ORDER BY g) FROM $large, generate_series(1, 100) g"
 refused "copies in a result row" "SELECT $many FROM $large"
 refused "copies in a row of COPY" "COPY (SELECT $many FROM $large) TO STDOUT (FORMAT binary)"
-check "a value that fits" 80000000 "$(sql "$url" -c "SELECT length(x || x) FROM $large")"
+check "a value that fits" 50000000 \
+    "$(sql "$url" -c "SELECT length(x || x) FROM repeat('xxxxxxxxxx', 2500000) x")"
 end_rounds
