@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/config/flag.h"
+#include "base/control_character.h"
 #include "base/mem.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/cairnctl_ask.h"
@@ -73,18 +74,12 @@ struct checking {
 
 /* ---- output ---- */
 
-static size_t control_length(const char *at)
-{
-    const unsigned char *p = (const unsigned char *)at;
-    return *p < 0x20 || *p == 0x7f ? 1 : *p == 0xc2 && p[1] >= 0x80 && p[1] < 0xa0 ? 2 : 0;
-}
-
 /* Replaces control characters with '?'. Table owners choose the names that are printed, and must
  * not be able to send control sequences to the administrator's terminal. */
 static void make_printable(char *text)
 {
     for (; *text; text++)
-        memset(text, '?', control_length(text));
+        memset(text, '?', control_character_size(text, 2));
 }
 
 /* Returns the end of the JSON string or flat object that begins at `at`. *has_control tells whether
@@ -93,7 +88,7 @@ static const char *find_end(const char *at, bool *has_control)
 {
     bool is_object = *at == '{', in_string = !is_object;
     for (at++; *at && (in_string ? is_object || *at != '"' : *at != '}'); at++) {
-        *has_control |= control_length(at) || (*at == '\\' && !strchr("\"\\/", at[1]));
+        *has_control |= control_character_size(at, 2) || (*at == '\\' && !strchr("\"\\/", at[1]));
         in_string ^= *at == '"';
         at += *at == '\\' && at[1];
     }
