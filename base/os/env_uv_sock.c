@@ -639,7 +639,8 @@ static void on_connection(uv_stream_t *stream, int status)
         uv_sock_close(&s->sock);
         return;
     }
-    if (!keep_files(s)) {
+    /* A closed listener stays open until its acceptor has run, which must find no connection. */
+    if (l->closing || !keep_files(s)) {
         uv_sock_close(&s->sock);
         return;
     }
@@ -799,7 +800,7 @@ int uv_listener_accept(struct task *task, struct listener *listener, struct sock
             uv_close((uv_handle_t *)&l->tcp, on_listener_closed);
             return err_set(err, ERR_CONNECTION_FAILURE, "listener is closed");
         }
-        if (task_park(task, TASK_FOREVER) == PARK_CANCELED) {
+        if (task_park(task, TASK_FOREVER) == PARK_CANCELED && !l->closing) {
             l->acceptor = NULL;
             return task_cancel_error(task, err);
         }
