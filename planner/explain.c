@@ -170,6 +170,8 @@ static void put_summary(const struct explain_summary *s, struct buf *out)
     if (!s->execution)
         return;
     buf_printf(out, "Peak Memory: %llu kB\n", (unsigned long long)s->peak_kb);
+    if (s->round_trips)
+        buf_printf(out, "Round Trips: %u\n", s->round_trips);
     buf_printf(out, "Execution Time: %.3f ms\n", s->execution_ms);
 }
 

@@ -332,6 +332,8 @@ void plan_explain_tree(const struct plan *plan, const struct plan_actual *actual
         put_number(&t, &query, "Planning Time", 3, summary->planning_ms);
     if (summary->execution) {
         put_number(&t, &query, "Peak Memory", 0, (double)summary->peak_kb);
+        if (summary->round_trips)
+            put_number(&t, &query, "Round Trips", 0, summary->round_trips);
         put_number(&t, &query, "Execution Time", 3, summary->execution_ms);
     }
     close_group(&t, &query, "Query");

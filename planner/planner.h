@@ -42,6 +42,7 @@ struct explain_summary {
     bool planning, execution; /* which of them are told */
     double planning_ms, execution_ms;
     uint64_t peak_kb;
+    uint32_t round_trips; /* To other nodes. Shown only if there were any. */
 };
 /* EXPLAIN's text: lines, or one document. actual: per operator id, NULL = estimates only. Lines
  * with costs and timing of a plan that ran also tell what each pipeline was predicted to take and

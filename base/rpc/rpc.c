@@ -489,6 +489,7 @@ static int call_over(struct task *task, struct rpc_conn *conn, const struct rpc_
     struct rpc_header h =
         rpc_call_header(call, RPC_REQUEST, corr, until == TASK_FOREVER ? 0 : until - start);
     metric_add(metrics, METRIC_rpc_requests_sent, 1);
+    task->round_trips++;
     int rc = rpc_conn_send_long(task, conn, &h, call->msg, call->payload, err);
     if (rc && !p.done)
         give_up(conn, call, corr);

@@ -72,8 +72,9 @@ struct rpc_version {
  * 7: tables move to other tablets, groups become more; 8: privileges, inheritance, serializable
  * and prepared transactions, files that are compressed or sealed; 9: large objects, objects of
  * text search and statistics, revoked certificates, a leader's last read in its hand-over, files
- * of big transactions that are adopted */
-enum { RPC_LEVEL = 9 };
+ * of big transactions that are adopted; 10: combined transaction requests, co-located tables, and
+ * reads on followers */
+enum { RPC_LEVEL = 10 };
 
 struct rpc_config {
     uint8_t cluster_id[16];

@@ -294,6 +294,7 @@ int rpc_stream_open(struct task *task, struct rpc *rpc, const struct rpc_call *c
     intmap_put(&conn->streams, s->corr, s);
     struct rpc_header h = rpc_call_header(call, RPC_STREAM_OPEN, s->corr, call->timeout_ns);
     rpc_conn_send(conn, &h, call->msg, call->payload);
+    task->round_trips++;
     *out = s;
     return 0;
 }

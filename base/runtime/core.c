@@ -223,6 +223,7 @@ struct call_msg {
     struct task *caller;
     enum task_class cls;
     bool done;
+    uint32_t round_trips;
     struct task *callee; /* the target core's; NULL: not begun, or fn returned */
 };
 
@@ -231,6 +232,7 @@ static void finish_call(struct core *core, struct core_msg *msg)
     (void)core;
     struct call_msg *call = container_of(msg, struct call_msg, msg);
     call->done = true;
+    call->caller->round_trips += call->round_trips;
     task_wake(call->caller);
 }
 
@@ -238,6 +240,7 @@ static void run_call(struct task *task, void *arg)
 {
     struct call_msg *call = arg;
     call->fn(task, call->arg);
+    call->round_trips = task->round_trips;
     call->callee = NULL;
     core_post(call->caller->core, &call->msg, finish_call);
 }

@@ -122,6 +122,8 @@ void task_release(struct task *task)
         struct task_group *group = task->group;
         list_remove(&task->group_link);
         group->running--;
+        if (task->round_trips > group->round_trips)
+            group->round_trips = task->round_trips;
         if (group->waiter)
             task_wake(group->waiter);
     }
@@ -377,6 +379,8 @@ struct task *task_group_spawn(struct task_group *group, enum task_class cls, con
                               task_fn *fn, void *arg)
 {
     struct task *task = start_task(group->core, cls, name, fn, arg);
+    const struct task *parent = task_running();
+    task->round_trips = parent ? parent->round_trips : 0;
     task->group = group;
     list_push_back(&group->children, &task->group_link);
     group->running++;
@@ -414,6 +418,8 @@ int task_group_wait(struct task *task, struct task_group *group, struct err *err
         }
     }
     group->waiter = NULL;
+    if (group->round_trips > task->round_trips)
+        task->round_trips = group->round_trips;
     if (own.code) {
         if (err)
             *err = own;

@@ -110,6 +110,9 @@ struct task {
     struct task *joiner;
     /* The ticket of the statement that the fiber runs (admit_queue.h), or NULL. */
     struct admit_ticket *ticket;
+    /* The number of answers from other nodes that the task has awaited one after the other. Of the
+     * children that it has waited for, the one with the most counts. */
+    uint32_t round_trips;
     void *local;              /* free for the owner of the fiber (a session, a statement) */
     uint64_t id;              /* unique on its core, for logs */
     struct core_msg wake_msg; /* task_wake_from_thread */
@@ -205,6 +208,7 @@ struct task_group {
     struct list children;
     struct task *waiter;
     uint32_t running;
+    uint32_t round_trips; /* The largest count of a child that has ended. */
     struct err first;
 };
 

@@ -212,7 +212,9 @@ static int handle_messages(struct task *task, struct pg_conn *c, bool *over, str
             *over = !rc;
             return rc;
         }
+        task->round_trips = 0;
         rc = message_handle(task, c, type, &body, over, err);
+        metric_add(c->core->metrics, METRIC_sql_round_trips, task->round_trips);
         let_message_go(c);
         if (c->charged_bytes) {
             release_message(c);

@@ -29,7 +29,7 @@ struct kv_node_config {
     uint64_t spill_bytes;    /* rows of one transaction in one group beyond which they leave the
                                 leader's memory; 0 = 2 MiB */
     uint64_t retention_us;   /* versions younger than this are kept for readers; 0 = 5 s */
-    uint32_t faults;         /* planted bugs, storage/txn/entry/txn_fault.h; tests only */
+    uint64_t faults;         /* planted bugs, storage/txn/entry/txn_fault.h; tests only */
     uint64_t recover_us;     /* an open outcome this old is looked into; 0 = 200 ms */
     bool recover_unasked; /* without asking the gateway first; tests only: recovery may start at any
                              moment */

@@ -23,7 +23,7 @@
 
 struct kv_sim_config {
     uint64_t seed;
-    uint32_t faults;  /* planted bugs */
+    uint64_t faults;  /* planted bugs */
     uint32_t n_nodes; /* 0 = 3 */
     uint32_t work_ms; /* virtual; 0 = 4000 */
     bool no_nemesis;

@@ -10,7 +10,7 @@
 
 static const struct {
     const char *name;
-    uint32_t fault;
+    uint64_t fault;
 } bugs[] = {
     {"lost-prepare", TXN_FAULT_LOST_PREPARE},
     {"lock-only-left-out", TXN_FAULT_LOCK_ONLY_LEFT_OUT},

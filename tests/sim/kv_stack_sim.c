@@ -38,7 +38,7 @@ struct world {
     struct kv_sim_result *result;
     struct kv_work *work;
     struct prng prng; /* the clients' */
-    uint32_t faults;
+    uint64_t faults;
     uint64_t spill_bytes; /* small in half of the runs: nearly every transaction is a big one */
     bool calm, set_up, over, tidy;
     struct store_config settings;
@@ -357,7 +357,7 @@ static uint64_t read_world(void *sim)
     return sim_now(sim);
 }
 
-static void run_seed(uint64_t seed, uint32_t faults, bool verbose, struct kv_sim_result *result)
+static void run_seed(uint64_t seed, uint64_t faults, bool verbose, struct kv_sim_result *result)
 {
     struct world *w = calloc(1, sizeof *w);
     if (!w)
@@ -401,7 +401,7 @@ static void run_seed(uint64_t seed, uint32_t faults, bool verbose, struct kv_sim
     result->virtual_ms = sim_now(w->sim) / SIM_MS;
 }
 
-static void run_apart(uint64_t seed, uint32_t faults, bool verbose, struct kv_sim_result *result)
+static void run_apart(uint64_t seed, uint64_t faults, bool verbose, struct kv_sim_result *result)
 {
     int fds[2], status;
     if (pipe(fds))
@@ -426,7 +426,7 @@ static void run_apart(uint64_t seed, uint32_t faults, bool verbose, struct kv_si
 int main(int argc, char **argv)
 {
     uint64_t from = 1, to = 10, failures = 0;
-    uint32_t faults = 0;
+    uint64_t faults = 0;
     bool verbose = false;
     struct kv_sim_result sum = {0}, one, twin;
     for (int i = 1; i < argc; i++) {
@@ -436,7 +436,7 @@ int main(int argc, char **argv)
             if (!strncmp(end, "..", 2))
                 to = strtoull(end + 2, NULL, 10);
         } else if (!strcmp(argv[i], "--fault") && i + 1 < argc) {
-            faults = (uint32_t)strtoul(argv[++i], NULL, 0);
+            faults = strtoull(argv[++i], NULL, 0);
         } else if (!strcmp(argv[i], "--verbose")) {
             verbose = true;
         } else {

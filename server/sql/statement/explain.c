@@ -131,6 +131,7 @@ static int run_for_actuals(struct task *task, struct session *s, struct portal *
                            struct explain_summary *summary, struct buf *out, struct err *err)
 {
     uint64_t start = env_mono_ns(s->node->env);
+    uint32_t earlier_round_trips = task->round_trips;
     int rc = 0;
     p->timing = x->show.timing;
     rc = portal_open_waiting(task, s, p, err);
@@ -147,6 +148,7 @@ static int run_for_actuals(struct task *task, struct session *s, struct portal *
     }
     summary->execution = x->summary;
     summary->execution_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6;
+    summary->round_trips = task->round_trips - earlier_round_trips;
     summary->peak_kb = p->account.peak_bytes / 1024;
     plan_explain(bytes, exec_actuals(p->exec), &x->show, summary, out);
     return 0;

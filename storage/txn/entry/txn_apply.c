@@ -12,7 +12,7 @@
 struct applying {
     struct group_apply *apply;
     struct group *group;
-    uint32_t faults;
+    uint64_t faults;
     const struct txn_command *c;
     struct txn_answer *answer;
 };
@@ -908,7 +908,7 @@ static void expire_letter(struct applying *a, char letter, hlc_time before)
     buf_done(&keys);
 }
 
-void txn_apply(struct group_apply *apply, uint32_t faults, const struct txn_command *command,
+void txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_command *command,
                const uint8_t *bytes, size_t size, struct txn_answer *answer, txn_apply_seen *seen,
                void *arg)
 {

@@ -3,6 +3,8 @@
 #ifndef CAIRN_STORAGE_TXN_TXN_FAULT_H
 #define CAIRN_STORAGE_TXN_TXN_FAULT_H
 
+#include <stdint.h>
+
 enum txn_fault {
     TXN_FAULT_LOST_PREPARE = 1 << 0,       /* apply answers "prepared" and keeps nothing */
     TXN_FAULT_LOCK_ONLY_LEFT_OUT = 1 << 1, /* groups with locks but no rows are no participants */
@@ -35,5 +37,8 @@ enum txn_fault {
     TXN_FAULT_ADOPTS_OUTDATED = 1 << 25, /* ... with rows that were written again */
     TXN_FAULT_TRAIL_UNREAD = 1 << 26, /* a reading does not wait for its own rows that trail */
 };
+
+/* An enumerator has only 31 bits, so the further bugs are macros. */
+#define TXN_FAULT_BIT(n) (UINT64_C(1) << (n))
 
 #endif

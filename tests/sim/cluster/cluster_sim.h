@@ -34,7 +34,7 @@ enum { CLUSTER_NODES = 3, CLUSTER_NODES_MAX = 5, CLUSTER_SQL_PORT = 7432 };
 struct cluster_config {
     uint64_t seed;
     uint32_t work_ms; /* how long the load runs; 0: drawn */
-    uint32_t faults;  /* planted bugs: storage/txn/entry/txn_fault.h */
+    uint64_t faults;  /* planted bugs: storage/txn/entry/txn_fault.h */
     uint32_t store_bugs; /* and those of storage/tablet/store.h */
     uint32_t changes; /* kinds of schema changes: cluster_change.h */
     bool members;     /* nodes join, leave, stay dead and lose their disks; all is evened out */

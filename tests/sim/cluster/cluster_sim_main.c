@@ -131,7 +131,7 @@ static bool take_value(struct orders *o, const char *name, const char *value)
     else if (!strcmp(name, "--ms"))
         o->config.work_ms = (uint32_t)atoi(value);
     else if (!strcmp(name, "--fault"))
-        o->config.faults = (uint32_t)strtoul(value, NULL, 0);
+        o->config.faults = strtoull(value, NULL, 0);
     else if (!strcmp(name, "--store-bug"))
         o->config.store_bugs = (uint32_t)strtoul(value, NULL, 0);
     else
