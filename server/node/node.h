@@ -49,7 +49,7 @@ struct node_config {
     const char *recover; /* the node does not serve, but does this and ends: quorum_recovery.h */
     uint64_t build;   /* struct rpc_version */
     uint32_t level;   /* likewise; 0 = the program's. The simulator plays older ones */
-    uint32_t txn_faults; /* planted bugs, storage/txn/entry/txn_fault.h; the simulator's alone */
+    uint64_t txn_faults; /* planted bugs, storage/txn/entry/txn_fault.h; the simulator's alone */
     /* node_security.h. All zero: no TLS and no passwords. */
     const struct env_local *local;
     bool is_secure, is_demo;
