@@ -100,6 +100,8 @@ struct exec_env {
     const uint16_t *shards;
     uint16_t n_shards;
     uint64_t (*row_id)(void *ctx); /* hidden row ids: cluster-unique, rising */
+    /* Returns a row ID that puts a row of a co-located table into the shard of `bucket`. */
+    uint64_t (*row_id_in_bucket)(void *ctx, uint32_t bucket, uint32_t n_shards);
     void *row_id_ctx;
     /* *settled false: a violation that may not wait. May be NULL where nothing is written. */
     int (*foreign)(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,

@@ -61,8 +61,8 @@ struct kv_column {
     uint32_t id;       /* stable, never reused within the storage */
     uint8_t kind;      /* enum phys_kind */
     int16_t dec_scale; /* -1 unless a scaled decimal */
-    struct datum
-        absent; /* what a row written before this column existed reads as (null included) */
+    /* What a row written before this column existed reads as (null included). */
+    struct datum absent;
 };
 
 struct kv_key_part {
@@ -79,6 +79,7 @@ struct kv_schema {
     uint16_t n_key;        /* >= 1 */
     uint16_t n_shards;     /* >= 1 */
     uint16_t n_hash_parts; /* leading key parts that choose the shard; 0 when n_shards == 1 */
+    uint8_t hash_method;   /* enum kv_hash_method (kv_schema.h) */
     uint32_t *groups; /* [n_shards] initial placement, filled by kv_storage_create; opaque above */
     struct kv_column *columns;
     struct kv_key_part *key;
@@ -250,8 +251,7 @@ struct kv_scan_spec {
     uint16_t n_columns;
     uint16_t n_tests;
     const struct kv_test *tests;
-    const struct kv_span
-        *spans; /* none = everything. Ascending and disjoint unless all are points */
+    const struct kv_span *spans; /* none = all rows. Ascending and disjoint unless all are points */
     uint32_t n_spans;
     bool with_key;  /* one more output column at the end: the row's key bytes (BYTES) */
     bool with_span; /* one more output column after that: INT32 ordinal of the span a row came from

@@ -20,6 +20,14 @@
 
 #include "storage/kv.h"
 
+/* How the first n_hash_parts key parts determine the shard. The values are stored. All but
+ * KV_HASH_PREFIX need cluster version KV_LEVEL_ROUND_TRIPS (resharding.md, C1). */
+enum kv_hash_method {
+    KV_HASH_PREFIX, /* A hash of the bytes of all these parts. */
+    KV_HASH_VALUE,  /* The bucket of the value of the last of these parts. */
+    KV_HASH_ROW_ID, /* The last of these parts is a row ID. If negative, it contains its bucket. */
+};
+
 /* base/encoding/key.h's description of key part i. */
 struct key_part kv_schema_key_part(const struct kv_schema *schema, uint32_t i);
 /* Column index by stable id, or -1. */

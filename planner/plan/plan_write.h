@@ -116,6 +116,7 @@ struct plan_target {
     struct plan_list checks;       /* offsets of struct plan_check */
     struct plan_list foreign_keys; /* offsets of struct plan_foreign_key, in firing order */
     bool hidden_rowid;
+    plan_off distribution; /* struct plan_key_part that gives new row IDs their bucket, or 0 */
     struct plan_list generated; /* offsets of struct plan_generated */
     struct plan_list triggers;  /* offsets of struct plan_trigger, in the order of their names */
     /* The statement names a table above this one, whose transition tables get the rows too: where

@@ -93,6 +93,7 @@ struct sql_node {
     struct admit_queue *admit_queue;
     struct spill_space spill;          /* temporary files of statements */
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
+    struct row_id_buckets *row_ids;    /* the same for co-located tables (row_id.h) */
     _Atomic uint64_t last_txid_tick;   /* session_txid.h */
     struct txid_table *txids;
     struct sequence_draws *sequence_draws; /* host/sequence_draw.h */

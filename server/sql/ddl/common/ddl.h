@@ -22,6 +22,7 @@ struct index_build {
         BUILD_NONE,
         BUILD_ANALYZE,
         BUILD_TABLES,
+        BUILD_FAMILY, /* The tables behind `table` that are co-located with `root` are resharded. */
         BUILD_DRAIN,
         BUILD_FILL,
         BUILD_READY,
