@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/crypto/keyring.h"
 #include "base/runtime/log.h"
 #include "server/node/node.h"
@@ -49,7 +50,9 @@ static void note_ready(void *arg)
     const struct cluster_config *config = m->w->config;
     struct settings *set = &m->node->sql.defaults->s;
     m->ready = true;
-    set->leader_follows_workload = false; /* The checks count leader changes. */
+    set->leader_follows_workload = leaders_follow_workload(config);
+    if (config->round_trips)
+        set->rebalance_delay = -1;
     if (config->members) {
         set->node_dead_timeout = 1500;
         set->rebalance_delay = m->w->evens_out ? 300 : -1;
@@ -438,6 +441,8 @@ static void run_load(struct world *w, uint32_t ms)
 {
     struct prng *prng = sim_prng(w->sim);
     double rate = (0.1 + 0.3 * prng_double(prng)) / (w->config->members ? 2 : 1);
+    if (leaders_follow_workload(w->config))
+        leaders_attract(w);
     if (w->config->slow_disk)
         slow_down(w);
     if (w->config->duplicates)
@@ -561,6 +566,12 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
+    if (config->round_trips) {
+        round_trips_run(w);
+        return;
+    }
+    if (leaders_follow_workload(config)) /* A light load costs less time to simulate. */
+        optimization_values[OPTIMIZATION_ID_leader_follow_requests] = 1;
     sim_net_replay(w->sim, !config->calm && config->seed % 2 ? SIM_REPLAY_CHANCE : 0);
     sim_node_start(w->sim, w->n, cluster_work_run, work);
     if (!sim_run_until(w->sim, is_served, w, 60 * SIM_SECOND))

@@ -10,6 +10,7 @@
  *                          copies against each other, locks left behind
  *     cluster_members.c    an operator, where up to five machines come and go
  *     cluster_starve.c     nodes that are starved of CPU
+ *     cluster_leaders.c    planned leadership transfers, and leaders that follow the clients
  *     cluster_damage.c     bits that flip on one machine's disk
  *     cluster_versions.c   older and newer programs, there and back, and an operator who finalises
  *     cluster_backup.c     cairnctl's own backups and restores, in cluster_backup_env.c
@@ -46,6 +47,7 @@ struct cluster_config {
     bool big;         /* a transaction of a few rows spills, and its files are adopted */
     bool duplicates;  /* Every request is served twice, while an operator takes orders back. */
     bool starved;     /* The nodes are starved of CPU and stand still in turn. */
+    bool round_trips; /* Round trips are measured instead: cluster_round_trips.c. */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
 };
@@ -56,6 +58,7 @@ struct cluster_result {
     uint64_t trace_hash, events, virtual_ms;
     uint32_t committed, refused, unknown, reads, ddl, changes, boots, crashes, wipes;
     uint32_t rosters, groups, flips, finalised, backups, restores;
+    uint32_t attracted; /* Leaderships that followed the clients. */
 };
 
 void cluster_sim_run(const struct cluster_config *config, struct cluster_result *result);

@@ -17,6 +17,8 @@
  *       --backup                   a backup is taken all along, and restored
  *       --big                      a few rows make a big transaction, whose files are adopted
  *       --everything               members, all changes, damage, versions and backup
+ *       --round-trips              measures typical transactions, and fails above their limits
+ *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
  *       --store-bug BITS           one of store.h
  *       --verbose                  logs and faults to stderr
@@ -29,6 +31,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/config/optimization.h"
 #include "tests/sim/cluster/cluster_change.h"
 
 static double seconds(void)
@@ -85,7 +88,7 @@ static int usage(void)
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
                     "[--lanes] [--starved] [--duplicates] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
-                    "[--verbose]\n");
+                    "[--round-trips] [--optimizations TEXT] [--verbose]\n");
     return 2;
 }
 
@@ -106,7 +109,27 @@ static void add_up(struct cluster_result *sum, const struct cluster_result *one)
     sum->finalised += one->finalised;
     sum->backups += one->backups;
     sum->restores += one->restores;
+    sum->attracted += one->attracted;
     sum->virtual_ms += one->virtual_ms;
+}
+
+static void print_totals(const struct cluster_config *config, const struct cluster_result *sum,
+                         double elapsed)
+{
+    printf("cluster_sim: %u committed, %u refused, %u unknown, %u reads, %u tables made and "
+           "dropped, %u changes, %u starts, %u crashes, %.0f s simulated in %.1f s\n",
+           sum->committed, sum->refused, sum->unknown, sum->reads, sum->ddl, sum->changes,
+           sum->boots,
+           sum->crashes, (double)sum->virtual_ms / 1e3, elapsed);
+    if (config->members)
+        printf("cluster_sim: %u rosters, %u groups, %u disks emptied\n", sum->rosters,
+               sum->groups, sum->wipes);
+    if (config->damage || config->versions || config->backup)
+        printf("cluster_sim: %u bits flipped, %u upgrades finalised, %u files backed up, "
+               "%u moments restored\n",
+               sum->flips, sum->finalised, sum->backups, sum->restores);
+    if (sum->attracted)
+        printf("cluster_sim: %u leaders followed the clients\n", sum->attracted);
 }
 
 struct orders {
@@ -126,6 +149,10 @@ static bool take_value(struct orders *o, const char *name, const char *value)
     }
     if (!strcmp(name, "--changes"))
         return change_parse(value, &o->config.changes);
+    if (!strcmp(name, "--optimizations")) {
+        struct err err;
+        return !optimization_configure(value, &err);
+    }
     if (!strcmp(name, "--seconds"))
         o->patience = atof(value);
     else if (!strcmp(name, "--ms"))
@@ -154,6 +181,10 @@ static bool take_flag(struct orders *o, const char *name)
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (!strcmp(name, flags[i].name))
             return *flags[i].is_set = true;
+    if (!strcmp(name, "--round-trips")) {
+        o->to = o->from;
+        return c->calm = c->round_trips = true;
+    }
     if (strcmp(name, "--everything") != 0)
         return false;
     c->members = c->damage = c->versions = c->backup = true;
@@ -180,23 +211,14 @@ int main(int argc, char **argv)
         run_seed(config, o.twice || config->seed % 50 == 0, &one);
         if (one.failed)
             printf("seed %llu: %s\n", (unsigned long long)config->seed, one.what);
-        else if (o.from == o.to)
+        else if (o.from == o.to && !config->round_trips)
             printf("seed %llu: trace %016llx\n", o.from, (unsigned long long)one.trace_hash);
         fflush(stdout);
         bad += one.failed;
         add_up(&sum, &one);
     }
-    printf("cluster_sim: %u committed, %u refused, %u unknown, %u reads, %u tables made and "
-           "dropped, %u changes, %u starts, %u crashes, %.0f s simulated in %.1f s\n",
-           sum.committed, sum.refused, sum.unknown, sum.reads, sum.ddl, sum.changes, sum.boots,
-           sum.crashes, (double)sum.virtual_ms / 1e3, seconds() - start);
-    if (config->members)
-        printf("cluster_sim: %u rosters, %u groups, %u disks emptied\n", sum.rosters,
-               sum.groups, sum.wipes);
-    if (config->damage || config->versions || config->backup)
-        printf("cluster_sim: %u bits flipped, %u upgrades finalised, %u files backed up, "
-               "%u moments restored\n",
-               sum.flips, sum.finalised, sum.backups, sum.restores);
+    if (!config->round_trips)
+        print_totals(config, &sum, seconds() - start);
     printf("%llu passed, %llu failed\n", done - bad, bad);
     return bad != 0;
 }

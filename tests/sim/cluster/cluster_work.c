@@ -448,7 +448,7 @@ static void work_once(struct client *cl)
         do_count(cl);
     else if (what < 83)
         do_read(cl);
-    else if (what < 97)
+    else if (what < 97 || cl->w->is_leisurely)
         do_look_up(cl);
     else
         do_table(cl);
@@ -462,6 +462,11 @@ static void run_client(struct task *task, void *arg)
     struct cluster_work *w = cl->w;
     cl->task = task;
     while (!w->stop && !w->result->failed) {
+        if (w->is_leisurely) {
+            client_pause(cl, 50 * w->n_clients);
+            sql_close(&cl->c);
+            work_connect(task, &cl->c, w->favorite_node - 1);
+        }
         if (cl->c.sock && !client_chance(cl, 0.05)) {
             work_once(cl);
             if (client_chance(cl, 0.2))
@@ -469,7 +474,10 @@ static void run_client(struct task *task, void *arg)
             continue;
         }
         sql_close(&cl->c);
-        if (!work_connect(task, &cl->c, (uint32_t)client_draw(cl, cl->w->n_nodes)))
+        uint32_t node = (uint32_t)client_draw(cl, cl->w->n_nodes);
+        if (w->favorite_node && client_chance(cl, 0.7))
+            node = w->favorite_node - 1;
+        if (!work_connect(task, &cl->c, node))
             client_pause(cl, 100);
     }
     sql_done(&cl->c);

@@ -53,6 +53,8 @@ struct cluster_work {
     bool stop;       /* clients end */
     uint32_t checks; /* so many times everything is to be read */
     bool over;
+    uint32_t favorite_node; /* Clients connect mostly to this node, counted from 1. 0 is none. */
+    bool is_leisurely;      /* Clients pause after every transaction, and use only that node. */
     /* progress */
     bool ready;
     uint32_t running, checked;

@@ -52,6 +52,20 @@ void world_stop(struct world *w, uint32_t i, uint64_t down_ns);
  * otherwise 0. */
 uint32_t world_count_settled(const struct world *w);
 
+/* Measures the round trips of typical transactions, instead of running the workload. */
+void round_trips_run(struct world *w);
+
+/* Returns the machine that leads the group, or NULL. */
+struct machine *leaders_find(struct world *w, uint32_t group);
+/* Asks the group's leader, if there is one, to transfer the leadership. Unless the transfer is
+ * forced, it happens only at a moment when no transaction holds locks in the group. */
+void leaders_move(struct world *w, uint32_t group, const struct machine *to, bool is_forced);
+/* Returns whether the setting leader_follows_workload is on in this run. */
+bool leaders_follow_workload(const struct cluster_config *config);
+/* Makes the clients prefer a node that does not lead their data, and waits a limited time for the
+ * leadership to follow them. */
+void leaders_attract(struct world *w);
+
 /* Flips a bit in a table file, the WAL or the manifest of the machine w->frail. */
 void damage_disk(struct world *w);
 

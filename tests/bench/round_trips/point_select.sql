@@ -1,0 +1,1 @@
+SELECT abalance FROM accounts WHERE aid = :i;

@@ -1,0 +1,1 @@
+CALL tpcb(:i, 3, 1, 7, NULL);
