@@ -119,6 +119,7 @@ struct sql_core {
     struct list strangers;      /* those of them that have not logged in, the oldest first */
     uint32_t n_connections, n_strangers;
     uint64_t let_pass[64]; /* audit.c: what it has told of late */
+    struct forward_core *forward; /* statement/forward.h */
 };
 struct sql_core *sql_core_of(struct core *core);
 
@@ -269,6 +270,7 @@ struct session {
     uint64_t view_changes; /* catalog_overlay_stamp then */
     uint32_t search_path[32];
     struct session_temp temp;
+    struct session_forward *forward; /* session_forward.h; NULL for most statements */
     struct notify_session *notify; /* server/sql/notify; NULL until LISTEN or NOTIFY */
 
     struct hashmap prepared;  /* by name */
