@@ -7,7 +7,8 @@
  *
  * - A check that passes now would also pass when its event fires. The referenced row is locked, and
  *   if the transaction itself breaks the key in between, that write has a check of its own. Checks
- *   that do not pass stay pending and report their errors in order.
+ *   that do not pass stay pending and report their errors in order. The referenced rows of all
+ *   foreign keys are first looked for together (lock_parents), which settles nearly all checks.
  * - ON DELETE actions run as one statement for many keys if the session finds that the order of all
  *   the cascades does not matter (trigger_host.is_order_free).
  */
@@ -249,6 +250,93 @@ static bool may_batch_actions(struct firing *firing)
     return firing->may_batch_actions;
 }
 
+/* Counts the events of the written table events[0].source in which step `index` is in `state`. */
+static uint32_t count_steps(const struct event *events, uint32_t count, uint32_t index,
+                            uint8_t state)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < count; i++)
+        n += events[i].source == events[0].source && events[i].states[index] == state;
+    return n;
+}
+
+/* Returns the keys of the `n` events that count_steps has counted, and stores pointers to the
+ * states of their step in `states`. */
+static struct datum *collect_keys(struct event *events, uint32_t index, uint8_t state, uint32_t n,
+                                  uint8_t **states, struct arena *arena)
+{
+    struct after_source *source = events[0].source;
+    const struct after_step *step = &source->steps[index];
+    const struct plan_foreign_key *plan = step->key.plan;
+    struct datum *keys = arena_array(arena, struct datum, (size_t)n * plan->columns.n);
+    for (uint32_t i = 0, k = 0; k < n; i++) {
+        if (events[i].source != source || events[i].states[index] != state)
+            continue;
+        struct trigger_call call = decode_event(&events[i]);
+        copy_key(source, step, plan->reverse ? call.old : call.new_row,
+                 keys + (size_t)k * plan->columns.n);
+        states[k++] = &events[i].states[index];
+    }
+    return keys;
+}
+
+/* The checks of a window that foreign_lock_parents can make. */
+struct parent_checks {
+    struct buf batches; /* An array of struct foreign_batch. */
+    /* Pointers to the step states of the keys of all batches, in the same order. */
+    struct buf states;
+};
+
+/* Adds the pending checks of the written table events[0].source. */
+static void add_parent_checks(struct firing *firing, struct event *events, uint32_t count,
+                              struct parent_checks *checks)
+{
+    struct after_source *source = events[0].source;
+    for (uint32_t k = 0; k < source->step_count; k++) {
+        struct after_step *step = &source->steps[k];
+        uint32_t n = step->key.plan ? count_steps(events, count, k, AFTER_STEP_PENDING) : 0;
+        if (!n || !foreign_may_lock_parents(firing->queue->owner, source->plan, step->key.plan))
+            continue;
+        uint8_t **states = (uint8_t **)buf_extend(&checks->states, n * sizeof *states);
+        struct foreign_batch batch = {
+            .key = prepare_key(firing->queue, source, step),
+            .values = collect_keys(events, k, AFTER_STEP_PENDING, n, states, &firing->arena),
+            .count = n};
+        buf_put(&checks->batches, &batch, sizeof batch);
+    }
+}
+
+/* Opens the written tables of a window, locks the rows that its new rows reference, and marks the
+ * checks that have found their row as done. */
+static int lock_parents(struct firing *firing, struct event *events, uint32_t count,
+                        struct err *err)
+{
+    struct after_queue *queue = firing->queue;
+    struct parent_checks checks = {0};
+    int rc = 0;
+    queue->window++;
+    for (uint32_t i = 0; !rc && i < count; i++) {
+        if (events[i].source->window == queue->window)
+            continue;
+        events[i].source->window = queue->window;
+        rc = open_source(queue, events[i].source, err);
+        if (!rc)
+            add_parent_checks(firing, events + i, count - i, &checks);
+    }
+    struct foreign_batch *batches = (struct foreign_batch *)checks.batches.data;
+    uint32_t n_batches = (uint32_t)(checks.batches.len / sizeof *batches);
+    uint8_t **states = (uint8_t **)checks.states.data;
+    if (!rc && n_batches)
+        rc = foreign_lock_parents(queue->owner, batches, n_batches, &firing->arena, err);
+    for (uint32_t b = 0; !rc && b < n_batches; b++)
+        for (uint32_t i = 0; i < batches[b].count; i++, states++)
+            if (batches[b].results[i] && *batches[b].results[i] == KV_ROW_OK)
+                **states = AFTER_STEP_DONE;
+    buf_done(&checks.batches);
+    buf_done(&checks.states);
+    return rc;
+}
+
 /* Runs the referential action or the check of one foreign key for many queued events at once. The
  * key is step number `index` of the written table events[0].source. Only that table's events in
  * which the step is in `state` are included. */
@@ -259,25 +347,15 @@ static int batch_step(struct firing *firing, struct event *events, uint32_t coun
     struct after_step *step = &source->steps[index];
     const struct plan_foreign_key *plan = step->key.plan;
     bool acts = plan->action && state == AFTER_STEP_PENDING;
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < count; i++)
-        n += events[i].source == source && events[i].states[index] == state;
+    uint32_t n = count_steps(events, count, index, state);
     if (n < (acts ? OPTIMIZATION(foreign_key_action_rows) : OPTIMIZATION(foreign_key_check_rows)) ||
         (acts && !may_batch_actions(firing)))
         return 0;
     struct arena arena;
     arena_init(&arena, firing->arena.account);
-    struct datum *keys = arena_array(&arena, struct datum, (size_t)n * plan->columns.n);
     uint8_t **states = arena_array(&arena, uint8_t *, n);
+    struct datum *keys = collect_keys(events, index, state, n, states, &arena);
     bool *passes = arena_array(&arena, bool, n);
-    for (uint32_t i = 0, k = 0; k < n; i++) {
-        if (events[i].source != source || events[i].states[index] != state)
-            continue;
-        struct trigger_call call = decode_event(&events[i]);
-        copy_key(source, step, plan->reverse ? call.old : call.new_row,
-                 keys + (size_t)k * plan->columns.n);
-        states[k++] = &events[i].states[index];
-    }
     struct foreign_key *key = prepare_key(firing->queue, source, step);
     int rc = acts ? foreign_act(key, keys, NULL, n, err)
                   : foreign_check_batch(key, keys, n, passes, &arena, err);
@@ -296,14 +374,14 @@ static int batch_window(struct firing *firing, struct event *events, uint32_t co
                         struct err *err)
 {
     struct after_queue *queue = firing->queue;
+    if (lock_parents(firing, events, count, err))
+        return err->code;
     queue->window++;
     for (uint32_t i = 0; i < count; i++) {
         struct after_source *source = events[i].source;
         if (source->window == queue->window)
             continue;
         source->window = queue->window;
-        if (open_source(queue, source, err))
-            return err->code;
         for (uint32_t k = 0; k < source->step_count; k++) {
             const struct plan_foreign_key *key = source->steps[k].key.plan;
             if (key && (batch_step(firing, events + i, count - i, k, AFTER_STEP_PENDING, err) ||

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/trigger_host.h"
+#include "storage/kv_key_lock.h"
 #include "types/type/type.h"
 
 static int report_foreign(struct target *t, const struct plan_foreign_key *f,
@@ -712,4 +714,73 @@ int foreign_check_batch(struct foreign_key *key, const struct datum *values, uin
             return err->code;
     }
     return 0;
+}
+
+/* ---- locking the referenced rows of several foreign keys together ---- */
+
+/* Returns the full key of the referenced row. In a unique index, the parts after the referenced
+ * columns are null (kv.h). */
+static struct bytes_view make_row_key(const struct plan *bytes, const struct probe *probe,
+                                      struct arena *arena)
+{
+    const struct plan_foreign_key *f = probe->f;
+    if (probe->span.point)
+        return view_of(probe->span.start, probe->span.start_len);
+    struct buf key = {0};
+    buf_put(&key, probe->span.start, probe->span.start_len);
+    for (uint32_t k = f->columns.n; k < f->key.n; k++)
+        (void)key_put_null(&key,
+                           plan_at(bytes, plan_list_get(bytes, f->key, k), struct plan_key_part));
+    struct bytes_view copy = view_copy(arena, key.data, (uint32_t)key.len);
+    buf_done(&key);
+    return copy;
+}
+
+/* Appends a struct kv_key_list to `lists` for each physical table that the batch references, and
+ * points batch->results[i] to the place where the result of key i will be stored. */
+static void list_parents(struct foreign_batch *batch, struct buf *lists, struct arena *arena)
+{
+    struct exec *x = batch->key->target->x;
+    struct probe *probes = arena_array(arena, struct probe, batch->count);
+    struct bytes_view *keys = arena_array(arena, struct bytes_view, batch->count);
+    uint8_t *results = arena_array(arena, uint8_t, batch->count);
+    uint32_t count = make_probes(batch->key, batch->values, batch->count, probes, arena);
+    qsort(probes, count, sizeof *probes, compare_probes);
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        struct kv_key_list list = {.schema = x->plan->schemas[probes[first].f->schema],
+                                   .keys = keys + first,
+                                   .results = results + first};
+        while (end < count && probes[end].f == probes[first].f)
+            end++;
+        if (!kv_may_lock_keys(x->env.txn, list.schema))
+            continue;
+        for (uint32_t i = first; i < end; i++) {
+            if (i == first || compare_keys(&probes[i - 1], &probes[i]) != 0)
+                keys[first + list.n_keys++] = make_row_key(&x->plan->plan, &probes[i], arena);
+            batch->results[probes[i].index] = &list.results[list.n_keys - 1];
+        }
+        buf_put(lists, &list, sizeof list);
+    }
+}
+
+bool foreign_may_lock_parents(const struct exec *x, const struct exec_plan *plan,
+                              const struct plan_foreign_key *f)
+{
+    return !f->reverse && OPTIMIZATION(foreign_key_lock_request) &&
+           kv_may_lock_keys(x->env.txn, plan->schemas[f->schema]);
+}
+
+int foreign_lock_parents(struct exec *x, struct foreign_batch *batches, uint32_t count,
+                         struct arena *arena, struct err *err)
+{
+    struct buf lists = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        batches[i].results = arena_array(arena, const uint8_t *, batches[i].count);
+        list_parents(&batches[i], &lists, arena);
+    }
+    int rc = kv_lock_keys(x->env.task, x->env.txn, &x->read, KV_LOCK_KEY_SHARE,
+                          (const struct kv_key_list *)lists.data,
+                          (uint32_t)(lists.len / sizeof(struct kv_key_list)), arena, err);
+    buf_done(&lists);
+    return rc;
 }

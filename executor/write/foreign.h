@@ -55,4 +55,22 @@ MUST_CHECK int foreign_check_batch(struct foreign_key *key, const struct datum *
                                    uint32_t count, bool *passes, struct arena *arena,
                                    struct err *err);
 
+/* At most BATCH_ROWS referencing keys of one foreign key, stored one after another in `values`. */
+struct foreign_batch {
+    struct foreign_key *key;
+    const struct datum *values;
+    uint32_t count;
+    /* Set by foreign_lock_parents. Key i satisfies the foreign key if results[i] is not NULL and
+     * points to KV_ROW_OK. Nothing is known about the other keys. */
+    const uint8_t **results;
+};
+
+/* Returns whether foreign_lock_parents can check the foreign key `f` of `plan`. */
+bool foreign_may_lock_parents(const struct exec *x, const struct exec_plan *plan,
+                              const struct plan_foreign_key *f);
+/* Finds and locks the rows that all batches reference, with at most one request for each Raft
+ * group. It does not wait for other transactions and reports no violation. */
+MUST_CHECK int foreign_lock_parents(struct exec *x, struct foreign_batch *batches, uint32_t count,
+                                    struct arena *arena, struct err *err);
+
 #endif

@@ -40,6 +40,10 @@ txn lock-only-left-out 500
 txn forbid-in-memory 1500
 txn stale-lease-read 1500
 txn claim-unseen 3000
+txn own-delete-unseen 300
+txn held-after-delete 300
+txn held-after-rollback 300
+txn key-above-snapshot 300
 txn adopts-void 300
 txn trail-unread 300
 txn stamps-unawaited 100

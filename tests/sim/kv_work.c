@@ -526,6 +526,16 @@ static void do_parent(struct client *c)
     kv_rows_done(&rows);
 }
 
+static void do_key_check(struct client *c)
+{
+    if (chance(c, 0.5)) {
+        do_parent(c);
+        return;
+    }
+    struct kv_txn *txn = begin(c, chance(c, 0.5) ? KV_READ_COMMITTED : KV_REPEATABLE_READ);
+    finish(c, txn, kv_work_add_checked_child(c, txn), "checked child");
+}
+
 /* ---- tables that come and go ---- */
 
 static int write_bulk(struct client *c, struct kv_txn *txn, struct made *m)
@@ -697,6 +707,8 @@ static void do_one(struct client *c)
         (void)kv_two_phase(c->task, c->kv, NULL, &c->w->locks.schema, c->prng, &c->err);
     else if (c->w->world.seed % 7 == 0 && chance(c, 0.9))
         do_skew(c);
+    else if (c->w->world.seed % 13 == 2 && chance(c, 0.7))
+        do_key_check(c);
     else if (dice < (sum += mixes[mix].transfer))
         do_transfer(c);
     else if (dice < (sum += mixes[mix].count))

@@ -77,6 +77,8 @@ struct client {
 };
 
 void kv_work_check_end(struct client *c);
+/* Inserts a child row if kv_lock_keys finds its parent. The caller ends the transaction. */
+int kv_work_add_checked_child(struct client *c, struct kv_txn *txn);
 
 static inline uint64_t draw(struct client *c, uint64_t below)
 {

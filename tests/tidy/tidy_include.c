@@ -29,7 +29,7 @@ static const struct floor floors[] = {
     {"planner", {"base/", "parser/", "types/", "planner/", "storage/kv.h"}},
     {"executor",
      {"base/", "types/", "executor/", "planner/plan", "planner/catalog/", "planner/cost/",
-      "storage/kv.h", "storage/kv_bulk.h"}},
+      "storage/kv.h", "storage/kv_bulk.h", "storage/kv_key_lock.h"}},
     {"server",
      {"base/", "types/", "parser/", "raft/", "storage/", "planner/", "executor/", "server/"}},
     {"client", {"base/", "client/"}},

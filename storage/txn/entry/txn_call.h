@@ -112,6 +112,11 @@ enum txn_call_flags {
     /* UNLOCK: the answer ends with one more byte, which is 1 if no write from the savepoint on is
      * left at the leader. */
     TXN_CALL_ASKS_REMOVED = 2,
+    /* The next two flags change the format of a LOCK and need KV_LEVEL_ROUND_TRIPS. With the first,
+     * the body is a sequence of sized LOCK bodies, and the answer is OK, GONE or SKIPPED for each
+     * key (kv_lock_keys). With both, CHANGED and the row take the place of OK. */
+    TXN_CALL_KEY_LISTS = 0x400,
+    TXN_CALL_WITH_ROWS = 0x800,
 };
 
 struct txn_call {

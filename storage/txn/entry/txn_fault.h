@@ -41,4 +41,13 @@ enum txn_fault {
 /* An enumerator has only 31 bits, so the further bugs are macros. */
 #define TXN_FAULT_BIT(n) (UINT64_C(1) << (n))
 
+/* A key that the transaction has deleted itself is reported as existing (F1). */
+#define TXN_FAULT_OWN_DELETE_UNSEEN TXN_FAULT_BIT(42)
+/* The gateway still counts a row as held after the transaction has deleted it (F3). */
+#define TXN_FAULT_HELD_AFTER_DELETE TXN_FAULT_BIT(43)
+/* The gateway still counts a row as held after ROLLBACK TO has released its lock (F3). */
+#define TXN_FAULT_HELD_AFTER_ROLLBACK TXN_FAULT_BIT(44)
+/* A row that is newer than a REPEATABLE READ snapshot is reported as existing (F2). */
+#define TXN_FAULT_KEY_ABOVE_SNAPSHOT TXN_FAULT_BIT(45)
+
 #endif

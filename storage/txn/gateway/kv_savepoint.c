@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/log.h"
 #include "storage/kv_savepoint.h"
+#include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 uint32_t kv_savepoint(struct kv_txn *txn)
@@ -91,6 +92,7 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     txn->retry = KV_RETRY_NONE;
     int code = add_rolled_back_range(txn, savepoint, ++txn->seq, err);
     note_rolled_back(txn, savepoint, txn->seq);
+    kv_held_rows_clear(txn);
     if (txn->temps)
         kv_temp_roll_back(txn, savepoint);
     struct kv_private **at = &txn->privates;
@@ -151,6 +153,7 @@ void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
     assert(savepoint && !txn->committing);
     bool removed = true;
     kv_gates_forget(txn, savepoint);
+    kv_held_rows_clear(txn);
     for (uint32_t i = 0; i < txn->n_parts && txn->used_seq >= savepoint; i++)
         removed &= unlock_part(task, txn, &txn->parts[i], savepoint);
     /* If no leader holds a write in the rolled-back range of sequence numbers, stop sending that

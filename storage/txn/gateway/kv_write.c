@@ -6,6 +6,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_row.h"
 #include "storage/kv_unflushed.h"
+#include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
@@ -293,6 +294,7 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
         code = do_shares(task, &work, &shares, err);
     if (!code)
         note_growth(&work);
+    kv_held_rows_note_write(txn, write, code ? NULL : results);
     arena_done(&arena);
     return code;
 }

@@ -258,6 +258,7 @@ struct kv_txn {
      */
     uint64_t written;
     struct kv_growth growth[8]; /* The tables to which the transaction has added the most rows. */
+    struct kv_held_rows *held_rows; /* Rows known to exist and to be locked, or NULL. */
     struct kv_held_table_lock *gates;
     /* Maps a table ID to the most recent struct kv_held_table_lock on that table. */
     struct intmap table_locks_by_table;

@@ -181,7 +181,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_WRITE:
         return txn_eval_write(task, g, call, result, err);
     case TXN_OP_LOCK:
-        return txn_eval_lock(task, g, call, result, err);
+        return call->flags & TXN_CALL_KEY_LISTS ? txn_eval_key_lists(task, g, call, result, err)
+                                                : txn_eval_lock(task, g, call, result, err);
     case TXN_OP_CHANGE:
         return txn_eval_change(task, g, call, result, err);
     case TXN_OP_COMMIT:

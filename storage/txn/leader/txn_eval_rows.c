@@ -598,11 +598,60 @@ static int find_row_end(struct serving *s, struct replaced_key key, hlc_time new
     return code;
 }
 
+/* Returns the result for a key of kv_lock_keys that the transaction has written itself. If rows are
+ * requested, the value is copied to `bytes`, unless it was spilled or is too long to copy without
+ * yielding. */
+static uint8_t judge_own_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
+                             struct buf *bytes)
+{
+    const struct txn_call *call = s->call;
+    if (own == LOCK_OP_DELETE && !(s->g->kv->faults & TXN_FAULT_OWN_DELETE_UNSEEN))
+        return KV_ROW_GONE;
+    if (!(call->flags & TXN_CALL_WITH_ROWS))
+        return KV_ROW_OK;
+    const struct lock_row *row =
+        lock_table_find(&s->g->locks, s->storage, s->lsm_shard, key, key_len);
+    const struct lock_value *value =
+        row && row->writer == s->txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void)
+                                     : NULL;
+    if (!value || value->len > BUF_LONG)
+        return KV_ROW_SKIPPED;
+    buf_put(bytes, value->data, value->len);
+    return KV_ROW_CHANGED;
+}
+
+/* F1, F2. Decides whether the locked key of a kv_lock_keys request has a row. */
+static int judge_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
+                     struct buf *bytes, uint8_t *answer, struct err *err)
+{
+    enum { RESPONSE_BYTES_MAX = 4 * 1024 * 1024 };
+    bool with_row = s->call->flags & TXN_CALL_WITH_ROWS;
+    struct lsm_version_info info;
+    *answer = KV_ROW_SKIPPED;
+    if (with_row && s->result->body.len > RESPONSE_BYTES_MAX)
+        return 0;
+    if (own) {
+        *answer = judge_own_key(s, own, key, key_len, bytes);
+        return 0;
+    }
+    int code = find_newest(s, key, key_len, &info, with_row ? bytes : NULL, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+    if (!info.found || info.deleted)
+        *answer = KV_ROW_GONE;
+    else if ((info.ts <= s->call->read_ts && !is_table_younger(s)) ||
+             (s->g->kv->faults & TXN_FAULT_KEY_ABOVE_SNAPSHOT))
+        *answer = with_row ? KV_ROW_CHANGED : KV_ROW_OK;
+    return 0;
+}
+
 /* What the locked row has become since the statement read it. */
 static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                      struct buf *bytes, uint8_t *answer, struct err *err)
 {
     struct lsm_version_info info;
+    if (s->call->flags & TXN_CALL_KEY_LISTS)
+        return judge_key(s, own, key, key_len, bytes, answer, err);
     if (own) {
         *answer = own == LOCK_OP_DELETE ? KV_ROW_GONE : KV_ROW_OK;
         return 0;

@@ -25,6 +25,9 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
                    struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;
+/* Serves a LOCK that has the flag TXN_CALL_KEY_LISTS. */
+int txn_eval_key_lists(struct task *task, struct txn_group *g, const struct txn_call *call,
+                       struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call *call,

@@ -1,0 +1,38 @@
+/* kv_key_lock.h: finds and locks rows by their full keys, with one request for each Raft group
+ * (transactions.md, F1 to F3). Foreign key checks and ON CONFLICT use it as a fast path.
+ *
+ * The call does not wait for a running transaction. A caller must treat every result other than
+ * KV_ROW_OK as undecided, and handle that key with a scan and kv_lock.
+ */
+#ifndef CAIRN_STORAGE_KV_KEY_LOCK_H
+#define CAIRN_STORAGE_KV_KEY_LOCK_H
+
+#include "storage/kv.h"
+
+/* The keys to lock in one physical table. */
+struct kv_key_list {
+    const struct kv_schema *schema;
+    uint32_t n_keys; /* At most BATCH_ROWS. */
+    const struct bytes_view *keys;
+    /* Receives an enum kv_row_result for each key. KV_ROW_OK means that the row exists and is
+     * locked. Under REPEATABLE READ, it also means that the snapshot sees its newest version. */
+    uint8_t *results;
+    /* The columns to read. `n_columns` must be 0 in all lists of a call or in none. */
+    uint32_t n_columns;
+    const uint32_t *column_ids;
+    /* Receives a flat vector for each column. Only the rows with the result KV_ROW_OK are set. */
+    struct vec *columns;
+};
+
+/* Returns whether kv_lock_keys may be used for the physical table. It may not in a SERIALIZABLE
+ * transaction, for a temporary table or one that the transaction has created, or before the
+ * cluster's upgrade is finalized. */
+bool kv_may_lock_keys(const struct kv_txn *txn, const struct kv_schema *schema);
+/* Locks the existing rows among the keys in `mode`, an enum kv_lock_mode. The transaction's own
+ * writes count, including those of the running statement. `read` is the statement's snapshot, which
+ * READ COMMITTED ignores. Vectors and working memory are allocated in `arena`. */
+int kv_lock_keys(struct task *task, struct kv_txn *txn, const struct kv_read *read, uint8_t mode,
+                 const struct kv_key_list *lists, uint32_t n_lists, struct arena *arena,
+                 struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,202 @@
+/* kv_key_lock.c: locks lists of keys with one request for each Raft group (kv_key_lock.h). */
+#include <assert.h>
+
+#include "storage/kv_cluster_version.h"
+#include "storage/kv_key_lock.h"
+#include "storage/txn/gateway/kv_held_rows.h"
+#include "storage/txn/gateway/kv_txn.h"
+
+/* The arguments of kv_lock_keys. */
+struct key_locking {
+    struct kv_txn *txn;
+    struct kv_read read;
+    uint8_t mode;
+    const struct kv_key_list *lists;
+    struct arena *arena;
+    struct group_request *requests;
+    struct task_group children;
+};
+
+/* A key that a leader is asked for. */
+struct asked_key {
+    struct asked_key *next;
+    uint32_t list, index;
+    uint16_t shard;
+};
+
+/* The keys that one Raft group stores, in the order of the caller's lists. */
+struct group_request {
+    struct group_request *next;
+    struct key_locking *locking;
+    uint32_t group;
+    struct asked_key *first, **end;
+};
+
+bool kv_may_lock_keys(const struct kv_txn *txn, const struct kv_schema *schema)
+{
+    return !txn->serializable && !kv_is_temp(schema->id) && !kv_txn_private(txn, schema->id) &&
+           store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS;
+}
+
+static struct group_request *find_request(struct key_locking *locking, uint32_t group)
+{
+    struct group_request **at = &locking->requests;
+    while (*at && (*at)->group != group)
+        at = &(*at)->next;
+    if (!*at) {
+        *at = arena_new(locking->arena, struct group_request);
+        **at = (struct group_request){.locking = locking, .group = group, .end = &(*at)->first};
+        /* The array of participants must not move while requests run in parallel. */
+        (void)kv_txn_part(locking->txn, group);
+    }
+    return *at;
+}
+
+/* Adds each key of a list to the request for its group, unless its result is already known. */
+static void route_keys(struct key_locking *locking, uint32_t number)
+{
+    const struct kv_key_list *list = &locking->lists[number];
+    const struct kv_schema *schema = list->schema;
+    bool may_be_held = locking->mode == KV_LOCK_KEY_SHARE && !list->n_columns;
+    assert(list->n_keys <= BATCH_ROWS && !list->n_columns == !locking->lists[0].n_columns);
+    for (uint32_t i = 0; i < list->n_keys; i++) {
+        const struct bytes_view *key = &list->keys[i];
+        if (may_be_held && kv_held_rows_contain(locking->txn, schema->id, key)) {
+            list->results[i] = KV_ROW_OK;
+            continue;
+        }
+        uint32_t shard =
+            schema->n_shards > 1 ? kv_schema_shard_of(schema, view_data(key), key->len) : 0;
+        struct group_request *request =
+            find_request(locking, kv_group_of(locking->txn->kv, schema, shard));
+        struct asked_key *asked = arena_new(locking->arena, struct asked_key);
+        *asked = (struct asked_key){.list = number, .index = i, .shard = (uint16_t)shard};
+        *request->end = asked;
+        request->end = &asked->next;
+    }
+}
+
+/* Encodes `first` and the following keys of the same list. Returns the key after them. */
+static const struct asked_key *put_list(const struct key_locking *locking,
+                                        const struct asked_key *first, struct buf *body)
+{
+    const struct kv_key_list *list = &locking->lists[first->list];
+    const struct asked_key *end = first;
+    uint32_t count = 0;
+    for (; end && end->list == first->list; end = end->next)
+        count++;
+    size_t begun = buf_begin_sized(body);
+    buf_put_varint(body, list->schema->id);
+    buf_put_varint(body, list->schema->version);
+    buf_put_u8(body, locking->mode);
+    buf_put_u8(body, KV_SKIP_LOCKED);
+    buf_put_varint(body, count);
+    for (const struct asked_key *asked = first; asked != end; asked = asked->next) {
+        buf_put_varint(body, asked->shard);
+        buf_put_sized(body, view_data(&list->keys[asked->index]), list->keys[asked->index].len);
+    }
+    buf_end_sized(body, begun);
+    return end;
+}
+
+static void allocate_columns(const struct kv_key_list *list, struct arena *arena)
+{
+    for (uint32_t c = 0; c < list->n_columns; c++) {
+        int at = kv_schema_column(list->schema, list->column_ids[c]);
+        assert(at >= 0);
+        vec_alloc(&list->columns[c], list->schema->columns[at].kind, list->n_keys, arena);
+        list->columns[c].dec_scale = list->schema->columns[at].dec_scale;
+    }
+}
+
+/* Stores the encoded row of key `index` in the list's vectors. Returns false if it is malformed. */
+static bool take_row(const struct kv_key_list *list, uint32_t index, const uint8_t *row, size_t len,
+                     struct arena *arena)
+{
+    struct datum values[list->schema->n_columns];
+    const struct bytes_view *key = &list->keys[index];
+    if (!kv_schema_row_decode(list->schema, view_data(key), key->len, row, (uint32_t)len, values,
+                              arena))
+        return false;
+    for (uint32_t c = 0; c < list->n_columns; c++)
+        vec_put(&list->columns[c], index,
+                &values[kv_schema_column(list->schema, list->column_ids[c])], arena);
+    return true;
+}
+
+static int take_results(const struct group_request *request, const struct buf *body,
+                        struct err *err)
+{
+    const struct key_locking *locking = request->locking;
+    struct buf_reader in = buf_reader_of(body->data, body->len);
+    for (const struct asked_key *asked = request->first; asked; asked = asked->next) {
+        const struct kv_key_list *list = &locking->lists[asked->list];
+        uint8_t result = buf_take_u8(&in);
+        size_t len = 0;
+        const uint8_t *row = result == KV_ROW_CHANGED ? buf_take_sized(&in, &len) : NULL;
+        if (in.bad || result == (list->n_columns ? KV_ROW_OK : KV_ROW_CHANGED))
+            return err_set(err, ERR_PROTOCOL_VIOLATION, "response to a lock request is malformed");
+        if (result == KV_ROW_CHANGED && !take_row(list, asked->index, row, len, locking->arena))
+            return err_set(err, ERR_DATA_CORRUPTED, "row of physical table %llu is malformed",
+                           (unsigned long long)list->schema->id);
+        if (result == KV_ROW_OK)
+            kv_held_rows_add(locking->txn, list->schema->id, &list->keys[asked->index]);
+        list->results[asked->index] = result == KV_ROW_CHANGED ? KV_ROW_OK : result;
+    }
+    return 0;
+}
+
+static int send_request(struct task *task, const struct group_request *request, struct err *err)
+{
+    const struct key_locking *locking = request->locking;
+    uint16_t flags = TXN_CALL_KEY_LISTS | (locking->lists[0].n_columns ? TXN_CALL_WITH_ROWS : 0);
+    struct buf body = {0};
+    struct txn_result result = {0};
+    for (const struct asked_key *asked = request->first; asked;)
+        asked = put_list(locking, asked, &body);
+    int code = kv_txn_request(task, locking->txn, kv_txn_part(locking->txn, request->group),
+                              TXN_OP_LOCK, flags, &body, &locking->read, &result, err);
+    if (!code)
+        code = take_results(request, &result.body, err);
+    buf_done(&body);
+    buf_done(&result.body);
+    return code;
+}
+
+static void run_request(struct task *task, void *arg)
+{
+    struct group_request *request = arg;
+    struct err err;
+    err_clear(&err);
+    if (send_request(task, request, &err))
+        task_group_fail(&request->locking->children, &err);
+}
+
+int kv_lock_keys(struct task *task, struct kv_txn *txn, const struct kv_read *read, uint8_t mode,
+                 const struct kv_key_list *lists, uint32_t n_lists, struct arena *arena,
+                 struct err *err)
+{
+    hlc_time read_ts = read->isolation == KV_READ_COMMITTED ? HLC_MAX : read->read_ts;
+    struct key_locking locking = {.txn = txn,
+                                  .read = {.isolation = read->isolation, .read_ts = read_ts},
+                                  .mode = mode,
+                                  .lists = lists,
+                                  .arena = arena};
+    txn->retry = KV_RETRY_NONE;
+    for (uint32_t i = 0; i < n_lists; i++) {
+        allocate_columns(&lists[i], arena);
+        route_keys(&locking, i);
+    }
+    struct group_request *first = locking.requests;
+    if (!first || !first->next)
+        return first ? send_request(task, first, err) : 0;
+    task_group_init(&locking.children, task_core(task));
+    for (struct group_request *request = first->next; request; request = request->next)
+        task_group_spawn(&locking.children, task->cls, "kv_key_lock", run_request, request);
+    int code = send_request(task, first, err);
+    if (code && code != ERR_QUERY_CANCELED)
+        task_group_cancel(&locking.children, (enum err_code)code,
+                          "another part of the statement failed");
+    int child_code = task_group_wait(task, &locking.children, code ? NULL : err);
+    return code ? code : child_code;
+}

@@ -1,0 +1,184 @@
+/* keys_explorer.c: the model checker for foreign key checks with kv_lock_keys (transactions.md, F1
+ * to F3).
+ *
+ * One transaction checks one parent row repeatedly. It can also insert and delete that row, and
+ * roll back to one savepoint. Other transactions insert and delete the row, and the leader can
+ * change. Requests and commits are atomic here, because txn_explorer checks them.
+ */
+#include <string.h>
+
+#include "tests/model/explorer.h"
+
+enum rule { LOCKS, OWN_WRITES, SNAPSHOT, FORGET_DELETED, FORGET_ROLLED_BACK, LOST_LOCKS, RULES };
+static const struct rule_words rules[RULES] = {
+    {"locks", "F1", "a key exists only if its lock was granted"},
+    {"own-writes", "F1", "the transaction's own write decides before the committed version"},
+    {"snapshot", "F2", "a version above a REPEATABLE READ snapshot decides nothing"},
+    {"forget-deleted", "F3", "the gateway forgets held rows when it deletes from their table"},
+    {"forget-rolled-back", "F3", "the gateway forgets held rows at ROLLBACK TO"},
+    {"lost-locks", "L3", "a transaction that has lost its locks cannot commit"},
+};
+
+enum violation { NONE, ORPHAN, UNSEEN, STUCK };
+static const char *const violations[] = {"none", "a child is committed without its parent",
+                                         "a child references a parent outside its snapshot",
+                                         "stuck"};
+
+static const struct world world = {"keys", "one parent, a savepoint and a leader change", true,
+                                   true, 1633};
+
+enum own_write { NO_WRITE, PUT, DELETED };
+
+/* The part of the transaction that ROLLBACK TO restores. */
+struct work {
+    uint8_t own_write;
+    bool is_locked, has_child;
+    bool is_unseen; /* The child's parent was not visible to the transaction. */
+};
+
+struct state {
+    uint8_t violation;
+    bool exists, is_newer, was_visible; /* The committed row, and its relation to the snapshot. */
+    bool is_repeatable, has_begun, has_ended;
+    bool other_holds; /* Another transaction has locked the row to insert or delete it. */
+    bool has_savepoint, has_locks, has_lost_locks;
+    bool is_held; /* The gateway remembers the row. */
+    struct work now, saved;
+};
+
+static void take(struct taker *taker, const struct state *next, const char *what)
+{
+    taker->take(taker, next, what);
+}
+
+static bool sees_row(const struct state *s)
+{
+    return s->now.own_write ? s->now.own_write == PUT : s->exists;
+}
+
+static void move_others(const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    if (s->other_holds) {
+        next.other_holds = false;
+        take(taker, &next, "another transaction aborts");
+        next.exists = !s->exists;
+        next.is_newer = true;
+        take(taker, &next, "another transaction commits");
+    } else if (!s->now.is_locked || s->has_lost_locks) {
+        next.other_holds = true;
+        take(taker, &next, "another transaction locks the parent");
+    }
+    next = *s;
+    next.has_lost_locks = s->has_locks;
+    next.other_holds = false;
+    take(taker, &next, "the leader changes");
+}
+
+/* Inserts a child if the fast path accepts it. The ordinary check handles the other cases. */
+static void check_parent(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    if (!s->is_held) {
+        bool is_own = s->now.own_write && on[OWN_WRITES];
+        if (s->has_lost_locks || (s->other_holds && on[LOCKS]) ||
+            !(is_own ? s->now.own_write == PUT : s->exists) ||
+            (!is_own && s->is_repeatable && s->is_newer && on[SNAPSHOT]))
+            return;
+        next.now.is_locked = !s->other_holds;
+        next.has_locks = next.is_held = true;
+    }
+    next.now.has_child = true;
+    next.now.is_unseen |= s->is_repeatable && !s->now.own_write && !s->was_visible;
+    take(taker, &next, s->is_held ? "the gateway accepts a child" : "the leader accepts a child");
+}
+
+/* Deleting a parent that has a child fails its own check, so that step is left out. */
+static void write_parent(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    if (s->other_holds || s->has_lost_locks || s->now.has_child)
+        return;
+    next.now.is_locked = next.has_locks = true;
+    next.now.own_write = PUT;
+    next.is_held = true;
+    take(taker, &next, "the transaction writes the parent");
+    next.now.own_write = DELETED;
+    next.is_held = s->is_held && !on[FORGET_DELETED];
+    take(taker, &next, "the transaction deletes the parent");
+}
+
+static void move_transaction(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    next.has_savepoint = true;
+    next.saved = s->now;
+    take(taker, &next, "SAVEPOINT");
+    next = *s;
+    next.now = s->saved;
+    next.is_held = s->is_held && !on[FORGET_ROLLED_BACK];
+    if (s->has_savepoint)
+        take(taker, &next, "ROLLBACK TO");
+    next = *s;
+    next.is_held = false;
+    take(taker, &next, "the gateway's memory overflows");
+    next.has_ended = true;
+    if (s->now.has_child && (!s->has_lost_locks || !on[LOST_LOCKS]))
+        next.violation = !sees_row(s) ? ORPHAN : s->now.is_unseen ? UNSEEN : NONE;
+    take(taker, &next, "COMMIT");
+}
+
+static void make_moves(const void *model, const void *from, struct taker *taker)
+{
+    const struct state *s = from;
+    for (int choice = 0; !s->has_begun && choice < 4; choice++) {
+        struct state next = *s;
+        next.has_begun = true;
+        next.is_repeatable = choice & 1;
+        next.exists = next.was_visible = choice & 2;
+        take(taker, &next, next.is_repeatable ? "BEGIN, REPEATABLE READ" : "BEGIN");
+    }
+    if (!s->has_begun || s->has_ended)
+        return;
+    move_others(s, taker);
+    check_parent(model, s, taker);
+    write_parent(model, s, taker);
+    move_transaction(model, s, taker);
+}
+
+static void start(const void *model, void *state)
+{
+    memset(state, 0, sizeof(struct state));
+}
+
+static bool is_at_rest(const void *model, const void *state)
+{
+    return ((const struct state *)state)->has_ended;
+}
+
+static struct world world_at(int i)
+{
+    return world;
+}
+
+static const struct planted planted[] = {
+    {"keys", {"locks"}, ORPHAN},
+    {"keys", {"own-writes"}, ORPHAN},
+    {"keys", {"snapshot"}, UNSEEN},
+    {"keys", {"forget-deleted"}, ORPHAN},
+    {"keys", {"forget-rolled-back"}, ORPHAN},
+    {"keys", {"lost-locks"}, ORPHAN},
+};
+
+const struct protocol protocol = {
+    .program = "keys_explorer",
+    .rules = rules,
+    .n_rules = RULES,
+    .n_worlds = &(const int){1},
+    .n_planted = COUNT(planted),
+    .violations = violations,
+    .stuck = STUCK,
+    .planted = planted,
+    .world = world_at,
+    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
+};
