@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
+#include "executor/op/upsert_batch.h"
 #include "executor/write/after_queue.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/trigger.h"
@@ -21,6 +22,8 @@ struct insert_op {
     struct program where;
     struct batch_queue out; /* RETURNING: rows as stored */
     bool done, returns, bulk;
+    /* True once a batch of DO UPDATE had to be rolled back. The rest is written row by row. */
+    bool needs_order;
     uint8_t lock; /* enum kv_lock_mode of the rows it finds in the way */
     /* Indexes as they are written: arbiters first, for a row that conflicts there is not inserted,
      * whatever its other keys. */
@@ -399,6 +402,67 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
     return rc;
 }
 
+/* Repeats take_batch while the row in the way of DO UPDATE has gone before it was locked. */
+static int take_until_written(struct insert_op *ins, struct batch *in, struct err *err)
+{
+    int rc = 0;
+    for (bool again = batch_count(in) > 0; !rc && again;) {
+        again = false;
+        rc = task_check(ins->op.x->env.task, err);
+        if (!rc)
+            rc = take_batch(ins, in, &again, err);
+    }
+    return rc;
+}
+
+/* Queues the AFTER events and the RETURNING rows of a written batch in the order of its input. */
+static int report_upserts(struct insert_op *ins, const struct upsert_result *written,
+                          struct err *err)
+{
+    uint32_t n = written->proposed->n_rows, n_updated = 0;
+    uint16_t *identity = arena_array(written->proposed->arena, uint16_t, n);
+    for (uint32_t i = 0; i < n; i++)
+        identity[i] = (uint16_t)i;
+    for (uint32_t first = 0, end = 0; first < n; first = end) {
+        while (end < n && written->actions[end] == written->actions[first])
+            end++;
+        if (written->actions[first] == UPSERT_NOTHING)
+            continue;
+        bool updated = written->actions[first] == UPSERT_UPDATED;
+        struct batch run = updated ? *written->new_rows : *written->proposed;
+        run.sel = identity + (updated ? n_updated : first);
+        run.n_sel = end - first;
+        n_updated += updated ? run.n_sel : 0;
+        if (ins->plan->role.counts)
+            ins->op.x->affected += run.n_sel;
+        struct batch old = updated ? *written->old : run;
+        old.sel = run.sel;
+        old.n_sel = run.n_sel;
+        if (after_queue_add_rows(&ins->target, updated ? &old : NULL, &run, err) ||
+            return_rows(ins, &run, updated, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* Writes the rows of DO UPDATE together if possible, and otherwise one at a time. */
+static int take_upserts(struct insert_op *ins, const struct upsert *upsert, struct batch *in,
+                        struct err *err)
+{
+    struct upsert_result written;
+    int rc = upsert_batch_write(upsert, in, &written, err);
+    ins->needs_order = !written.actions;
+    if (!rc && written.actions)
+        rc = report_upserts(ins, &written, err);
+    upsert_result_done(&written);
+    for (uint32_t i = 0; !rc && ins->needs_order && i < batch_count(in); i++) {
+        struct batch *row = batch_slice(ins->op.x, in, i, 1);
+        rc = take_until_written(ins, row, err);
+        batch_destroy(row);
+    }
+    return rc;
+}
+
 /* BEFORE ROW: *in becomes the rows that the triggers make of it, each in its place. */
 static int run_triggers(struct insert_op *ins, struct batch **in, struct err *err)
 {
@@ -439,10 +503,13 @@ static int run_insert(struct insert_op *ins, struct err *err)
     /* A COPY may go on in another execution, with other indexes. */
     ins->target.gathers = !looks && !ins->op.by_row && !ins->plan->role.shares && !x->env.source &&
                           ins->plan->on_conflict == PLAN_CONFLICT_ERROR;
+    struct upsert upsert = {ins->plan, &ins->target, ins->set, &ins->where, ins->lock};
+    bool may_batch = upsert_may_batch(&upsert);
     while (!ins->op.by_row || batch_queue_is_empty(&ins->out)) {
         struct batch *in;
-        /* DO UPDATE must see each of its own rows: they are taken one by one. */
-        bool single = looks || ins->op.by_row || ins->plan->on_conflict == PLAN_CONFLICT_UPDATE;
+        /* DO UPDATE must see each of its own rows, unless upsert_batch.h can write them. */
+        bool updates = ins->plan->on_conflict == PLAN_CONFLICT_UPDATE;
+        bool single = looks || ins->op.by_row || (updates && (!may_batch || ins->needs_order));
         uint32_t want = single ? 1 : BATCH_ROWS;
         int rc = op_next(ins->op.child[0], want, &in, err);
         if (rc)
@@ -454,13 +521,9 @@ static int run_insert(struct insert_op *ins, struct err *err)
         ins->bulk &= x->wrote || is_worth_bulk(ins, in);
         if (ins->target.triggers)
             rc = run_triggers(ins, &in, err);
-        /* DO UPDATE: the row in the way may have gone before it was locked. */
-        for (bool again = batch_count(in) > 0; !rc && again;) {
-            again = false;
-            rc = task_check(x->env.task, err);
-            if (!rc)
-                rc = take_batch(ins, in, &again, err);
-        }
+        if (!rc)
+            rc = updates && !single && batch_count(in) > 1 ? take_upserts(ins, &upsert, in, err)
+                                                           : take_until_written(ins, in, err);
         batch_destroy(in);
         if (rc)
             return rc;

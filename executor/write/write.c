@@ -399,7 +399,7 @@ int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *row
         pick_vectors(columns, ix->plan->values.n, idx, kept, arena);
     struct kv_write w = {.schema = ix->schema,
                          .op = op,
-                         .wait = KV_WAIT,
+                         .wait = t->skips_locked ? KV_SKIP_LOCKED : KV_WAIT,
                          .n_rows = kept,
                          .keys = keys,
                          .columns = columns,

@@ -39,6 +39,7 @@ struct target {
     struct program *checks, *generated;
     uint32_t first_index; /* of target_replace; 1: the table has been written */
     bool gathers;         /* nobody reads new entries of items before target_write_gathered */
+    bool skips_locked;    /* target_write answers KV_ROW_SKIPPED instead of waiting for a lock */
     uint32_t failed_row; /* the one an error tells about */
     /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
     int (*check_rows)(struct target *t, struct err *err);
