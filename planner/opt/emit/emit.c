@@ -8,6 +8,7 @@
 #include "planner/catalog/system_table.h"
 #include "planner/cost/cost.h"
 #include "planner/opt/emit/emit_index.h"
+#include "planner/opt/emit/span_array.h"
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/node/row_hints.h"
 #include "types/expr/leaf.h"
@@ -178,8 +179,10 @@ static int emit_spans(struct planner *p, const struct pnode *n, struct plan_list
                       struct err *err)
 {
     uint32_t *items = arena_array(p->arena, uint32_t, n->n_spans + 1);
-    for (uint32_t i = 0; i < n->n_spans; i++) {
-        const struct pspan *s = &n->spans[i];
+    uint32_t n_items = 0;
+    for (uint32_t i = 0; i < n->n_spans;) {
+        struct pspan merged, *s = &merged;
+        i += span_array_merge(p, n, i, s);
         struct plan_span span = {.low_incl = s->low_incl,
                                  .high_incl = s->high_incl,
                                  .may_fail = s->may_fail,
@@ -195,9 +198,9 @@ static int emit_spans(struct planner *p, const struct pnode *n, struct plan_list
             rc = emit_one(p, NULL, s->high, &span.high, err);
         if (rc)
             return rc;
-        items[i] = plan_put(&p->pb, &span, sizeof span);
+        items[n_items++] = plan_put(&p->pb, &span, sizeof span);
     }
-    *out = plan_put_list(&p->pb, items, n->n_spans);
+    *out = plan_put_list(&p->pb, items, n_items);
     return 0;
 }
 
