@@ -210,6 +210,20 @@ $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,ser
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(OBJ_cluster_sim) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group \
 		$(LIBS_SYS)
 
+# The list-append workload of cluster_sim also runs against real nodes, and its checker has a unit test.
+OBJ_list_history := $(addprefix $(B)/obj/tests/sim/cluster/,list_history.o list_check.o)
+$(B)/obj/tests/cluster/lists.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/lists: $(B)/obj/tests/cluster/lists.o $(OBJ_list_history) \
+		$(addprefix $(B)/obj/tests/sim/cluster/,list_work.o sql_client.o) $(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
+$(B)/tests/unit/sim/test_list_history: $(B)/obj/tests/unit/sim/test_list_history.o $(OBJ_list_history) \
+		$(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lcmocka $(LIBS_SYS)
+
 # Fuzzers for the storage engine's decoders, which do not need libFuzzer. Build one with, for
 # example, make VARIANT=asan build/asan/tests/fuzz/fuzz_sst.
 FUZZ_ENGINE := seal key row sst wal manifest roster

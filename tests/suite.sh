@@ -123,6 +123,7 @@ list_simulations() {
     simulation cluster_slow_disk cluster --seeds 1..2 --slow-disk --calm --ms 200
     simulation cluster_starved cluster --seeds 1..2 --starved --calm --ms 200
     simulation cluster_duplicates cluster --seeds 1..2 --duplicates --calm --ms 2000
+    simulation cluster_lists cluster --seeds 1..6 --lists
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_lanes cluster --seeds 1..2 --lanes --twice --ms 500
 }

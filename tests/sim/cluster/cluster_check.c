@@ -150,6 +150,8 @@ static uint64_t check_node(struct task *task, struct cluster_work *w, uint32_t n
             check_counters(w, &c, node);
     }
     check_index(task, w, &c, node);
+    if (w->lists)
+        hash ^= lists_check(task, w, &c, node);
     if (w->changed)
         change_check(task, w, &c, node);
     sql_done(&c);

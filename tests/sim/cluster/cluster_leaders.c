@@ -59,6 +59,14 @@ void leaders_move(struct world *w, uint32_t group, const struct machine *to, boo
     core_post(from->node->runtime->cores[0], &t->msg, start_transfer);
 }
 
+void leaders_move_any(struct world *w)
+{
+    struct prng *prng = sim_prng(w->sim);
+    uint32_t group = PLACE_SYSTEM_GROUP + (uint32_t)prng_below(prng, 1 + PLACE_DATA_GROUPS_DEFAULT);
+    const struct machine *to = &w->machines[prng_below(prng, w->n)];
+    leaders_move(w, group, to, prng_chance(prng, 0.5));
+}
+
 bool leaders_follow_workload(const struct cluster_config *config)
 {
     /* These scenarios check where the leaders are. */

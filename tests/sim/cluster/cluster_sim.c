@@ -7,6 +7,7 @@
 
 #include "base/config/optimization.h"
 #include "base/crypto/keyring.h"
+#include "base/metric.h"
 #include "base/runtime/log.h"
 #include "server/node/node.h"
 #include "storage/placement/controller.h"
@@ -457,6 +458,8 @@ static void run_load(struct world *w, uint32_t ms)
             injure(w);
         if (w->config->members && !w->config->calm && prng_chance(prng, 0.1))
             lose_disk(w);
+        if (w->config->lists && !w->config->calm && prng_chance(prng, 0.2))
+            leaders_move_any(w);
         if (w->frail && prng_chance(prng, 0.3))
             damage_disk(w);
         versions_watch(w);
@@ -524,6 +527,8 @@ static void prepare(struct world *w)
     work->n_nodes = w->n;
     work->n_founders = work->members ? 1 + (uint32_t)prng_below(prng, w->n) : w->n;
     work->tablets = prng_chance(prng, 0.5) ? 3 : 1;
+    if (w->config->lists)
+        lists_create(work, w->config->seed);
     w->memtable_bytes = prng_chance(prng, 0.5) ? UINT64_C(64) << 10 : 0;
     if (w->config->damage) {
         w->frail = &w->machines[prng_below(prng, w->n)];
@@ -580,6 +585,11 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
                 : config->members ? 15000
                                   : 2000 + 1000 * (uint32_t)prng_below(sim_prng(w->sim), 6));
     check_all(w, "after the faults");
+    for (uint32_t i = 0; i < w->n && !result->failed; i++) {
+        const struct metrics *metrics = w->machines[i].node->runtime->metrics;
+        result->follower_reads += (uint64_t)metric_total(metrics, METRIC_sql_follower_reads);
+        result->forwarded += (uint64_t)metric_total(metrics, METRIC_sql_statements_forwarded);
+    }
     if (!result->failed && prng_chance(sim_prng(w->sim), 0.3)) {
         restart_all(w);
         check_all(w, "after a restart of all");

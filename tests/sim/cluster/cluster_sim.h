@@ -47,6 +47,7 @@ struct cluster_config {
     bool big;         /* a transaction of a few rows spills, and its files are adopted */
     bool duplicates;  /* Every request is served twice, while an operator takes orders back. */
     bool starved;     /* The nodes are starved of CPU and stand still in turn. */
+    bool lists;       /* Clients append to lists, and leaderships are also transferred. */
     bool round_trips; /* Round trips are measured instead: cluster_round_trips.c. */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
@@ -58,6 +59,8 @@ struct cluster_result {
     uint64_t trace_hash, events, virtual_ms;
     uint32_t committed, refused, unknown, reads, ddl, changes, boots, crashes, wipes;
     uint32_t rosters, groups, flips, finalised, backups, restores;
+    uint32_t list_commits, list_reads, stale_txns;
+    uint64_t follower_reads, forwarded; /* The metrics of the nodes' last runs. */
     uint32_t attracted; /* Leaderships that followed the clients. */
 };
 

@@ -17,6 +17,7 @@
  *       --backup                   a backup is taken all along, and restored
  *       --big                      a few rows make a big transaction, whose files are adopted
  *       --everything               members, all changes, damage, versions and backup
+ *       --lists                    clients append to lists, and their history is checked
  *       --round-trips              measures typical transactions, and fails above their limits
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
@@ -27,12 +28,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/config/optimization.h"
 #include "tests/sim/cluster/cluster_change.h"
+
+enum { SEED_CPU_SECONDS_MAX = 300 };
 
 static double seconds(void)
 {
@@ -51,6 +55,8 @@ static void run_apart(const struct cluster_config *config, struct cluster_result
     pid_t pid = fork();
     if (pid == 0) {
         close(fds[0]);
+        /* A loop that never yields stops simulated time, and would never end. */
+        setrlimit(RLIMIT_CPU, &(struct rlimit){SEED_CPU_SECONDS_MAX, SEED_CPU_SECONDS_MAX + 1});
         if (config->backup && !config->verbose) /* what cairnctl says */
             stdout = stderr = fopen("/dev/null", "w");
         cluster_sim_run(config, result);
@@ -88,7 +94,7 @@ static int usage(void)
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
                     "[--lanes] [--starved] [--duplicates] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
-                    "[--round-trips] [--optimizations TEXT] [--verbose]\n");
+                    "[--lists] [--round-trips] [--optimizations TEXT] [--verbose]\n");
     return 2;
 }
 
@@ -109,6 +115,11 @@ static void add_up(struct cluster_result *sum, const struct cluster_result *one)
     sum->finalised += one->finalised;
     sum->backups += one->backups;
     sum->restores += one->restores;
+    sum->list_commits += one->list_commits;
+    sum->list_reads += one->list_reads;
+    sum->stale_txns += one->stale_txns;
+    sum->follower_reads += one->follower_reads;
+    sum->forwarded += one->forwarded;
     sum->attracted += one->attracted;
     sum->virtual_ms += one->virtual_ms;
 }
@@ -128,6 +139,11 @@ static void print_totals(const struct cluster_config *config, const struct clust
         printf("cluster_sim: %u bits flipped, %u upgrades finalised, %u files backed up, "
                "%u moments restored\n",
                sum->flips, sum->finalised, sum->backups, sum->restores);
+    if (config->lists)
+        printf("cluster_sim: %u list transactions committed (%u stale), %u lists read, at least "
+               "%llu scans on followers and %llu forwarded statements\n",
+               sum->list_commits, sum->stale_txns, sum->list_reads,
+               (unsigned long long)sum->follower_reads, (unsigned long long)sum->forwarded);
     if (sum->attracted)
         printf("cluster_sim: %u leaders followed the clients\n", sum->attracted);
 }
@@ -177,7 +193,8 @@ static bool take_flag(struct orders *o, const char *name)
                  {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
                  {"--damage", &c->damage},       {"--versions", &c->versions},
                  {"--backup", &c->backup},       {"--verbose", &c->verbose},
-                 {"--starved", &c->starved},     {"--duplicates", &c->duplicates}};
+                 {"--starved", &c->starved},     {"--duplicates", &c->duplicates},
+                 {"--lists", &c->lists}};
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (!strcmp(name, flags[i].name))
             return *flags[i].is_set = true;

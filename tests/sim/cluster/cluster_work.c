@@ -7,6 +7,7 @@
 #include "base/runtime/core.h"
 #include "tests/sim/cluster/cluster_change.h"
 #include "tests/sim/cluster/cluster_members.h"
+#include "tests/sim/cluster/list_work.h"
 #include "tests/sim/env_sim.h"
 
 enum { VOID_ID = 1000000 }; /* journal rows from here on were rolled back */
@@ -440,6 +441,8 @@ static void work_once(struct client *cl)
     cl->changing = cl->w->changed && client_chance(cl, 0.4);
     if (cl->changing)
         change_work(cl);
+    else if (cl->w->lists && client_chance(cl, 0.95))
+        list_work_run(cl->task, cl->w->lists, &cl->c);
     else if (what < 45)
         do_transfer(cl);
     else if (what < 57)
@@ -564,6 +567,8 @@ static void make_tables(struct task *task, struct cluster_work *w)
              "AS g(i)",
              COUNTERS - 1);
     work_insist(task, w, &c, text, "23505");
+    if (w->lists)
+        lists_prepare(task, w, &c);
     if (w->changes)
         change_prepare(task, w, &c);
     sql_close(&c);

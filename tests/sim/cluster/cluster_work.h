@@ -65,6 +65,7 @@ struct cluster_work {
     uint8_t notes[NOTES_MAX];
     int64_t counter_done[COUNTERS], counter_unknown[COUNTERS];
     struct changes *changed; /* the same about tables that are changed; NULL: none are */
+    struct list_work *lists; /* The list-append workload, or NULL. */
 };
 
 /* The main fiber of the clients' machine; arg: struct cluster_work. */
@@ -108,6 +109,11 @@ bool work_ask(struct task *task, struct cluster_work *w, struct sql_client *c, u
 /* Fibers beside the clients; arg: struct cluster_work. Each lowers `running` when it ends. */
 void backup_operate(struct task *task, void *arg);
 void versions_operate(struct task *task, void *arg);
+/* The list-append workload (cluster_lists.c). The check returns a hash of the node's lists. */
+void lists_create(struct cluster_work *w, uint64_t seed);
+void lists_prepare(struct task *task, struct cluster_work *w, struct sql_client *c);
+uint64_t lists_check(struct task *task, struct cluster_work *w, struct sql_client *c,
+                     uint32_t node);
 /* Everything that was acknowledged is there, through every node, and nothing that was refused. */
 void cluster_check(struct task *task, struct cluster_work *w);
 

@@ -60,6 +60,8 @@ struct machine *leaders_find(struct world *w, uint32_t group);
 /* Asks the group's leader, if there is one, to transfer the leadership. Unless the transfer is
  * forced, it happens only at a moment when no transaction holds locks in the group. */
 void leaders_move(struct world *w, uint32_t group, const struct machine *to, bool is_forced);
+/* Moves the leadership of a random group to a random machine. */
+void leaders_move_any(struct world *w);
 /* Returns whether the setting leader_follows_workload is on in this run. */
 bool leaders_follow_workload(const struct cluster_config *config);
 /* Makes the clients prefer a node that does not lead their data, and waits a limited time for the
