@@ -11,6 +11,7 @@
 #include "executor/batch_store.h"
 #include "executor/parallel.h"
 #include "executor/trigger_host.h"
+#include "storage/kv_deferred_snapshot.h"
 
 /* ---- plans ---- */
 
@@ -425,6 +426,24 @@ int exec_open(struct exec_plan *plan, const struct exec_env *env, struct exec **
     return 0;
 }
 
+/* Pulls from the root. A deferred snapshot is acquired by the first scan, or else before the first
+ * rows are returned, because other statements may run before the next call. */
+static int pull_root(struct exec *x, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    if (!x->defers_snapshot)
+        return op_next(x->root, rows_max, out, err);
+    x->defers_snapshot = false;
+    kv_snapshot_defer(x->env.txn, &x->read);
+    int rc = op_next(x->root, rows_max, out, err);
+    if (!rc && (rc = kv_snapshot_acquire(x->env.task, x->env.txn, err))) {
+        batch_destroy(*out);
+        *out = NULL;
+    }
+    if (rc)
+        kv_snapshot_abandon(x->env.txn);
+    return rc;
+}
+
 int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct task *task = x->env.task;
@@ -436,7 +455,7 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
     struct after_queue *action_queue = host ? host->action_queue : NULL;
     if (action_queue)
         host->action_queue = NULL;
-    int rc = op_next(x->root, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
+    int rc = pull_root(x, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
     if (!rc && !*out && x->finish_writers)
         rc = x->finish_writers(x, err);
     if (action_queue)

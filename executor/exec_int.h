@@ -125,6 +125,7 @@ struct exec {
     uint64_t affected;
     uint64_t source_affected; /* The value of `affected` before the last batch of env.source. */
     bool wrote;
+    bool defers_snapshot; /* The first exec_next must replace the provisional snapshot in `read`. */
     bool recorded; /* its pipelines go to env.log */
     struct cpu_clock cpu;
     bool timing;   /* asked for, or recorded */
@@ -140,6 +141,8 @@ struct exec_plan {
     uint32_t n_schemas;
     const struct kv_schema **schemas;
     uint32_t n_ops; /* operator ids are below it */
+    bool is_snapshot_use_known;
+    uint8_t snapshot_use; /* An enum kv_snapshot_use, cached by exec_plan_snapshot_use. */
 };
 
 /* ---- pulling ---- */

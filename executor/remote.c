@@ -4,7 +4,8 @@
  *             n_shards (4) shards (2 each)
  *             n_params (4) params (row.h's columns, length-prefixed)
  *             kv_read length (4) kv_read lanes at most (4) least cost for them (4)
- *   answer := ('B' batch | 'P' plan unknown, send it)*, 'S' statistics
+ *             [request to acquire the snapshot (storage/kv_deferred_snapshot.h)]
+ *   answer := ['T' that snapshot] ('B' batch | 'P' plan unknown, send it)*, 'S' statistics
  */
 #include "executor/remote.h"
 
@@ -19,6 +20,7 @@
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/rows/batch_codec.h"
+#include "storage/kv_deferred_snapshot.h"
 
 enum {
     METHOD_FRAGMENT = 128,
@@ -125,6 +127,8 @@ static void encode_start(struct remote_stream *s, struct buf *out)
     buf_put(out, part.data, part.len);
     buf_put_le32(out, x->env.lanes.count_max);
     buf_put_le32(out, x->env.lanes.cost_min);
+    if (x->env.txn)
+        (void)kv_snapshot_delegate(x->env.txn, out);
     buf_done(&part);
 }
 
@@ -228,6 +232,11 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
         case 'S':
             take_stats(s, &in);
             break;
+        case 'T':
+            rc = kv_snapshot_adopt(s->x->env.txn, buf_reader_of(in.payload, in.payload_len), err);
+            if (rc)
+                return rc;
+            break;
         case 'P':
             if (s->with_plan)
                 return err_set(err, ERR_INTERNAL_ERROR, "node %u rejected a query plan",
@@ -273,6 +282,7 @@ struct start {
     struct exec_lanes lanes;
     const uint8_t *plan;
     uint32_t plan_len;
+    struct buf_reader snapshot_request; /* Empty unless the fragment acquires the snapshot. */
 };
 
 /* The parameters, by number; those absent are null. False when the row is malformed. */
@@ -313,6 +323,7 @@ static int decode_start(const struct rpc_in *in, struct arena *arena, struct sta
     const uint8_t *read = buf_take(&r, read_len);
     s->lanes.count_max = buf_take_le32(&r);
     s->lanes.cost_min = buf_take_le32(&r);
+    s->snapshot_request = r;
     if (r.bad || !decode_params(params, len, arena, s))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed fragment start from node %u",
                        in->from);
@@ -439,6 +450,21 @@ static int run_fragment(struct task *task, struct exec_remote *r, struct exec_pl
     return rc;
 }
 
+/* Acquires the statement's snapshot if the gateway has asked for that, and sends it back before any
+ * rows. */
+static int acquire_snapshot(struct task *task, struct exec_remote *r, struct start *s,
+                            struct arena *arena, struct rpc_stream *stream, struct err *err)
+{
+    struct buf answer = {0};
+    if (!buf_reader_left(&s->snapshot_request))
+        return 0;
+    int rc = kv_snapshot_serve(task, r->kv, s->snapshot_request, &s->read, arena, &answer, err);
+    if (rc == 0)
+        rc = rpc_stream_send(task, stream, "T", 1, answer.data, answer.len, err);
+    buf_done(&answer);
+    return rc;
+}
+
 static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
                           struct rpc_stream *stream, struct err *err)
 {
@@ -458,7 +484,9 @@ static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
         rc = rpc_stream_send(task, stream, "P", 1, NULL, 0, err);
     } else if (rc == 0) {
         exec_plan_ref(plan);
-        rc = run_fragment(task, r, plan, &s, stream, err);
+        rc = acquire_snapshot(task, r, &s, &arena, stream, err);
+        if (rc == 0)
+            rc = run_fragment(task, r, plan, &s, stream, err);
         exec_plan_unref(plan);
     }
     arena_done(&arena);

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "executor/exec_int.h"
 #include "executor/remote.h"
+#include "storage/kv_deferred_snapshot.h"
 #include "types/type/type.h"
 
 struct source {
@@ -77,6 +78,8 @@ static int run_again_here(struct exchange_op *e, struct source *s, const struct 
     struct exec *x = e->op.x;
     if (s->taken && !repeats_order(e))
         return fail_lost(e, err);
+    if (x->env.txn && kv_snapshot_acquire(x->env.task, x->env.txn, err))
+        return err->code;
     s->shards = mem_alloc(place->n_shards * sizeof *s->shards);
     memcpy(s->shards, place->shards, place->n_shards * sizeof *s->shards);
     s->skip = s->taken;
@@ -180,6 +183,10 @@ static int open_sources(struct exchange_op *e, struct err *err)
     uint32_t n = find_places(e, places);
     if (!n)
         return open_in_place(e, err);
+    /* A single fragment can acquire a deferred snapshot, because its response is read next. */
+    if (x->env.txn && (n > 1 || !kv_snapshot_delegate(x->env.txn, NULL)) &&
+        kv_snapshot_acquire(x->env.task, x->env.txn, err))
+        return err->code;
     for (uint32_t i = 0; i < n; i++) {
         struct source *s = add_source(e);
         int rc = remote_start(x->env.task, x->env.remote, x, e->plan->fragment, &places[i],

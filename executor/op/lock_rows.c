@@ -2,6 +2,7 @@
  * that chooses the action for each row. */
 #include <string.h>
 
+#include "executor/op/scan.h"
 #include "executor/write/lock_recheck.h"
 
 struct lock_op {
@@ -200,6 +201,10 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
             .n_columns = r->columns.n,
             .types = types};
     }
+    /* MERGE locks only the rows for which it has chosen an action. */
+    if (l->n_rels == 1 && !plan->choice && !l->plans[0]->partition)
+        scan_expect_locks(l->op.child[0], l->rels[0].schema, l->rels[0].mode, l->rels[0].wait,
+                          false);
     row_table_init(&l->merged, l->n_rels && l->plans[0]->partition ? 2 : 1, &x->arena);
     rc = program_open(x, plan->choice, &l->choice, err);
     return rc ? rc : program_open(x, plan->recheck, &l->recheck, err);

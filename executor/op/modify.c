@@ -15,6 +15,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
+#include "executor/op/scan.h"
 #include "executor/write/after_queue.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/index_delete_batch.h"
@@ -348,6 +349,9 @@ static int read_input(struct modify_op *m, struct err *err)
     int rc = m->target.triggers ? triggers_begin(&m->target, &m->writes_each, err) : 0;
     m->writes_each |= x->sees_writes;
     m->streams = m->writes_each && m->op.child[0]->in_turn;
+    if (!m->plan->role.shares)
+        scan_expect_locks(m->op.child[0], m->lock.schema, m->lock.mode, m->lock.wait,
+                          !m->writes_each && !m->op.by_row && !m->target.triggers);
     if (rc || m->streams)
         return rc;
     const bool *unused = find_unused(m);

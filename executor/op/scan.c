@@ -9,6 +9,7 @@
 #include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
+#include "storage/kv_lock_ahead.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
 
@@ -47,6 +48,8 @@ struct scan_op {
     uint32_t n_filters;
     const struct kv_scan_parts *cut; /* of its own scan; in a lane, of its original's */
     uint32_t part;
+    uint8_t lock_mode, lock_wait; /* As passed to scan_expect_locks. */
+    bool locks_many;
 };
 
 /* One span as offsets into scan->bytes, made pointers when all are known. */
@@ -328,7 +331,25 @@ static int open_scan(struct scan_op *s, struct err *err)
         return rc;
     s->page_rows = s->op.rows_expected;
     s->spec.limit_hint = s->op.rows_suffice && !s->filter.exec ? s->op.rows_expected : 0;
-    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &s->scan, err);
+    rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &s->scan, err);
+    if (!rc && s->lock_mode && (s->locks_many || (s->spec.n_spans == 1 && s->spec.spans->point)))
+        kv_scan_lock_ahead(s->scan, (enum kv_lock_mode)s->lock_mode, (enum kv_wait)s->lock_wait);
+    return rc;
+}
+
+void scan_expect_locks(struct op *op, const struct kv_schema *schema, uint8_t mode, uint8_t wait,
+                       bool takes_all)
+{
+    /* A projection that can fail or wait is computed before the row is locked. */
+    while (op->plan->kind == PLAN_OP_PROJECT && op->pure)
+        op = op->child[0];
+    struct scan_op *s = (struct scan_op *)op;
+    if (op->plan->kind != PLAN_OP_SCAN || s->filter.exec || s->spec.lock || !s->spec.with_key ||
+        s->spec.schema->id != schema->id)
+        return;
+    s->lock_mode = mode;
+    s->lock_wait = wait;
+    s->locks_many = takes_all;
 }
 
 static int cut_scan(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err)

@@ -10,6 +10,14 @@
  * before the first row is requested. The scan stops using the filter at the next rewind. */
 void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *filter);
 
+/* Announces that the caller will lock every row that `op` returns. If
+ * `op` is a SCAN whose conditions are all evaluated by the storage layer, possibly below
+ * projections, that SCAN may then lock the rows while it reads them (storage/kv_lock_ahead.h).
+ * Unless the caller `takes_all` rows before it does anything else, this applies only to a SCAN of a
+ * single key. */
+void scan_expect_locks(struct op *op, const struct kv_schema *schema, uint8_t mode, uint8_t wait,
+                       bool takes_all);
+
 /* Builds the scan's storage request without its spans, for an operator that reads the table itself
  * with its own spans. *out is valid until the next call. Sets *is_empty if no row can pass the
  * scan's conditions. */

@@ -39,6 +39,9 @@ txn lost-prepare 100
 txn lock-only-left-out 500
 txn forbid-in-memory 1500
 txn stale-lease-read 1500
+txn provisional-snapshot-kept 500
+txn unasked-groups-certain 500
+txn locked-ahead-unchanged 100
 txn claim-unseen 3000
 txn own-delete-unseen 300
 txn held-after-delete 300

@@ -82,6 +82,7 @@ static int lock_balances(struct client *c, struct kv_txn *txn, const struct kv_r
                                   .n_keys = 2,
                                   .unordered = chance(c, 0.5),
                                   .lock = scan_locks ? KV_LOCK_NO_KEY_UPDATE : KV_LOCK_NONE};
+    query.lock_ahead = !scan_locks && combines_scans(c) ? KV_LOCK_UPDATE : KV_LOCK_NONE;
     int code = kv_rows_read(c->task, c->kv, txn, read, &query, &rows, &c->err);
     for (int i = 0; i < 2 && !code; i++) {
         const int64_t *row = kv_rows_find(&rows, keys[i]);
@@ -93,8 +94,8 @@ static int lock_balances(struct client *c, struct kv_txn *txn, const struct kv_r
         }
         balances[i] = row[1];
         if (!scan_locks)
-            code = kv_rows_lock(c->task, txn, read, &c->w->accounts, keys[i], KV_LOCK_UPDATE,
-                                &result, values, &c->err);
+            code = kv_rows_lock_scanned(c->task, txn, read, &c->w->accounts, keys[i],
+                                        KV_LOCK_UPDATE, &result, values, &c->err);
         if (!code && result == KV_ROW_CHANGED)
             balances[i] = values[1];
         else if (!code && result != KV_ROW_OK)
@@ -187,7 +188,7 @@ static void do_transfer(struct client *c)
     op->amount = 1 + (int64_t)draw(c, 50);
     struct kv_txn *txn = begin(c, chance(c, 0.3) ? KV_REPEATABLE_READ : KV_READ_COMMITTED);
     struct kv_read read;
-    int code = statement(c, txn, &w->accounts, NULL, &read);
+    int code = scanning_statement(c, txn, &w->accounts, &read);
     if (!code)
         code = lock_balances(c, txn, &read, keys, balances);
     if (!code)
@@ -223,7 +224,7 @@ static void do_sum(struct client *c)
     struct kv_read read;
     struct kv_rows_query query = {
         .table = &c->w->accounts, .unordered = chance(c, 0.5), .reverse = chance(c, 0.3)};
-    int code = statement(c, txn, &c->w->accounts, NULL, &read);
+    int code = scanning_statement(c, txn, &c->w->accounts, &read);
     if (!code)
         code = kv_rows_read(c->task, c->kv, txn, &read, &query, &first, &c->err);
     if (!code && (first.n != ACCOUNTS || sum_balances(&first) != ACCOUNTS * START_BALANCE))
@@ -282,7 +283,9 @@ static void look_up(struct client *c, int64_t id)
     const struct kv_rows_table *t = w->ops[id].noted && chance(c, 0.7) ? &w->notes : &w->journal;
     struct kv_rows_query query = {.table = t, .keys = &id, .n_keys = 1};
     bool opened = t == &w->notes || chance(c, 0.5); /* else only another group */
-    int code = statement(c, txn, opened ? t : &w->counters, NULL, &read);
+    int code = scanning_statement(c, txn, opened ? t : &w->counters, &read);
+    if (!code && !opened)
+        code = kv_snapshot_acquire(c->task, txn, &c->err);
     if (!code)
         code = kv_rows_read(c->task, c->kv, txn, &read, &query, &rows, &c->err);
     if (!code && rows.n != 1)
@@ -333,6 +336,20 @@ static int count_unchanged(struct client *c, struct kv_txn *txn, const struct kv
     return code ? code : put(c, txn, t, KV_PUT, key, values[1] + 1, 0, 0);
 }
 
+/* Increments a counter that its scan may already have locked, as an UPDATE by key does. */
+static int count_scanned(struct client *c, struct kv_txn *txn, const struct kv_read *read,
+                         int64_t key, int64_t count)
+{
+    const struct kv_rows_table *t = &c->w->counters;
+    int64_t values[KV_ROWS_COLUMNS_MAX] = {key, count};
+    uint8_t result;
+    int code =
+        kv_rows_lock_scanned(c->task, txn, read, t, key, KV_LOCK_UPDATE, &result, values, &c->err);
+    if (!code && result != KV_ROW_OK && result != KV_ROW_CHANGED)
+        kv_work_fail(c->w, "counter %lld answers %u to a lock", (long long)key, result);
+    return code ? code : put(c, txn, t, KV_PUT, key, values[1] + 1, 0, 0);
+}
+
 static void do_count(struct client *c)
 {
     struct kv_work *w = c->w;
@@ -344,8 +361,12 @@ static void do_count(struct client *c)
     struct kv_read read;
     struct kv_rows_query query = {
         .table = &w->counters, .keys = &key, .n_keys = 1, .lock = locks ? KV_LOCK_UPDATE : 0};
+    if (combines_scans(c) && !hopes) {
+        query.lock = KV_LOCK_NONE;
+        query.lock_ahead = KV_LOCK_UPDATE;
+    }
     acked = w->counter_acked[key];
-    int code = statement(c, txn, &w->counters, NULL, &read);
+    int code = scanning_statement(c, txn, &w->counters, &read);
     if (!code)
         code = kv_rows_read(c->task, c->kv, txn, &read, &query, &rows, &c->err);
     if (!code && rows.n != 1)
@@ -353,13 +374,47 @@ static void do_count(struct client *c)
     if (!code && rows.n == 1 && rows.values[1] < acked)
         kv_work_fail(c->w, "counter %lld reads %lld after %lld were acknowledged", (long long)key,
                      (long long)rows.values[1], (long long)acked);
-    if (!code && rows.n == 1)
+    if (!code && rows.n == 1 && query.lock_ahead)
+        code = count_scanned(c, txn, &read, key, rows.values[1]);
+    else if (!code && rows.n == 1)
         code = hopes ? count_unchanged(c, txn, &read, key, rows.values[1])
                      : put(c, txn, &w->counters, KV_PUT, key, rows.values[1] + 1, 0, 0);
     w->counter_unknown[key]++; /* until it is known; a crash leaves it so */
     uint8_t state = finish(c, txn, code, "count");
     w->counter_unknown[key] -= state != OP_UNKNOWN;
     w->counter_acked[key] += state == OP_COMMITTED;
+    kv_rows_done(&rows);
+}
+
+/* Reads a counter right after an increment was acknowledged, when this node's clock may still be
+ * below the commit timestamp. The snapshot comes from the scan or from another table's group. */
+static void do_watch_counter(struct client *c)
+{
+    struct kv_work *w = c->w;
+    int64_t key = (int64_t)draw(c, COUNTERS), acked = w->counter_acked[key];
+    for (uint32_t i = 0; i < 500 && w->counter_acked[key] == acked; i++)
+        if (task_sleep(c->task, WORK_MS / 5, &c->err))
+            return;
+    acked = w->counter_acked[key];
+    struct kv_txn *txn = begin(c, KV_READ_COMMITTED);
+    struct kv_rows rows = {0};
+    struct kv_read read;
+    struct kv_rows_query query = {.table = &w->counters, .keys = &key, .n_keys = 1};
+    bool asks_other = chance(c, 0.5);
+    int code = scanning_statement(c, txn, asks_other ? &w->journal : &w->counters, &read);
+    struct kv_rows_query no_row = {
+        .table = &w->journal, .keys = &(int64_t){-1 - (int64_t)draw(c, 16)}, .n_keys = 1};
+    if (!code && asks_other)
+        code = kv_rows_read(c->task, c->kv, txn, &read, &no_row, &rows, &c->err);
+    if (!code)
+        code = kv_rows_read(c->task, c->kv, txn, &read, &query, &rows, &c->err);
+    if (!code && (rows.n != 1 || rows.values[1] < acked))
+        kv_work_fail(w, "increment %lld of counter %lld was acknowledged and is not seen",
+                     (long long)acked, (long long)key);
+    c->result->reads += !code;
+    if (code)
+        judge_error(c, code, "watch");
+    kv_abort(c->task, txn);
     kv_rows_done(&rows);
 }
 
@@ -709,6 +764,8 @@ static void do_one(struct client *c)
         do_skew(c);
     else if (c->w->world.seed % 13 == 2 && chance(c, 0.7))
         do_key_check(c);
+    else if (combines_scans(c) && mixes[mix].count && chance(c, 0.2))
+        do_watch_counter(c);
     else if (dice < (sum += mixes[mix].transfer))
         do_transfer(c);
     else if (dice < (sum += mixes[mix].count))

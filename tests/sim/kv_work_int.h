@@ -5,6 +5,7 @@
 
 #include "base/runtime/core.h"
 #include "base/runtime/env.h"
+#include "storage/kv_deferred_snapshot.h"
 #include "tests/sim/kv_skew.h"
 #include "tests/sim/kv_work.h"
 
@@ -105,6 +106,26 @@ static inline int statement(struct client *c, struct kv_txn *txn, const struct k
         if (!code)
             code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
     }
+    return code;
+}
+
+/* Returns whether the clients of this run combine snapshot acquisition and locks with scans. */
+static inline bool combines_scans(const struct client *c)
+{
+    return c->w->world.seed % 3 == 1;
+}
+
+/* Begins a statement that scans only `table`. In some runs, its first scan acquires its snapshot.
+ */
+static inline int scanning_statement(struct client *c, struct kv_txn *txn,
+                                     const struct kv_rows_table *table, struct kv_read *read)
+{
+    const struct kv_schema *schema = &table->schema;
+    if (!combines_scans(c) || !kv_may_defer_snapshot(txn, &schema, 1, KV_SNAPSHOT_FOR_ONE_SCAN))
+        return statement(c, txn, table, NULL, read);
+    int code = kv_stmt_begin_provisional(c->task, txn, &schema, 1, NULL, read, &c->err);
+    if (!code)
+        kv_snapshot_defer(txn, read);
     return code;
 }
 

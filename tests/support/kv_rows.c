@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "storage/kv_lock_ahead.h"
 
 void kv_rows_table_init(struct kv_rows_table *t, storage_id id, uint16_t n_columns,
                         uint16_t n_shards)
@@ -75,9 +76,9 @@ int kv_rows_write_unchanged(struct task *task, struct kv_txn *txn, const struct 
     return write_row(task, txn, t, KV_PUT, values, read->read_ts, result, err);
 }
 
-int kv_rows_lock(struct task *task, struct kv_txn *txn, const struct kv_read *read,
-                 const struct kv_rows_table *t, int64_t key, enum kv_lock_mode mode,
-                 uint8_t *result, int64_t *values, struct err *err)
+static int lock_row(struct task *task, struct kv_txn *txn, const struct kv_read *read,
+                    const struct kv_rows_table *t, int64_t key, enum kv_lock_mode mode,
+                    bool same_row, uint8_t *result, int64_t *values, struct err *err)
 {
     struct arena arena;
     struct batch *changed;
@@ -87,6 +88,7 @@ int kv_rows_lock(struct task *task, struct kv_txn *txn, const struct kv_read *re
         .schema = &t->schema,
         .read = read,
         .mode = (uint8_t)mode,
+        .same_row = same_row,
         .n_rows = 1,
         .keys = &view,
         .column_ids = t->ids,
@@ -99,6 +101,20 @@ int kv_rows_lock(struct task *task, struct kv_txn *txn, const struct kv_read *re
         batch_destroy(changed);
     arena_done(&arena);
     return code;
+}
+
+int kv_rows_lock(struct task *task, struct kv_txn *txn, const struct kv_read *read,
+                 const struct kv_rows_table *t, int64_t key, enum kv_lock_mode mode,
+                 uint8_t *result, int64_t *values, struct err *err)
+{
+    return lock_row(task, txn, read, t, key, mode, false, result, values, err);
+}
+
+int kv_rows_lock_scanned(struct task *task, struct kv_txn *txn, const struct kv_read *read,
+                         const struct kv_rows_table *t, int64_t key, enum kv_lock_mode mode,
+                         uint8_t *result, int64_t *values, struct err *err)
+{
+    return lock_row(task, txn, read, t, key, mode, true, result, values, err);
 }
 
 typedef int write_fn(struct task *task, struct kv_txn *txn, const struct kv_write *write,
@@ -187,6 +203,8 @@ int kv_rows_read(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     };
     rows->width = t->schema.n_columns;
     int code = kv_scan_open(task, kv, txn, read, &spec, &scan, err);
+    if (!code && query->lock_ahead)
+        kv_scan_lock_ahead(scan, query->lock_ahead, KV_WAIT);
     for (struct batch *batch = NULL; !code; batch_destroy(batch)) {
         batch = NULL;
         code = kv_scan_next(task, scan, 7, &batch, err);

@@ -28,6 +28,10 @@ int kv_rows_write_unchanged(struct task *task, struct kv_txn *txn, const struct 
 int kv_rows_lock(struct task *task, struct kv_txn *txn, const struct kv_read *read,
                  const struct kv_rows_table *t, int64_t key, enum kv_lock_mode mode,
                  uint8_t *result, int64_t *values, struct err *err) MUST_CHECK;
+/* Acts as kv_rows_lock with `same_row` set, as UPDATE does for a row that it has scanned. */
+int kv_rows_lock_scanned(struct task *task, struct kv_txn *txn, const struct kv_read *read,
+                         const struct kv_rows_table *t, int64_t key, enum kv_lock_mode mode,
+                         uint8_t *result, int64_t *values, struct err *err) MUST_CHECK;
 
 /* Rows in one call, every other column 1. results: [n] */
 int kv_rows_put(struct task *task, struct kv_txn *txn, const struct kv_rows_table *t,
@@ -47,6 +51,7 @@ struct kv_rows_query {
     const int64_t *keys;
     uint32_t n_keys;
     enum kv_lock_mode lock;
+    enum kv_lock_mode lock_ahead; /* The mode for kv_scan_lock_ahead, or KV_LOCK_NONE. */
     bool unordered, reverse;
     int test_column; /* > 0: values[test_column] == test_value */
     int64_t test_value;

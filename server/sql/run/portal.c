@@ -4,17 +4,18 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "executor/exec_snapshot.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/run/portal_key.h"
+#include "server/sql/run/portal_snapshot.h"
 #include "server/sql/run/retry_point.h"
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
 #include "storage/kv_bulk.h"
-#include "storage/kv_statement_snapshot.h"
 
 /* ---- making and dropping ---- */
 
@@ -339,33 +340,6 @@ static int settle_plan(struct task *task, struct session *s, struct portal *p, s
     return rc ? rc : portal_admit(s, p, err);
 }
 
-/* The statement whose snapshot this one, of a STABLE routine, shares; NULL: it takes its own. */
-static const struct portal *find_snapshot(const struct session *s, const struct portal *p)
-{
-    if (!p->read_seq || p->own_snapshot || s->txn.isolation != KV_READ_COMMITTED)
-        return NULL;
-    const struct portal *caller = s->running;
-    while (caller && caller->read.read_seq != p->read_seq)
-        caller = caller->caller;
-    return caller && (caller->plan->flags & PLAN_CALLS_STABLE) ? caller : NULL;
-}
-
-static int begin_reading(struct task *task, struct session *s, struct portal *p, struct err *err)
-{
-    struct kv_txn *kv = session_kv(s);
-    uint32_t n;
-    const struct kv_schema *const *schemas = exec_plan_schemas(p->plan->exec, &n);
-    const struct portal *caller = find_snapshot(s, p);
-    bool whole = !caller && (p->plan->flags & PLAN_CALLS_STABLE);
-    int rc = (whole ? kv_stmt_begin_all_groups : kv_stmt_begin)(task, kv, schemas, n,
-                                                           p->plan->schema_locks, &p->read, err);
-    if (!rc && caller)
-        kv_read_share(&p->read, &caller->read);
-    if (!rc && s->txn.reads_latest && s->txn.isolation != KV_READ_COMMITTED)
-        rc = kv_read_latest(task, kv, schemas, n, &p->read, err);
-    return rc;
-}
-
 static struct exec_lanes allowed_lanes(const struct session *s)
 {
     double cost = s->settings->s.parallel_setup_cost;
@@ -373,7 +347,9 @@ static struct exec_lanes allowed_lanes(const struct session *s)
                                cost < UINT32_MAX ? (uint32_t)cost : UINT32_MAX};
 }
 
-int portal_open(struct task *task, struct session *s, struct portal *p, struct err *err)
+/* If `defers` is set, the portal runs at once and its first scan may acquire the snapshot. */
+static int open_portal(struct task *task, struct session *s, struct portal *p, bool defers,
+                       struct err *err)
 {
     int rc = settle_plan(task, s, p, err);
     if (rc)
@@ -382,7 +358,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, struct e
     if (!p->bound)
         portal_set_formats(p, &p->plan->shape, &format, 1);
     s->txn.ran_statement = true;
-    rc = begin_reading(task, s, p, err);
+    rc = portal_begin_reading(task, s, p, &defers, err);
     if (rc)
         return rc;
     take_view(s, p);
@@ -422,8 +398,15 @@ int portal_open(struct task *task, struct session *s, struct portal *p, struct e
         release_run(task, p);
         return rc;
     }
+    if (defers)
+        exec_defer_snapshot(p->exec);
     p->state = PORTAL_OPEN;
     return 0;
+}
+
+int portal_open(struct task *task, struct session *s, struct portal *p, struct err *err)
+{
+    return open_portal(task, s, p, false, err);
 }
 
 /* ---- pulling ---- */
@@ -719,7 +702,7 @@ static int run_once(struct task *task, struct session *s, struct portal *p,
     *began = false;
     int rc = 0;
     if (p->state == PORTAL_NEW) {
-        rc = portal_open(task, s, p, err);
+        rc = open_portal(task, s, p, !p->is_retried, err);
         *began = p->state == PORTAL_OPEN;
         if (!rc && target->describe && p->shape.has_rows)
             s->client->ops->describe(s->client, &p->shape);

@@ -44,6 +44,7 @@
  *     KEEP     nothing: the transaction's locks go to the log
  *     KEPT     number (u64) x n of transactions of the same gateway.  Answer: u8 held x n
  *     SCAN     txn_scan.h
+ *     FIRST_SCAN   txn_first_scan.h
  *     ENROLL, CERTIFY, DEFER, END   txn_serial.h
  *     PARK, ADOPT, PARKED           txn_prepared.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
@@ -90,6 +91,7 @@ enum txn_op {
     TXN_OP_PARK,
     TXN_OP_ADOPT,
     TXN_OP_PARKED,
+    TXN_OP_FIRST_SCAN = 40,
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };
@@ -141,6 +143,9 @@ struct txn_call {
     const struct kv_seq_range *voided;
     const uint8_t *body;
     size_t body_len;
+    /* The bytes with which the response to a LOCK begins, or NULL. The leader sets this for a step
+     * of FIRST_SCAN, and it is never sent. */
+    const struct buf *answer_prefix;
 };
 
 struct txn_result {

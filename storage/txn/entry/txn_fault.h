@@ -40,6 +40,12 @@ enum txn_fault {
 
 /* An enumerator has only 31 bits, so the further bugs are macros. */
 #define TXN_FAULT_BIT(n) (UINT64_C(1) << (n))
+/* A first scan reads at the gateway's provisional timestamp instead of the leader's clock. */
+#define TXN_FAULT_PROVISIONAL_SNAPSHOT_KEPT TXN_FAULT_BIT(32)
+/* A read at a provisional or deferred snapshot never restarts in a group that was not asked. */
+#define TXN_FAULT_UNASKED_GROUPS_CERTAIN TXN_FAULT_BIT(33)
+/* A row that changed between a scan and the lock in the same request counts as unchanged. */
+#define TXN_FAULT_LOCKED_AHEAD_UNCHANGED TXN_FAULT_BIT(34)
 
 /* A key that the transaction has deleted itself is reported as existing (F1). */
 #define TXN_FAULT_OWN_DELETE_UNSEEN TXN_FAULT_BIT(42)

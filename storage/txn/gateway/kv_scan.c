@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_first_scan.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */
 
@@ -133,6 +134,11 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     for (uint32_t i = 0; i < n; i++)
         add_stream(scan, spec->shards ? spec->shards[i] : (uint16_t)i, order);
     scan->merges &= scan->n_streams > 1;
+    int code = txn && txn->deferred_read == read ? kv_first_scan_prepare(task, scan, err) : 0;
+    if (code) {
+        kv_scan_close(task, scan);
+        return code;
+    }
     for (uint32_t i = 0; i < scan->n_streams && scan->n_streams > 1; i++)
         kv_stream_start(task, &scan->streams[i]);
     *out = scan;

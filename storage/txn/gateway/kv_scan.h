@@ -35,6 +35,9 @@ struct kv_stream {
     uint32_t group;
     uint32_t first; /* spans already done: ordinal of spec.spans[0] within `ordinals` */
     bool opened, done;
+    /* Whether the next request is a TXN_OP_FIRST_SCAN (kv_first_scan.h). Such a stream is read by
+     * requests even if this node has become the leader. */
+    bool is_combined;
     uint64_t limit; /* rows still wanted at most; 0 = no bound */
     struct txn_scan *local;
     uint64_t given, skip; /* rows the local scan gave; that many come again from elsewhere */
@@ -54,6 +57,9 @@ struct kv_scan {
     struct kv *kv;
     struct kv_txn *txn; /* NULL away from the gateway */
     struct kv_read read;
+    /* The statement's snapshot if it was still deferred when the scan was opened, or NULL. */
+    const struct kv_read *deferred_read;
+    uint8_t lock_ahead_mode, lock_ahead_wait; /* As passed to kv_scan_lock_ahead. */
     const struct kv_scan_spec *spec;
     bool with_key; /* asked for, or needed to merge or lock */
     bool merges;

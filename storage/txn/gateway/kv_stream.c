@@ -3,6 +3,7 @@
 #include "base/config/optimization.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_batch.h"
+#include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/leader/txn_leader.h"
 
@@ -166,14 +167,11 @@ static void go_on_behind(struct kv_stream *s, const struct txn_scan_answer *a)
         s->done = true;
 }
 
-static void fetch_answer(struct task *task, struct kv_stream *s)
+static int send_scan(struct task *task, struct kv_stream *s, uint32_t rows_max,
+                     struct txn_result *result, struct err *err)
 {
-    struct kv *kv = s->scan->kv;
-    struct kv_fetch *f = &s->next;
     struct buf request = {0};
-    struct txn_result result = {0};
-    uint64_t max = s->limit && s->limit < UINT32_MAX ? s->limit : s->spec.rows_wanted;
-    txn_scan_request_encode(&s->scan->read, &s->spec, (uint32_t)max, &request);
+    txn_scan_request_encode(&s->scan->read, &s->spec, rows_max, &request);
     struct txn_call call = {
         .op = TXN_OP_SCAN,
         .class_ = s->scan->read.class_,
@@ -183,14 +181,25 @@ static void fetch_answer(struct task *task, struct kv_stream *s)
         .body = request.data,
         .body_len = request.len,
     };
+    int code = txn_send(task, s->scan->kv, &call, true, result, err);
+    s->scan->stats.remote_bytes += request.len;
+    buf_done(&request);
+    return code;
+}
+
+static void fetch_answer(struct task *task, struct kv_stream *s)
+{
+    struct kv_fetch *f = &s->next;
+    struct txn_result result = {0};
+    uint32_t max = s->limit && s->limit < UINT32_MAX ? (uint32_t)s->limit : s->spec.rows_wanted;
     if (!f->err)
         f->err = arena_alloc(&s->scan->arena, sizeof *f->err);
     err_clear(f->err);
-    f->code = txn_send(task, kv, &call, true, &result, f->err);
+    f->code = s->is_combined ? kv_first_scan_send(task, s, max, &result, f->err)
+                             : send_scan(task, s, max, &result, f->err);
     f->retry = result.retry;
     s->scan->stats.remote_requests++;
-    s->scan->stats.remote_bytes += request.len + result.body.len;
-    buf_done(&request);
+    s->scan->stats.remote_bytes += result.body.len;
     buf_done(&f->body);
     f->body = result.body;
     if (!f->code && !txn_scan_answer_decode(f->body.data, f->body.len, &f->answer))
@@ -353,7 +362,7 @@ static void map_ordinals(struct kv_stream *s, struct batch *batch, uint32_t firs
 int kv_stream_open(struct task *task, struct kv_stream *s, struct err *err)
 {
     bool local;
-    int code = s->opened                        ? 0
+    int code = s->opened || s->is_combined      ? 0
                : kv_is_temp(s->spec.schema->id) ? open_temp(task, s, err)
                                                 : open_local(task, s, &local, err);
     s->opened = !code;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
 
@@ -54,6 +55,7 @@ void kv_txn_free(struct kv_txn *txn)
     list_remove(&txn->link);
     intmap_done(&txn->table_locks_by_table);
     intmap_done(&txn->privates_by_id);
+    buf_done(&txn->locked_ahead.bytes);
     buf_done(&txn->rolled_back);
     buf_done(&txn->named);
     buf_done(&txn->named_groups);
@@ -365,17 +367,10 @@ static uint32_t list_groups(const struct kv_txn *txn, bool all,
     return n;
 }
 
-static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bool whole,
-                           const struct kv_schema *const *schemas, uint32_t n_schemas,
-                           struct err *err)
+int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const uint32_t *groups,
+                       uint32_t n, bool all, struct err *err)
 {
-    uint32_t max = count_groups(txn, schemas, n_schemas);
-    if (names && txn->serializable && kv_serial_begin(task, txn, max, err))
-        return err->code;
-    uint32_t groups[max];
-    bool all = whole || txn->options.isolation != KV_READ_COMMITTED;
-    uint32_t n = list_groups(txn, all, schemas, n_schemas, groups, max);
-    struct opening openings[max];
+    struct opening openings[n + 1];
     memset(openings, 0, n * sizeof *openings);
     for (uint32_t i = 0; i < n; i++) {
         openings[i].group = groups[i];
@@ -393,11 +388,46 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bo
         txn->read_ts = ts;
         if (!txn->oldest_ts)
             txn->oldest_ts = ts;
-        keep_opened(txn, openings, n, n == max);
+        keep_opened(txn, openings, n, all);
     }
     for (uint32_t i = 0; i < n; i++)
         buf_done(&openings[i].pending);
     return code;
+}
+
+static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bool whole,
+                           const struct kv_schema *const *schemas, uint32_t n_schemas,
+                           struct err *err)
+{
+    uint32_t max = count_groups(txn, schemas, n_schemas);
+    if (names && txn->serializable && kv_serial_begin(task, txn, max, err))
+        return err->code;
+    uint32_t groups[max];
+    bool all = whole || txn->options.isolation != KV_READ_COMMITTED;
+    uint32_t n = list_groups(txn, all, schemas, n_schemas, groups, max);
+    return kv_txn_open_groups(task, txn, names, groups, n, n == max, err);
+}
+
+void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
+                           const uint8_t *pending, size_t pending_len)
+{
+    struct opening opening = {.group = group};
+    assert(txn->oldest_ts && clock >= txn->oldest_ts); /* Its row versions are protected. */
+    buf_put(&opening.pending, pending, pending_len);
+    txn->read_ts = clock;
+    keep_opened(txn, &opening, 1, false);
+    buf_done(&opening.pending);
+}
+
+void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read)
+{
+    bool is_certain = txn->deferred_read && (txn->kv->faults & TXN_FAULT_UNASKED_GROUPS_CERTAIN);
+    read->read_ts = txn->read_ts;
+    read->uncertain_limit = txn->read_ts + hlc_make(is_certain ? 0 : txn->kv->offset_us, 0);
+    read->n_opened = txn->n_opened;
+    read->opened = txn->opened;
+    read->n_pending = txn->n_pending;
+    read->pending = txn->pending;
 }
 
 /* The locks as they are now; readings made before keep their own list. */
@@ -428,18 +458,13 @@ static void fill_read(struct kv_txn *txn, uint32_t read_seq, struct kv_read *rea
     *read = (struct kv_read){
         .txn = txn->id,
         .isolation = txn->options.isolation,
-        .read_ts = txn->read_ts,
-        .uncertain_limit = txn->read_ts + hlc_make(txn->kv->offset_us, 0),
         .read_seq = read_seq,
         .n_void = txn->n_void,
-        .n_opened = txn->n_opened,
-        .n_pending = txn->n_pending,
-        .pending = txn->pending,
         .voided = txn->voided,
-        .opened = txn->opened,
         .deadline_ns = txn->options.deadline_ns,
         .class_ = txn->options.class_,
     };
+    kv_txn_copy_snapshot(txn, read);
     fill_holds(txn, read);
 }
 
@@ -466,13 +491,28 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
         buf_put_le32(&txn->named_groups, groups[i]);
 }
 
+/* Starts a statement that has no snapshot yet. If it runs inside a statement whose snapshot is
+ * still deferred, that snapshot is acquired first. */
+static int enter_statement(struct task *task, struct kv_txn *txn,
+                           const struct kv_schema *const *schemas, uint32_t n_schemas,
+                           const uint8_t *modes, struct err *err)
+{
+    txn->retry = KV_RETRY_NONE;
+    int code = kv_snapshot_acquire(task, txn, err);
+    if (code)
+        return code;
+    txn->statements++;
+    name_storages(txn, schemas, n_schemas, modes);
+    return 0;
+}
+
 static int begin_statement(struct task *task, struct kv_txn *txn, bool whole,
                            const struct kv_schema *const *schemas, uint32_t n_schemas,
                            const uint8_t *modes, struct kv_read *read, struct err *err)
 {
-    txn->retry = KV_RETRY_NONE;
-    txn->statements++;
-    name_storages(txn, schemas, n_schemas, modes);
+    int entered = enter_statement(task, txn, schemas, n_schemas, modes, err);
+    if (entered)
+        return entered;
     for (bool again = txn->options.isolation == KV_READ_COMMITTED || !txn->read_ts; again;) {
         int code = choose_snapshot(task, txn, true, whole, schemas, n_schemas, err);
         again = false;
@@ -501,6 +541,19 @@ int kv_stmt_begin_all_groups(struct task *task, struct kv_txn *txn,
                         const uint8_t *modes, struct kv_read *read, struct err *err)
 {
     return begin_statement(task, txn, true, schemas, n_schemas, modes, read, err);
+}
+
+int kv_stmt_begin_provisional(struct task *task, struct kv_txn *txn,
+                              const struct kv_schema *const *schemas, uint32_t n_schemas,
+                              const uint8_t *modes, struct kv_read *read, struct err *err)
+{
+    assert(txn->options.isolation == KV_READ_COMMITTED);
+    int code = enter_statement(task, txn, schemas, n_schemas, modes, err);
+    if (!code)
+        code = kv_txn_open_groups(task, txn, false, NULL, 0, false, err);
+    if (!code)
+        fill_read(txn, ++txn->seq, read);
+    return code;
 }
 
 void kv_read_share(struct kv_read *read, const struct kv_read *whole)

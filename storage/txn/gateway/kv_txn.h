@@ -26,6 +26,16 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group);
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,
                    uint16_t flags, const struct buf *body, const struct kv_read *read,
                    struct txn_result *result, struct err *err) MUST_CHECK;
+/* Acquires the transaction's snapshot from the `n` groups, or from this node's clock if there are
+ * none. With `names`, the leaders first check the table locks of the current statement. `all` says
+ * that these are all groups of the cluster. */
+int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const uint32_t *groups,
+                       uint32_t n, bool all, struct err *err) MUST_CHECK;
+/* Sets the transaction's snapshot from one group's response to TXN_OP_OPEN. */
+void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
+                           const uint8_t *pending, size_t pending_len);
+/* Makes `read` use the transaction's current snapshot. */
+void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read);
 /* kv_read_latest at a timestamp that holds for all groups. */
 int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read,
                        struct err *err) MUST_CHECK;

@@ -6,6 +6,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_row.h"
 #include "storage/kv_unflushed.h"
+#include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/gateway/kv_txn.h"
 
@@ -391,6 +392,11 @@ static int lock_share(struct task *task, const struct share_work *work, const st
     const struct kv_lock_request *request = work->request;
     struct buf body = {0};
     struct txn_result result = {0};
+    if (kv_lock_ahead_answer(txn, request, share->rows, share->n, &body)) {
+        int code = take_answers(request, share, &body, work->results, work->changed, err);
+        buf_done(&body);
+        return code;
+    }
     struct kv_part *part = kv_txn_part(txn, share->group);
     buf_put_varint(&body, request->schema->id);
     buf_put_varint(&body, request->schema->version);

@@ -191,6 +191,19 @@ struct kv_growth {
     uint32_t row_bytes;
 };
 
+/* The results of the row locks that the last scan request took (storage/kv_lock_ahead.h). They
+ * answer only a lock request with the same table, snapshot and options. */
+struct kv_locked_ahead {
+    /* The keys in the format of a TXN_OP_LOCK, followed from `keys_end` by the response to it. */
+    struct buf bytes;
+    size_t keys_end;
+    size_t key_at, result_at; /* The offsets of the first key and result that are still unused. */
+    storage_id storage;
+    hlc_time read_ts;
+    uint32_t seq; /* The transaction's sequence number when the rows were locked. */
+    uint8_t isolation, mode, wait;
+};
+
 struct kv_txn {
     struct kv *kv;
     struct kv_core *core;
@@ -215,6 +228,9 @@ struct kv_txn {
     hlc_time read_ts_min; /* The minimum snapshot timestamp for a restarted statement. */
     /* The snapshot timestamp of the first statement. Open portals may still read at it. */
     hlc_time oldest_ts;
+    /* The provisional snapshot that the statement's first scan will replace, or NULL. */
+    struct kv_read *deferred_read;
+    struct kv_locked_ahead locked_ahead;
     bool committing;
     /* Whether the transaction's locks may be in a Raft log, because kv_session_lock_persist or
      * kv_prepare_transaction was called. */

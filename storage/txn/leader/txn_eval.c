@@ -233,6 +233,7 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_PARKED:
         return txn_eval_parked(task, g, call, result, err);
     case TXN_OP_SCAN:
+    case TXN_OP_FIRST_SCAN:
         break;
     }
     return err_set(err, ERR_PROTOCOL_VIOLATION, "unknown transaction request %u", call->op);

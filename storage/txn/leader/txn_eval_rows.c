@@ -700,6 +700,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     s.wait = buf_take_u8(&in);
     uint64_t n = buf_take_varint(&in);
     s.claim.mode = without_row ? KV_LOCK_NONE : mode;
+    if (call->answer_prefix)
+        buf_put(&result->body, call->answer_prefix->data, call->answer_prefix->len);
     for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
         if ((code = claim_next(&s, in, n - i, err)) || result->status != TXN_OK)
             break;

@@ -74,6 +74,26 @@ int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
 
 void txn_scan_request_encode(const struct kv_read *read, const struct txn_scan_spec *spec,
                              uint32_t rows_max, struct buf *out);
+
+/* A decoded request. The scan always reads the key and span columns, to say where to go on. */
+struct txn_scan_request {
+    struct kv_read read;
+    struct txn_scan_spec spec;
+    uint32_t rows_max;
+    bool strip_key, strip_span; /* Whether these columns are left out of the response. */
+};
+/* Allocates from `arena` and borrows from `body`. Fails with protocol_violation (08P01). */
+int txn_scan_request_decode(const uint8_t *body, size_t body_len, struct arena *arena,
+                            struct txn_scan_request *out, struct err *err) MUST_CHECK;
+/* The keys of the rows in a response, encoded as in the body of a TXN_OP_LOCK. */
+struct txn_scan_keys {
+    struct buf keys;
+    uint64_t count;
+};
+/* Serves a decoded request. Appends the keys of the returned rows to `found` unless it is NULL. */
+int txn_scan_serve_request(struct task *task, struct txn_group *g,
+                           const struct txn_scan_request *request, struct txn_scan_keys *found,
+                           struct txn_result *result, struct err *err) MUST_CHECK;
 /* Serves one request. */
 int txn_scan_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
                    struct txn_result *result, struct err *err) MUST_CHECK;

@@ -99,15 +99,8 @@ static void take_span(struct buf_reader *in, struct kv_span *span)
     }
 }
 
-struct scan_request {
-    struct kv_read read;
-    struct txn_scan_spec spec;
-    uint32_t rows_max;
-    bool strip_key, strip_span;
-};
-
-static int decode_request(const uint8_t *body, size_t body_len, struct arena *arena,
-                          struct scan_request *out, struct err *err)
+int txn_scan_request_decode(const uint8_t *body, size_t body_len, struct arena *arena,
+                            struct txn_scan_request *out, struct err *err)
 {
     struct buf_reader in = buf_reader_of(body, body_len);
     size_t len;
@@ -122,7 +115,7 @@ static int decode_request(const uint8_t *body, size_t body_len, struct arena *ar
     out->strip_key = !(flags & SCAN_WITH_KEY);
     out->strip_span = !(flags & SCAN_WITH_SPAN);
     spec->with_key = spec->with_span = true; /* to say where to go on */
-    out->rows_max = (uint32_t)buf_take_varint(&in);
+    spec->rows_wanted = out->rows_max = (uint32_t)buf_take_varint(&in);
     bytes = buf_take_sized(&in, &len);
     struct kv_schema *schema;
     code = kv_schema_decode(bytes, len, arena, &schema, err);
@@ -183,7 +176,7 @@ static bool cut_batch(struct batch *batch)
 }
 
 /* Takes the columns off that the gateway did not ask for; remembers the last row's place. */
-static void strip_batch(const struct scan_request *request, struct batch *batch, uint32_t *span,
+static void strip_batch(const struct txn_scan_request *request, struct batch *batch, uint32_t *span,
                         struct buf *key)
 {
     uint32_t at = request->spec.n_columns;
@@ -199,7 +192,19 @@ static void strip_batch(const struct scan_request *request, struct batch *batch,
     batch->n_cols -= (uint32_t)request->strip_key + request->strip_span;
 }
 
-static int fill_answer(struct task *task, struct txn_scan *scan, const struct scan_request *request,
+static void list_keys(const struct txn_scan_spec *spec, const struct batch *batch,
+                      struct txn_scan_keys *found)
+{
+    for (uint32_t i = 0; i < batch_count(batch); i++) {
+        struct datum key = vec_datum(&batch->cols[spec->n_columns], batch_row(batch, i));
+        buf_put_varint(&found->keys, spec->shard);
+        buf_put_sized(&found->keys, view_data(&key.u.bytes), key.u.bytes.len);
+    }
+    found->count += batch_count(batch);
+}
+
+static int fill_answer(struct task *task, struct txn_scan *scan,
+                       const struct txn_scan_request *request, struct txn_scan_keys *found,
                        struct buf *batches, uint32_t *n_batches, bool *done, uint32_t *span,
                        struct buf *key, struct txn_result *result, struct err *err)
 {
@@ -222,6 +227,8 @@ static int fill_answer(struct task *task, struct txn_scan *scan, const struct sc
         whole = cut_batch(batch);
         rows += batch_count(batch);
         assert(!request->rows_max || rows <= request->rows_max);
+        if (found)
+            list_keys(&request->spec, batch, found);
         strip_batch(request, batch, span, key);
         size_t begun = buf_begin_sized(batches);
         txn_batch_encode(batch, batches);
@@ -254,27 +261,20 @@ static void take_stats(struct buf_reader *in, struct kv_scan_stats *s)
         *values[i] = buf_take_varint(in);
 }
 
-int txn_scan_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
-                   struct txn_result *result, struct err *err)
+int txn_scan_serve_request(struct task *task, struct txn_group *g,
+                           const struct txn_scan_request *request, struct txn_scan_keys *found,
+                           struct txn_result *result, struct err *err)
 {
-    struct arena arena;
-    struct scan_request request = {0};
     struct txn_scan *scan = NULL;
     struct buf batches = {.task = task}, key = {0};
     uint32_t span = 0, n_batches = 0;
     bool done = false;
-    arena_init(&arena, NULL);
     buf_reset(&result->body);
-    result->status = TXN_OK;
-    result->retry = KV_RETRY_NONE;
-    int code = decode_request(call->body, call->body_len, &arena, &request, err);
-    request.spec.rows_wanted = request.rows_max;
-    if (!code)
-        code = txn_scan_open(task, g, &request.read, &request.spec, &scan, result, err);
+    int code = txn_scan_open(task, g, &request->read, &request->spec, &scan, result, err);
     if (!code && result->status == TXN_OK) {
         struct kv_scan_stats stats = {0};
-        code = fill_answer(task, scan, &request, &batches, &n_batches, &done, &span, &key, result,
-                           err);
+        code = fill_answer(task, scan, request, found, &batches, &n_batches, &done, &span, &key,
+                           result, err);
         txn_scan_stats_add(scan, &stats);
         buf_put_u8(&result->body, done);
         buf_put_varint(&result->body, span);
@@ -292,6 +292,20 @@ int txn_scan_serve(struct task *task, struct txn_group *g, const struct txn_call
     result->clock = hlc_last(g->kv->hlc);
     buf_done(&batches);
     buf_done(&key);
+    return code;
+}
+
+int txn_scan_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
+                   struct txn_result *result, struct err *err)
+{
+    struct arena arena;
+    struct txn_scan_request request = {0};
+    arena_init(&arena, NULL);
+    result->status = TXN_FAILED;
+    result->retry = KV_RETRY_NONE;
+    int code = txn_scan_request_decode(call->body, call->body_len, &arena, &request, err);
+    if (!code)
+        code = txn_scan_serve_request(task, g, &request, NULL, result, err);
     arena_done(&arena);
     return code;
 }

@@ -2,6 +2,7 @@
  * duplicate requests. */
 #include <assert.h>
 
+#include "storage/txn/leader/txn_first_scan.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan.h"
 #include "storage/txn/route/txn_route.h"
@@ -98,6 +99,10 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
     }
     if (answer_duplicate(g, call, result, &code, err))
         return code;
+    /* This request calls txn_serve again for its lock step, which saves the response. */
+    if (call->op == TXN_OP_FIRST_SCAN)
+        return redirect_if_unreadable(task, g, result,
+                                      txn_first_scan_serve(task, g, call, result, err));
     code = redirect_if_unreadable(task, g, result, txn_eval(task, g, call, result, err));
     if (code)
         code = retry_if_disconnected(task, call, result, code, err);

@@ -1,0 +1,195 @@
+/* kv_first_scan.c: sends a scan request that also acquires the snapshot or locks the rows, and
+ * keeps the results of those locks for kv_lock. */
+#include "storage/txn/gateway/kv_first_scan.h"
+
+#include <assert.h>
+
+#include "base/config/optimization.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_lock_ahead.h"
+#include "storage/kv_statement_snapshot.h"
+#include "storage/txn/leader/txn_first_scan.h"
+
+static bool is_one_remote_stream(const struct kv_scan *scan)
+{
+    return scan->n_streams == 1 && !kv_is_temp(scan->spec->schema->id) &&
+           kv_group_is_remote(scan->kv, scan->streams[0].group);
+}
+
+int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *err)
+{
+    struct kv_txn *txn = scan->txn;
+    const struct kv_read *statement = txn->deferred_read;
+    if (is_one_remote_stream(scan) && OPTIMIZATION(snapshot_with_first_request)) {
+        scan->deferred_read = statement;
+        scan->streams[0].is_combined = true;
+        return 0;
+    }
+    uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
+    for (uint32_t i = 0; i < scan->n_streams && !kv_is_temp(scan->spec->schema->id); i++) {
+        uint32_t at = 0;
+        while (at < n && groups[at] != scan->streams[i].group)
+            at++;
+        if (at == n)
+            groups[n++] = scan->streams[i].group;
+    }
+    int code = n ? kv_snapshot_acquire_from(task, txn, groups, n, err)
+                 : kv_snapshot_acquire(task, txn, err);
+    if (!code)
+        kv_read_share(&scan->read, statement);
+    return code;
+}
+
+void kv_scan_lock_ahead(struct kv_scan *scan, enum kv_lock_mode mode, enum kv_wait wait)
+{
+    assert(scan->txn && !scan->begun && !scan->spec->lock && mode != KV_LOCK_NONE);
+    /* Above READ COMMITTED, a KEY SHARE lock is requested with another isolation level than the
+     * scan's, because a change of other columns is no conflict. */
+    if (!is_one_remote_stream(scan) || !OPTIMIZATION(locking_scan) ||
+        (mode == KV_LOCK_KEY_SHARE && scan->read.isolation != KV_READ_COMMITTED) ||
+        store_level(scan->kv->store) < KV_LEVEL_ROUND_TRIPS)
+        return;
+    scan->lock_ahead_mode = (uint8_t)mode;
+    scan->lock_ahead_wait = (uint8_t)wait;
+    scan->streams[0].is_combined = true;
+}
+
+static void encode_request(const struct kv_stream *s, bool acquires, uint32_t rows_max,
+                           struct buf *body)
+{
+    const struct kv_scan *scan = s->scan;
+    struct txn_first_scan_head head = {
+        .acquires = acquires,
+        .tables = acquires ? scan->txn->named.data : NULL,
+        .tables_len = acquires ? scan->txn->named.len : 0,
+        .mode = scan->lock_ahead_mode,
+        /* NOWAIT is left to kv_lock, whose caller knows how to report the error. */
+        .wait = scan->lock_ahead_wait == KV_WAIT ? KV_WAIT : KV_SKIP_LOCKED,
+    };
+    txn_first_scan_head_encode(&head, body);
+    txn_scan_request_encode(&scan->read, &s->spec, rows_max, body);
+}
+
+static int send_request(struct task *task, const struct kv_stream *s, const struct buf *body,
+                        struct txn_result *result, struct err *err)
+{
+    const struct kv_scan *scan = s->scan;
+    struct kv_txn *txn = scan->txn;
+    if (scan->lock_ahead_mode)
+        return kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
+                              TXN_CALL_SAME_ROW, body, &scan->read, result, err);
+    struct txn_call call;
+    kv_txn_call_init(txn, NULL, TXN_OP_FIRST_SCAN, s->group, &call);
+    call.body = body->data;
+    call.body_len = body->len;
+    return txn_send(task, txn->kv, &call, true, result, err);
+}
+
+static void keep_locks(const struct kv_scan *scan, const struct txn_first_scan_answer *answer)
+{
+    struct kv_locked_ahead *locked = &scan->txn->locked_ahead;
+    buf_reset(&locked->bytes);
+    buf_put(&locked->bytes, answer->keys, answer->keys_len);
+    buf_put(&locked->bytes, answer->results, answer->results_len);
+    locked->key_at = 0;
+    locked->keys_end = locked->result_at = answer->keys_len;
+    locked->storage = scan->spec->schema->id;
+    locked->read_ts = scan->read.read_ts;
+    locked->seq = scan->txn->seq;
+    locked->isolation = scan->read.isolation;
+    locked->mode = scan->lock_ahead_mode;
+    locked->wait = scan->lock_ahead_wait;
+}
+
+/* Stores the snapshot and the lock results of a response, and leaves only its rows in `body`. */
+static int take_answer(const struct kv_stream *s, bool acquires, struct buf *body, struct err *err)
+{
+    struct kv_scan *scan = s->scan;
+    struct kv_txn *txn = scan->txn;
+    struct txn_first_scan_answer answer;
+    if (!txn_first_scan_answer_decode(body->data, body->len, &answer) ||
+        (acquires && answer.read_ts < scan->read.read_ts))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a first scan is malformed");
+    if (acquires) {
+        kv_txn_adopt_snapshot(txn, s->group, answer.read_ts, answer.pending, answer.pending_len);
+        kv_snapshot_publish(txn);
+        kv_read_share(&scan->read, scan->deferred_read);
+    }
+    if (answer.keys_len)
+        keep_locks(scan, &answer);
+    memmove(body->data, answer.rows, answer.rows_len);
+    body->len = answer.rows_len;
+    return 0;
+}
+
+int kv_first_scan_send(struct task *task, struct kv_stream *s, uint32_t rows_max,
+                       struct txn_result *result, struct err *err)
+{
+    struct kv_scan *scan = s->scan;
+    struct buf body = {0};
+    assert(s->is_combined && !s->fetching);
+    s->is_combined = false;
+    bool acquires = scan->deferred_read && scan->deferred_read == scan->txn->deferred_read;
+    /* Another scan of the statement may have acquired the snapshot since this one was opened. */
+    if (scan->deferred_read && !acquires)
+        kv_read_share(&scan->read, scan->deferred_read);
+    encode_request(s, acquires, rows_max, &body);
+    int code = send_request(task, s, &body, result, err);
+    scan->stats.remote_bytes += body.len;
+    buf_done(&body);
+    return code ? code : take_answer(s, acquires, &result->body, err);
+}
+
+/* Advances both readers past the entry for `key`, and appends that entry's result to `answer`.
+ * Returns false if the remaining entries have no result for the key. */
+static bool take_result(const struct kv_txn *txn, struct buf_reader *keys,
+                        struct buf_reader *results, const struct bytes_view *key,
+                        struct buf *answer)
+{
+    while (buf_reader_left(keys)) {
+        size_t key_len, row_len;
+        (void)buf_take_varint(keys); /* The shard follows from the key. */
+        const uint8_t *locked_key = buf_take_sized(keys, &key_len);
+        const uint8_t *start = results->at;
+        uint8_t result = buf_take_u8(results);
+        if (result == KV_ROW_CHANGED || result == KV_ROW_MOVED)
+            (void)buf_take_sized(results, &row_len);
+        if (keys->bad || results->bad)
+            return false;
+        if (key_len != key->len || memcmp(locked_key, view_data(key), key_len) != 0)
+            continue;
+        if (result == KV_ROW_CHANGED && (txn->kv->faults & TXN_FAULT_LOCKED_AHEAD_UNCHANGED))
+            buf_put_u8(answer, KV_ROW_OK);
+        else
+            buf_put(answer, start, (size_t)(results->at - start));
+        return result != KV_ROW_SKIPPED || txn->locked_ahead.wait == KV_SKIP_LOCKED;
+    }
+    return false;
+}
+
+bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *request,
+                          const uint32_t *rows, uint32_t n, struct buf *answer)
+{
+    struct kv_locked_ahead *locked = &txn->locked_ahead;
+    /* A new statement, a savepoint and a rollback each advance the sequence number. */
+    if (locked->key_at == locked->keys_end || locked->seq != txn->seq ||
+        locked->storage != request->schema->id || locked->mode != request->mode ||
+        locked->wait != request->wait || !request->same_row || request->without_row ||
+        locked->read_ts != request->read->read_ts || locked->isolation != request->read->isolation)
+        return false;
+    const uint8_t *bytes = locked->bytes.data;
+    struct buf_reader keys =
+        buf_reader_of(bytes + locked->key_at, locked->keys_end - locked->key_at);
+    struct buf_reader results =
+        buf_reader_of(bytes + locked->result_at, locked->bytes.len - locked->result_at);
+    bool is_complete = true;
+    for (uint32_t i = 0; i < n && is_complete; i++)
+        is_complete = take_result(txn, &keys, &results, &request->keys[rows[i]], answer);
+    /* Each result is used at most once, because the caller may write the row afterwards. */
+    locked->key_at = is_complete ? (size_t)(keys.at - bytes) : locked->keys_end;
+    locked->result_at = (size_t)(results.at - bytes);
+    if (!is_complete)
+        buf_reset(answer);
+    return is_complete;
+}

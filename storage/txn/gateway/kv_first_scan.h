@@ -1,0 +1,33 @@
+/* kv_first_scan.h: the gateway's side of TXN_OP_FIRST_SCAN, a scan request that also acquires the
+ * statement's snapshot, locks the rows that it finds, or does both (leader/txn_first_scan.h).
+ *
+ * Only the first request of a scan with a single stream can be of this kind. It is sent by the
+ * session's own fiber, when the first rows are requested.
+ */
+#ifndef CAIRN_STORAGE_TXN_KV_FIRST_SCAN_H
+#define CAIRN_STORAGE_TXN_KV_FIRST_SCAN_H
+
+#include "storage/txn/gateway/kv_scan.h"
+
+/* Handles a scan that was opened with the transaction's deferred snapshot. Either leaves the
+ * snapshot to the scan's first request, or acquires it now from the groups that the scan reads.
+ * Fails as kv_stmt_begin does. */
+int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *err) MUST_CHECK;
+/* Sends the first request of a stream whose `is_combined` is set, and clears that flag. On success,
+ * result->body holds an ordinary scan response. */
+int kv_first_scan_send(struct task *task, struct kv_stream *stream, uint32_t rows_max,
+                       struct txn_result *result, struct err *err) MUST_CHECK;
+/* Returns true if the last scan has already locked the `n` keys of `request` whose positions are in
+ * `rows`. In that case, `answer` receives the body of the response to their TXN_OP_LOCK. */
+bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *request,
+                          const uint32_t *rows, uint32_t n, struct buf *answer);
+
+/* Returns whether another node leads the group, as far as this node knows. */
+bool kv_group_is_remote(struct kv *kv, uint32_t group);
+/* Acquires the deferred snapshot from the given groups, and fails as kv_stmt_begin does. */
+int kv_snapshot_acquire_from(struct task *task, struct kv_txn *txn, const uint32_t *groups,
+                             uint32_t n_groups, struct err *err) MUST_CHECK;
+/* Gives the snapshot that the transaction has just acquired to the statement that deferred it. */
+void kv_snapshot_publish(struct kv_txn *txn);
+
+#endif
