@@ -10,15 +10,20 @@ tpcc_load() { tpcc_psql "$1" load.sql; }
 # Prints the violated consistency conditions or the error, and nothing if all is well.
 tpcc_violations() { tpcc_psql "$1" check.sql 2>&1 || echo "the check did not finish"; }
 
-# tpcc_write_scripts DIR writes the pgbench scripts. pgbench has no loops, so the lines between
+# expand_repeats FILE prints a script for pgbench or psql. These have no loops, so the lines between
 # "-- repeat N" and "-- end repeat" are copied N times, with the variable n counting from 1.
+expand_repeats() {
+    awk '/^-- repeat / { count = $3; body = ""; next }
+         /^-- end repeat/ { for (n = 1; n <= count; n++) printf "\\set n %d\n%s", n, body; count = 0; next }
+         count { body = body $0 "\n"; next }
+         { print }' "$1"
+}
+
+# tpcc_write_scripts DIR writes the pgbench scripts.
 tpcc_write_scripts() {
     TPCC_SCRIPTS=$1
     for transaction in new_order payment order_status delivery stock_level; do
-        awk '/^-- repeat / { count = $3; body = ""; next }
-             /^-- end repeat/ { for (n = 1; n <= count; n++) printf "\\set n %d\n%s", n, body; count = 0; next }
-             count { body = body $0 "\n"; next }
-             { print }' "$TPCC/$transaction.sql" >"$TPCC_SCRIPTS/$transaction.sql"
+        expand_repeats "$TPCC/$transaction.sql" >"$TPCC_SCRIPTS/$transaction.sql"
     done
 }
 
