@@ -347,9 +347,8 @@ static struct exec_lanes allowed_lanes(const struct session *s)
                                cost < UINT32_MAX ? (uint32_t)cost : UINT32_MAX};
 }
 
-/* If `defers` is set, the portal runs at once and its first scan may acquire the snapshot. */
-static int open_portal(struct task *task, struct session *s, struct portal *p, bool defers,
-                       struct err *err)
+int portal_open(struct task *task, struct session *s, struct portal *p, bool defers,
+                struct err *err)
 {
     int rc = settle_plan(task, s, p, err);
     if (rc)
@@ -402,11 +401,6 @@ static int open_portal(struct task *task, struct session *s, struct portal *p, b
         exec_defer_snapshot(p->exec);
     p->state = PORTAL_OPEN;
     return 0;
-}
-
-int portal_open(struct task *task, struct session *s, struct portal *p, struct err *err)
-{
-    return open_portal(task, s, p, false, err);
 }
 
 /* ---- pulling ---- */
@@ -629,7 +623,7 @@ int portal_open_waiting(struct task *task, struct session *s, struct portal *p, 
 {
     for (;;) {
         uint32_t locks = object_lock_count(s);
-        int rc = portal_open(task, s, p, err);
+        int rc = portal_open(task, s, p, false, err);
         if (!rc || !s->txn.kv || kv_txn_retry(s->txn.kv) != KV_RETRY_GATE)
             return rc;
         rc = wait_for_gate(task, s, p, false, locks, err);
@@ -702,7 +696,7 @@ static int run_once(struct task *task, struct session *s, struct portal *p,
     *began = false;
     int rc = 0;
     if (p->state == PORTAL_NEW) {
-        rc = open_portal(task, s, p, !p->is_retried, err);
+        rc = portal_open(task, s, p, !p->is_retried, err);
         *began = p->state == PORTAL_OPEN;
         if (!rc && target->describe && p->shape.has_rows)
             s->client->ops->describe(s->client, &p->shape);

@@ -259,9 +259,11 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
 /* 25006 when it writes or locks and the transaction must not. */
 int portal_check_read_only(const struct session *s, const struct cached_plan *plan,
                            struct err *err) MUST_CHECK;
-/* Opens without pulling a row: cursors read as of their DECLARE. */
-int portal_open(struct task *task, struct session *s, struct portal *p, struct err *err) MUST_CHECK;
-/* The same for who does not run it by portal_run_retrying: table locks are waited for. */
+/* Opens the portal without pulling a row. If `defers` is set, its first scan may acquire the
+ * snapshot. The caller must then run it at once, and run it again after KV_RETRY_GATE. */
+int portal_open(struct task *task, struct session *s, struct portal *p, bool defers,
+                struct err *err) MUST_CHECK;
+/* Opens the portal and acquires its snapshot, as a cursor needs it. Waits for table locks. */
 int portal_open_waiting(struct task *task, struct session *s, struct portal *p,
                         struct err *err) MUST_CHECK;
 /* Opens a command's portal with a plan, or goes on with another one where its source's last batch

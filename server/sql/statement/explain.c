@@ -6,8 +6,10 @@
 
 #include "planner/explain_model.h"
 #include "planner/opt/node/row_hints.h"
+#include "server/sql/lock/object_lock.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
+#include "server/sql/run/retry_point.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/statement/explain_advice.h"
 #include "server/sql/statement/statement.h"
@@ -126,22 +128,60 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
     return 0;
 }
 
+static int discard_rows(struct portal *p, struct err *err)
+{
+    for (;;) {
+        struct batch *batch;
+        int rc = exec_next(p->exec, BATCH_ROWS, &batch, err);
+        if (rc || !batch)
+            return rc;
+        batch_destroy(batch);
+    }
+}
+
+/* Undoes an attempt that met a table lock, waits for the lock's holder, and opens the portal again
+ * (transactions.md, S11). */
+static int reopen_after_table_lock(struct task *task, struct session *s, struct portal *p,
+                                   const struct retry_point *point, struct err *err)
+{
+    retry_point_restore(task, point, s, KV_RETRY_GATE);
+    if (p->exec && kv_rollback_to(task, s->txn.kv, p->read.read_seq, err))
+        return err->code;
+    if (p->exec)
+        kv_unlock_since(task, s->txn.kv, p->read.read_seq);
+    if (object_table_lock_wait(task, s, point->lock_count, err))
+        return err->code;
+    return portal_open_made(task, s, p, cached_plan_ref(p->plan), err);
+}
+
+/* Runs the portal to its end and leaves its execution open. The snapshot is acquired as it would be
+ * without EXPLAIN, so that the number of round trips is the same. */
+static int run_discarding(struct task *task, struct session *s, struct portal *p, struct err *err)
+{
+    struct retry_point point;
+    retry_point_init(&point, s);
+    int rc = portal_open(task, s, p, true, err);
+    if (!rc)
+        rc = discard_rows(p, err);
+    /* Triggers and functions may have done something that must not be repeated. */
+    if (rc && s->txn.kv && kv_txn_retry(s->txn.kv) == KV_RETRY_GATE &&
+        s->portal_count == point.portal_count && retry_point_is_reachable(&point, s, p)) {
+        rc = reopen_after_table_lock(task, s, p, &point, err);
+        if (!rc)
+            rc = discard_rows(p, err);
+    }
+    retry_point_done(&point);
+    return rc;
+}
+
 static int run_for_actuals(struct task *task, struct session *s, struct portal *p,
                            const struct explain *x, const struct plan *bytes,
                            struct explain_summary *summary, struct buf *out, struct err *err)
 {
     uint64_t start = env_mono_ns(s->node->env);
     uint32_t earlier_round_trips = task->round_trips;
-    int rc = 0;
     p->timing = x->show.timing;
-    rc = portal_open_waiting(task, s, p, err);
-    while (!rc) {
-        struct batch *batch;
-        rc = exec_next(p->exec, BATCH_ROWS, &batch, err);
-        if (rc || !batch)
-            break;
-        batch_destroy(batch);
-    }
+    int rc = run_discarding(task, s, p, err);
     if (rc) {
         portal_cut_detail(s, p->plan, err);
         return rc;
