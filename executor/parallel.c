@@ -13,6 +13,7 @@
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
+#include "storage/kv_write_many.h"
 #include "types/type/type.h"
 
 enum {
@@ -437,6 +438,9 @@ static int open_workers(struct op *top, struct op *scan, struct err *err)
                            &n_parts, err);
     if (rc || n_parts < 2)
         return rc;
+    /* The workers run on other cores, where their scans cannot carry buffered writes. */
+    if (kv_flush_writes(top->x->env.task, top->x->env.txn, err))
+        return err->code;
     struct lanes *all = top->lanes = mem_zalloc(1, sizeof *all);
     all->top = top;
     all->scan = scan;

@@ -16,6 +16,7 @@
 #include "executor/exec_int.h"
 #include "executor/remote.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_write_many.h"
 #include "types/type/type.h"
 
 struct source {
@@ -183,6 +184,8 @@ static int open_sources(struct exchange_op *e, struct err *err)
     uint32_t n = find_places(e, places);
     if (!n)
         return open_in_place(e, err);
+    if (kv_flush_writes(x->env.task, x->env.txn, err))
+        return err->code;
     /* A single fragment can acquire a deferred snapshot, because its response is read next. */
     if (x->env.txn && (n > 1 || !kv_snapshot_delegate(x->env.txn, NULL)) &&
         kv_snapshot_acquire(x->env.task, x->env.txn, err))

@@ -9,7 +9,7 @@
 #include "executor/write/after_queue.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/trigger.h"
-#include "executor/write/write_int.h"
+#include "executor/write/write_all.h"
 #include "executor/write/writers.h"
 #include "storage/kv_bulk.h"
 #include "types/type/type.h"
@@ -83,6 +83,8 @@ static int write_rows(struct insert_op *ins, struct batch *rows, bool *live, uin
 {
     struct target *t = &ins->target;
     uint32_t n = rows->n_rows;
+    if (ins->plan->on_conflict == PLAN_CONFLICT_ERROR && !ins->bulk && !target_has_exclusion(t))
+        return target_insert(t, &ins->op, rows, err);
     uint8_t *results = arena_array(rows->arena, uint8_t, n + 1);
     for (uint32_t at = 0; at < t->n_indexes; at++) {
         uint32_t x = ins->order[at];

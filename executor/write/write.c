@@ -1,11 +1,11 @@
-#include "executor/write/write_int.h"
-
+/* write.c: opens a target, checks its constraints and writes to one of its indexes. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
+#include "executor/write/write_all.h"
 #include "types/type/type.h"
 
 /* ---- opening ---- */
@@ -366,23 +366,19 @@ int target_ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_
                       bytes);
 }
 
-int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *rows, const bool *pick,
-                 uint8_t *results, bool bulk, const struct bytes_view *moved_to,
-                 struct arena *arena, struct err *err)
+int target_encode_write(struct target *t, const struct index_write *write, struct arena *arena,
+                        struct kv_write *out, uint32_t **positions, struct err *err)
 {
-    struct exec *x = t->x;
-    const struct target_index *ix = &t->indexes[index];
-    uint32_t n = rows->n_rows, kept = 0;
-    memset(results, KV_ROW_OK, n);
-    if (ix->plan->items.n)
-        return target_write_items(t, index, op, rows, pick, bulk, err);
+    const struct target_index *ix = &t->indexes[write->index];
+    uint32_t n = write->rows->n_rows, kept = 0;
     struct bytes_view *keys = arena_array(arena, struct bytes_view, n + 1);
-    uint32_t *idx = arena_array(arena, uint32_t, n + 1);
-    struct bytes_view *moved = moved_to ? arena_array(arena, struct bytes_view, n + 1) : NULL;
+    uint32_t *idx = *positions = arena_array(arena, uint32_t, n + 1);
+    struct bytes_view *moved =
+        write->moved_to ? arena_array(arena, struct bytes_view, n + 1) : NULL;
     struct vec *columns = NULL;
-    int rc = target_keys(t, index, rows, pick, keys, arena, err);
-    if (rc == 0 && (op == KV_INSERT || op == KV_PUT))
-        rc = target_values(t, index, rows, &columns, arena, err);
+    int rc = target_keys(t, write->index, write->rows, write->pick, keys, arena, err);
+    if (rc == 0 && (write->op == KV_INSERT || write->op == KV_PUT))
+        rc = target_values(t, write->index, write->rows, &columns, arena, err);
     if (rc)
         return rc;
     for (uint32_t i = 0; i < n; i++) {
@@ -390,26 +386,40 @@ int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *row
             continue;
         keys[kept] = keys[i];
         if (moved)
-            moved[kept] = moved_to[i];
+            moved[kept] = write->moved_to[i];
         idx[kept++] = i;
     }
-    if (kept == 0)
-        return 0;
-    if (columns && kept != n)
+    if (columns && kept && kept != n)
         pick_vectors(columns, ix->plan->values.n, idx, kept, arena);
-    struct kv_write w = {.schema = ix->schema,
-                         .op = op,
-                         .wait = t->skips_locked ? KV_SKIP_LOCKED : KV_WAIT,
-                         .n_rows = kept,
-                         .keys = keys,
-                         .columns = columns,
-                         .moved_to = moved};
-    uint8_t *some = arena_array(arena, uint8_t, kept + 1);
-    if (columns && (rc = target_ask_for_copies(columns, ix->plan->values.n, kept, err)))
+    *out = (struct kv_write){.schema = ix->schema,
+                             .op = write->op,
+                             .wait = t->skips_locked ? KV_SKIP_LOCKED : KV_WAIT,
+                             .n_rows = kept,
+                             .keys = keys,
+                             .columns = columns,
+                             .moved_to = moved};
+    return columns ? target_ask_for_copies(columns, ix->plan->values.n, kept, err) : 0;
+}
+
+int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *rows, const bool *pick,
+                 uint8_t *results, bool bulk, const struct bytes_view *moved_to,
+                 struct arena *arena, struct err *err)
+{
+    struct exec *x = t->x;
+    struct index_write write = {
+        .index = index, .op = op, .rows = rows, .pick = pick, .moved_to = moved_to};
+    struct kv_write w;
+    uint32_t *idx;
+    memset(results, KV_ROW_OK, rows->n_rows);
+    if (t->indexes[index].plan->items.n)
+        return target_write_items(t, index, op, rows, pick, bulk, err);
+    int rc = target_encode_write(t, &write, arena, &w, &idx, err);
+    if (rc || !w.n_rows)
         return rc;
+    uint8_t *some = arena_array(arena, uint8_t, w.n_rows + 1);
     rc = bulk ? kv_bulk_write(x->env.task, x->env.txn, &w, some, err)
               : kv_write(x->env.task, x->env.txn, &w, some, err);
-    for (uint32_t i = 0; rc == 0 && i < kept; i++)
+    for (uint32_t i = 0; rc == 0 && i < w.n_rows; i++)
         results[idx[i]] = some[i];
     x->wrote = true;
     return rc;

@@ -1,7 +1,7 @@
 /* write_row.c: replacing, removing and fetching whole rows of a target through all its indexes. */
 #include <string.h>
 
-#include "executor/write/write_int.h"
+#include "executor/write/write_all.h"
 #include "executor/write/write_invalid.h"
 #include "types/type/type.h"
 
@@ -194,37 +194,46 @@ static int compare_all(struct target *t, struct batch *old, struct batch *new_ro
     return rc;
 }
 
-static int delete_old(struct target *t, struct batch *old, struct index_change *changes,
-                      struct arena *arena, struct err *err)
+/* Lists the deletions of the old entries at `next`, and returns the end of the list. */
+static struct index_write *list_old(struct target *t, struct batch *old,
+                                    const struct index_change *changes, struct index_write *next)
 {
-    uint8_t *results = arena_array(arena, uint8_t, old->n_rows + 1);
-    int rc = 0;
-    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++)
-        rc = changes[x].gone.n
-                 ? target_write_entries(t, x, KV_DELETE, false, &changes[x].gone, err)
-                 : target_write(t, x, KV_DELETE, old, changes[x].was, results, false,
-                                x == 0 ? changes[x].new_keys : NULL, arena, err);
-    return rc;
+    for (uint32_t x = t->first_index; x < t->n_indexes; x++) {
+        const struct index_change *c = &changes[x];
+        *next++ = (struct index_write){.index = x,
+                                       .op = KV_DELETE,
+                                       .is_locked = true,
+                                       .rows = old,
+                                       .pick = c->was,
+                                       .moved_to = x == 0 ? c->new_keys : NULL,
+                                       .entries = c->gone.n ? &c->gone : NULL};
+    }
+    return next;
 }
 
-static int insert_new(struct target *t, struct batch *new_rows, struct index_change *changes,
-                      struct arena *arena, struct err *err)
+/* Lists the writes of the changed and the new entries at `next`, and returns the end of the list.
+ */
+static struct index_write *list_new(struct target *t, struct batch *new_rows,
+                                    const struct index_change *changes, struct index_write *next)
 {
-    uint8_t *results = arena_array(arena, uint8_t, new_rows->n_rows + 1);
-    int rc = 0;
-    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++) {
-        struct index_change *c = &changes[x];
-        rc = c->added.n
-                 ? target_write_entries(t, x, KV_PUT, false, &c->added, err)
-                 : target_write(t, x, KV_PUT, new_rows, c->puts, results, false, NULL, arena, err);
-        if (rc == 0)
-            rc = target_write(t, x, t->indexes[x].plan->unique ? KV_INSERT : KV_PUT, new_rows,
-                              c->is, results, false, NULL, arena, err);
-        for (uint32_t i = 0; rc == 0 && i < new_rows->n_rows; i++)
-            if (c->is[i] && results[i] == KV_ROW_EXISTS)
-                rc = target_duplicate(t, x, new_rows, i, err);
+    /* A row with a new primary key is locked only once that key has been inserted. */
+    bool keeps_keys = t->first_index || !memchr(changes[0].moves, true, new_rows->n_rows);
+    for (uint32_t x = t->first_index; x < t->n_indexes; x++) {
+        const struct index_change *c = &changes[x];
+        bool unique = t->indexes[x].plan->unique;
+        *next++ = (struct index_write){.index = x,
+                                       .op = KV_PUT,
+                                       .is_locked = true,
+                                       .rows = new_rows,
+                                       .pick = c->puts,
+                                       .entries = c->added.n ? &c->added : NULL};
+        *next++ = (struct index_write){.index = x,
+                                       .op = unique ? KV_INSERT : KV_PUT,
+                                       .is_locked = keeps_keys && !unique,
+                                       .rows = new_rows,
+                                       .pick = c->is};
     }
-    return rc;
+    return next;
 }
 
 enum { REPLACE_OLD = 1, REPLACE_NEW = 2 };
@@ -239,10 +248,14 @@ static int replace_rows(struct target *t, struct batch *old, struct batch *new_r
     for (uint32_t x = t->first_index; rc == 0 && (halves & REPLACE_NEW) && x < t->n_indexes; x++)
         if (t->indexes[x].exclusion)
             rc = target_note_rows(t, x, new_rows, pick_changed(t, x, old, new_rows, &arena), err);
+    struct index_write *writes = arena_array(&arena, struct index_write, (size_t)3 * t->n_indexes);
+    struct index_write *end = writes;
     if (rc == 0 && (halves & REPLACE_OLD))
-        rc = delete_old(t, old, changes, &arena, err);
+        end = list_old(t, old, changes, end);
     if (rc == 0 && (halves & REPLACE_NEW))
-        rc = insert_new(t, new_rows, changes, &arena, err);
+        end = list_new(t, new_rows, changes, end);
+    if (rc == 0)
+        rc = target_write_all(t, writes, (uint32_t)(end - writes), &arena, err);
     arena_done(&arena);
     return rc;
 }
@@ -281,31 +294,44 @@ int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint
     return rc ? rc : kv_write_unchanged(x->env.task, x->env.txn, &w, results, err);
 }
 
-int target_delete_entries(struct target *t, uint32_t index, struct batch *old,
+/* Deletes the entries that the rows have in the indexes from `first` up to, but excluding, `end`.
+ */
+static int delete_entries(struct target *t, uint32_t first, uint32_t end, struct batch *old,
                           const struct bytes_view *leaving, struct err *err)
 {
     struct arena arena;
-    const bool *pick = NULL;
-    bool *own = NULL;
     arena_init(&arena, t->x->env.account);
-    uint8_t *results = arena_array(&arena, uint8_t, old->n_rows + 1);
-    int rc = target_pick_indexable(t, index, old, &pick, &arena, err);
+    struct index_write *writes = arena_array(&arena, struct index_write, end - first);
+    int rc = 0;
+    for (uint32_t x = first; rc == 0 && x < end; x++) {
+        const bool *pick = NULL;
+        bool *own = NULL;
+        rc = target_pick_indexable(t, x, old, &pick, &arena, err);
+        if (rc == 0)
+            rc = target_own_entries(t, x, old, pick, &own, &arena, err);
+        writes[x - first] = (struct index_write){.index = x,
+                                                 .op = KV_DELETE,
+                                                 .is_locked = true,
+                                                 .rows = old,
+                                                 .pick = own ? own : pick,
+                                                 .moved_to = x == first ? leaving : NULL};
+    }
     if (rc == 0)
-        rc = target_own_entries(t, index, old, pick, &own, &arena, err);
-    if (rc == 0)
-        rc = target_write(t, index, KV_DELETE, old, own ? own : pick, results, false, leaving,
-                          &arena, err);
+        rc = target_write_all(t, writes, end - first, &arena, err);
     arena_done(&arena);
     return rc;
+}
+
+int target_delete_entries(struct target *t, uint32_t index, struct batch *old,
+                          const struct bytes_view *leaving, struct err *err)
+{
+    return delete_entries(t, index, index + 1, old, leaving, err);
 }
 
 int target_remove(struct target *t, struct batch *old, const struct bytes_view *leaving,
                   struct err *err)
 {
-    int rc = 0;
-    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++)
-        rc = target_delete_entries(t, x, old, x ? NULL : leaving, err);
-    return rc;
+    return delete_entries(t, 0, t->n_indexes, old, leaving, err);
 }
 
 /* ---- fetching ---- */

@@ -65,6 +65,9 @@ if [ "${2:-all}" = all ]; then
         prepared-dropped void-kept kept-dropped gates-in-memory writers-passed; do
         txn $bug 1500
     done
+    for bug in batch-ignores-conflict tentative-writes-kept scan-passes-buffer rollback-drops-buffer lost-response-aborts; do
+        txn $bug 500
+    done
     hunt "stores: all four of store_sim" "$B/store_sim" --hunt 300
     cluster locks-unchecked 256 5
     cluster copy-keeps-deleted 262144 30 "--changes tablets"

@@ -43,6 +43,11 @@ static const struct {
     {"marks-forgiven", TXN_FAULT_MARKS_FORGIVEN},
     {"stamps-unawaited", TXN_FAULT_STAMPS_UNAWAITED},
     {"heir-releases", TXN_FAULT_HEIR_RELEASES},
+    {"batch-ignores-conflict", TXN_FAULT_BATCH_IGNORES_CONFLICT},
+    {"tentative-writes-kept", TXN_FAULT_TENTATIVE_WRITES_KEPT},
+    {"scan-passes-buffer", TXN_FAULT_SCAN_PASSES_BUFFER},
+    {"rollback-drops-buffer", TXN_FAULT_ROLLBACK_DROPS_BUFFER},
+    {"lost-response-aborts", TXN_FAULT_LOST_RESPONSE_ABORTS},
 };
 enum { BUGS = sizeof bugs / sizeof *bugs };
 

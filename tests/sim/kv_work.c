@@ -766,6 +766,8 @@ static void do_one(struct client *c)
         do_key_check(c);
     else if (combines_scans(c) && mixes[mix].count && chance(c, 0.2))
         do_watch_counter(c);
+    else if (c->w->world.seed % 11 == 6 && chance(c, 0.7))
+        kv_work_combined(c, finish);
     else if (dice < (sum += mixes[mix].transfer))
         do_transfer(c);
     else if (dice < (sum += mixes[mix].count))

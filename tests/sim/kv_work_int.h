@@ -80,6 +80,11 @@ struct client {
 void kv_work_check_end(struct client *c);
 /* Inserts a child row if kv_lock_keys finds its parent. The caller ends the transaction. */
 int kv_work_add_checked_child(struct client *c, struct kv_txn *txn);
+/* Commits the transaction, or aborts it if `code` is an error, and returns an enum op_state. */
+typedef uint8_t kv_work_finish_fn(struct client *c, struct kv_txn *txn, int code,
+                                  const char *where);
+/* Runs one transaction with buffered, combined or postponed writes (kv_work_combined.c). */
+void kv_work_combined(struct client *c, kv_work_finish_fn *finish);
 
 static inline uint64_t draw(struct client *c, uint64_t below)
 {

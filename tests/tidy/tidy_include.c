@@ -30,7 +30,7 @@ static const struct floor floors[] = {
     {"executor",
      {"base/", "types/", "executor/", "planner/plan", "planner/catalog/", "planner/cost/",
       "storage/kv.h", "storage/kv_bulk.h", "storage/kv_key_lock.h",
-      "storage/kv_deferred_snapshot.h", "storage/kv_lock_ahead.h"}},
+      "storage/kv_deferred_snapshot.h", "storage/kv_lock_ahead.h", "storage/kv_write_many.h"}},
     {"server",
      {"base/", "types/", "parser/", "raft/", "storage/", "planner/", "executor/", "server/"}},
     {"client", {"base/", "client/"}},

@@ -7,8 +7,10 @@
 #include "base/utf8.h"
 #include "server/sql/backup/backup_call.h"
 #include "server/sql/routine/routine.h"
+#include "server/sql/run/portal_access.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/statement/statement.h"
+#include "storage/kv_write_many.h"
 #include "types/charset/charset.h"
 #include "types/type/scalar/text.h"
 
@@ -21,6 +23,8 @@ static int run_plan(struct task *task, struct session *s, struct portal *p,
 {
     uint64_t mark = s->client->ops->mark(s->client);
     bool alone = commit && txn_is_new(s);
+    if (alone)
+        kv_txn_expect_commit(session_kv(s));
     for (int attempt = 0;; attempt++) {
         int rc = portal_run_retrying(task, s, p, target, alone, err);
         if (rc)
@@ -30,7 +34,12 @@ static int run_plan(struct task *task, struct session *s, struct portal *p,
         /* What it did to the session's own locks stays, whatever becomes of the transaction. */
         bool again = alone && s->txn.kv && kv_txn_wrote(s->txn.kv) && !s->txn.advisory_steps;
         if (commit) {
+            bool is_postponed = kv_has_postponed_writes(s->txn.kv);
             rc = txn_commit(task, s, err);
+            if (rc && is_postponed)
+                portal_cut_detail(s, p->plan, err);
+            if (rc && is_postponed && p->shape.has_rows) /* A failed write returns no rows. */
+                (void)s->client->ops->rewind(s->client, mark);
             if (rc && again && err->code == ERR_SERIALIZATION_FAILURE && attempt < 100 &&
                 s->client->ops->rewind(s->client, mark)) {
                 txn_enter(s, false);

@@ -18,6 +18,7 @@
 #include "server/sql/session/session_txid.h"
 #include "server/sql/session/transaction_timeout.h"
 #include "server/sql/statement/statement.h"
+#include "storage/kv_write_many.h"
 
 /* ---- ends ---- */
 
@@ -84,6 +85,9 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         rc = sequence_settle(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))
         rc = object_locks_check(task, s, err);
+    /* A write must not wait for a row lock while its transaction holds up other notifications. */
+    if (!rc && t->notify && kv_has_postponed_writes(t->kv))
+        rc = kv_flush_writes(task, t->kv, err);
     if (!rc && t->notify)
         rc = notify_before_commit(task, s, err);
     if (rc) {
@@ -94,6 +98,7 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
     if (t->kv) {
         hlc_time commit_ts = 0;
         struct kv_txn *kv = t->kv;
+        kv_send_postponed_commit(task, kv);
         t->kv = NULL;
         rc = kv_commit(task, kv, &commit_ts, err);
         if (!rc && !catalog_overlay_empty(t->overlay))

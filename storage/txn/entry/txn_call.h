@@ -43,6 +43,7 @@
  *     GATE_WAIT   as OPEN; answered when they let that pass
  *     KEEP     nothing: the transaction's locks go to the log
  *     KEPT     number (u64) x n of transactions of the same gateway.  Answer: u8 held x n
+ *     BATCH    txn_operation.h
  *     SCAN     txn_scan.h
  *     FIRST_SCAN   txn_first_scan.h
  *     ENROLL, CERTIFY, DEFER, END   txn_serial.h
@@ -92,6 +93,7 @@ enum txn_op {
     TXN_OP_ADOPT,
     TXN_OP_PARKED,
     TXN_OP_FIRST_SCAN = 40,
+    TXN_OP_BATCH = 45,
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };
@@ -114,6 +116,10 @@ enum txn_call_flags {
     /* UNLOCK: the answer ends with one more byte, which is 1 if no write from the savepoint on is
      * left at the leader. */
     TXN_CALL_ASKS_REMOVED = 2,
+    /* The body starts with buffered writes (txn_operation.h). Sent only at cluster level 10. */
+    TXN_CALL_WITH_WRITES = 0x100,
+    /* LOCK: the statement will write the rows, and may buffer that. WRITE: it was buffered. */
+    TXN_CALL_FOR_WRITE = 0x200,
     /* The next two flags change the format of a LOCK and need KV_LEVEL_ROUND_TRIPS. With the first,
      * the body is a sequence of sized LOCK bodies, and the answer is OK, GONE or SKIPPED for each
      * key (kv_lock_keys). With both, CHANGED and the row take the place of OK. */

@@ -47,6 +47,16 @@ enum txn_fault {
 /* A row that changed between a scan and the lock in the same request counts as unchanged. */
 #define TXN_FAULT_LOCKED_AHEAD_UNCHANGED TXN_FAULT_BIT(34)
 
+/* A combined request goes on after a write has found an existing key. */
+#define TXN_FAULT_BATCH_IGNORES_CONFLICT TXN_FAULT_BIT(37)
+/* Tentative writes stay in place although they are made again. */
+#define TXN_FAULT_TENTATIVE_WRITES_KEPT TXN_FAULT_BIT(38)
+/* A scan does not carry the buffered writes. */
+#define TXN_FAULT_SCAN_PASSES_BUFFER TXN_FAULT_BIT(39)
+/* A rollback also discards the writes that were buffered before its savepoint. */
+#define TXN_FAULT_ROLLBACK_DROPS_BUFFER TXN_FAULT_BIT(40)
+/* A COMMIT that was sent with its writes is reported as aborted if the response is lost. */
+#define TXN_FAULT_LOST_RESPONSE_ABORTS TXN_FAULT_BIT(41)
 /* A key that the transaction has deleted itself is reported as existing (F1). */
 #define TXN_FAULT_OWN_DELETE_UNSEEN TXN_FAULT_BIT(42)
 /* The gateway still counts a row as held after the transaction has deleted it (F3). */

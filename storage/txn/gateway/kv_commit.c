@@ -4,6 +4,8 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/txn/entry/txn_operation.h"
+#include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_certify.h"
 
 /* ---- outcome slots --------------------------------------------------------------------------
@@ -44,8 +46,8 @@ struct commit {
     uint32_t *groups;
     struct prepare *prepares;
     bool forces_stale; /* the next request to the last group names a wrong generation */
-    bool sent;       /* something may have reached a log */
-    uint8_t outcome; /* TXN_COMMITTED, TXN_ABORTED; TXN_NONE while open */
+    bool sent;         /* something may have reached a log */
+    uint8_t outcome;   /* TXN_COMMITTED, TXN_ABORTED; TXN_NONE while open */
     hlc_time ts;
     struct err reason; /* of a refusal */
     enum kv_retry retry;
@@ -144,7 +146,7 @@ static void ask_outcome(struct task *task, struct commit *c)
         return;
     }
     if (txn_resolve_outcome(task, c->txn->kv, &c->txn->id, c->session, c->anchor, c->deadline_ns,
-                         &answer, &err))
+                            &answer, &err))
         return;
     decide(c, answer.verdict == TXN_COMMITTED ? TXN_COMMITTED : TXN_ABORTED, answer.ts);
 }
@@ -315,8 +317,7 @@ static void release_part(struct task *task, void *arg)
     struct txn_result result = {0};
     struct err err;
     kv_txn_call_init(r->txn, r->part, TXN_OP_ABORT, r->part->group, &call);
-    call.deadline_ns =
-        env_mono_ns(r->txn->kv->env) + (r->asks ? TXN_COMMIT_NS : TXN_RELEASE_NS);
+    call.deadline_ns = env_mono_ns(r->txn->kv->env) + (r->asks ? TXN_COMMIT_NS : TXN_RELEASE_NS);
     call.body = (const uint8_t *)"?";
     call.body_len = r->asks;
     task_mask(task);
@@ -379,11 +380,123 @@ static int fail_commit(struct commit *c, struct err *err)
     return c->reason.code;
 }
 
+/* Releases what a commit no longer needs, and reports its outcome. */
+static int end_commit(struct task *task, struct commit *c, hlc_time *commit_ts, struct err *err)
+{
+    task_mask(task);
+    release_locks(task, c->txn, c->outcome == TXN_COMMITTED ? c : NULL, false);
+    task_unmask(task);
+    if (c->outcome != TXN_NONE)
+        give_slot(c->txn->core, c->session);
+    if (c->outcome != TXN_COMMITTED)
+        return fail_commit(c, err);
+    hlc_merge_trusted(c->txn->kv->hlc, c->ts);
+    *commit_ts = c->ts;
+    return 0;
+}
+
+/* ---- COMMIT with the postponed writes (W6) --------------------------------------------------- */
+
+/* Sends the writes and COMMIT in one request, which can be canceled while it waits for a lock. The
+ * request is never repeated if it may have been executed, and the leader fails it only before it
+ * proposes anything. An error therefore proves that the transaction cannot commit any more. */
+static int send_writes_and_commit(struct task *task, struct commit *c, struct txn_result *result)
+{
+    struct kv_txn *txn = c->txn;
+    struct kv_part *part = c->parts[0];
+    struct buf body = {0}, commit_body = {0};
+    struct txn_call call;
+    encode_body(c, part, &commit_body);
+    buf_put(&body, txn->postponed->operations, txn->postponed->operations_len);
+    txn_operation_put(&body, &(struct txn_operation){.op = TXN_OP_COMMIT,
+                                                     .body = commit_body.data,
+                                                     .body_len = commit_body.len});
+    kv_txn_call_init(txn, part, TXN_OP_BATCH, part->group, &call);
+    call.session = c->session;
+    call.body = body.data;
+    call.body_len = body.len;
+    part->asking = true;
+    int code = txn_send(task, txn->kv, &call, false, result, &c->reason);
+    part->asking = false;
+    if (result->incarnation) {
+        part->incarnation = result->incarnation;
+        part->lock_epoch = result->lock_epoch;
+    }
+    if (code == ERR_DEADLOCK_DETECTED)
+        txn_fail_deadlock(txn, &c->reason);
+    buf_done(&body);
+    buf_done(&commit_body);
+    return code ? kv_postponed_fail(result->retry, &c->reason) : 0;
+}
+
+/* Determines the outcome after send_writes_and_commit has returned `code`. */
+static void settle_postponed(struct task *task, struct commit *c, int code,
+                             const struct txn_result *result)
+{
+    struct buf_reader responses = buf_reader_of(result->body.data, result->body.len);
+    struct txn_answer answer;
+    size_t len = 0;
+    if (!code && result->status == TXN_OK)
+        code = kv_postponed_check(c->txn->postponed, &responses, &c->reason);
+    bool is_unsure = code ? code == ERR_PROTOCOL_VIOLATION : result->status != TXN_OK;
+    if (is_unsure && !(c->txn->kv->faults & TXN_FAULT_LOST_RESPONSE_ABORTS)) {
+        ask_outcome(task, c);
+        return;
+    }
+    if (code || is_unsure) {
+        decide(c, TXN_ABORTED, 0);
+        return;
+    }
+    const uint8_t *bytes = buf_take_sized(&responses, &len);
+    if (!responses.bad && txn_answer_decode(bytes, len, &answer) && answer.verdict == TXN_COMMITTED)
+        decide(c, TXN_COMMITTED, answer.ts);
+    else
+        commit_one(task, c);
+}
+
+void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
+{
+    if (!txn->postponed || txn->postponed->commit || txn->n_parts != 1 || txn->parts[0].request)
+        return;
+    struct commit *c = txn->postponed->commit = arena_new(&txn->arena, struct commit);
+    struct txn_result result = {0};
+    *c = (struct commit){.txn = txn,
+                         .session = take_slot(txn->core),
+                         .epoch = 1,
+                         .anchor = txn->anchor_group,
+                         .n = 1,
+                         .parts = &txn->parts,
+                         .groups = &txn->anchor_group,
+                         .forces_stale = OPTIMIZATION(commit_staged_again)};
+    assert(txn->anchor_group == txn->postponed->group && !txn->committing && !txn->serial);
+    txn->committing = true;
+    int code = send_writes_and_commit(task, c, &result);
+    uint64_t now = env_mono_ns(txn->kv->env), deadline = txn->options.deadline_ns;
+    /* If the request was abandoned, these are the reasons to report for an abort. */
+    if (!code && result.status != TXN_OK && !task_check(task, &c->reason) && deadline &&
+        now >= deadline)
+        err_set(&c->reason, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
+    c->forces_stale = false;
+    c->deadline_ns = now + TXN_COMMIT_NS;
+    task_mask(task);
+    settle_postponed(task, c, code, &result);
+    task_unmask(task);
+    buf_done(&result.body);
+}
+
+/* ---- the end of a transaction --------------------------------------------------------------- */
+
 static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
 {
     struct kv_core *core = txn->core;
     struct commit c = {.txn = txn, .epoch = 1, .forces_stale = OPTIMIZATION(commit_staged_again)};
-    int code = 0;
+    kv_send_postponed_commit(task, txn);
+    if (txn->postponed && txn->postponed->commit)
+        return end_commit(task, txn->postponed->commit, commit_ts, err);
+    if (kv_postponed_send(task, txn, err)) {
+        release_locks(task, txn, NULL, false);
+        return err->code;
+    }
     if (!has_to_decide(txn)) /* locks alone leave nothing to decide */
         return release_locks(task, txn, NULL, true) ? 0 : fail_locks_lost(err);
     list_parts(&c);
@@ -400,17 +513,8 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
         commit_one(task, &c);
     else
         commit_many(task, &c);
-    release_locks(task, txn, c.outcome == TXN_COMMITTED ? &c : NULL, false);
     task_unmask(task);
-    if (c.outcome != TXN_NONE)
-        give_slot(core, c.session);
-    if (c.outcome == TXN_COMMITTED) {
-        hlc_merge_trusted(txn->kv->hlc, c.ts);
-        *commit_ts = c.ts;
-    } else {
-        code = fail_commit(&c, err);
-    }
-    return code;
+    return end_commit(task, &c, commit_ts, err);
 }
 
 int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)

@@ -9,6 +9,7 @@
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_lock_ahead.h"
 #include "storage/kv_statement_snapshot.h"
+#include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/leader/txn_first_scan.h"
 
 static bool is_one_remote_stream(const struct kv_scan *scan)
@@ -76,9 +77,16 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
 {
     const struct kv_scan *scan = s->scan;
     struct kv_txn *txn = scan->txn;
-    if (scan->lock_ahead_mode)
-        return kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
-                              TXN_CALL_SAME_ROW, body, &scan->read, result, err);
+    if (scan->lock_ahead_mode) {
+        const struct kv_schema *table = scan->spec->schema;
+        uint16_t flags = kv_lock_flags(txn, s->group, table, scan->lock_ahead_mode);
+        int code = kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
+                                  flags | TXN_CALL_SAME_ROW, body, &scan->read, result, err);
+        /* If the scan has locked no row, kv_lock sends its own request before any write. */
+        if (!code)
+            kv_note_lock(txn, s->group, table, scan->lock_ahead_mode, flags);
+        return code;
+    }
     struct txn_call call;
     kv_txn_call_init(txn, NULL, TXN_OP_FIRST_SCAN, s->group, &call);
     call.body = body->data;

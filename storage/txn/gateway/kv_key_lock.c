@@ -3,8 +3,8 @@
 
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_key_lock.h"
+#include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_held_rows.h"
-#include "storage/txn/gateway/kv_txn.h"
 
 /* The arguments of kv_lock_keys. */
 struct key_locking {
@@ -152,10 +152,16 @@ static int send_request(struct task *task, const struct group_request *request, 
     uint16_t flags = TXN_CALL_KEY_LISTS | (locking->lists[0].n_columns ? TXN_CALL_WITH_ROWS : 0);
     struct buf body = {0};
     struct txn_result result = {0};
-    for (const struct asked_key *asked = request->first; asked;)
+    const struct kv_schema *table = locking->lists[request->first->list].schema;
+    const struct asked_key *asked = put_list(locking, request->first, &body);
+    if (!asked) /* The flag would apply to all lists of the request. */
+        flags |= kv_lock_flags(locking->txn, request->group, table, locking->mode);
+    while (asked)
         asked = put_list(locking, asked, &body);
     int code = kv_txn_request(task, locking->txn, kv_txn_part(locking->txn, request->group),
                               TXN_OP_LOCK, flags, &body, &locking->read, &result, err);
+    if (!code)
+        kv_note_lock(locking->txn, request->group, table, locking->mode, flags);
     if (!code)
         code = take_results(request, &result.body, err);
     buf_done(&body);

@@ -5,8 +5,9 @@
 #include "base/config/optimization.h"
 #include "base/runtime/log.h"
 #include "storage/kv_savepoint.h"
+#include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_held_rows.h"
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/route/txn_buffer.h"
 
 uint32_t kv_savepoint(struct kv_txn *txn)
 {
@@ -93,6 +94,9 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     int code = add_rolled_back_range(txn, savepoint, ++txn->seq, err);
     note_rolled_back(txn, savepoint, txn->seq);
     kv_held_rows_clear(txn);
+    txn_buffer_roll_back(txn, savepoint);
+    if (txn->postponed && txn->postponed->seq >= savepoint)
+        txn->postponed = NULL;
     if (txn->temps)
         kv_temp_roll_back(txn, savepoint);
     struct kv_private **at = &txn->privates;

@@ -42,8 +42,10 @@ struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 
 void kv_txn_free(struct kv_txn *txn)
 {
-    for (uint32_t i = 0; i < txn->n_parts; i++)
+    for (uint32_t i = 0; i < txn->n_parts; i++) {
         assert(!txn->parts[i].asking); /* its answer would be written into freed memory */
+        buf_done(&txn->parts[i].buffered);
+    }
     assert(txn->core->core == core_running());
     if (txn->temps)
         kv_temp_end(txn, false);

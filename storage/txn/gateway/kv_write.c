@@ -6,9 +6,9 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_row.h"
 #include "storage/kv_unflushed.h"
+#include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_held_rows.h"
-#include "storage/txn/gateway/kv_txn.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
 
@@ -149,6 +149,16 @@ static void put_row(const struct share_work *work, uint32_t i, uint16_t shard, s
 
 enum { WIDE_ROW = 4096 }; /* a thousand of these are long */
 
+static void put_header(const struct share_work *work, uint32_t n_rows, struct buf *body)
+{
+    const struct kv_write *write = work->write;
+    buf_put_varint(body, write->schema->id);
+    buf_put_varint(body, write->schema->version);
+    buf_put_u8(body, write->op | work->flags);
+    buf_put_u8(body, write->wait);
+    buf_put_varint(body, n_rows);
+}
+
 static int write_slice(struct task *task, const struct share_work *work, const struct share *share,
                        struct err *err)
 {
@@ -157,11 +167,7 @@ static int write_slice(struct task *task, const struct share_work *work, const s
     struct buf body = {.task = task}; /* all that goes in is the caller's own */
     struct txn_result result = {0};
     struct kv_part *part = kv_txn_part(txn, share->group);
-    buf_put_varint(&body, write->schema->id);
-    buf_put_varint(&body, write->schema->version);
-    buf_put_u8(&body, write->op | work->flags);
-    buf_put_u8(&body, write->wait);
-    buf_put_varint(&body, share->n);
+    put_header(work, share->n, &body);
     int code = 0;
     for (uint32_t i = 0; i < share->n && !code; i++) {
         size_t before = body.len;
@@ -272,6 +278,60 @@ void kv_uncommitted_est(const struct kv_txn *txn, const struct kv_schema *schema
     }
 }
 
+static struct share_work make_work(struct kv_txn *txn, const struct kv_write *write,
+                                   struct arena *arena)
+{
+    const struct vec *columns = has_values(write) ? write->columns : NULL;
+    return (struct share_work){
+        .txn = txn, .write = write, .values = kv_row_columns(write->schema, columns, arena)};
+}
+
+uint64_t kv_write_measure(const struct kv_write *write, struct arena *arena)
+{
+    enum { FIELD_BYTES = 12 }; /* A value of fixed size with its tag, or the lengths of a row. */
+    struct share_work work = make_work(NULL, write, arena);
+    uint64_t bytes = (uint64_t)write->n_rows * FIELD_BYTES * (work.values.n + 1);
+    for (uint32_t i = 0; i < write->n_rows; i++)
+        bytes += weigh_rows(&work, &i, 1) + (write->moved_to ? write->moved_to[i].len : 0);
+    return bytes;
+}
+
+uint32_t kv_write_encode(struct kv_txn *txn, const struct kv_write *write, struct arena *arena,
+                         struct kv_write_share **out)
+{
+    struct share_work work = make_work(txn, write, arena);
+    struct shares shares;
+    (void)split_rows(txn, write->schema, write->keys, write->n_rows, arena, &shares);
+    *out = arena_array(arena, struct kv_write_share, shares.n);
+    for (uint32_t s = 0; s < shares.n; s++) {
+        const struct share *share = &shares.list[s];
+        struct buf body = {0};
+        put_header(&work, share->n, &body);
+        for (uint32_t i = 0; i < share->n; i++)
+            put_row(&work, share->rows[i], share->shards[i], &body);
+        (*out)[s] = (struct kv_write_share){share->group, share->n, share->rows, body};
+    }
+    return shares.n;
+}
+
+void kv_write_note_start(struct kv_txn *txn, const struct kv_write *write)
+{
+    struct kv_private *p = kv_txn_private(txn, write->schema->id);
+    if (p)
+        p->plain_rows = true;
+    txn->written |= kv_txn_table_bit(write->schema);
+}
+
+void kv_write_note_results(struct kv_txn *txn, const struct kv_write *write, uint8_t *results,
+                           struct arena *arena)
+{
+    struct share_work work = make_work(txn, write, arena);
+    work.results = results;
+    if (results)
+        note_growth(&work);
+    kv_held_rows_note_write(txn, write, results);
+}
+
 static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_write *write,
                       uint8_t flags, uint8_t *results, struct err *err)
 {
@@ -283,10 +343,7 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
         return code;
     if (kv_is_temp(write->schema->id))
         return kv_temp_write(task, txn, write, flags & TXN_WRITE_UNCHANGED, results, err);
-    struct kv_private *p = kv_txn_private(txn, write->schema->id);
-    if (p)
-        p->plain_rows = true;
-    txn->written |= kv_txn_table_bit(write->schema);
+    kv_write_note_start(txn, write);
     arena_init(&arena, NULL);
     code = split_rows(txn, write->schema, write->keys, write->n_rows, &arena, &shares);
     struct share_work work = {.txn = txn, .write = write, .flags = flags, .results = results};
@@ -408,9 +465,12 @@ static int lock_share(struct task *task, const struct share_work *work, const st
         buf_put_varint(&body, share->shards[i]);
         buf_put_sized(&body, view_data(key), key->len);
     }
+    uint16_t flags = kv_lock_flags(txn, share->group, request->schema, request->mode) |
+                     (request->same_row ? TXN_CALL_SAME_ROW : 0);
     int code =
-        kv_txn_request(task, txn, part, TXN_OP_LOCK, request->same_row ? TXN_CALL_SAME_ROW : 0,
-                       &body, request->read, &result, err);
+        kv_txn_request(task, txn, part, TXN_OP_LOCK, flags, &body, request->read, &result, err);
+    if (!code)
+        kv_note_lock(txn, share->group, request->schema, request->mode, flags);
     if (!code)
         code = take_answers(request, share, &result.body, work->results, work->changed, err);
     buf_done(&body);

@@ -145,6 +145,13 @@ struct txn_wait {
     uint8_t hope; /* An enum kv_wait_kind. */
 };
 
+/* The last request with which a transaction locked rows for writing in one Raft group. */
+struct kv_write_lock {
+    storage_id table; /* 0 if there was none, or if it no longer allows buffered writes. */
+    uint32_t version; /* The schema version of the table. */
+    uint32_t seq;
+};
+
 /* The state of a transaction in one participating Raft group. */
 struct kv_part {
     uint32_t group;
@@ -158,6 +165,9 @@ struct kv_part {
     uint64_t request; /* The last request number used for this group. */
     bool asking;      /* Whether a request that may wait for a lock is in flight. */
     struct txn_wait wait;
+    struct kv_write_lock write_lock;
+    struct buf buffered;     /* The writes that the leader may not have yet (txn_buffer.h). */
+    uint64_t buffered_count; /* The number of writes that were ever buffered for this group. */
 };
 
 /* A strong table lock that was granted to the transaction. */
@@ -253,6 +263,8 @@ struct kv_txn {
     /* The first Raft group in which the transaction took a lock, or 0 if it has no locks yet. That
      * group's log records the transaction's outcome. */
     uint32_t anchor_group;
+    bool expects_commit;            /* Whether kv_txn_expect_commit was called. */
+    struct kv_postponed *postponed; /* The writes that will be sent with COMMIT, or NULL. */
     uint32_t n_parts, cap_parts;
     struct kv_part *parts;
     uint16_t n_void, cap_void;

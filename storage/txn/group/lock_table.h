@@ -89,6 +89,7 @@ struct lock_holder {
     uint8_t mode;
     bool spilled; /* the row and its values are in the side tablet too */
     bool again;   /* something of the row was spilled before, if only what was rolled back */
+    uint8_t write_mark; /* See txn_announce_write. */
     uint32_t seq; /* of the statement that took it */
     struct lock_weaker *weaker;
     struct list_node row_link, txn_link;
@@ -141,6 +142,8 @@ struct lock_txn {
     uint64_t request; /* last request served, and its answer: a repeat is answered from it */
     uint64_t running; /* request being served now; 0 = none, or one of this node's own */
     struct buf reply;
+    uint64_t buffered_applied; /* The number of the last buffered write that was applied. */
+    uint32_t rollback_count;   /* The number of rollbacks to a savepoint that it has requested. */
     void *proposal; /* the driver's, while an entry of it is on its way */
     uint64_t spill; /* storage of its side tablet; 0 = it has none */
     uint32_t spill_batches;

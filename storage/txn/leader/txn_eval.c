@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_prepared.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
@@ -183,6 +184,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_LOCK:
         return call->flags & TXN_CALL_KEY_LISTS ? txn_eval_key_lists(task, g, call, result, err)
                                                 : txn_eval_lock(task, g, call, result, err);
+    case TXN_OP_BATCH:
+        return txn_eval_combined(task, g, call, result, err);
     case TXN_OP_CHANGE:
         return txn_eval_change(task, g, call, result, err);
     case TXN_OP_COMMIT:

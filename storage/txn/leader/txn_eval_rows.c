@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
 
@@ -40,13 +41,16 @@ static int need_tablet(struct serving *s, uint16_t shard, struct err *err)
         return 0;
     uint64_t incarnation = s->txn ? s->txn->incarnation : 0;
     raft_term term = s->g->term;
+    bool is_write = s->call->op == TXN_OP_WRITE, for_write = s->call->flags & TXN_CALL_FOR_WRITE;
     struct txn_use use = {.txn = &s->call->txn,
                           .deadline_ns = s->call->deadline_ns,
                           .storage = s->storage,
                           .version = s->version,
                           .shard = shard,
-                          .mode = s->call->op == TXN_OP_WRITE ? KV_ROW_EXCLUSIVE : KV_ROW_SHARE,
+                          .mode = is_write || for_write ? KV_ROW_EXCLUSIVE : KV_ROW_SHARE,
                           .notes = true};
+    if (is_write && for_write && s->txn)
+        use.version = txn_buffered_write_version(s->g, s->txn, &use);
     int code = txn_check_schema(s->task, s->g, &use, &s->lsm, s->result, err);
     check_still_there(s, term, incarnation);
     s->lsm_known = code == 0 && s->result->status == TXN_OK;
@@ -283,8 +287,12 @@ static int meet_locked_row(struct serving *s, uint16_t shard, const uint8_t *key
     if (!row || row->writer ||
         lock_is_free(locks, s->txn, s->storage, shard, key, key_len, KV_LOCK_UPDATE))
         return 0;
-    list_each(struct lock_holder, h, &row->holders,
-              row_link) if (h->spilled) return 0; /* what it wrote is in its side tablet */
+    list_each(struct lock_holder, h, &row->holders, row_link)
+    {
+        /* The holder's write may be in its spill tablet, or still at its gateway. */
+        if (h->spilled || txn_has_announced_write(h))
+            return 0;
+    }
     int code = find_newest(s, key, key_len, &info, NULL, err);
     *exists = !code && s->result->status == TXN_OK && info.found && !info.deleted;
     return *exists ? mark_row(s, key, key_len, info.ts, err) : code;
@@ -728,6 +736,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             break;
         if (row && answer == KV_ROW_GONE && fresh)
             lock_release(&g->locks, s.txn, row);
+        else if (row && call->flags & TXN_CALL_FOR_WRITE && answer != KV_ROW_GONE)
+            txn_announce_write(s.txn, row);
         if (s.claimed)
             s.claimed->kept = answer != KV_ROW_GONE;
         buf_put_u8(&result->body, answer);

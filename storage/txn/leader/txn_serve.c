@@ -2,6 +2,7 @@
  * duplicate requests. */
 #include <assert.h>
 
+#include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_first_scan.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan.h"
@@ -83,12 +84,25 @@ static int redirect_if_unreadable(struct task *task, struct txn_group *g, struct
     return 0;
 }
 
+/* Applies the buffered writes at the start of the request, and then serves the rest of it. */
+static int serve_with_writes(struct task *task, struct txn_group *g, const struct txn_call *call,
+                             struct txn_result *result, struct err *err)
+{
+    struct txn_call rest = *call;
+    int code = txn_apply_buffered_writes(task, g, &rest, result, err);
+    if (!code && result->status == TXN_OK)
+        return txn_serve(task, g, &rest, result, err);
+    return redirect_if_unreadable(task, g, result, code);
+}
+
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err)
 {
     int code = 0;
     buf_reset(&result->body);
     result->status = TXN_OK;
+    if (call->flags & TXN_CALL_WITH_WRITES)
+        return serve_with_writes(task, g, call, result, err);
     if (call->op == TXN_OP_SCAN)
         return redirect_if_unreadable(task, g, result, txn_scan_serve(task, g, call, result, err));
     /* Merging the clock may wait, and a duplicate may be served in the meantime. The check for

@@ -326,6 +326,7 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     if (code || result->status != TXN_OK || !txn || is_stale_unlock(txn, call))
         return code;
     lock_release_since(&g->locks, txn, since, call->seq);
+    txn->rollback_count++;
     answer_number(g, &call->txn, result);
     if (call->flags & TXN_CALL_ASKS_REMOVED)
         buf_put_u8(&result->body, txn->lasting_seq < since);

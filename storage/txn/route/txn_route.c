@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/group/txn_group.h"
+#include "storage/txn/route/txn_buffer.h"
 
 struct core_eval {
     struct txn_group *g;
@@ -126,6 +127,31 @@ static bool is_ready(struct task *task, struct kv *kv, node_id to, const struct 
     return result->status == TXN_OK;
 }
 
+/* Makes one attempt at another node, with the transaction's buffered writes in front of the body.
+ */
+static int send_with_writes(struct task *task, struct kv *kv, node_id to,
+                            const struct txn_call *call, uint64_t left_ns,
+                            struct txn_result *result, bool *maybe, struct err *err)
+{
+    struct txn_call carrier = *call;
+    struct buf body = {0};
+    bool is_long = call->body_len > BUF_LONG;
+    if (is_long) { /* An empty request goes ahead, which avoids a copy of the body. */
+        carrier.op = TXN_OP_BATCH;
+        carrier.flags = 0;
+        carrier.request = carrier.body_len = 0;
+    }
+    uint64_t last = txn_buffer_attach(kv, &carrier, &body);
+    int code = send_once(task, kv, to, &carrier, left_ns, result, maybe, err);
+    if (!code && result->status == TXN_OK && carrier.request && OPTIMIZATION(request_repeated))
+        code = send_once(task, kv, to, &carrier, left_ns, result, maybe, err);
+    buf_done(&body);
+    if (code || result->status != TXN_OK)
+        return code;
+    txn_buffer_acknowledge(kv, &carrier, last);
+    return is_long ? send_once(task, kv, to, call, left_ns, result, maybe, err) : 0;
+}
+
 static int send_to(struct task *task, struct kv *kv, node_id to, const struct txn_call *call,
                    uint64_t left_ns, struct txn_result *result, bool *maybe, struct err *err)
 {
@@ -138,6 +164,8 @@ static int send_to(struct task *task, struct kv *kv, node_id to, const struct tx
     }
     if (to && to != kv->self && call->body_len > BUF_LONG && !is_ready(task, kv, to, call, result))
         return 0;
+    if (to && to != kv->self && txn_buffer_precedes(kv, call))
+        return send_with_writes(task, kv, to, call, left_ns, result, maybe, err);
     if (to && to != kv->self) {
         int code = send_once(task, kv, to, call, left_ns, result, maybe, err);
         if (!code && result->status == TXN_OK && call->request && OPTIMIZATION(request_repeated))
@@ -154,7 +182,8 @@ static bool may_wait(uint8_t op)
 {
     return op == TXN_OP_WRITE || op == TXN_OP_LOCK || op == TXN_OP_CHANGE || op == TXN_OP_SCAN ||
            op == TXN_OP_GATE || op == TXN_OP_GATE_WAIT || op == TXN_OP_DRAIN ||
-           op == TXN_OP_HISTORY || op == TXN_OP_CERTIFY || op == TXN_OP_FIRST_SCAN;
+           op == TXN_OP_HISTORY || op == TXN_OP_CERTIFY || op == TXN_OP_FIRST_SCAN ||
+           op == TXN_OP_BATCH;
 }
 
 /* Learns from an answer that settled nothing; returns whom to ask next, 0 = look again after a

@@ -1,0 +1,176 @@
+/* kv_batch.c: sends lists of operations with one request for each Raft group, and decides which row
+ * locks allow buffered writes. */
+#include "storage/txn/gateway/kv_batch.h"
+
+#include "base/config/optimization.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/txn/entry/txn_operation.h"
+#include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/route/txn_buffer.h"
+
+/* ---- combined requests ---- */
+
+/* The request to one group. It holds those of `operations` that name the group. */
+struct group_request {
+    struct kv_txn *txn;
+    uint32_t group;
+    struct kv_operation *operations;
+    uint32_t count;
+    struct task_group *children;
+};
+
+static int take_responses(const struct group_request *request, const struct buf *body,
+                          struct err *err)
+{
+    struct buf_reader in = buf_reader_of(body->data, body->len);
+    for (uint32_t i = 0; i < request->count && buf_reader_left(&in); i++) {
+        struct kv_operation *operation = &request->operations[i];
+        size_t len;
+        if (operation->group != request->group)
+            continue;
+        const uint8_t *response = buf_take_sized(&in, &len);
+        if (in.bad)
+            return err_set(err, ERR_PROTOCOL_VIOLATION,
+                           "response to a combined request is malformed");
+        buf_put(&operation->answer, response, len);
+        operation->done = true;
+    }
+    return 0;
+}
+
+static int send_request(struct task *task, const struct group_request *request, struct err *err)
+{
+    struct buf body = {0};
+    struct txn_result result = {0};
+    for (uint32_t i = 0; i < request->count; i++) {
+        const struct kv_operation *from = &request->operations[i];
+        struct txn_operation operation = {.op = from->op,
+                                          .flags = from->flags,
+                                          .read_ts = from->read ? from->read->read_ts : 0,
+                                          .isolation = from->read ? from->read->isolation : 0,
+                                          .body = from->body.data,
+                                          .body_len = from->body.len};
+        if (from->group == request->group)
+            txn_operation_put(&body, &operation);
+    }
+    struct kv_part *part = kv_txn_part(request->txn, request->group);
+    int code = kv_txn_request(task, request->txn, part, TXN_OP_BATCH, 0, &body, NULL, &result, err);
+    if (!code)
+        code = take_responses(request, &result.body, err);
+    buf_done(&body);
+    buf_done(&result.body);
+    return code;
+}
+
+static void run_request(struct task *task, void *arg)
+{
+    struct group_request *request = arg;
+    struct err err;
+    err_clear(&err);
+    if (send_request(task, request, &err))
+        task_group_fail(request->children, &err);
+}
+
+static int send_requests(struct task *task, struct group_request *requests, uint32_t count,
+                         struct err *err)
+{
+    struct task_group children;
+    if (count <= 1)
+        return count ? send_request(task, requests, err) : 0;
+    task_group_init(&children, task_core(task));
+    for (uint32_t i = 1; i < count; i++) {
+        requests[i].children = &children;
+        task_group_spawn(&children, task->cls, "kv_batch", run_request, &requests[i]);
+    }
+    int code = send_request(task, requests, err);
+    if (code && code != ERR_QUERY_CANCELED)
+        task_group_cancel(&children, (enum err_code)code, "another part of the statement failed");
+    int child_code = task_group_wait(task, &children, code ? NULL : err);
+    return code ? code : child_code;
+}
+
+int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operation *operations,
+                       uint32_t count, struct err *err)
+{
+    if (!count)
+        return 0;
+    struct group_request requests[count < TXN_GROUP_ID_MAX ? count : TXN_GROUP_ID_MAX];
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t group = operations[i].group, at = 0;
+        while (at < n && requests[at].group != group)
+            at++;
+        if (at == n)
+            requests[n++] = (struct group_request){txn, group, operations, count, NULL};
+        /* This also adds all parts before the requests start, so that the array does not move. */
+        kv_txn_part(txn, group)->rows |= operations[i].op == TXN_OP_WRITE;
+    }
+    return send_requests(task, requests, n, err);
+}
+
+void kv_operations_done(struct kv_operation *operations, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        buf_done(&operations[i].body);
+        buf_done(&operations[i].answer);
+    }
+}
+
+int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
+{
+    if (!txn || (!txn->postponed && !txn_buffer_bytes(txn)))
+        return 0;
+    if (kv_postponed_send(task, txn, err))
+        return err->code;
+    /* An empty combined request carries the buffered writes like any other request. */
+    struct group_request requests[txn->n_parts];
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < txn->n_parts; i++)
+        if (txn->parts[i].buffered.len)
+            requests[n++] = (struct group_request){.txn = txn, .group = txn->parts[i].group};
+    int code = send_requests(task, requests, n, err);
+    if (code || !txn_buffer_bytes(txn))
+        return code;
+    /* The request was served on this node, which has become the leader since the locks were taken.
+     */
+    kv_txn_fail(txn, KV_RETRY_TXN);
+    err_set(err, ERR_SERIALIZATION_FAILURE,
+            "could not serialize access: locks of the transaction were lost");
+    return err_hint(err,
+                    "The leader of a group changed. The transaction might succeed if retried.");
+}
+
+/* ---- locks that allow buffered writes ---- */
+
+/* Returns whether the statement that began last writes to the table. */
+static bool statement_writes(const struct kv_txn *txn, storage_id table)
+{
+    struct buf_reader in = buf_reader_of(txn->named.data, txn->named.len);
+    while (buf_reader_left(&in)) {
+        storage_id named = buf_take_varint(&in);
+        if (buf_take_u8(&in) == KV_ROW_EXCLUSIVE && named == table)
+            return true;
+    }
+    return false;
+}
+
+uint16_t kv_lock_flags(const struct kv_txn *txn, uint32_t group, const struct kv_schema *table,
+                       uint8_t mode)
+{
+    bool may_buffer =
+        mode >= KV_LOCK_NO_KEY_UPDATE && OPTIMIZATION(buffered_writes) &&
+        kv_group_is_remote(txn->kv, group) && !txn->serializable && table->id == table->home &&
+        table->id >= PLACE_SYSTEM_STORAGES && !kv_txn_private(txn, table->id) &&
+        store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS && statement_writes(txn, table->id);
+    return may_buffer ? TXN_CALL_FOR_WRITE : 0;
+}
+
+void kv_note_lock(struct kv_txn *txn, uint32_t group, const struct kv_schema *table, uint8_t mode,
+                  uint16_t flags)
+{
+    struct kv_write_lock *lock = &kv_txn_part(txn, group)->write_lock;
+    if (flags & TXN_CALL_FOR_WRITE)
+        *lock = (struct kv_write_lock){table->id, table->version, txn->seq};
+    else if (mode >= KV_LOCK_NO_KEY_UPDATE && lock->table == table->id)
+        lock->table = 0; /* The next write may be to these rows, which the leader has not marked. */
+}

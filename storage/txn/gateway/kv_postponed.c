@@ -1,0 +1,147 @@
+/* kv_postponed.c: keeps the writes of a statement that is alone in its transaction until they can
+ * be sent with its COMMIT (transactions.md, W6). kv_commit.c sends that request. */
+#include <assert.h>
+
+#include "base/config/optimization.h"
+#include "storage/txn/entry/txn_operation.h"
+#include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_first_scan.h"
+
+/* The statement's output must still be in the session's buffer if the commit fails. */
+enum { POSTPONED_BYTES_MAX = 4096 };
+
+void kv_txn_expect_commit(struct kv_txn *txn)
+{
+    txn->expects_commit = true;
+}
+
+bool kv_has_postponed_writes(const struct kv_txn *txn)
+{
+    return txn && txn->postponed;
+}
+
+/* Returns the group of all rows of the writes, or 0 if they are in several groups. */
+static uint32_t find_only_group(struct kv *kv, const struct kv_listed_write *writes, uint32_t count)
+{
+    uint32_t only = 0;
+    for (const struct kv_listed_write *listed = writes; listed < writes + count; listed++) {
+        const struct kv_write *write = &listed->write;
+        for (const struct bytes_view *key = write->keys; key < write->keys + write->n_rows; key++) {
+            uint32_t shard = write->schema->n_shards > 1
+                                 ? kv_schema_shard_of(write->schema, view_data(key), key->len)
+                                 : 0;
+            uint32_t group = kv_group_of(kv, write->schema, shard);
+            if (only && group != only)
+                return 0;
+            only = group;
+        }
+    }
+    return only;
+}
+
+/* A request to a leader that may be unreachable would often leave the outcome unknown, whereas a
+ * separate write fails with a definite error. */
+static bool has_reachable_leader(struct kv *kv, uint32_t group)
+{
+    struct store_route route;
+    if (!kv_group_is_remote(kv, group))
+        return OPTIMIZATION_IS_FORCED(commit_with_last_write);
+    return store_route(kv->store, group, &route) && route.leader_node &&
+           route.leader_node != kv->self && store_node_alive(kv->store, route.leader_node);
+}
+
+bool kv_may_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes,
+                            uint32_t count)
+{
+    if (!txn->expects_commit || txn->statements != 1 || txn->n_parts || txn->temps ||
+        txn->options.isolation != KV_READ_COMMITTED || !OPTIMIZATION(commit_with_last_write) ||
+        !OPTIMIZATION(one_entry_commit))
+        return false;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < count; i++)
+        bytes += kv_write_measure(&writes[i].write, &txn->arena);
+    uint32_t group = bytes <= POSTPONED_BYTES_MAX ? find_only_group(txn->kv, writes, count) : 0;
+    return group && has_reachable_leader(txn->kv, group);
+}
+
+void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes, uint32_t count,
+                        const struct err *violations)
+{
+    struct kv_postponed *postponed = arena_new(&txn->arena, struct kv_postponed);
+    struct buf operations = {0};
+    assert(!txn->postponed && !txn->n_parts);
+    postponed->count = count;
+    postponed->violations = arena_array(&txn->arena, const struct err *, count);
+    postponed->row_counts = arena_array(&txn->arena, uint32_t, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct kv_write *write = &writes[i].write;
+        struct kv_write_share *share;
+        uint32_t share_count = kv_write_encode(txn, write, &txn->arena, &share);
+        assert(share_count == 1 && (!i || share->group == postponed->group));
+        postponed->group = share->group;
+        postponed->row_counts[i] = write->n_rows;
+        txn_operation_put(&operations, &(struct txn_operation){.op = TXN_OP_WRITE,
+                                                               .body = share->body.data,
+                                                               .body_len = share->body.len});
+        buf_done(&share->body);
+        kv_write_note_start(txn, write);
+        memset(writes[i].results, KV_ROW_OK, write->n_rows);
+        if (write->op != KV_INSERT)
+            continue;
+        postponed->violations[i] =
+            arena_memdup(&txn->arena, violations, write->n_rows * sizeof *violations);
+        violations += write->n_rows;
+    }
+    postponed->operations = arena_memdup(&txn->arena, operations.data, operations.len);
+    postponed->operations_len = operations.len;
+    buf_done(&operations);
+    kv_txn_part(txn, postponed->group)->rows = true;
+    txn->used_seq = postponed->seq = txn->seq;
+    txn->postponed = postponed;
+}
+
+int kv_postponed_check(const struct kv_postponed *postponed, struct buf_reader *responses,
+                       struct err *err)
+{
+    for (uint32_t i = 0; i < postponed->count; i++) {
+        size_t len = 0, row = 0;
+        const uint8_t *results = buf_take_sized(responses, &len);
+        bool is_complete = !responses->bad && len == postponed->row_counts[i];
+        while (is_complete && row < len && results[row] == KV_ROW_OK)
+            row++;
+        if (!is_complete || (row < len && !postponed->violations[i]))
+            return err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a write is malformed");
+        if (row < len) {
+            *err = postponed->violations[i][row];
+            return err->code;
+        }
+    }
+    return 0;
+}
+
+int kv_postponed_fail(uint8_t retry, struct err *err)
+{
+    if (retry != KV_RETRY_SCHEMA)
+        return err->code;
+    err_set(err, ERR_SERIALIZATION_FAILURE,
+            "could not serialize access due to a concurrent change of the table");
+    return err_hint(err, "The transaction might succeed if retried.");
+}
+
+int kv_postponed_send(struct task *task, struct kv_txn *txn, struct err *err)
+{
+    const struct kv_postponed *postponed = txn->postponed;
+    struct txn_result result = {0};
+    if (!postponed)
+        return 0;
+    txn->postponed = NULL;
+    struct buf body = {.data = postponed->operations, .len = postponed->operations_len};
+    int code = kv_txn_request(task, txn, kv_txn_part(txn, postponed->group), TXN_OP_BATCH, 0, &body,
+                              NULL, &result, err);
+    struct buf_reader responses = buf_reader_of(result.body.data, result.body.len);
+    code = code ? kv_postponed_fail(result.retry, err)
+                : kv_postponed_check(postponed, &responses, err);
+    txn->doomed |= code != 0; /* The statement that made the writes has reported success. */
+    buf_done(&result.body);
+    return code;
+}

@@ -1,0 +1,268 @@
+/* kv_write_many.c: buffers the writes to a table and its indexes, or sends them with one request
+ * for each Raft group (transactions.md, W1 to W3). */
+#include <assert.h>
+
+#include "base/config/optimization.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/route/txn_buffer.h"
+
+/* Returns how many bytes of rows are combined at most. Larger writes gain little from it. */
+static uint64_t combined_bytes_max(void)
+{
+    enum { BYTES_MAX = 256 * 1024 };
+    int64_t bytes = OPTIMIZATION(write_request_bytes);
+    return bytes < BYTES_MAX ? (uint64_t)bytes : BYTES_MAX;
+}
+
+/* Returns how many bytes of writes a transaction buffers at most. */
+static uint64_t buffered_bytes_max(void)
+{
+    return combined_bytes_max() / 8;
+}
+
+struct encoded_write {
+    struct kv_write_share *shares;
+    uint32_t share_count;
+    bool is_tentative; /* The write skips locked keys, and is undone if any key was skipped. */
+};
+
+/* The leading writes of a list that are handled together. */
+struct write_list {
+    struct kv_txn *txn;
+    const struct kv_listed_write *writes;
+    struct encoded_write *encoded;
+    uint32_t count;
+    struct arena arena;
+};
+
+bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
+{
+    if (kv_is_temp(table->id) || txn->options.read_only)
+        return false;
+    bool pays = OPTIMIZATION_IS_FORCED(combined_requests);
+    for (uint32_t shard = 0; shard < table->n_shards && !pays; shard++)
+        pays = kv_group_is_remote(txn->kv, kv_group_of(txn->kv, table, shard));
+    return pays && store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
+           (OPTIMIZATION(combined_requests) || OPTIMIZATION(buffered_writes) ||
+            OPTIMIZATION(commit_with_last_write));
+}
+
+static void free_bodies(struct encoded_write *encoded)
+{
+    for (uint32_t s = 0; s < encoded->share_count; s++)
+        buf_done(&encoded->shares[s].body);
+}
+
+/* Encodes as many writes as fit into one request. */
+static void encode_writes(struct write_list *list, uint32_t count)
+{
+    uint64_t bytes = 0;
+    list->encoded = arena_array(&list->arena, struct encoded_write, count);
+    for (; list->count < count; list->count++) {
+        const struct kv_write *write = &list->writes[list->count].write;
+        struct encoded_write *encoded = &list->encoded[list->count];
+        assert(write->n_rows && write->wait == KV_WAIT && !write->read_ts);
+        bytes += kv_write_measure(write, &list->arena);
+        if (bytes > combined_bytes_max())
+            break;
+        encoded->share_count = kv_write_encode(list->txn, write, &list->arena, &encoded->shares);
+    }
+}
+
+static bool is_in_one_group(const struct write_list *list)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->encoded[i].share_count > 1 ||
+            list->encoded[i].shares[0].group != list->encoded[0].shares[0].group)
+            return false;
+    return true;
+}
+
+/* ---- buffering ---- */
+
+/* Returns whether the statement has locked rows of the table for writing at a remote leader. */
+static bool has_write_lock(struct kv_txn *txn, uint32_t group, const struct kv_schema *table,
+                           uint32_t statement_seq)
+{
+    const struct kv_part *part = kv_txn_part(txn, group);
+    return part->incarnation && part->write_lock.table == table->id &&
+           part->write_lock.version == table->version && part->write_lock.seq >= statement_seq &&
+           kv_group_is_remote(txn->kv, group);
+}
+
+/* Index entries are buffered only if they are in the group of their row. In another group, the
+ * previous writer of the row may still hold them. */
+static bool may_buffer(const struct write_list *list, uint32_t statement_seq)
+{
+    struct kv_txn *txn = list->txn;
+    const struct kv_schema *table = list->writes[0].write.schema;
+    size_t bytes = txn_buffer_bytes(txn);
+    if (!statement_seq || table->id != table->home || txn_find_on_core(txn->kv, &txn->id) != txn)
+        return false;
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct encoded_write *encoded = &list->encoded[i];
+        if (list->writes[i].kind != KV_WRITE_BUFFERABLE ||
+            (list->writes[i].write.schema->id != table->id && !is_in_one_group(list)))
+            return false;
+        for (uint32_t s = 0; s < encoded->share_count; s++) {
+            if (!has_write_lock(txn, encoded->shares[s].group, table, statement_seq))
+                return false;
+            bytes += encoded->shares[s].body.len;
+        }
+    }
+    return bytes <= buffered_bytes_max();
+}
+
+static void buffer_writes(struct write_list *list)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct kv_listed_write *listed = &list->writes[i];
+        const struct encoded_write *encoded = &list->encoded[i];
+        assert(listed->write.op == KV_PUT || listed->write.op == KV_DELETE);
+        kv_write_note_start(list->txn, &listed->write);
+        for (uint32_t s = 0; s < encoded->share_count; s++)
+            txn_buffer_add(list->txn, kv_txn_part(list->txn, encoded->shares[s].group),
+                           &encoded->shares[s].body);
+        memset(listed->results, KV_ROW_OK, listed->write.n_rows);
+    }
+}
+
+/* ---- sending ---- */
+
+/* Two transactions that insert the same row into several groups at once could each get one of its
+ * keys and wait for the other. If several writes are contended, they therefore do not wait (W2).
+ * Above READ COMMITTED, a write that should never have been made could fail the transaction, so the
+ * list ends with its first contended write instead. Returns the number of writes to send. */
+static uint32_t avoid_deadlocks(struct write_list *list)
+{
+    uint32_t first = 0, contended = 0;
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->writes[i].kind == KV_WRITE_CONTENDED && !contended++)
+            first = i;
+    if (contended < 2 || is_in_one_group(list))
+        return list->count;
+    if (list->txn->options.isolation != KV_READ_COMMITTED)
+        return first + 1;
+    for (uint32_t i = first; i < list->count; i++) {
+        struct encoded_write *encoded = &list->encoded[i];
+        struct kv_write write = list->writes[i].write;
+        if (list->writes[i].kind != KV_WRITE_CONTENDED)
+            continue;
+        write.wait = KV_SKIP_LOCKED;
+        free_bodies(encoded);
+        encoded->share_count = kv_write_encode(list->txn, &write, &list->arena, &encoded->shares);
+        encoded->is_tentative = true;
+    }
+    return list->count;
+}
+
+/* Returns one operation for each share of the writes. The operations take over the bodies. */
+static struct kv_operation *make_operations(struct encoded_write *encoded, uint32_t count,
+                                            struct arena *arena, uint32_t *operation_count)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < count; i++)
+        n += encoded[i].share_count;
+    struct kv_operation *operations = arena_array(arena, struct kv_operation, n + 1);
+    *operation_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        for (uint32_t s = 0; s < encoded[i].share_count; s++) {
+            struct kv_write_share *share = &encoded[i].shares[s];
+            operations[(*operation_count)++] = (struct kv_operation){
+                .group = share->group, .op = TXN_OP_WRITE, .body = share->body};
+            share->body = (struct buf){0};
+        }
+    }
+    return operations;
+}
+
+/* Stores the results of the first `count` writes. Sets *skipped if a leader has skipped a key. */
+static int take_results(const struct write_list *list, uint32_t count,
+                        const struct kv_operation *operation, bool *skipped, struct err *err)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        for (uint32_t s = 0; s < list->encoded[i].share_count; s++, operation++) {
+            const struct kv_write_share *share = &list->encoded[i].shares[s];
+            if (!operation->done)
+                continue;
+            if (operation->answer.len != share->row_count)
+                return err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a write is malformed");
+            for (uint32_t r = 0; r < share->row_count; r++) {
+                list->writes[i].results[share->rows[r]] = operation->answer.data[r];
+                *skipped |= operation->answer.data[r] == KV_ROW_SKIPPED;
+            }
+        }
+    }
+    return 0;
+}
+
+/* Undoes the tentative writes and releases their locks. The caller then makes them one after
+ * another, and so waits for keys in the same order as every other transaction. */
+static int undo_tentative_writes(struct task *task, struct write_list *list, struct err *err)
+{
+    struct encoded_write *undos = arena_array(&list->arena, struct encoded_write, list->count);
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct kv_listed_write *listed = &list->writes[i];
+        if (!list->encoded[i].is_tentative)
+            continue;
+        struct bytes_view *keys =
+            arena_array(&list->arena, struct bytes_view, listed->write.n_rows);
+        struct kv_write undo = {.schema = listed->write.schema, .op = KV_UNDO, .keys = keys};
+        for (uint32_t r = 0; r < listed->write.n_rows; r++)
+            if (listed->results[r] == KV_ROW_OK)
+                keys[undo.n_rows++] = listed->write.keys[r];
+        memset(listed->results, KV_ROW_SKIPPED, listed->write.n_rows);
+        if (undo.n_rows && !(list->txn->kv->faults & TXN_FAULT_TENTATIVE_WRITES_KEPT))
+            undos[i].share_count =
+                kv_write_encode(list->txn, &undo, &list->arena, &undos[i].shares);
+    }
+    uint32_t count;
+    struct kv_operation *operations = make_operations(undos, list->count, &list->arena, &count);
+    int code = kv_send_operations(task, list->txn, operations, count, err);
+    for (uint32_t i = 0; i < count && !code; i++)
+        if (!operations[i].done)
+            code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a write is malformed");
+    kv_operations_done(operations, count);
+    return code;
+}
+
+static int send_writes(struct task *task, struct write_list *list, struct err *err)
+{
+    uint32_t count = avoid_deadlocks(list), operation_count;
+    bool skipped = false;
+    for (uint32_t i = 0; i < count; i++)
+        kv_write_note_start(list->txn, &list->writes[i].write);
+    struct kv_operation *operations =
+        make_operations(list->encoded, count, &list->arena, &operation_count);
+    int code = kv_send_operations(task, list->txn, operations, operation_count, err);
+    if (!code)
+        code = take_results(list, count, operations, &skipped, err);
+    kv_operations_done(operations, operation_count);
+    return !code && skipped ? undo_tentative_writes(task, list, err) : code;
+}
+
+int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_write *writes,
+                  uint32_t count, uint32_t statement_seq, struct err *err)
+{
+    struct write_list list = {.txn = txn, .writes = writes};
+    txn->retry = KV_RETRY_NONE;
+    for (uint32_t i = 0; i < count; i++)
+        memset(writes[i].results, KV_ROW_SKIPPED, writes[i].write.n_rows);
+    int code = kv_postponed_send(task, txn, err);
+    if (code || !count)
+        return code;
+    arena_init(&list.arena, NULL);
+    encode_writes(&list, count);
+    if (list.count == count && may_buffer(&list, statement_seq))
+        buffer_writes(&list);
+    else if (OPTIMIZATION(combined_requests))
+        code = send_writes(task, &list, err);
+    for (uint32_t i = 0; i < list.count; i++) {
+        kv_write_note_results(txn, &writes[i].write, code ? NULL : writes[i].results, &list.arena);
+        free_bodies(&list.encoded[i]);
+    }
+    arena_done(&list.arena);
+    return code;
+}

@@ -1,0 +1,29 @@
+/* txn_combined.h: serves requests that hold several operations (entry/txn_operation.h) at a Raft
+ * group's leader. Each operation goes through txn_eval as if it were a request of its own. */
+#ifndef CAIRN_STORAGE_TXN_TXN_COMBINED_H
+#define CAIRN_STORAGE_TXN_TXN_COMBINED_H
+
+#include "storage/txn/leader/txn_leader.h"
+
+/* Executes the operations of a TXN_OP_BATCH in order, and stops after a write that has left a row
+ * unwritten (transactions.md, W1). The last operation may be a COMMIT (W6). If that has no definite
+ * result, the request still succeeds, and its response has no item for the COMMIT. */
+int txn_eval_combined(struct task *task, struct txn_group *g, const struct txn_call *call,
+                      struct txn_result *result, struct err *err) MUST_CHECK;
+/* Applies the buffered writes that precede the body of `call`, unless they were applied before, and
+ * removes them from `call`. The request itself may be served only if the function returns 0 and
+ * result->status is TXN_OK. */
+int txn_apply_buffered_writes(struct task *task, struct txn_group *g, struct txn_call *call,
+                              struct txn_result *result, struct err *err) MUST_CHECK;
+/* Marks the transaction's lock on the row as one whose write may be buffered at the gateway, so
+ * that an INSERT of the same key waits as it does for a written row (W4). A rollback to a savepoint
+ * ends the marks, because its request carries all writes that remain. */
+void txn_announce_write(const struct lock_txn *txn, struct lock_row *row);
+bool txn_has_announced_write(const struct lock_holder *holder);
+/* Returns the schema version against which a buffered write is checked. A transaction that locked
+ * the rows for writing under `use->version` may write them although the minor version has increased
+ * since, because the index build that increased it waits for the transaction (W4). */
+uint32_t txn_buffered_write_version(const struct txn_group *g, const struct lock_txn *txn,
+                                    const struct txn_use *use);
+
+#endif

@@ -1,0 +1,32 @@
+/* The in-memory store has no round trips to save. It leaves every row to kv_write. */
+#include <stdlib.h>
+
+#include "storage/kv_write_many.h"
+
+bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
+{
+    return false;
+}
+
+int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_write *writes,
+                  uint32_t count, uint32_t statement_seq, struct err *err)
+{
+    return err_set(err, ERR_INTERNAL_ERROR, "kv_may_write_many was not asked");
+}
+
+int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
+{
+    return 0;
+}
+
+bool kv_may_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes,
+                            uint32_t count)
+{
+    return false;
+}
+
+void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes, uint32_t count,
+                        const struct err *violations)
+{
+    abort(); /* kv_may_postpone_writes never allows it. */
+}
