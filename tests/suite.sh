@@ -125,6 +125,8 @@ list_simulations() {
     simulation cluster_duplicates cluster --seeds 1..2 --duplicates --calm --ms 2000
     simulation cluster_lists cluster --seeds 1..6 --lists
     simulation cluster_round_trips cluster --round-trips
+    simulation cluster_forwarding cluster --seeds 1..3 --forwarding
+    simulation cluster_forwarding_calm cluster --seeds 1..2 --forwarding --calm
     simulation cluster_lanes cluster --seeds 1..2 --lanes --twice --ms 500
 }
 

@@ -23,6 +23,7 @@
 #include "server/sql/session/session_txid.h"
 #include "server/sql/session/settings_file.h"
 #include "server/sql/statement/auto_reshard.h"
+#include "server/sql/statement/forward.h"
 #include "server/sql/statement/temp_sweep.h"
 #include "server/sql/status/trouble.h"
 #include "storage/placement/controller.h"
@@ -320,6 +321,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     }
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
+    forward_serve(&node->sql);
     session_txids_open(&node->sql);
     sequence_draws_open(&node->sql);
     encryption_serve(node->encryption);
@@ -605,6 +607,8 @@ static void drain_core(struct task *task, void *arg)
 {
     struct drain *d = arg;
     if (sql_core_of(task->core) && !pgwire_stop_core(task->core))
+        d->empty = false;
+    if (sql_core_of(task->core) && !forward_core_stop(task, sql_core_of(task->core)->forward))
         d->empty = false;
 }
 

@@ -70,6 +70,8 @@ if [ "${2:-all}" = all ]; then
     done
     hunt "stores: all four of store_sim" "$B/store_sim" --hunt 300
     cluster locks-unchecked 256 5
+    cluster ticket-unasked $((1 << 46)) 3 --forwarding
+    cluster ticket-unconfirmed $((1 << 47)) 5 --forwarding
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
     cluster shed-early 0 20 "--members --store-bug 64"
     cluster mend-short 0 60 "--damage --store-bug 128"

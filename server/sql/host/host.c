@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/host/host_access.h"
+#include "server/sql/host/host_forward.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/notify/notify.h"
@@ -290,7 +291,7 @@ static int host_call(struct expr_host *host, enum host_func func, const struct d
     struct host_answer a = {
         .host = h, .view = h->view, .args = args, .n_args = n_args, .arena = arena, .out = out};
     bool handled;
-    if (host_admit(NULL, &a, func, err))
+    if (host_check_forwarding(&a, func, err) || host_admit(NULL, &a, func, err))
         return err->code;
     int rc = host_routine_call(&a, func, &handled, err);
     if (!rc && !handled)
@@ -447,7 +448,7 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     const struct cat_object *db;
     int64_t value = 0;
     bool main;
-    int rc = host_admit(task, &a, func, err);
+    int rc = host_check_forwarding(&a, func, err) ? err->code : host_admit(task, &a, func, err);
     if (rc)
         return rc;
     switch (func) {

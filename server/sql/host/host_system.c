@@ -13,6 +13,7 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/session/prepared_txn.h"
+#include "server/sql/session/session_forward.h"
 #include "types/type/array.h"
 
 enum {
@@ -306,6 +307,8 @@ static void add_optimizations(struct system_rows *rows)
 
 int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, struct err *err)
 {
+    if (session_require_origin(ctx, err))
+        return err->code;
     if (table_oid == PG_SETTINGS)
         add_settings(rows, ctx);
     else if (table_oid == PG_STAT_ACTIVITY || table_oid == PG_LOCKS)

@@ -394,6 +394,31 @@ uint64_t sequence_call_count(const struct session *s)
     return s->sequences ? ((const struct session_sequences *)s->sequences)->n_calls : 0;
 }
 
+void sequence_currvals_put(const struct session *s, struct buf *out)
+{
+    const struct session_sequences *all = s->sequences;
+    for (const struct seq_memory *m = all ? all->first : NULL; m; m = m->next) {
+        if (m->has_last) {
+            buf_put_le32(out, m->oid);
+            buf_put_le64(out, (uint64_t)m->last);
+        }
+    }
+    buf_put_le32(out, 0);
+    buf_put_le32(out, all ? all->last_oid : 0);
+}
+
+void sequence_currvals_take(struct session *s, struct buf_reader *in)
+{
+    for (uint32_t oid; (oid = buf_take_le32(in));) {
+        struct seq_memory *m = need_memory(s, oid);
+        m->has_last = true;
+        m->last = (int64_t)buf_take_le64(in);
+    }
+    uint32_t last_oid = buf_take_le32(in);
+    if (find_memory(s, last_oid))
+        ((struct session_sequences *)s->sequences)->last_oid = last_oid;
+}
+
 uint32_t sequence_last_used(const struct session *s)
 {
     return s->sequences ? ((const struct session_sequences *)s->sequences)->last_oid : 0;

@@ -31,6 +31,9 @@ int sequence_currval(struct session *s, const struct catalog_view *view, uint32_
                      int64_t *value, struct err *err) MUST_CHECK;
 /* Returns how many values nextval has returned in this session since DISCARD SEQUENCES. */
 uint64_t sequence_call_count(const struct session *s);
+/* Copy the values of currval and lastval between a session and its proxy (session_forward.h). */
+void sequence_currvals_put(const struct session *s, struct buf *out);
+void sequence_currvals_take(struct session *s, struct buf_reader *in);
 uint32_t sequence_last_used(const struct session *s); /* by nextval; 0: none */
 int sequence_lastval(struct session *s, const struct catalog_view *view, int64_t *value,
                      struct err *err) MUST_CHECK;

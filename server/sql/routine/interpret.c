@@ -12,6 +12,7 @@
 #include "server/sql/routine/embedded_sql.h"
 #include "server/sql/routine/extra_checks.h"
 #include "server/sql/session/audit.h"
+#include "server/sql/session/session_forward.h"
 
 /* The interpreter counts its work in steps, to decide when to yield. A statement on the fast path
  * for values that fit in a machine word costs one step. Any other statement costs QUICK_STEPS,
@@ -89,7 +90,7 @@ static bool may_catch(const struct frame *f)
 {
     struct session *s = f->s;
     return s->txn.kv && kv_txn_retry(s->txn.kv) == KV_RETRY_NONE && !s->begin_again &&
-           !task_is_cancelled(f->task);
+           !task_is_cancelled(f->task) && !session_must_return(s);
 }
 
 static int run_handler(struct frame *f, const struct pl_stmt *block, const struct pl_arm *handler,

@@ -3,11 +3,14 @@
 #include <string.h>
 
 #include "server/sql/routine/routine_int.h"
+#include "server/sql/session/session_forward.h"
 
 /* Reads the portal name from a cursor variable. Sets *out to NULL if the variable is null. */
 static int read_name(struct frame *f, uint32_t var, const char **out, struct err *err)
 {
     const struct value *value = &f->slots[var].value;
+    if (session_require_origin(f->s, err))
+        return err->code;
     if (value->type != TYPE_REFCURSOR)
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "variable \"%s\" must be of type cursor or refcursor",

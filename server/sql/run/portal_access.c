@@ -5,12 +5,16 @@
 
 #include "planner/catalog/privilege/policy.h"
 #include "server/sql/session/audit.h"
+#include "server/sql/session/session_forward.h"
 #include "server/sql/session/session_role.h"
 
 int portal_admit(struct session *s, const struct portal *p, struct err *err)
 {
     static const char *const commands[] = {"SELECT", "INSERT", "UPDATE", "DELETE", "MERGE"};
     const struct cached_plan *plan = p->plan;
+    /* A constant such as 'now' keeps the value that it had when this session planned it. */
+    if (plan->momentary && session_require_origin(s, err))
+        return err->code;
     if (plan->refusal) {
         *err = *plan->refusal;
         if (session_refuse(s, err))

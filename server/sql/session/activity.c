@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/login_facts.h"
+#include "server/sql/session/session_forward.h"
 #include "server/sql/session/session_locks.h"
 #include "storage/tablet/store.h"
 
@@ -112,7 +113,8 @@ static void describe_session(const struct session *s, struct arena *arena, struc
     snprintf(out->application_name, sizeof out->application_name, "%.*s",
              (int)utf8_cut(name, strlen(name), sizeof out->application_name - 1), name);
     snprintf(out->state, sizeof out->state, "%s",
-             active                       ? "active"
+             session_is_proxy(s)          ? SESSION_STATE_PROXY
+             : active                     ? "active"
              : s->txn.block == TXN_BLOCK  ? "idle in transaction"
              : s->txn.block == TXN_FAILED ? "idle in transaction (aborted)"
                                           : "idle");
@@ -139,7 +141,10 @@ static void list_core(struct task *task, void *arg)
     struct sql_core *core = sql_core_of(task->core);
     struct list_call *call = arg;
     list_each(struct session, s, &core->sessions, link)
-        describe_session(s, call->arena, add_info(call));
+    {
+        if (!session_is_proxy(s) || s->activity == SESSION_ACTIVE)
+            describe_session(s, call->arena, add_info(call));
+    }
 }
 
 static void list_here(struct task *task, struct sql_node *node, struct list_call *call)
@@ -386,10 +391,34 @@ static int list_others(struct task *task, struct sql_node *node, struct list_cal
     return rc;
 }
 
+static bool is_proxy(const struct session_info *info)
+{
+    return strcmp(info->state, SESSION_STATE_PROXY) == 0;
+}
+
 static int compare_infos(const void *a, const void *b)
 {
     uint32_t x = ((const struct session_info *)a)->pid, y = ((const struct session_info *)b)->pid;
-    return x < y ? -1 : x > y;
+    return x < y ? -1 : x > y ? 1 : is_proxy(a) - is_proxy(b);
+}
+
+/* Removes the proxies from a sorted list. A proxy has the process ID of its origin, which shows the
+ * proxy's wait and locks as its own. */
+static void merge_proxies(struct list_call *call)
+{
+    uint32_t n = 0;
+    for (const struct session_info *info = call->infos; info < call->infos + call->n; info++) {
+        struct session_info *origin = n ? &call->infos[n - 1] : NULL;
+        if (!is_proxy(info)) {
+            call->infos[n++] = *info;
+        } else if (origin && origin->pid == info->pid && strcmp(origin->state, "active") == 0) {
+            memcpy(origin->wait_type, info->wait_type, sizeof origin->wait_type);
+            memcpy(origin->wait_event, info->wait_event, sizeof origin->wait_event);
+            origin->n_locks = info->n_locks;
+            origin->locks = info->locks;
+        }
+    }
+    call->n = n;
 }
 
 int activity_list(struct task *task, struct sql_node *node, bool everywhere, struct arena *arena,
@@ -398,8 +427,10 @@ int activity_list(struct task *task, struct sql_node *node, bool everywhere, str
     struct list_call call = {.arena = arena};
     list_here(task, node, &call);
     int rc = everywhere && node->store && node->rpc ? list_others(task, node, &call, err) : 0;
-    if (call.n)
+    if (call.n) {
         qsort(call.infos, call.n, sizeof *call.infos, compare_infos);
+        merge_proxies(&call);
+    }
     *out = call.infos;
     *n = call.n;
     return rc;

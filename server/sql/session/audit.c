@@ -9,6 +9,7 @@
 #include "parser/redact.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/privilege/acl.h"
+#include "server/sql/session/session_forward.h"
 
 enum { TEXT_BYTES_MAX = 2000, OBJECTS_MAX = 32, LET_PASS_EVERY_US = 1000000 };
 
@@ -166,7 +167,7 @@ static void put_objects(struct buf *line, const struct session *s, const uint32_
 void audit_statement(struct session *s, const struct audit_statement *statement)
 {
     struct buf line = {0};
-    if (!(s->who.audited & statement->class) || s->is_background)
+    if (!(s->who.audited & statement->class) || s->is_background || session_require_origin(s, NULL))
         return;
     begin_line(&line, s->node, s->who.audited & statement->class);
     put_session(&line, s);
@@ -205,6 +206,8 @@ static void write_refusal(struct session *s, const struct err *refusal, bool is_
 
 void audit_refusal(struct session *s, const struct err *refusal)
 {
+    if (session_require_origin(s, NULL)) /* The client's node writes the record. */
+        return;
     metric_add(s->core->metrics, METRIC_sql_refusals, 1);
     if (s->who.audited & AUDIT_REFUSAL)
         write_refusal(s, refusal, true);
@@ -233,6 +236,8 @@ int audit_keep_refused_text(struct session *s, const char *text, size_t len, int
  * cause a line for every statement, so each core logs the same failure at most once a second. */
 void audit_let_pass(struct session *s, const struct err *refusal)
 {
+    if (session_require_origin(s, NULL))
+        return;
     struct sql_core *core = s->sql_core;
     uint64_t second = env_wall_us(s->node->env) / LET_PASS_EVERY_US;
     uint64_t what = hash_bytes(refusal->message, strlen(refusal->message), s->role_oid);

@@ -9,6 +9,7 @@
 #include "parser/redact.h"
 #include "server/sql/session/row_id.h"
 #include "server/sql/session/session_admission.h"
+#include "server/sql/session/session_forward.h"
 #include "server/sql/session/transaction_timeout.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"
@@ -77,7 +78,7 @@ struct trigger_host *session_triggers(struct session *s)
 
 int64_t session_clock(struct session *s)
 {
-    return (int64_t)(env_wall_us(s->node->env) - SQL_EPOCH_US);
+    return (int64_t)(session_wall_us(s) - SQL_EPOCH_US);
 }
 
 uint64_t session_row_id(void *sql_node)
@@ -98,8 +99,11 @@ void session_notice_err(struct session *s, const char *severity, const struct er
         if (strcmp(levels[i], severity) == 0)
             level = i;
     bool always = strcmp(severity, "INFO") == 0;
-    if (always || level >= s->settings->s.client_min_messages)
-        s->client->ops->error(s->client, notice, severity);
+    if (!always && level < s->settings->s.client_min_messages)
+        return;
+    if (s->forward && !s->forward->first_notice_ns)
+        s->forward->first_notice_ns = env_mono_ns(s->node->env);
+    s->client->ops->error(s->client, notice, severity);
 }
 
 void session_notice(struct session *s, const char *severity, enum err_code code, const char *fmt,
@@ -148,7 +152,7 @@ void session_activity_begin(struct task *task, struct session *s, const char *te
     s->task = task;
     s->activity = SESSION_ACTIVE;
     s->statement_count++;
-    s->statement_us = s->activity_us = env_wall_us(s->node->env);
+    s->statement_us = s->activity_us = session_wall_us(s);
     show_text(s, text, len);
     stack_limit_set((size_t)s->settings->s.max_stack_depth * 1024);
     go_on_timing(task, s);
@@ -159,7 +163,7 @@ void session_message_begin(struct task *task, struct session *s, const char *tex
 {
     s->task = task;
     if (s->activity == SESSION_IDLE)
-        s->statement_us = s->activity_us = env_wall_us(s->node->env);
+        s->statement_us = s->activity_us = session_wall_us(s);
     s->activity = SESSION_ACTIVE;
     if (text)
         show_text(s, text, len);
@@ -207,7 +211,8 @@ void session_activity_end(struct session *s)
         task_cancel_clear(s->task);
     }
     uint64_t now_us = env_wall_us(s->node->env);
-    if (s->task && s->activity == SESSION_ACTIVE && now_us >= s->statement_us) {
+    if (s->task && s->activity == SESSION_ACTIVE && now_us >= s->statement_us &&
+        !session_is_proxy(s)) {
         metric_observe(s->task->core->metrics, METRIC_sql_statement_us, now_us - s->statement_us);
         log_if_slow(s, now_us - s->statement_us);
     }

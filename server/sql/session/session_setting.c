@@ -561,6 +561,88 @@ void session_settings_reset(struct session *s, bool roles_too)
     s->type_env = s->settings->env;
 }
 
+/* ---- for a proxy session ---- */
+
+bool session_settings_equal(const struct session_settings *a, const struct session_settings *b)
+{
+    if (a == b)
+        return true;
+    if (a->role_oid != b->role_oid || a->session_role_oid != b->session_role_oid ||
+        a->n_custom != b->n_custom)
+        return false;
+    for (uint32_t i = 0; i < a->n_custom; i++)
+        if (strcmp(a->custom[i].name, b->custom[i].name) != 0 ||
+            strcmp(a->custom[i].value, b->custom[i].value) != 0)
+            return false;
+    return memcmp((const void *)&a->s, (const void *)&b->s, sizeof a->s) == 0;
+}
+
+void session_settings_encode(const struct session_settings *s, struct buf *out)
+{
+    buf_put(out, &s->s, sizeof s->s);
+    buf_put_le32(out, s->role_oid);
+    buf_put_le32(out, s->session_role_oid);
+    buf_put_le32(out, s->n_custom);
+    for (uint32_t i = 0; i < s->n_custom; i++) {
+        buf_put_sized(out, s->custom[i].name, strlen(s->custom[i].name) + 1);
+        buf_put_sized(out, s->custom[i].value, strlen(s->custom[i].value) + 1);
+    }
+}
+
+static const char *take_string(struct buf_reader *in)
+{
+    size_t size = 0;
+    const uint8_t *bytes = buf_take_sized(in, &size);
+    in->bad = in->bad || !size || bytes[size - 1];
+    return in->bad ? "" : (const char *)bytes;
+}
+
+/* Finds a zone by the value that TimeZone shows. The name of a fixed offset, such as
+ * "<+05:30>-05:30", is not always valid as input. */
+static bool find_shown_zone(const char *name, struct zone_cache *zones, const struct tz **zone)
+{
+    char spelled[SETTING_TEXT_MAX];
+    struct err ignored;
+    if (!spell_zone(name, zones, zone, spelled, &ignored))
+        return true;
+    if (name[0] != '<' || !name[1])
+        return false;
+    long seconds = 0;
+    char *end = (char *)name + 1;
+    for (long unit = 3600; unit && (unit == 3600 || *end == ':'); unit /= 60)
+        seconds += unit * (strtol(end + 1, &end, 10) % 1000);
+    return !zone_cache_define_fixed(zones, (int32_t)(name[1] == '-' ? -seconds : seconds), zone,
+                                    &ignored) &&
+           strcmp(tz_name(*zone), name) == 0;
+}
+
+bool session_settings_adopt(struct session *s, struct buf_reader *in)
+{
+    const uint8_t *values = buf_take(in, sizeof(struct settings));
+    if (!values)
+        return false;
+    struct session_settings *next = session_settings_create();
+    memcpy(&next->s, values, sizeof next->s);
+    next->role_oid = buf_take_le32(in);
+    next->session_role_oid = buf_take_le32(in);
+    for (uint32_t n = buf_take_le32(in); n && !in->bad; n--) {
+        const char *name = take_string(in);
+        put_custom(next, name, take_string(in));
+        ((struct session_custom *)find_custom(next, name))->given = true;
+    }
+    memset(next->given, true, sizeof next->given); /* This node's defaults must not replace any. */
+    const struct tz *zone = NULL;
+    if (in->bad || !find_shown_zone(next->s.TimeZone, session_zones(s), &zone)) {
+        session_settings_unref(next);
+        return false;
+    }
+    derive(next, zone);
+    take_over(&s->settings_session, session_settings_ref(next));
+    take_over(&s->settings, next);
+    s->type_env = s->settings->env;
+    return true;
+}
+
 /* Poolers go by these two. */
 static void report_role(struct session *s)
 {

@@ -69,6 +69,12 @@ void session_settings_set_role(struct session *s, uint32_t role, bool of_session
 void session_settings_reset(struct session *s, bool roles_too);
 /* Between transactions: takes over what the node has read anew. */
 void session_settings_follow(struct session *s);
+/* The following three functions copy all settings to a proxy session (session_forward.h) on a node
+ * with the same build. Equal snapshots may be reported as different, but never the reverse. */
+bool session_settings_equal(const struct session_settings *a, const struct session_settings *b);
+void session_settings_encode(const struct session_settings *s, struct buf *out);
+/* Returns false and changes nothing if the bytes are malformed or the time zone is unknown. */
+bool session_settings_adopt(struct session *s, struct buf_reader *in);
 /* Tells the client what changed of the reported parameters; before every ReadyForQuery. */
 void session_setting_report(struct session *s);
 

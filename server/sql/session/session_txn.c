@@ -19,7 +19,7 @@ void txn_enter(struct session *s, bool implicit_block)
         session_settings_follow(s);
         t->settings = session_settings_ref(s->settings);
         t->settings_session = session_settings_ref(s->settings_session);
-        t->start_us = (int64_t)(env_wall_us(s->node->env) - SQL_EPOCH_US);
+        t->start_us = session_clock(s);
         t->isolation = isolation_of(s->settings->s.default_transaction_isolation);
         t->uncommitted = s->settings->s.default_transaction_isolation == 0;
         t->read_only = s->settings->s.default_transaction_read_only;

@@ -9,6 +9,7 @@
 #include "server/sql/routine/routine.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/session/audit.h"
+#include "server/sql/statement/forward.h"
 #include "server/sql/statement/statement.h"
 #include "storage/kv_write_many.h"
 #include "types/charset/charset.h"
@@ -23,7 +24,7 @@ static int run_plan(struct task *task, struct session *s, struct portal *p,
 {
     uint64_t mark = s->client->ops->mark(s->client);
     bool alone = commit && txn_is_new(s);
-    if (alone)
+    if (alone && !session_is_proxy(s)) /* A proxy commits only through its guard (X3). */
         kv_txn_expect_commit(session_kv(s));
     for (int attempt = 0;; attempt++) {
         int rc = portal_run_retrying(task, s, p, target, alone, err);
@@ -31,6 +32,8 @@ static int run_plan(struct task *task, struct session *s, struct portal *p,
             return rc;
         char tag[96];
         portal_tag(p, target->rows, tag);
+        if (s->forward)
+            forward_note_plan(s, p, tag);
         /* What it did to the session's own locks stays, whatever becomes of the transaction. */
         bool again = alone && s->txn.kv && kv_txn_wrote(s->txn.kv) && !s->txn.advisory_steps;
         if (commit) {
@@ -118,6 +121,8 @@ static int run_parsed(struct task *task, struct session *s, struct prepared *who
     int rc = statement_parse(task, s, &whole->arena, whole->whole, whole->whole_len, &result, err);
     if (rc)
         return rc;
+    if (result.count > 1 && s->forward && forward_note_command(s, NULL, err))
+        return err->code;
     if (!result.count)
         s->client->ops->empty(s->client);
     for (uint32_t i = 0; i < result.count && !rc; i++)
@@ -156,6 +161,27 @@ static int refresh_view(struct task *task, struct session *s, const char *text, 
     return cut_off && txn_in_block(s) && is_rollback(task, s, text, len) ? 0 : rc;
 }
 
+static int run_text(struct task *task, struct session *s, const char *text, size_t len,
+                    struct err *err)
+{
+    struct prepared *known =
+        s->txn.block != TXN_FAILED ? prepared_known(s, text, len, NULL, 0, "") : NULL;
+    if (!known && s->txn.block != TXN_FAILED)
+        known = prepared_from_template(s, text, len);
+    if (known) {
+        txn_enter(s, false);
+        int rc = run_planned_statement(task, s, known, true, err);
+        prepared_unref(known);
+        return rc;
+    }
+    struct prepared *whole = prepared_create(s, "");
+    whole->whole = text;
+    whole->whole_len = len;
+    int rc = run_parsed(task, s, whole, err);
+    prepared_unref(whole);
+    return rc;
+}
+
 void session_query(struct task *task, struct session *s, const char *text, size_t len)
 {
     struct err err;
@@ -165,20 +191,11 @@ void session_query(struct task *task, struct session *s, const char *text, size_
     drop_unnamed(s);
     session_close_portal(task, s, "");
     int rc = refresh_view(task, s, text, len, &err);
-    struct prepared *known =
-        !rc && s->txn.block != TXN_FAILED ? prepared_known(s, text, len, NULL, 0, "") : NULL;
-    if (!rc && !known && s->txn.block != TXN_FAILED)
-        known = prepared_from_template(s, text, len);
-    if (!rc && known) {
-        txn_enter(s, false);
-        rc = run_planned_statement(task, s, known, true, &err);
-        prepared_unref(known);
-    } else if (!rc) {
-        struct prepared *whole = prepared_create(s, "");
-        whole->whole = text;
-        whole->whole_len = len;
-        rc = run_parsed(task, s, whole, &err);
-        prepared_unref(whole);
+    struct forward_run run;
+    forward_init(&run, text, len, NULL);
+    if (!rc && !forward_try(task, s, &run, &rc, &err)) {
+        rc = run_text(task, s, text, len, &err);
+        forward_end(task, s, &run);
     }
     if (rc) {
         s->client->ops->error(s->client, &err, "ERROR");
@@ -598,6 +615,22 @@ static int execute_plan(struct task *task, struct session *s, struct portal *p, 
     return 0;
 }
 
+static int execute_portal(struct task *task, struct session *s, struct portal *p, uint64_t rows_max,
+                          bool last, struct err *err)
+{
+    const struct prepared *pr = p->prepared;
+    bool is_whole = pr && last && p->state == PORTAL_NEW && (!rows_max || !p->shape.has_rows);
+    struct forward_run run;
+    int rc = 0;
+    forward_init(&run, pr ? pr->whole : "", pr ? pr->whole_len : 0, p);
+    if (is_whole && forward_try(task, s, &run, &rc, err))
+        return rc ? rc : txn_commit(task, s, err);
+    rc = p->plan ? execute_plan(task, s, p, rows_max, last, err)
+                 : execute_utility(task, s, p, rows_max, last, err);
+    forward_end(task, s, &run);
+    return rc;
+}
+
 int session_execute(struct task *task, struct session *s, const char *name, uint64_t rows_max,
                     bool last, struct err *err)
 {
@@ -620,8 +653,7 @@ int session_execute(struct task *task, struct session *s, const char *name, uint
     session_activity_begin(task, s, p->query ? p->query : "", p->query ? strlen(p->query) : 0);
     s->query = p->query;
     struct prepared *pr = p->prepared ? prepared_ref(p->prepared) : NULL;
-    int rc = p->plan ? execute_plan(task, s, p, rows_max, last, err)
-                     : execute_utility(task, s, p, rows_max, last, err);
+    int rc = execute_portal(task, s, p, rows_max, last, err);
     s->query = NULL;
     if (pr) {
         audit_keep_refused_text(s, pr->whole, pr->whole_len, rc);

@@ -17,6 +17,7 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session_role.h"
+#include "server/sql/statement/forward.h"
 #include "server/sql/statement/large_object.h"
 #include "server/sql/statement/large_store.h"
 #include "server/sql/statement/statement.h"
@@ -70,6 +71,7 @@ void sql_core_open(struct core *core, struct sql_node *node)
     sc->plans = plan_cache_create(&sc->account);
     sc->stats = stat_cache_create();
     sc->pipelines = cost_log_create();
+    sc->forward = forward_core_create();
     core->local[CORE_LOCAL_SERVER] = sc;
 }
 
@@ -79,6 +81,7 @@ void sql_core_close(struct core *core)
     plan_cache_destroy(sc->plans);
     stat_cache_destroy(sc->stats);
     cost_log_destroy(sc->pipelines);
+    forward_core_destroy(sc->forward);
     intmap_done(&sc->by_pid);
     free(sc);
     core->local[CORE_LOCAL_SERVER] = NULL;

@@ -17,6 +17,7 @@
 #include "server/sql/session/prepared_txn.h"
 #include "server/sql/session/session_txid.h"
 #include "server/sql/session/transaction_timeout.h"
+#include "server/sql/statement/forward.h"
 #include "server/sql/statement/statement.h"
 #include "storage/kv_write_many.h"
 
@@ -47,7 +48,8 @@ static void put_settings(struct session *s, struct session_settings *in_force,
 static void end_transaction(struct task *task, struct session *s, bool committed)
 {
     struct session_txn *t = &s->txn;
-    metric_add(task->core->metrics, committed ? METRIC_txn_commits : METRIC_txn_rollbacks, 1);
+    if (!session_is_proxy(s)) /* Its origin counts the transaction. */
+        metric_add(task->core->metrics, committed ? METRIC_txn_commits : METRIC_txn_rollbacks, 1);
     ddl_temp_end(s);
     ddl_end(task, s);
     while (t->savepoints)
@@ -83,6 +85,8 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         rc = ddl_temp_commit(task, s, err);
     if (!rc)
         rc = sequence_settle(task, s, err);
+    if (!rc && s->forward)
+        rc = forward_before_commit(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))
         rc = object_locks_check(task, s, err);
     /* A write must not wait for a row lock while its transaction holds up other notifications. */
@@ -422,6 +426,8 @@ bool txn_unmark(struct task *task, struct session *s, bool keep, struct err *err
 int txn_renew(struct task *task, struct session *s, bool commit, bool chain, struct err *err)
 {
     struct session_txn before = s->txn;
+    if (session_require_origin(s, err))
+        return err->code;
     int rc = commit ? txn_commit(task, s, err) : portal_hold_all(task, s, err);
     if (!commit)
         txn_abort(task, s);

@@ -20,6 +20,7 @@
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/session_snapshot.h"
 #include "server/sql/statement/cost_model.h"
+#include "server/sql/statement/forward.h"
 #include "server/sql/statement/statement.h"
 #include "server/sql/statement/statement_options.h"
 #include "types/type/datetime/datetime.h"
@@ -649,6 +650,8 @@ static int execute_retrying(struct task *task, struct utility_run *u, struct err
 int utility_execute(struct task *task, struct utility_run *u, struct err *err)
 {
     struct unused_options unused = {0};
+    if (u->s->forward && forward_note_command(u->s, u->node, err))
+        return err->code;
     if (statement_options_check(u->s, u->node, &unused, err) || execute_retrying(task, u, err))
         return err->code;
     unused_options_warn(&unused, u->s);

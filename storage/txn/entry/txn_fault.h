@@ -65,5 +65,9 @@ enum txn_fault {
 #define TXN_FAULT_HELD_AFTER_ROLLBACK TXN_FAULT_BIT(44)
 /* A row that is newer than a REPEATABLE READ snapshot is reported as existing (F2). */
 #define TXN_FAULT_KEY_ABOVE_SNAPSHOT TXN_FAULT_BIT(45)
+/* A forwarded statement whose answer was lost counts as aborted without a lookup. */
+#define TXN_FAULT_TICKET_UNASKED TXN_FAULT_BIT(46)
+/* A forwarded statement commits although its origin has no ticket for that commit. */
+#define TXN_FAULT_TICKET_UNCONFIRMED TXN_FAULT_BIT(47)
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/kv_commit_ticket.h"
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_certify.h"
@@ -12,7 +13,7 @@
  * A commit in flight has a slot of its gateway to itself; its outcome stays in the slot until the
  * slot's next commit. A slot whose commit's fate was never learnt is not used again. */
 
-static uint64_t take_slot(struct kv_core *core)
+uint64_t kv_take_slot(struct kv_core *core)
 {
     uint64_t slot = core->n_free_slots ? core->free_slots[--core->n_free_slots] : core->slot_next++;
     assert(slot < UINT64_C(1) << TXN_SLOT_CORE_SHIFT); /* else two commits would share one */
@@ -386,7 +387,7 @@ static int end_commit(struct task *task, struct commit *c, hlc_time *commit_ts, 
     task_mask(task);
     release_locks(task, c->txn, c->outcome == TXN_COMMITTED ? c : NULL, false);
     task_unmask(task);
-    if (c->outcome != TXN_NONE)
+    if (c->outcome != TXN_NONE && !c->txn->guard)
         give_slot(c->txn->core, c->session);
     if (c->outcome != TXN_COMMITTED)
         return fail_commit(c, err);
@@ -461,7 +462,7 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
     struct commit *c = txn->postponed->commit = arena_new(&txn->arena, struct commit);
     struct txn_result result = {0};
     *c = (struct commit){.txn = txn,
-                         .session = take_slot(txn->core),
+                         .session = kv_take_slot(txn->core),
                          .epoch = 1,
                          .anchor = txn->anchor_group,
                          .n = 1,
@@ -469,6 +470,7 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
                          .groups = &txn->anchor_group,
                          .forces_stale = OPTIMIZATION(commit_staged_again)};
     assert(txn->anchor_group == txn->postponed->group && !txn->committing && !txn->serial);
+    assert(!txn->guard); /* This commit would not be confirmed (X3). */
     txn->committing = true;
     int code = send_writes_and_commit(task, c, &result);
     uint64_t now = env_mono_ns(txn->kv->env), deadline = txn->options.deadline_ns;
@@ -505,8 +507,13 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
         return fail_locks_lost(err);
     }
     assert(!txn->committing && is_listed(&c, c.anchor)); /* C3: the record is one of its parts */
+    struct kv_commit_ticket ticket = {.txn = txn->id, .anchor_group = c.anchor};
+    if (txn->guard && txn->guard->confirm(task, txn->guard, &ticket, err)) {
+        release_locks(task, txn, NULL, false);
+        return err->code;
+    }
     txn->committing = true;
-    c.session = take_slot(core);
+    c.session = txn->guard ? ticket.slot : kv_take_slot(core);
     c.deadline_ns = env_mono_ns(txn->kv->env) + TXN_COMMIT_NS;
     task_mask(task); /* once sent, its fate is waited for */
     if (c.n == 1 && OPTIMIZATION(one_entry_commit))

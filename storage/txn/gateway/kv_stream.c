@@ -1,6 +1,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
@@ -45,7 +46,8 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
     *opened = false;
     if (!g || !g->leading || !OPTIMIZATION(local_scan))
         return 0;
-    store_count_request(kv->store, s->group);
+    if (!(s->scan->read.txn.number & KV_TXN_FOR_OTHER_NODE))
+        store_count_request(kv->store, s->group);
     struct local_open o = {.stream = s, .g = g};
     struct core *core = store_group_core(kv->store, s->group);
     err_clear(&o.err);

@@ -18,6 +18,8 @@
 #include "storage/txn/route/txn_route.h"
 
 void kv_txn_free(struct kv_txn *txn);
+/* Takes a free outcome slot, and returns it combined with the order of its next commit. */
+uint64_t kv_take_slot(struct kv_core *core);
 /* Remembers what the caller may do about the error it gets. */
 void kv_txn_fail(struct kv_txn *txn, enum kv_retry retry);
 struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group);

@@ -242,6 +242,7 @@ struct kv_txn {
     struct kv_read *deferred_read;
     struct kv_locked_ahead locked_ahead;
     bool committing;
+    struct kv_commit_guard *guard; /* It must confirm the commit (kv_commit_ticket.h), or NULL. */
     /* Whether the transaction's locks may be in a Raft log, because kv_session_lock_persist or
      * kv_prepare_transaction was called. */
     bool kept;

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/route/txn_buffer.h"
@@ -221,7 +222,8 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
     uint64_t pause = TXN_MS;
     node_id hint = 0;
     assert(call->group && call->group <= TXN_GROUP_ID_MAX);
-    store_count_request(kv->store, call->group);
+    if (!(call->txn.number & KV_TXN_FOR_OTHER_NODE))
+        store_count_request(kv->store, call->group);
     for (uint32_t attempt = 0;; attempt++) {
         uint64_t now = env_mono_ns(kv->env);
         int64_t gives_up = heard + (int64_t)(TXN_CALL_NS + store_patience_any_us(kv->store) * 1000);

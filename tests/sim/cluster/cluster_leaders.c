@@ -72,7 +72,7 @@ bool leaders_follow_workload(const struct cluster_config *config)
     /* These scenarios check where the leaders are. */
     if (config->round_trips || config->starved || config->slow_disk || config->members)
         return false;
-    return config->seed % 7 == 6;
+    return config->seed % 7 == 6 && !config->forwarding;
 }
 
 static bool is_led_by_favorite(struct sim *sim, void *arg)

@@ -14,6 +14,7 @@
 #include "storage/tablet/store_int.h"
 #include "tests/sim/cluster/cluster_audit.h"
 #include "tests/sim/cluster/cluster_change.h"
+#include "tests/sim/cluster/cluster_forward.h"
 #include "tests/sim/cluster/cluster_members.h"
 #include "tests/sim/cluster/cluster_work.h"
 #include "tests/sim/cluster/cluster_world.h"
@@ -52,7 +53,7 @@ static void note_ready(void *arg)
     struct settings *set = &m->node->sql.defaults->s;
     m->ready = true;
     set->leader_follows_workload = leaders_follow_workload(config);
-    if (config->round_trips)
+    if (config->round_trips || config->forwarding)
         set->rebalance_delay = -1;
     if (config->members) {
         set->node_dead_timeout = 1500;
@@ -571,8 +572,8 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
-    if (config->round_trips) {
-        round_trips_run(w);
+    if (config->round_trips || config->forwarding) {
+        (config->forwarding ? forward_scene_run : round_trips_run)(w);
         return;
     }
     if (leaders_follow_workload(config)) /* A light load costs less time to simulate. */

@@ -19,6 +19,7 @@
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
  *       --round-trips              measures typical transactions, and fails above their limits
+ *       --forwarding               statements run at the leader; with --calm, like local ones
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
  *       --store-bug BITS           one of store.h
@@ -94,7 +95,8 @@ static int usage(void)
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
                     "[--lanes] [--starved] [--duplicates] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
-                    "[--lists] [--round-trips] [--optimizations TEXT] [--verbose]\n");
+                    "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
+                    "[--verbose]\n");
     return 2;
 }
 
@@ -198,6 +200,8 @@ static bool take_flag(struct orders *o, const char *name)
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (!strcmp(name, flags[i].name))
             return *flags[i].is_set = true;
+    if (!strcmp(name, "--forwarding"))
+        return c->forwarding = true;
     if (!strcmp(name, "--round-trips")) {
         o->to = o->from;
         return c->calm = c->round_trips = true;

@@ -36,6 +36,8 @@ static bool read_message(struct task *task, struct sql_client *c, char *type,
     if (!need(task, c, 5 + len))
         return false;
     *body = buf_reader_of(c->in.data + c->in_at + 5, len);
+    if (c->transcript)
+        buf_put(c->transcript, c->in.data + c->in_at, 5 + len);
     c->in_at += 5 + len;
     return true;
 }

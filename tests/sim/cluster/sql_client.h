@@ -27,6 +27,7 @@ struct sql_client {
     uint32_t number;    /* names the client there */
     bool extended;      /* Parse, Bind, Execute, Sync instead of Query: one statement a text */
     char status;        /* of the last ReadyForQuery: I, T or E */
+    struct buf *transcript; /* Receives every message from the server, unless it is NULL. */
     struct buf in, out;
     size_t in_at;
     /* What the last statement said, and how long that took. */

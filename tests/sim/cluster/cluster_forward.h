@@ -1,0 +1,31 @@
+/* cluster_forward.h: the scenario of `cluster_sim --forwarding`, in which statements run at the
+ * leader of their data (transactions.md, X1 to X7). */
+#ifndef CAIRN_TESTS_SIM_CLUSTER_CLUSTER_FORWARD_H
+#define CAIRN_TESTS_SIM_CLUSTER_CLUSTER_FORWARD_H
+
+#include "tests/sim/cluster/cluster_world.h"
+
+/* The number of runs after which a statement is certainly forwarded, if it can be. */
+enum { FORWARD_WARM_UP_RUNS = 5 };
+
+struct forward_scene {
+    struct world *w;
+    struct task *task;
+    struct machine *leader, *origin;
+    struct sql_client near, far; /* Connected to the leader and to the origin. */
+    bool may_lose_result;        /* The last fault took a node away. */
+    bool is_done;
+};
+
+/* Runs the scenario instead of the workload. */
+void forward_scene_run(struct world *w);
+
+/* Runs a statement that must succeed. */
+void forward_scene_must(struct forward_scene *f, struct sql_client *c, const char *text);
+/* Returns how many statements the origin's node has forwarded. */
+int64_t forward_scene_count(const struct forward_scene *f);
+void forward_scene_pause(struct forward_scene *f, uint64_t ns);
+/* Checks in a calm cluster that forwarded statements behave like local ones. */
+void forward_check_behavior(struct forward_scene *f);
+
+#endif
