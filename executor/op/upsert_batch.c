@@ -11,6 +11,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/write/trigger.h"
+#include "executor/write/write_all.h"
 #include "executor/write/writers.h"
 #include "storage/kv_key_lock.h"
 
@@ -124,14 +125,14 @@ static int expect_keys(struct attempt *a, uint32_t index, struct batch *rows,
 
 /* ---- inserting ---- */
 
-/* Writes the index's entries for the new rows. `results` receives an enum kv_row_result for each
+/* Inserts the new rows into a unique index. `results` receives an enum kv_row_result for each
  * proposed row. */
 static int insert_entries(struct attempt *a, uint32_t index, uint8_t *results, struct err *err)
 {
     struct target *t = a->target;
-    t->skips_locked = t->indexes[index].plan->unique;
-    int rc = target_write(t, index, t->skips_locked ? KV_INSERT : KV_PUT, a->result->proposed,
-                          a->is_new, results, false, NULL, a->arena, err);
+    t->skips_locked = true;
+    int rc = target_write(t, index, KV_INSERT, a->result->proposed, a->is_new, results, false, NULL,
+                          a->arena, err);
     t->skips_locked = false;
     return rc;
 }
@@ -161,15 +162,20 @@ static int insert_into_arbiter(struct attempt *a, struct err *err)
     return 0;
 }
 
-/* Writes the new rows to the other indexes, and stores their table keys in `keys`. */
-static int finish_inserts(struct attempt *a, struct bytes_view *keys, uint32_t *count,
-                          struct err *err)
+/* Writes the new rows to all indexes except the arbiter. The entries of non-unique indexes contain
+ * the table key, which is locked by then, so they are written together and cannot conflict. */
+static int insert_into_others(struct attempt *a, struct err *err)
 {
+    struct target *t = a->target;
     struct batch *rows = a->result->proposed;
     uint8_t *results = arena_array(a->arena, uint8_t, rows->n_rows);
-    uint16_t *sel = arena_array(a->arena, uint16_t, rows->n_rows);
-    for (uint32_t index = 0; index < a->target->n_indexes; index++) {
-        if (index == a->arbiter)
+    struct index_write *puts = arena_array(a->arena, struct index_write, t->n_indexes);
+    uint32_t n_puts = 0;
+    for (uint32_t index = 0; index < t->n_indexes; index++) {
+        if (!t->indexes[index].plan->unique)
+            puts[n_puts++] =
+                (struct index_write){.index = index, .op = KV_PUT, .rows = rows, .pick = a->is_new};
+        if (!t->indexes[index].plan->unique || index == a->arbiter)
             continue;
         if (insert_entries(a, index, results, err))
             return err->code;
@@ -177,6 +183,18 @@ static int finish_inserts(struct attempt *a, struct bytes_view *keys, uint32_t *
             if (results[i] != KV_ROW_OK)
                 return NEEDS_ORDER;
     }
+    return n_puts ? target_write_all(t, puts, n_puts, a->arena, err) : 0;
+}
+
+/* Completes the insertion of the new rows, and stores their table keys in `keys`. */
+static int finish_inserts(struct attempt *a, struct bytes_view *keys, uint32_t *count,
+                          struct err *err)
+{
+    struct batch *rows = a->result->proposed;
+    uint16_t *sel = arena_array(a->arena, uint16_t, rows->n_rows);
+    int rc = insert_into_others(a, err);
+    if (rc)
+        return rc;
     if (target_keys(a->target, 0, rows, a->is_new, keys, a->arena, err))
         return err->code;
     for (uint32_t i = 0; i < rows->n_rows; i++) {
@@ -189,7 +207,7 @@ static int finish_inserts(struct attempt *a, struct bytes_view *keys, uint32_t *
         return 0;
     struct batch view = batch_view(rows, sel, *count);
     struct batch *inserted = batch_slice(a->x, &view, 0, *count);
-    int rc = target_check_views(a->target, inserted, err);
+    rc = target_check_views(a->target, inserted, err);
     batch_destroy(inserted);
     return rc;
 }
