@@ -53,6 +53,7 @@ txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400
 cluster newer-unchecked 512 2
+cluster lists-void-kept 16384 1 "--lists --big"
 if [ "${2:-all}" = all ]; then
     for bug in lease_from_receipt ignore_support snapshot_regresses append_aba grant_after_boot lease_after_transfer \
         read_old_round quarantined_votes reset_not_written vote_any_log truncate_always leader_counts_unsynced \
@@ -72,6 +73,7 @@ if [ "${2:-all}" = all ]; then
     cluster locks-unchecked 256 5
     cluster ticket-unasked $((1 << 46)) 3 --forwarding
     cluster ticket-unconfirmed $((1 << 47)) 5 --forwarding
+    cluster lists-stamps-unawaited 2097152 4 --lists
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
     cluster shed-early 0 20 "--members --store-bug 64"
     cluster mend-short 0 60 "--damage --store-bug 128"

@@ -12,6 +12,7 @@ static void judge_error(void *arg, const struct sql_client *c)
 void lists_create(struct cluster_work *w, uint64_t seed)
 {
     w->lists = mem_alloc(sizeof *w->lists);
+    w->lists_share = seed % 2 ? 1 : 0.9;
     list_work_init(w->lists, seed, judge_error, w);
 }
 

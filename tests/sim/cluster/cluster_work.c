@@ -441,7 +441,7 @@ static void work_once(struct client *cl)
     cl->changing = cl->w->changed && client_chance(cl, 0.4);
     if (cl->changing)
         change_work(cl);
-    else if (cl->w->lists && client_chance(cl, 0.95))
+    else if (cl->w->lists && client_chance(cl, cl->w->lists_share))
         list_work_run(cl->task, cl->w->lists, &cl->c);
     else if (what < 45)
         do_transfer(cl);

@@ -66,6 +66,7 @@ struct cluster_work {
     int64_t counter_done[COUNTERS], counter_unknown[COUNTERS];
     struct changes *changed; /* the same about tables that are changed; NULL: none are */
     struct list_work *lists; /* The list-append workload, or NULL. */
+    double lists_share;      /* Its share of the transactions. */
 };
 
 /* The main fiber of the clients' machine; arg: struct cluster_work. */

@@ -405,6 +405,9 @@ static enum list_outcome run_block(struct session *s, bool is_read_only)
         else
             is_good = run_step(s, is_read_only) == SQL_DONE;
     }
+    struct err err;
+    if (is_good && chance(s, 0.05)) /* This gives a fault the time to take the locks away. */
+        (void)!task_sleep(s->task, draw(s, 80) * MS, &err);
     if (is_good && !chance(s, 0.04))
         return find_outcome(s, judge(s, sql_run(s->task, s->c, "COMMIT")));
     run_command(s, "ROLLBACK");
