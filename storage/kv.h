@@ -79,7 +79,7 @@ struct kv_schema {
     uint16_t n_key;        /* >= 1 */
     uint16_t n_shards;     /* >= 1 */
     uint16_t n_hash_parts; /* leading key parts that choose the shard; 0 when n_shards == 1 */
-    uint8_t hash_method;   /* enum kv_hash_method (kv_schema.h) */
+    uint8_t hash_method;   /* enum key_hash_method (base/encoding/key_bucket.h) */
     uint32_t *groups; /* [n_shards] initial placement, filled by kv_storage_create; opaque above */
     struct kv_column *columns;
     struct kv_key_part *key;

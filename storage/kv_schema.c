@@ -3,10 +3,13 @@
 #include <assert.h>
 
 #include "base/buf.h"
+#include "base/encoding/key_bucket.h"
 #include "base/hash.h"
 #include "storage/kv_row.h"
 
 enum { SCHEMA_FORMAT = 1, COLUMN_NULL = 1, COLUMN_DEC = 2, PART_DESC = 1, PART_NULLS_FIRST = 2 };
+/* The hash method is stored above n_hash_parts, where older releases reject it as malformed. */
+enum { HASH_METHOD_SHIFT = 14 };
 
 struct key_part kv_schema_key_part(const struct kv_schema *schema, uint32_t i)
 {
@@ -88,12 +91,25 @@ uint32_t kv_schema_prefix_len(const struct kv_schema *schema, uint32_t n_parts, 
     return at;
 }
 
+/* Returns the bucket of a key whose hash parts are the `len` bytes at `key`. */
+static uint32_t bucket_of(const struct kv_schema *schema, const uint8_t *key, uint32_t len)
+{
+    bool ok;
+    uint32_t last = schema->n_hash_parts - 1u;
+    uint32_t at = kv_schema_prefix_len(schema, last, key, len, &ok);
+    struct key_part part = kv_schema_key_part(schema, last);
+    return schema->hash_method == KEY_HASH_ROW_ID ? key_bucket_of_row_id(&part, key + at, len - at)
+                                                  : key_bucket_of_value(&part, key + at, len - at);
+}
+
 uint32_t kv_schema_shard_of(const struct kv_schema *schema, const uint8_t *key, uint32_t key_len)
 {
     if (schema->n_shards <= 1)
         return 0;
     bool ok;
     uint32_t len = kv_schema_prefix_len(schema, schema->n_hash_parts, key, key_len, &ok);
+    if (ok && schema->hash_method != KEY_HASH_PREFIX)
+        return key_bucket_shard(bucket_of(schema, key, len), schema->n_shards);
     uint64_t h = hash_bytes(key, ok ? len : key_len, 0);
     return (uint32_t)((uint128)h * schema->n_shards >> 64);
 }
@@ -243,7 +259,7 @@ void kv_schema_encode(const struct kv_schema *schema, struct buf *out)
     buf_put_le16(out, schema->n_columns);
     buf_put_le16(out, schema->n_key);
     buf_put_le16(out, schema->n_shards);
-    buf_put_le16(out, schema->n_hash_parts);
+    buf_put_le16(out, (uint16_t)(schema->n_hash_parts | schema->hash_method << HASH_METHOD_SHIFT));
     for (uint32_t i = 0; i < schema->n_shards; i++)
         buf_put_le32(out, schema->groups ? schema->groups[i] : 0);
     for (uint32_t i = 0; i < schema->n_columns; i++) {
@@ -319,7 +335,11 @@ int kv_schema_decode(const uint8_t *data, size_t len, struct arena *arena, struc
     schema->n_columns = buf_take_le16(&r);
     schema->n_key = buf_take_le16(&r);
     schema->n_shards = buf_take_le16(&r);
-    schema->n_hash_parts = buf_take_le16(&r);
+    uint16_t hash = buf_take_le16(&r);
+    schema->n_hash_parts = hash % (1 << HASH_METHOD_SHIFT);
+    schema->hash_method = (uint8_t)(hash >> HASH_METHOD_SHIFT);
+    r.bad |=
+        schema->hash_method > KEY_HASH_ROW_ID || (schema->hash_method && !schema->n_hash_parts);
     schema->groups = arena_array(arena, uint32_t, schema->n_shards);
     schema->columns = arena_array(arena, struct kv_column, schema->n_columns);
     schema->key = arena_array(arena, struct kv_key_part, schema->n_key);

@@ -7,7 +7,7 @@
  * equal values.
  *
  *   schema := format(1 byte, =1) id home (fixed64 each) version (fixed32)
- *             n_columns n_key n_shards n_hash_parts (fixed16 each)
+ *             n_columns n_key n_shards (n_hash_parts | hash_method << 14) (fixed16 each)
  *             group (fixed32) x n_shards, column x n_columns, part x n_key
  *   column := id (fixed32) kind flags(1 = absent is null, 2 = dec) dec_scale(fixed16)
  *             absent value (a row of one column, fixed32 length first; only when not null)
@@ -18,15 +18,8 @@
 #ifndef CAIRN_STORAGE_KV_SCHEMA_H
 #define CAIRN_STORAGE_KV_SCHEMA_H
 
+#include "base/encoding/key_bucket.h"
 #include "storage/kv.h"
-
-/* How the first n_hash_parts key parts determine the shard. The values are stored. All but
- * KV_HASH_PREFIX need cluster version KV_LEVEL_ROUND_TRIPS (resharding.md, C1). */
-enum kv_hash_method {
-    KV_HASH_PREFIX, /* A hash of the bytes of all these parts. */
-    KV_HASH_VALUE,  /* The bucket of the value of the last of these parts. */
-    KV_HASH_ROW_ID, /* The last of these parts is a row ID. If negative, it contains its bucket. */
-};
 
 /* base/encoding/key.h's description of key part i. */
 struct key_part kv_schema_key_part(const struct kv_schema *schema, uint32_t i);

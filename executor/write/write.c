@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/encoding/key_bucket.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "executor/write/write_all.h"
@@ -295,6 +296,26 @@ int target_complete(struct target *t, struct batch *rows, struct err *err)
 
 /* ---- keys and values ---- */
 
+/* Returns the hidden ID for a new row. `key` is scratch space. */
+static uint64_t new_row_id(struct target *t, const struct batch *rows, uint32_t row,
+                           struct buf *key)
+{
+    const struct exec_env *env = &t->x->env;
+    if (!t->plan->distribution || !env->row_id_in_bucket)
+        return env->row_id(env->row_id_ctx);
+    const struct plan_key_part *part =
+        plan_at(&t->x->plan->plan, t->plan->distribution, struct plan_key_part);
+    struct datum value = vec_datum(&rows->cols[part->column], row);
+    struct err ignored;
+    buf_reset(key);
+    /* A value that cannot be stored is reported when the row is written. */
+    if (key_put(key, part, &value, &ignored))
+        return env->row_id(env->row_id_ctx);
+    uint32_t bucket =
+        key_bucket_of_value(&(struct key_part){.kind = part->kind}, key->data, (uint32_t)key->len);
+    return env->row_id_in_bucket(env->row_id_ctx, bucket, t->indexes[0].schema->n_shards);
+}
+
 struct batch *target_full_rows(struct target *t, const struct batch *in)
 {
     struct exec *x = t->x;
@@ -304,8 +325,10 @@ struct batch *target_full_rows(struct target *t, const struct batch *in)
     struct vec *cols = arena_array(rows->arena, struct vec, t->n_row + 1);
     memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
     vec_alloc(&cols[t->n_row - 1], PHYS_INT64, rows->n_rows, rows->arena);
+    struct buf key = {0};
     for (uint32_t i = 0; i < rows->n_rows; i++)
-        ((int64_t *)cols[t->n_row - 1].data)[i] = (int64_t)x->env.row_id(x->env.row_id_ctx);
+        ((int64_t *)cols[t->n_row - 1].data)[i] = (int64_t)new_row_id(t, rows, i, &key);
+    buf_done(&key);
     rows->cols = cols;
     rows->n_cols = t->n_row;
     return rows;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/encoding/key_bucket.h"
 #include "base/encoding/row.h"
 #include "planner/catalog/collation.h"
 #include "types/type/type.h"
@@ -146,6 +147,30 @@ static uint16_t place_of(const struct columns *c, uint32_t id)
     return at;
 }
 
+/* Chooses the key part that determines the shard (resharding.md, C2). */
+static void choose_hash(const struct cat_relation *r, const struct phys_part *parts,
+                        struct kv_schema *s)
+{
+    s->n_hash_parts = s->n_shards > 1 ? 1 : 0;
+    if (s->n_shards == 1 || !r->distribution_column)
+        return;
+    for (uint16_t i = 0; i < s->n_key; i++) {
+        bool is_row_id = parts[i].attnum == CATALOG_ROWID;
+        if (parts[i].tie || parts[i].collation ||
+            (!is_row_id && parts[i].attnum != r->distribution_column))
+            continue;
+        s->n_hash_parts = i + 1;
+        s->hash_method = is_row_id ? KEY_HASH_ROW_ID : KEY_HASH_VALUE;
+        return;
+    }
+}
+
+struct phys_part phys_distribution_part(const struct cat_relation *r)
+{
+    return make_part(&(struct cat_key_part){.attnum = r->distribution_column},
+                     cat_column_at(r, r->distribution_column), 0);
+}
+
 struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_index *index,
                               storage_id id, storage_id home, uint32_t version, uint16_t n_shards,
                               struct arena *arena)
@@ -181,7 +206,7 @@ struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_ind
                                          .desc = parts[i].desc,
                                          .nulls_first = parts[i].nulls_first};
     s->n_shards = n_shards ? n_shards : 1;
-    s->n_hash_parts = s->n_shards > 1 ? 1 : 0;
+    choose_hash(r, parts, s);
     return s;
 }
 

@@ -45,6 +45,8 @@ uint32_t phys_unique_parts(const struct cat_relation *r, const struct cat_index 
 struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_index *index,
                               storage_id id, storage_id home, uint32_t version, uint16_t n_shards,
                               struct arena *arena);
+/* Describes the distribution column of a co-located table as if it were a key part. */
+struct phys_part phys_distribution_part(const struct cat_relation *r);
 /* Can column `attnum` be read from this index (NULL: the table)? Gives its stable id. */
 bool phys_column(const struct cat_relation *r, const struct cat_index *index, int32_t attnum,
                  uint32_t *column_id);

@@ -20,6 +20,7 @@
 #include "server/sql/run/calibration.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/session/row_id.h"
 #include "server/sql/session/session_txid.h"
 #include "server/sql/session/settings_file.h"
 #include "server/sql/statement/auto_reshard.h"
@@ -389,6 +390,7 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     if (rc)
         return rc;
     node->sql.store = node->store;
+    node->sql.row_ids = row_id_buckets_create(store_hlc(node->store));
     node_apply_settings(node);
     rc = kv_node_start(task, node->sql.kv, node->store, err);
     node->kv_started = !rc;
@@ -670,6 +672,7 @@ static void stop_all(struct task *task, struct node *node)
         ddl_node_done(&node->sql);
     notify_close(&node->sql);
     session_txids_close(&node->sql);
+    free(node->sql.row_ids);
     sequence_draws_close(&node->sql);
     controller_destroy(node->sql.placement_controller);
     if (node->placement)

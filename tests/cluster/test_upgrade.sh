@@ -42,7 +42,8 @@ for n in 2 3; do
 done
 check 'nodes that join take its level' '5 2' "$(level 3) $(format_of 3)"
 check 'a new form names the command' 1 "$(new_form 2 | grep -c 'HINT.*cairnctl upgrade finalize')"
-for text in "MATERIALIZED VIEW m AS SELECT 1" "VIEW v AS SELECT lower(int4range(1, 2))" "TABLE c (a text CHECK (a::inet IS NOT NULL))" "TABLE q (a text DEFAULT current_query())"; do
+for text in "MATERIALIZED VIEW m AS SELECT 1" "VIEW v AS SELECT lower(int4range(1, 2))" "TABLE c (a text CHECK (a::inet IS NOT NULL))" "TABLE q (a text DEFAULT current_query())" \
+    "TABLE d (a int) WITH (distribute_by = a)"; do
     check "$text" 1 "$(sql "$(node_url 1)" -c "CREATE $text" 2>&1 | grep -c 'before the upgrade is finalized')"
 done
 check 'names that only look new' '' "$(sql "$(node_url 1)" -c 'CREATE VIEW v AS WITH host (inet) AS (SELECT lower($$A$$)) TABLE host' 2>&1)"

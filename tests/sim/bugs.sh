@@ -75,6 +75,7 @@ if [ "${2:-all}" = all ]; then
     cluster ticket-unconfirmed $((1 << 47)) 5 --forwarding
     cluster lists-stamps-unawaited 2097152 4 --lists
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
+    cluster copy-keeps-hash $((1 << 51)) 30 "--changes colocate"
     cluster shed-early 0 20 "--members --store-bug 64"
     cluster mend-short 0 60 "--damage --store-bug 128"
     cluster adopts-unflushed 0 30 "--big --store-bug 512"

@@ -304,6 +304,9 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->had_heirs = r->had_heirs;
     out->replica_identity = (uint8_t)r->replica_identity;
     out->of_type = r->of_type;
+    out->distribution_column = r->distribution_column;
+    out->colocated_with = r->colocated_with;
+    out->distribution_inferred = r->distribution_inferred;
     out->n_depends = r->n_depends;
     out->depends = r->depends;
     out->n_referenced_by = r->n_referenced_by;
@@ -386,6 +389,9 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
     rel->had_heirs = r->had_heirs;
     rel->replica_identity = (char)r->replica_identity;
     rel->of_type = r->of_type;
+    rel->distribution_column = r->distribution_column;
+    rel->colocated_with = r->colocated_with;
+    rel->distribution_inferred = r->distribution_inferred;
     rel->n_depends = (uint32_t)r->n_depends;
     rel->depends = arena_memdup(arena, r->depends, r->n_depends * sizeof *r->depends);
     rel->n_referenced_by = (uint32_t)r->n_referenced_by;

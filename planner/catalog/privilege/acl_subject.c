@@ -40,6 +40,8 @@ static bool is_closed_table(const char *name)
                                          "pg_replication_origin_status",
                                          "cairn_",
                                          NULL};
+    if (strcmp(name, "cairn_colocated_tables") == 0)
+        return false; /* It shows little more than pg_class does. */
     return begins_with(name, closed) || strcmp(name, "pg_largeobject") == 0 ||
            strcmp(name, "pg_user_mapping") == 0 || strcmp(name, "pg_statistic") == 0;
 }

@@ -260,6 +260,7 @@ static const struct {
     {12192, make_pg_stat_user_indexes},
     {12196, make_pg_stat_all_indexes},
     {12205, make_pg_stat_user_indexes},
+    {12901, make_cairn_colocated_tables},
     {13900, make_pg_get_keywords},
     {13910, make_pg_available_extensions},
     {13911, make_pg_available_extension_versions},

@@ -38,6 +38,10 @@ bool system_rows_want_name(const struct system_rows *rows, const char *name);
 /* system_rows_partition.c */
 void make_pg_inherits(struct system_rows *rows);
 void make_pg_partitioned_table(struct system_rows *rows);
+void make_cairn_colocated_tables(struct system_rows *rows);
+/* Sets pg_class.reloptions of the current row to the stored options of `table`, followed by
+ * distribute_by and colocate_with if they were declared. */
+void add_table_options(struct system_rows *rows, const struct cat_object *table);
 
 /* system_rows_relation.c */
 system_rows_maker make_pg_class, make_pg_attribute, make_pg_index, make_pg_constraint,

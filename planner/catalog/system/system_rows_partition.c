@@ -1,5 +1,10 @@
-/* system_rows_partition.c: generates the rows of pg_inherits and pg_partitioned_table. */
+/* system_rows_partition.c: generates the rows of pg_inherits, pg_partitioned_table and
+ * cairn_colocated_tables, and the options of tables. */
+#include <string.h>
+
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/distribution.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
@@ -68,4 +73,61 @@ void make_pg_partitioned_table(struct system_rows *rows)
     for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_RELATION, &at));)
         if (is_partitioned(obj))
             add_key(rows, obj);
+}
+
+/* ---- co-located tables ---- */
+
+static const char *qualified_name(struct system_rows *rows, const struct cat_object *table)
+{
+    struct buf name = {0};
+    system_def_name(&name, catalog_view_namespace_name(rows->view, table->namespace_oid));
+    buf_put_text(&name, ".");
+    system_def_name(&name, table->name);
+    const char *text = arena_strdup(rows->arena, buf_text(&name));
+    buf_done(&name);
+    return text;
+}
+
+static const char *column_name(const struct cat_relation *r)
+{
+    return cat_column_at(r, r->distribution_column)->name;
+}
+
+void add_table_options(struct system_rows *rows, const struct cat_object *table)
+{
+    const struct cat_relation *r = table->relation;
+    bool is_declared = distribution_is_declared(r);
+    if ((!r->n_options && !is_declared) || !system_row_wants(rows, "reloptions"))
+        return;
+    const struct cat_object *root = is_declared ? distribution_root(rows->view, table) : table;
+    const char **options = arena_array(rows->arena, const char *, r->n_options + 2);
+    uint32_t n = 0;
+    /* A table that was the root for a while may still store a number of tablets. */
+    for (uint32_t i = 0; i < r->n_options; i++)
+        if (root == table || strncmp(r->options[i], "tablets=", strlen("tablets=")) != 0)
+            options[n++] = r->options[i];
+    if (is_declared)
+        options[n++] = arena_printf(rows->arena, "distribute_by=%s", column_name(r));
+    if (root != table)
+        options[n++] = arena_printf(rows->arena, "colocate_with=%s", qualified_name(rows, root));
+    system_row_texts(rows, "reloptions", options, n);
+}
+
+void make_cairn_colocated_tables(struct system_rows *rows)
+{
+    const struct cat_object *table;
+    for (uint64_t at = 0; (table = catalog_view_next(rows->view, CLASS_RELATION, &at));) {
+        const struct cat_relation *r = table->relation;
+        if (!distribution_family(table) || !r->schema)
+            continue;
+        const struct cat_object *root = distribution_root(rows->view, table);
+        system_row_begin(rows);
+        system_row_int(rows, "family", root->oid);
+        system_row_int(rows, "member", table->oid);
+        system_row_text(rows, "distribute_by", column_name(r));
+        system_row_bool(rows, "inferred", r->distribution_inferred);
+        system_row_int(rows, "tablets", r->schema->n_shards);
+        system_row_bool(rows, "aligned",
+                        distribution_is_aligned(r->schema, root->relation->schema));
+    }
 }

@@ -11,6 +11,7 @@
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/distribution.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
@@ -179,8 +180,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
                     : r->kind == 'r' && !r->system ? 'd'
                                                    : 'n');
     add_partitioning(rows, obj);
-    if (r->n_options)
-        system_row_texts(rows, "reloptions", r->options, r->n_options);
+    add_table_options(rows, obj);
     for (uint32_t i = 0; i < r->n_indexes; i++)
         if (system_rows_want_name(rows, r->indexes[i].name))
             add_class_index(rows, obj, &r->indexes[i]);
@@ -685,6 +685,13 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
                                                   parent->oid, 0, 'a'});
     for (uint32_t i = 0, n = cat_uses_list(obj, rows->arena, &uses); i < n; i++)
         add_use(rows, obj, &uses[i]);
+    /* This makes pg_dump create the table that colocate_with names first. */
+    const struct cat_object *root = obj->relation && distribution_is_declared(obj->relation)
+                                        ? distribution_root(rows->view, obj)
+                                        : obj;
+    if (root != obj)
+        add_dependency(rows, &(struct dependency){CLASS_RELATION, obj->oid, 0, CLASS_RELATION,
+                                                  root->oid, 0, 'n'});
 }
 
 /* Adds all dependencies of an object, unless `seen`, a set of OIDs, has it already. */
@@ -720,6 +727,8 @@ static void add_references(struct system_rows *rows)
             add_depends_once(rows, &seen, obj);
     for (uint32_t i = 0; whole && whole->relation && i < whole->relation->n_referenced_by; i++)
         add_depends_once(rows, &seen, find_relation(view, whole->relation->referenced_by[i]));
+    for (uint64_t at = 0; whole && (obj = distribution_next_member(view, whole, &at));)
+        add_depends_once(rows, &seen, obj);
     hashmap_done(&seen);
     if (whole && whole->class_oid == CLASS_EXTENSION)
         add_extension_members(rows);

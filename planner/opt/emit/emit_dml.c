@@ -8,6 +8,7 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/physical.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
 #include "planner/opt/partitioned.h"
@@ -395,6 +396,22 @@ static int emit_generated(struct planner *p, const struct rel *rel, const struct
     return 0;
 }
 
+/* Emits the column from which a co-located table without a primary key derives its row IDs. */
+static plan_off emit_distribution(struct planner *p, const struct cat_relation *r)
+{
+    const struct cat_column *c = cat_column_at(r, r->distribution_column);
+    if (!r->hidden_rowid || !r->distribution_column || !c || c->dropped)
+        return 0;
+    struct phys_part part = phys_distribution_part(r);
+    struct plan_key_part k = {.type_oid = part.type,
+                              .typmod = part.typmod,
+                              .kind = part.kind,
+                              .dec_scale = part.dec_scale,
+                              .opaque = part.opaque,
+                              .column = (uint16_t)row_position(r, part.attnum)};
+    return plan_put(&p->pb, &k, sizeof k);
+}
+
 /* What it takes to store rows. */
 static int emit_storages(struct planner *p, const struct rel *rel, const struct pnode *row,
                          struct plan_target *out, struct err *err)
@@ -407,6 +424,7 @@ static int emit_storages(struct planner *p, const struct rel *rel, const struct 
     const char *schema = catalog_view_namespace_name(p->opt->view, obj->namespace_oid);
     t.schema_name = plan_put_str(&p->pb, schema ? schema : "");
     t.table_name = plan_put_str(&p->pb, obj->name);
+    t.distribution = emit_distribution(p, r);
     uint32_t *names = arena_array(p->arena, uint32_t, total + 1),
              *cols = arena_array(p->arena, uint32_t, total + 1);
     uint32_t *not_null = arena_array(p->arena, uint32_t, total + 1);

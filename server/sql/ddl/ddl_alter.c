@@ -16,6 +16,7 @@
 #include "server/sql/ddl/partition/ddl_typed.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/ddl/rows/ddl_alter_pass.h"
+#include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/ddl/table/ddl_column_group.h"
 #include "server/sql/ddl/table/ddl_policy.h"
@@ -770,7 +771,10 @@ static int set_options(struct ddl *d, const struct cat_object *old,
                        const struct ast_alter_table_cmd *cmd, struct err *err)
 {
     struct cat_object *copy = cat_object_copy(old);
-    int rc = ddl_set_options(d, copy, cmd->options, cmd->kind == AST_AT_RESET_OPTIONS, err);
+    bool reset = cmd->kind == AST_AT_RESET_OPTIONS;
+    int rc = ddl_set_options(d, copy, cmd->options, reset, err);
+    if (!rc)
+        rc = ddl_distribution_set(d, copy, cmd->options, reset, err);
     if (!rc)
         rc = ddl_reshard(d, old, copy, cmd->options, err);
     if (rc) {
@@ -955,5 +959,5 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
         rc = ddl_retype_identities(d, oid, stmt, err);
     for (enum pass pass = PASS_DROP; pass <= PASS_MISC && !rc; pass++)
         rc = run_pass(d, oid, stmt, pass, err);
-    return rc;
+    return rc ? rc : ddl_reshard_family(d, oid, stmt, err);
 }

@@ -13,6 +13,7 @@
  */
 #include "base/encoding/key.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/rows/ddl_reshard.h"
 
 enum { FILL_ROWS = BATCH_ROWS };
 
@@ -247,6 +248,8 @@ static int take_step(struct ddl *d, struct err *err)
         return ddl_analyze_next(d, err);
     case BUILD_TABLES:
         return ddl_reindex_next(d, err);
+    case BUILD_FAMILY:
+        return ddl_reshard_next_member(d, err);
     case BUILD_DRAIN:
         return drain(d, err);
     case BUILD_FILL:
@@ -265,7 +268,7 @@ void ddl_step_back(struct index_build *b)
         b->n_analyzed -= b->n_analyzed > 0;
         return;
     }
-    if (b->step == BUILD_TABLES)
+    if (b->step == BUILD_TABLES || b->step == BUILD_FAMILY)
         b->table = 0;
     if (b->step >= BUILD_READY)
         b->step--;

@@ -11,6 +11,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/role.h"
 #include "server/sql/ddl/common/ddl_access.h"
@@ -119,6 +120,9 @@ static void remove_references(struct cat_object *table)
     table->comment = rel->view_query = NULL;
     rel->unpopulated = false;
     table->parent_oid = rel->partition_bound.n = rel->n_parents = rel->of_type = 0;
+    rel->colocated_with = 0;
+    if (rel->distribution_inferred)
+        distribution_leave_family(rel);
 }
 
 static int check_table(struct ddl_restore *r, struct err *err)
@@ -203,6 +207,7 @@ static int put_object(struct ddl_restore *r, struct cat_object *take_obj, struct
     task_tick(r->d.task, TICK_OBJECT);
     if (take_obj->relation && take_obj->relation->schema) {
         storage_id id = take_obj->relation->schema->id;
+        take_obj->relation->schema->groups = NULL; /* They are those of another cluster. */
         if (ddl_create_storages(&r->d, take_obj, false, err)) {
             cat_object_unref(take_obj);
             return err->code;

@@ -144,6 +144,9 @@ static int put_copy(struct copying *c, struct pair *pair, struct err *err)
         return err->code;
     copy->db_oid = c->to_oid;
     pair->to = copy;
+    /* The new database gets Raft groups of its own. */
+    if (copy->relation && copy->relation->schema)
+        copy->relation->schema->groups = NULL;
     if (copy->relation && copy->relation->schema && ddl_create_storages(c->d, copy, false, err))
         return err->code;
     return ddl_put(c->d, NULL, cat_object_ref(copy), err);

@@ -9,6 +9,7 @@
 #define CAIRN_SERVER_SQL_HOST_INT_H
 
 #include "server/sql/host/host.h"
+#include "server/sql/host/host_names.h"
 #include "types/type/user_type.h"
 
 struct host_answer {
@@ -47,13 +48,6 @@ int host_relation_of(struct host_answer *a, const char *text, const struct cat_o
 
 /* ---- names of reg* types ---- */
 
-struct host_name {
-    uint32_t n;           /* 1.. */
-    const char *parts[5]; /* the last one is the object's name */
-};
-/* Splits what SQL reads as a.b."C"; 42602 when malformed. text ends with a NUL. */
-int host_name_split(const char *text, struct arena *arena, struct host_name *name,
-                    struct err *err) MUST_CHECK;
 /* The schema of a name of two or three parts: *schema 0 = none was given. 3F000 unknown schema,
  * 0A000 another database, 42601 too many parts. */
 int host_name_schema(struct session_host *h, const struct host_name *name, uint32_t *schema,

@@ -15,6 +15,7 @@
 #include "server/sql/run/retry_point.h"
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
+#include "server/sql/session/row_id.h"
 #include "storage/kv_bulk.h"
 
 /* ---- making and dropping ---- */
@@ -381,6 +382,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .account = &p->account,
                            .spill = &s->node->spill,
                            .row_id = session_row_id,
+                           .row_id_in_bucket = session_row_id_in_bucket,
                            .lanes = allowed_lanes(s),
                            .timing = p->timing,
                            .log = s->sql_core->pipelines,

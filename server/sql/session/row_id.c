@@ -1,11 +1,15 @@
 #include "server/sql/session/row_id.h"
 
+#include "base/encoding/key_bucket.h"
+#include "base/mem.h"
 #include "base/runtime/hlc.h"
+
+#define EPOCH_US UINT64_C(1577836800000000)
 
 uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, uint32_t node)
 {
-    const uint64_t begin_us = UINT64_C(1577836800000000), first_bit = UINT64_C(1) << 62;
-    uint64_t now = (hlc_micros(hlc_now(clock)) - begin_us) << 3;
+    const uint64_t first_bit = UINT64_C(1) << 62;
+    uint64_t now = (hlc_micros(hlc_now(clock)) - EPOCH_US) << 3;
     uint64_t before = atomic_load(last), next;
     do {
         next = !before        ? now + 8 /* the life before may have ended within this microsecond */
@@ -13,6 +17,43 @@ uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, u
                               : before + 1;
     } while (!atomic_compare_exchange_weak(last, &before, next));
     if (next >> 3 > now >> 3)
-        hlc_merge_trusted(clock, hlc_make((next >> 3) + begin_us + 1, 0));
+        hlc_merge_trusted(clock, hlc_make((next >> 3) + EPOCH_US + 1, 0));
     return first_bit | (next & ((UINT64_C(1) << 54) - 1)) << 8 | (life & 3) << 6 | (node & 63);
+}
+
+enum { TICK_US = 64, TICK_BITS = KEY_ROW_ID_BUCKET_SHIFT - 8 };
+
+struct row_id_buckets {
+    _Atomic uint64_t last_tick[KEY_BUCKETS];
+};
+
+static uint64_t current_tick(struct hlc *clock)
+{
+    return (hlc_micros(hlc_now(clock)) - EPOCH_US) / TICK_US;
+}
+
+struct row_id_buckets *row_id_buckets_create(struct hlc *clock)
+{
+    struct row_id_buckets *buckets = mem_alloc(sizeof *buckets);
+    uint64_t now = current_tick(clock);
+    for (uint32_t i = 0; i < KEY_BUCKETS; i++)
+        atomic_init(&buckets->last_tick[i], now);
+    return buckets;
+}
+
+uint64_t row_id_next_in_bucket(struct row_id_buckets *buckets, struct hlc *clock, uint32_t bucket,
+                               uint32_t n_shards, uint32_t life, uint32_t node)
+{
+    uint32_t shard = key_bucket_shard(bucket, n_shards);
+    uint32_t first = (shard * KEY_BUCKETS + n_shards - 1) / n_shards;
+    uint32_t count = ((shard + 1) * KEY_BUCKETS + n_shards - 1) / n_shards - first;
+    uint64_t now = current_tick(clock);
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t at = first + (bucket - first + i) % count;
+        for (uint64_t last = atomic_load(&buckets->last_tick[at]); last < now;)
+            if (atomic_compare_exchange_weak(&buckets->last_tick[at], &last, last + 1))
+                return UINT64_C(1) << 63 | at << KEY_ROW_ID_BUCKET_SHIFT |
+                       (last + 1) % (UINT64_C(1) << TICK_BITS) << 8 | (life & 3) << 6 | (node & 63);
+    }
+    return 0;
 }

@@ -20,4 +20,19 @@ struct hlc;
 /* last: of this life of the node, 0 at first; any core. life: rises at each start. */
 uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, uint32_t node);
 
+/* The row IDs of co-located tables contain a bucket (resharding.md, C3). They consist of a 1 in the
+ * sign bit, 10 bits for the bucket, 45 bits for a tick of 64 microseconds since 2020, and the same
+ * low 8 bits as above. Each bucket uses the ticks since the node started one after the other, and
+ * never one that the clock has not reached. */
+struct row_id_buckets;
+
+/* Call it after the clock has been recovered, and release the result with free(). */
+struct row_id_buckets *row_id_buckets_create(struct hlc *clock);
+/* Returns an ID in `bucket`. If that has no tick left, it uses another bucket of the same shard.
+ * Returns 0 if none has one. Any core may call it. */
+uint64_t row_id_next_in_bucket(struct row_id_buckets *buckets, struct hlc *clock, uint32_t bucket,
+                               uint32_t n_shards, uint32_t life, uint32_t node);
+/* The implementation of exec_env.row_id_in_bucket. */
+uint64_t session_row_id_in_bucket(void *sql_node, uint32_t bucket, uint32_t n_shards);
+
 #endif

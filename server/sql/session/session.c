@@ -88,6 +88,14 @@ uint64_t session_row_id(void *sql_node)
                        kv_self(node->kv));
 }
 
+uint64_t session_row_id_in_bucket(void *sql_node, uint32_t bucket, uint32_t n_shards)
+{
+    struct sql_node *node = sql_node;
+    uint64_t id = row_id_next_in_bucket(node->row_ids, store_hlc(node->store), bucket, n_shards,
+                                        store_boot_epoch(node->store), kv_self(node->kv));
+    return id ? id : session_row_id(node);
+}
+
 /* ---- messages to the client ---- */
 
 void session_notice_err(struct session *s, const char *severity, const struct err *notice)

@@ -70,4 +70,7 @@ enum txn_fault {
 /* A forwarded statement commits although its origin has no ticket for that commit. */
 #define TXN_FAULT_TICKET_UNCONFIRMED TXN_FAULT_BIT(47)
 
+/* Resharding places rows by the hash method of the old tablets. */
+#define TXN_FAULT_COPY_KEEPS_HASH TXN_FAULT_BIT(51)
+
 #endif

@@ -33,6 +33,7 @@ struct round {
     struct kv_txn *txn;
     const struct kv_copy *copy;
     struct kv_private *target;
+    struct kv_schema sharding; /* That of the target, which may hash other key parts (C5). */
     /* The rows buffered for each target group, indexed by group ID minus KV_GROUP_FIRST. */
     struct kv_bulk *bulks;
     uint32_t n_bulks;
@@ -47,7 +48,7 @@ static int send_rows(struct round *r, struct kv_bulk *bulk, struct err *err)
 
 static int buffer_row(struct round *r, const struct history_version *v, struct err *err)
 {
-    uint32_t shard = kv_schema_shard_of(r->copy->to, v->key, (uint32_t)v->key_len);
+    uint32_t shard = kv_schema_shard_of(&r->sharding, v->key, (uint32_t)v->key_len);
     uint32_t group = r->copy->to->groups[shard];
     assert(group - KV_GROUP_FIRST < r->n_bulks && (v->kind == HISTORY_PUT) == (v->row_len != 0));
     struct kv_bulk *bulk = &r->bulks[group - KV_GROUP_FIRST];
@@ -133,10 +134,13 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
                       .txn = txn,
                       .copy = copy,
                       .target = kv_txn_private(txn, copy->to->id),
+                      .sharding = *copy->to,
                       .n_bulks = kv_data_group_count(txn->kv)};
     int code = 0;
     assert(r.target && !r.target->filling == !copy->known);
     assert(kv_copy_is_possible(txn, copy->from));
+    if (txn->kv->faults & TXN_FAULT_COPY_KEEPS_HASH && copy->to->n_hash_parts)
+        r.sharding.hash_method = copy->from->hash_method;
     txn->retry = KV_RETRY_NONE;
     ts = ts > copy->known ? ts : copy->known;
     r.bulks = mem_zalloc(r.n_bulks, sizeof *r.bulks);

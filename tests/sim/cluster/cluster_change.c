@@ -394,7 +394,24 @@ static void reshard(struct client *cl, uint32_t t)
         snprintf(text, sizeof text, "ALTER TABLE c%u SET (tablets = %u)", t, n);
     else
         snprintf(text, sizeof text, "ALTER TABLE c%u RESET (tablets)", t);
-    run_change(cl, NULL, text);
+    /* Only the root of a family can have a number of tablets. */
+    run_change(cl, cl->w->changes & 1u << CHANGE_COLOCATE ? "22023" : NULL, text);
+}
+
+/* 55000 is expected before an upgrade is finalized, and while c0 has no distribution column. */
+static void colocate(struct client *cl, uint32_t t)
+{
+    char text[120];
+    if (client_chance(cl, 0.25)) {
+        reshard(cl, t);
+        return;
+    }
+    if (client_chance(cl, 0.2))
+        snprintf(text, sizeof text, "ALTER TABLE c%u RESET (distribute_by)", t);
+    else
+        snprintf(text, sizeof text, "ALTER TABLE c%u SET (distribute_by = id%s)", t,
+                 t && client_chance(cl, 0.7) ? ", colocate_with = c0" : "");
+    run_change(cl, "55000", text);
 }
 
 static void change_key(struct client *cl, uint32_t t)
@@ -566,6 +583,9 @@ void change_work(struct client *cl)
         break;
     case CHANGE_TABLETS:
         reshard(cl, t);
+        break;
+    case CHANGE_COLOCATE:
+        colocate(cl, t);
         break;
     case CHANGE_RENAME:
         rename_back(cl, t);

@@ -2,9 +2,11 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
+#include "base/encoding/key_bucket.h"
 #include "base/runtime/env.h"
 #include "base/runtime/hlc.h"
 #include "server/sql/session/row_id.h"
@@ -68,12 +70,41 @@ static void test_above_the_first_version(void **state)
     hlc_done(&clock);
 }
 
+/* A bucket that has used all its ticks overflows into the other buckets of its shard. After a
+ * restart, none of the earlier IDs is used again. */
+static void test_buckets(void **state)
+{
+    enum { SHARDS = 300, BUCKET = 5, IN_SHARD = 3, TICKS = 10 };
+    uint64_t seen[2 * IN_SHARD * TICKS], id;
+    uint32_t n = 0;
+    struct hlc clock;
+    hlc_init(&clock, &env, 250000);
+    for (uint32_t lives = 1; lives <= 2; lives++) {
+        struct row_id_buckets *buckets = row_id_buckets_create(&clock);
+        wall_us += (uint64_t)TICKS * 64;
+        for (uint32_t i = 0; (id = row_id_next_in_bucket(buckets, &clock, BUCKET, SHARDS, 1, 1));
+             i++) {
+            uint32_t bucket = (uint32_t)(id >> KEY_ROW_ID_BUCKET_SHIFT) % KEY_BUCKETS;
+            assert_true((int64_t)id < 0 && i < IN_SHARD * TICKS);
+            assert_true((bucket == BUCKET) == (i < TICKS));
+            assert_int_equal(key_bucket_shard(bucket, SHARDS), key_bucket_shard(BUCKET, SHARDS));
+            for (uint32_t k = 0; k < n; k++)
+                assert_true(seen[k] != id);
+            seen[n++] = id;
+        }
+        assert_int_equal(n, lives * IN_SHARD * TICKS);
+        free(buckets);
+    }
+    hlc_done(&clock);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_clock_set_back),
         cmocka_unit_test(test_nodes_and_lives_differ),
         cmocka_unit_test(test_above_the_first_version),
+        cmocka_unit_test(test_buckets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,11 +8,12 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "base/encoding/key_bucket.h"
 #include "storage/kv_row.h"
 #include "storage/kv_schema.h"
 #include "storage/txn/entry/kv_read.h"
 
-enum { FROZEN_SHARD = 0 };
+enum { FROZEN_SHARD = 0, FROZEN_BUCKET = 344 };
 
 /* (a text desc, b int4, c int8 default 42, d numeric(9,2)); key (a, b) */
 static struct kv_schema *make_schema(struct arena *arena, uint16_t shards)
@@ -164,6 +165,58 @@ static void test_shards(void **state)
     arena_done(&arena);
 }
 
+static uint32_t bucket_of(struct datum value, bool desc)
+{
+    struct key_part part = {.kind = value.kind, .desc = desc, .nulls_first = desc};
+    struct buf key = {0};
+    key_append(&key, &part, &value);
+    uint32_t bucket = key_bucket_of_value(&part, key.data, (uint32_t)key.len);
+    buf_done(&key);
+    return bucket;
+}
+
+static void test_buckets(void **state)
+{
+    uint32_t counts[9] = {0};
+    for (int16_t i = -300; i < 300; i++) {
+        uint32_t bucket = bucket_of(datum_i64(i), false);
+        assert_int_equal(bucket_of(datum_i64(i), true), bucket);
+        assert_int_equal(bucket_of((struct datum){.kind = PHYS_INT32, .u.i32 = i}, true), bucket);
+        assert_int_equal(bucket_of((struct datum){.kind = PHYS_INT16, .u.i16 = i}, false), bucket);
+        counts[key_bucket_shard(bucket, 9)] += i >= 1 && i <= 90;
+    }
+    for (int i = 0; i < 9; i++)
+        assert_in_range(counts[i], 9, 11);
+    /* These values are a stored format. */
+    assert_int_equal(bucket_of(datum_i64(1), false), 632);
+    assert_int_equal(bucket_of(datum_null(PHYS_INT32), true), 0);
+    assert_int_equal(bucket_of(datum_bytes("frozen", 6), false), FROZEN_BUCKET);
+    assert_int_equal(bucket_of(datum_bytes("frozen", 6), true), FROZEN_BUCKET);
+}
+
+static void test_shard_by_later_key_part(void **state)
+{
+    struct arena arena;
+    struct buf bytes = {0};
+    arena_init(&arena, NULL);
+    struct kv_schema *s = make_schema(&arena, 8);
+    s->n_hash_parts = 2;
+    s->hash_method = KEY_HASH_VALUE;
+    kv_schema_encode(s, &bytes);
+    assert_int_equal(kv_schema_decode(bytes.data, bytes.len, &arena, &s, NULL), 0);
+    for (int32_t b = 0; b < 50; b++) {
+        struct bytes_view key = make_key(s, b % 2 ? "one" : "another", b, &arena);
+        struct kv_span span = {.start = view_data(&key), .start_len = key.len, .point = true};
+        assert_int_equal(kv_schema_shard_of_span(s, &span),
+                         key_bucket_shard(bucket_of(datum_i64(b), false), 8));
+        /* The first key part alone does not determine the shard. */
+        span = (struct kv_span){span.start, span.start, key.len - 5, key.len};
+        assert_int_equal(kv_schema_shard_of_span(s, &span), -1);
+    }
+    buf_done(&bytes);
+    arena_done(&arena);
+}
+
 static void test_reading(void **state)
 {
     struct arena arena;
@@ -213,6 +266,8 @@ int main(void)
         cmocka_unit_test(test_bytes_of_schema),
         cmocka_unit_test(test_rows),
         cmocka_unit_test(test_shards),
+        cmocka_unit_test(test_buckets),
+        cmocka_unit_test(test_shard_by_later_key_part),
         cmocka_unit_test(test_reading),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

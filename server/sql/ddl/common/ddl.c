@@ -14,6 +14,7 @@
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/common/ddl_distribution_check.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/host/sequence.h"
 #include "storage/kv_cluster_version.h"
@@ -435,6 +436,8 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
     int rc = old ? check_current(d, old, err) : 0;
     if (!rc)
         rc = ddl_temp_check_change(d, old, take_new, err);
+    if (!rc && take_new)
+        rc = ddl_check_distribution(d, take_new, err);
     if (!rc && take_new)
         rc = ddl_partition_admit(d, old, take_new, err);
     if (!rc && take_new)

@@ -8,6 +8,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/partition/ddl_typed.h"
+#include "server/sql/ddl/rows/ddl_distribution.h"
 
 /* ---- CREATE TABLE ---- */
 
@@ -86,13 +87,13 @@ int ddl_partition_add_own(struct ddl *d, struct ast_list **elements, const struc
 }
 
 /* Copies the parent's `tablets` option into the CREATE TABLE statement of a partition, unless the
- * statement sets that option itself. */
+ * statement sets that option or `colocate_with` itself. */
 static void take_tablets(struct ddl *d, const struct cat_object *parent,
                          struct ast_create_stmt *stmt)
 {
-    for (uint32_t i = 0; i < ast_count(stmt->options); i++)
-        if (strcmp(ast_to(def_elem, stmt->options->items[i])->name, "tablets") == 0)
-            return;
+    if (ddl_find_option(stmt->options, "tablets") ||
+        ddl_find_option(stmt->options, "colocate_with"))
+        return;
     for (uint32_t i = 0; i < parent->relation->n_options; i++) {
         const char *option = parent->relation->options[i];
         if (strncmp(option, "tablets=", strlen("tablets=")) != 0)
@@ -123,7 +124,8 @@ static int expand_partition_of(struct ddl *d, struct ast_range_var *of,
     if (ddl_partition_add_own(d, &elements, stmt->elements, err))
         return err->code;
     stmt->elements = elements;
-    take_tablets(d, *parent, stmt);
+    if (!ddl_distribution_inherit(d, *parent, stmt))
+        take_tablets(d, *parent, stmt);
     return 0;
 }
 

@@ -12,6 +12,7 @@
 #include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
+#include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/session/row_id.h"
 #include "server/sql/session/run_as_owner.h"
 #include "server/sql/session/session_role.h"
@@ -110,6 +111,7 @@ static int run_fill(struct ddl *d, const struct fill_request *wish, const struct
                            .source = source->scan ? scan_rows : give_rows,
                            .source_ctx = source,
                            .row_id = session_row_id,
+                           .row_id_in_bucket = session_row_id_in_bucket,
                            .row_id_ctx = s->node};
     int rc = plan_fill(wish, &d->po, d->arena, &plan, err);
     source->refusal = !rc && wish->index && !d->restores_all ? plan.refusal : NULL;
@@ -137,7 +139,8 @@ static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_r
     const uint32_t *all;
     struct row_source source = {
         .d = d, .numbers = numbers, .n_columns = ddl_column_ids(d, wish->table->relation, &all)};
-    wish->has_row_ids = wish->table->relation->hidden_rowid && from->hidden_rowid;
+    wish->has_row_ids = wish->table->relation->hidden_rowid && from->hidden_rowid &&
+                        !ddl_needs_new_row_ids(from, wish->table->relation);
     source.n_columns -= wish->table->relation->hidden_rowid && !wish->has_row_ids;
     source.places = arena_array(d->arena, int32_t, source.n_columns + 1);
     source.types = arena_array(d->arena, uint32_t, source.n_columns + 1);

@@ -14,11 +14,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/runtime/compute.h"
+#include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/rows/ddl_distribution.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
+#include "storage/kv_schema.h"
 #include "storage/kv_temp.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/place.h"
@@ -90,9 +95,10 @@ static uint16_t count_for(uint64_t bytes, uint64_t limit, uint32_t n_groups)
     return (uint16_t)(wanted > DDL_TABLETS_MAX ? DDL_TABLETS_MAX / n_groups * n_groups : wanted);
 }
 
-uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, enum heat heat)
+static uint16_t count_due(struct sql_node *node, const struct cat_relation *r, uint64_t bytes,
+                          enum heat heat)
 {
-    uint64_t limit = size_limit(node), rows, bytes;
+    uint64_t limit = size_limit(node);
     uint32_t n_groups = kv_data_group_count(node->kv), now = r->schema->n_shards;
     uint16_t ordered = ddl_tablets_requested(r);
     if (ordered)
@@ -101,7 +107,6 @@ uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, en
                    : 0;
     if (!limit)
         return 0;
-    kv_size_est(node->kv, r->schema, &rows, &bytes);
     uint16_t wanted = count_for(bytes, limit, n_groups);
     /* With more than three nodes, a single tablet leaves some nodes without any of the table's
      * data. */
@@ -119,6 +124,67 @@ uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, en
     if (!ddl_is_worth_moving(node, 2 * bytes))
         return now > 1 ? 1 : 0;
     return wanted * GROWTH <= now ? wanted : 0;
+}
+
+uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *layout,
+                         const struct cat_relation *measured, enum heat heat)
+{
+    uint64_t rows, bytes;
+    kv_size_est(node->kv, measured->schema, &rows, &bytes);
+    return count_due(node, layout, bytes, heat);
+}
+
+/* The size of the largest table of a family, and the load of the busiest. */
+struct family_demand {
+    struct sql_node *node;
+    const struct catalog_view *view;
+    uint64_t bytes;
+    bool is_automatic, is_hot, is_used;
+};
+
+static void add_demand(struct family_demand *f, const struct cat_object *table)
+{
+    const struct kv_schema *schema = table->relation->schema;
+    uint64_t rows, bytes;
+    kv_size_est(f->node->kv, schema, &rows, &bytes);
+    enum heat heat = f->is_automatic
+                         ? controller_table_load(f->node->placement_controller, schema->id)
+                         : TABLE_LOAD_NORMAL;
+    f->bytes = bytes > f->bytes ? bytes : f->bytes;
+    f->is_hot |= heat == TABLE_LOAD_HOT;
+    f->is_used |= heat != TABLE_LOAD_COLD;
+}
+
+/* Adds the tables that foreign keys tie to `parent`, because they are about to join its family. */
+static void add_inferred_demand(struct family_demand *f, const struct cat_object *parent,
+                                uint32_t depth)
+{
+    const struct cat_relation *r = parent->relation;
+    for (uint32_t i = 0; depth <= DISTRIBUTION_DEPTH_MAX && i < r->n_referenced_by; i++) {
+        const struct cat_object *child = catalog_view_object(f->view, r->referenced_by[i]);
+        int32_t column;
+        compute_tick(1);
+        const struct cat_object *above =
+            child ? distribution_inferred_parent(f->view, child, &column) : NULL;
+        if (!above || above->oid != parent->oid || distribution_family(child))
+            continue;
+        add_demand(f, child);
+        add_inferred_demand(f, child, depth + 1);
+    }
+}
+
+uint16_t ddl_family_tablets_due(struct sql_node *node, const struct catalog_view *view,
+                                const struct cat_object *root, bool is_automatic)
+{
+    struct family_demand f = {.node = node, .view = view, .is_automatic = is_automatic};
+    const struct cat_object *member;
+    add_demand(&f, root);
+    for (uint64_t at = 0; (member = distribution_next_member(view, root, &at));)
+        add_demand(&f, member);
+    if (is_automatic && root->relation->distribution_inferred)
+        add_inferred_demand(&f, root, 0);
+    enum heat heat = f.is_hot ? TABLE_LOAD_HOT : f.is_used ? TABLE_LOAD_NORMAL : TABLE_LOAD_COLD;
+    return count_due(node, root->relation, f.bytes, heat);
 }
 
 /* Returns the Raft group for the first tablet of a new table. It is the group of the other tables
@@ -142,13 +208,22 @@ static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
     return KV_GROUP_FIRST + best;
 }
 
-void ddl_assign_groups(struct ddl *d, const struct cat_object *table, struct kv_schema *schema)
+void ddl_place_with_family(struct ddl *d, struct cat_object *table)
+{
+    const struct cat_object *root = distribution_root(d->view, table);
+    if (root != table)
+        table->relation->schema = kv_schema_copy(root->relation->schema, table->arena);
+}
+
+void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
+                       const struct kv_schema *placed, struct kv_schema *schema)
 {
     struct sql_node *node = d->s->node;
     /* An index uses the groups of its table, so that the table's replicated locks also cover it. */
-    if (schema->home != schema->id) {
-        schema->groups = arena_memdup(table->arena, table->relation->schema->groups,
-                                      schema->n_shards * sizeof *schema->groups);
+    if (schema->home != schema->id ||
+        (table->relation->distribution_column && placed && placed->groups)) {
+        schema->groups =
+            arena_memdup(table->arena, placed->groups, schema->n_shards * sizeof *schema->groups);
         return;
     }
     bool is_free = store_level(node->store) >= KV_LEVEL_RESHARD;
@@ -330,40 +405,160 @@ static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_obj
     return copy_all(&p, err) ? (int)err->code : ddl_drop_storages(d, old, err);
 }
 
-static bool names_tablets(const struct ast_list *options)
+bool ddl_needs_new_row_ids(const struct cat_relation *from, const struct cat_relation *to)
 {
-    for (uint32_t i = 0; i < ast_count(options); i++) {
-        const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
-        if (!e->name_space && strcmp(e->name, "tablets") == 0)
-            return true;
+    return to->hidden_rowid && distribution_is_declared(to) &&
+           (from->distribution_column != to->distribution_column || from->distribution_inferred);
+}
+
+static bool has_hash_of(const struct kv_schema *stored, const struct kv_schema *wanted)
+{
+    return !stored || (stored->hash_method == wanted->hash_method &&
+                       (wanted->hash_method == KEY_HASH_PREFIX ||
+                        stored->n_hash_parts == wanted->n_hash_parts));
+}
+
+/* Returns whether the table and its indexes are sharded as its distribution column requires. */
+static bool is_hashed_as_defined(struct ddl *d, const struct cat_relation *r)
+{
+    uint16_t n = r->schema->n_shards;
+    bool is_same = has_hash_of(r->schema, phys_schema(r, phys_primary(r), 0, 0, 1, n, d->arena));
+    for (const struct cat_index *x = r->indexes; is_same && x < r->indexes + r->n_indexes; x++)
+        is_same = has_hash_of(x->schema, phys_schema(r, x, 0, 0, 1, n, d->arena));
+    return is_same;
+}
+
+/* Sets the shard count and the groups in the schema of `table` to those that it should have. They
+ * are all that ddl_create_storages reads from that schema. Returns whether rows must move. */
+static bool choose_tablets(struct ddl *d, struct cat_object *table)
+{
+    struct kv_schema *schema = table->relation->schema;
+    const struct cat_object *root = distribution_root(d->view, table);
+    const struct kv_schema *shared = root->relation->schema;
+    if (!distribution_is_aligned(schema, shared)) {
+        schema->n_shards = shared->n_shards;
+        schema->groups =
+            arena_memdup(table->arena, shared->groups, shared->n_shards * sizeof *shared->groups);
+        return true;
     }
-    return false;
+    uint16_t n =
+        root == table ? ddl_family_tablets_due(d->s->node, d->view, table, d->s->is_background) : 0;
+    if (!n)
+        return !is_hashed_as_defined(d, table->relation);
+    schema->n_shards = n;
+    schema->groups = NULL;
+    return true;
+}
+
+static int reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                   struct err *err)
+{
+    struct cat_relation *r = new->relation;
+    bool is_renumbered = ddl_needs_new_row_ids(old->relation, r);
+    bool is_copied = may_copy(d, old) && !is_renumbered;
+    bool is_root = distribution_root(d->view, new) == new;
+    if (d->s->is_background &&
+        (!is_copied ||
+         (is_root && ddl_tablets_requested(r) != ddl_tablets_requested(old->relation))))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "table \"%s\" was changed concurrently or needs a REINDEX", old->name);
+    if (!choose_tablets(d, new) && !is_renumbered)
+        return 0;
+    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "reshard a table", err))
+        return err->code;
+    if (is_copied)
+        return move_rows(d, old, new, err);
+    int rc = ddl_lock_object(d, old->oid, KV_ACCESS_EXCLUSIVE, err);
+    return rc ? rc : ddl_rekey(d, old, new, err);
+}
+
+static bool names_placement(const struct ast_list *options)
+{
+    return ddl_find_option(options, "tablets") || ddl_find_option(options, "distribute_by") ||
+           ddl_find_option(options, "colocate_with");
 }
 
 int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                 const struct ast_list *options, struct err *err)
 {
     /* A temporary table always has one tablet, on this node. */
-    if (!names_tablets(options) || kv_is_temp(old->relation->storage))
+    if (!names_placement(options) || kv_is_temp(old->relation->storage))
         return 0;
-    struct cat_relation *r = new->relation;
-    enum heat heat = d->s->is_background ? controller_table_load(d->s->node->placement_controller,
-                                                                 old->relation->schema->id)
-                                         : TABLE_LOAD_NORMAL;
-    uint16_t n = ddl_tablets_due(d->s->node, r, heat);
-    bool is_copied = may_copy(d, old);
-    if (d->s->is_background &&
-        (!is_copied || ddl_tablets_requested(r) != ddl_tablets_requested(old->relation)))
-        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "table \"%s\" was changed concurrently or needs a REINDEX", old->name);
-    if (!n)
+    return reshard(d, old, new, err);
+}
+
+/* ---- families ---- */
+
+/* Returns the first member after the OID `after` whose tablets differ from those of the root. */
+static const struct cat_object *find_unaligned(struct ddl *d, uint32_t root_oid, uint32_t after)
+{
+    const struct cat_object *root = catalog_view_object(d->view, root_oid), *member;
+    for (uint64_t at = 0; root && (member = distribution_next_member(d->view, root, &at));)
+        if (member->oid > after &&
+            !distribution_is_aligned(member->relation->schema, root->relation->schema))
+            return member;
+    return NULL;
+}
+
+static int align_member(struct ddl *d, const struct cat_object *member, struct err *err)
+{
+    uint32_t oid = member->oid;
+    if (!session_acts_as(d->s, member->owner)) {
+        session_notice(d->s, "WARNING", ERR_WARNING,
+                       "skipping co-located table \"%s\" --- only its owner can reshard it",
+                       member->name);
         return 0;
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "reshard a table", err))
+    }
+    if (ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err))
         return err->code;
-    /* The shard count is all that ddl_create_storages reads from this schema. */
-    r->schema->n_shards = n;
-    if (is_copied)
-        return move_rows(d, old, new, err);
-    int rc = ddl_lock_object(d, old->oid, KV_ACCESS_EXCLUSIVE, err);
-    return rc ? rc : ddl_rekey(d, old, new, err);
+    member = catalog_view_object(d->view, oid);
+    if (!member || distribution_root(d->view, member) == member)
+        return 0;
+    if (d->s->above->check_unused(d->s, member, "ALTER TABLE", err))
+        return err->code;
+    struct cat_object *copy = cat_object_copy(member);
+    return ddl_put_unless(reshard(d, member, copy, err), d, member, copy, err);
+}
+
+int ddl_reshard_next_member(struct ddl *d, struct err *err)
+{
+    struct index_build *b = &d->result->build;
+    const struct cat_object *member = find_unaligned(d, b->root, b->table);
+    if (!member) {
+        b->step = BUILD_NONE;
+        return 0;
+    }
+    uint32_t oid = member->oid;
+    if (align_member(d, member, err))
+        return err->code;
+    b->table = oid;
+    return 0;
+}
+
+int ddl_reshard_family(struct ddl *d, uint32_t oid, const struct ast_alter_table_stmt *stmt,
+                       struct err *err)
+{
+    const struct cat_object *table = catalog_view_object(d->view, oid), *member;
+    bool is_named = false;
+    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
+        is_named |= (cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS) &&
+                    names_placement(cmd->options);
+    }
+    /* Automatic resharding treats the members itself. */
+    if (!is_named || d->s->is_background || !table || !distribution_is_declared(table->relation) ||
+        distribution_root(d->view, table) != table || !find_unaligned(d, oid, 0))
+        return 0;
+    /* With a transaction for each member, no table stays locked while the next one is copied. */
+    struct err in_block;
+    if (ast_count(stmt->cmds) == 1 && !session_forbid_block(d->s, "ALTER TABLE", &in_block)) {
+        d->result->build = (struct index_build){.step = BUILD_FAMILY, .root = oid};
+        return 0;
+    }
+    for (uint32_t after = 0; (member = find_unaligned(d, oid, after));) {
+        after = member->oid;
+        if (align_member(d, member, err))
+            return err->code;
+    }
+    return 0;
 }

@@ -6,6 +6,7 @@
 #include "planner/catalog/catalog.h"
 #include "storage/placement/table_load.h"
 
+struct ast_alter_table_stmt;
 struct ast_list;
 struct ddl;
 struct sql_node;
@@ -20,16 +21,37 @@ bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes);
 /* Returns the value of the table's `tablets` option, or 0 if it is not set and the cluster chooses
  * the number. */
 uint16_t ddl_tablets_requested(const struct cat_relation *r);
-/* Returns the number of tablets that the table should be resharded to now, based on its `tablets`
- * option or else on its size and load. Returns 0 if it should stay as it is. */
-uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, enum heat heat);
-/* Reshards a table after ALTER TABLE ... SET or RESET, if `options` includes `tablets`. `new` is
- * `old` with those options applied. The caller holds SHARE UPDATE EXCLUSIVE, and the lock is
- * upgraded to ACCESS EXCLUSIVE if rows are moved. */
+/* Returns the number of tablets that the table `layout` should be resharded to now, based on its
+ * `tablets` option or else on the size and load of `measured`. That is the same table or another
+ * member of its family. Returns 0 if it should stay as it is. */
+uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *layout,
+                         const struct cat_relation *measured, enum heat heat);
+/* The same by the largest and the busiest table in the family of `root`, which may be in no family.
+ * The load counts only for automatic resharding, as do the tables that are about to join. */
+uint16_t ddl_family_tablets_due(struct sql_node *node, const struct catalog_view *view,
+                                const struct cat_object *root, bool is_automatic);
+/* Returns whether a table without a primary key must give its rows new IDs when it changes from
+ * `from` to `to`, because a distribution column was declared. */
+bool ddl_needs_new_row_ids(const struct cat_relation *from, const struct cat_relation *to);
+
+/* Reshards a table after ALTER TABLE ... SET or RESET, if `options` includes `tablets`,
+ * `distribute_by` or `colocate_with`. `new` is `old` with those options applied. The caller holds
+ * SHARE UPDATE EXCLUSIVE, and the lock is upgraded to ACCESS EXCLUSIVE if rows are moved. */
 int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                 const struct ast_list *options, struct err *err) MUST_CHECK;
+/* Call it at the end of ALTER TABLE. If `stmt` has set such an option of the root of a family, the
+ * other members follow. Outside a transaction block, that is left to ddl_reshard_next_member. */
+int ddl_reshard_family(struct ddl *d, uint32_t oid, const struct ast_alter_table_stmt *stmt,
+                       struct err *err) MUST_CHECK;
+/* Performs one step of BUILD_FAMILY. */
+int ddl_reshard_next_member(struct ddl *d, struct err *err) MUST_CHECK;
+
+/* Makes ddl_create_storages give the new `table` the tablets of its family's root. */
+void ddl_place_with_family(struct ddl *d, struct cat_object *table);
 /* Assigns a Raft group to each shard of `schema`, a physical table that is about to be created for
- * `table` or for one of its indexes. */
-void ddl_assign_groups(struct ddl *d, const struct cat_object *table, struct kv_schema *schema);
+ * `table` or for one of its indexes. `placed` is the table's schema so far, or NULL. A co-located
+ * table keeps the groups of `placed`, unless it has none. */
+void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
+                       const struct kv_schema *placed, struct kv_schema *schema);
 
 #endif

@@ -7,6 +7,7 @@
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/session/session_role.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
 #include "storage/kv_temp.h"
 
@@ -39,9 +40,10 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
     int rc = kv_storage_id_next(d->task, d->s->node->kv, id, err);
     if (rc)
         return rc;
+    const struct kv_schema *placed = table->relation->schema;
     *schema =
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
-    ddl_assign_groups(d, table, *schema);
+    ddl_assign_groups(d, table, placed, *schema);
     return kv_storage_create(d->task, d->txn, *schema, rewritten, table->arena, err);
 }
 
@@ -80,6 +82,9 @@ static int64_t option_number(const struct cat_relation *r, const char *name)
 int ddl_create_storages(struct ddl *d, struct cat_object *table, bool rewritten, struct err *err)
 {
     struct cat_relation *r = table->relation;
+    if (r->distribution_column &&
+        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_ROUND_TRIPS, "co-locate tables", err))
+        return err->code;
     int64_t tablets = r->schema ? r->schema->n_shards : option_number(r, "tablets");
     int rc = create_table_storage(d, table, (uint16_t)(tablets > 0 ? tablets : 1), rewritten, err);
     for (uint32_t i = phys_primary(r) ? 1 : 0; i < r->n_indexes && !rc; i++)
@@ -108,6 +113,7 @@ static int raise_version(struct ddl *d, const struct cat_object *old, struct cat
         phys_schema(r, phys_primary(r), was->id, was->home, version, was->n_shards, new->arena);
     schema->groups = arena_memdup(new->arena, was->groups, was->n_shards * sizeof *was->groups);
     schema->n_hash_parts = was->n_hash_parts;
+    schema->hash_method = was->hash_method;
     r->schema = schema;
     if (phys_primary(r))
         r->indexes[0].schema = schema;

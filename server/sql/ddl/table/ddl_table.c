@@ -8,6 +8,7 @@
 #include "planner/catalog/collation.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
+#include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/ddl/table/ddl_table_option.h"
 #include "storage/kv_cluster_version.h"
@@ -253,7 +254,8 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
     struct cat_relation *r = table->relation;
     int64_t number = 0;
     bool tablets = strcmp(e->name, "tablets") == 0;
-    if (e->name_space && strcmp(e->name_space, "toast") == 0)
+    if ((e->name_space && strcmp(e->name_space, "toast") == 0) ||
+        ddl_is_distribution_option(e->name))
         return 0;
     if (strcmp(e->name, "oids") == 0)
         return (ddl_int_of(e->arg, &number)
@@ -388,11 +390,16 @@ static int add_to_parents(struct ddl *d, const struct cat_object *table, struct 
     return 0;
 }
 
-static int finish_table(struct ddl *d, struct cat_object *table, struct err *err)
+static int finish_table(struct ddl *d, struct cat_object *table, const struct ast_list *options,
+                        struct err *err)
 {
     table->relation->hidden_rowid =
         !(table->relation->n_indexes && table->relation->indexes[0].primary);
-    int rc = ddl_create_storages(d, table, false, err);
+    int rc = ddl_distribution_set(d, table, options, false, err);
+    if (!rc) {
+        ddl_place_with_family(d, table);
+        rc = ddl_create_storages(d, table, false, err);
+    }
     if (!rc)
         rc = add_to_parents(d, table, err);
     if (rc) {
@@ -433,7 +440,7 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
         cat_object_unref(table);
         return rc;
     }
-    return finish_table(d, table, err);
+    return finish_table(d, table, stmt->options, err);
 }
 
 /* ---- CREATE TABLE AS, SELECT INTO ---- */
@@ -525,7 +532,7 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
         cat_object_unref(table);
         return rc;
     }
-    rc = finish_table(d, table, err);
+    rc = finish_table(d, table, into->options, err);
     uint64_t affected = 0;
     if (!rc && run) {
         rc = load_rows(d, catalog_view_object(d->view, oid), run, &affected, err);

@@ -7,6 +7,7 @@
 
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
+#include "server/sql/ddl/rows/ddl_distribution.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
@@ -76,7 +77,8 @@ static int check_option(struct ddl *d, const struct ast_def_elem *e, struct err 
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (strcmp(known[i].name, e->name) == 0)
             return check_value(d, &known[i], e, err);
-    if (!e->name_space && (strcmp(e->name, "tablets") == 0 || strcmp(e->name, "oids") == 0))
+    if (!e->name_space && (strcmp(e->name, "tablets") == 0 || strcmp(e->name, "oids") == 0 ||
+                           ddl_is_distribution_option(e->name)))
         return 0;
     return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->name);
 }

@@ -1,15 +1,16 @@
 /* ddl_table_option.h: table storage parameters, CLUSTER and REPLICA IDENTITY.
  *
- * Except for the parameter `tablets`, these settings describe PostgreSQL's storage and have no
- * effect in Cairn. They are validated and stored so that a dump reproduces them.
+ * Except for `tablets`, `distribute_by` and `colocate_with`, these settings describe PostgreSQL's
+ * storage and have no effect in Cairn. They are validated and stored so that a dump reproduces
+ * them.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_TABLE_DDL_TABLE_OPTION_H
 #define CAIRN_SERVER_SQL_DDL_TABLE_DDL_TABLE_OPTION_H
 
 #include "server/sql/ddl/common/ddl_int.h"
 
-/* Validates the storage parameters of a WITH, SET or RESET clause. The values of `tablets` and
- * `oids` are left to the caller. */
+/* Validates the storage parameters of a WITH, SET or RESET clause. The values of `oids` and of
+ * Cairn's own parameters are left to the caller. */
 int ddl_table_option_check(struct ddl *d, const struct ast_list *options, bool reset,
                            struct err *err) MUST_CHECK;
 /* Executes ALTER TABLE ... CLUSTER ON `index`, or SET WITHOUT CLUSTER if `index` is NULL. */
