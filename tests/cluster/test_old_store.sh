@@ -120,4 +120,19 @@ check 'its index' 501 "$(sql "$URLS" -c "SELECT count(*) FROM page WHERE to_tsve
 check 'its adopted file' '8000|8000000' "$(sql "$URLS" -c 'SELECT count(*), sum(length(line)) FROM adopted')"
 check 'its grant' 20000 "$(sql "$URLS" -c "SELECT length(lo_get(oid)) FROM pg_largeobject_metadata WHERE lomacl::text LIKE '%reader=r/%'")"
 check 'its statistics' page_book "$(sql "$URLS" -c 'SELECT stxname FROM pg_statistic_ext')"
+stop_cluster
+
+# This format 6 store has co-located tables. Each lookup by key goes to the shard that this version
+# computes for it.
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/format6.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'families of format 6' 'shop|shop|3 shop|sale|3 visit|visit|3' \
+    "$(sql "$URLS" -c 'SELECT family, member, tablets FROM cairn_colocated_tables' | paste -sd ' ')"
+check 'no key is inserted twice' '22 210' "$(sql "$URLS" -c 'INSERT INTO shop TABLE shop ON CONFLICT DO NOTHING' \
+    -c 'INSERT INTO sale TABLE sale ON CONFLICT DO NOTHING' -c 'SELECT count(*) FROM shop' -c 'SELECT count(*) FROM sale' | paste -sd ' ')"
+check 'rows and index entries are replaced' '201|20502' "$(sql "$URLS" -c "UPDATE visit SET number = number + 1, town = town || '!'" \
+    -c 'SELECT count(*), sum(number) FROM visit')"
+check 'its indexes match' 0 "$("$BUILD/cairnctl" check --url "$(node_http 1)" >/dev/null 2>&1; echo $?)"
 end_rounds
