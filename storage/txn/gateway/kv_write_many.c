@@ -92,19 +92,31 @@ static bool has_write_lock(struct kv_txn *txn, uint32_t group, const struct kv_s
            kv_group_is_remote(txn->kv, group);
 }
 
+/* Returns the schema of the table, or NULL if the list only writes to indexes. */
+static const struct kv_schema *find_table(const struct write_list *list)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct kv_schema *schema = list->writes[i].write.schema;
+        if (schema->id == schema->home)
+            return schema;
+    }
+    return NULL;
+}
+
 /* Index entries are buffered only if they are in the group of their row. In another group, the
  * previous writer of the row may still hold them. */
 static bool may_buffer(const struct write_list *list, uint32_t statement_seq)
 {
     struct kv_txn *txn = list->txn;
-    const struct kv_schema *table = list->writes[0].write.schema;
+    const struct kv_schema *table = find_table(list);
     size_t bytes = txn_buffer_bytes(txn);
-    if (!statement_seq || table->id != table->home || txn_find_on_core(txn->kv, &txn->id) != txn)
+    if (!statement_seq || !table || txn_find_on_core(txn->kv, &txn->id) != txn)
         return false;
+    bool is_one_group = is_in_one_group(list);
     for (uint32_t i = 0; i < list->count; i++) {
         const struct encoded_write *encoded = &list->encoded[i];
         if (list->writes[i].kind != KV_WRITE_BUFFERABLE ||
-            (list->writes[i].write.schema->id != table->id && !is_in_one_group(list)))
+            (list->writes[i].write.schema->id != table->id && !is_one_group))
             return false;
         for (uint32_t s = 0; s < encoded->share_count; s++) {
             if (!has_write_lock(txn, encoded->shares[s].group, table, statement_seq))
