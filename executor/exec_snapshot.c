@@ -20,7 +20,8 @@ static bool has_before_trigger(const struct plan *plan, plan_off target, bool or
     return false;
 }
 
-/* Returns whether the plan inserts a list of values, and neither scans nor runs a trigger first. */
+/* Returns whether the plan inserts a list of values or the rows of a function such as unnest, and
+ * neither scans nor runs a trigger first. */
 static bool inserts_values(const struct plan *plan, const struct plan_op *op)
 {
     bool inserts = false;
@@ -31,7 +32,7 @@ static bool inserts_values(const struct plan *plan, const struct plan_op *op)
         inserts |= op->kind == PLAN_OP_INSERT;
         op = plan_at(plan, op->children[0], struct plan_op);
     }
-    return inserts && op->kind == PLAN_OP_VALUES;
+    return inserts && (op->kind == PLAN_OP_VALUES || op->kind == PLAN_OP_FUNCTION_SCAN);
 }
 
 /* Returns whether the subtree does nothing observable before its first scan. Clears *is_one_scan
