@@ -127,6 +127,8 @@ list_simulations() {
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_forwarding cluster --seeds 1..3 --forwarding
     simulation cluster_forwarding_calm cluster --seeds 1..2 --forwarding --calm
+    simulation cluster_sequence cluster --seeds 1..4 --sequence
+    simulation cluster_sequence_calm cluster --seeds 1..2 --sequence --calm --members --ms 2000
     simulation cluster_lanes cluster --seeds 1..2 --lanes --twice --ms 500
 }
 

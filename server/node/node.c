@@ -15,7 +15,6 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/common/ddl.h"
 #include "server/sql/host/host.h"
-#include "server/sql/host/sequence_draw.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/run/calibration.h"
 #include "server/sql/run/cost_models.h"
@@ -27,6 +26,7 @@
 #include "server/sql/statement/forward.h"
 #include "server/sql/statement/temp_sweep.h"
 #include "server/sql/status/trouble.h"
+#include "storage/kv_counter.h"
 #include "storage/placement/controller.h"
 #include "storage/placement/join_list.h"
 #include "storage/placement/quorum_recovery.h"
@@ -324,7 +324,6 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     activity_serve(&node->sql);
     forward_serve(&node->sql);
     session_txids_open(&node->sql);
-    sequence_draws_open(&node->sql);
     encryption_serve(node->encryption);
     http_serve_nodes(&node->sql);
     notify_open(&node->sql);
@@ -618,7 +617,7 @@ static void drain_core(struct task *task, void *arg)
 static bool drain_sessions(struct task *task, struct node *node, int looks)
 {
     for (int i = 1; i <= looks; i++) {
-        struct drain d = {.empty = !node->is_growing && !sequence_draws_are_running(&node->sql)};
+        struct drain d = {.empty = !node->is_growing};
         struct err err;
         on_each_core(task, node, drain_core, &d);
         if (d.empty)
@@ -647,6 +646,9 @@ static void stop_all(struct task *task, struct node *node)
     if (!drain_sessions(task, node, 1000))
         log_event(node->sql.log, LOG_WARN, "sessions_left_at_shutdown",
                   LOG_U64("sessions", atomic_load(&node->sql.n_sessions)));
+    /* A follower does this too, because the leader may have no majority once this node is gone. */
+    if (node->kv_started)
+        kv_counters_write_back(task, node->sql.kv);
     if (node->sql.placement_controller)
         controller_stop(task, node->sql.placement_controller);
     if (node->store)
@@ -673,7 +675,6 @@ static void stop_all(struct task *task, struct node *node)
     notify_close(&node->sql);
     session_txids_close(&node->sql);
     free(node->sql.row_ids);
-    sequence_draws_close(&node->sql);
     controller_destroy(node->sql.placement_controller);
     if (node->placement)
         placement_destroy(node->placement);

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/txn/gateway/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/txn_group.h"
@@ -33,6 +34,7 @@ static void *create_machine(void *factory, struct group *group)
     know_store(kv, group_store(group));
     assert(group_id(group) <= TXN_GROUP_ID_MAX && !atomic_load(&kv->groups[group_id(group)]));
     struct txn_group *g = txn_group_create(kv, group);
+    g->counter_writer.run = kv_counter_writer_run;
     atomic_store(&kv->groups[group_id(group)], g);
     return g;
 }
@@ -90,7 +92,7 @@ static bool lull(void *machine, bool on, bool anyway)
         if (txn->started < long_ago && !anyway)
             g->lull = false;
     }
-    return is_calm;
+    return kv_counter_writer_prepare_transfer(g) && is_calm;
 }
 
 /* Files are adopted from annexes, which share the storage of their side tablet. */

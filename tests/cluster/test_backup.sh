@@ -129,7 +129,7 @@ check "what is audited and revoked" "refusal, role|12" "$(q "SELECT current_sett
 check "five nodes" "$LOOK_LAST $BIG_LAST" "$(look) $(big big)"
 check_load lost,0,4,5
 round_is "every acknowledged row, through each of five nodes" $?
-check "sequences and OIDs go on" t "$(q "CREATE TABLE more (id serial); INSERT INTO shop.orders (customer) VALUES (1) RETURNING id > 11")"
+check "sequences and OIDs go on" t "$(q "CREATE TABLE more (id serial); INSERT INTO shop.orders (customer) VALUES (1) RETURNING id = 12")"
 check "foreign keys hold" 1 "$(q "DELETE FROM shop.customer" | grep -c 'violates foreign key')"
 
 new_cluster 1

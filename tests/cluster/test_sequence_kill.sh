@@ -56,4 +56,17 @@ for victim in 1 2 3; do
     eventually sql "$(node_url "$victim")" -c "SELECT nextval('plain')"
     check "the value after a clean restart of node $victim" $((last + victim)) "$(cat "$DIR/said")"
 done
+
+# The leader of the system group stops last, when it no longer has a majority.
+last=$(sql "$(node_url 1)" -c "SELECT nextval('plain') FROM generate_series(1, 3)" | tail -n 1)
+leader=$(leader_of sequences)
+for victim in $((leader % 3 + 1)) $(((leader + 1) % 3 + 1)) "$leader"; do
+    stop_node "$victim"
+done
+for victim in 1 2 3; do
+    start_node "$victim"
+done
+eventually wait_healthy
+eventually sql "$(node_url 1)" -c "SELECT nextval('plain')"
+check 'the value after a clean restart of the cluster' $((last + 1)) "$(cat "$DIR/said")"
 end_rounds

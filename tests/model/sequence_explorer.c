@@ -1,67 +1,97 @@
-/* sequence_explorer.c: nextval with group commit, forwarding and CACHE (transactions.md, S24).
+/* sequence_explorer.c: nextval below a logged ceiling, and CACHE (transactions.md, S24 to S27).
  *
- * Sessions draw from one sequence. Whoever locks its row takes the values of the waiting sessions
- * too. At any moment the leader may change, which drops the lock, a commit's outcome may be lost,
- * and a session may crash or be canceled while its forwarded request is still on its way.
+ * Sessions draw from one sequence. The leader serves them from its counter. When it cannot, a
+ * session locks the row, reserves values and commits the new ceiling. At any moment the leader may
+ * crash or be deposed, a lock may be lost, a commit's outcome may be lost, and a session may be
+ * canceled while its request is still on its way.
  *
- * An administrator runs setval, ALTER SEQUENCE and a backup. The sequence descends until ALTER
- * SEQUENCE restarts it as an ascending one, so a value from the old definition is a step backward.
- * A restored backup continues after the row, so the row must cover every value that was returned.
+ * An administrator runs setval, ALTER SEQUENCE, a backup and a planned transfer of leadership. The
+ * sequence descends until ALTER SEQUENCE restarts it as an ascending one, so a value from the old
+ * definition is a step backward. A restored backup continues after the row, so the row must cover
+ * every value that was returned.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "tests/model/explorer.h"
 
-enum { SESSIONS = 3, START = 15, CALLS_MAX = 4, FAULTS_MAX = 2, SETVAL_STEP = 2 };
+enum { SESSIONS = 2, START = 24, CALLS_MAX = 4, FAULTS_MAX = 2, SETVAL_STEP = 2, RESERVE = 2 };
 
-enum rule { AFTER_COMMIT, LOCK_CHECKED, WHOLE_GROUP, EXACT_ROW, STORED, CACHE_VERSION, RULES };
+enum rule {
+    AFTER_COMMIT,
+    LOCK_CHECKED,
+    CEILING_LOGGED,
+    LOCK_PAUSES,
+    VERSION_CHECKED,
+    LEADER_LEASE,
+    HOLDER_READS,
+    WRITE_BACK,
+    CACHE_VERSION,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
-    {"after-commit", "S24",
-     "a group gets its values only if its commit is known to have succeeded"},
-    {"lock-checked", "S24", "a commit fails if the lock on the row was lost"},
-    {"whole-group", "S24", "the row is written after the values of the whole group were taken"},
-    {"exact-row", "S24", "without CACHE, a session takes no more values than it returns"},
-    {"stored-definition", "S24", "a forwarded draw reads the definition after locking the row"},
+    {"after-commit", "S25", "reserved values are used only after the ceiling has committed"},
+    {"lock-checked", "S25", "a commit fails if the lock on the row was lost"},
+    {"ceiling-logged", "S25", "the row covers all reserved values"},
+    {"lock-pauses", "S24", "the counter stands still while its row is locked"},
+    {"version-checked", "S24", "a counter is discarded when another transaction writes its row"},
+    {"leader-lease", "S24", "a leader counts only while it holds its lease"},
+    {"holder-reads", "S26", "the holder of the row's lock continues from the counter"},
+    {"write-back", "S27", "a planned transfer waits until the exact value is in the row"},
     {"cache-version", "S24", "a session discards its cached values when the sequence is altered"},
 };
 
-enum violation { NONE, REPEATED, OUT_OF_ORDER, BACKUP_BEHIND, STUCK };
+enum violation { NONE, REPEATED, OUT_OF_ORDER, BACKUP_BEHIND, GAP, STUCK };
 static const char *const violations[] = {
-    "none", "a value is returned twice",
+    "none",
+    "a value is returned twice",
     "a value is not beyond one that was returned or set before",
-    "a backup does not cover a returned value", "stuck"};
+    "a backup does not cover a returned value",
+    "values are skipped although nothing has failed",
+    "stuck"};
+
+enum command { SETVAL = 1, ALTER = 2, BACKUP = 4, TRANSFER = 8, PRESERVE = 16 };
 
 static const struct scenario {
     struct world world;
-    int sessions, cache;
-    bool has_setval, has_alter, has_backup;
+    int cache;
+    unsigned commands;
 } scenarios[] = {
-    {{"group", "three sessions and faults", false, true, 28766}, 3, 1, false, false, false},
-    {{"setval", "setval beside two sessions", false, true, 32137}, 2, 1, true, false, false},
-    {{"alter", "ALTER SEQUENCE and late requests", false, true, 12626}, 2, 1, false, true, false},
-    {{"backup", "a backup at any moment", false, true, 2931}, 2, 2, false, false, true},
-    {{"cache", "CACHE 2 and ALTER SEQUENCE", false, true, 8667}, 2, 2, false, true, false},
+    {{"faults", "two sessions and faults", false, true, 49045}, 1, 0},
+    {{"setval", "setval beside two sessions", false, true, 431893}, 1, SETVAL},
+    {{"alter", "ALTER SEQUENCE and late requests", false, true, 219825}, 1, ALTER | PRESERVE},
+    {{"transfer", "a planned transfer of leadership", false, true, 98192}, 1, TRANSFER},
+    {{"backup", "a backup at any moment", false, true, 14370}, 2, BACKUP},
+    {{"cache", "CACHE 2 and ALTER SEQUENCE", false, true, 35003}, 2, ALTER},
 };
 
-enum step { IDLE, WAITING, GROUPED, RUNNING };
+enum step { IDLE, ASKING, LOCKING, WRITING, ANSWERED };
+
+struct counter {
+    int8_t last, direction; /* The direction is 0 if there is no counter. */
+    uint8_t reserved;
+};
 
 struct session {
     uint8_t step;
     uint8_t is_abandoned; /* The caller is gone, and only its request remains. */
-    uint8_t has_lock, runner;
+    uint8_t has_lock;
     int8_t direction;  /* The definition as the caller knew it. */
-    int8_t first, row; /* Its first value, and what a running draw will write. */
+    int8_t first, row; /* Its first value, and what it will write. */
     int8_t floor;      /* The furthest value that was returned or set before the call began. */
     int8_t cached, cached_direction;
 };
 
 struct state {
-    uint32_t returned; /* The set of values returned since the last restart. */
+    uint64_t returned; /* The set of values returned since the last restart. */
     struct session sessions[SESSIONS];
+    struct counter counter, deposed; /* Those of the leader and of its predecessor. */
     int8_t row, direction, furthest;
-    uint8_t calls, faults, was_set, violation;
-    uint8_t padding[3]; /* Explicit, because states are compared as bytes. */
+    int8_t exact;     /* The last value that was taken or set, as long as nothing has failed. */
+    int8_t written;   /* The value that a write-back is committing, or 0. */
+    uint8_t finished; /* The administrator's commands that are done. */
+    uint8_t calls, faults, violation;
+    uint8_t padding[7]; /* Explicit, because states are compared as bytes. */
 };
 
 struct model {
@@ -84,22 +114,30 @@ static bool is_beyond(const struct state *s, int value, int other)
     return (value - other) * s->direction > 0;
 }
 
-static int values_per_draw(const struct model *m)
-{
-    return m->on[EXACT_ROW] ? m->scenario->cache : 2;
-}
-
 static bool is_row_locked(const struct state *s)
 {
     for (int i = 0; i < SESSIONS; i++)
         if (s->sessions[i].has_lock)
             return true;
-    return false;
+    return s->written;
+}
+
+/* Returns the sequence's last value as the holder of the row's lock sees it. */
+static int8_t read_locked(const struct model *m, const struct state *s)
+{
+    return (int8_t)(s->counter.direction && m->on[HOLDER_READS] ? s->counter.last : s->row);
+}
+
+static void write_row(const struct model *m, struct state *s, int value)
+{
+    s->row = (int8_t)value;
+    if (m->on[VERSION_CHECKED])
+        s->counter = (struct counter){0};
 }
 
 static void return_value(const struct model *m, struct state *s, int value, int floor)
 {
-    uint32_t bit = UINT32_C(1) << value;
+    uint64_t bit = UINT64_C(1) << value;
     if (s->returned & bit)
         s->violation = REPEATED;
     else if (!is_beyond(s, value, m->scenario->cache == 1 ? floor : START))
@@ -109,17 +147,28 @@ static void return_value(const struct model *m, struct state *s, int value, int 
         s->furthest = (int8_t)value;
 }
 
-static void finish_call(const struct model *m, struct state *s, int i)
+/* Gives session i the values after `last`, and returns the last of them. */
+static int8_t take_values(const struct model *m, struct state *s, int i, int last)
 {
-    struct session call = s->sessions[i];
-    s->sessions[i] = (struct session){0};
-    if (call.is_abandoned)
-        return;
-    return_value(m, s, call.first, call.floor);
-    if (values_per_draw(m) > 1) {
-        s->sessions[i].cached = (int8_t)(call.first + call.direction);
-        s->sessions[i].cached_direction = call.direction;
+    struct session *session = &s->sessions[i];
+    if (!s->faults && is_beyond(s, last, s->exact))
+        s->violation = GAP;
+    session->first = (int8_t)(last + session->direction);
+    s->exact = (int8_t)(last + session->direction * m->scenario->cache);
+    return s->exact;
+}
+
+static void finish_call(const struct model *m, struct state s, int i, struct taker *taker)
+{
+    struct session call = s.sessions[i];
+    s.sessions[i] = (struct session){0};
+    if (!call.is_abandoned)
+        return_value(m, &s, call.first, call.floor);
+    if (!call.is_abandoned && m->scenario->cache > 1) {
+        s.sessions[i].cached = (int8_t)(call.first + call.direction);
+        s.sessions[i].cached_direction = call.direction;
     }
+    take(taker, &s, i, "receives the answer");
 }
 
 static void begin_call(const struct model *m, struct state s, int i, struct taker *taker)
@@ -132,54 +181,71 @@ static void begin_call(const struct model *m, struct state s, int i, struct take
         take(taker, &s, i, "returns a cached value");
         return;
     }
-    s.sessions[i] =
-        (struct session){.step = WAITING, .direction = s.direction, .floor = s.furthest};
+    s.sessions[i] = (struct session){.step = ASKING, .direction = s.direction, .floor = s.furthest};
     take(taker, &s, i, "calls nextval");
 }
 
-/* Any subset of the waiting sessions may join, because they may be in different queues. */
-static void lock_row(const struct model *m, struct state s, int i, unsigned members,
-                     struct taker *taker)
+/* Returns false if the counter cannot serve the session. */
+static bool count(const struct model *m, struct state *s, int i, struct counter *counter)
 {
-    int row = (int)s.row;
-    for (int k = 0; k < SESSIONS; k++) {
-        int j = (i + k) % SESSIONS;
-        struct session *member = &s.sessions[j];
-        if (!(members >> j & 1))
-            continue;
-        if (member->step != WAITING)
-            return;
-        int direction = m->on[STORED] ? s.direction : member->direction;
-        member->step = GROUPED;
-        member->runner = (uint8_t)i;
-        member->first = (int8_t)(row + direction);
-        row += direction * values_per_draw(m);
-        if (j == i || m->on[WHOLE_GROUP])
-            s.sessions[i].row = (int8_t)row;
-    }
-    s.sessions[i].step = RUNNING;
-    s.sessions[i].has_lock = true;
-    take(taker, &s, i, "locks the row and takes the values of its group");
+    if (counter->direction != s->sessions[i].direction || counter->reserved < m->scenario->cache)
+        return false;
+    counter->last = take_values(m, s, i, counter->last);
+    counter->reserved = (uint8_t)(counter->reserved - m->scenario->cache);
+    s->sessions[i].step = ANSWERED;
+    return true;
 }
 
-static void end_group(const struct model *m, struct state s, int i, bool commits, bool is_known,
-                      struct taker *taker)
+/* The leader may decline a request for any reason, such as a timeout. */
+static void serve_request(const struct model *m, const struct state *s, int i, struct taker *taker)
 {
-    if (commits)
-        s.row = s.sessions[i].row;
-    s.faults += !is_known;
-    for (int j = 0; j < SESSIONS; j++) {
-        struct session *member = &s.sessions[j];
-        if (member->step < GROUPED || member->runner != i)
-            continue;
-        if ((commits && is_known) || (j != i && !m->on[AFTER_COMMIT]))
-            finish_call(m, &s, j);
-        else
-            *member = (struct session){.step = WAITING,
-                                       .is_abandoned = member->is_abandoned,
-                                       .direction = member->direction,
-                                       .floor = member->floor};
+    struct state next = *s;
+    if ((!is_row_locked(s) || !m->on[LOCK_PAUSES]) && count(m, &next, i, &next.counter))
+        take(taker, &next, i, "is served from the counter");
+    next = *s;
+    if (!m->on[LEADER_LEASE] && count(m, &next, i, &next.deposed))
+        take(taker, &next, i, "is served by the deposed leader");
+    next = *s;
+    next.sessions[i].step = LOCKING;
+    if (s->sessions[i].is_abandoned)
+        next.sessions[i] = (struct session){0};
+    take(taker, &next, i, "gets no values from the leader");
+}
+
+static struct counter reserved_by(const struct model *m, const struct session *session)
+{
+    int last = session->first + session->direction * (m->scenario->cache - 1);
+    return (struct counter){(int8_t)last, session->direction, RESERVE};
+}
+
+static void lock_row(const struct model *m, struct state s, int i, struct taker *taker)
+{
+    struct session *session = &s.sessions[i];
+    if (count(m, &s, i, &s.counter)) {
+        take(taker, &s, i, "locks the row, and finds that the counter has values again");
+        return;
     }
+    int last = (int)take_values(m, &s, i, read_locked(m, &s));
+    session->row = (int8_t)(last + (m->on[CEILING_LOGGED] ? RESERVE * session->direction : 0));
+    session->step = WRITING;
+    session->has_lock = true;
+    if (!m->on[AFTER_COMMIT])
+        s.counter = reserved_by(m, session);
+    take(taker, &s, i, "locks the row and reserves values");
+}
+
+static void end_commit(const struct model *m, struct state s, int i, bool commits, bool is_known,
+                       struct taker *taker)
+{
+    struct session *session = &s.sessions[i];
+    if (commits)
+        write_row(m, &s, session->row);
+    if (commits && session->has_lock)
+        s.counter = reserved_by(m, session);
+    s.faults += !is_known;
+    session->has_lock = false;
+    session->row = 0;
+    session->step = commits && is_known ? ANSWERED : LOCKING;
     take(taker, &s, i, !commits ? "fails to commit" : is_known ? "commits" : "commits unknowingly");
 }
 
@@ -189,54 +255,103 @@ static void move_session(const struct model *m, const struct state *s, int i, st
     bool may_fail = s->faults < FAULTS_MAX;
     if (session->step == IDLE && s->calls < CALLS_MAX)
         begin_call(m, *s, i, taker);
-    if (session->step == WAITING && !is_row_locked(s))
-        for (unsigned members = 0; members < 1U << SESSIONS; members++)
-            if (members >> i & 1)
-                lock_row(m, *s, i, members, taker);
-    if (session->step == RUNNING) {
+    if (session->step == ASKING)
+        serve_request(m, s, i, taker);
+    if (session->step == LOCKING && !is_row_locked(s))
+        lock_row(m, *s, i, taker);
+    if (session->step == ANSWERED)
+        finish_call(m, *s, i, taker);
+    if (session->step == WRITING) {
         bool commits = session->has_lock || !m->on[LOCK_CHECKED];
-        end_group(m, *s, i, commits, true, taker);
+        end_commit(m, *s, i, commits, true, taker);
         if (commits && may_fail) {
-            end_group(m, *s, i, true, false, taker);
-            end_group(m, *s, i, false, false, taker);
+            end_commit(m, *s, i, true, false, taker);
+            end_commit(m, *s, i, false, false, taker);
         }
     }
     struct state next = *s;
     next.faults++;
     if (may_fail && session->has_lock) {
         next.sessions[i].has_lock = false;
-        take(taker, &next, i, "loses its lock to a leader change");
+        take(taker, &next, i, "loses its lock, because the leader takes its node for dead");
         next.sessions[i].has_lock = true;
     }
-    if (may_fail && session->step != IDLE && !session->is_abandoned) {
+    if (may_fail && session->step == ASKING && !session->is_abandoned) {
         next.sessions[i].is_abandoned = true;
         take(taker, &next, i, "crashes or is canceled, and leaves its request behind");
     }
 }
 
-static void move_administrator(const struct model *m, const struct state *s, struct taker *taker)
+static void change_leader(const struct model *m, struct state *s)
+{
+    if (!m->on[LEADER_LEASE])
+        s->deposed = s->counter;
+    s->counter = (struct counter){0};
+    s->written = 0;
+    for (int i = 0; i < SESSIONS; i++)
+        s->sessions[i].has_lock = false;
+}
+
+static void move_leader(const struct model *m, const struct state *s, struct taker *taker)
 {
     struct state next = *s;
-    if (m->scenario->has_backup && is_beyond(s, s->furthest, s->row)) {
+    if (s->faults < FAULTS_MAX) {
+        next.faults++;
+        change_leader(m, &next);
+        take(taker, &next, -1, "the leader crashes or is deposed");
+    }
+    next = *s;
+    if (s->written) {
+        next.row = s->written;
+        next.written = 0;
+        next.counter = (struct counter){0};
+        take(taker, &next, -1, "the write-back commits");
+    } else if (s->counter.reserved && !is_row_locked(s)) {
+        next.written = s->counter.last;
+        take(taker, &next, -1, "a write-back locks the row and reads the counter");
+    }
+    next = *s;
+    if (m->scenario->commands & ~s->finished & TRANSFER && !is_row_locked(s) &&
+        (!s->counter.reserved || !m->on[WRITE_BACK])) {
+        next.finished |= TRANSFER;
+        change_leader(m, &next);
+        take(taker, &next, -1, "the leader transfers its leadership");
+    }
+}
+
+static void move_administrator(const struct model *m, const struct state *s, struct taker *taker)
+{
+    unsigned commands = m->scenario->commands & ~(unsigned)s->finished;
+    struct state next = *s;
+    if (commands & BACKUP && is_beyond(s, s->furthest, s->row)) {
         next.violation = BACKUP_BEHIND;
         take(taker, &next, -1, "a backup reads the row");
     }
     if (is_row_locked(s))
         return;
-    if (m->scenario->has_setval && !s->was_set) {
+    if (commands & SETVAL) {
         next = *s;
-        next.was_set = true;
-        next.row = next.furthest = (int8_t)(s->row + SETVAL_STEP * s->direction);
+        next.finished |= SETVAL;
+        next.exact = next.furthest = (int8_t)(s->row + SETVAL_STEP * s->direction);
+        write_row(m, &next, next.exact);
         take(taker, &next, -1, "setval skips values");
     }
-    bool is_in_use = false;
     for (int i = 0; i < SESSIONS; i++)
-        is_in_use |= s->sessions[i].step != IDLE && !s->sessions[i].is_abandoned;
-    if (m->scenario->has_alter && s->direction < 0 && !is_in_use) {
+        if (s->sessions[i].step != IDLE && !s->sessions[i].is_abandoned)
+            return;
+    if (commands & PRESERVE) {
         next = *s;
+        next.finished |= PRESERVE;
+        write_row(m, &next, read_locked(m, s));
+        take(taker, &next, -1, "ALTER SEQUENCE keeps the current value");
+    }
+    if (commands & ALTER) {
+        next = *s;
+        next.finished |= ALTER;
         next.direction = 1;
-        next.row = next.furthest = START;
+        next.exact = next.furthest = START;
         next.returned = 0;
+        write_row(m, &next, START);
         take(taker, &next, -1, "ALTER SEQUENCE restarts it as an ascending sequence");
     }
 }
@@ -244,15 +359,16 @@ static void move_administrator(const struct model *m, const struct state *s, str
 static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct model *m = model;
-    for (int i = 0; i < m->scenario->sessions; i++)
+    for (int i = 0; i < SESSIONS; i++)
         move_session(m, from, i, taker);
+    move_leader(m, from, taker);
     move_administrator(m, from, taker);
 }
 
 static void start(const void *model, void *state)
 {
     struct state *s = memset(state, 0, sizeof *s);
-    s->row = s->furthest = START;
+    s->row = s->furthest = s->exact = START;
     s->direction = -1;
 }
 
@@ -274,10 +390,11 @@ static const void *make_model(int i, const bool *on)
 }
 
 static const struct planted planted[] = {
-    {"group", {"after-commit"}, REPEATED},          {"backup", {"after-commit"}, BACKUP_BEHIND},
-    {"group", {"lock-checked"}, REPEATED},          {"group", {"whole-group"}, REPEATED},
-    {"backup", {"whole-group"}, BACKUP_BEHIND},     {"setval", {"exact-row"}, OUT_OF_ORDER},
-    {"alter", {"stored-definition"}, OUT_OF_ORDER}, {"cache", {"cache-version"}, OUT_OF_ORDER},
+    {"backup", {"after-commit"}, BACKUP_BEHIND}, {"faults", {"lock-checked"}, REPEATED},
+    {"faults", {"ceiling-logged"}, REPEATED},    {"backup", {"ceiling-logged"}, BACKUP_BEHIND},
+    {"faults", {"lock-pauses"}, REPEATED},       {"setval", {"version-checked"}, OUT_OF_ORDER},
+    {"faults", {"leader-lease"}, OUT_OF_ORDER},  {"alter", {"holder-reads"}, GAP},
+    {"transfer", {"write-back"}, GAP},           {"cache", {"cache-version"}, OUT_OF_ORDER},
 };
 
 const struct protocol protocol = {

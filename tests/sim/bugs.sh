@@ -81,6 +81,9 @@ if [ "${2:-all}" = all ]; then
     cluster adopts-unflushed 0 30 "--big --store-bug 512"
     cluster adopts-outdated 33554432 10 "--big --changes all"
     cluster finalize-unasked 0 30 "--versions --store-bug 256"
+    cluster ceiling-unlogged 0x2000000000000000 10 --sequence
+    cluster counter-outdated 0x4000000000000000 3 --sequence
+    cluster counter-unpaused 0x8000000000000000 3 --sequence
     cluster history-unwaited 524288 30 --backup
 fi
 echo "$found passed, $missed failed"

@@ -688,6 +688,11 @@ struct group *store_group(const struct store *store, uint32_t id)
     return id && id <= SIM_GROUPS ? store->node->groups[id] : NULL;
 }
 
+bool store_has_quorum(const struct store *store)
+{
+    abort(); /* Only sequence counters ask, and this simulator has none. */
+}
+
 uint32_t store_level(const struct store *store)
 {
     return RPC_LEVEL;

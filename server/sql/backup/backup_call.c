@@ -8,6 +8,7 @@
 #include "server/sql/backup/backup_view.h"
 #include "server/sql/ddl/ddl_restore.h"
 #include "server/sql/session/audit.h"
+#include "storage/kv_counter.h"
 #include "storage/kv_history.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
@@ -97,6 +98,9 @@ static int serve_open(struct call *c, struct buf_reader *in, struct err *err)
     if (!c->keeper)
         c->keeper = kv_txn_begin(c->s->node->kv, &options);
     kv_history_keep(c->keeper, floor ? floor : ts);
+    /* The backup then holds the exact value of a sequence that is not in use, not its ceiling. */
+    if (!ts)
+        kv_counters_write_back(c->task, c->s->node->kv);
     if (find_now(c, &now, err))
         return err->code;
     c->ts = ts ? ts : now;

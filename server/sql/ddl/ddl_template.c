@@ -10,7 +10,7 @@
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
 #include "server/sql/ddl/type/ddl_type.h"
-#include "server/sql/host/sequence.h"
+#include "server/sql/host/sequence_draw.h"
 #include "storage/kv_statement_snapshot.h"
 #include "types/type/user_type.h"
 
@@ -165,7 +165,7 @@ static int copy_sequence(struct ddl *d, const struct pair *pair, struct err *err
                            .options = session_kv_options(d->s),
                            .looks = true};
     bool found, again;
-    if (row_update_begin(d->task, &u, values, &found, err))
+    if (sequence_row_begin(d->task, &u, values, &found, err))
         return err->code;
     row_update_cancel(d->task, &u);
     if (!found)

@@ -6,7 +6,7 @@
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/catalog/session_catalog.h"
 
-static void make_key(const struct row_update *u, struct buf *out)
+void row_update_key(const struct row_update *u, struct buf *out)
 {
     for (uint32_t i = 0; i < u->n_key; i++)
         key_append(out, &(struct key_part){.kind = u->key[i].kind, .dec_scale = -1}, &u->key[i]);
@@ -16,7 +16,7 @@ static int read_row(struct task *task, struct row_update *u, const struct kv_rea
                     enum kv_lock_mode lock, struct datum *values, struct err *err)
 {
     struct buf key = {0};
-    make_key(u, &key);
+    row_update_key(u, &key);
     struct kv_span span = {.start = key.data, .start_len = (uint32_t)key.len, .point = true};
     struct kv_scan_spec spec = {.schema = catalog_storage_schema(u->storage),
                                 .column_ids = u->column_ids,
@@ -49,7 +49,7 @@ static int begin_within(struct task *task, struct row_update *u, struct datum *v
 {
     struct buf key = {0};
     struct kv_read read;
-    make_key(u, &key);
+    row_update_key(u, &key);
     struct bytes_view view = view_of(key.data, (uint32_t)key.len);
     u->txn = u->within;
     u->found = false;
@@ -116,7 +116,7 @@ int row_update_end(struct task *task, struct row_update *u, const struct datum *
         return 0;
     }
     struct buf key = {0};
-    make_key(u, &key);
+    row_update_key(u, &key);
     struct bytes_view view = view_of(key.data, (uint32_t)key.len);
     struct arena arena;
     arena_init(&arena, NULL);

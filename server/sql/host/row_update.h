@@ -23,6 +23,8 @@ struct row_update {
     struct kv_txn *txn; /* The transaction in use, from row_update_begin until the update ends. */
     bool found;
 };
+/* Appends the encoded key of the row. */
+void row_update_key(const struct row_update *u, struct buf *out);
 /* Locks the row, unless `looks` is set, and reads its columns into `values`. Sets *found to false
  * if the row does not exist. */
 int row_update_begin(struct task *task, struct row_update *u, struct datum *values, bool *found,

@@ -256,14 +256,14 @@ static int use_sequence(struct task *task, struct session *s, const struct catal
 }
 
 /* Puts the values ahead in the session's memory. Fails if there are none. */
-static int keep_range(const struct cat_object *obj, struct sequence_range range,
+static int keep_range(const struct cat_object *obj, struct kv_counter_range range,
                       struct seq_memory *m, struct err *err)
 {
     if (!range.count)
         return report_end(obj, err);
     m->ahead = range.first;
     m->n_ahead = range.count;
-    m->increment = range.increment;
+    m->increment = obj->relation->sequence->increment;
     return 0;
 }
 
@@ -282,6 +282,15 @@ static int borrow(struct task *task, struct session *s, const struct sequence_ro
     ((struct session_sequences *)s->sequences)->n_loans++;
     sequence_lease_start(task, m->loan, m->loan_ns);
     return 0;
+}
+
+/* Returns after how many draws in one statement a lease is cheaper than further draws. */
+static int64_t lease_threshold(struct task *task, struct kv *kv)
+{
+    if (!OPTIMIZATION(sequence_counter) || !kv_counters_are_supported(kv))
+        return OPTIMIZATION(sequence_lease_calls);
+    return kv_counters_are_local(task, kv) ? OPTIMIZATION_NEVER
+                                           : OPTIMIZATION(sequence_remote_calls);
 }
 
 static int draw_from(struct task *task, struct session *s, const struct cat_object *obj,
@@ -304,18 +313,19 @@ static int draw_from(struct task *task, struct session *s, const struct cat_obje
         struct sequence_row row;
         init_row(&row, s, obj, changer);
         bool is_shared = !changer && !row.update.memory;
-        if (m->n_draws >= OPTIMIZATION(sequence_lease_calls) && n < FEW && is_shared &&
-            borrow(task, s, &row, obj, m, err))
+        int64_t threshold = lease_threshold(task, s->node->kv);
+        if (m->n_draws >= threshold && n < FEW && is_shared && borrow(task, s, &row, obj, m, err))
             return err->code;
-        m->n_draws += m->n_draws < OPTIMIZATION(sequence_lease_calls);
+        m->n_draws += m->n_draws < threshold;
         if (!m->loan) {
-            struct sequence_range range;
+            struct kv_counter_range range;
             int rc = sequence_draw(task, &row.update, q, wanted, &range, err);
             return rc ? rc : keep_range(obj, range, m, err);
         }
     }
     m->loan->n_draws++;
-    return keep_range(obj, sequence_advance(q, &m->loan->state, wanted), m, err);
+    struct kv_counter_options options = sequence_options_of(q);
+    return keep_range(obj, kv_counter_advance(&options, &m->loan->state, wanted), m, err);
 }
 
 /* At least one value is ahead afterwards, or none. */
@@ -521,10 +531,11 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
     row.update.looks = !row.update.within && is_marked(s, obj->oid);
     row.update.options.client = NULL;
     row.update.options.lock_timeout_ns = SEQUENCE_LEASE_WAIT_NS;
-    int rc = row_update_begin(task, &row.update, values, &found, err);
+    int rc = row.update.within ? row_update_begin(task, &row.update, values, &found, err)
+                               : sequence_row_begin(task, &row.update, values, &found, err);
     if (rc == ERR_LOCK_NOT_AVAILABLE && !row.update.within) {
         row.update.looks = true;
-        rc = row_update_begin(task, &row.update, values, &found, err);
+        rc = sequence_row_begin(task, &row.update, values, &found, err);
     }
     if (rc)
         return rc;
@@ -540,16 +551,19 @@ int sequence_lock(struct task *task, struct session *s, const struct cat_object 
                   bool *called, struct err *err)
 {
     struct sequence_row row;
+    bool was_held = is_held(s, obj->oid);
     hold_row(task, &row, s, obj);
     for (;;) {
         struct datum values[2];
         bool found, again = false;
-        int rc = row_update_begin(task, &row.update, values, &found, err);
-        if (!rc && !found) { /* what is not there keeps nobody out */
-            values[0] = datum_i64(obj->relation->sequence->start);
-            values[1] = called_of(false);
+        int rc = was_held ? row_update_begin(task, &row.update, values, &found, err)
+                          : sequence_row_begin(task, &row.update, values, &found, err);
+        if (!rc && !found) /* what is not there keeps nobody out */
+            sequence_state_put((struct kv_counter_state){.last = obj->relation->sequence->start},
+                               values);
+        /* The exact state replaces the ceiling, because the transaction continues from the row. */
+        if (!rc)
             rc = row_update_end(task, &row.update, values, &again, err);
-        }
         if (rc)
             return rc;
         if (again)

@@ -6,10 +6,10 @@
  * draws from it within itself. There is no row until the first use: the sequence starts at its
  * start value. Several values may be taken at once (the rows of one INSERT); they are used up by
  * the statement that took them. With CACHE, the session keeps further values for later statements.
- * Concurrent sessions share one transaction (sequence_draw.h).
+ * Most calls need no transaction, because the leader counts in memory (sequence_draw.h).
  *
- * A client's statement that draws again and again (a loop, a trigger) borrows the row for some
- * milliseconds at a time (sequence_lease.h). Nobody can tell that from a transaction a value.
+ * A statement that draws very often from a counter on another core or node, as in a loop or a
+ * trigger, leases the row for some milliseconds at a time (sequence_lease.h).
  *
  * Per session: what currval and lastval answer.
  */

@@ -15,18 +15,7 @@
  * canceled. */
 #define WRITE_BACK_NS_MAX UINT64_C(10000000000)
 
-struct sequence_state sequence_state_of(const struct datum *columns)
-{
-    return (struct sequence_state){.last = columns[0].u.i64, .is_called = columns[1].u.b};
-}
-
-void sequence_state_put(struct sequence_state state, struct datum *columns)
-{
-    columns[0] = datum_i64(state.last);
-    columns[1] = (struct datum){.kind = PHYS_BOOL, .dec_scale = -1, .u.b = state.is_called};
-}
-
-static bool is_same(struct sequence_state a, struct sequence_state b)
+static bool is_same(struct kv_counter_state a, struct kv_counter_state b)
 {
     return a.last == b.last && a.is_called == b.is_called;
 }
@@ -44,7 +33,7 @@ int sequence_lease_open(struct task *task, const struct row_update *row,
     /* The transaction that locks the sequence's row is not tied to the client, because it continues
      * while the session waits. */
     loan->update.options.client = NULL;
-    int rc = row_update_begin(task, &loan->update, columns, &found, err);
+    int rc = sequence_row_begin(task, &loan->update, columns, &found, err);
     if (!rc && !found)
         row_update_cancel(task, &loan->update);
     if (rc || !found) {
@@ -73,7 +62,7 @@ static bool write_back(struct task *task, struct sequence_lease *loan)
         if (!again)
             return true;
         if (env_mono_ns(task->env) > u->options.deadline_ns ||
-            row_update_begin(task, u, columns, &found, &ignored))
+            sequence_row_begin(task, u, columns, &found, &ignored))
             return false;
         if (!found || !is_same(sequence_state_of(columns), loan->found)) {
             row_update_cancel(task, u);

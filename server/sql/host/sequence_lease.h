@@ -6,7 +6,8 @@
  *
  * A lease is one transaction on the row (row_update.h) that hands out many values and then writes
  * only the last one. No values are reserved without being used, and the next transaction that locks
- * the row sees all of them as used.
+ * the row sees all of them as used. A lease is for a long loop that cannot reach the sequence's
+ * counter (storage/kv_counter.h) by a function call.
  *
  * Invariants:
  * 1. The keeper, a fiber on the session's core, ends the lease on time, regardless of what the
@@ -18,28 +19,20 @@
 #ifndef CAIRN_SERVER_SQL_HOST_SEQUENCE_LEASE_H
 #define CAIRN_SERVER_SQL_HOST_SEQUENCE_LEASE_H
 
-#include "server/sql/host/row_update.h"
+#include "server/sql/host/sequence_draw.h"
 
 /* The longest time that a session holds a sequence's row locked to serve a series of nextval calls
  * (a lease). A lock that is held for longer has another cause. */
 #define SEQUENCE_LEASE_WAIT_NS UINT64_C(2000000000)
 
-struct sequence_state {
-    int64_t last;
-    bool is_called; /* If false, `last` has not been returned yet and is the next value. */
-};
-/* These two functions convert between a sequence's state and the two columns of its row. */
-struct sequence_state sequence_state_of(const struct datum *columns);
-void sequence_state_put(struct sequence_state state, struct datum *columns);
-
 struct sequence_lease {
     /* The current state, which the session advances until `is_over` is set. */
-    struct sequence_state state;
+    struct kv_counter_state state;
     uint32_t n_draws; /* The number of values handed out, which the session counts. */
     bool is_over;
     /* The remaining fields belong to the background fiber `keeper`, which ends the lease and writes
      * the sequence's state back. */
-    struct sequence_state found;
+    struct kv_counter_state found;
     struct datum key[2];
     struct row_update update;
     struct task *keeper;

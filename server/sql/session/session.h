@@ -96,7 +96,6 @@ struct sql_node {
     struct row_id_buckets *row_ids;    /* the same for co-located tables (row_id.h) */
     _Atomic uint64_t last_txid_tick;   /* session_txid.h */
     struct txid_table *txids;
-    struct sequence_draws *sequence_draws; /* host/sequence_draw.h */
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;
     uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */

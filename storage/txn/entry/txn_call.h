@@ -48,6 +48,7 @@
  *     FIRST_SCAN   txn_first_scan.h
  *     ENROLL, CERTIFY, DEFER, END   txn_serial.h
  *     PARK, ADOPT, PARKED           txn_prepared.h
+ *     COUNTER  txn_counter_call.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
  *
  * A body of hundreds of kilobytes may travel as the payload of its message instead.
@@ -92,6 +93,7 @@ enum txn_op {
     TXN_OP_PARK,
     TXN_OP_ADOPT,
     TXN_OP_PARKED,
+    TXN_OP_COUNTER = 29,
     TXN_OP_FIRST_SCAN = 40,
     TXN_OP_BATCH = 45,
 };

@@ -73,4 +73,11 @@ enum txn_fault {
 /* Resharding places rows by the hash method of the old tablets. */
 #define TXN_FAULT_COPY_KEEPS_HASH TXN_FAULT_BIT(51)
 
+/* The row of a sequence does not cover the values that its counter has reserved. */
+#define TXN_FAULT_CEILING_UNLOGGED TXN_FAULT_BIT(61)
+/* A counter survives a write to its row by another transaction. */
+#define TXN_FAULT_COUNTER_OUTDATED TXN_FAULT_BIT(62)
+/* A counter returns values while its row is locked. */
+#define TXN_FAULT_COUNTER_UNPAUSED TXN_FAULT_BIT(63)
+
 #endif

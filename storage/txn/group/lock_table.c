@@ -985,7 +985,8 @@ void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code)
 
 void lock_watch_add(struct lock_watch *watch, struct lock_txn *txn)
 {
-    assert(txn->phase != LOCK_ACTIVE || txn->dropping); /* others may go on for hours */
+    /* Other transactions may go on for hours. */
+    assert(txn->phase != LOCK_ACTIVE || txn->dropping || watch->is_brief);
     watch->txn = txn;
     watch->ended = false;
     list_push_back(&txn->watchers, &watch->link);

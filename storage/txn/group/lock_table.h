@@ -187,6 +187,7 @@ struct lock_waiter {
 
 struct lock_watch {
     struct lock_txn *txn;
+    bool is_brief; /* The watcher gives up soon, so it may watch a running transaction. */
     bool ended;
     hlc_time outcome_ts;
     struct list_node link;

@@ -18,6 +18,7 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
     if (outcome_ts) {
         replaced_log_add(&g->replaced, txn->replaced, outcome_ts);
         txn->replaced = NULL;
+        counter_table_commit(&g->counters, id, outcome_ts);
     }
     if (outcome_ts && txn->spill_batches) {
         lock_txn_settle(&g->locks, txn, outcome_ts);

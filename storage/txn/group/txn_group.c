@@ -25,6 +25,8 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     g->group = group;
     lock_table_init(&g->locks);
     replaced_log_init(&g->replaced);
+    counter_table_init(&g->counters);
+    wait_queue_init(&g->counter_writer.changed);
     serial_table_init(&g->serial);
     wait_queue_init(&g->serial_news);
     wait_queue_init(&g->claim_news);
@@ -36,6 +38,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
 static void drop_reads(struct txn_group *g)
 {
     serial_table_clear(&g->serial);
+    counter_table_clear(&g->counters);
     replaced_log_expire(&g->replaced, HLC_MAX);
     free(g->outcomes);
     g->outcomes = NULL;
@@ -89,6 +92,7 @@ void txn_group_stopped(struct txn_group *g)
     lock_table_clear(&g->locks, TXN_WAIT_LOST);
     assert(!g->locks.txns.count); /* invariant 1 */
     wait_queue_wake_all(&g->serial_news);
+    wait_queue_wake_all(&g->counter_writer.changed);
     drop_reads(g);
 }
 

@@ -28,6 +28,7 @@
 #include "storage/tablet/group.h"
 #include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_call.h"
+#include "storage/txn/group/counter_table.h"
 #include "storage/txn/group/kv_core.h"
 #include "storage/txn/group/lock_table.h"
 #include "storage/txn/group/read_cache.h"
@@ -50,6 +51,8 @@ struct txn_group {
     struct lock_table locks;
     struct read_cache *reads; /* NULL until something is read */
     struct replaced_log replaced;
+    struct counter_table counters;
+    struct counter_writer counter_writer;
     hlc_time reinserted_ts; /* no row was inserted over a committed deletion later than this one */
     struct serial_table serial;
     struct wait_queue serial_news; /* woken when one of `serial` ends or takes another stamp */

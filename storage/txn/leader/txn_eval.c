@@ -168,6 +168,8 @@ static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
 {
     bool locks = call->op == TXN_OP_WRITE || call->op == TXN_OP_LOCK || call->op == TXN_OP_CHANGE ||
                  call->op == TXN_OP_GATE || call->op == TXN_OP_ADOPT;
+    if (g->lull && kv_txn_id_equal(&call->txn, &g->counter_writer.txn))
+        return false;
     if (g->lull && call->op == TXN_OP_ENROLL)
         return !serial_find(&g->serial, &call->txn);
     return g->lull && locks && !lock_table_txn(&g->locks, &call->txn);
@@ -221,6 +223,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return 0;
     case TXN_OP_HISTORY:
         return txn_eval_history(task, g, call, result, err);
+    case TXN_OP_COUNTER:
+        return txn_eval_counter(task, g, call, result, err);
     case TXN_OP_ENROLL:
         return eval_enroll(task, g, call, result, err);
     case TXN_OP_CERTIFY:

@@ -523,6 +523,7 @@ static void prepare(struct world *w)
     work->n_clients = 2 + (uint32_t)prng_below(prng, w->config->members ? 2 : 7);
     work->members = w->config->members;
     work->backs_up = w->config->backup;
+    work->has_sequence = w->config->sequence;
     work->upgrades = w->config->versions;
     work->meets_damage = w->config->damage;
     work->n_nodes = w->n;

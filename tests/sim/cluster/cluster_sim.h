@@ -43,6 +43,7 @@ struct cluster_config {
     bool slow_disk;   /* one node has, beside the rest */
     bool damage;      /* the disk of one machine flips bits */
     bool versions;    /* nodes are of the level before, or of this one, until it is finalised */
+    bool sequence;    /* Further clients call nextval (cluster_sequence.c). */
     bool backup;      /* one is taken all along, and restored */
     bool big;         /* a transaction of a few rows spills, and its files are adopted */
     bool duplicates;  /* Every request is served twice, while an operator takes orders back. */

@@ -14,6 +14,7 @@
  *       --duplicates               every request is served twice, and orders are taken back
  *       --damage                   one node's disk flips bits
  *       --versions                 nodes run the level before or this one, until it is finalised
+ *       --sequence                 further clients call nextval, setval and ALTER SEQUENCE
  *       --backup                   a backup is taken all along, and restored
  *       --big                      a few rows make a big transaction, whose files are adopted
  *       --everything               members, all changes, damage, versions and backup
@@ -94,6 +95,7 @@ static int usage(void)
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
                     "[--lanes] [--starved] [--duplicates] "
+                    "[--sequence] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--verbose]\n");
@@ -193,6 +195,7 @@ static bool take_flag(struct orders *o, const char *name)
     } flags[] = {{"--twice", &o->twice},         {"--calm", &c->calm},
                  {"--lanes", &c->lanes},         {"--big", &c->big},
                  {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
+                 {"--sequence", &c->sequence},
                  {"--damage", &c->damage},       {"--versions", &c->versions},
                  {"--backup", &c->backup},       {"--verbose", &c->verbose},
                  {"--starved", &c->starved},     {"--duplicates", &c->duplicates},

@@ -589,6 +589,9 @@ void cluster_work_run(struct task *task, void *arg)
         task_spawn(task_core(task), TASK_TXN, "operator", members_take_orders_back, w);
     if (w->backs_up)
         task_spawn(task_core(task), TASK_TXN, "backup", backup_operate, w);
+    w->running += w->has_sequence;
+    if (w->has_sequence)
+        task_spawn(task_core(task), TASK_TXN, "sequence", sequence_operate, w);
     if (w->upgrades)
         task_spawn(task_core(task), TASK_TXN, "upgrade", versions_operate, w);
     if (w->members)

@@ -42,6 +42,7 @@ struct cluster_work {
     uint32_t n_nodes, n_founders; /* machines; those that are there from the start */
     bool members;                 /* an operator is among the clients */
     bool backs_up, upgrades;      /* likewise */
+    bool has_sequence;            /* Further clients call nextval. */
     bool meets_damage;            /* rows may be unreadable while the whole copies are away */
     bool takes_orders_back;       /* An operator drains and recommissions a node in turn. */
     bool keeps_locks;             /* No transaction may lose a lock, a leader or its lease. */
@@ -108,6 +109,7 @@ void work_insist(struct task *task, struct cluster_work *w, struct sql_client *c
 bool work_ask(struct task *task, struct cluster_work *w, struct sql_client *c, uint32_t node,
               const char *text);
 /* Fibers beside the clients; arg: struct cluster_work. Each lowers `running` when it ends. */
+void sequence_operate(struct task *task, void *arg);
 void backup_operate(struct task *task, void *arg);
 void versions_operate(struct task *task, void *arg);
 /* The list-append workload (cluster_lists.c). The check returns a hash of the node's lists. */

@@ -1,0 +1,107 @@
+/* kv_counter.c: sends the requests for sequence counters to the leader of the system group. */
+#include "storage/kv_cluster_version.h"
+#include "storage/txn/entry/txn_counter_call.h"
+#include "storage/txn/gateway/kv_counter_writer.h"
+#include "storage/txn/gateway/kv_txn.h"
+
+/* How long kv_counters_write_back waits. Another node may have stopped already, and if it has not,
+ * it finishes the work without this node. */
+#define LOCAL_WRITE_BACK_NS (3000 * TXN_MS)
+#define REMOTE_WRITE_BACK_NS (500 * TXN_MS)
+
+bool kv_counters_are_supported(struct kv *kv)
+{
+    return store_level(kv->store) >= KV_LEVEL_ROUND_TRIPS;
+}
+
+static bool leads_system_group(struct kv *kv)
+{
+    const struct txn_group *g = txn_local_group(kv, PLACE_SYSTEM_GROUP);
+    return g && g->leading;
+}
+
+bool kv_counters_are_local(struct task *task, struct kv *kv)
+{
+    return leads_system_group(kv) &&
+           store_group_core(kv->store, PLACE_SYSTEM_GROUP) == task_core(task);
+}
+
+/* Every request may be repeated. If the answer to a draw is lost, its values are skipped.
+ *
+ * The answer carries the leader's clock. A transaction that stores a value therefore commits later
+ * than the ceiling that covers the value, and no backup contains the one without the other. */
+static int send_request(struct task *task, struct kv *kv, struct txn_call call,
+                        enum txn_counter_kind kind, const struct kv_counter_request *request,
+                        struct kv_counter_answer *answer, struct err *err)
+{
+    uint8_t body[TXN_COUNTER_REQUEST_BYTES_MAX];
+    struct txn_result result = {0};
+    call.body = body;
+    call.body_len = txn_counter_request_encode(kind, request, body);
+    int code = txn_send(task, kv, &call, true, &result, err);
+    if (!code && !txn_counter_answer_decode(result.body.data, result.body.len, answer))
+        code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer about a sequence counter is malformed");
+    if (!code && hlc_last(kv->hlc) < result.clock) {
+        err_set(err, ERR_SYSTEM_ERROR, "clock of the leader of group %u is too far ahead",
+                call.group);
+        code = err_hint(err, "Synchronize the clocks of the machines (NTP).");
+    }
+    buf_done(&result.body);
+    return code;
+}
+
+static struct txn_call call_without_txn(const struct kv *kv, uint64_t deadline_ns)
+{
+    return (struct txn_call){.op = TXN_OP_COUNTER,
+                             .class_ = TASK_TXN,
+                             .group = PLACE_SYSTEM_GROUP,
+                             .txn = {.gateway = kv->self, .boot_epoch = kv->boot_epoch},
+                             .deadline_ns = deadline_ns};
+}
+
+static struct txn_call call_of_txn(struct kv_txn *txn)
+{
+    struct txn_call call;
+    kv_txn_call_init(txn, kv_txn_part(txn, PLACE_SYSTEM_GROUP), TXN_OP_COUNTER, PLACE_SYSTEM_GROUP,
+                     &call);
+    return call;
+}
+
+int kv_counter_draw(struct task *task, struct kv *kv, const struct kv_counter_request *request,
+                    uint64_t deadline_ns, struct kv_counter_answer *answer, struct err *err)
+{
+    return send_request(task, kv, call_without_txn(kv, deadline_ns), TXN_COUNTER_DRAW, request,
+                        answer, err);
+}
+
+int kv_counter_read(struct task *task, struct kv *kv, const struct kv_counter_request *request,
+                    uint64_t deadline_ns, struct kv_counter_answer *answer, struct err *err)
+{
+    return send_request(task, kv, call_without_txn(kv, deadline_ns), TXN_COUNTER_READ, request,
+                        answer, err);
+}
+
+int kv_counter_reserve(struct task *task, struct kv_txn *txn,
+                       const struct kv_counter_request *request, struct kv_counter_answer *answer,
+                       struct err *err)
+{
+    return send_request(task, txn->kv, call_of_txn(txn), TXN_COUNTER_RESERVE, request, answer, err);
+}
+
+int kv_counter_release(struct task *task, struct kv_txn *txn,
+                       const struct kv_counter_request *request, struct kv_counter_answer *answer,
+                       struct err *err)
+{
+    return send_request(task, txn->kv, call_of_txn(txn), TXN_COUNTER_RELEASE, request, answer, err);
+}
+
+void kv_counters_write_back(struct task *task, struct kv *kv)
+{
+    struct kv_counter_answer answer;
+    struct err ignored;
+    if (!kv_counters_are_supported(kv) || !store_has_quorum(kv->store))
+        return;
+    uint64_t wait_ns = leads_system_group(kv) ? LOCAL_WRITE_BACK_NS : REMOTE_WRITE_BACK_NS;
+    (void)!send_request(task, kv, call_without_txn(kv, env_mono_ns(kv->env) + wait_ns),
+                        TXN_COUNTER_WRITE_BACK, &(struct kv_counter_request){0}, &answer, &ignored);
+}
