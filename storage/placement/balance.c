@@ -283,7 +283,8 @@ static uint32_t find_attracting_node(const struct balance_view *v, const struct 
     return is_idle || led[node] + g->demand.requests <= v->node_requests_max ? node : 0;
 }
 
-/* Chooses the busiest group whose leadership is attracted by another node. */
+/* Chooses the busiest data group whose leadership is attracted by another node. The system group
+ * comes last, because the placement controller moves with it and loses its observations. */
 static bool attract_leader(const struct balance_view *v, struct balance_step *step)
 {
     uint64_t led[NODE_SET_MAX + 1] = {0};
@@ -296,12 +297,18 @@ static bool attract_leader(const struct balance_view *v, struct balance_step *st
             (!step->kind || g->demand.requests > v->groups[step->group - 1].demand.requests))
             *step = (struct balance_step){BALANCE_ATTRACT, i + 1, g->leader, to};
     }
+    const struct balance_group *system = &v->groups[0];
+    uint32_t user = system->demand.dominant;
+    bool moves_system = !step->kind && user != system->leader && may_lead(v, system, user) &&
+                        !system->demand.is_resting && !system->demand.is_backing_off;
+    if (moves_system)
+        *step = (struct balance_step){BALANCE_ATTRACT, PLACE_SYSTEM_GROUP, system->leader, user};
     if (step->kind)
         snprintf(step->text, sizeof step->text,
                  "transfer the leadership of group %u from node %u to node %u, which %s",
                  step->group, step->from, step->to,
-                 step->to == v->preferred ? "is the preferred leader"
-                                          : "sends most of its requests");
+                 step->to == v->preferred && !moves_system ? "is the preferred leader"
+                                                           : "sends most of its requests");
     return step->kind != BALANCE_NONE;
 }
 

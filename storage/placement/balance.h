@@ -10,7 +10,8 @@
  * 3. Move a replica from a node to one that has at least two fewer replicas.
  * 4. Move a replica, or swap two, if a node stores more than 1.1 times the mean number of bytes.
  * 5. Move the leadership of a data group to the preferred node, or else to the node that sends most
- *    of its requests (leader_affinity.h), unless that node is saturated.
+ *    of its requests (leader_affinity.h), unless that node is saturated. Then move the leadership
+ *    of the system group to the node that sends most of the requests for sequences.
  * 6. Move the leadership of a data group, until no transfer can reduce a difference of two
  *    leaderships between nodes. Leaders that are on the preferred node or with their clients count,
  *    but are not moved.
@@ -20,7 +21,7 @@
  *
  * With as many groups as nodes, rule 3 leaves three replicas on each node. By Hall's theorem, each
  * node can then lead exactly one group. Rule 6 finds that assignment, if necessary by a chain of
- * transfers through other nodes. The system group is small and is not moved.
+ * transfers through other nodes. The system group is small, so its replicas are not moved.
  *
  * Invariants:
  * 1. Balancing never oscillates. If nothing else changes, each step lowers this tuple

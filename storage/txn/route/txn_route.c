@@ -222,7 +222,9 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
     uint64_t pause = TXN_MS;
     node_id hint = 0;
     assert(call->group && call->group <= TXN_GROUP_ID_MAX);
-    if (!(call->txn.number & KV_TXN_FOR_OTHER_NODE))
+    /* The system group follows the users of sequences, and not those of snapshots or of DDL. */
+    bool is_workload = call->group != PLACE_SYSTEM_GROUP || call->op == TXN_OP_COUNTER;
+    if (is_workload && !(call->txn.number & KV_TXN_FOR_OTHER_NODE))
         store_count_request(kv->store, call->group);
     for (uint32_t attempt = 0;; attempt++) {
         uint64_t now = env_mono_ns(kv->env);

@@ -44,13 +44,14 @@ static void check_attraction(const struct balance_step *step)
 {
     const struct balance_group *g = &view.groups[step->group - 1];
     uint64_t led = 0;
-    assert_true(view.is_calm && step->group != PLACE_SYSTEM_GROUP && g->leader == step->from);
+    assert_true(view.is_calm && g->leader == step->from);
     assert_true(node_set_has(g->holders & view.nodes & ~view.slow & ~view.full, step->to));
-    if (step->to == view.preferred)
+    if (step->to == view.preferred && step->group != PLACE_SYSTEM_GROUP)
         return;
     for (uint32_t i = 1; i < view.n_groups; i++)
         led += view.groups[i].leader == step->to ? view.groups[i].demand.requests : 0;
-    assert_true(led <= SATURATED / 100 || led + g->demand.requests <= SATURATED);
+    assert_true(step->group == PLACE_SYSTEM_GROUP || led <= SATURATED / 100 ||
+                led + g->demand.requests <= SATURATED);
     assert_true(3 * load[step->group - 1][step->to] > 2 * g->demand.requests);
 }
 
@@ -85,7 +86,7 @@ static uint32_t run(uint32_t seconds)
 static void test_follows_after_five_seconds_and_rests(void **state)
 {
     start_cluster(3);
-    load[0][2] = load[1][2] = 1000;
+    load[1][2] = 1000;
     assert_int_equal(run(4), 0);
     assert_int_equal(run(1), 1);
     assert_int_equal(view.groups[1].leader, 2);
@@ -98,6 +99,21 @@ static void test_follows_after_five_seconds_and_rests(void **state)
     assert_int_equal(run(1), 1);
     assert_int_equal(view.groups[1].leader, 3);
     assert_int_equal(view.groups[0].leader, 1);
+}
+
+static void test_system_group_follows_last(void **state)
+{
+    start_cluster(3);
+    load[0][2] = 2000;
+    load[1][2] = 1000;
+    assert_int_equal(run(5), 1);
+    assert_true(view.groups[1].leader == 2 && view.groups[0].leader == 1);
+    assert_int_equal(run(1), 1);
+    assert_int_equal(view.groups[0].leader, 2);
+    view.preferred = 3;
+    run(100);
+    assert_true(view.groups[1].leader == 3 && view.groups[0].leader == 2);
+    assert_int_equal(run(100), 0);
 }
 
 static void test_weak_evidence_moves_nothing(void **state)
@@ -206,6 +222,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_follows_after_five_seconds_and_rests),
+        cmocka_unit_test(test_system_group_follows_last),
         cmocka_unit_test(test_weak_evidence_moves_nothing),
         cmocka_unit_test(test_failed_transfers_back_off),
         cmocka_unit_test(test_saturated_node_attracts_nothing),
