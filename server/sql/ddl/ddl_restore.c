@@ -19,7 +19,9 @@
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
 #include "server/sql/host/sequence.h"
+#include "server/sql/session/row_id.h"
 #include "storage/kv_schema.h"
+#include "storage/tablet/store.h"
 
 enum { VALUES_AT_ONCE = 16384, TICK_OBJECT = 200 };
 
@@ -426,14 +428,32 @@ static int compute_key(const struct target *t, const struct datum *values, uint3
     return rc;
 }
 
+/* Replaces the key of a row whose hidden ID this cluster may generate again (resharding.md, C3). */
+static void renew_row_id(struct sql_node *node, const struct kv_schema *schema,
+                         const struct datum *values, struct arena *arena, struct bytes_view *key)
+{
+    uint64_t id = (uint64_t)values[schema->key[0].column].u.i64;
+    if (!row_id_may_recur(store_hlc(node->store), id))
+        return;
+    uint32_t bucket = (uint32_t)(id >> KEY_ROW_ID_BUCKET_SHIFT) % KEY_BUCKETS;
+    struct datum renewed =
+        datum_i64((int64_t)session_row_id_in_bucket(node, bucket, schema->n_shards));
+    struct key_part part = kv_schema_key_part(schema, 0);
+    struct buf bytes = {0};
+    key_append(&bytes, &part, &renewed);
+    *key = view_copy(arena, bytes.data, (uint32_t)bytes.len);
+    buf_done(&bytes);
+}
+
 /* Decodes the next batch of row versions from the backup into `write`, using the columns of its
  * schema. */
-static int take_rows(struct task *task, const struct target *t, storage_id id,
+static int take_rows(struct ddl *d, const struct target *t, storage_id id,
                      struct buf_reader *versions, struct arena *arena, struct kv_write *write,
                      struct err *err)
 {
     static const char misfit[] = "do not match the table definition";
     const struct kv_schema *schema = write->schema;
+    struct task *task = d->task;
     uint32_t rows_max = 1 + VALUES_AT_ONCE / (schema->n_columns + 16u), n_values = 0;
     struct bytes_view *keys = arena_array(arena, struct bytes_view, rows_max);
     struct vec *columns = arena_array(arena, struct vec, schema->n_columns);
@@ -463,6 +483,8 @@ static int take_rows(struct task *task, const struct target *t, storage_id id,
         keys[write->n_rows] = view_of(v.key, (uint32_t)v.key_len);
         if (t->parts && compute_key(t, values, 0, arena, &keys[write->n_rows], err))
             return err->code;
+        if (t->table && t->table->relation->hidden_rowid)
+            renew_row_id(d->s->node, schema, values, arena, &keys[write->n_rows]);
         write->n_rows++;
         task_tick(task, schema->n_columns);
     }
@@ -521,7 +543,7 @@ static int write_rows(struct ddl *d, const struct target *t, storage_id id,
 {
     struct kv_write write = {
         .schema = t->schema, .op = t->table ? KV_INSERT : KV_PUT, .read_ts = HLC_MAX};
-    if (take_rows(d->task, t, id, versions, arena, &write, err))
+    if (take_rows(d, t, id, versions, arena, &write, err))
         return err->code;
     uint8_t *results = arena_array(arena, uint8_t, write.n_rows);
     int rc = t->table ? kv_bulk_write(d->task, d->txn, &write, results, err)

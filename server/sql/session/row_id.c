@@ -22,6 +22,10 @@ uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, u
 }
 
 enum { TICK_US = 64, TICK_BITS = KEY_ROW_ID_BUCKET_SHIFT - 8 };
+enum {
+    TICKS_A_MINUTE = 60000000 / TICK_US,
+    LAG_TICKS_MAX = 60 * TICKS_A_MINUTE, /* No older tick is used. */
+};
 
 struct row_id_buckets {
     _Atomic uint64_t last_tick[KEY_BUCKETS];
@@ -50,10 +54,19 @@ uint64_t row_id_next_in_bucket(struct row_id_buckets *buckets, struct hlc *clock
     uint64_t now = current_tick(clock);
     for (uint32_t i = 0; i < count; i++) {
         uint64_t at = first + (bucket - first + i) % count;
-        for (uint64_t last = atomic_load(&buckets->last_tick[at]); last < now;)
-            if (atomic_compare_exchange_weak(&buckets->last_tick[at], &last, last + 1))
+        for (uint64_t last = atomic_load(&buckets->last_tick[at]); last < now;) {
+            uint64_t tick = last + LAG_TICKS_MAX < now ? now - LAG_TICKS_MAX : last + 1;
+            if (atomic_compare_exchange_weak(&buckets->last_tick[at], &last, tick))
                 return UINT64_C(1) << 63 | at << KEY_ROW_ID_BUCKET_SHIFT |
-                       (last + 1) % (UINT64_C(1) << TICK_BITS) << 8 | (life & 3) << 6 | (node & 63);
+                       tick % (UINT64_C(1) << TICK_BITS) << 8 | (life & 3) << 6 | (node & 63);
+        }
     }
     return 0;
+}
+
+bool row_id_may_recur(struct hlc *clock, uint64_t id)
+{
+    /* The extra minute allows for the clocks of other nodes. */
+    uint64_t tick = (id >> 8) % (UINT64_C(1) << TICK_BITS);
+    return id >> 63 && tick + LAG_TICKS_MAX + TICKS_A_MINUTE >= current_tick(clock);
 }

@@ -13,6 +13,7 @@
 #define CAIRN_SERVER_SQL_ROW_ID_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 struct hlc;
@@ -23,7 +24,7 @@ uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, u
 /* The row IDs of co-located tables contain a bucket (resharding.md, C3). They consist of a 1 in the
  * sign bit, 10 bits for the bucket, 45 bits for a tick of 64 microseconds since 2020, and the same
  * low 8 bits as above. Each bucket uses the ticks since the node started one after the other, and
- * never one that the clock has not reached. */
+ * never one that the clock has not reached or that is more than an hour old. */
 struct row_id_buckets;
 
 /* Call it after the clock has been recovered, and release the result with free(). */
@@ -32,6 +33,9 @@ struct row_id_buckets *row_id_buckets_create(struct hlc *clock);
  * Returns 0 if none has one. Any core may call it. */
 uint64_t row_id_next_in_bucket(struct row_id_buckets *buckets, struct hlc *clock, uint32_t bucket,
                                uint32_t n_shards, uint32_t life, uint32_t node);
+/* Returns whether `id` has a bucket and is so recent that a node may still generate it. Such an ID
+ * must be replaced if it comes from another cluster. */
+bool row_id_may_recur(struct hlc *clock, uint64_t id);
 /* The implementation of exec_env.row_id_in_bucket. */
 uint64_t session_row_id_in_bucket(void *sql_node, uint32_t bucket, uint32_t n_shards);
 

@@ -98,6 +98,25 @@ static void test_buckets(void **state)
     hlc_done(&clock);
 }
 
+/* An ID that is not reported as one that may recur is older than all that are generated later. */
+static void test_old_ids_do_not_recur(void **state)
+{
+    struct hlc clock;
+    hlc_init(&clock, &env, 250000);
+    struct row_id_buckets *source = row_id_buckets_create(&clock);
+    struct row_id_buckets *target = row_id_buckets_create(&clock);
+    wall_us += 1000;
+    uint64_t id = row_id_next_in_bucket(source, &clock, 7, 3, 1, 1);
+    hlc_merge_trusted(&clock, hlc_make(wall_us + UINT64_C(3600000000), 0));
+    assert_true(row_id_may_recur(&clock, id));
+    hlc_merge_trusted(&clock, hlc_make(wall_us + UINT64_C(3661000000), 0));
+    assert_false(row_id_may_recur(&clock, id));
+    assert_true(row_id_next_in_bucket(target, &clock, 7, 3, 1, 1) > id);
+    free(source);
+    free(target);
+    hlc_done(&clock);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -105,6 +124,7 @@ int main(void)
         cmocka_unit_test(test_nodes_and_lives_differ),
         cmocka_unit_test(test_above_the_first_version),
         cmocka_unit_test(test_buckets),
+        cmocka_unit_test(test_old_ids_do_not_recur),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
