@@ -2,7 +2,8 @@
  * (transactions.md, F1 to F3). Foreign key checks and ON CONFLICT use it as a fast path.
  *
  * The call does not wait for a running transaction. A caller must treat every result other than
- * KV_ROW_OK as undecided, and handle that key with a scan and kv_lock.
+ * KV_ROW_OK as undecided, and handle that key with a scan and kv_lock. If no columns are read and
+ * another transaction holds one of the keys, the call keeps no new lock and confirms no key.
  */
 #ifndef CAIRN_STORAGE_KV_KEY_LOCK_H
 #define CAIRN_STORAGE_KV_KEY_LOCK_H

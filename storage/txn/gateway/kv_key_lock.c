@@ -178,6 +178,30 @@ static void run_request(struct task *task, void *arg)
         task_group_fail(&request->locking->children, &err);
 }
 
+static int send_requests(struct task *task, struct key_locking *locking, struct err *err)
+{
+    struct group_request *first = locking->requests;
+    if (!first || !first->next)
+        return first ? send_request(task, first, err) : 0;
+    task_group_init(&locking->children, task_core(task));
+    for (struct group_request *request = first->next; request; request = request->next)
+        task_group_spawn(&locking->children, task->cls, "kv_key_lock", run_request, request);
+    int code = send_request(task, first, err);
+    if (code && code != ERR_QUERY_CANCELED)
+        task_group_cancel(&locking->children, (enum err_code)code,
+                          "another part of the statement failed");
+    int child_code = task_group_wait(task, &locking->children, code ? NULL : err);
+    return code ? code : child_code;
+}
+
+static bool has_skipped_key(const struct kv_key_list *lists, uint32_t n_lists)
+{
+    for (uint32_t i = 0; i < n_lists; i++)
+        if (memchr(lists[i].results, KV_ROW_SKIPPED, lists[i].n_keys))
+            return true;
+    return false;
+}
+
 int kv_lock_keys(struct task *task, struct kv_txn *txn, const struct kv_read *read, uint8_t mode,
                  const struct kv_key_list *lists, uint32_t n_lists, struct arena *arena,
                  struct err *err)
@@ -193,16 +217,18 @@ int kv_lock_keys(struct task *task, struct kv_txn *txn, const struct kv_read *re
         allocate_columns(&lists[i], arena);
         route_keys(&locking, i);
     }
-    struct group_request *first = locking.requests;
-    if (!first || !first->next)
-        return first ? send_request(task, first, err) : 0;
-    task_group_init(&locking.children, task_core(task));
-    for (struct group_request *request = first->next; request; request = request->next)
-        task_group_spawn(&locking.children, task->cls, "kv_key_lock", run_request, request);
-    int code = send_request(task, first, err);
-    if (code && code != ERR_QUERY_CANCELED)
-        task_group_cancel(&locking.children, (enum err_code)code,
-                          "another part of the statement failed");
-    int child_code = task_group_wait(task, &locking.children, code ? NULL : err);
-    return code ? code : child_code;
+    const struct group_request *first = locking.requests;
+    if (!first || lists[0].n_columns || (!first->next && !first->first->next))
+        return send_requests(task, &locking, err);
+    /* The caller will wait for a skipped key. If it kept the locks of later keys meanwhile, it
+     * could deadlock with a client that locks the same rows in the same order. The new locks get a
+     * sequence number of their own, so that they alone can be released. */
+    uint32_t since = ++txn->seq;
+    int code = send_requests(task, &locking, err);
+    if (code || !has_skipped_key(lists, n_lists))
+        return code;
+    kv_unlock_since(task, txn, since);
+    for (uint32_t i = 0; i < n_lists; i++)
+        memset(lists[i].results, KV_ROW_SKIPPED, lists[i].n_keys);
+    return 0;
 }

@@ -650,6 +650,8 @@ static int judge_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     else if ((info.ts <= s->call->read_ts && !is_table_younger(s)) ||
              (s->g->kv->faults & TXN_FAULT_KEY_ABOVE_SNAPSHOT))
         *answer = with_row ? KV_ROW_CHANGED : KV_ROW_OK;
+    else
+        *answer = KV_ROW_EXISTS; /* The row is locked, but the snapshot may not see it. */
     return 0;
 }
 
