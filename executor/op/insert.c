@@ -76,6 +76,21 @@ static bool has_excluding_arbiter(const struct insert_op *ins)
     return false;
 }
 
+/* Fails if a row that the arbiter `index` has kept out conflicts only in the primary key. */
+static int check_null_keys(struct insert_op *ins, uint32_t index, struct batch *rows,
+                           const uint8_t *results, struct err *err)
+{
+    struct target *t = &ins->target;
+    uint32_t row;
+    /* If another arbiter treats nulls as equal, the same two rows conflict there. */
+    for (uint32_t i = 0; i < t->n_indexes; i++)
+        if (t->indexes[i].plan->nulls_not_distinct && is_arbiter(ins, i))
+            return 0;
+    if (upsert_find_null_key(t, index, rows, results, &row, err))
+        return err->code;
+    return row < rows->n_rows ? target_duplicate(t, 0, rows, row, err) : 0;
+}
+
 /* Writes rows one index after another; on a conflict in an arbiter the row is taken out again, and
  * conflict_at says where in ins->order that was. */
 static int write_rows(struct insert_op *ins, struct batch *rows, bool *live, uint32_t *conflict_at,
@@ -93,6 +108,8 @@ static int write_rows(struct insert_op *ins, struct batch *rows, bool *live, uin
                      ? write_excluding(ins, x, rows, live, results, err)
                      : target_write(t, x, unique ? KV_INSERT : KV_PUT, rows, live, results,
                                     ins->bulk, NULL, rows->arena, err);
+        if (!rc && is_arbiter(ins, x) && !is_arbiter(ins, 0))
+            rc = check_null_keys(ins, x, rows, results, err);
         if (rc)
             return rc;
         bool *undo = arena_array(rows->arena, bool, n + 1), any = false;

@@ -98,6 +98,27 @@ static bool has_duplicates(struct bytes_view *keys, uint32_t count, struct arena
     return !is_first;
 }
 
+int upsert_find_null_key(struct target *t, uint32_t index, struct batch *rows,
+                         const uint8_t *results, uint32_t *row, struct err *err)
+{
+    const struct target_index *arbiter = &t->indexes[index];
+    *row = rows->n_rows;
+    if (!index || arbiter->exclusion || arbiter->plan->nulls_not_distinct ||
+        !memchr(results, KV_ROW_EXISTS, rows->n_rows))
+        return 0;
+    struct index_input in;
+    bool *exists = arena_array(rows->arena, bool, rows->n_rows);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        exists[i] = results[i] == KV_ROW_EXISTS;
+    if (target_compute(t, index, rows, exists, &in, rows->arena, err))
+        return err->code;
+    for (uint32_t i = 0; i < in.n && *row == rows->n_rows; i++)
+        for (uint32_t k = 0; k < arbiter->plan->n_unique; k++)
+            if (target_key_value(arbiter->parts[k], rows, &in, in.rows[i]).null)
+                *row = in.rows[i];
+    return 0;
+}
+
 /* Returns whether the statement has not written any of these rows yet. With `note`, they count as
  * written from now on. */
 static bool claim_rows(struct attempt *a, struct bytes_view *keys, uint32_t count, bool note)
@@ -147,8 +168,12 @@ static int insert_into_arbiter(struct attempt *a, struct err *err)
     if (has_duplicates(a->arbiter_keys, rows->n_rows, a->arena))
         return NEEDS_ORDER;
     memset(a->is_new, true, rows->n_rows);
-    if (insert_entries(a, a->arbiter, results, err))
+    uint32_t null_row;
+    if (insert_entries(a, a->arbiter, results, err) ||
+        upsert_find_null_key(a->target, a->arbiter, rows, results, &null_row, err))
         return err->code;
+    if (null_row < rows->n_rows)
+        return NEEDS_ORDER;
     for (uint32_t i = 0; i < rows->n_rows; i++) {
         if (results[i] != KV_ROW_OK && results[i] != KV_ROW_EXISTS)
             return NEEDS_ORDER;

@@ -34,4 +34,10 @@ int upsert_batch_write(const struct upsert *upsert, const struct batch *in,
                        struct upsert_result *out, struct err *err) MUST_CHECK;
 void upsert_result_done(struct upsert_result *result);
 
+/* Stores in *row the first row that has the result KV_ROW_EXISTS in the unique index although its
+ * key has a null, or else the number of rows. Such a key includes the table key, so the row is a
+ * duplicate in the primary key and does not conflict in this index. */
+int upsert_find_null_key(struct target *t, uint32_t index, struct batch *rows,
+                         const uint8_t *results, uint32_t *row, struct err *err) MUST_CHECK;
+
 #endif
