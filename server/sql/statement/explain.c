@@ -139,19 +139,32 @@ static int discard_rows(struct portal *p, struct err *err)
     }
 }
 
-/* Undoes an attempt that met a table lock, waits for the lock's holder, and opens the portal again
- * (transactions.md, S11). */
-static int reopen_after_table_lock(struct task *task, struct session *s, struct portal *p,
-                                   const struct retry_point *point, struct err *err)
+static void close_attempt(struct task *task, struct portal *p)
 {
-    retry_point_restore(task, point, s, KV_RETRY_GATE);
-    if (p->exec && kv_rollback_to(task, s->txn.kv, p->read.read_seq, err))
+    task_mask(task);
+    exec_close(p->exec);
+    task_unmask(task);
+    p->exec = NULL;
+    catalog_unref(p->view.catalog);
+    p->view.catalog = NULL;
+}
+
+/* Undoes a failed attempt and opens the portal again. If the attempt met a table lock, waits for
+ * the lock's holder first (transactions.md, S11). */
+static int reopen(struct task *task, struct session *s, struct portal *p,
+                  const struct retry_point *point, enum kv_retry retry, struct err *err)
+{
+    bool began = p->exec != NULL;
+    if (began)
+        close_attempt(task, p);
+    retry_point_restore(task, point, s, retry);
+    if (began && kv_rollback_to(task, s->txn.kv, p->read.read_seq, err))
         return err->code;
-    if (p->exec)
+    if (began && retry == KV_RETRY_GATE)
         kv_unlock_since(task, s->txn.kv, p->read.read_seq);
-    if (object_table_lock_wait(task, s, point->lock_count, err))
+    if (retry == KV_RETRY_GATE && object_table_lock_wait(task, s, point->lock_count, err))
         return err->code;
-    return portal_open_made(task, s, p, cached_plan_ref(p->plan), err);
+    return portal_open_waiting(task, s, p, err);
 }
 
 /* Runs the portal to its end and leaves its execution open. The snapshot is acquired as it would be
@@ -163,10 +176,14 @@ static int run_discarding(struct task *task, struct session *s, struct portal *p
     int rc = portal_open(task, s, p, true, err);
     if (!rc)
         rc = discard_rows(p, err);
-    /* Triggers and functions may have done something that must not be repeated. */
-    if (rc && s->txn.kv && kv_txn_retry(s->txn.kv) == KV_RETRY_GATE &&
+    enum kv_retry retry = KV_RETRY_NONE;
+    if (rc == ERR_SERIALIZATION_FAILURE && s->txn.kv)
+        retry = kv_txn_retry(s->txn.kv);
+    /* A fragment on another node reports a table lock as KV_RETRY_STATEMENT. Triggers and functions
+     * may have done something that must not be repeated. */
+    if ((retry == KV_RETRY_GATE || retry == KV_RETRY_STATEMENT) &&
         s->portal_count == point.portal_count && retry_point_is_reachable(&point, s, p)) {
-        rc = reopen_after_table_lock(task, s, p, &point, err);
+        rc = reopen(task, s, p, &point, retry, err);
         if (!rc)
             rc = discard_rows(p, err);
     }
