@@ -128,7 +128,7 @@ static void encode_start(struct remote_stream *s, struct buf *out)
     buf_put_le32(out, x->env.lanes.count_max);
     buf_put_le32(out, x->env.lanes.cost_min);
     if (x->env.txn)
-        (void)kv_snapshot_delegate(x->env.txn, out);
+        (void)kv_snapshot_delegate(x->env.txn, &x->read, out);
     buf_done(&part);
 }
 

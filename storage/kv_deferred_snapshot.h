@@ -20,7 +20,7 @@ enum kv_snapshot_use {
     KV_SNAPSHOT_FOR_SCANS,
     /* As KV_SNAPSHOT_FOR_SCANS, and the first scan is the statement's only one. */
     KV_SNAPSHOT_FOR_ONE_SCAN,
-    /* The statement inserts at least one row and scans nothing. */
+    /* The statement is an INSERT that scans nothing. */
     KV_SNAPSHOT_UNUSED,
 };
 
@@ -48,10 +48,10 @@ void kv_snapshot_abandon(struct kv_txn *txn);
 
 /* ---- plan fragments on other nodes ---- */
 
-/* Returns whether a snapshot is deferred and can be acquired by a fragment, because all tables of
- * the statement are in one group. In that case, appends the request for kv_snapshot_serve to `out`
- * unless that is NULL. */
-bool kv_snapshot_delegate(const struct kv_txn *txn, struct buf *out);
+/* Returns whether `read` is the deferred snapshot and can be acquired by a fragment, because all
+ * tables of the statement are in one group. In that case, appends the request for kv_snapshot_serve
+ * to `out` unless that is NULL. */
+bool kv_snapshot_delegate(const struct kv_txn *txn, const struct kv_read *read, struct buf *out);
 /* Acquires the snapshot on the fragment's node. Replaces the provisional snapshot in *read, with
  * memory from `arena`, and appends the response for kv_snapshot_adopt to `answer`. Fails with
  * serialization_failure (40001) if a table lock is in the way. */

@@ -187,7 +187,7 @@ static int open_sources(struct exchange_op *e, struct err *err)
     if (kv_flush_writes(x->env.task, x->env.txn, err))
         return err->code;
     /* A single fragment can acquire a deferred snapshot, because its response is read next. */
-    if (x->env.txn && (n > 1 || !kv_snapshot_delegate(x->env.txn, NULL)) &&
+    if (x->env.txn && (n > 1 || !kv_snapshot_delegate(x->env.txn, &x->read, NULL)) &&
         kv_snapshot_acquire(x->env.task, x->env.txn, err))
         return err->code;
     for (uint32_t i = 0; i < n; i++) {

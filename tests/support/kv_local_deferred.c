@@ -19,7 +19,7 @@ void kv_snapshot_abandon(struct kv_txn *txn)
 {
 }
 
-bool kv_snapshot_delegate(const struct kv_txn *txn, struct buf *out)
+bool kv_snapshot_delegate(const struct kv_txn *txn, const struct kv_read *read, struct buf *out)
 {
     return false;
 }

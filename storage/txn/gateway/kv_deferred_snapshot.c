@@ -86,9 +86,9 @@ int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err)
  *     answer  := read_ts (u64), the response to TXN_OP_OPEN
  */
 
-bool kv_snapshot_delegate(const struct kv_txn *txn, struct buf *out)
+bool kv_snapshot_delegate(const struct kv_txn *txn, const struct kv_read *read, struct buf *out)
 {
-    if (!txn->deferred_read || txn->named_groups.len != sizeof(uint32_t) ||
+    if (txn->deferred_read != read || txn->named_groups.len != sizeof(uint32_t) ||
         !OPTIMIZATION(snapshot_with_first_request))
         return false;
     if (out) {
