@@ -45,6 +45,10 @@ void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
     assert(!txn->deferred_read && !read->n_opened);
     if (read->read_ts == txn->read_ts)
         txn->deferred_read = read;
+    /* The first statement's snapshot can be above this one if it came from a leader whose clock is
+     * more than max_clock_offset ahead. */
+    if (read->read_ts < txn->oldest_ts)
+        txn->oldest_ts = read->read_ts;
 }
 
 void kv_snapshot_abandon(struct kv_txn *txn)
