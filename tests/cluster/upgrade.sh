@@ -1,14 +1,17 @@
 #!/bin/sh
 # upgrade.sh NEW OLD tests a rolling upgrade between two build directories while clients write. The
 # cluster is upgraded and downgraded node by node ROUNDS times, and is then upgraded and finalized.
-# DDL runs at every mix of versions. In the end, the old version must be refused.
+# DDL and the workloads of workloads.sh run at every mix of versions and during the finalization. In
+# the end, the old version must be refused. OLD must be the release before NEW.
 [ $# -eq 2 ] || { echo "usage: $0 NEW_BUILD_DIR OLD_BUILD_DIR" >&2; exit 2; }
 . "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/workloads.sh"
 new=$1 old=$2
 start_cluster "$old"
 export BUILD="$new"
 make_tables
-start_load
+WRITERS=3 start_load
+start_workloads
 
 changes=0
 switch_to() { # BUILD_DIR NODE
@@ -24,8 +27,9 @@ switch_to() { # BUILD_DIR NODE
             -c "INSERT INTO t$changes (note) VALUES ('x')" -c "CREATE INDEX ON t$changes (note)" \
             -c "CREATE VIEW v$changes AS SELECT * FROM t$changes"
     done
+    await_progress
 }
-new_form() { sql "$(node_url 1)" -c 'SELECT FROM lo_create(0)' 2>&1; }
+new_form() { sql "$(node_url 1)" -c 'CREATE TABLE tenants (id int PRIMARY KEY) WITH (distribute_by = id)' 2>&1; }
 has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
 }
@@ -50,6 +54,7 @@ for n in 3 1 2; do
 done
 check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
 check 'a new form' '' "$(new_form)"
+await_progress
 
 stop_node 2
 BUILD=$old
@@ -60,6 +65,8 @@ check 'the old version ends' 1 "$(tail -n 3 "$(node_store 2).log" | grep -c 'sto
 start_node 2
 eventually status status
 check 'the new version has every table' "$changes" "$(has_all_changes 2)"
+await_progress
+check_workloads
 stop_load && check_load 40001,57P01 >"$DIR/check"
 round_is "$(cat "$DIR/check")" $?
 end_rounds
