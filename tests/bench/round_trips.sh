@@ -67,12 +67,20 @@ write_script() { # NAME NODE FIRST_RUN
     printf '%s\n' '\timing on' '\o /dev/null'
     for run in $(seq 0 "$RUNS"); do
         printf '\\set i %d\n' $(($3 + run))
-        expand_repeats "$CASES/$1.sql"
+        expand_repeats "$CASES/${1#colocated_}.sql"
         printf '\\! curl -s --noproxy "*" http://127.0.0.1:%d/metrics | grep ^cairn_sql_round_trips\n' $((BASE + 199 + $2))
     done
 }
 
 median() { cut -d ' ' -f "$1" "$RUN/samples" | sort -g | sed -n "$(((RUNS + 1) / 2))p"; }
+
+measure_case() { # NAME NODE FIRST_RUN LABEL
+    write_script "$1" "$2" "$3" | psql -Xq -v ON_ERROR_STOP=1 "$(node_url "$2")" >"$RUN/output" || fail "$1 failed"
+    awk '/^Time:/ { ms += $2 }
+         /^cairn_/ { if (runs++) print $2 - before, ms; before = $2; ms = 0 }' "$RUN/output" >"$RUN/samples"
+    [ "$(wc -l <"$RUN/samples")" -eq "$RUNS" ] || fail "the metric sql_round_trips was not read"
+    echo "$1 $4 $(median 1) $(median 2)"
+}
 
 measure() { # DELAY
     start_cluster "$1"
@@ -83,15 +91,18 @@ measure() { # DELAY
     # As in the simulator, the other node leads neither the data nor the sequences.
     leader=$(echo "$leaders" | cut -d ' ' -f 2)
     other=$(seq 3 | grep -v "[$leader${leaders%% *}]" | tail -n 1)
-    for role in leader other; do for name in $(case_names); do
-        case $role in leader) gateway=$leader first=101 ;; other) gateway=$other first=301 ;; esac
-        write_script "$name" "$gateway" $first |
-            psql -Xq -v ON_ERROR_STOP=1 "$(node_url "$gateway")" >"$RUN/output" || fail "$name failed"
-        awk '/^Time:/ { ms += $2 }
-             /^cairn_/ { if (runs++) print $2 - before, ms; before = $2; ms = 0 }' "$RUN/output" >"$RUN/samples"
-        [ "$(wc -l <"$RUN/samples")" -eq "$RUNS" ] || fail "the metric sql_round_trips was not read"
-        echo "$name $role $1 $(median 1) $(median 2)" >>"$RUN/results"
-    done; done
+    for name in $(case_names | grep -v ^colocated_); do
+        measure_case "$name" "$leader" 101 "leader $1"
+        measure_case "$name" "$other" 301 "other $1"
+    done >>"$RUN/results"
+    psql -Xq -v ON_ERROR_STOP=1 -v tablets=3 -f "$TPCC/colocate.sql" "$(node_url 2)" || fail "co-location failed"
+    # Any node may lead the warehouse, so the best node counts as its leader.
+    for name in $(case_names | grep ^colocated_); do
+        for gateway in 1 2 3; do
+            measure_case "$name" $gateway $((301 + 200 * gateway)) "other $1"
+        done >"$RUN/nodes"
+        sort -n -k 4 "$RUN/nodes" | sed '1s/ other / leader /; 2d' >>"$RUN/results"
+    done
     [ "$(list_leaders)" = "$leaders" ] || fail "a leader changed during the measurement"
     stop_cluster
 }

@@ -20,6 +20,7 @@
 #include "tests/sim/cluster/sql_script.h"
 
 #define FOLDER "tests/bench/round_trips/"
+#define COLOCATED "colocated_"
 #define SHORT_DELAY_NS (10 * SIM_US)
 #define LONG_DELAY_NS (5 * SIM_MS)
 /* The pause between two transactions, in which the first is resolved in all of its groups. */
@@ -30,6 +31,7 @@ enum {
     NAME_BYTES = 40,
     RUNS = 5,
     FIRST_RUN = 101, /* The first value of :i, which is above all loaded order numbers. */
+    FIRST_COLOCATED_RUN = 501,
     LEADER_MACHINE = 1,
     OTHER_MACHINE = 2,
     GROUPS = PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_DEFAULT - 1,
@@ -41,12 +43,17 @@ struct measurement {
     int64_t trips, ns;
 };
 
+struct trips {
+    long counted, timed;
+};
+
 /* One line of limits.txt, and its results. */
 struct trip_case {
     char name[NAME_BYTES];
     long raft_rounds, limit[GATEWAY_COUNT], goal;
-    long runs;
-    long counted[GATEWAY_COUNT], timed[GATEWAY_COUNT];
+    bool is_colocated;
+    long next_run; /* The next value of :i. */
+    struct trips trips[GATEWAY_COUNT];
 };
 
 struct trip_run {
@@ -69,6 +76,8 @@ static void read_limits(struct trip_run *r)
         struct trip_case *c = &r->cases[r->n_cases++];
         char *at = line + strcspn(line, " ");
         snprintf(c->name, sizeof c->name, "%.*s", (int)(at - line), line);
+        c->is_colocated = strncmp(c->name, COLOCATED, strlen(COLOCATED)) == 0;
+        c->next_run = c->is_colocated ? FIRST_COLOCATED_RUN : FIRST_RUN;
         c->raft_rounds = strtol(at, &at, 10);
         c->limit[GATEWAY_LEADER] = strtol(at, &at, 10);
         c->limit[GATEWAY_OTHER] = strtol(at, &at, 10);
@@ -93,8 +102,8 @@ static void connect_to(struct trip_run *r, uint32_t machine)
 
 static void run_file(struct trip_run *r, const char *name, long run)
 {
-    const struct sql_variable variables[] = {
-        {"i", run}, {"warehouses", 1}, {"items", 100}, {"customers", 10}, {0}};
+    const struct sql_variable variables[] = {{"i", run},        {"warehouses", 1}, {"items", 100},
+                                             {"customers", 10}, {"tablets", 3},    {0}};
     struct buf statements = {0};
     char path[sizeof FOLDER + NAME_BYTES + sizeof ".sql"];
     snprintf(path, sizeof path, FOLDER "%s.sql", name);
@@ -143,7 +152,7 @@ static struct measurement measure(struct trip_run *r, struct trip_case *c, uint6
     for (uint32_t i = 0; i < RUNS; i++) {
         int64_t trips_before = count_trips(r);
         uint64_t start = sim_now(r->w->sim);
-        run_file(r, c->name, FIRST_RUN + c->runs++);
+        run_file(r, c->name + (c->is_colocated ? strlen(COLOCATED) : 0), c->next_run++);
         ns[i] = (int64_t)(sim_now(r->w->sim) - start);
         pause_for(r, PAUSE_NS);
         trips[i] = count_trips(r) - trips_before;
@@ -151,16 +160,34 @@ static struct measurement measure(struct trip_run *r, struct trip_case *c, uint6
     return (struct measurement){find_median(trips), find_median(ns)};
 }
 
-static void measure_cases(struct trip_run *r, enum gateway gateway)
+static struct trips count_case(struct trip_run *r, struct trip_case *c, uint32_t machine)
 {
     const int64_t trip_ns = 2 * (LONG_DELAY_NS - SHORT_DELAY_NS);
-    connect_to(r, gateway == GATEWAY_LEADER ? LEADER_MACHINE : OTHER_MACHINE);
+    connect_to(r, machine);
+    measure(r, c, SHORT_DELAY_NS); /* The first runs fill the caches. */
+    struct measurement near = measure(r, c, SHORT_DELAY_NS);
+    struct measurement far = measure(r, c, LONG_DELAY_NS);
+    return (struct trips){near.trips, (far.ns - near.ns + trip_ns / 2) / trip_ns - c->raft_rounds};
+}
+
+static void count_cases(struct trip_run *r, enum gateway gateway, uint32_t machine)
+{
     for (struct trip_case *c = r->cases; c < r->cases + r->n_cases; c++) {
-        measure(r, c, SHORT_DELAY_NS); /* The first runs fill the caches. */
-        struct measurement near = measure(r, c, SHORT_DELAY_NS);
-        struct measurement far = measure(r, c, LONG_DELAY_NS);
-        c->counted[gateway] = near.trips;
-        c->timed[gateway] = (far.ns - near.ns + trip_ns / 2) / trip_ns - c->raft_rounds;
+        if (!c->is_colocated)
+            c->trips[gateway] = count_case(r, c, machine);
+    }
+}
+
+/* Any node may lead the warehouse, so the best node counts as its leader, and the worst as the
+ * other node. */
+static void count_colocated_case(struct trip_run *r, struct trip_case *c)
+{
+    for (uint32_t machine = 0; machine < r->w->n; machine++) {
+        struct trips trips = count_case(r, c, machine);
+        if (!machine || trips.counted < c->trips[GATEWAY_LEADER].counted)
+            c->trips[GATEWAY_LEADER] = trips;
+        if (!machine || trips.counted > c->trips[GATEWAY_OTHER].counted)
+            c->trips[GATEWAY_OTHER] = trips;
     }
 }
 
@@ -171,8 +198,14 @@ static void run_client(struct task *task, void *arg)
     connect_to(r, LEADER_MACHINE);
     run_file(r, "setup", 0);
     run_file(r, "../tpcc/load", 0);
-    measure_cases(r, GATEWAY_LEADER);
-    measure_cases(r, GATEWAY_OTHER);
+    count_cases(r, GATEWAY_LEADER, LEADER_MACHINE);
+    count_cases(r, GATEWAY_OTHER, OTHER_MACHINE);
+    set_delay(r->w, SHORT_DELAY_NS);
+    run_file(r, "../tpcc/colocate", 0);
+    for (struct trip_case *c = r->cases; c < r->cases + r->n_cases; c++) {
+        if (c->is_colocated)
+            count_colocated_case(r, c);
+    }
     sql_done(&r->client);
     r->is_done = true;
 }
@@ -183,11 +216,13 @@ static void report(const struct trip_run *r)
     printf("%-20s %9s %6s %6s %10s %6s %6s %6s\n", "transaction", "counted", "timed", "limit",
            "counted", "timed", "limit", "goal");
     for (const struct trip_case *c = r->cases; c < r->cases + r->n_cases; c++) {
-        printf("%-20s %9ld %6ld %6ld %10ld %6ld %6ld %6ld\n", c->name, c->counted[GATEWAY_LEADER],
-               c->timed[GATEWAY_LEADER], c->limit[GATEWAY_LEADER], c->counted[GATEWAY_OTHER],
-               c->timed[GATEWAY_OTHER], c->limit[GATEWAY_OTHER], c->goal);
+        const struct trips *leader = &c->trips[GATEWAY_LEADER];
+        const struct trips *other = &c->trips[GATEWAY_OTHER];
+        printf("%-20s %9ld %6ld %6ld %10ld %6ld %6ld %6ld\n", c->name, leader->counted,
+               leader->timed, c->limit[GATEWAY_LEADER], other->counted, other->timed,
+               c->limit[GATEWAY_OTHER], c->goal);
         for (enum gateway g = 0; g < GATEWAY_COUNT; g++) {
-            if (c->counted[g] > c->limit[g] || c->timed[g] > c->limit[g])
+            if (c->trips[g].counted > c->limit[g] || c->trips[g].timed > c->limit[g])
                 cluster_work_fail(r->w->work, "%s takes more than %ld round trips", c->name,
                                   c->limit[g]);
         }
