@@ -171,8 +171,12 @@ static void *serve_queue(void *arg)
     for (;;) {
         while (!q->head && !q->stopping) {
             q->idle_count++;
-            pthread_cond_wait(&q->ready, &q->lock);
+            pthread_mutex_unlock(&q->lock);
+            while (sem_wait(&q->ready) != 0 && errno == EINTR)
+                continue;
+            pthread_mutex_lock(&q->lock);
             q->idle_count--;
+            q->wake_count--;
         }
         struct uv_job *job = q->head;
         if (!job)
@@ -215,7 +219,7 @@ static void open_queue(struct uv_queue *q, struct env *env, const char *name, ui
     q->tail = &q->head;
     snprintf(q->name, sizeof q->name, "%s", name);
     pthread_mutex_init(&q->lock, NULL);
-    pthread_cond_init(&q->ready, NULL);
+    sem_init(&q->ready, 0, 0);
     pthread_cond_init(&q->quiet, NULL);
     q->threads = mem_zalloc(thread_max, sizeof *q->threads);
 }
@@ -227,14 +231,15 @@ static void push_job(struct uv_queue *q, job_fn *fn, void *arg)
     pthread_mutex_lock(&q->lock);
     *q->tail = job;
     q->tail = &job->next;
-    bool wakes = q->idle_count > 0;
-    if (!wakes && q->thread_count < q->thread_max && !add_thread(q) && q->thread_count == 0) {
+    bool wakes = q->idle_count > q->wake_count;
+    q->wake_count += wakes;
+    if (!q->idle_count && q->thread_count < q->thread_max && !add_thread(q) && !q->thread_count) {
         fprintf(stderr, "cairn: cannot start a worker thread: %s\n", strerror(errno));
         abort();
     }
     pthread_mutex_unlock(&q->lock);
     if (wakes) /* only now: it may run at once on this CPU, and needs the lock first */
-        pthread_cond_signal(&q->ready);
+        sem_post(&q->ready);
 }
 
 static void wait_quiet(struct uv_queue *q)
@@ -249,12 +254,13 @@ static void close_queue(struct uv_queue *q)
 {
     pthread_mutex_lock(&q->lock);
     q->stopping = true;
-    pthread_cond_broadcast(&q->ready);
+    for (; q->wake_count < q->idle_count; q->wake_count++)
+        sem_post(&q->ready);
     pthread_mutex_unlock(&q->lock);
     for (uint32_t i = 0; i < q->thread_count; i++)
         pthread_join(q->threads[i], NULL);
     free(q->threads);
-    pthread_cond_destroy(&q->ready);
+    sem_destroy(&q->ready);
     pthread_cond_destroy(&q->quiet);
     pthread_mutex_destroy(&q->lock);
 }

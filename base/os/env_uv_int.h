@@ -3,6 +3,7 @@
 #define CAIRN_BASE_OS_ENV_UV_INT_H
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <uv.h>
 
@@ -24,7 +25,10 @@ struct uv_job {
 struct uv_queue {
     struct env *env;
     pthread_mutex_t lock;
-    pthread_cond_t ready;
+    /* Idle threads sleep here. A condition variable would cost a third system call for each job,
+     * because glibc reacquires the lock as if it were contended. */
+    sem_t ready;
+    uint32_t wake_count; /* The number of idle threads for which `ready` has been posted. */
     pthread_cond_t quiet; /* no job is queued or runs */
     struct uv_job *head, **tail;
     uint32_t thread_max, thread_count, idle_count, busy_count;
