@@ -8,6 +8,7 @@
 #include "storage/txn/gateway/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/kv_size.h"
+#include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/recovery/txn_recovery.h"
@@ -164,6 +165,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     txn_maintenance_register(kv);
     kv_export_register(kv);
     kv_sizes_register(kv);
+    read_leases_register(kv);
     *out = kv;
     return 0;
 }

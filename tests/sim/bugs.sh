@@ -52,6 +52,10 @@ txn trail-unread 300
 txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400
+for bug in read-index-unapplied closes-above-commits read-lease-unrevoked read-lease-forgotten read-lease-late-grant \
+    staleness-unbounded follower-skips-own-writes; do
+    txn $bug 500
+done
 cluster newer-unchecked 512 2
 cluster lists-void-kept 16384 1 "--lists --big"
 if [ "${2:-all}" = all ]; then

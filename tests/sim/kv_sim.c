@@ -414,6 +414,7 @@ void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result
     sim->work = kv_work_create(&(struct kv_work_world){
         .seed = config->seed,
         .clients = sim->clients,
+        .followers = config->followers,
         .prng = &sim->rng,
         .result = result,
         .now_ns = read_world,

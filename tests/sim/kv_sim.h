@@ -27,6 +27,7 @@ struct kv_sim_config {
     uint32_t n_nodes; /* 0 = 3 */
     uint32_t work_ms; /* virtual; 0 = 4000 */
     bool no_nemesis;
+    bool followers; /* Most clients read from followers (kv_work_follower.c). */
     bool verbose;
 };
 

@@ -18,7 +18,7 @@
 #include "tests/sim/kv_sim.h"
 #include "tests/sim/kv_work.h"
 
-enum { SIM_NODES_MAX = 5, SIM_GROUPS = 4, SIM_METHODS = 64 };
+enum { SIM_NODES_MAX = 5, SIM_GROUPS = 4, SIM_METHODS = 256 };
 #define SIM_MS UINT64_C(1000000)
 
 struct sim;

@@ -11,6 +11,7 @@
 static const struct {
     const char *name;
     uint64_t fault;
+    bool needs_followers;
 } bugs[] = {
     {"lost-prepare", TXN_FAULT_LOST_PREPARE},
     {"lock-only-left-out", TXN_FAULT_LOCK_ONLY_LEFT_OUT},
@@ -48,6 +49,13 @@ static const struct {
     {"scan-passes-buffer", TXN_FAULT_SCAN_PASSES_BUFFER},
     {"rollback-drops-buffer", TXN_FAULT_ROLLBACK_DROPS_BUFFER},
     {"lost-response-aborts", TXN_FAULT_LOST_RESPONSE_ABORTS},
+    {"read-index-unapplied", TXN_FAULT_READ_INDEX_UNAPPLIED, true},
+    {"closes-above-commits", TXN_FAULT_CLOSES_ABOVE_COMMITS, true},
+    {"read-lease-unrevoked", TXN_FAULT_READ_LEASE_UNREVOKED, true},
+    {"read-lease-forgotten", TXN_FAULT_READ_LEASE_FORGOTTEN, true},
+    {"read-lease-late-grant", TXN_FAULT_READ_LEASE_LATE_GRANT, true},
+    {"staleness-unbounded", TXN_FAULT_STALENESS_UNBOUNDED, true},
+    {"follower-skips-own-writes", TXN_FAULT_FOLLOWER_SKIPS_OWN_WRITES, true},
 };
 enum { BUGS = sizeof bugs / sizeof *bugs };
 
@@ -123,6 +131,7 @@ static int run_bugs(struct kv_sim_config *config, uint64_t seeds, const char *on
             continue;
         hunted++;
         config->faults = bugs[i].fault;
+        config->followers = bugs[i].needs_followers;
         while (!result.failed && seed < seeds) {
             config->seed = ++seed;
             memset(&result, 0, sizeof result);
@@ -160,6 +169,8 @@ int main(int argc, char **argv)
             config.work_ms = (uint32_t)atoi(argv[++i]);
         } else if (!strcmp(argv[i], "--nodes") && i + 1 < argc) {
             config.n_nodes = (uint32_t)atoi(argv[++i]);
+        } else if (!strcmp(argv[i], "--followers")) {
+            config.followers = true;
         } else if (!strcmp(argv[i], "--calm")) {
             config.no_nemesis = true;
         } else if (!strcmp(argv[i], "--verbose")) {
@@ -168,7 +179,7 @@ int main(int argc, char **argv)
             fprintf(
                 stderr,
                 "usage: kv_sim [--seeds A..B] [--bugs] [--bug NAME] [--ms N] [--nodes N] [--calm] "
-                "[--verbose]\n");
+                "[--followers] [--verbose]\n");
             return 2;
         }
     }

@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "storage/tablet/group_follower.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_command.h"
 #include "tests/sim/kv_sim_int.h"
@@ -321,6 +322,25 @@ static void commit_to(struct sim_group *g, uint64_t count)
     for (uint32_t node = 1; node <= g->sim->n_nodes; node++)
         if (sim_connected(g->sim, node, g->leader))
             schedule_apply(g->sim, node, g->id, node == g->leader ? 0 : sim_delay(g->sim));
+}
+
+void group_announce_commit(struct group *group)
+{
+    if (group->shared->leader == group->node->id)
+        commit_to(group->shared, group->shared->n_committed);
+}
+
+bool group_has_applied(const struct group *group, raft_index index)
+{
+    return group->applied >= index;
+}
+
+bool group_wait_applied(struct task *task, struct group *group, raft_index index, uint64_t until_ns)
+{
+    while (group->applied < index && env_mono_ns(task->env) < until_ns)
+        if (task_sleep(task, SIM_MS / 4, NULL))
+            break;
+    return group->applied >= index;
 }
 
 struct commit_event {
@@ -712,6 +732,11 @@ node_set store_nodes(const struct store *store)
 uint64_t store_patience_any_us(const struct store *store)
 {
     return 0;
+}
+
+bool store_has_quorum_since(const struct store *store, uint64_t since_us)
+{
+    return sim_has_quorum(store->node->sim, store->node->id);
 }
 
 uint64_t store_paused_us(const struct store *store)

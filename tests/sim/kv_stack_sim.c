@@ -2,7 +2,7 @@
  * on the simulator of machines (env_sim.h). Nodes crash and vanish, disks stall and lose what was
  * not synced, links are cut, clocks are off; then all heals and everything is read.
  *
- *     kv_stack_sim [--seeds A..B] [--fault BITS] [--verbose]
+ *     kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] [--verbose]
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +21,8 @@
 #include "tests/sim/kv_work.h"
 
 enum { PORT = 26257, NODES = 3, DATA_GROUPS = 3 };
+
+static bool reads_followers; /* --followers */
 
 struct world;
 
@@ -376,6 +378,7 @@ static void run_seed(uint64_t seed, uint64_t faults, bool verbose, struct kv_sim
     w->work = kv_work_create(&(struct kv_work_world){
         .seed = seed,
         .clients = 1 + (uint32_t)prng_below(&w->prng, 3),
+        .followers = reads_followers,
         .prng = &w->prng,
         .result = result,
         .now_ns = read_world,
@@ -437,10 +440,14 @@ int main(int argc, char **argv)
                 to = strtoull(end + 2, NULL, 10);
         } else if (!strcmp(argv[i], "--fault") && i + 1 < argc) {
             faults = strtoull(argv[++i], NULL, 0);
+        } else if (!strcmp(argv[i], "--followers")) {
+            reads_followers = true;
         } else if (!strcmp(argv[i], "--verbose")) {
             verbose = true;
         } else {
-            fprintf(stderr, "usage: kv_stack_sim [--seeds A..B] [--fault BITS] [--verbose]\n");
+            fprintf(stderr,
+                    "usage: kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] "
+                    "[--verbose]\n");
             return 2;
         }
     }

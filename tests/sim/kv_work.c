@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "tests/sim/kv_two_phase.h"
 #include "tests/sim/kv_work_int.h"
 
@@ -802,7 +803,13 @@ static void run_client(struct task *task, void *arg)
             break;
         if (!c.w->ready)
             continue;
-        do_one(&c);
+        int code = 0;
+        if (c.w->world.followers && chance(&c, 0.9))
+            code = kv_work_read_follower(&c);
+        else
+            do_one(&c);
+        if (code)
+            judge_error(&c, code, "follower read");
     }
     if (c.running)
         --*c.running;
@@ -859,6 +866,9 @@ struct kv_work *kv_work_create(const struct kv_work_world *world)
     if (!w)
         abort();
     w->world = *world;
+    if (world->followers &&
+        optimization_configure("follower_reads=eager,read_leases=eager,read_lease_reads=1", NULL))
+        abort();
     kv_rows_table_init(&w->accounts, 20001, 2, 3);
     kv_rows_table_init(&w->journal, 20002, 4, 3);
     kv_rows_table_init(&w->counters, 20003, 2, 1);

@@ -48,6 +48,14 @@ struct keep {
     uint64_t until_ns;
 };
 
+enum { FOLLOWER_STEP_MS = 50, FOLLOWER_STEPS = 1000 };
+
+/* Lower bounds for the sum of the counters. */
+struct follower_history {
+    int64_t seen;                 /* The largest sum that a read has returned. */
+    int64_t sums[FOLLOWER_STEPS]; /* A sum that was reached by the end of each step of time. */
+};
+
 struct kv_work {
     struct kv_work_world world;
     uint32_t n_made;
@@ -62,6 +70,7 @@ struct kv_work {
     struct op ops[OPS_MAX];
     int64_t counter_acked[COUNTERS], counter_unknown[COUNTERS];
     int64_t child_next;
+    struct follower_history followers;
 };
 
 struct client {
@@ -85,6 +94,8 @@ typedef uint8_t kv_work_finish_fn(struct client *c, struct kv_txn *txn, int code
                                   const char *where);
 /* Runs one transaction with buffered, combined or postponed writes (kv_work_combined.c). */
 void kv_work_combined(struct client *c, kv_work_finish_fn *finish);
+/* Runs one transaction that reads from followers, and returns its error code. */
+int kv_work_read_follower(struct client *c);
 
 static inline uint64_t draw(struct client *c, uint64_t below)
 {

@@ -848,6 +848,21 @@ static void apply_keep(struct applying *a, const uint8_t *bytes, size_t size)
     a->answer->verdict = TXN_DONE;
 }
 
+static void apply_lease(struct applying *a)
+{
+    struct buf_reader in = a->c->items;
+    struct txn_item item;
+    uint8_t key[TXN_KEY_MAX];
+    a->answer->verdict = TXN_DONE;
+    if (!txn_item_take(&in, &item))
+        return;
+    uint32_t key_len = txn_key_storage(key, 'L', item.storage);
+    if (item.op == LOCK_OP_PUT)
+        group_state_put(a->apply, key, key_len, "", 0);
+    else
+        group_state_del(a->apply, key, key_len);
+}
+
 static void apply_alloc(struct applying *a)
 {
     const uint8_t *value;
@@ -954,6 +969,9 @@ void txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_comm
         break;
     case TXN_KEEP:
         apply_keep(&a, bytes, size);
+        break;
+    case TXN_LEASE:
+        apply_lease(&a);
         break;
     case TXN_ALLOC:
         apply_alloc(&a);

@@ -29,6 +29,7 @@
  *     'S' + gateway, boot epoch, slot: outcome      'G' generation         'I' next storage id
  *     'B' + storage: bulk rows of a running transaction    'H' rows held in a side tablet
  *     'K' locks kept over a change of leader: the bytes of their KEEP entry
+ *     'L' + table: read leases may exist (no value)
  *     'Y' + storage: since when it is there (u64) and how it came (u8 enum txn_made)
  *
  * Table locks (gates) are kept locks with TXN_GATES. All that a transaction has in a group lie in
@@ -59,7 +60,8 @@ enum txn_kind {
     TXN_SPILL_DROP, /* they go again: nobody will commit them */
     TXN_SETTLE,     /* after its commit: spilled rows into their tablets */
     TXN_KEEP,       /* locks that stay when the leader changes */
-    TXN_KIND_LAST = TXN_KEEP,
+    TXN_LEASE,      /* Writes or removes the 'L' key of a table (read_leases.h). Level 10. */
+    TXN_KIND_LAST = TXN_LEASE,
 };
 
 enum { LOCK_SHARD_CHANGES = 0xffff };

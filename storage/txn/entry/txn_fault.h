@@ -73,6 +73,19 @@ enum txn_fault {
 /* Resharding places rows by the hash method of the old tablets. */
 #define TXN_FAULT_COPY_KEEPS_HASH TXN_FAULT_BIT(51)
 
+/* A follower reads at a closed timestamp before it has applied the log index. */
+#define TXN_FAULT_READ_INDEX_UNAPPLIED TXN_FAULT_BIT(54)
+/* A leader closes a timestamp although a commit below it is in progress. */
+#define TXN_FAULT_CLOSES_ABOVE_COMMITS TXN_FAULT_BIT(55)
+#define TXN_FAULT_READ_LEASE_UNREVOKED TXN_FAULT_BIT(56) /* A commit ignores read leases. */
+/* A new leader ignores the read leases of its predecessor. */
+#define TXN_FAULT_READ_LEASE_FORGOTTEN TXN_FAULT_BIT(57)
+/* A node accepts a read lease whose revocation has overtaken it. */
+#define TXN_FAULT_READ_LEASE_LATE_GRANT TXN_FAULT_BIT(58)
+#define TXN_FAULT_STALENESS_UNBOUNDED TXN_FAULT_BIT(59) /* A stale read ignores its bound. */
+/* A follower serves a table that the reading transaction has written. */
+#define TXN_FAULT_FOLLOWER_SKIPS_OWN_WRITES TXN_FAULT_BIT(60)
+
 /* The row of a sequence does not cover the values that its counter has reserved. */
 #define TXN_FAULT_CEILING_UNLOGGED TXN_FAULT_BIT(61)
 /* A counter survives a write to its row by another transaction. */

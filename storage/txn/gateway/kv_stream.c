@@ -5,6 +5,7 @@
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/leader/txn_leader.h"
 
@@ -43,7 +44,10 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
 {
     struct kv *kv = s->scan->kv;
     struct txn_group *g = txn_local_group(kv, s->group);
-    *opened = false;
+    int code = kv_stream_open_follower(task, s, err);
+    *opened = s->local != NULL;
+    if (code || *opened)
+        return code;
     if (!g || !g->leading || !OPTIMIZATION(local_scan))
         return 0;
     if (!(s->scan->read.txn.number & KV_TXN_FOR_OTHER_NODE))
@@ -237,7 +241,7 @@ static void start_fetch(struct task *task, struct kv_stream *s)
 void kv_stream_start(struct task *task, struct kv_stream *s)
 {
     struct txn_group *g = txn_local_group(s->scan->kv, s->group);
-    if (s->opened || (g && g->leading))
+    if (s->opened || (g && g->leading) || kv_stream_prefers_follower(s))
         return;
     s->opened = true;
     start_fetch(task, s);

@@ -7,6 +7,7 @@
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_follower_int.h"
 
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 {
@@ -241,7 +242,8 @@ static int open_group(struct task *task, struct opening *o, struct err *err)
         call.body = body.data;
         call.body_len = body.len;
     }
-    int code = txn_send(task, o->txn->kv, &call, true, &result, err);
+    int code = o->txn->follower.start ? kv_follower_open_group(task, o->txn, &call, &result, err)
+                                      : txn_send(task, o->txn->kv, &call, true, &result, err);
     if (enrolls && !code)
         o->txn->serial->groups[o->group].ticket = result.incarnation;
     buf_done(&body);
@@ -401,6 +403,8 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bo
                            const struct kv_schema *const *schemas, uint32_t n_schemas,
                            struct err *err)
 {
+    if (kv_follower_take_snapshot(txn))
+        return 0;
     uint32_t max = count_groups(txn, schemas, n_schemas);
     if (names && txn->serializable && kv_serial_begin(task, txn, max, err))
         return err->code;

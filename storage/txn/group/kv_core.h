@@ -214,6 +214,15 @@ struct kv_locked_ahead {
     uint8_t isolation, mode, wait;
 };
 
+/* The state of a transaction's follower reads (kv_follower.c, kv_follower_scan.c). */
+struct kv_follower_state {
+    const struct kv_follower_start *start; /* Set while a statement begins on a follower. */
+    hlc_time stale_ts;                     /* The last snapshot that was chosen as a stale one. */
+    /* The number of scans at the snapshot `counted_ts` that went to a leader, hashed by group. */
+    hlc_time counted_ts;
+    uint8_t remote_scans[16];
+};
+
 struct kv_txn {
     struct kv *kv;
     struct kv_core *core;
@@ -280,6 +289,7 @@ struct kv_txn {
     /* The number of `holds`, which list the locks that the last read relies on. */
     uint16_t n_holds;
     const struct kv_hold *holds;
+    struct kv_follower_state follower;
     struct kv_exported *exported; /* The most recently exported snapshot (kv_export.c). */
     struct kv_private *privates;
     struct temp_storage *temps; /* The list of temporary tables that the transaction has changed. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
 
 static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time outcome_ts,
@@ -90,6 +91,7 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
         break;
     case TXN_FINISH:
     case TXN_KEEP:
+    case TXN_LEASE:
     case TXN_SPILL:
     case TXN_SPILL_DROP:
     case TXN_BULK:
@@ -275,6 +277,7 @@ void txn_group_started(struct txn_group *g, raft_term term)
     serial_table_raise(&g->serial, g->read_floor > g->newest_ts ? g->read_floor : g->newest_ts);
     g->traces_old = g->traces_mark_ns = 0;
     g->reinserted_ts = hlc_last(g->kv->hlc);
+    read_leases_start(g);
     group_state_seek(g->group, &it, "Y", 1, NULL, 0);
     while (group_state_next(&it, &item))
         if (item.value_len == 9 && load_le64(item.value) > g->young)

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "storage/txn/group/read_leases.h"
 
 static void wake_waiter(struct lock_waiter *waiter)
 {
@@ -30,6 +31,8 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     serial_table_init(&g->serial);
     wait_queue_init(&g->serial_news);
     wait_queue_init(&g->claim_news);
+    intmap_init(&g->leased_tables);
+    closed_init(&g->closed);
     g->locks.waiter_woken = wake_waiter;
     g->locks.watch_woken = wake_watch;
     return g;
@@ -40,6 +43,7 @@ static void drop_reads(struct txn_group *g)
     serial_table_clear(&g->serial);
     counter_table_clear(&g->counters);
     replaced_log_expire(&g->replaced, HLC_MAX);
+    read_leases_stop(g);
     free(g->outcomes);
     g->outcomes = NULL;
     if (g->reads) {
@@ -53,6 +57,8 @@ void txn_group_destroy(struct txn_group *g)
 {
     lock_table_done(&g->locks);
     drop_reads(g);
+    intmap_done(&g->leased_tables);
+    closed_done(&g->closed);
     free(g);
 }
 

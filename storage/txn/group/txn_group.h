@@ -28,6 +28,7 @@
 #include "storage/tablet/group.h"
 #include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_call.h"
+#include "storage/txn/group/closed_timestamps.h"
 #include "storage/txn/group/counter_table.h"
 #include "storage/txn/group/kv_core.h"
 #include "storage/txn/group/lock_table.h"
@@ -68,6 +69,8 @@ struct txn_group {
     /* Traces stamped before traces_old may go; those before traces_mark once it is old enough. */
     hlc_time traces_old, traces_mark;
     uint64_t traces_mark_ns; /* local monotonic; 0 = no mark yet */
+    struct intmap leased_tables; /* The read leases that the leader has granted (read_leases.c). */
+    struct closed_timestamps closed; /* Every replica has these, and any core may use them. */
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

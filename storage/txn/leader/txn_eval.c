@@ -200,6 +200,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return txn_eval_bulk(task, g, call, result, err);
     case TXN_OP_VOID:
         return txn_eval_void(task, g, call, result, err);
+    case TXN_OP_READ_INDEX:
+        return txn_eval_read_index(task, g, call, result, err);
     case TXN_OP_LOOK:
         eval_look(g, call, result);
         return 0;

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/read_leases.h"
 #include "storage/txn/leader/txn_leader.h"
 
 struct committing {
@@ -241,6 +242,8 @@ int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_cal
     int code = decode_body(&c, err);
     if (!code && g->read_floor)
         code = txn_wait_for_floor(task, g, err);
+    if (!code)
+        code = read_leases_revoke_written(task, g, &call->txn, err);
     if (code)
         return code;
     if (!txn_group_is_leading(g, term)) {

@@ -38,6 +38,8 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
                      struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_counter(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn_call *call,
+                        struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err) MUST_CHECK;
 

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/txn_spill_tablet.h"
+#include "storage/txn/leader/txn_follower_check.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
 
@@ -635,6 +636,22 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     }
     *out = scan;
     return 0;
+}
+
+int txn_scan_open_closed(struct task *task, struct txn_group *g, const struct kv_read *read,
+                         const struct txn_scan_spec *spec, struct txn_scan **out, struct err *err)
+{
+    hlc_time limit;
+    if (!txn_follower_can_read(g, read, spec->schema, spec->shard, &limit))
+        return 0;
+    struct txn_scan *scan = create_scan(spec);
+    scan->snapshot = lsm_snapshot_take(group_tablet(g->group, spec->schema->id, spec->shard));
+    int code = open_lsm(task, scan, read, limit, err);
+    if (code)
+        txn_scan_close(scan);
+    else
+        *out = scan;
+    return code;
 }
 
 bool txn_scan_may_split(const struct txn_scan *scan)

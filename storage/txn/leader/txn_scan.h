@@ -49,6 +49,11 @@ struct txn_scan_spec {
 int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
                   const struct txn_scan_spec *spec, struct txn_scan **out,
                   struct txn_result *result, struct err *err) MUST_CHECK;
+/* Opens the scan at any replica, from a closed timestamp. *out stays unchanged if the replica
+ * cannot serve it. The reading transaction must not have written the table. */
+int txn_scan_open_closed(struct task *task, struct txn_group *g, const struct kv_read *read,
+                         const struct txn_scan_spec *spec, struct txn_scan **out,
+                         struct err *err) MUST_CHECK;
 /* *out NULL at the end. *retry: what to do after an error. */
 int txn_scan_next(struct task *task, struct txn_scan *scan, uint32_t rows_max, struct batch **out,
                   enum kv_retry *retry, struct err *err) MUST_CHECK;

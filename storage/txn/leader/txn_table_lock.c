@@ -11,6 +11,7 @@
  */
 #include <assert.h>
 
+#include "storage/txn/group/read_leases.h"
 #include "storage/txn/leader/txn_leader.h"
 
 static bool is_table_lock(const struct lock_holder *h)
@@ -155,6 +156,23 @@ static bool has_no_writers(const struct txn_group *g, const struct lock_txn *own
     return !search.found;
 }
 
+/* Makes followers stop reading a table on which `txn` has just been granted a strong lock
+ * (transactions.md, F6). Fails if the transaction loses its locks in the meantime. */
+static int revoke_read_leases(struct task *task, struct txn_group *g, const struct lock_txn *txn,
+                              uint64_t table, struct txn_result *result, struct err *err)
+{
+    struct kv_txn_id id = txn->id;
+    uint64_t term = g->term, incarnation = txn->incarnation;
+    int code = read_leases_revoke(task, g, table, err);
+    if (code)
+        return code;
+    if (!txn_group_is_leading(g, term))
+        txn_result_elsewhere(g, result);
+    else if (!txn_has_locks(g, &id, term, incarnation))
+        return txn_fail_locks_lost(result, err);
+    return 0;
+}
+
 /* Acquires the table lock in the in-memory lock table, waiting if necessary. If the lock is not
  * granted, *txn is NULL and the return code or `result` gives the reason. */
 static int acquire_in_memory(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -179,7 +197,13 @@ static int acquire_in_memory(struct task *task, struct txn_group *g, const struc
         if (code || !granted)
             return code;
     }
-    *txn = lock_table_txn(&g->locks, &call->txn);
+    requester = lock_table_txn(&g->locks, &call->txn);
+    if (requester && call->op == TXN_OP_GATE) {
+        int code = revoke_read_leases(task, g, requester, storage, result, err);
+        if (code || result->status != TXN_OK)
+            return code;
+    }
+    *txn = requester;
     return 0;
 }
 

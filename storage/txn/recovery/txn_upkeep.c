@@ -16,8 +16,10 @@
 #include <assert.h>
 
 #include "storage/txn/group/kv_size.h"
+#include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
 #include "storage/txn/recovery/txn_recovery.h"
+#include "storage/txn/route/read_index_request.h"
 #include "storage/txn/route/txn_route.h"
 
 #define UPKEEP_NS (500 * TXN_MS)
@@ -510,6 +512,7 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
     tend_parked(task, g, term);
     tend_enrolled(task, g, term);
     tend_spilled(task, g, term);
+    read_leases_maintain(task, g);
     if (turn % 8 || !txn_group_is_leading(g, term))
         return;
     tend_records(task, g);
@@ -528,7 +531,8 @@ static void run_upkeep(struct task *task, void *arg)
     for (uint32_t turn = 1; !atomic_load(&kv->stopping); turn++) {
         for (uint32_t i = 0; i < UPKEEP_NS / (100 * TXN_MS) && !atomic_load(&kv->stopping); i++)
             (void)!task_sleep(task, 100 * TXN_MS, &err);
-        atomic_store(&core->oldest_read, oldest_of_core(core));
+        hlc_time stale = read_index_maintain(core), oldest = oldest_of_core(core);
+        atomic_store(&core->oldest_read, stale < oldest ? stale : oldest);
         if (core->index == 0 && turn % 2 == 0)
             report_reads(kv, core->core);
         uint32_t n_groups = store_group_count(kv->store);

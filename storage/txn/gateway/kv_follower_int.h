@@ -1,0 +1,31 @@
+/* kv_follower_int.h: the hooks through which snapshots and scans use follower reads. */
+#ifndef CAIRN_STORAGE_TXN_KV_FOLLOWER_INT_H
+#define CAIRN_STORAGE_TXN_KV_FOLLOWER_INT_H
+
+#include "storage/kv_follower.h"
+#include "storage/txn/gateway/kv_scan.h"
+#include "storage/txn/route/read_index_request.h"
+
+/* Exists during kv_stmt_begin_on_follower, as txn->follower.start. */
+struct kv_follower_start {
+    const struct kv_follower_choice *choice;
+    struct table_list tables;
+};
+
+/* Returns whether a replica, which knows no uncommitted rows, may serve the table to the
+ * transaction (transactions.md, F3). */
+bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema);
+/* Returns true if the statement has a snapshot that needs no request, and installs it. */
+bool kv_follower_take_snapshot(struct kv_txn *txn);
+/* Sends a TXN_OP_OPEN of a statement for which txn->follower.start is set. */
+int kv_follower_open_group(struct task *task, struct kv_txn *txn, struct txn_call *call,
+                           struct txn_result *result, struct err *err) MUST_CHECK;
+
+/* Returns whether the stream's snapshot is closed at the local replica. If it is not, the stream
+ * counts as a remote scan, and closed timestamps may be requested in the background. */
+bool kv_stream_prefers_follower(struct kv_stream *s);
+/* Sets s->local if the local replica can serve the stream from a closed timestamp. It may ask the
+ * leader for one first. */
+int kv_stream_open_follower(struct task *task, struct kv_stream *s, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,105 @@
+/* kv_follower_scan.c: reads a shard from the local replica if the snapshot is closed there
+ * (transactions.md, F2 to F4). */
+#include "base/config/optimization.h"
+#include "base/metric.h"
+#include "storage/kv_commit_ticket.h"
+#include "storage/tablet/store_requests.h"
+#include "storage/txn/gateway/kv_follower_int.h"
+
+/* A snapshot asks for a read index after two remote scans in a group, and again after every eight
+ * more if that was in vain. */
+enum { SCANS_BEFORE_REQUEST = 2, SCANS_BETWEEN_REQUESTS = 8 };
+
+/* Returns the local replica if the stream may be read there once its snapshot is closed. */
+static struct txn_group *find_replica(const struct kv_stream *s)
+{
+    const struct kv_scan *scan = s->scan;
+    const struct kv_schema *schema = s->spec.schema;
+    struct txn_group *g = txn_local_group(scan->kv, s->group);
+    if (!g || (g->leading && scan->read.read_ts > atomic_load(&g->closed.newest)))
+        return NULL;
+    bool may_read = scan->txn ? kv_follower_may_read(scan->txn, schema)
+                              : !scan->read.has_writes && schema->home >= PLACE_SYSTEM_STORAGES;
+    return may_read && !scan->spec->lock && scan->read.isolation != KV_SERIALIZABLE &&
+                   kv_read_is_opened(&scan->read, s->group)
+               ? g
+               : NULL;
+}
+
+static bool is_closed(struct txn_group *g, const struct kv_stream *s)
+{
+    uint64_t index;
+    return closed_covers(&g->closed, s->spec.schema->home, s->scan->read.read_ts, &index);
+}
+
+/* Counts a scan that has to go to the leader, and returns whether to ask for a read index. */
+static bool count_remote_scan(struct txn_group *g, const struct kv_stream *s)
+{
+    struct kv_txn *txn = s->scan->txn;
+    if (!txn || g->leading || !OPTIMIZATION(follower_reads))
+        return false;
+    if (txn->follower.counted_ts != s->scan->read.read_ts) {
+        txn->follower.counted_ts = s->scan->read.read_ts;
+        memset(txn->follower.remote_scans, 0, sizeof txn->follower.remote_scans);
+    }
+    uint8_t earlier = txn->follower.remote_scans[s->group % sizeof txn->follower.remote_scans]++;
+    uint8_t due = OPTIMIZATION_IS_FORCED(follower_reads) ? 0 : SCANS_BEFORE_REQUEST;
+    return earlier % SCANS_BETWEEN_REQUESTS == due && read_index_replica(g->kv, s->group);
+}
+
+bool kv_stream_prefers_follower(struct kv_stream *s)
+{
+    struct txn_group *g = find_replica(s);
+    if (!g || is_closed(g, s))
+        return g != NULL;
+    /* The streams of a scan run in parallel, so none of them waits for a read index. */
+    if (count_remote_scan(g, s))
+        read_index_refresh(g);
+    return false;
+}
+
+struct follower_open {
+    struct kv_stream *stream;
+    struct txn_group *g;
+    struct err err;
+    int code;
+};
+
+static void run_open(struct task *task, void *arg)
+{
+    struct follower_open *o = arg;
+    struct kv_stream *s = o->stream;
+    o->code = txn_scan_open_closed(task, o->g, &s->scan->read, &s->spec, &s->local, &o->err);
+}
+
+int kv_stream_open_follower(struct task *task, struct kv_stream *s, struct err *err)
+{
+    struct kv *kv = s->scan->kv;
+    struct follower_open o = {.stream = s, .g = find_replica(s)};
+    if (!o.g)
+        return 0;
+    struct table_list tables = {.n = 1, .ids = {s->spec.schema->home}};
+    if (!is_closed(o.g, s) && count_remote_scan(o.g, s) &&
+        !closed_is_paused(&o.g->closed, &tables, read_index_clock_us(kv)))
+        read_index_request(task, o.g, &tables);
+    if (!is_closed(o.g, s))
+        return 0;
+    struct core *core = store_group_core(kv->store, s->group);
+    err_clear(&o.err);
+    if (core == task_core(task))
+        run_open(task, &o);
+    else
+        core_call_cancelable(task, core, task->cls, run_open, &o);
+    if (o.code && !lsm_is_unreadable(o.code)) {
+        if (err)
+            *err = o.err;
+        return o.code;
+    }
+    if (!s->local)
+        return 0;
+    if (!(s->scan->read.txn.number & KV_TXN_FOR_OTHER_NODE))
+        store_count_request(kv->store, s->group);
+    if (!o.g->leading)
+        metric_add(task_core(task)->metrics, METRIC_sql_follower_reads, 1);
+    return 0;
+}

@@ -1,0 +1,37 @@
+/* read_leases.h: the read leases that a group's leader has granted (transactions.md, F5 to F7).
+ *
+ * A lease promises a node that no write to a table commits for READ_LEASE_US unless the node has
+ * been told first. The holders are known only in the leader's memory. The key 'L' + table in the
+ * state store tells a new leader that there may be some.
+ *
+ * All functions except read_leases_register must be called on the group's core. A function that
+ * takes a task may wait, and the leadership may have ended when it returns.
+ */
+#ifndef CAIRN_STORAGE_TXN_READ_LEASES_H
+#define CAIRN_STORAGE_TXN_READ_LEASES_H
+
+#include "storage/txn/group/txn_group.h"
+
+/* Returns whether the transaction may have written the table in this group. */
+bool lock_txn_may_write(const struct lock_txn *txn, uint64_t table);
+
+/* Loads the leases of earlier leaders when a leadership starts. */
+void read_leases_start(struct txn_group *g);
+void read_leases_stop(struct txn_group *g);
+/* Notes a request for a lease on the table `id`, and writes its 'L' key if one could be granted. */
+void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id);
+/* Returns whether `node` holds a lease from now on. The caller must be serving as the leader. */
+bool read_leases_grant(struct txn_group *g, uint64_t id, node_id node);
+/* Waits until no node holds a lease on the table. The caller must prevent new ones. Fails only if
+ * the task is canceled. */
+int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id,
+                       struct err *err) MUST_CHECK;
+/* Does the same for all tables that the transaction has written. */
+int read_leases_revoke_written(struct task *task, struct txn_group *g, const struct kv_txn_id *id,
+                               struct err *err) MUST_CHECK;
+/* Forgets the tables whose leases are no longer used. */
+void read_leases_maintain(struct task *task, struct txn_group *g);
+/* Registers the handler through which this node gives up its leases. */
+void read_leases_register(struct kv *kv);
+
+#endif

@@ -1,0 +1,30 @@
+/* read_index_request.h: asks a group's leader for closed timestamps and read leases, and stores
+ * them in g->closed once the local replica `g` has caught up. Any core may call these functions. */
+#ifndef CAIRN_STORAGE_TXN_READ_INDEX_REQUEST_H
+#define CAIRN_STORAGE_TXN_READ_INDEX_REQUEST_H
+
+#include "storage/txn/group/txn_group.h"
+
+static inline uint64_t read_index_clock_us(const struct kv *kv)
+{
+    return env_boot_ns(kv->env) / 1000;
+}
+
+/* Returns this node's replica of the group if follower reads can use it, and otherwise NULL. */
+struct txn_group *read_index_replica(struct kv *kv, uint32_t group);
+/* Sends a snapshot request (TXN_OP_OPEN) as txn_send does, and asks for closed timestamps of the
+ * tables in the same message. */
+int read_index_open(struct task *task, struct txn_group *g, const struct table_list *tables,
+                    const struct txn_call *open, struct txn_result *result,
+                    struct err *err) MUST_CHECK;
+/* Asks for closed timestamps, and gives up silently after a short time. */
+void read_index_request(struct task *task, struct txn_group *g, const struct table_list *tables);
+/* Starts to do the same for the whole group in the background, unless that is in progress. */
+void read_index_refresh(struct txn_group *g);
+/* Asks for read leases in the background. */
+void read_index_request_leases(struct txn_group *g, const struct table_list *tables);
+/* Refreshes the closed timestamps of the core's groups while stale reads are expected. Returns the
+ * oldest timestamp that such a read may choose, or HLC_MAX. */
+hlc_time read_index_maintain(struct kv_core *core);
+
+#endif
