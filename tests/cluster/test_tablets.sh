@@ -72,8 +72,9 @@ check_load
 round_is 'what clients were told' $?
 
 has_tablets() { [ "$(tablets_of "$1")" = "$2" ]; }
+# The volatile function makes each read go to the leader, although nobody writes the table.
 is_spread_by_reads() {
-    for n in 1 2 3; do yes 'SELECT * FROM asked WHERE id = 1;' | head -n 200 | sql "$(node_url $n)" >/dev/null; done
+    for n in 1 2 3; do yes 'SELECT *, random() FROM asked WHERE id = 1;' | head -n 200 | sql "$(node_url $n)" >/dev/null; done
     has_tablets asked 3
 }
 sql "$A" -c 'CREATE TABLE asked (id int PRIMARY KEY)' -c 'INSERT INTO asked SELECT generate_series(1, 100)'

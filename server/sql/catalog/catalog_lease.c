@@ -51,6 +51,17 @@ int catalog_lease_hold(struct task *task, struct sql_node *node, struct err *err
     return 0;
 }
 
+int catalog_lease_hold_for(struct task *task, struct session *s, struct err *err)
+{
+    struct sql_node *node = s->node;
+    uint64_t staleness_us = (uint64_t)s->settings->s.max_read_staleness * 1000;
+    if (!s->accepts_old_catalog || !staleness_us || holds(node) || store_has_quorum(node->store) ||
+        store_clock_us(node->store) > atomic_load(&node->catalog->leased_at_us) + staleness_us)
+        return catalog_lease_hold(task, node, err);
+    s->old_catalog_uses++;
+    return 0;
+}
+
 bool catalog_lease_held_since(const struct sql_node *node, uint64_t since_us)
 {
     return !node->store || store_has_quorum_since(node->store, since_us);
@@ -75,6 +86,9 @@ void catalog_lease_watch(struct task *task, struct sql_node *node)
     struct err err;
     uint32_t seen = 0;
     do {
+        uint64_t now_us = store_clock_us(node->store);
+        if (holds(node))
+            atomic_store(&node->catalog->leased_at_us, now_us);
         uint32_t changes = store_support_changes(node->store);
         if (changes != seen && store_has_quorum(node->store)) {
             /* A leader without a lease says "not now" for as long as the others are away. */

@@ -27,6 +27,7 @@ struct node_catalog {
     struct catalog *current;                /* NULL before the first load */
     _Atomic uint64_t number;                /* rises with each swap; 0 = none loaded */
     _Atomic uint64_t read_at_us;            /* store clock when the last whole reading began */
+    _Atomic uint64_t leased_at_us;          /* A recent time at which the catalog lease held. */
     hlc_time read_ts;                       /* and its timestamp */
     uint32_t dropped[NODE_CATALOG_DROPPED]; /* the last OIDs dropped, a ring */
     uint32_t n_dropped;

@@ -100,7 +100,7 @@ static int follow_role(struct session *s, struct err *err)
 int session_view_take(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
-    int rc = catalog_lease_hold(task, s->node, err);
+    int rc = catalog_lease_hold_for(task, s, err);
     if (!rc)
         rc = advisory_check(task, s, err);
     if (rc)

@@ -213,7 +213,7 @@ void object_give_turn(struct session *s, uint32_t oid)
 int object_use(struct task *task, struct session *s, const uint32_t *oids, const uint8_t *modes,
                uint32_t n, bool nowait, bool *stale, struct err *err)
 {
-    int rc = catalog_lease_hold(task, s->node, err);
+    int rc = catalog_lease_hold_for(task, s, err);
     if (rc)
         return rc;
     uint32_t before = object_lock_count(s);

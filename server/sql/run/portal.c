@@ -10,6 +10,7 @@
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
+#include "server/sql/run/portal_follower.h"
 #include "server/sql/run/portal_key.h"
 #include "server/sql/run/portal_snapshot.h"
 #include "server/sql/run/retry_point.h"
@@ -330,9 +331,11 @@ static int settle_plan(struct task *task, struct session *s, struct portal *p, s
     int rc;
     if (p->prepared) {
         p->prepared->for_cursor |= p->is_cursor;
-        rc = plan_for_snapshot(task, s, p, err);
+        rc = portal_plan_and_choose_stale(task, s, p, plan_for_snapshot, err);
     } else {
         rc = bug_if(p->plan->needs_values, err) ? err->code : settle_made(task, s, p, err);
+        if (!rc)
+            portal_choose_stale(task, s, p);
     }
     if (!rc)
         rc = check_params(task, s, p, err);
@@ -378,7 +381,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .host = &p->host.host,
                            .view = &p->view,
                            .system = &p->host.system,
-                           .remote = s->node->remote,
+                           .remote = p->reads_locally ? NULL : s->node->remote,
                            .account = &p->account,
                            .spill = &s->node->spill,
                            .row_id = session_row_id,

@@ -2,6 +2,7 @@
 #include "server/sql/run/portal_snapshot.h"
 
 #include "executor/exec_snapshot.h"
+#include "server/sql/run/portal_follower.h"
 #include "storage/kv_statement_snapshot.h"
 
 /* Returns the calling statement whose snapshot this statement of a STABLE routine shares, or NULL
@@ -24,11 +25,13 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
     const struct kv_schema *const *schemas = exec_plan_schemas(p->plan->exec, &n);
     const uint8_t *modes = p->plan->schema_locks;
     const struct portal *caller = find_snapshot(s, p);
-    *is_provisional = *is_provisional && !caller &&
+    bool uses_follower = portal_choose_follower(s, p);
+    *is_provisional = *is_provisional && !caller && !uses_follower &&
                       kv_may_defer_snapshot(kv, schemas, n, exec_plan_snapshot_use(p->plan->exec));
     if (*is_provisional)
         return kv_stmt_begin_provisional(task, kv, schemas, n, modes, &p->read, err);
-    int rc = !caller && (p->plan->flags & PLAN_CALLS_STABLE)
+    int rc = uses_follower ? portal_begin_on_follower(task, s, p, err)
+             : !caller && (p->plan->flags & PLAN_CALLS_STABLE)
                  ? kv_stmt_begin_all_groups(task, kv, schemas, n, modes, &p->read, err)
                  : kv_stmt_begin(task, kv, schemas, n, modes, &p->read, err);
     if (!rc && caller)

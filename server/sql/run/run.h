@@ -9,6 +9,7 @@
 #include "executor/batch_store.h"
 #include "server/sql/host/host.h"
 #include "server/sql/session/session.h"
+#include "storage/kv_follower.h"
 
 /* ---- plans (plan_cache.c) ---- */
 
@@ -173,6 +174,9 @@ struct portal {
     struct mem_account account;
     struct session_host host;
     struct catalog_view view; /* counted catalog; search path copied */
+    struct kv_follower_choice follower; /* See portal_follower.h. */
+    bool may_be_stale;                  /* max_read_staleness applies to the statement. */
+    bool reads_locally;                 /* No part of the plan is sent to the leaders. */
     struct kv_read read;
     /* Of a routine's: the read_seq of the statement whose writes it must not see, and the clock of
      * the client's statement. 0: its own. */

@@ -262,6 +262,8 @@ struct session {
     struct catalog_view view;  /* of the statement being run; catalog is a counted reference */
     struct catalog_seen *seen; /* between session_views_keep and _drop: what `view` was before */
     bool keeps_seen;
+    bool accepts_old_catalog;  /* See catalog_lease_hold_for. */
+    uint32_t old_catalog_uses; /* Counts how often that has made a difference. */
     uint64_t view_stamp;  /* rises whenever view is made anew */
     uint64_t view_number; /* session_catalog_number, settings and role it was made of */
     struct session_settings *view_settings; /* counted */
@@ -353,6 +355,7 @@ int setting_set(struct session *s, const char *name, const char *text, bool loca
 
 /* The transaction, begun if need be. */
 struct kv_txn *session_kv(struct session *s);
+bool session_stays_read_only(const struct session *s); /* Also after ROLLBACK TO SAVEPOINT. */
 /* For one beside it, READ COMMITTED, with the statement's time limits. */
 struct kv_txn_options session_kv_options(struct session *s);
 /* Refreshes s->view: newest catalog, overlay, search path. Call before looking at it in a new

@@ -46,8 +46,9 @@ struct kv_txn_options session_kv_options(struct session *s)
 
 /* Returns true if the transaction is read-only now and at all its savepoints. ROLLBACK TO and
  * RELEASE restore the mode that their savepoint had. */
-static bool stays_read_only(const struct session_txn *t)
+bool session_stays_read_only(const struct session *s)
 {
+    const struct session_txn *t = &s->txn;
     for (const struct session_savepoint *sp = t->savepoints; sp; sp = sp->outer)
         if (!sp->read_only)
             return false;
@@ -66,7 +67,7 @@ struct kv_txn *session_kv(struct session *s)
         t->kv = kv_txn_begin(s->node->kv, &options);
     }
     if (t->isolation == KV_SERIALIZABLE)
-        kv_txn_declare(t->kv, stays_read_only(t), t->deferrable);
+        kv_txn_declare(t->kv, session_stays_read_only(s), t->deferrable);
     return t->kv;
 }
 

@@ -8,6 +8,7 @@
 #include "server/sql/backup/backup_call.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/run/portal_access.h"
+#include "server/sql/run/portal_follower.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/statement/forward.h"
 #include "server/sql/statement/statement.h"
@@ -155,7 +156,9 @@ static bool is_rollback(struct task *task, struct session *s, const char *text, 
 static int refresh_view(struct task *task, struct session *s, const char *text, size_t len,
                         struct err *err)
 {
+    s->accepts_old_catalog = true; /* The statement checks the catalog lease again when it runs. */
     int rc = s->txn.block == TXN_FAILED ? 0 : session_view_take(task, s, err);
+    s->accepts_old_catalog = false;
     bool cut_off = rc == ERR_CANNOT_CONNECT_NOW || rc == ERR_SYSTEM_ERROR ||
                    rc == ERR_ADMIN_SHUTDOWN; /* it began to stop while it waited for others */
     return cut_off && txn_in_block(s) && is_rollback(task, s, text, len) ? 0 : rc;
@@ -216,7 +219,7 @@ static int plan_once(struct task *task, struct session *s, struct prepared *p, s
 {
     struct cached_plan *plan;
     txn_enter(s, false);
-    int rc = portal_plan(task, s, p, &plan, err);
+    int rc = portal_plan_for_description(task, s, p, &plan, err);
     if (!rc)
         cached_plan_unref(plan);
     return rc;
@@ -433,7 +436,7 @@ static int bind_portal(struct task *task, struct session *s, struct prepared *pr
     const struct result_shape *shape = &pr->shape;
     struct result_shape now;
     if (!rc && pr->plannable) {
-        rc = portal_plan(task, s, pr, &p->plan, err);
+        rc = portal_plan_for_description(task, s, pr, &p->plan, err);
     } else if (!rc && !pr->empty) { /* the cursor of a FETCH may be another one by now */
         shape_prepared(s, pr, &p->arena, &now);
         shape = &now;
