@@ -1,5 +1,5 @@
 /* kv_key_lock.h: finds and locks rows by their full keys, with one request for each Raft group
- * (transactions.md, F1 to F3). Foreign key checks and ON CONFLICT use it as a fast path.
+ * (transactions.md, U1 to U3). Foreign key checks and ON CONFLICT use it as a fast path.
  *
  * The call does not wait for a running transaction. A caller must treat every result other than
  * KV_ROW_OK as undecided, and handle that key with a scan and kv_lock. If no columns are read and

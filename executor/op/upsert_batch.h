@@ -1,4 +1,4 @@
-/* upsert_batch.h: INSERT ... ON CONFLICT DO UPDATE for a whole batch of rows (transactions.md, F4).
+/* upsert_batch.h: INSERT ... ON CONFLICT DO UPDATE for a whole batch of rows (transactions.md, U4).
  *
  * A batch is written at once only if the result cannot differ from that of writing its rows in
  * order. Otherwise the attempt is rolled back, and the caller writes the rows one at a time.

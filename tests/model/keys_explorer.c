@@ -1,5 +1,5 @@
-/* keys_explorer.c: the model checker for foreign key checks with kv_lock_keys (transactions.md, F1
- * to F3).
+/* keys_explorer.c: the model checker for foreign key checks with kv_lock_keys (transactions.md, U1
+ * to U3).
  *
  * One transaction checks one parent row repeatedly. It can also insert and delete that row, and
  * roll back to one savepoint. Other transactions insert and delete the row, and the leader can
@@ -11,11 +11,11 @@
 
 enum rule { LOCKS, OWN_WRITES, SNAPSHOT, FORGET_DELETED, FORGET_ROLLED_BACK, LOST_LOCKS, RULES };
 static const struct rule_words rules[RULES] = {
-    {"locks", "F1", "a key exists only if its lock was granted"},
-    {"own-writes", "F1", "the transaction's own write decides before the committed version"},
-    {"snapshot", "F2", "a version above a REPEATABLE READ snapshot decides nothing"},
-    {"forget-deleted", "F3", "the gateway forgets held rows when it deletes from their table"},
-    {"forget-rolled-back", "F3", "the gateway forgets held rows at ROLLBACK TO"},
+    {"locks", "U1", "a key exists only if its lock was granted"},
+    {"own-writes", "U1", "the transaction's own write decides before the committed version"},
+    {"snapshot", "U2", "a version above a REPEATABLE READ snapshot decides nothing"},
+    {"forget-deleted", "U3", "the gateway forgets held rows when it deletes from their table"},
+    {"forget-rolled-back", "U3", "the gateway forgets held rows at ROLLBACK TO"},
     {"lost-locks", "L3", "a transaction that has lost its locks cannot commit"},
 };
 

@@ -1,5 +1,5 @@
 /* kv_work_keys.c: a simulated client that checks a foreign key with kv_lock_keys (transactions.md,
- * F1 to F3), while other clients delete and insert the referenced rows. */
+ * U1 to U3), while other clients delete and insert the referenced rows. */
 #include "storage/kv_key_lock.h"
 #include "tests/sim/kv_work_int.h"
 

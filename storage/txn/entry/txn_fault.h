@@ -57,13 +57,13 @@ enum txn_fault {
 #define TXN_FAULT_ROLLBACK_DROPS_BUFFER TXN_FAULT_BIT(40)
 /* A COMMIT that was sent with its writes is reported as aborted if the response is lost. */
 #define TXN_FAULT_LOST_RESPONSE_ABORTS TXN_FAULT_BIT(41)
-/* A key that the transaction has deleted itself is reported as existing (F1). */
+/* A key that the transaction has deleted itself is reported as existing (U1). */
 #define TXN_FAULT_OWN_DELETE_UNSEEN TXN_FAULT_BIT(42)
-/* The gateway still counts a row as held after the transaction has deleted it (F3). */
+/* The gateway still counts a row as held after the transaction has deleted it (U3). */
 #define TXN_FAULT_HELD_AFTER_DELETE TXN_FAULT_BIT(43)
-/* The gateway still counts a row as held after ROLLBACK TO has released its lock (F3). */
+/* The gateway still counts a row as held after ROLLBACK TO has released its lock (U3). */
 #define TXN_FAULT_HELD_AFTER_ROLLBACK TXN_FAULT_BIT(44)
-/* A row that is newer than a REPEATABLE READ snapshot is reported as existing (F2). */
+/* A row that is newer than a REPEATABLE READ snapshot is reported as existing (U2). */
 #define TXN_FAULT_KEY_ABOVE_SNAPSHOT TXN_FAULT_BIT(45)
 /* A forwarded statement whose answer was lost counts as aborted without a lookup. */
 #define TXN_FAULT_TICKET_UNASKED TXN_FAULT_BIT(46)

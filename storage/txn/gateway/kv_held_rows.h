@@ -1,5 +1,5 @@
 /* kv_held_rows.h: the gateway's memory of rows that exist and that the transaction has locked
- * (transactions.md, F3). A foreign key check of such a row needs no request.
+ * (transactions.md, U3). A foreign key check of such a row needs no request.
  *
  * Only the most recent rows with short keys are remembered. Forgetting a row is always correct.
  */

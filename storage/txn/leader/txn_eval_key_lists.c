@@ -1,5 +1,5 @@
 /* txn_eval_key_lists.c: serves a lock request that has keys of several physical tables
- * (transactions.md, F1). */
+ * (transactions.md, U1). */
 #include "storage/txn/leader/txn_leader.h"
 
 int txn_eval_key_lists(struct task *task, struct txn_group *g, const struct txn_call *call,

@@ -628,7 +628,7 @@ static uint8_t judge_own_key(struct serving *s, uint8_t own, const uint8_t *key,
     return KV_ROW_CHANGED;
 }
 
-/* F1, F2. Decides whether the locked key of a kv_lock_keys request has a row. */
+/* U1, U2. Decides whether the locked key of a kv_lock_keys request has a row. */
 static int judge_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                      struct buf *bytes, uint8_t *answer, struct err *err)
 {
