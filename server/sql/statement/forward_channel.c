@@ -75,11 +75,11 @@ static struct channel *take_channel(struct task *task, struct session *s, node_i
 {
     struct forward_core *core = s->sql_core->forward;
     struct forward_login login = {s->db_oid, s->who.login_role_oid};
+    memcpy(login.database, s->database, strlen(s->database));
     close_idle_channels(task, core, FORWARD_CHANNEL_IDLE_NS);
     list_each(struct channel, c, &core->channels, link)
     {
-        if (c->node == node && c->login.db_oid == login.db_oid &&
-            c->login.role_oid == login.role_oid) {
+        if (c->node == node && memcmp(&c->login, &login, sizeof login) == 0) {
             list_remove(&c->link);
             task->round_trips++; /* rpc_stream_open counts the first one. */
             return c;

@@ -506,7 +506,8 @@ static int open_session(struct task *task, struct proxy *p, const struct forward
     p->s->forward = &p->state;
     /* A proxy is not a connection, so it does not count toward max_connections. */
     atomic_fetch_sub(&p->node->n_sessions, 1);
-    p->is_closing = p->s->db_oid != login->db_oid || p->s->who.login_role_oid != login->role_oid;
+    p->is_closing = p->s->db_oid != login->db_oid || p->s->who.login_role_oid != login->role_oid ||
+                    strncmp(p->s->database, login->database, sizeof login->database) != 0;
     return 0;
 }
 

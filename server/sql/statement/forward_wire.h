@@ -32,6 +32,7 @@ enum forward_message {
 /* The message that opens the stream. */
 struct forward_login {
     uint32_t db_oid, role_oid;
+    char database[64]; /* A database can be renamed while its proxies are idle. */
 };
 
 /* The start of a REQUEST. The settings follow if `has_settings` is set, and then the values of
