@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "server/sql/session/session_forward.h"
 
 struct variable_search {
     struct frame *f;
@@ -202,7 +203,13 @@ static int compile(struct frame *f, struct site *site, struct err *err)
     options.param_types = pr->types;
     options.variables = pr->variables;
     bool computes = compute_open(f->task);
+    bool reads_clock = false;
+    f->host.host.env.read_now = &reads_clock;
     int rc = plan_expression(pr->node, &options, &pr->arena, &site->expr, &site->name, err);
+    f->host.host.env.read_now = NULL;
+    /* A constant such as 'now' keeps its value for the session, but a proxy serves many. */
+    if (!rc && reads_clock)
+        rc = session_require_origin(f->s, err);
     if (!rc && site->expr) {
         bind_inputs(site);
         rc = formula_create(f, site->expr, site->inputs, &pr->arena, &site->formula, err);

@@ -76,6 +76,7 @@ static const struct behavior {
     {false, "PREPARE mine AS SELECT 1", "SELECT name FROM pg_prepared_statements"},
     {false, "SELECT setseed(0.5)", "SELECT random()::text"},
     {false, NULL, "SELECT (nextval('cached') % 10)::text", "SELECT nextval('cached') % 10"},
+    {false, NULL, "SELECT is_now()"},
     {false, NULL, "SELECT repeat('x', 1000) FROM generate_series(1, 300)"},
 };
 
@@ -89,6 +90,8 @@ static const char helpers[] =
     "CREATE OR REPLACE FUNCTION ignore_errors() RETURNS text LANGUAGE plpgsql AS $$ BEGIN"
     "  SET app.kept = 'despite'; RETURN 'set';"
     "  EXCEPTION WHEN query_canceled OR OTHERS THEN RETURN 'caught'; END $$;"
+    "CREATE OR REPLACE FUNCTION is_now() RETURNS text LANGUAGE plpgsql AS $$ BEGIN"
+    "  RETURN timestamptz 'now' = now(); END $$;"
     "CREATE OR REPLACE FUNCTION fetch_from(c refcursor) RETURNS text LANGUAGE plpgsql AS $$"
     "  DECLARE t text; BEGIN FETCH c INTO t; RETURN t; END $$";
 
