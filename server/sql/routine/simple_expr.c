@@ -5,6 +5,7 @@
 #include "base/runtime/compute.h"
 #include "server/sql/routine/extra_checks.h"
 #include "server/sql/routine/routine_int.h"
+#include "server/sql/session/session_forward.h"
 
 struct cast {
     struct cast *next;
@@ -26,7 +27,11 @@ int frame_refresh(struct frame *f, struct err *err)
     session_host_init(&f->host, s, &s->view, (int64_t)(s->statement_us - SQL_EPOCH_US));
     if (!f->routine->in_sql)
         extra_read_settings(s, &f->extra);
-    uint64_t key = session_view_key(s);
+    /* Rules depend on session_replication_role. A session reads plpgsql.variable_conflict only when
+     * it first prepares a statement, but a proxy serves sessions with different values. */
+    uint64_t conflict = session_is_proxy(s) ? f->extra.conflict : 0;
+    uint64_t key =
+        session_view_key(s) ^ (conflict << 2 | (session_triggers(s)->is_replica ? 2 : 0));
     if (key != f->key) {
         casts_drop(f);
         f->typed_key = 0;

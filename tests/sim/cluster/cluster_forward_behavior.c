@@ -218,6 +218,30 @@ static void check_kinds(struct forward_scene *f)
            "it was forwarded", "a block");
 }
 
+/* A proxy must not run a routine as it has prepared it for a session with other settings. */
+static void check_prepared_routines(struct forward_scene *f)
+{
+    static const char *const settings[] = {"SET plpgsql.variable_conflict = use_variable",
+                                           "SET session_replication_role = replica"};
+    static const char *const calls[] = {"SELECT step('SELECT ambiguous()')",
+                                        "SELECT step('SELECT with_rule()')"};
+    forward_scene_must(f, &f->near,
+                       "CREATE FUNCTION ambiguous() RETURNS text LANGUAGE plpgsql AS $$"
+                       "  DECLARE id int := 7; BEGIN RETURN (SELECT max(id) FROM tally); END $$;"
+                       "CREATE TABLE ruled (id int);"
+                       "CREATE RULE skip AS ON INSERT TO ruled DO INSTEAD NOTHING;"
+                       "CREATE FUNCTION with_rule() RETURNS text LANGUAGE plpgsql AS $$"
+                       "  BEGIN INSERT INTO ruled VALUES (1); RETURN FOUND; END $$");
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+        start_afresh(f);
+        forward_scene_must(f, &f->far, settings[i]);
+        warm_up(f, calls[i]);
+        sql_close(&f->far);
+        work_ask(f->task, f->w->work, &f->far, f->origin->i, "SELECT 1");
+        expect(f, compare(f, send_text, calls[i]), "it was not forwarded", calls[i]);
+    }
+}
+
 /* The session at the leader holds a row lock, for which the forwarded statement waits. */
 static void check_waits(struct forward_scene *f)
 {
@@ -284,6 +308,7 @@ void forward_check_behavior(struct forward_scene *f)
     for (size_t i = 0; i < sizeof behaviors / sizeof *behaviors && !f->w->result->failed; i++)
         check_one(f, &behaviors[i], (i + f->w->config->seed) % 2);
     check_kinds(f);
+    check_prepared_routines(f);
     check_waits(f);
     check_load(f);
 }
