@@ -90,6 +90,9 @@ enum plan_flags {
     PLAN_VOLATILE = 4,     /* some program is volatile: never retried silently after it ran */
     PLAN_CALLS_STABLE = 8, /* a STABLE routine, whose statements read at this one's snapshot */
     PLAN_FIRST_LOCK = 16,  /* times 1 + ast_lock_strength of its first FOR UPDATE, SHARE ... */
+    /* An INSERT that returns no rows and uses no routine, trigger, rule, referential action, system
+     * table or function of host.def other than nextval. */
+    PLAN_PLAIN_INSERT = 128,
 };
 
 /* What the time of an operator hangs on, and by how much the machine that has made a plan takes

@@ -247,6 +247,7 @@ static int emit_scan(struct planner *p, struct pnode *n, plan_off *out, struct e
 static int emit_catalog_scan(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
     struct plan_catalog_scan s = {.table_oid = n->rel->object->oid};
+    p->uses_session = true;
     emit_base(p, n, NULL, &s.op);
     s.attnums = plan_put_list(&p->pb, n->ids, n->n_ids);
     int rc = emit_filter_terms(p, n->own ? n->own : n, NULL, n, &s.filter, err);
@@ -955,6 +956,8 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
               (!dml || q->n_returning ? PLAN_RETURNS_ROWS : 0) |
               (p->is_volatile ? PLAN_VOLATILE : 0) | (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) |
               p->b->first_lock * PLAN_FIRST_LOCK;
+    if (q->command == PLAN_INSERT && !q->n_returning && !p->uses_session)
+        h.flags |= PLAN_PLAIN_INSERT;
     h.fragments = plan_put_list(&p->pb, p->fragments, p->n_fragments);
     h.subplans = plan_put_list(&p->pb, p->subplans, p->n_subplans);
     h.schemas = emit_schemas(p);

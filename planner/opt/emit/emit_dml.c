@@ -130,6 +130,7 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     f.other_types = plan_put_list(&p->pb, types, n);
     f.other_typmods = plan_put_list(&p->pb, typmods, n);
     bind_use(p->b, other->oid, KV_ROW_SHARE);
+    p->uses_session |= f.reverse && f.action;
     *out = f;
     return 0;
 }
@@ -606,6 +607,7 @@ static void emit_steps(struct planner *p, struct pnode *n, const plan_off *kids,
     const struct query *q = n->query;
     uint32_t *items = arena_array(p->arena, uint32_t, q->n_steps + 1);
     struct plan_steps all;
+    p->uses_session = true;
     emit_base(p, n, kids, &all.op);
     for (uint32_t i = 0; i < q->n_steps; i++) {
         const struct plan *plan = &q->steps[i].plan;

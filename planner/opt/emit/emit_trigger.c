@@ -77,6 +77,7 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
             return err->code;
         items[n++] = plan_put(&p->pb, &trigger, sizeof trigger);
     }
+    p->uses_session |= n > 0;
     if (n)
         *out = plan_put_list(&p->pb, items, n);
     return 0;

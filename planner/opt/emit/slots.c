@@ -226,6 +226,25 @@ static int32_t slot_of(void *ctx, const struct expr *column)
     return column->rel == SLOT_REL ? (int32_t)column->index : -1;
 }
 
+/* Sets *found if `e` calls a routine, or a function of host.def other than nextval. */
+static bool find_session_call(const struct expr *e, void *found, bool *stop)
+{
+    enum { FUNC_NEXTVAL = 1574 };
+    static const uint32_t host_funcs[] = {
+#define HOST(NAME, oid, waits) oid,
+#include "types/expr/host.def"
+#undef HOST
+    };
+    const struct func_info *f = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
+    if (!f || !(f->flags & (FUNC_HOST | FUNC_WAITS)) || f->oid == FUNC_NEXTVAL)
+        return true;
+    *stop = f->flags & FUNC_WAITS; /* Every call of a routine may wait. */
+    for (size_t i = 0; i < sizeof host_funcs / sizeof *host_funcs; i++)
+        *stop |= host_funcs[i] == f->oid;
+    *(bool *)found |= *stop;
+    return true;
+}
+
 int emit_program(struct planner *p, const struct pnode *left, const struct pnode *right,
                  struct expr *const *outs, uint32_t n, bool filter, plan_off *out, struct err *err)
 {
@@ -239,8 +258,11 @@ int emit_program(struct planner *p, const struct pnode *left, const struct pnode
         rc = map_expr(p, left, right, outs[i], &mapped[i], err);
         if (rc)
             return rc;
-        if (expr_traits(mapped[i]) & EXPR_HAS_VOLATILE)
+        uint32_t traits = expr_traits(mapped[i]);
+        if (traits & EXPR_HAS_VOLATILE)
             p->is_volatile = true;
+        if (traits & EXPR_HAS_HOST && !p->uses_session)
+            expr_walk(mapped[i], find_session_call, &p->uses_session);
     }
     /* Policies read settings in filters, which stay vectorized beside a volatile routine. */
     struct expr_compile_options options = {

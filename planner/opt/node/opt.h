@@ -175,6 +175,7 @@ struct planner {
     struct kv_schema const **schemas;
     uint32_t n_schemas, cap_schemas;
     bool writes, is_volatile, in_fragment;
+    bool uses_session; /* The plan has something that rules out PLAN_PLAIN_INSERT. */
     uint32_t pipeline;
 };
 

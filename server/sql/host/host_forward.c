@@ -13,9 +13,10 @@ static bool is_cached_sequence(const struct host_answer *a)
 /* A function that is not listed runs at the origin, which is always correct. */
 static bool works_in_proxy(const struct host_answer *a, enum host_func func)
 {
+    const struct session *s = a->host->session;
     switch (func) {
-    case HOST_NEXTVAL:
-        return !is_cached_sequence(a);
+    case HOST_NEXTVAL: /* A statement that returns to its origin later would skip the value. */
+        return s->forward->is_plain_insert && !session_must_return(s) && !is_cached_sequence(a);
     case HOST_CURRVAL:
     case HOST_LASTVAL:
     case HOST_CURRENT_DATABASE:

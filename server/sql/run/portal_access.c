@@ -15,6 +15,8 @@ int portal_admit(struct session *s, const struct portal *p, struct err *err)
     /* A constant such as 'now' keeps the value that it had when this session planned it. */
     if (plan->momentary && session_require_origin(s, err))
         return err->code;
+    if (s->forward && !s->running && !s->routine_depth)
+        s->forward->is_plain_insert = plan->flags & PLAN_PLAIN_INSERT;
     if (plan->refusal) {
         *err = *plan->refusal;
         if (session_refuse(s, err))

@@ -17,6 +17,8 @@ struct session_forward {
     /* Parallel workers on other cores may set this. */
     _Atomic bool needs_origin;
     bool is_excluded; /* The statement is not of a kind that is forwarded. */
+    /* Nothing in the statement can make a proxy return it, so it may draw sequence values. */
+    bool is_plain_insert;
     /* What a proxy adds to its node's wall clock to get the origin's. */
     int64_t clock_offset_us;
     mono_ns first_notice_ns; /* 0 if the statement has not sent a notice. */

@@ -53,6 +53,9 @@ static const struct behavior {
     {true, "SELECT set_config('app.pid', pg_backend_pid()::text, false)",
      "SELECT (pg_backend_pid() = current_setting('app.pid')::int)::text || current_query()"},
     {true, "SELECT set_config('app.value', nextval('numbers')::text, false)",
+     "SELECT (currval('numbers') = lastval() AND "
+     "lastval() = current_setting('app.value')::int)::text"},
+    {false, "SELECT set_config('app.value', nextval('numbers')::text, false)",
      "SELECT (currval('numbers') - nextval('numbers'))::text",
      "SELECT lastval() - current_setting('app.value')::int, currval('numbers') = lastval()"},
     {true, NULL, "SELECT currval('numbers')::text"},
@@ -218,6 +221,46 @@ static void check_kinds(struct forward_scene *f)
            "it was forwarded", "a block");
 }
 
+/* With 1 in place of ?, each statement but the last needs the origin after it has drawn a value. */
+static void check_sequence_gaps(struct forward_scene *f)
+{
+    static const char *const texts[] = {
+        "SELECT step('SELECT nextval(''keys'') || CASE ? WHEN 1 THEN version() ELSE '''' END')",
+        "INSERT INTO keyed (t, note) VALUES (1, CASE WHEN random() < ? THEN version() END)",
+        "INSERT INTO keyed (t) VALUES (1) RETURNING repeat('x', ? * 300000)",
+        "INSERT INTO keyed (t, note) VALUES (1, notify_if(?))",
+        "INSERT INTO watched (t, wanted) VALUES (1, ?)",
+        "INSERT INTO keyed (t, note) VALUES (1, ?)",
+    };
+    enum { COUNT = sizeof texts / sizeof *texts };
+    forward_scene_must(
+        f, &f->near,
+        "CREATE SEQUENCE keys;"
+        "CREATE TABLE keyed (id int DEFAULT nextval('keys'), t int REFERENCES tally, note text);"
+        "CREATE TABLE watched (id int DEFAULT nextval('keys'), t int REFERENCES tally, wanted int);"
+        "CREATE FUNCTION notify_if(wanted int) RETURNS text LANGUAGE plpgsql AS $$ BEGIN"
+        "  IF wanted = 1 THEN NOTIFY news; END IF; RETURN ''; END $$;"
+        "CREATE FUNCTION watch() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN"
+        "  NOTIFY news; RETURN NULL; END $$;"
+        "CREATE TRIGGER watch AFTER INSERT ON watched FOR EACH ROW WHEN (new.wanted = 1)"
+        "  EXECUTE FUNCTION watch()");
+    int64_t drawn = 0;
+    for (size_t i = 0; i < COUNT; i++) {
+        start_afresh(f);
+        int64_t before = forward_scene_count(f);
+        for (int run = 0; run <= FORWARD_WARM_UP_RUNS; run++, drawn++) {
+            char text[200];
+            (void)snprintf(text, sizeof text, "%s", texts[i]);
+            *strchr(text, '?') = run == FORWARD_WARM_UP_RUNS ? '1' : '0';
+            forward_scene_must(f, &f->far, text);
+        }
+        expect(f, (forward_scene_count(f) > before) == (i == COUNT - 1), "it ran on the wrong node",
+               texts[i]);
+        forward_scene_must(f, &f->far, "SELECT lastval()");
+        expect(f, sql_number(&f->far, 0) == drawn, "a sequence value was skipped", texts[i]);
+    }
+}
+
 /* A proxy must not run a routine as it has prepared it for a session with other settings. */
 static void check_prepared_routines(struct forward_scene *f)
 {
@@ -308,6 +351,7 @@ void forward_check_behavior(struct forward_scene *f)
     for (size_t i = 0; i < sizeof behaviors / sizeof *behaviors && !f->w->result->failed; i++)
         check_one(f, &behaviors[i], (i + f->w->config->seed) % 2);
     check_kinds(f);
+    check_sequence_gaps(f);
     check_prepared_routines(f);
     check_waits(f);
     check_load(f);
