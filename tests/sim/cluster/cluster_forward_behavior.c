@@ -320,6 +320,28 @@ static void check_waits(struct forward_scene *f)
     expect(f, read_tally(f) == tally, "it took effect", "a canceled statement");
 }
 
+/* Both clients connect to the database under its new name. */
+static void rename_database(struct forward_scene *f, const char *text, const char *new_name)
+{
+    sql_close(&f->near);
+    sql_close(&f->far);
+    f->near.database = "other";
+    work_ask(f->task, f->w->work, &f->near, f->leader->i, text);
+    f->near.database = f->far.database = new_name;
+    start_afresh(f);
+}
+
+static void check_renamed_database(struct forward_scene *f)
+{
+    const char *text = "SELECT step('SELECT current_database()::text')";
+    forward_scene_must(f, &f->near, "CREATE DATABASE other");
+    warm_up(f, text);
+    rename_database(f, "ALTER DATABASE cairn RENAME TO renamed", "renamed");
+    warm_up(f, text);
+    expect(f, compare(f, send_text, text), "it was not forwarded", text);
+    rename_database(f, "ALTER DATABASE renamed RENAME TO cairn", NULL);
+}
+
 static void check_load(struct forward_scene *f)
 {
     struct store *at_leader = f->leader->node->store, *at_origin = f->origin->node->store;
@@ -353,6 +375,7 @@ void forward_check_behavior(struct forward_scene *f)
     check_kinds(f);
     check_sequence_gaps(f);
     check_prepared_routines(f);
+    check_renamed_database(f);
     check_waits(f);
     check_load(f);
 }

@@ -189,7 +189,7 @@ bool sql_connect(struct task *task, struct sql_client *c, const char *host, uint
     put_string(c, "user");
     put_string(c, "cairn");
     put_string(c, "database");
-    put_string(c, "cairn");
+    put_string(c, c->database ? c->database : "cairn");
     put_string(c, "");
     end_message(c, at);
     enum sql_result result = send_all(task, c) ? read_answer(task, c) : SQL_LOST;

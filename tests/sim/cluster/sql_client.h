@@ -28,6 +28,7 @@ struct sql_client {
     bool extended;      /* Parse, Bind, Execute, Sync instead of Query: one statement a text */
     char status;        /* of the last ReadyForQuery: I, T or E */
     struct buf *transcript; /* Receives every message from the server, unless it is NULL. */
+    const char *database;   /* NULL means "cairn". */
     struct buf in, out;
     size_t in_at;
     /* What the last statement said, and how long that took. */
