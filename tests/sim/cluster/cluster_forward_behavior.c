@@ -216,6 +216,9 @@ static void check_kinds(struct forward_scene *f)
     expect(f, !compare(f, send_text, "CALL commit_if(1)"), "it was forwarded", "COMMIT");
     expect(f, read_tally(f) == tally + 4, "it did not take effect once", "COMMIT");
     warm_up(f, HARMLESS);
+    forward_scene_must(f, &f->far, "SET max_read_staleness = '1s'");
+    expect(f, !compare(f, send_text, HARMLESS), "it was forwarded", "max_read_staleness");
+    forward_scene_must(f, &f->far, "RESET max_read_staleness");
     expect(f, !compare(f, send_text, "BEGIN"), "it was forwarded", "BEGIN");
     expect(f, !compare(f, send_text, "SELECT step('SELECT NULL::text') WHERE false; ROLLBACK"),
            "it was forwarded", "a block");
