@@ -139,6 +139,7 @@ int main(int argc, char **argv)
     struct err err;
     signal(SIGPIPE, SIG_IGN);
     list_work_init(&r.work, 1, judge_error, &r);
+    r.work.may_meet_old_release = true;
     if (env_uv_create(&(struct env_uv_config){.root = "."}, &env, &err) ||
         runtime_start(env, &(struct runtime_config){.core_count = 1}, run_workload, &r, &runtime,
                       &err)) {

@@ -417,7 +417,7 @@ static enum list_outcome run_block(struct session *s, bool is_read_only)
 /* Returns whether the session may now read stale data. Earlier releases do not have the setting. */
 static bool allow_staleness(struct session *s)
 {
-    s->provoked = "42704";
+    s->provoked = s->w->may_meet_old_release ? "42704" : NULL;
     return judge(s, sql_run(s->task, s->c, "SET max_read_staleness = %d", STALENESS_MS)) ==
            SQL_DONE;
 }
