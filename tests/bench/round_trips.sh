@@ -64,7 +64,13 @@ list_leaders() {
 
 # Prints a psql script that runs a transaction repeatedly, and prints the metric after each run.
 write_script() { # NAME NODE FIRST_RUN
-    printf '%s\n' '\timing on' '\o /dev/null'
+    printf '%s\n' '\o /dev/null'
+    for run in $(seq "$(awk -v name="$1" '$1 == name { print $6 }' "$CASES/limits.txt")"); do
+        printf '\\set i %d\n' $(($3 + RUNS + run))
+        expand_repeats "$CASES/${1#colocated_}.sql"
+        printf '%s\n' '\! sleep 0.15'
+    done
+    printf '%s\n' '\timing on'
     for run in $(seq 0 "$RUNS"); do
         printf '\\set i %d\n' $(($3 + run))
         expand_repeats "$CASES/${1#colocated_}.sql"
@@ -95,7 +101,8 @@ measure() { # DELAY
         measure_case "$name" "$leader" 101 "leader $1"
         measure_case "$name" "$other" 301 "other $1"
     done >>"$RUN/results"
-    psql -Xq -v ON_ERROR_STOP=1 -v tablets=3 -f "$TPCC/colocate.sql" "$(node_url 2)" || fail "co-location failed"
+    psql -Xq -v ON_ERROR_STOP=1 -v tablets=3 -f "$TPCC/colocate.sql" -f "$CASES/gather_items.sql" "$(node_url 2)" ||
+        fail "co-location failed"
     # Any node may lead the warehouse, so the best node counts as its leader.
     for name in $(case_names | grep ^colocated_); do
         for gateway in 1 2 3; do
@@ -108,7 +115,7 @@ measure() { # DELAY
 }
 
 [ -x "$CAIRND" ] && [ -f "$BIN/relay_connect.so" ] || fail "the programs are not built: make all bench-tools"
-[ "$DELAY" -gt 0 ] && [ "$RUNS" -gt 0 ] && [ "$RUNS" -lt 200 ] || fail "-d must be above 0, and -r from 1 to 199"
+[ "$DELAY" -gt 0 ] && [ "$RUNS" -gt 0 ] && [ "$RUNS" -le 150 ] || fail "-d must be above 0, and -r from 1 to 150"
 mkdir -p "$BENCH_DIR"
 RUN=$(mktemp -d "$BENCH_DIR/run.XXXXXX") || exit 1
 trap 'stop_cluster; rm -rf "${RUN:?}"' EXIT

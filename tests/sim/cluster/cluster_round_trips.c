@@ -25,6 +25,7 @@
 #define LONG_DELAY_NS (5 * SIM_MS)
 /* The pause between two transactions, in which the first is resolved in all of its groups. */
 #define PAUSE_NS (30 * SIM_MS)
+#define SLOW_PAUSE_NS (150 * SIM_MS)
 
 enum {
     CASES_MAX = 16,
@@ -50,7 +51,7 @@ struct trips {
 /* One line of limits.txt, and its results. */
 struct trip_case {
     char name[NAME_BYTES];
-    long raft_rounds, limit[GATEWAY_COUNT], goal;
+    long raft_rounds, limit[GATEWAY_COUNT], goal, slow_runs;
     bool is_colocated;
     long next_run; /* The next value of :i. */
     struct trips trips[GATEWAY_COUNT];
@@ -82,6 +83,7 @@ static void read_limits(struct trip_run *r)
         c->limit[GATEWAY_LEADER] = strtol(at, &at, 10);
         c->limit[GATEWAY_OTHER] = strtol(at, &at, 10);
         c->goal = strtol(at, &at, 10);
+        c->slow_runs = strtol(at, &at, 10);
     }
     if (!file || fclose(file) != 0 || !r->n_cases)
         cluster_work_fail(r->w->work, "could not read " FOLDER "limits.txt");
@@ -118,6 +120,11 @@ static void run_file(struct trip_run *r, const char *name, long run)
     buf_done(&statements);
 }
 
+static void run_case(struct trip_run *r, struct trip_case *c)
+{
+    run_file(r, c->name + (c->is_colocated ? strlen(COLOCATED) : 0), c->next_run++);
+}
+
 static int64_t count_trips(const struct trip_run *r)
 {
     return metric_total(r->gateway->node->runtime->metrics, METRIC_sql_round_trips);
@@ -152,7 +159,7 @@ static struct measurement measure(struct trip_run *r, struct trip_case *c, uint6
     for (uint32_t i = 0; i < RUNS; i++) {
         int64_t trips_before = count_trips(r);
         uint64_t start = sim_now(r->w->sim);
-        run_file(r, c->name + (c->is_colocated ? strlen(COLOCATED) : 0), c->next_run++);
+        run_case(r, c);
         ns[i] = (int64_t)(sim_now(r->w->sim) - start);
         pause_for(r, PAUSE_NS);
         trips[i] = count_trips(r) - trips_before;
@@ -164,6 +171,11 @@ static struct trips count_case(struct trip_run *r, struct trip_case *c, uint32_t
 {
     const int64_t trip_ns = 2 * (LONG_DELAY_NS - SHORT_DELAY_NS);
     connect_to(r, machine);
+    set_delay(r->w, SHORT_DELAY_NS);
+    for (long i = 0; i < c->slow_runs; i++) {
+        run_case(r, c);
+        pause_for(r, SLOW_PAUSE_NS);
+    }
     measure(r, c, SHORT_DELAY_NS); /* The first runs fill the caches. */
     struct measurement near = measure(r, c, SHORT_DELAY_NS);
     struct measurement far = measure(r, c, LONG_DELAY_NS);
@@ -202,6 +214,7 @@ static void run_client(struct task *task, void *arg)
     count_cases(r, GATEWAY_OTHER, OTHER_MACHINE);
     set_delay(r->w, SHORT_DELAY_NS);
     run_file(r, "../tpcc/colocate", 0);
+    run_file(r, "gather_items", 0);
     for (struct trip_case *c = r->cases; c < r->cases + r->n_cases; c++) {
         if (c->is_colocated)
             count_colocated_case(r, c);

@@ -27,7 +27,7 @@ struct list_work {
     list_judge *judge;
     void *judge_arg;
     bool is_all_serializable;
-    bool may_meet_old_release; /* Whether a node may lack the setting max_read_staleness. */
+    bool may_meet_old_release;    /* Whether a node may lack the setting max_read_staleness. */
     uint32_t keys[LIST_SLOTS];    /* The current key of each slot. */
     uint32_t appends[LIST_SLOTS]; /* The number of appends to that key that have been sent. */
     uint64_t rare_gap_ns_max, rare_write_at;
