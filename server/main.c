@@ -21,6 +21,7 @@
 #include "base/os/env_uv.h"
 #include "base/os/env_uv_key.h"
 #include "server/node/node.h"
+#include "storage/tablet/zone_map.h"
 
 /* jemalloc's own: buffers of large values are given back to the system like all others, some
  * seconds after their use and by a thread of its own. By default those beyond 8 MiB go at once: a
@@ -45,6 +46,8 @@ static const char help_text[] =
     "  --join HOST:PORT,...   To form a cluster, the RPC addresses of all its nodes. To join\n"
     "                         a cluster, those of any members. Without this option, a new\n"
     "                         node forms a single-node cluster.\n"
+    "  --zone NAME            The node's data center or rack. Replicas are placed so that the\n"
+    "                         cluster survives the loss of one of three or more zones.\n"
     "  --token TOKEN          The join token, from \"cairnctl token first\" or \"token new\".\n"
     "  --token-file FILE      Read the join token from a file. $CAIRN_TOKEN also works.\n"
     "  --settings FILE        A file of \"name = value\" lines, as in postgresql.conf.\n"
@@ -67,6 +70,7 @@ static const char help_text[] =
     "  --nodes N              The number of nodes. Default: 3\n"
     "  --dir DIR              The directory for their data, which is kept. Default: cairn-demo\n"
     "  --sql-port PORT        The SQL port of the first node. The others follow. Default: 7432\n"
+    "  --zones NAME,...       Assign these zones to the nodes in turn.\n"
     "  --no-shell             Do not open a SQL shell. Stop the demo with SIGTERM or Ctrl-C.\n"
     "  --settings, --cores, --store-key and --insecure apply to all nodes, as with start.\n"
     "\n"
@@ -90,7 +94,7 @@ static const char help_text[] =
 
 struct options {
     const char *store, *sql, *rpc, *http, *join, *dir, *settings, *recover, *store_key;
-    const char *token, *token_file, *names, *certs, *socket_dir;
+    const char *token, *token_file, *names, *certs, *socket_dir, *zone, *zones;
     int cores, nodes, sql_port;
     bool insecure, of_demo, no_shell, accept_loss;
 };
@@ -167,6 +171,8 @@ static int read_options(int argc, char **argv, struct options *o)
         {"--rpc", .text = &o->rpc, .only = "start"},
         {"--http", .text = &o->http, .only = "start"},
         {"--join", .text = &o->join, .list = &join, .only = "start"},
+        {"--zone", .text = &o->zone, .only = "start"},
+        {"--zones", .text = &o->zones, .only = "demo"},
         {"--recover", .text = &o->recover, .only = "start"},
         {"--token", .text = &o->token, .only = "start"},
         {"--token-file", .text = &o->token_file, .only = "start"},
@@ -378,8 +384,18 @@ static int read_security(const struct options *o, struct node_config *config)
     return 0;
 }
 
+static int check_zone(const char *zone)
+{
+    if (zone_name_is_valid(zone))
+        return 0;
+    return complain("a zone name has 1 to 63 letters, digits, dots, underscores or hyphens, unlike",
+                    *zone ? zone : "an empty one");
+}
+
 static int start_server(const struct options *o)
 {
+    if (o->zone && check_zone(o->zone))
+        return 2;
     if (!o->store)
         return complain("--store DIR is missing", NULL);
     static struct server server;
@@ -389,6 +405,7 @@ static int start_server(const struct options *o)
                                               .rpc = o->rpc,
                                               .http = o->http,
                                               .join = o->join,
+                                              .zone = o->zone,
                                               .settings = o->settings,
                                               .store_key = {o->store_key, key_source_read},
                                               .accept_loss = o->accept_loss,
@@ -432,7 +449,7 @@ static int start_server(const struct options *o)
 
 struct demo_node {
     pid_t pid;
-    char store[600], sql[64], rpc[64], http[64];
+    char store[600], sql[64], rpc[64], http[64], zone[2 * STORE_ZONE_MAX];
 };
 
 struct demo {
@@ -464,6 +481,20 @@ static void plan_demo(struct demo *d, const struct options *o)
     }
 }
 
+/* Gives the nodes the zones of a comma-separated list in turn. */
+static int assign_zones(struct demo *d, const char *list)
+{
+    const char *next = list;
+    for (int i = 0; list && i < d->n; i++) {
+        size_t len = strcspn(next, ",");
+        snprintf(d->nodes[i].zone, sizeof d->nodes[i].zone, "%.*s", (int)len, next);
+        if (check_zone(d->nodes[i].zone))
+            return 2;
+        next = next[len] ? next + len + 1 : list;
+    }
+    return 0;
+}
+
 static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n, const char *cores,
                         const struct options *o)
 {
@@ -490,6 +521,7 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
                     d->mode,         NULL,
                     NULL,            NULL,
                     NULL,            NULL,
+                    NULL,            NULL,
                     NULL,            NULL};
     size_t n_args = 0;
     while (args[n_args])
@@ -501,6 +533,10 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
     if (o->store_key) {
         args[n_args++] = "--store-key";
         args[n_args++] = (char *)o->store_key;
+    }
+    if (*n->zone) {
+        args[n_args++] = "--zone";
+        args[n_args++] = n->zone;
     }
     if (d->n > 1) {
         args[n_args++] = "--join";
@@ -663,6 +699,8 @@ static int run_demo(const char *argv0, const struct options *o)
     snprintf(program + (n > 0 ? n : 0), sizeof program - (size_t)(n > 0 ? n : 0), "%s",
              n > 0 ? "" : argv0);
     plan_demo(&d, o);
+    if (assign_zones(&d, o->zones))
+        return 2;
     if (!are_ports_free(&d))
         return 1;
     if (mkdir(d.dir, 0700) && errno != EEXIST) {

@@ -73,7 +73,7 @@ list_cluster_scripts() {
         # These mount file systems, create namespaces, or may link the programs again.
         full_disk | install | machines | status) script alone "$name" ;;
         # These expect that no leader changes unless the script causes it.
-        colocation | follower_reads | leader_check | leaders | lost_group | members | pause | rolling_restart | stall | tablets)
+        colocation | follower_reads | leader_check | leaders | lost_group | members | pause | rolling_restart | stall | tablets | zones)
             script alone "$name"
             ;;
         # These depend on how soon a statement starts to wait, or on how fast it runs.

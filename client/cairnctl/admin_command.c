@@ -183,8 +183,9 @@ static enum ctl_exit wait_until_done(const struct ctl_cluster *c, const struct c
             char why[80];
             snprintf(why, sizeof why, "node %u was recommissioned or restarted in the meantime",
                      order->node);
+            bool is_of_node = strcmp(order->noun, "node") == 0;
             return fail(a, "55000",
-                        order->has_node ? why : "the operation was canceled in the meantime");
+                        is_of_node ? why : "the operation was canceled in the meantime");
         }
         if (is_answer(status))
             print_text(order, a->text, last);

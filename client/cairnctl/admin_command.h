@@ -13,7 +13,7 @@
 struct ctl_command {
     const char *noun, *verb;
     bool has_node, is_read_only;
-    uint32_t node;
+    uint32_t node; /* The numeric argument, which for most commands is a node. */
     bool dry_run, wait, json;
     uint64_t until_ms; /* The deadline for `wait`, in the time of ctl_clock_ms. */
 };

@@ -38,6 +38,8 @@ bool cluster_learn(struct ctl_cluster *c, const char *status)
         json_text(n, "sql", node->sql, sizeof node->sql);
         json_text(n, "http", node->http, sizeof node->http);
         json_text(n, "why", node->why, sizeof node->why);
+        json_text(n, "zone", node->zone, sizeof node->zone);
+        node->votes = json_true(n, "votes");
         node->alive = json_true(n, "alive");
         node->leaving = json_true(n, "leaving");
     }

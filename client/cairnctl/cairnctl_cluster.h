@@ -32,6 +32,8 @@ enum ctl_state {
 struct ctl_node {
     uint32_t id;
     char rpc[128], sql[128], http[128];
+    char zone[64]; /* Empty if the node has none. */
+    bool votes;
     bool alive;    /* somebody believes so */
     bool answered; /* itself, from here */
     bool ready, leaving;

@@ -19,6 +19,7 @@
 #include "client/cairnctl/cairnctl_json.h"
 #include "client/cairnctl/cairnctl_output.h"
 #include "client/cairnctl/cairnctl_security.h"
+#include "client/cairnctl/cairnctl_survival.h"
 #include "client/cairnsql/cairnsql_print.h"
 
 static const char usage[] =
@@ -33,6 +34,7 @@ static const char usage[] =
     "  cairnctl node recommission N   Cancel a drain, decommission or replacement of node N.\n"
     "  cairnctl rebalance status      Show each node's share of the replicas and leaders.\n"
     "  cairnctl rebalance plan        Also list the moves that would balance the cluster.\n"
+    "  cairnctl replication set N     Keep N replicas of all data. N is 3 (the default) or 5.\n"
     "  cairnctl encryption status     Show which keys each node's files are encrypted with.\n"
     "  cairnctl encryption rotate     Reload the store keys, and use new keys for new files.\n"
     "  cairnctl encryption rewrite    Re-encrypt data that is unencrypted or has an old key.\n"
@@ -69,7 +71,7 @@ static const char usage[] =
     "Terms\n"
     "  node     One cairnd process with its data directory.\n"
     "  tablet   One shard of a table or an index.\n"
-    "  group    A set of tablets that Raft replicates on up to three nodes.\n"
+    "  group    A set of tablets that Raft replicates on up to five nodes.\n"
     "  copy     A node's replica of a group.\n"
     "  leader   The replica that serves a group. Another takes over if its node fails.\n"
     "\n"
@@ -478,6 +480,31 @@ static size_t add_table(const struct ctl_cluster *c, struct sheet *s, const stru
     return k;
 }
 
+static void print_zones(const struct ctl_cluster *c, const struct options *o)
+{
+    static const char *const headers[] = {"zone", "nodes", ">up", ">leads", NULL};
+    struct sheet s = sheet_of("Zones", headers);
+    bool listed[CTL_NODES_MAX] = {0};
+    for (int i = 0; i < c->n_nodes; i++) {
+        bool members[CTL_NODES_MAX] = {0};
+        uint32_t up = 0, leads = 0;
+        char nodes[CELL], up_text[CELL], leads_text[CELL];
+        if (listed[i])
+            continue;
+        for (int k = i; k < c->n_nodes; k++) {
+            if (strcmp(c->nodes[k].zone, c->nodes[i].zone) != 0)
+                continue;
+            listed[k] = members[k] = true;
+            up += c->nodes[k].alive;
+            leads += c->nodes[k].leads;
+        }
+        add_row(&s, (char *[]){*c->nodes[i].zone ? (char *)c->nodes[i].zone : "(none)",
+                               node_set(c, members, nodes), number_text(up, up_text),
+                               number_text(leads, leads_text)});
+    }
+    print_sheet(&s, o);
+}
+
 static void print_tables(const struct ctl_cluster *c, const struct options *o)
 {
     static const char *const headers[] = {"table",    ">tablets", "leaders", "replicas", "state",
@@ -522,7 +549,12 @@ static void begin_json(const struct ctl_cluster *c, const char *first)
     printf("%.*s,\"verdict\":{\"state\":\"%s\",\"text\":", end ? (int)(end - first) : 0, first,
            states[c->state]);
     backup_text_print_json(c->summary);
-    printf(",\"nodes\":[");
+    struct ctl_survival survival;
+    cluster_survival(c, &survival);
+    printf(",\"survives\":{\"nodes\":%d,\"zone\":%s,\"text\":", survival.nodes,
+           survival.zone ? "true" : "false");
+    backup_text_print_json(survival.text);
+    printf("},\"nodes\":[");
     for (const struct ctl_node *n = c->nodes; n < c->nodes + c->n_nodes; n++) {
         printf("%s{\"id\":%u,\"state\":\"%s\"", n > c->nodes ? "," : "", n->id, state_of(n));
         print_notes_json("troubles", n->troubles);
@@ -540,11 +572,16 @@ static int run_status(const struct ctl_cluster *c, const char *first, const stru
     } else if (o->plain) {
         printf("%s\n", c->summary);
     } else {
+        struct ctl_survival survival;
+        cluster_survival(c, &survival);
         printf("%s\ncluster %s, version %s\n\n", c->summary, c->id, c->version);
         print_troubles(c);
         print_nodes(c, o);
+        if (survival.has_zones)
+            print_zones(c, o);
         print_groups(c, o);
         print_tables(c, o);
+        printf("the cluster %s\n", survival.text);
     }
     return o->json && !o->wait ? CTL_DONE : exit_of(c);
 }
@@ -763,7 +800,7 @@ static const struct ctl_command orders[] = {
     {"cost-model", "promote", .has_node = true}, {"cost-model", "rollback", .has_node = true},
     {"index", "advise", .is_read_only = true},     {"index", "try"},
     {"encryption", "status", .is_read_only = true}, {"encryption", "rotate"},
-    {"encryption", "rewrite"},
+    {"encryption", "rewrite"},                      {"replication", "set", .has_node = true},
 };
 
 static int run_order(struct options *o, const char *const words[3])
@@ -788,7 +825,10 @@ static int run_order(struct options *o, const char *const words[3])
         return complain("unexpected extra argument", number);
     if (o->order.has_node &&
         (!number || !*number || strlen(number) > 9 || number[strspn(number, "0123456789")]))
-        return complain("a node number, as shown by cairnctl status, is missing after", words[1]);
+        return complain(strcmp(words[0], "replication") == 0
+                            ? "the number of replicas, 3 or 5, is missing after"
+                            : "a node number, as shown by cairnctl status, is missing after",
+                        words[1]);
     o->order.node = number ? (uint32_t)strtoul(number, NULL, 10) : 0;
     o->order.dry_run = o->dry_run;
     o->order.wait = o->wait;

@@ -394,7 +394,7 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     rc = kv_node_start(task, node->sql.kv, node->store, err);
     node->kv_started = !rc;
     if (!rc)
-        controller_start(task, node->sql.placement_controller, node->store);
+        controller_start(task, node->sql.placement_controller, node->store, node->config.zone);
     return rc;
 }
 
@@ -483,6 +483,7 @@ void node_apply_settings(struct node *node)
     controller_set_delay(node->sql.placement_controller, set->rebalance_delay);
     controller_set_leader_policy(node->sql.placement_controller, set->leader_follows_workload,
                                  (uint32_t)set->preferred_leader_node);
+    controller_set_preferred_zone(node->sql.placement_controller, set->preferred_leader_zone);
     controller_set_load_limits(node->sql.placement_controller, (uint64_t)set->tablet_load_max,
                                set->tablet_merge_delay);
     if (node->store)

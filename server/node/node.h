@@ -41,6 +41,7 @@ struct node_config {
     const char *store;
     const char *sql, *rpc, *http;                   /* host:port; http NULL = none */
     const char *join;                               /* NULL = alone */
+    const char *zone;                               /* NULL = the recorded one, if any */
     const char *settings;                           /* file of "name = value" lines; NULL = none */
     uint64_t memtable_bytes_max, block_cache_bytes, log_segment_bytes; /* 0 = default */
     uint64_t spill_bytes; /* struct kv_node_config; the simulator's alone */

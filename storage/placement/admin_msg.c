@@ -16,6 +16,8 @@ void admin_command_put(struct buf *out, const struct admin_command *order)
     store_text_put(out, order->dialled);
     if (order->has_sequence)
         buf_put_le64(out, order->sequence);
+    if (order->has_sequence && order->verb == ADMIN_SET_ZONE)
+        store_text_put(out, order->node.zone);
 }
 
 int admin_command_take(const void *msg, size_t len, struct admin_command *order, struct err *err)
@@ -32,6 +34,8 @@ int admin_command_take(const void *msg, size_t len, struct admin_command *order,
     store_text_take(&in, order->dialled, STORE_ADDRESS_MAX);
     order->has_sequence = buf_reader_left(&in) != 0;
     order->sequence = order->has_sequence ? buf_take_le64(&in) : 0;
+    if (order->has_sequence && order->verb == ADMIN_SET_ZONE)
+        store_text_take(&in, order->node.zone, STORE_ZONE_MAX);
     if (in.bad || version != ORDER_VERSION || !order->verb || order->verb >= ADMIN_COMMANDS_END)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed node administration request");
     return 0;

@@ -2,7 +2,8 @@
  * (STORE_METHOD_ORDER) and of its response.
  *
  *     command   u8 version = 1 | u8 verb | u8 dry run | u32 node | u64 nonce |
- *               sized rpc, sql, http address | sized dialed address | [u64 sequence number]
+ *               sized rpc, sql, http address | sized dialed address | [u64 sequence number] |
+ *               for SET_ZONE: sized zone
  *     response  u32 node | u8 changed | u8 done | sized text | [u64 expected sequence number]
  *               payload for JOIN: the membership record that includes the node (store_dir.h)
  *               payload for EXPLAIN: JSON

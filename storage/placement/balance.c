@@ -3,6 +3,7 @@
 #include "storage/placement/balance.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -75,9 +76,29 @@ static node_set find_leaders(const struct balance_view *view)
     return find_replica_targets(view) & ~view->slow;
 }
 
-static bool may_move(const struct balance_group *g, uint32_t from, uint32_t to)
+/* Returns the nodes that may lead the group. */
+static node_set find_group_leaders(const struct balance_view *view, const struct balance_group *g)
 {
-    return node_set_has(g->holders, from) && !node_set_has(g->holders, to);
+    node_set fit = g->holders & find_leaders(view);
+    return fit & view->preferred_zone ? fit & (view->preferred_zone | node_set_of(view->preferred))
+                                      : fit;
+}
+
+/* Returns by how much the group's excess in zones falls if its replica on `from` moves to `to`. */
+static int gain_in_zones(const struct balance_view *view, const struct balance_group *g,
+                         uint32_t from, uint32_t to)
+{
+    uint32_t replicas = node_set_count(g->holders);
+    node_set after = g->holders ^ (node_set_of(from) | node_set_of(to));
+    return (int)zone_excess(&view->zones, g->holders, replicas) -
+           (int)zone_excess(&view->zones, after, replicas);
+}
+
+static bool may_move(const struct balance_view *view, const struct balance_group *g, uint32_t from,
+                     uint32_t to)
+{
+    return node_set_has(g->holders, from) && !node_set_has(g->holders, to) &&
+           gain_in_zones(view, g, from, to) >= 0;
 }
 
 static bool has_room(const struct balance_view *view, const struct balance_group *g, uint32_t to)
@@ -131,13 +152,74 @@ static bool add_group(const struct cluster_load *s, struct balance_step *step)
     if (node_set_count(find_replica_targets(v)) < PLACE_REPLICAS ||
         can_lead_evenly(v->n_groups - 1, node_set_count(v->nodes)))
         return false;
-    for (uint32_t i = 0; i < PLACE_REPLICAS; i++)
-        holders |= node_set_of(find_emptiest(s, find_replica_targets(v) & ~holders));
+    for (uint32_t i = 0; i < PLACE_REPLICAS; i++) {
+        node_set candidates = find_replica_targets(v) & ~holders;
+        candidates = zone_best_additions(&v->zones, holders, candidates, PLACE_REPLICAS);
+        holders |= node_set_of(find_emptiest(s, candidates));
+    }
     *step =
         (struct balance_step){.kind = BALANCE_ADD, .group = v->n_groups + 1, .holders = holders};
     snprintf(step->text, sizeof step->text, "add group %u: %u nodes share %u data groups",
              step->group, node_set_count(v->nodes), v->n_groups - 1);
     return true;
+}
+
+/* ---- zones ---- */
+
+/* Looks for the replica move that takes the group's replica out of a crowded zone and leaves the
+ * numbers of replicas most even. Returns whether there is one. */
+static bool find_move_between_zones(const struct cluster_load *s, uint32_t group,
+                                    struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    const struct balance_group *g = &v->groups[group - 1];
+    int best_rank = INT_MIN;
+    for (uint32_t from = 0; (from = node_set_next(g->holders, from));) {
+        for (uint32_t to = 0; (to = node_set_next(find_replica_targets(v) & ~g->holders, to));) {
+            int rank = 2 * ((int)s->of[from].copies - (int)s->of[to].copies) + (g->leader != from);
+            if (rank <= best_rank || gain_in_zones(v, g, from, to) <= 0 || !has_room(v, g, to))
+                continue;
+            best_rank = rank;
+            *step = (struct balance_step){BALANCE_COPY, group, from, to};
+        }
+    }
+    return best_rank != INT_MIN;
+}
+
+static bool spread_over_zones(const struct cluster_load *s, struct balance_step *step)
+{
+    for (uint32_t group = 1; group <= s->view->n_groups; group++) {
+        node_set holders = s->view->groups[group - 1].holders;
+        if (!zone_excess(&s->view->zones, holders, node_set_count(holders)) ||
+            !find_move_between_zones(s, group, step))
+            continue;
+        snprintf(step->text, sizeof step->text,
+                 "move a replica of group %u from node %u to %u: the zone of node %u holds too "
+                 "many of its replicas",
+                 group, step->from, step->to, step->from);
+        return true;
+    }
+    return false;
+}
+
+static bool lead_from_preferred_zone(const struct cluster_load *s, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    for (uint32_t i = 1; i < v->n_groups; i++) {
+        const struct balance_group *g = &v->groups[i];
+        node_set fit = find_group_leaders(v, g);
+        if (!(fit & v->preferred_zone) || node_set_has(fit, g->leader) ||
+            node_set_has(fit, v->preferred) || g->demand.is_backing_off)
+            continue;
+        uint32_t to = find_transfer_target(s, fit);
+        *step = (struct balance_step){BALANCE_ATTRACT, i + 1, g->leader, to};
+        snprintf(step->text, sizeof step->text,
+                 "transfer the leadership of group %u from node %u to node %u, which is in the "
+                 "preferred zone",
+                 i + 1, g->leader, to);
+        return true;
+    }
+    return false;
 }
 
 /* ---- rules 3 and 4: moving replicas ---- */
@@ -165,7 +247,7 @@ static bool find_replica_to_move(const struct cluster_load *s, uint32_t to,
         for (uint32_t from = 0; (from = node_set_next(g->holders, from));) {
             uint32_t rank = 2 * s->of[from].copies + (g->leader != from);
             int64_t gain = gain_of(s, from, to, (int64_t)g->bytes);
-            if (!may_move(g, from, to) || !has_room(v, g, to) ||
+            if (!may_move(v, g, from, to) || !has_room(v, g, to) ||
                 s->of[from].copies < s->of[to].copies + 2 || rank < best_rank ||
                 (rank == best_rank && gain <= best_gain))
                 continue;
@@ -199,7 +281,7 @@ static void weigh_exchanges(const struct cluster_load *s, uint32_t i, uint32_t f
     const struct balance_view *v = s->view;
     for (uint32_t k = 0; k < v->n_groups; k++) {
         const struct balance_group *back = &v->groups[k];
-        if (k ? !may_move(back, to, from) || back->has_moved || !has_room(v, back, from)
+        if (k ? !may_move(v, back, to, from) || back->has_moved || !has_room(v, back, from)
               : s->of[from].copies <= s->of[to].copies)
             continue;
         int64_t gain =
@@ -223,7 +305,7 @@ static bool balance_bytes(const struct cluster_load *s, struct balance_step *ste
     gain = gain > BALANCE_GAIN_BYTES_MIN ? gain : BALANCE_GAIN_BYTES_MIN;
     for (uint32_t i = 1; i < v->n_groups; i++)
         for (uint32_t to = 0; (to = node_set_next(find_replica_targets(v), to));)
-            if (may_move(&v->groups[i], from, to) && !v->groups[i].has_moved &&
+            if (may_move(v, &v->groups[i], from, to) && !v->groups[i].has_moved &&
                 has_room(v, &v->groups[i], to))
                 weigh_exchanges(s, i, from, to, &gain, step);
     if (!step->kind)
@@ -259,7 +341,7 @@ static bool transfer_leadership_first(const struct cluster_load *s, uint32_t gro
 
 static bool may_lead(const struct balance_view *v, const struct balance_group *g, uint32_t node)
 {
-    return node_set_has(g->holders & find_leaders(v), node);
+    return node_set_has(find_group_leaders(v, g), node);
 }
 
 /* Returns whether the group's leader must not be moved merely to even out the counts. */
@@ -343,7 +425,7 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
     uint32_t shortest = UINT32_MAX, busiest = 0;
     for (uint32_t i = 1; i < v->n_groups; i++)
         if (!is_pinned(v, &v->groups[i]))
-            successors[v->groups[i].leader] |= v->groups[i].holders & find_leaders(v);
+            successors[v->groups[i].leader] |= find_group_leaders(v, &v->groups[i]);
     for (uint32_t node = 0; (node = node_set_next(v->nodes, node));) {
         uint32_t from, to, length = find_transfer_chain(s, successors, node, &from, &to);
         if (!length || length >= shortest)
@@ -354,7 +436,7 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
     }
     for (uint32_t i = 1; busiest && i < v->n_groups; i++) {
         const struct balance_group *g = &v->groups[i];
-        if (g->leader == step->from && node_set_has(g->holders, step->to) && !is_pinned(v, g) &&
+        if (g->leader == step->from && may_lead(v, g, step->to) && !is_pinned(v, g) &&
             (!step->group || g->bytes < v->groups[step->group - 1].bytes))
             step->group = i + 1;
     }
@@ -380,6 +462,18 @@ static bool has_pinned_surplus(const struct cluster_load *s)
     return false;
 }
 
+/* Returns whether the disk of `node` has room for a replica that would even out the numbers. */
+static bool has_room_for_share(const struct cluster_load *s, uint32_t node)
+{
+    const struct balance_view *v = s->view;
+    for (const struct balance_group *g = v->groups + 1; g < v->groups + v->n_groups; g++)
+        for (uint32_t from = 0; (from = node_set_next(g->holders, from));)
+            if (s->of[from].copies >= s->of[node].copies + 2 && !node_set_has(g->holders, node) &&
+                has_room(v, g, node))
+                return true;
+    return false;
+}
+
 static void explain_no_step(const struct cluster_load *s, struct balance_step *step)
 {
     double skew = balance_skew(s->view);
@@ -389,7 +483,10 @@ static void explain_no_step(const struct cluster_load *s, struct balance_step *s
     for (uint32_t node = 0; (node = node_set_next(s->view->nodes, node));)
         most = s->of[node].copies > most ? s->of[node].copies : most;
     bool are_bytes_even = skew <= SKEW_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN;
-    if (most >= s->of[emptiest].copies + 2)
+    if (has_room_for_share(s, emptiest))
+        snprintf(step->text, sizeof step->text,
+                 "replicas are as balanced as the sizes of the zones allow");
+    else if (most >= s->of[emptiest].copies + 2)
         snprintf(step->text, sizeof step->text,
                  "node %u does not have enough disk space for its share", emptiest);
     else if (are_bytes_even && has_pinned_surplus(s))
@@ -413,7 +510,8 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
     if (relieve_slow_disk(&s, step) || !view->is_calm)
         return;
     assert(!s.of[0].leads);
-    if (!add_group(&s, step) && !balance_replicas(&s, step) && !balance_bytes(&s, step) &&
+    if (!spread_over_zones(&s, step) && !add_group(&s, step) && !balance_replicas(&s, step) &&
+        !balance_bytes(&s, step) && !lead_from_preferred_zone(&s, step) &&
         !attract_leader(view, step) && !balance_leaders(&s, step))
         explain_no_step(&s, step);
     if (step->kind == BALANCE_COPY &&
@@ -424,7 +522,7 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
 static void move_replica(struct balance_view *view, struct balance_group *g, uint32_t from,
                          uint32_t to)
 {
-    assert(may_move(g, from, to) && has_room(view, g, to));
+    assert(may_move(view, g, from, to) && has_room(view, g, to));
     view->free_bytes[from] += g->bytes;
     view->free_bytes[to] -= g->bytes;
     g->holders ^= node_set_of(from) | node_set_of(to);

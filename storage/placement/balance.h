@@ -16,6 +16,10 @@
  *    leaderships between nodes. Leaders that are on the preferred node or with their clients count,
  *    but are not moved.
  *
+ * Zones take precedence over rules 2 to 6. A replica of any group first moves out of a zone that
+ * has too many of them (zone_map.h), and no other rule moves one into such a zone. A data group
+ * with a replica in the preferred zone is led from there, unless the preferred node can lead it.
+ *
  * If the replica to be moved is the leader, its leadership is transferred first, as a separate
  * step.
  *
@@ -25,21 +29,21 @@
  *
  * Invariants:
  * 1. Balancing never oscillates. If nothing else changes, each step lowers this tuple
- *    lexicographically: the leaderships on slow nodes, the missing groups, the sums of squares of
- *    the nodes' replicas, bytes and leaderships, and the length of the shortest chain of transfers
- *    that lowers the last sum. A transfer that prepares a replica move is followed by a replica
- *    move. Rule 5 may raise the last two values, but under a steady load it moves a leader to
- *    a node from which rules 5 and 6 never move it again.
+ *    lexicographically: the leaderships on slow nodes, the groups' excess in zones, the missing
+ *    groups, the sums of squares of the nodes' replicas, bytes and leaderships, and the length of
+ *    the shortest chain of transfers that lowers the last sum. A transfer that prepares a replica
+ *    move is followed by a replica move. Rule 5 may raise the last two values, but under a steady
+ *    load it moves a leader to a node from which rules 5 and 6 never move it again.
  * 2. A replica is moved for its size only if the gain is at least one twentieth of the mean and at
  *    least BALANCE_GAIN_BYTES_MIN, so that noise causes no moves.
- * 3. Every group keeps three replicas on eligible nodes. A replica is moved only to a disk with
+ * 3. Every group keeps its replicas on eligible nodes. A replica is moved only to a disk with
  *    free space for twice its size.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_BALANCE_H
 #define CAIRN_STORAGE_PLACEMENT_BALANCE_H
 
 #include "storage/placement/leader_affinity.h"
-#include "storage/tablet/place.h"
+#include "storage/tablet/zone_map.h"
 
 enum { BALANCE_GAIN_BYTES_MIN = 32 << 20, BALANCE_TEXT_MAX = 200 };
 
@@ -59,6 +63,8 @@ struct balance_view {
      * possible step is to move leadership off a slow disk. */
     bool is_calm;
     uint32_t preferred; /* The node that should lead all data groups that it can, or 0 for none. */
+    node_set preferred_zone; /* The nodes of the zone that should lead the data groups. */
+    struct zone_map zones;
     /* The most requests per second that the groups led by an unsaturated node receive. */
     uint64_t node_requests_max;
     uint64_t free_bytes[NODE_SET_MAX + 1]; /* The free disk space, indexed by node ID. */

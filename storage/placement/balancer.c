@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
@@ -73,6 +74,7 @@ struct balancer {
     _Atomic uint64_t hot_per_second;
     _Atomic bool follows_workload;
     _Atomic uint32_t preferred_node;
+    char preferred_zone[STORE_ZONE_MAX + 1]; /* Has room for a name that is too long to match. */
     struct watch seen;
     struct table_load_map heat;
     struct balance_view view;
@@ -108,6 +110,11 @@ void balancer_set_leader_policy(struct balancer *b, bool follows_workload, uint3
 {
     atomic_store(&b->follows_workload, follows_workload);
     atomic_store(&b->preferred_node, preferred_node);
+}
+
+void balancer_set_preferred_zone(struct balancer *b, const char *zone)
+{
+    snprintf(b->preferred_zone, sizeof b->preferred_zone, "%s", zone);
 }
 
 enum heat balancer_table_load(const struct balancer *b, uint64_t table)
@@ -303,6 +310,8 @@ static void fill_view(struct balancer *b, struct store *store,
     v->slow = find_slow(&b->seen, v->nodes, now);
     v->full = sight->full;
     v->preferred = atomic_load(&b->preferred_node);
+    v->preferred_zone = zone_members(&b->dir->identity, b->preferred_zone);
+    zone_map_init(&v->zones, &b->dir->identity);
     v->node_requests_max = (uint64_t)OPTIMIZATION(leader_follow_node_requests);
     for (uint32_t node = 1; node <= NODE_SET_MAX; node++)
         v->free_bytes[node] = b->seen.of_node[node].free_bytes;
@@ -375,7 +384,10 @@ static void plan_step(struct balancer *b, const struct cluster_observation *sigh
 static uint64_t wait_ns(const struct balancer *b, const struct balance_step *step, mono_ns now)
 {
     const struct group_watch *w = &b->seen.of_group[step->group];
-    bool follows_clients = step->kind == BALANCE_ATTRACT && step->to != b->view.preferred;
+    bool enters_zone = node_set_has(b->view.preferred_zone, step->to) &&
+                       !node_set_has(b->view.preferred_zone, step->from);
+    bool follows_clients =
+        step->kind == BALANCE_ATTRACT && step->to != b->view.preferred && !enters_zone;
     mono_ns at =
         step->kind == BALANCE_RELIEVE || follows_clients ? 0 : b->seen.nodes_since + delay_ns(b);
     if (w->advised_at && step->kind != BALANCE_ATTRACT &&
@@ -454,7 +466,8 @@ uint64_t balancer_free_capacity(const struct balancer *b)
     uint32_t n = 0;
     for (uint32_t node = 0; (node = node_set_next(b->seen.nodes, node)); n++)
         least = b->seen.of_node[node].free_bytes < least ? b->seen.of_node[node].free_bytes : least;
-    return n < PLACE_REPLICAS ? 0 : least / PLACE_REPLICAS * n;
+    uint32_t replicas = store_identity_replication_factor(&b->dir->identity);
+    return n < replicas ? 0 : least / replicas * n;
 }
 
 /* ---- JSON output (the texts contain only fixed words and numbers, so need no escaping) ---- */
@@ -509,6 +522,9 @@ void balancer_explain(struct balancer *b, struct store *store,
                  : step.kind ? "next: "
                              : "waiting: ",
                  step.text);
+    if (*b->preferred_zone && !b->view.preferred_zone)
+        snprintf(out->text + strlen(out->text), sizeof out->text - strlen(out->text),
+                 "; no node is in the zone that preferred_leader_zone names");
     put_nodes(b, store_nodes(store), members);
     if (plans)
         put_steps(&b->view, step, members);

@@ -33,6 +33,8 @@ void balancer_destroy(struct balancer *b);
 void balancer_set_delay(struct balancer *b, int64_t delay_ms);
 /* Sets `leader_follows_workload` and `preferred_leader_node`. */
 void balancer_set_leader_policy(struct balancer *b, bool follows_workload, uint32_t preferred_node);
+/* Sets `preferred_leader_zone`. Unlike the other setters, it must be called on core 0. */
+void balancer_set_preferred_zone(struct balancer *b, const char *zone);
 /* Sets the request rate above which a table is hot (should be spread over more nodes), and how long
  * its load must stay low before it is cold (one tablet is enough). If `cold_ms` is negative, no
  * table becomes cold. */

@@ -2,6 +2,7 @@
 #include "storage/placement/controller.h"
 
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -36,6 +37,7 @@ struct placement_controller {
     _Atomic uint64_t patience_ms;
     struct task *fiber, *balancing;
     struct balancer *balancer;
+    char zone[STORE_ZONE_MAX]; /* The zone with which this node was started, or empty. */
     /* How long each node has been unresponsive. It is counted in iterations of the controller's
      * loop, so that a pause of this process does not make other nodes look dead. */
     uint64_t silent_ms[STORE_NODES_MAX + 1];
@@ -93,10 +95,13 @@ static int check_versions(struct placement_controller *s, node_set alive, uint8_
 {
     /* The controller of an older release does not know this command. */
     bool finalizes = verb == ADMIN_FINALIZE;
+    bool sets = verb == ADMIN_SET_ZONE || verb == ADMIN_SET_REPLICATION;
     uint32_t needed = finalizes               ? rpc_own_level(s->rpc)
+                      : sets                  ? STORE_ZONE_LEVEL
                       : verb == ADMIN_EXPLAIN ? STORE_SPREAD_LEVEL
                                               : STORE_ROSTER_LEVEL;
     const char *what = finalizes               ? "the upgrade cannot be finalized"
+                       : sets                  ? "zones and the replication factor cannot be set"
                        : verb == ADMIN_EXPLAIN ? "rebalancing is disabled"
                                                : "nodes cannot join, drain or leave";
     for (uint32_t node = 0; (node = node_set_next(alive, node));) {
@@ -214,6 +219,19 @@ static int rebalance_once(struct task *task, struct placement_controller *s, str
     return rc;
 }
 
+/* Has this node's zone recorded in the membership, if it is not there yet. */
+static int announce_zone(struct task *task, struct placement_controller *s, struct err *err)
+{
+    const struct store_identity *id = &s->dir->identity;
+    struct admin_command order = {.verb = ADMIN_SET_ZONE, .node.id = id->node_id};
+    struct admin_result outcome;
+    if (!*s->zone || id->level < STORE_ZONE_LEVEL ||
+        strcmp(id->nodes[id->node_id - 1].zone, s->zone) == 0)
+        return 0;
+    memcpy(order.node.zone, s->zone, sizeof s->zone);
+    return controller_send_command(task, s, &order, &outcome, err);
+}
+
 /* The rebalancing loop. It has its own fiber, so that the controller's main loop never waits for
  * node statistics. */
 static void run_balancing(struct task *task, void *arg)
@@ -221,7 +239,11 @@ static void run_balancing(struct task *task, void *arg)
     struct placement_controller *s = arg;
     struct store *store = atomic_load(&s->store);
     struct err err;
+    if (*s->zone && store_level(store) < STORE_ZONE_LEVEL)
+        log_event(task->env->log, LOG_WARN, "zone_needs_upgrade", LOG_TEXT("zone", s->zone));
     while (!task_sleep(task, BALANCE_MS * MS, &err)) {
+        if (announce_zone(task, s, &err))
+            log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
         if (!store_leads_roster(store))
             balancer_forget(s->balancer);
         else if (rebalance_once(task, s, store, &err))
@@ -431,10 +453,11 @@ struct placement_controller *controller_create(struct rpc *rpc, struct placement
 }
 
 void controller_start(struct task *task, struct placement_controller *placement_controller,
-                      struct store *store)
+                      struct store *store, const char *zone)
 {
+    snprintf(placement_controller->zone, STORE_ZONE_MAX, "%s", zone ? zone : "");
     atomic_store(&placement_controller->store, store);
-    placement_controller->fiber = task_spawn_joinable(task_core(task), TASK_TXN, "steward",
+    placement_controller->fiber = task_spawn_joinable(task_core(task), TASK_TXN, "controller",
                                                       run_controller, placement_controller);
     placement_controller->balancing = task_spawn_joinable(task_core(task), TASK_TXN, "balancer",
                                                           run_balancing, placement_controller);
@@ -455,6 +478,12 @@ void controller_set_leader_policy(struct placement_controller *placement_control
                                   bool follows_workload, uint32_t preferred_node)
 {
     balancer_set_leader_policy(placement_controller->balancer, follows_workload, preferred_node);
+}
+
+void controller_set_preferred_zone(struct placement_controller *placement_controller,
+                                   const char *zone)
+{
+    balancer_set_preferred_zone(placement_controller->balancer, zone);
 }
 
 void controller_set_load_limits(struct placement_controller *placement_controller,

@@ -30,8 +30,9 @@ struct store;
  * Until controller_start, commands fail with cannot_connect_now (57P03). */
 struct placement_controller *controller_create(struct rpc *rpc, struct placement *placement,
                                                const struct store_dir *dir);
+/* Starts the controller. If `zone` is not NULL, it also has that recorded as this node's zone. */
 void controller_start(struct task *task, struct placement_controller *placement_controller,
-                      struct store *store);
+                      struct store *store, const char *zone);
 /* Sets how long a node must be unresponsive before it is considered dead. 0 means never. */
 void controller_set_dead_node_timeout(struct placement_controller *placement_controller,
                                       uint64_t patience_ms);
@@ -40,6 +41,9 @@ void controller_set_delay(struct placement_controller *placement_controller, int
 /* Applies the settings `leader_follows_workload` and `preferred_leader_node`. */
 void controller_set_leader_policy(struct placement_controller *placement_controller,
                                   bool follows_workload, uint32_t preferred_node);
+/* Applies the setting `preferred_leader_zone`. Unlike the other setters, it must run on core 0. */
+void controller_set_preferred_zone(struct placement_controller *placement_controller,
+                                   const char *zone);
 /* Applies the settings `tablet_load_max` and `tablet_merge_delay`. */
 void controller_set_load_limits(struct placement_controller *placement_controller,
                                 uint64_t per_second, int64_t cold_ms);

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/zone_map.h"
 
 __attribute__((format(printf, 2, 3))) static void append_text(struct admin_result *out,
                                                               const char *format, ...)
@@ -60,45 +61,105 @@ static bool is_settled(const struct store_identity *id, const struct cluster_obs
 
 /* ---- automatic steps ---- */
 
-/* Returns the node with the fewest replicas among those that could take a replica of a group that
- * is now on `holders`. Returns 0 if there is none. */
-static uint32_t choose_replica_target(const struct store_identity *id,
-                                      const struct cluster_observation *sight, node_set holders)
+uint32_t membership_wanted_replicas(const struct store_identity *id, uint32_t group)
 {
-    node_set fit = find_staying(id) & sight->alive & ~sight->full & ~holders;
+    struct zone_map zones;
+    node_set staying = find_staying(id);
+    uint32_t factor = store_identity_replication_factor(id);
+    if (group != PLACE_SYSTEM_GROUP || id->level < STORE_ZONE_LEVEL ||
+        node_set_count(staying) < PLACE_REPLICAS_MAX)
+        return factor;
+    zone_map_init(&zones, id);
+    return zone_can_spread(&zones, staying, PLACE_REPLICAS_MAX) ||
+                   !zone_can_spread(&zones, staying, PLACE_REPLICAS)
+               ? PLACE_REPLICAS_MAX
+               : factor;
+}
+
+/* The inputs for choosing the nodes of one group. */
+struct replica_choice {
+    const struct store_identity *id;
+    const struct cluster_observation *sight;
+    const struct zone_map *zones;
+    uint32_t wanted;
+};
+
+/* Returns the node of `among` that joins the replicas on `holders` best: it adds no excess to a
+ * zone if possible, and then has the fewest replicas. Returns 0 if the set is empty. */
+static uint32_t choose_among(const struct replica_choice *c, node_set holders, node_set among)
+{
+    node_set fit = zone_best_additions(c->zones, holders, among & ~holders, c->wanted);
     uint32_t best = 0;
     for (uint32_t node = 0; (node = node_set_next(fit, node));)
-        if (!best || count_copies(id, node) < count_copies(id, best))
+        if (!best || count_copies(c->id, node) < count_copies(c->id, best))
             best = node;
     return best;
+}
+
+/* Returns the nodes that could take a replica of a group that is now on `holders`. */
+static node_set find_takers(const struct store_identity *id,
+                            const struct cluster_observation *sight, node_set holders)
+{
+    return find_staying(id) & sight->alive & ~sight->full & ~holders;
+}
+
+/* Reduces a group to the wanted number of replicas, all of which are complete and on live nodes
+ * that stay. Returns false if there are not enough of those, or if a node that is only behind or
+ * briefly down would spread the group better over the zones. */
+static bool drop_replicas(const struct replica_choice *c, uint32_t group, node_set *holders,
+                          struct admin_result *out)
+{
+    node_set keepers = *holders & find_staying(c->id) & c->sight->in_place, kept = 0;
+    if (node_set_count(keepers) < c->wanted)
+        return false;
+    while (node_set_count(kept) < c->wanted)
+        kept |= node_set_of(choose_among(c, kept, keepers));
+    node_set lasting = *holders & find_staying(c->id) & ~c->sight->dead;
+    if (zone_excess(c->zones, kept, c->wanted) && zone_can_spread(c->zones, lasting, c->wanted))
+        return false;
+    *holders = kept;
+    append_text(out, "%sreducing group %u to %u replicas", out->changed ? "; " : "", group,
+                c->wanted);
+    return true;
+}
+
+/* Replaces a replica on a dead or leaving node, or else adds missing replicas. */
+static bool add_replicas(const struct replica_choice *c, uint32_t group, node_set *holders,
+                         struct admin_result *out)
+{
+    node_set unwanted = *holders & (c->id->roster.leaving | c->sight->dead);
+    node_set silent = unwanted & ~c->sight->alive, takers = find_takers(c->id, c->sight, *holders);
+    uint32_t from = node_set_next(silent ? silent : unwanted, 0);
+    if (!from && node_set_count(*holders) >= c->wanted)
+        return false;
+    uint32_t to = choose_among(c, *holders & ~unwanted, takers);
+    /* An odd number of replicas grows by two at once, because an even number tolerates no more
+     * failures and needs a larger majority. */
+    bool needs_two = !from && node_set_count(*holders) % 2 == 1;
+    uint32_t also = needs_two ? choose_among(c, *holders | node_set_of(to), takers) : 0;
+    if (!to || (needs_two && !also))
+        return false;
+    *holders = (*holders & ~node_set_of(from)) | node_set_of(to) | node_set_of(also);
+    append_text(out, "%smoving group %u to node %u", out->changed ? "; " : "", group, to);
+    if (also)
+        append_text(out, " and %u", also);
+    if (from)
+        append_text(out, ", because node %u %s", from,
+                    node_set_has(c->id->roster.leaving, from) ? "is leaving" : "is dead");
+    return true;
 }
 
 static void reassign_replicas(struct store_identity *id, const struct cluster_observation *sight,
                               struct admin_result *out)
 {
-    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
-        node_set *holders = &id->roster.holders[i];
-        node_set unwanted = *holders & (id->roster.leaving | sight->dead);
-        node_set silent = unwanted & ~sight->alive;
-        uint32_t from = node_set_next(silent ? silent : unwanted, 0);
-        if (!from && node_set_count(*holders) == PLACE_REPLICAS)
-            continue;
-        uint32_t to = choose_replica_target(id, sight, *holders);
-        /* Go from one replica directly to three, because a group of two stops when either node
-         * fails. */
-        bool is_single = !from && node_set_count(*holders) == 1;
-        uint32_t also =
-            is_single ? choose_replica_target(id, sight, *holders | node_set_of(to)) : 0;
-        if (!to || (is_single && !also))
-            continue;
-        *holders = (*holders & ~node_set_of(from)) | node_set_of(to) | node_set_of(also);
-        append_text(out, "%smoving group %u to node %u", out->changed ? "; " : "", i + 1, to);
-        if (also)
-            append_text(out, " and %u", also);
-        if (from)
-            append_text(out, ", because node %u %s", from,
-                        node_set_has(id->roster.leaving, from) ? "is leaving" : "is dead");
-        out->changed = true;
+    struct zone_map zones;
+    zone_map_init(&zones, id);
+    for (uint32_t group = 1; group <= 1 + id->n_data_groups; group++) {
+        struct replica_choice c = {id, sight, &zones, membership_wanted_replicas(id, group)};
+        node_set *holders = &id->roster.holders[group - 1];
+        if ((node_set_count(*holders) > c.wanted && drop_replicas(&c, group, holders, out)) ||
+            add_replicas(&c, group, holders, out))
+            out->changed = true;
     }
 }
 
@@ -111,7 +172,7 @@ static bool set_node_state(struct store_roster *r, node_set nodes, enum node_sta
 {
     static const char *const words[] = {[INACTIVE] =
                                             "is inactive: its replicas have moved to other nodes",
-                                        [SPARE] = "is a spare node without replicas",
+                                        [SPARE] = "is a spare node: it serves but does not vote",
                                         [VOTING] = "is a voting node: it has all its replicas",
                                         [GONE] = "has left"};
     uint32_t node = node_set_next(nodes, 0);
@@ -125,14 +186,15 @@ static bool set_node_state(struct store_roster *r, node_set nodes, enum node_sta
     return node != 0;
 }
 
-static bool revoke_vote(struct store_roster *r, node_set nodes, struct admin_result *out)
+static bool revoke_vote(struct store_identity *id, node_set nodes, struct admin_result *out)
 {
-    return set_node_state(r, nodes & r->leaving, INACTIVE, out) ||
+    struct store_roster *r = &id->roster;
+    return set_node_state(r, nodes & r->leaving & ~store_identity_holding(id), INACTIVE, out) ||
            set_node_state(r, nodes, SPARE, out);
 }
 
 /* Changes the state of at most one node, with the goal that exactly the nodes with replicas vote.
- * The nodes then have a quorum whenever the Raft groups do.
+ * The nodes then have a quorum whenever the Raft groups do. zone_wanted_voters has the exception.
  *
  * An unresponsive node stops voting before its replacement starts, and a live node stops
  * afterwards. Neither order makes a quorum harder to reach, and once a replacement reports `ready`,
@@ -142,20 +204,18 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
                                 struct admin_result *out)
 {
     struct store_roster *r = &id->roster;
-    node_set counted = store_identity_counted(id), holding = 0, needless = 0;
-    for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        holding |= r->holders[i];
-    for (uint32_t node = 0; (node = node_set_next(counted & ~holding, node));)
+    node_set counted = store_identity_counted(id), wanted = zone_wanted_voters(id), needless = 0;
+    for (uint32_t node = 0; (node = node_set_next(counted & ~wanted, node));)
         if (node_set_is_majority(sight->alive, counted & ~node_set_of(node)))
             needless |= node_set_of(node);
     if (needless & ~sight->alive)
-        return is_settled(id, sight) && revoke_vote(r, needless & ~sight->alive, out);
-    if (set_node_state(r, sight->in_place & holding & ~counted, VOTING, out) ||
+        return is_settled(id, sight) && revoke_vote(id, needless & ~sight->alive, out);
+    if (set_node_state(r, sight->in_place & wanted & ~counted, VOTING, out) ||
         set_node_state(r, sight->in_place & r->aside & ~r->leaving, SPARE, out))
         return true;
-    node_set going = r->leaving & ~holding;
+    node_set going = r->leaving & ~store_identity_holding(id);
     return is_settled(id, sight) &&
-           (revoke_vote(r, needless, out) || set_node_state(r, going & r->spare, INACTIVE, out) ||
+           (revoke_vote(id, needless, out) || set_node_state(r, going & r->spare, INACTIVE, out) ||
             set_node_state(r, going & r->aside, GONE, out));
 }
 
@@ -178,15 +238,16 @@ void membership_rebalance(struct store_identity *id, const struct balance_step *
     init_first_record(id);
     if (step->kind == BALANCE_ADD) {
         assert(step->group == id->n_data_groups + 2);
+        assert(node_set_count(step->holders) == PLACE_REPLICAS);
         r->holders[++id->n_data_groups] = r->born[r->n_added++] = step->holders;
         r->n_closed++;
     } else {
+        assert(node_set_count(r->holders[step->group - 1] & ends) == 1);
+        assert(!step->back || node_set_count(r->holders[step->back - 1] & ends) == 1);
         r->holders[step->group - 1] ^= ends;
         if (step->back)
             r->holders[step->back - 1] ^= ends;
     }
-    assert(node_set_count(r->holders[step->group - 1]) == PLACE_REPLICAS);
-    assert(!step->back || node_set_count(r->holders[step->back - 1]) == PLACE_REPLICAS);
     r->version++;
     *out = (struct admin_result){.changed = true};
     append_text(out, "%s", step->text);
@@ -304,11 +365,19 @@ static int drain(struct store_identity *id, const struct cluster_observation *si
 static int reduce_replication(struct store_identity *id, uint32_t node, struct err *err)
 {
     node_set rest = find_staying(id) & ~node_set_of(node), counted = store_identity_counted(id);
+    if (id->roster.replication_factor && node_set_count(rest) < id->roster.replication_factor) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "no node can take over the replicas of node %u: only %u would remain, and the "
+                "replication factor is %u",
+                node, node_set_count(rest), id->roster.replication_factor);
+        return err_hint(err, "First start another node with --join, or run: cairnctl replication "
+                             "set 3");
+    }
     if (node_set_count(rest) >= PLACE_REPLICAS)
         return 0;
     /* The number of replicas may be reduced only while a single-node cluster is still growing to
      * three. */
-    bool has_three = node_set_count(id->roster.holders[0]) == PLACE_REPLICAS &&
+    bool has_three = node_set_count(id->roster.holders[0]) >= PLACE_REPLICAS &&
                      (node_set_count(counted) > 1 || !(counted & rest));
     if (has_three || !(rest & store_identity_serving(id))) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -331,7 +400,8 @@ static void describe_leaving(const struct store_identity *id,
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
         node_set holders = id->roster.holders[i];
         awaited |= holders & ~sight->alive & ~node_set_of(out->node);
-        if (!node_set_has(holders, out->node) || choose_replica_target(id, sight, holders))
+        if (!node_set_has(holders, out->node) || find_takers(id, sight, holders) ||
+            node_set_count(holders & find_staying(id)) >= membership_wanted_replicas(id, i + 1))
             continue;
         append_text(
             out,
@@ -432,6 +502,60 @@ static int finalize(struct store_identity *id, const struct cluster_observation 
     return 0;
 }
 
+static int check_zone_level(const struct store_identity *id, const char *what, struct err *err)
+{
+    if (id->level >= STORE_ZONE_LEVEL)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "%s cannot be set until the upgrade is finalized", what);
+    return err_hint(err, "Upgrade all nodes, and then run: cairnctl upgrade finalize");
+}
+
+static int set_zone(struct store_identity *id, const char *zone, struct admin_result *out,
+                    struct err *err)
+{
+    struct store_node *node = &id->nodes[out->node - 1];
+    if (check_zone_level(id, "a zone", err))
+        return err->code;
+    if (!zone_name_is_valid(zone))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid zone name");
+    out->changed = strcmp(node->zone, zone) != 0;
+    out->done = true;
+    snprintf(node->zone, sizeof node->zone, "%s", zone);
+    append_text(out, "node %u is in zone %s", node->id, zone);
+    return 0;
+}
+
+static int set_replication(struct store_identity *id, const struct cluster_observation *sight,
+                           uint32_t factor, struct admin_result *out, struct err *err)
+{
+    uint32_t n_nodes = node_set_count(find_staying(id)), n_reached = 0;
+    if (factor != PLACE_REPLICAS && factor != PLACE_REPLICAS_MAX)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "the replication factor must be %d or %d", PLACE_REPLICAS,
+                       PLACE_REPLICAS_MAX);
+    out->changed = factor != store_identity_replication_factor(id);
+    if (out->changed && check_zone_level(id, "the replication factor", err))
+        return err->code;
+    if (n_nodes < factor && !id->roster.replication_factor) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "%u replicas need at least %u nodes, but the cluster has %u", factor, factor,
+                n_nodes);
+        return err_hint(err, "First start more nodes with --join.");
+    }
+    id->roster.replication_factor = factor == PLACE_REPLICAS ? 0 : (uint8_t)factor;
+    for (uint32_t i = 1; i <= id->n_data_groups; i++)
+        n_reached += node_set_count(id->roster.holders[i]) == factor &&
+                     !(id->roster.holders[i] & ~sight->in_place);
+    out->done = !out->changed && n_reached == id->n_data_groups;
+    if (out->done)
+        append_text(out, "every data group has %u replicas", factor);
+    else
+        append_text(out, "changing the replication factor to %u: %u of %u data groups are done",
+                    factor, n_reached, id->n_data_groups);
+    return 0;
+}
+
 int membership_apply_command(struct store_identity *id, const struct cluster_observation *sight,
                              const struct admin_command *order, struct admin_result *out,
                              struct err *err)
@@ -445,12 +569,16 @@ int membership_apply_command(struct store_identity *id, const struct cluster_obs
         out->done = true;
     else if (order->verb == ADMIN_FINALIZE)
         rc = finalize(id, sight, out, err);
+    else if (order->verb == ADMIN_SET_REPLICATION)
+        rc = set_replication(id, sight, order->node.id, out, err);
     else if (!out->node || out->node > id->n_nodes)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
     else if (node_set_has(id->roster.gone, out->node))
         rc = answer_for_removed(order->verb, out, err);
     else if (order->verb == ADMIN_DRAIN)
         rc = drain(id, sight, out, err);
+    else if (order->verb == ADMIN_SET_ZONE)
+        rc = set_zone(id, order->node.zone, out, err);
     else if (order->verb == ADMIN_RECOMMISSION)
         rc = recommission(id, sight, out, err);
     else

@@ -2,8 +2,9 @@
  * observed state of the nodes. The functions do no I/O.
  *
  * A node is in one of four states. An inactive node (`aside`) is joining or leaving, and neither
- * votes nor serves. A voting node holds replicas. A `spare` node serves clients but holds no
- * replicas and does not vote. A removed node (`gone`) has left for good.
+ * votes nor serves. A voting node holds replicas. A `spare` node serves clients but does not
+ * vote, because it holds no replicas or because its zone would have too many votes (zone_map.h). A
+ * removed node (`gone`) has left for good.
  *
  *                          has its replicas        is leaving, replicas have moved
  *     joins ──> inactive ──────────────────> voting ──────────────────────> inactive ──> removed
@@ -17,8 +18,8 @@
  * Invariants (membership.md):
  * 1. Each record changes the state of at most one node, and only after the previous record has
  *    propagated.
- * 2. A replica is given up only in exchange for one on a live node. Only a command reduces the
- *    number of replicas.
+ * 2. A replica is given up only in exchange for one on a live node. The number of replicas
+ *    falls only after a command, and only live nodes keep theirs.
  * 3. No step leaves the voting nodes without a live majority.
  * 4. A node is removed only by a command. It comes from an operator, or from an empty store that
  *    joins at the same address.
@@ -65,13 +66,18 @@ enum admin_command_kind {
     /* Reports the state of rebalancing (balancer.h) and changes nothing. As a dry run, it also
      * lists the planned steps. */
     ADMIN_EXPLAIN,
+    /* Records the zone of a node. Each node sends it for itself. */
+    ADMIN_SET_ZONE,
+    /* Sets the number of replicas of each data group, which is given in place of a node ID. */
+    ADMIN_SET_REPLICATION,
     ADMIN_COMMANDS_END
 };
 
 struct admin_command {
     uint8_t verb; /* An enum admin_command_kind. */
     bool dry_run;
-    /* The ID of the target node. For ADMIN_JOIN, the new node's addresses and nonce. */
+    /* The ID of the target node. For ADMIN_JOIN, the new node's addresses and nonce. For
+     * ADMIN_SET_ZONE, also its zone. */
     struct store_node node;
     /* For ADMIN_JOIN, the address at which the new node reached the cluster. */
     char dialled[STORE_ADDRESS_MAX];
@@ -92,6 +98,10 @@ struct admin_result {
     /* If not 0, the command was not executed and must be sent again with this sequence number. */
     uint64_t expected_sequence;
 };
+
+/* Returns how many replicas the group should have. The system group gets five from five nodes on,
+ * unless only three of them can be placed so that they survive the loss of a zone. */
+uint32_t membership_wanted_replicas(const struct store_identity *id, uint32_t group);
 
 /* Applies an administrative command to the membership record in `id`.
  *

@@ -51,6 +51,7 @@ static void make_single_node_cluster(struct store_identity *id, void *env)
         r->n_founders = id->n_nodes;
     r->version += VERSION_LEAP;
     r->aside = r->spare = r->leaving = 0;
+    r->replication_factor = 0;
     r->gone = node_set_upto(id->n_nodes) & ~self;
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
         r->holders[i] = self;

@@ -1,8 +1,8 @@
 /* place.h: which group holds what, and where the groups begin. Pure functions.
  *
  * Group 1 carries the catalog and other system data, groups 2 .. 1 + D the data (D stands in every
- * store's identity, and rises with the nodes). Each group has min(nodes, 3) replicas; leaders-to-be
- * (the first named) are spread.
+ * store's identity, and rises with the nodes). Each group begins with min(nodes, 3) replicas;
+ * leaders-to-be (the first named) are spread.
  *
  * A storage's schema names the group of each shard (kv_reshard.h). Where it names none, shard i
  * lies in data group 2 + i mod D.
@@ -25,6 +25,7 @@ enum {
     PLACE_DATA_GROUPS_DEFAULT = 3,
     PLACE_DATA_GROUPS_MAX = 1024,
     PLACE_REPLICAS = 3,
+    PLACE_REPLICAS_MAX = 5,
     PLACE_SYSTEM_STORAGES = 16384, /* PostgreSQL's FirstNormalObjectId */
 };
 

@@ -429,7 +429,8 @@ static void fill_status(struct task *task, void *arg)
     out->state_bytes = group->state.bytes;
     node_set voters = group_conf_nodes(&raft->conf, RAFT_VOTER);
     out->n_replicas = store_route_list(call->route, voters, out->nodes);
-    node_set arrived = voters & store_nodes_counted(group->store);
+    node_set arrived =
+        voters & (store_nodes_counted(group->store) | atomic_load(&group->store->nonvoting));
     out->coming = atomic_load(&call->route->holders) & ~arrived;
     if (call->with_tablets)
         fill_tablets(call, group);

@@ -32,6 +32,8 @@ static void put_roster(struct buf *out, const struct store_identity *id)
     buf_put_le32(out, id->roster.n_closed);
     for (uint32_t i = 0; i < id->roster.n_added; i++)
         buf_put_le64(out, id->roster.born[i]);
+    if (id->level >= STORE_ZONE_LEVEL)
+        buf_put_u8(out, id->roster.replication_factor);
 }
 
 void store_identity_encode(const struct store_identity *identity, struct buf *out)
@@ -62,6 +64,8 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
             continue;
         buf_put_le64(out, identity->nodes[i].nonce);
         buf_put_le32(out, identity->nodes[i].drained_epoch);
+        if (identity->level >= STORE_ZONE_LEVEL)
+            store_text_put(out, identity->nodes[i].zone);
     }
     const uint8_t *body = out->data + at + IDENTITY_HEAD;
     uint32_t crc = crc32c(0, body, out->len - at - IDENTITY_HEAD);
@@ -105,12 +109,17 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
     r->leaving = buf_take_le64(in);
     r->gone = buf_take_le64(in);
     node_set named = r->aside | r->spare | r->leaving;
+    bool has_zones = id->level >= STORE_ZONE_LEVEL;
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
         named |= r->holders[i] = buf_take_le64(in);
-        if (!r->holders[i] || node_set_count(r->holders[i]) > PLACE_REPLICAS)
+        if (!r->holders[i] ||
+            node_set_count(r->holders[i]) > (has_zones ? PLACE_REPLICAS_MAX : PLACE_REPLICAS))
             return false;
     }
     if (id->level >= STORE_SPREAD_LEVEL && !take_added(in, id))
+        return false;
+    r->replication_factor = has_zones ? buf_take_u8(in) : 0;
+    if (r->replication_factor && r->replication_factor != PLACE_REPLICAS_MAX)
         return false;
     return r->n_founders && r->n_founders <= id->n_nodes &&
            !(r->gone & ~node_set_upto(id->n_nodes)) && !(named & ~store_identity_known(id)) &&
@@ -144,6 +153,8 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
         store_text_take(in, id->nodes[i].http, STORE_ADDRESS_MAX);
         id->nodes[i].nonce = has_roster ? buf_take_le64(in) : 0;
         id->nodes[i].drained_epoch = has_roster ? buf_take_le32(in) : 0;
+        if (has_roster && id->level >= STORE_ZONE_LEVEL)
+            store_text_take(in, id->nodes[i].zone, STORE_ZONE_MAX);
         if (id->nodes[i].id != i + 1)
             return false;
     }

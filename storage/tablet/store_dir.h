@@ -14,9 +14,10 @@
  *     40  u32 data groups       44  u32 nodes               48  u8 complete
  *     49  from format 2 on: u32 version of the roster; format 3: u32 level of the cluster
  *         with a roster: u32 founders, u64 aside, spare, leaving, gone, per group u64 holders;
- *                   from level 7 on: u32 groups added, u32 closed, per added group u64 born
+ *                   from level 7 on: u32 groups added, u32 closed, per added group u64 born;
+ *                   from level 10 on: u8 replication factor
  *         per node: varint id, sized rpc address, sized sql address, sized http address;
- *                   with a roster: u64 nonce, u32 drained epoch
+ *                   with a roster: u64 nonce, u32 drained epoch; from level 10 on: sized zone
  *
  * The nodes and who holds which group are the roster (membership.md). As long as it is the one the
  * cluster was formed with, version 0, none is written. The file has the lowest format that can say
@@ -55,6 +56,8 @@ enum { STORE_NODES_MAX = NODE_SET_MAX, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_V
 enum { STORE_LEVEL_UNWRITTEN = 5 }; /* programs up to this level keep none */
 enum { STORE_SPREAD_LEVEL = 7 };    /* from this one on groups become more and are evened out */
 enum { STORE_LAST_READ_LEVEL = 9 }; /* from this one on a leader hands over its last read */
+/* From this level on, nodes have zones and a group can have five replicas. */
+enum { STORE_ZONE_LEVEL = 10, STORE_ZONE_MAX = 64 };
 
 struct store_node {
     uint32_t id;
@@ -63,6 +66,7 @@ struct store_node {
     char http[STORE_ADDRESS_MAX];
     uint64_t nonce;         /* of the process that asked to join: it may ask twice */
     uint32_t drained_epoch; /* in this boot it shall lead nothing */
+    char zone[STORE_ZONE_MAX]; /* Empty if the node has none (zone_map.h). */
 };
 
 struct store_roster {
@@ -76,6 +80,7 @@ struct store_roster {
     uint32_t n_added;  /* the last groups: they were not there when the cluster was formed */
     uint32_t n_closed; /* the last of these: they take no tablets yet */
     node_set born[PLACE_DATA_GROUPS_MAX]; /* the first voters of each added group */
+    uint8_t replication_factor; /* The replicas of each data group, or 0 for PLACE_REPLICAS. */
 };
 
 struct store_identity {
@@ -108,6 +113,20 @@ static inline node_set store_identity_serving(const struct store_identity *id)
 static inline node_set store_identity_counted(const struct store_identity *id)
 {
     return store_identity_serving(id) & ~id->roster.spare;
+}
+
+/* Returns the nodes to which any replica is assigned. It is empty for version 0 of the record. */
+static inline node_set store_identity_holding(const struct store_identity *id)
+{
+    node_set holding = 0;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        holding |= id->roster.holders[i];
+    return holding;
+}
+
+static inline uint32_t store_identity_replication_factor(const struct store_identity *id)
+{
+    return id->roster.replication_factor ? id->roster.replication_factor : PLACE_REPLICAS;
 }
 
 /* Fills groups[1 + n_data_groups]: where each began. */

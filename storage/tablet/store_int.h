@@ -113,6 +113,7 @@ struct store {
     /* Of the roster; written by core 0, the version last. */
     _Atomic uint32_t n_nodes, level, roster_version;
     _Atomic node_set known, serving, counted, leaving;
+    _Atomic node_set nonvoting; /* Nodes that hold replicas but should not vote (zone_map.h). */
     struct buf roster_bytes;       /* core 0: for who has an older one */
     struct buf roster_heard;       /* core 0: a newer one, for the keeper */
     struct wait_queue roster_news; /* which waits here */

@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/zone_map.h"
 
 enum { KEEP_MS = 100, PROPOSE_MS = 2000 };
 #define MS UINT64_C(1000000)
@@ -33,6 +34,7 @@ void store_roster_publish(struct store *store)
     atomic_store(&store->known, store_identity_known(id));
     atomic_store(&store->serving, store_identity_serving(id));
     atomic_store(&store->counted, store_identity_counted(id));
+    atomic_store(&store->nonvoting, store_identity_holding(id) & ~zone_wanted_voters(id));
     atomic_store(&store->leaving, roster->leaving);
     atomic_store(&store->level, store_identity_level(id));
     atomic_store(&store->roster_version, roster->version);

@@ -20,6 +20,7 @@
 # start_cluster reads these variables:
 #
 #   NODES, CORES    the number of nodes, and the number of cores of each
+#   ZONES           a comma-separated list of zones, which the nodes get in turn
 #   STALL_MS        a node aborts with a backtrace if a core computes longer without yielding
 #   SETTINGS        lines for the nodes' settings file
 #   OPTIMIZATIONS   the value of debug_optimizations
@@ -126,7 +127,7 @@ start_cluster() {
     printf '%s\n' "${SETTINGS:-}" >>"$DIR/settings"
     [ -z "${OPTIMIZATIONS:-}" ] || echo "debug_optimizations = '$OPTIMIZATIONS'" >>"$DIR/settings"
     "$BUILD/cairnd" demo --nodes "${NODES:-3}" --cores "${CORES:-1}" --dir "$DIR/nodes" --sql-port "$PORT" --no-shell \
-        --settings "$DIR/settings" \
+        --settings "$DIR/settings" ${ZONES:+--zones "$ZONES"} \
         >"$DIR/demo.log" 2>"$DIR/demo.err" &
     DEMO_PID=$!
     i=0

@@ -1,6 +1,6 @@
 #!/bin/sh
 # While one data group has no majority, a node that pauses or restarts still serves the other groups.
-# Of five new nodes, 1, 2 and 3 hold the catalog, 2, 3 and 4 the table, and 4 and 5 a majority of the other groups.
+# Of five new nodes, all hold the catalog, 2, 3 and 4 the table, and 4 and 5 a majority of the other groups.
 . "$(dirname "$0")/common.sh"
 NODES=5 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (k int PRIMARY KEY)' -c 'INSERT INTO t VALUES (1)' || exit 1

@@ -73,6 +73,22 @@ static int run_node_command(struct task *task, struct host_answer *a, uint8_t ve
     return 0;
 }
 
+static int set_replication(struct task *task, struct host_answer *a, struct err *err)
+{
+    struct admin_command order = {.verb = ADMIN_SET_REPLICATION,
+                                  .dry_run = a->n_args > 1 && a->args[1].u.b,
+                                  .node.id = (uint32_t)a->args[0].u.i32};
+    struct admin_result outcome;
+    audit_admin_command(a, "SET REPLICATION FACTOR", order.dry_run);
+    if (controller_send_command(task, a->host->session->node->placement_controller, &order,
+                                &outcome, err))
+        return err->code;
+    struct buf json = {0};
+    buf_printf(&json, "{\"replication_factor\":%u,", order.node.id);
+    answer_outcome(a, &outcome, &json);
+    return 0;
+}
+
 static int explain_balance(struct task *task, struct host_answer *a, bool plans, struct err *err)
 {
     struct admin_result outcome;
@@ -201,6 +217,9 @@ int host_nodes_call(struct task *task, struct host_answer *a, enum host_func fun
     case HOST_REBALANCE_STATUS:
     case HOST_REBALANCE_PLAN:
         return explain_balance(task, a, func == HOST_REBALANCE_PLAN, err);
+    case HOST_REPLICATION_SET:
+    case HOST_REPLICATION_SET_DRY:
+        return set_replication(task, a, err);
     case HOST_ENCRYPTION_STATUS:
         return run_encryption_command(task, a, ENCRYPTION_STATUS, err);
     case HOST_ENCRYPTION_ROTATE:

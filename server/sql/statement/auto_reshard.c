@@ -74,7 +74,10 @@ static bool may_reshard_now(const struct sql_node *sql)
     bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_RESHARD &&
                 node_set_count(counted) >= PLACE_REPLICAS && !store_nodes_leaving(store) &&
                 controller_is_at_rest(sql->placement_controller);
-    for (uint32_t node = 0; calm && (node = node_set_next(counted, node));) {
+    node_set needed = counted;
+    for (uint32_t group = 1; group <= store_group_count(store); group++)
+        needed |= store_group_holders(store, group);
+    for (uint32_t node = 0; calm && (node = node_set_next(needed, node));) {
         struct store_report report = store_report_of(store, node);
         calm = store_node_alive(store, node) && report.in_place && !report.disk_full;
     }

@@ -44,6 +44,10 @@ static void put_nodes(struct task *task, struct sql_node *node, struct arena *ar
         if (!alive && why[0])
             put_member(out, "why", why, false);
         buf_printf(out, ",\"level\":%u", rpc_version_of(node->rpc, nodes[i].id).level);
+        bool votes = node_set_has(store_nodes_counted(node->store), nodes[i].id);
+        buf_printf(out, ",\"votes\":%s", votes ? "true" : "false");
+        if (nodes[i].zone[0])
+            put_member(out, "zone", nodes[i].zone, false);
         put_member(out, "rpc", nodes[i].rpc, false);
         put_member(out, "sql", nodes[i].sql, false);
         put_member(out, "http", nodes[i].http, false);

@@ -4,9 +4,26 @@
 
 #include <string.h>
 
+#include "storage/placement/membership_plan.h"
 #include "storage/tablet/group_int.h"
+#include "tests/sim/cluster/cluster_sim.h"
 #include "tests/sim/cluster/cluster_work.h"
 #include "tests/sim/env_sim.h"
+
+const char *members_zone(const struct cluster_config *config, uint32_t machine)
+{
+    static const char *const layouts[2][CLUSTER_NODES_MAX] = {{"a", "a", "b", "c", "b"},
+                                                              {"a", "a", "b", "c", "a"}};
+    return config->members && config->seed % 2 ? layouts[config->seed / 2 % 2][machine] : NULL;
+}
+
+static void set_replication(struct client *cl, uint32_t factor)
+{
+    if (client_change_node(cl) &&
+        sql_run(cl->task, &cl->c, "SELECT cairn_replication_set(%u)", factor) == SQL_REFUSED &&
+        strcmp(cl->c.sqlstate, "55000") != 0)
+        work_judge(cl->w, &cl->c, "replication factor");
+}
 
 /* Recommissions a node that would otherwise wait for the operator forever. That is a drained node,
  * or one that was marked for replacement and came back before a new node had replaced it. */
@@ -43,9 +60,13 @@ void members_operate(struct task *task, void *arg)
             sql_run(task, &cl.c, "SELECT cairn_node_%s(%u)", verb, node) == SQL_REFUSED &&
             strcmp(cl.c.sqlstate, "55000") != 0 && strcmp(cl.c.sqlstate, "42704") != 0)
             work_judge(w, &cl.c, verb);
+        if (client_draw(&cl, 3) == 0)
+            set_replication(&cl, client_draw(&cl, 2) ? PLACE_REPLICAS_MAX : PLACE_REPLICAS);
     }
     struct err err;
     (void)!task_sleep(task, 20 * SIM_SECOND, &err);
+    for (int tries = 0; tries < 3; tries++)
+        set_replication(&cl, PLACE_REPLICAS);
     for (node = 1; node <= w->n_nodes + w->result->wipes; node++)
         for (int tries = 0; tries < 3; tries++)
             take_back(&cl, node);
@@ -85,17 +106,33 @@ uint32_t members_settled(const struct store *store)
 {
     uint32_t held;
     struct store_route route;
+    const struct store_identity *id = &store->dir->identity;
     node_set holding = 0;
     for (uint32_t group = 1; store_route(store, group, &route); group++) {
-        if (route.n_replicas != PLACE_REPLICAS)
+        if (route.n_replicas != membership_wanted_replicas(id, group))
             return 0;
         for (uint32_t i = 0; i < route.n_replicas; i++)
             holding |= node_set_of(route.nodes[i]);
     }
+    holding &= ~atomic_load(&store->nonvoting);
     bool settled = store_nodes_serving(store) == store_nodes(store) &&
                    store_nodes_counted(store) == holding && !store_nodes_leaving(store) &&
                    !store_groups_moving(store, &held);
     return settled ? node_set_count(store_nodes(store)) : 0;
+}
+
+/* Returns whether every group that could survive the loss of a zone is placed accordingly. */
+static bool is_spread_over_zones(const struct store_identity *id)
+{
+    struct zone_map zones;
+    zone_map_init(&zones, id);
+    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
+        uint32_t replicas = node_set_count(id->roster.holders[i]);
+        if (zone_can_spread(&zones, store_identity_known(id), replicas) &&
+            zone_excess(&zones, id->roster.holders[i], replicas))
+            return false;
+    }
+    return true;
 }
 
 bool members_have_share(const struct store *store)
@@ -111,6 +148,8 @@ bool members_have_share(const struct store *store)
         else if (store_find(store, group)->group->n_tablets)
             return false;
     }
+    if (store->dir->identity.nodes[store_node_id(store) - 1].zone[0])
+        return is_spread_over_zones(&store->dir->identity);
     return n_groups >= n_nodes && store_data_group_count(store) == n_groups &&
            copies >= PLACE_REPLICAS * n_groups / n_nodes &&
            copies <= (PLACE_REPLICAS * n_groups + n_nodes - 1) / n_nodes;

@@ -5,15 +5,21 @@
 
 #include "storage/tablet/store.h"
 
-/* A fiber that drains, decommissions, replaces and recommissions random nodes at random times. The
- * cluster must refuse unsafe commands. `arg` is the struct cluster_work. */
+struct cluster_config;
+
+/* Returns the zone of the machine with this index, or NULL. Half of the runs with membership
+ * changes have zones, and in some of them one zone has most of the machines. */
+const char *members_zone(const struct cluster_config *config, uint32_t machine);
+/* A fiber that drains, decommissions, replaces and recommissions random nodes at random times, and
+ * changes the replication factor. The cluster must refuse unsafe commands.
+ * `arg` is the struct cluster_work. */
 void members_operate(struct task *task, void *arg);
 /* A fiber for runs in which every request is delivered again later. It repeatedly drains and
  * recommissions a node, and checks that no duplicate undoes a later command. `arg` is the struct
  * cluster_work. */
 void members_take_orders_back(struct task *task, void *arg);
 /* Returns the number of nodes that this store knows if the membership is stable, and otherwise 0.
- * Stable means that all nodes are active, none is leaving, and every group has three replicas and
+ * Stable means that all nodes are active, none is leaving, and every group has all its replicas and
  * is not moving. */
 uint32_t members_settled(const struct store *store);
 /* Returns true if this node has its fair share of data replicas and no tablets of groups that moved

@@ -154,6 +154,7 @@ static void boot(struct world *w, uint32_t i)
                                            .rpc = m->rpc,
                                            .http = m->http,
                                            .join = m->founds ? w->founders : w->everybody,
+                                           .zone = members_zone(w->config, i),
                                            .memtable_bytes_max = w->memtable_bytes,
                                            .log_segment_bytes = w->segment_bytes,
                                            .level = level,

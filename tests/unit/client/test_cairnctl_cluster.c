@@ -9,6 +9,7 @@
 
 #include "client/cairnctl/cairnctl_cluster.h"
 #include "client/cairnctl/cairnctl_json.h"
+#include "client/cairnctl/cairnctl_survival.h"
 
 /* One node's answer: who it is, which nodes it believes alive, its replica of group 2. */
 static char *answer_of(int node, const char *alive, int leader, int term, int applied,
@@ -156,6 +157,32 @@ static void test_sql_addresses(void **state)
     assert_string_equal(cluster_sql_address(&c, &c.nodes[2], address), "own:3");
 }
 
+static void test_survival(void **state)
+{
+    struct ctl_group group = {.id = 2, .n_replicas = 3, .replicas = {{1}, {2}, {3}}};
+    struct ctl_cluster *c = calloc(1, sizeof *c);
+    struct ctl_survival survival;
+    *c = (struct ctl_cluster){.n_nodes = 4, .n_groups = 1, .groups = &group};
+    for (uint32_t i = 0; i < 4; i++)
+        c->nodes[i] = (struct ctl_node){.id = i + 1, .alive = true, .votes = i < 3};
+    cluster_survival(c, &survival);
+    assert_string_equal(survival.text, "survives the loss of any one node");
+    for (int i = 0; i < 4; i++)
+        c->nodes[i].zone[0] = "abca"[i];
+    cluster_survival(c, &survival);
+    assert_true(survival.nodes == 1 && survival.zone);
+    c->nodes[3].votes = true;
+    cluster_survival(c, &survival);
+    assert_non_null(strstr(survival.text, "but not of zone a: too few voting nodes"));
+    group.replicas[2].node = 4;
+    cluster_survival(c, &survival);
+    assert_non_null(strstr(survival.text, "but not of zone a: group 2 would lose its quorum"));
+    c->nodes[1].alive = false;
+    cluster_survival(c, &survival);
+    assert_true(survival.nodes == 0 && !survival.zone);
+    free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +190,7 @@ int main(void)
         cmocka_unit_test(test_one_node_left), cmocka_unit_test(test_no_leader_yet),
         cmocka_unit_test(test_catching_up),   cmocka_unit_test(test_killed_a_moment_ago),
         cmocka_unit_test(test_in_trouble),    cmocka_unit_test(test_sql_addresses),
+        cmocka_unit_test(test_survival),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
