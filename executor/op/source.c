@@ -2,7 +2,6 @@
  */
 #include <string.h>
 
-#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/write/after_queue.h"
@@ -49,9 +48,9 @@ static int evaluate_cell(struct values_op *v, uint32_t cell, struct arena *arena
     struct exec *x = v->op.x;
     if (v->programs[cell])
         return program_scalar(x, v->programs[cell], arena, out, err);
-    uint32_t len;
-    plan_off at = plan_list_get(&x->plan->plan, v->plan->programs, cell);
-    *out = expr_leaf_value(plan_program_code(&x->plan->plan, at, &len), x->env.params, arena);
+    const struct plan *plan = &x->plan->plan;
+    const void *leaf = plan->data + plan_list_get(plan, v->plan->cells, cell) - PLAN_CELL_IS_LEAF;
+    *out = expr_leaf_value(leaf, x->env.params, x->env.n_params, arena);
     return compute_check(1, err);
 }
 
@@ -100,13 +99,6 @@ static void close_values(struct op *op)
 
 static const struct op_vtable values_vtable = {next_values, rewind_values, close_values};
 
-static bool is_leaf_cell(const struct exec *x, plan_off at)
-{
-    uint32_t len = 0;
-    const void *code = at ? plan_program_code(&x->plan->plan, at, &len) : NULL;
-    return code && OPTIMIZATION(values_leaf_cells) && expr_leaf_check(code, len, x->env.n_params);
-}
-
 int op_plan_values(struct exec *x, const struct plan_values *plan, struct op **out, struct err *err)
 {
     int rc = op_new(x, &plan->op, sizeof(struct values_op), &values_vtable, out, err);
@@ -114,12 +106,12 @@ int op_plan_values(struct exec *x, const struct plan_values *plan, struct op **o
         return rc;
     struct values_op *v = (struct values_op *)*out;
     v->plan = plan;
-    v->programs = op_alloc(x, sizeof *v->programs * (plan->programs.n + 1));
+    v->programs = op_alloc(x, sizeof *v->programs * (plan->cells.n + 1));
     uint32_t traits = 0;
-    for (uint32_t i = 0; i < plan->programs.n; i++) {
-        plan_off at = plan_list_get(&x->plan->plan, plan->programs, i);
+    for (uint32_t i = 0; i < plan->cells.n; i++) {
+        plan_off at = plan_list_get(&x->plan->plan, plan->cells, i);
         compute_tick(1);
-        v->programs[i] = is_leaf_cell(x, at) ? NULL : op_alloc(x, sizeof(struct program));
+        v->programs[i] = at & PLAN_CELL_IS_LEAF ? NULL : op_alloc(x, sizeof(struct program));
         if (!v->programs[i])
             continue;
         rc = program_open(x, at, v->programs[i], err);

@@ -9,6 +9,7 @@
 #include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"
 #include "types/expr/expr.h"
+#include "types/expr/leaf.h"
 #include "types/type/collator.h"
 
 /* ---- writing ---- */
@@ -111,6 +112,19 @@ static bool has_program(struct check *c, plan_off at)
     if (c->repeats && expr_program_info(plan_program_code(c->plan, at, &len), len, &info))
         c->volatile_there |= (info.traits & EXPR_HAS_VOLATILE) != 0;
     return !c->volatile_there;
+}
+
+static bool has_cells(struct check *c, struct plan_list list)
+{
+    bool ok = has_list(c, list);
+    for (uint32_t i = 0; ok && i < list.n && !compute_over(1); i++) {
+        plan_off cell = plan_list_get(c->plan, list, i), at = cell - PLAN_CELL_IS_LEAF;
+        if (cell & PLAN_CELL_IS_LEAF)
+            ok = has_range(c, at, 0) && expr_leaf_check(c->plan->data + at, c->plan->size - at);
+        else
+            ok = has_program(c, cell);
+    }
+    return ok;
 }
 
 static bool has_programs(struct check *c, struct plan_list list)
@@ -224,7 +238,7 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
     }
     case PLAN_OP_VALUES: {
         const struct plan_values *v = (const struct plan_values *)op;
-        return has_programs(c, v->programs) && (uint64_t)v->n_rows * op->n_cols == v->programs.n;
+        return has_cells(c, v->cells) && (uint64_t)v->n_rows * op->n_cols == v->cells.n;
     }
     case PLAN_OP_FUNCTION_SCAN:
         return has_programs(c, ((const struct plan_function_scan *)op)->args);

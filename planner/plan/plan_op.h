@@ -93,10 +93,13 @@ struct plan_source {
     struct plan_op op;
 };
 
+/* Added to the offset of a cell that is a leaf (types/expr/leaf.h) instead of a program. */
+enum { PLAN_CELL_IS_LEAF = 1 };
+
 struct plan_values {
     struct plan_op op;
     uint32_t n_rows;
-    struct plan_list programs; /* n_rows x n_cols, row by row */
+    struct plan_list cells; /* n_rows x n_cols, row by row */
     bool once; /* a function in FROM: computed anew only for other $outer values it reads */
 };
 

@@ -1,7 +1,7 @@
-/* leaf.c: the programs of single constants and parameters. */
+/* leaf.c: the compact form of single constants and parameters. */
 #include "types/expr/leaf.h"
 
-#include <stddef.h>
+#include <assert.h>
 #include <string.h>
 
 #include "types/expr/program_int.h"
@@ -10,12 +10,11 @@
 /* Longer constants are left to the compiler and the interpreter, which yield while they copy. */
 enum { CONSTANT_BYTES_MAX = 4096 };
 
-/* The start of a leaf program. It is followed either by a struct program_const and its datum, or by
- * a struct program_param. */
+/* The leaf of a constant is followed by its datum. */
 struct leaf {
-    struct program_header header;
-    struct program_instr output;
-    struct program_operand operand;
+    uint32_t param;
+    uint16_t datum_bytes; /* Zero for a parameter. */
+    uint16_t is_numeric;
 };
 
 bool expr_leaf_write(const struct expr *e, struct buf *out)
@@ -25,84 +24,44 @@ bool expr_leaf_write(const struct expr *e, struct buf *out)
     if (!is_param && (e->op != EXPR_CONST || (!value->null && value->kind == PHYS_BYTES &&
                                               value->u.bytes.len > CONSTANT_BYTES_MAX)))
         return false;
-    struct leaf leaf = {.header = {.magic = PROGRAM_MAGIC,
-                                   .version = PROGRAM_VERSION,
-                                   .traits = is_param ? EXPR_HAS_PARAM : 0,
-                                   .n_outputs = 1,
-                                   .n_instrs = 1,
-                                   .n_regs = 1,
-                                   .n_operands = 1,
-                                   .n_consts = !is_param,
-                                   .n_params = is_param,
-                                   .params_used = is_param ? e->index + 1 : 0,
-                                   .depth_max = 1,
-                                   .at_instrs = offsetof(struct leaf, output),
-                                   .at_operands = offsetof(struct leaf, operand),
-                                   .at_columns = sizeof leaf,
-                                   .at_consts = sizeof leaf},
-                        .output = {.op = OP_OUTPUT,
-                                   .sub = e->sub,
-                                   .n_operands = 1,
-                                   .type = e->type,
-                                   .typmod = e->typmod,
-                                   .site = UINT32_MAX},
-                        .operand = {.type = e->type}};
-    struct program_header *h = &leaf.header;
-    h->at_params = h->at_consts + h->n_consts * (uint32_t)sizeof(struct program_const);
-    h->at_data = h->at_params + h->n_params * (uint32_t)sizeof(struct program_param);
+    struct leaf leaf = {.param = is_param ? e->index : 0,
+                        .is_numeric = is_param ? e->type == TYPE_NUMERIC : value->dec_scale >= 0};
     size_t start = out->len;
     buf_put(out, &leaf, sizeof leaf);
-    if (is_param) {
-        const struct program_param param = {.number = e->index, .type = e->type};
-        buf_put(out, &param, sizeof param);
-    } else {
-        const struct program_const constant = {0};
-        buf_put(out, &constant, sizeof constant);
+    if (!is_param) {
         program_put_datum(out, value);
+        leaf.datum_bytes = (uint16_t)(out->len - start - sizeof leaf);
+        memcpy(out->data + start, &leaf, sizeof leaf);
     }
-    h->size = (uint32_t)(out->len - start);
-    h->data_size = h->size - h->at_data;
-    memcpy(out->data + start, h, sizeof *h);
     return true;
 }
 
-static const struct program_param *find_param(const struct program_header *h)
+static bool read_constant(const struct leaf *leaf, struct datum *out)
 {
-    return (const void *)((const char *)h + h->at_params);
+    const uint8_t *at = (const uint8_t *)(leaf + 1);
+    return program_take_datum(&at, at + leaf->datum_bytes, out);
 }
 
-static bool read_constant(const struct program_header *h, struct datum *out)
+bool expr_leaf_check(const void *bytes, size_t len)
 {
-    const uint8_t *at = program_data(h);
-    return program_take_datum(&at, at + h->data_size, out);
-}
-
-bool expr_leaf_check(const void *program, size_t len, uint32_t n_params)
-{
-    const struct program_header *h = program;
-    struct expr_program_info info;
-    if (!expr_program_info(program, len, &info) || h->n_instrs != 1 || h->n_regs != 1 ||
-        h->n_outputs != 1 || program_instrs(h)->op != OP_OUTPUT || h->n_consts + h->n_params != 1 ||
-        h->data_size > 2 * CONSTANT_BYTES_MAX)
-        return false;
+    const struct leaf *leaf = bytes;
     struct datum value;
-    if (h->n_params)
-        return !find_param(h)->outer && find_param(h)->number < n_params;
-    return read_constant(h, &value);
+    return len >= sizeof *leaf && leaf->datum_bytes <= len - sizeof *leaf &&
+           (!leaf->datum_bytes || read_constant(leaf, &value));
 }
 
-struct datum expr_leaf_value(const void *program, const struct datum *params, struct arena *arena)
+struct datum expr_leaf_value(const void *bytes, const struct datum *params, uint32_t n_params,
+                             struct arena *arena)
 {
-    const struct program_header *h = program;
+    const struct leaf *leaf = bytes;
     struct datum value = {.null = true};
-    bool is_numeric;
-    if (h->n_params) {
-        value = params[find_param(h)->number];
-        is_numeric = find_param(h)->type == TYPE_NUMERIC;
-    } else {
-        is_numeric = read_constant(h, &value) && value.dec_scale >= 0;
+    if (leaf->datum_bytes) {
+        bool is_whole = read_constant(leaf, &value);
+        assert(is_whole);
+    } else if (leaf->param < n_params) {
+        value = params[leaf->param];
     }
-    if (!is_numeric || value.null)
+    if (!leaf->is_numeric || value.null)
         return value;
     /* Convert a stored numeric to the form that programs compute with, as the interpreter does. */
     struct vec vector;

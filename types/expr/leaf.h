@@ -1,23 +1,24 @@
-/* leaf.h: writes and reads programs that consist of one constant or one parameter, without the
- * compiler and the interpreter. A multi-row VALUES list has such a program for almost every cell.
+/* leaf.h: a compact form for an expression that is one constant or one parameter, which needs
+ * neither the compiler nor the interpreter. Almost every cell of a multi-row VALUES list is such a
+ * leaf.
  *
- * Invariant: expr_leaf_write produces the same bytes as expr_compile, so any node can run them.
+ * Invariant: a leaf has the same value as the program that expr_compile makes of its expression.
  */
 #ifndef CAIRN_TYPES_EXPR_LEAF_H
 #define CAIRN_TYPES_EXPR_LEAF_H
 
 #include "types/expr/expr.h"
 
-/* Appends the program for `e` to `out`, whose length must be a multiple of 8. Returns false and
+/* Appends the leaf for `e` to `out`, whose length must be a multiple of 8. Returns false and
  * appends nothing unless `e` is a parameter or a short constant. */
 bool expr_leaf_write(const struct expr *e, struct buf *out);
 
-/* Returns true if expr_leaf_value can evaluate the program, given `n_params` parameter values. The
- * program need not be well formed. */
-bool expr_leaf_check(const void *program, size_t len, uint32_t n_params);
+/* Returns true if the `len` bytes at `leaf`, which are aligned to 8, begin with a whole leaf. */
+bool expr_leaf_check(const void *leaf, size_t len);
 
-/* Returns the value of a program that expr_leaf_check has accepted. The value's bytes belong to the
- * program, to `params` or to `arena`. */
-struct datum expr_leaf_value(const void *program, const struct datum *params, struct arena *arena);
+/* Returns the value of a leaf that expr_leaf_check has accepted. The value's bytes belong to the
+ * leaf, to `params` or to `arena`. As in a program, a parameter that is not given is null. */
+struct datum expr_leaf_value(const void *leaf, const struct datum *params, uint32_t n_params,
+                             struct arena *arena);
 
 #endif

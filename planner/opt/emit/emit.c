@@ -262,18 +262,14 @@ static int emit_catalog_scan(struct planner *p, struct pnode *n, plan_off *out, 
     return rc;
 }
 
-/* Emits the program of one cell of a VALUES list. `scratch` is reused from cell to cell. */
+/* Emits one cell of a VALUES list. `scratch` is reused from cell to cell. */
 static int emit_cell(struct planner *p, struct expr *e, struct buf *scratch, plan_off *out,
                      struct err *err)
 {
-    struct plan_program head = {0};
     scratch->len = 0;
-    buf_put(scratch, &head, sizeof head);
     if (!e || !OPTIMIZATION(values_leaf_cells) || !expr_leaf_write(e, scratch))
         return emit_one(p, NULL, e, out, err);
-    head.len = (uint32_t)(scratch->len - sizeof head);
-    memcpy(scratch->data, &head, sizeof head);
-    *out = plan_put(&p->pb, scratch->data, (uint32_t)scratch->len);
+    *out = plan_put(&p->pb, scratch->data, (uint32_t)scratch->len) + PLAN_CELL_IS_LEAF;
     int rc = compute_check(2, err);
     return rc ? rc : mem_check(p->arena->account, err);
 }
@@ -290,7 +286,7 @@ static int emit_values(struct planner *p, struct pnode *n, plan_off *out, struct
     buf_done(&scratch);
     if (rc)
         return rc;
-    v.programs = plan_put_list(&p->pb, items, total);
+    v.cells = plan_put_list(&p->pb, items, total);
     *out = plan_put(&p->pb, &v, sizeof v);
     return 0;
 }

@@ -1,4 +1,4 @@
-/* test_expr_leaf.c: leaf programs must match what the compiler and the interpreter produce. */
+/* test_expr_leaf.c: a leaf must have the value that the compiler and the interpreter produce. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,19 +12,16 @@ static void check_leaf(struct arena *arena, struct expr *e, const struct datum *
 {
     struct buf leaf = {0}, compiled = {0};
     struct err err;
-    uint32_t at, len;
     assert_true(expr_leaf_write(e, &leaf));
-    assert_int_equal(expr_compile(NULL, &e, 1, &compiled, &at, &len, &err), 0);
-    assert_int_equal(leaf.len, len);
-    assert_memory_equal(leaf.data, compiled.data + at, len);
-    assert_true(expr_leaf_check(leaf.data, len, 2));
-    assert_false(expr_leaf_check(leaf.data, len - 8, 2));
-    assert_int_equal(expr_leaf_check(leaf.data, len, 1), e->op == EXPR_CONST);
+    assert_true(expr_leaf_check(leaf.data, leaf.len));
+    assert_false(expr_leaf_check(leaf.data, leaf.len - 8));
 
     const struct expr_env env = {.params = params, .n_params = 2};
-    struct datum expected, value = expr_leaf_value(leaf.data, params, arena);
+    struct datum expected, value = expr_leaf_value(leaf.data, params, 2, arena);
+    assert_int_equal(expr_leaf_value(leaf.data, params, 1, arena).null,
+                     e->op == EXPR_PARAM || e->value.null);
     assert_int_equal(expr_eval_tree(NULL, &env, e, arena, &expected, &err), 0);
-    leaf.len = compiled.len = 0;
+    leaf.len = 0;
     assert_true(expr_leaf_write(expr_const(arena, e->type, -1, &expected), &compiled));
     struct datum copy = datum_copy(&value, arena);
     assert_true(expr_leaf_write(expr_const(arena, e->type, -1, &copy), &leaf));
