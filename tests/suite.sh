@@ -125,7 +125,8 @@ list_simulations() {
     simulation cluster_slow_disk cluster --seeds 1..2 --slow-disk --calm --ms 200
     simulation cluster_starved cluster --seeds 1..2 --starved --calm --ms 200
     simulation cluster_duplicates cluster --seeds 1..2 --duplicates --calm --ms 2000
-    simulation cluster_lists cluster --seeds 1..6 --lists
+    simulation cluster_lists cluster --seeds 1..4 --lists
+    simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_forwarding cluster --seeds 1..3 --forwarding
     simulation cluster_forwarding_calm cluster --seeds 1..2 --forwarding --calm

@@ -78,6 +78,7 @@ if [ "${2:-all}" = all ]; then
     cluster ticket-unasked $((1 << 46)) 3 --forwarding
     cluster ticket-unconfirmed $((1 << 47)) 5 --forwarding
     cluster lists-stamps-unawaited 2097152 4 --lists
+    cluster lists-lease-unrevoked $((1 << 56)) 4 "--lists --optimizations eager --ms 2000"
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
     cluster copy-keeps-hash $((1 << 51)) 30 "--changes colocate"
     cluster shed-early 0 20 "--members --store-bug 64"
