@@ -1,5 +1,5 @@
 /* key_bucket.h: maps the values of a distribution column to buckets, and buckets to shards
- * (resharding.md, C1).
+ * (resharding.md, H1).
  *
  * These functions are stored formats. Every node must compute the same results forever.
  */

@@ -147,7 +147,7 @@ static uint16_t place_of(const struct columns *c, uint32_t id)
     return at;
 }
 
-/* Chooses the key part that determines the shard (resharding.md, C2). */
+/* Chooses the key part that determines the shard (resharding.md, H2). */
 static void choose_hash(const struct cat_relation *r, const struct phys_part *parts,
                         struct kv_schema *s)
 {

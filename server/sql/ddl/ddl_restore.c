@@ -428,7 +428,7 @@ static int compute_key(const struct target *t, const struct datum *values, uint3
     return rc;
 }
 
-/* Replaces the key of a row whose hidden ID this cluster may generate again (resharding.md, C3). */
+/* Replaces the key of a row whose hidden ID this cluster may generate again (resharding.md, H3). */
 static void renew_row_id(struct sql_node *node, const struct kv_schema *schema,
                          const struct datum *values, struct arena *arena, struct bytes_view *key)
 {

@@ -21,7 +21,7 @@ struct hlc;
 /* last: of this life of the node, 0 at first; any core. life: rises at each start. */
 uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, uint32_t node);
 
-/* The row IDs of co-located tables contain a bucket (resharding.md, C3). They consist of a 1 in the
+/* The row IDs of co-located tables contain a bucket (resharding.md, H3). They consist of a 1 in the
  * sign bit, 10 bits for the bucket, 45 bits for a tick of 64 microseconds since 2020, and the same
  * low 8 bits as above. Each bucket uses the ticks since the node started one after the other, and
  * never one that the clock has not reached or that is more than an hour old. */

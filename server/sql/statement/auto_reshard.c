@@ -154,7 +154,7 @@ static bool may_infer(const struct sql_node *node)
 }
 
 /* When a table is to be spread and foreign keys tie it to others, the topmost of them is spread
- * first and becomes the root of a family. The others then join it (resharding.md, C4). */
+ * first and becomes the root of a family. The others then join it (resharding.md, H4). */
 static struct step choose_step(struct sql_node *node, const struct catalog_view *view,
                                const struct cat_object *table)
 {

@@ -33,7 +33,7 @@ struct round {
     struct kv_txn *txn;
     const struct kv_copy *copy;
     struct kv_private *target;
-    struct kv_schema sharding; /* That of the target, which may hash other key parts (C5). */
+    struct kv_schema sharding; /* That of the target, which may hash other key parts (H5). */
     /* The rows buffered for each target group, indexed by group ID minus KV_GROUP_FIRST. */
     struct kv_bulk *bulks;
     uint32_t n_bulks;
