@@ -57,6 +57,12 @@ sql "$A" -c 'CREATE DATABASE copied TEMPLATE dumped' -c 'DROP DATABASE dumped' -
 check 'a template' "$family" "$(sql "${A%/*}/copied" -c "$FAMILIES" | paste -sd ' ')"
 pg_dump -t audit "$A" | sql "${A%/*}/partial" >/dev/null 2>"$DIR/warned"
 check 'a dump of one member' '1 30' "$(grep -c 'WARNING.*not co-located' "$DIR/warned") $(sql "${A%/*}/partial" -c 'SELECT count(*) FROM audit')"
+sql "${A%/*}/partial" -c 'DROP TABLE audit' -c 'CREATE TABLE a (x int) WITH (distribute_by = x);
+    CREATE TABLE parent (x int) WITH (distribute_by = x, colocate_with = a);
+    CREATE TABLE shape (x int) WITH (distribute_by = x, colocate_with = a);
+    ALTER TABLE a INHERIT parent, ADD y shape[]'
+check 'a root that depends on its members' 'parent shape a' \
+    "$(pg_dump -s "${A%/*}/partial" 2>&1 | sed -n 's/^CREATE TABLE public.\([a-z]*\).*/\1/p; /^pg_dump/p' | paste -sd ' ')"
 sql "$A" -c 'DROP DATABASE copied' -c 'DROP DATABASE partial'
 status backup create "$DIR/backup" --pace 100 >/dev/null
 status restore "$DIR/backup" --table audit --as audit2 >/dev/null

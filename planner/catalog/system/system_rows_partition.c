@@ -2,8 +2,11 @@
  * cairn_colocated_tables, and the options of tables. */
 #include <string.h>
 
+#include "base/hashmap.h"
+#include "base/runtime/compute.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/dependency.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/func/func.h"
@@ -111,6 +114,63 @@ void add_table_options(struct system_rows *rows, const struct cat_object *table)
     if (root != table)
         options[n++] = arena_printf(rows->arena, "colocate_with=%s", qualified_name(rows, root));
     system_row_texts(rows, "reloptions", options, n);
+}
+
+static const struct cat_object *find_declared_root(const struct catalog_view *view,
+                                                   const struct cat_object *obj)
+{
+    if (!obj->relation || !distribution_is_declared(obj->relation))
+        return NULL;
+    const struct cat_object *root = distribution_root(view, obj);
+    return root == obj ? NULL : root;
+}
+
+/* The objects that must exist before a table can be created. */
+struct prerequisites {
+    struct intmap seen;
+    struct buf oids; /* The same OIDs in the order in which they were found. */
+};
+
+static void add_prerequisite(struct prerequisites *p, uint32_t oid)
+{
+    if (intmap_get(&p->seen, oid))
+        return;
+    intmap_put(&p->seen, oid, p);
+    buf_put_le32(&p->oids, oid);
+}
+
+static void add_used(void *ctx, const struct cat_use *use)
+{
+    /* pg_dump can create indexes and constraints after their table. */
+    if (use->part != CAT_INDEX && use->part != CAT_CONSTRAINT)
+        add_prerequisite(ctx, use->oid);
+}
+
+const struct cat_object *find_root_to_dump_first(const struct catalog_view *view,
+                                                 const struct cat_object *obj)
+{
+    const struct cat_object *root = find_declared_root(view, obj), *other;
+    struct prerequisites p = {0};
+    if (!root)
+        return NULL;
+    intmap_init(&p.seen);
+    add_prerequisite(&p, root->oid);
+    for (size_t at = 0; at < p.oids.len; at += sizeof(uint32_t)) {
+        const struct cat_object *needed = catalog_view_object(view, load_le32(p.oids.data + at));
+        compute_tick(1);
+        if (!needed)
+            continue;
+        cat_uses_visit(needed, add_used, &p);
+        for (uint32_t i = 0; needed->relation && (other = inherit_parent(view, needed, i)); i++)
+            add_prerequisite(&p, other->oid);
+        if ((other = find_declared_root(view, needed)))
+            add_prerequisite(&p, other->oid);
+    }
+    /* pg_dump breaks a cycle anywhere, and may then create a table before its parent. */
+    bool is_cycle = intmap_get(&p.seen, obj->oid) != NULL;
+    intmap_done(&p.seen);
+    buf_done(&p.oids);
+    return is_cycle ? NULL : root;
 }
 
 void make_cairn_colocated_tables(struct system_rows *rows)

@@ -685,11 +685,8 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
                                                   parent->oid, 0, 'a'});
     for (uint32_t i = 0, n = cat_uses_list(obj, rows->arena, &uses); i < n; i++)
         add_use(rows, obj, &uses[i]);
-    /* This makes pg_dump create the table that colocate_with names first. */
-    const struct cat_object *root = obj->relation && distribution_is_declared(obj->relation)
-                                        ? distribution_root(rows->view, obj)
-                                        : obj;
-    if (root != obj)
+    const struct cat_object *root = find_root_to_dump_first(rows->view, obj);
+    if (root)
         add_dependency(rows, &(struct dependency){CLASS_RELATION, obj->oid, 0, CLASS_RELATION,
                                                   root->oid, 0, 'n'});
 }
