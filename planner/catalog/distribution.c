@@ -63,6 +63,21 @@ const struct cat_object *distribution_root(const struct catalog_view *view,
     return first && first->oid < table->oid ? first : table;
 }
 
+const struct cat_object *distribution_model(const struct catalog_view *view,
+                                            const struct cat_object *table)
+{
+    const struct cat_object *root = distribution_root(view, table);
+    if (root != table || !distribution_family(table))
+        return root;
+    const struct cat_object *stored = catalog_view_object(view, table->oid);
+    if (stored && distribution_family(stored) == distribution_family(table) &&
+        stored->relation->distribution_inferred == table->relation->distribution_inferred)
+        return table;
+    uint64_t at = 0;
+    root = distribution_next_member(view, table, &at);
+    return root ? root : table;
+}
+
 bool distribution_is_aligned(const struct kv_schema *a, const struct kv_schema *b)
 {
     return a->n_shards == b->n_shards &&

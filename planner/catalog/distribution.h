@@ -3,7 +3,8 @@
  * A table is in a family if it has a distribution column. The family is identified by the OID of
  * the table with which it began, which the other members store in `colocated_with`. That OID is
  * only a label. The table may since have been dropped or have left the family, so no change of one
- * member has to touch another. Declared and inferred members never share a family.
+ * member has to touch another. If that table starts another family while the label is in use, the
+ * new label is an OID that no object has. Declared and inferred members never share a family.
  *
  * One member, the root, determines the number of tablets and their Raft groups. It is the table
  * with which the family began or, if that is no longer a member, the one with the lowest OID.
@@ -25,6 +26,11 @@ const struct cat_object *distribution_next_member(const struct catalog_view *vie
  * `table` may be a changed copy that the view does not contain yet. */
 const struct cat_object *distribution_root(const struct catalog_view *view,
                                            const struct cat_object *table);
+/* Returns the table whose tablets `table` must have. That is the root, except for a changed copy or
+ * a new table that becomes the root by joining a family. It takes the tablets of the previous root,
+ * so that the family is not resharded for its sake. */
+const struct cat_object *distribution_model(const struct catalog_view *view,
+                                            const struct cat_object *table);
 /* Returns whether two physical tables have equally many shards in the same Raft groups. */
 bool distribution_is_aligned(const struct kv_schema *a, const struct kv_schema *b);
 

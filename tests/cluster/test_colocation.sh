@@ -114,9 +114,17 @@ check 'drops' 'invoice|audit|Tenant|f|5|t invoice|invoice|tenant|f|5|t 50' "$(as
 sql "$A" -c 'ALTER TABLE audit RESET (colocate_with)' -c 'ALTER TABLE invoice RESET (distribute_by)'
 check 'RESET' 'audit|audit|Tenant|f|5|t 30' "$(ask "$FAMILIES") $(ask 'SELECT count(*) FROM invoice WHERE tenant = 3')"
 
+# `early` has the lowest OID, so it becomes the root when it joins a family whose first table has left.
+sql "$A" -c 'CREATE TABLE early (a int, b text) WITH (tablets = 1); CREATE TABLE first (a int) WITH (tablets = 2, distribute_by = a);
+    CREATE TABLE second (a int) WITH (distribute_by = a, colocate_with = first); ALTER TABLE first RESET (distribute_by)'
+refuses 42804 'ALTER TABLE early SET (distribute_by = b, colocate_with = second)'
+sql "$A" -c 'ALTER TABLE early SET (distribute_by = a, colocate_with = second)' -c 'ALTER TABLE first SET (distribute_by = a, tablets = 1)'
+check 'a new root keeps the tablets, and a former one stays apart' \
+    'audit|audit|Tenant|f|5|t early|early|a|f|2|t first|first|a|f|1|t early|second|a|f|2|t' "$(ask "$FAMILIES")"
+
 # Only `sale` grows. `kind` and `log` share no key with it, and `fixed` has a number of tablets.
 sql "$A" <<'END' || exit 1
-DROP TABLE audit, invoice, late;
+DROP TABLE audit, invoice, late, early, first, second;
 CREATE TABLE kind (id int PRIMARY KEY);
 CREATE TABLE log (kind int REFERENCES kind);
 CREATE TABLE shop (id int PRIMARY KEY);

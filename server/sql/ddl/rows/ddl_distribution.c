@@ -86,6 +86,20 @@ static int read_table_name(struct ddl *d, const struct ast_def_elem *e, struct a
     return 0;
 }
 
+static int check_type(struct ddl *d, const struct cat_object *table, const struct cat_object *peer,
+                      struct err *err)
+{
+    const struct cat_relation *r = table->relation, *other = peer->relation;
+    const struct cat_column *own = cat_column_at(r, r->distribution_column),
+                            *shared = cat_column_at(other, other->distribution_column);
+    if (distribution_hashes_alike(own, shared) || is_restoring_dump(d))
+        return 0;
+    err_set(err, ERR_DATATYPE_MISMATCH, "table \"%s\" cannot be co-located with \"%s\"",
+            table->name, peer->name);
+    return err_detail(err, "The columns \"%s\" and \"%s\" have different types or precisions.",
+                      own->name, shared->name);
+}
+
 static int join_family(struct ddl *d, struct cat_object *table, const struct ast_def_elem *e,
                        struct err *err)
 {
@@ -117,21 +131,7 @@ static int join_family(struct ddl *d, struct cat_object *table, const struct ast
         return err_hint(err, "Set it first with ALTER TABLE ... SET (distribute_by = column).");
     }
     r->colocated_with = distribution_family(other) == table->oid ? 0 : distribution_family(other);
-    return 0;
-}
-
-static int check_type(struct ddl *d, const struct cat_object *table, const struct cat_object *root,
-                      struct err *err)
-{
-    const struct cat_relation *r = table->relation, *other = root->relation;
-    const struct cat_column *own = cat_column_at(r, r->distribution_column),
-                            *shared = cat_column_at(other, other->distribution_column);
-    if (distribution_hashes_alike(own, shared) || is_restoring_dump(d))
-        return 0;
-    err_set(err, ERR_DATATYPE_MISMATCH, "table \"%s\" cannot be co-located with \"%s\"",
-            table->name, root->name);
-    return err_detail(err, "The columns \"%s\" and \"%s\" have different types or precisions.",
-                      own->name, shared->name);
+    return check_type(d, table, other, err);
 }
 
 /* Only the root of a family has the option `tablets`. */
@@ -155,6 +155,18 @@ static int drop_tablets_option(struct cat_object *table, const struct cat_object
     return 0;
 }
 
+/* A table that starts a family must not take back the members that it has left earlier, which still
+ * use its OID as their label. The new family gets an unused OID instead. */
+static int avoid_old_label(struct ddl *d, struct cat_object *table, struct err *err)
+{
+    struct cat_relation *r = table->relation;
+    uint64_t at = 0;
+    if (!distribution_is_declared(r) || r->colocated_with ||
+        !distribution_next_member(d->view, table, &at))
+        return 0;
+    return ddl_oid(d, &r->colocated_with, err);
+}
+
 int ddl_distribution_set(struct ddl *d, struct cat_object *table, const struct ast_list *options,
                          bool reset, struct err *err)
 {
@@ -162,21 +174,24 @@ int ddl_distribution_set(struct ddl *d, struct cat_object *table, const struct a
     const struct ast_def_elem *by = ddl_find_option(options, "distribute_by"),
                               *with = ddl_find_option(options, "colocate_with"),
                               *tablets = ddl_find_option(options, "tablets");
+    bool is_founder = distribution_is_declared(r) && !r->colocated_with;
     if (reset) {
         if (by)
             distribution_leave_family(r);
         if (with && !r->distribution_inferred)
             r->colocated_with = 0;
-        return 0;
+        return with && !is_founder ? avoid_old_label(d, table, err) : 0;
     }
     if (tablets && r->distribution_inferred)
         distribution_leave_family(r);
     if ((by && set_column(d, table, by, err)) || (with && join_family(d, table, with, err)))
         return err->code;
-    const struct cat_object *root = distribution_root(d->view, table);
+    if (by && !with && !is_founder && avoid_old_label(d, table, err))
+        return err->code;
+    const struct cat_object *root = distribution_model(d->view, table);
     if (root == table)
         return 0;
-    if ((by || with) && check_type(d, table, root, err))
+    if (by && !with && check_type(d, table, root, err))
         return err->code;
     return drop_tablets_option(table, root, tablets != NULL, err);
 }

@@ -210,7 +210,7 @@ static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
 
 void ddl_place_with_family(struct ddl *d, struct cat_object *table)
 {
-    const struct cat_object *root = distribution_root(d->view, table);
+    const struct cat_object *root = distribution_model(d->view, table);
     if (root != table)
         table->relation->schema = kv_schema_copy(root->relation->schema, table->arena);
 }
@@ -433,7 +433,7 @@ static bool is_hashed_as_defined(struct ddl *d, const struct cat_relation *r)
 static bool choose_tablets(struct ddl *d, struct cat_object *table)
 {
     struct kv_schema *schema = table->relation->schema;
-    const struct cat_object *root = distribution_root(d->view, table);
+    const struct cat_object *root = distribution_model(d->view, table);
     const struct kv_schema *shared = root->relation->schema;
     if (!distribution_is_aligned(schema, shared)) {
         schema->n_shards = shared->n_shards;
