@@ -5,7 +5,14 @@
 SETTINGS='tablet_size_max = 0' start_cluster "$1"
 A=$(node_url 1) B=$(node_url 2)
 ask() { sql "$B" -c "$1" 2>&1 | paste -sd ' '; }
-state_of() { sql "$A" -v VERBOSITY=sqlstate -c "$1" 2>&1 | tail -n 1 | cut -d ' ' -f 3; }
+# Reads lines that consist of a SQLSTATE and statements that must fail with it, and runs them in one session.
+check_errors() {
+    cat >"$DIR/refused"
+    set --
+    while read -r _ statements; do set -- "$@" -c "$statements" -c '\echo :SQLSTATE'; done <"$DIR/refused"
+    sql "$A" -v ON_ERROR_STOP=0 "$@" 2>/dev/null | paste -d ' ' - "$DIR/refused" >"$DIR/states"
+    while read -r got wanted statements; do check "$statements" "$wanted" "$got"; done <"$DIR/states"
+}
 options_of() { ask "SELECT reloptions FROM pg_class WHERE oid = '$1'::regclass"; }
 FAMILIES="SELECT family, member, distribute_by, inferred, tablets, aligned FROM cairn_colocated_tables ORDER BY member::text"
 # Prints how many physical tables have rows, and in how many different shards and groups these are.
@@ -55,15 +62,15 @@ pg_dump "$A" | sql "${A%/*}/dumped" >/dev/null
 check 'a dump' "$family" "$(sql "${A%/*}/dumped" -c "$FAMILIES" | paste -sd ' ')"
 sql "$A" -c 'CREATE DATABASE copied TEMPLATE dumped' -c 'DROP DATABASE dumped' -c 'CREATE DATABASE partial'
 check 'a template' "$family" "$(sql "${A%/*}/copied" -c "$FAMILIES" | paste -sd ' ')"
-pg_dump -t audit "$A" | sql "${A%/*}/partial" >/dev/null 2>"$DIR/warned"
-check 'a dump of one member' '1 30' "$(grep -c 'WARNING.*not co-located' "$DIR/warned") $(sql "${A%/*}/partial" -c 'SELECT count(*) FROM audit')"
-sql "${A%/*}/partial" -c 'DROP TABLE audit' -c 'CREATE TABLE a (x int) WITH (distribute_by = x);
+# The root `a` depends on its members, so they must be created first and cannot join it.
+sql "$A" -c 'CREATE TABLE a (x int) WITH (distribute_by = x);
     CREATE TABLE parent (x int) WITH (distribute_by = x, colocate_with = a);
     CREATE TABLE shape (x int) WITH (distribute_by = x, colocate_with = a);
     ALTER TABLE a INHERIT parent, ADD y shape[]'
-check 'a root that depends on its members' 'parent shape a' \
-    "$(pg_dump -s "${A%/*}/partial" 2>&1 | sed -n 's/^CREATE TABLE public.\([a-z]*\).*/\1/p; /^pg_dump/p' | paste -sd ' ')"
-sql "$A" -c 'DROP DATABASE copied' -c 'DROP DATABASE partial'
+pg_dump -t audit -t a -t parent -t shape "$A" | sql "${A%/*}/partial" >/dev/null 2>"$DIR/warned"
+check 'a dump of one member, and of a root that depends on two' '3 30' \
+    "$(grep -c 'WARNING.*not co-located' "$DIR/warned") $(sql "${A%/*}/partial" -c 'SELECT count(*) FROM audit LEFT JOIN a ON true')"
+sql "$A" -c 'DROP DATABASE copied' -c 'DROP DATABASE partial' -c 'DROP TABLE a, parent, shape'
 status backup create "$DIR/backup" --pace 100 >/dev/null
 status restore "$DIR/backup" --table audit --as audit2 >/dev/null
 check 'one restored table' '{distribute_by=Tenant} 30' "$(options_of audit2) $(ask 'SELECT count(*) FROM audit2')"
@@ -77,30 +84,34 @@ check 'by their indexes' '100 70 61 3,11,12 10' "$(sql "$B" -c 'SET enable_seqsc
     -c "SELECT count(*) FROM audit WHERE note = 'n0'" \
     -c "SELECT string_agg(tenant::text, ',') FROM (SELECT tenant FROM invoice WHERE number = 2 ORDER BY tenant LIMIT 3) i" \
     -c "SELECT count(*) FROM (VALUES ('c1'), ('none')) v (code) JOIN invoice USING (code)" | paste -sd ' ')"
-check 'constraints' '23505 23505 23503 23503' "$({ state_of 'INSERT INTO invoice VALUES (1, 12)'
-    state_of "INSERT INTO invoice (number, tenant, code) VALUES (99, 12, 'c1')"
-    state_of 'INSERT INTO invoice VALUES (1, 99)'; state_of 'DELETE FROM tenant WHERE id = 12'; } | paste -sd ' ')"
-check 'a unique key without the column' 23505 "$(state_of 'CREATE UNIQUE INDEX ON invoice (code)')"
+check_errors <<'END'
+23505 INSERT INTO invoice VALUES (1, 12)
+23505 INSERT INTO invoice (number, tenant, code) VALUES (99, 12, 'c1')
+23503 INSERT INTO invoice VALUES (1, 99)
+23503 DELETE FROM tenant WHERE id = 12
+23505 CREATE UNIQUE INDEX ON invoice (code)
+END
 sql "$A" -c 'UPDATE invoice SET tenant = 12, number = number + 100, code = NULL WHERE tenant = 11' \
     -c 'UPDATE audit SET "Tenant" = 12 WHERE "Tenant" = 11'
 check 'rows change their tenant' '60 60' "$(ask 'SELECT count(*) FROM invoice WHERE tenant = 12') $(ask 'SELECT count(*) FROM audit WHERE "Tenant" = 12')"
 check 'cairnctl check' 0 "$(ctl check | cut -c 1)"
 
-refuses() { check "$2" "$1" "$(state_of "$2")"; }
-refuses 42703 'CREATE TABLE t (a int) WITH (distribute_by = b)'
-refuses 22023 'CREATE TABLE t (a int) WITH (distribute_by)'
-refuses 22023 'CREATE TABLE t (a int) WITH (colocate_with = tenant)'
-refuses 42P01 'CREATE TABLE t (a int) WITH (distribute_by = a, colocate_with = nothing)'
-refuses 42804 'CREATE TABLE t (a text) WITH (distribute_by = a, colocate_with = tenant)'
-refuses 0A000 'CREATE TABLE t (a int PRIMARY KEY, b int) WITH (distribute_by = b)'
-refuses 0A000 'CREATE TABLE t (a json) WITH (distribute_by = a)'
-refuses 0A000 'CREATE TEMP TABLE t (a int) WITH (distribute_by = a)'
-refuses 0A000 'CREATE MATERIALIZED VIEW m WITH (distribute_by = a) AS SELECT 1 AS a'
-refuses 0A000 'ALTER TABLE audit ADD id serial PRIMARY KEY'
-refuses 22023 'ALTER TABLE audit SET (tablets = 2)'
-refuses 22023 'ALTER TABLE audit SET (colocate_with = audit)'
-refuses 55000 'CREATE TABLE t (a int); ALTER TABLE audit SET (colocate_with = t)'
-refuses 42501 'CREATE ROLE guest; GRANT CREATE ON SCHEMA public TO guest; SET ROLE guest; CREATE TABLE t (a int) WITH (distribute_by = a, colocate_with = tenant)'
+check_errors <<'END'
+42703 CREATE TABLE t (a int) WITH (distribute_by = b)
+22023 CREATE TABLE t (a int) WITH (distribute_by)
+22023 CREATE TABLE t (a int) WITH (colocate_with = tenant)
+42P01 CREATE TABLE t (a int) WITH (distribute_by = a, colocate_with = nothing)
+42804 CREATE TABLE t (a text) WITH (distribute_by = a, colocate_with = tenant)
+0A000 CREATE TABLE t (a int PRIMARY KEY, b int) WITH (distribute_by = b)
+0A000 CREATE TABLE t (a json) WITH (distribute_by = a)
+0A000 CREATE TEMP TABLE t (a int) WITH (distribute_by = a)
+0A000 CREATE MATERIALIZED VIEW m WITH (distribute_by = a) AS SELECT 1 AS a
+0A000 ALTER TABLE audit ADD id serial PRIMARY KEY
+22023 ALTER TABLE audit SET (tablets = 2)
+22023 ALTER TABLE audit SET (colocate_with = audit)
+55000 CREATE TABLE t (a int); ALTER TABLE audit SET (colocate_with = t)
+42501 CREATE ROLE guest; GRANT CREATE ON SCHEMA public TO guest; SET ROLE guest; CREATE TABLE t (a int) WITH (distribute_by = a, colocate_with = tenant)
+END
 
 sql "$A" -c 'CREATE TABLE late (tenant int, n int) WITH (tablets = 2)' -c 'INSERT INTO late SELECT 3, generate_series(1, 50)' \
     -c 'ALTER TABLE late SET (distribute_by = tenant, colocate_with = tenant)' \
@@ -117,7 +128,9 @@ check 'RESET' 'audit|audit|Tenant|f|5|t 30' "$(ask "$FAMILIES") $(ask 'SELECT co
 # `early` has the lowest OID, so it becomes the root when it joins a family whose first table has left.
 sql "$A" -c 'CREATE TABLE early (a int, b text) WITH (tablets = 1); CREATE TABLE first (a int) WITH (tablets = 2, distribute_by = a);
     CREATE TABLE second (a int) WITH (distribute_by = a, colocate_with = first); ALTER TABLE first RESET (distribute_by)'
-refuses 42804 'ALTER TABLE early SET (distribute_by = b, colocate_with = second)'
+check_errors <<'END'
+42804 ALTER TABLE early SET (distribute_by = b, colocate_with = second)
+END
 sql "$A" -c 'ALTER TABLE early SET (distribute_by = a, colocate_with = second)' -c 'ALTER TABLE first SET (distribute_by = a, tablets = 1)'
 check 'a new root keeps the tablets, and a former one stays apart' \
     'audit|audit|Tenant|f|5|t early|early|a|f|2|t first|first|a|f|1|t early|second|a|f|2|t' "$(ask "$FAMILIES")"
@@ -153,7 +166,8 @@ check 'it does not restrict DDL' 'sale shop' "$(ask 'SELECT member FROM cairn_co
 
 stop_cluster
 rm -rf "$DIR/nodes"
-SETTINGS='tablet_size_max = 0' start_cluster "$1"
+B=$A
+NODES=1 SETTINGS='tablet_size_max = 0' start_cluster "$1"
 status restore "$DIR/backup" >/dev/null
 check 'a restored cluster' "$family" "$(ask "$FAMILIES")"
 check_spread 'its rows' '8 1' tenant invoice audit
