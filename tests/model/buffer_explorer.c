@@ -5,13 +5,13 @@
  * statement, writes 3 after a savepoint, rolls that back, and commits. It may scan the row at any
  * point. Every request that was ever sent can arrive again at any time, the leader may change, and
  * an index build may run. In the scenario "postponed", one request holds an INSERT and its COMMIT,
- * its response may be lost, and the conflicting row may be deleted.
+ * it may arrive twice, its response may be lost, and the conflicting row may be deleted.
  */
 #include <string.h>
 
 #include "tests/model/explorer.h"
 
-enum rule { CARRIED, KEPT, NUMBERED, FENCED, ANNOUNCED, STOPS, SENT_ONCE, ASKS, RULES };
+enum rule { CARRIED, KEPT, NUMBERED, FENCED, ANNOUNCED, STOPS, DURABLE, ASKS, RULES };
 static const struct rule_words rules[RULES] = {
     {"carried", "W3", "every request carries the buffered writes"},
     {"kept", "W3", "a write stays in the buffer until a request that carried it has succeeded"},
@@ -19,7 +19,7 @@ static const struct rule_words rules[RULES] = {
     {"fenced", "W5", "the leader refuses a write from before a rollback that it has served"},
     {"announced", "W4", "the lock request makes the transaction a writer of the table"},
     {"stops", "W1", "a combined request stops at an existing key"},
-    {"sent-once", "W6", "writes with COMMIT are not repeated if they may have arrived"},
+    {"durable", "W6", "a failed write is reported only after the log has recorded the abort"},
     {"asks", "W6", "after a lost response, the anchor group's log decides the outcome"},
 };
 
@@ -33,7 +33,7 @@ static const char *const violations[] = {"none",
 
 static const struct world worlds[] = {
     {"buffered", "three buffered writes and a rollback", true, true, 1171},
-    {"postponed", "an INSERT with its COMMIT", true, true, 15},
+    {"postponed", "an INSERT with its COMMIT", true, true, 20},
 };
 
 struct model {
@@ -168,11 +168,16 @@ static void execute(const bool *on, const struct state *s, struct taker *taker)
     next.is_awaited &= next.in_flight > 0;
     take_checked(taker, next, "a request is lost");
     next.is_committed |= !s->is_fenced && (s->is_row_deleted || !on[STOPS]);
+    if (next.is_committed && !s->is_row_deleted)
+        next.violation = WRONG_COMMIT;
     take_checked(taker, next, "a request is executed, and its response is lost");
     if (!s->is_awaited)
         return;
     next.is_awaited = false;
-    next.is_abort_reported = !s->is_row_deleted;
+    if (!s->is_row_deleted || s->is_committed) { /* The key exists. */
+        next.is_fenced = on[DURABLE];
+        next.is_abort_reported = !on[DURABLE] || !next.is_committed;
+    }
     next.step = ENDED;
     take_checked(taker, next, "a request is executed and answered");
 }
@@ -188,10 +193,10 @@ static void move_postponed(const bool *on, const struct state *s, struct taker *
         return;
     next = *s;
     next.attempts++;
-    next.in_flight++;
+    next.in_flight += 2;
     next.is_awaited = true;
-    if (s->attempts < (on[SENT_ONCE] ? 1 : 2))
-        take_checked(taker, next, "the INSERT is sent with COMMIT");
+    if (!s->attempts)
+        take_checked(taker, next, "the INSERT is sent with COMMIT, and is duplicated");
     next = *s;
     next.step = ENDED;
     next.is_awaited = false;
@@ -234,8 +239,8 @@ static const void *make_model(int i, const bool *on)
 static const struct planted planted[] = {
     {"buffered", {"carried"}, WRONG_READ},         {"buffered", {"kept"}, WRONG_READ},
     {"buffered", {"numbered"}, WRONG_READ},        {"buffered", {"fenced"}, WRONG_COMMIT},
-    {"buffered", {"announced"}, INDEX_INCOMPLETE}, {"postponed", {"stops"}, WRONG_OUTCOME},
-    {"postponed", {"sent-once"}, WRONG_OUTCOME},   {"postponed", {"asks"}, WRONG_OUTCOME},
+    {"buffered", {"announced"}, INDEX_INCOMPLETE}, {"postponed", {"stops"}, WRONG_COMMIT},
+    {"postponed", {"durable"}, WRONG_OUTCOME},     {"postponed", {"asks"}, WRONG_OUTCOME},
 };
 
 const struct protocol protocol = {

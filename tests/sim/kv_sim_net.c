@@ -194,22 +194,12 @@ static bool is_bulk_load(const struct rpc_call *call)
     return call->method == TXN_METHOD_CALL && ((const uint8_t *)call->msg)[1] == TXN_OP_BULK;
 }
 
-/* Returns whether the message holds writes together with their COMMIT. A gateway sends it once, and
- * relies on the fact that a connection does not duplicate messages (transactions.md, W6). */
-static bool is_sent_once(const struct rpc_call *call)
-{
-    enum { OP_AT = 1, SESSION_AT = 40 };
-    const uint8_t *bytes = call->msg;
-    return call->method == TXN_METHOD_CALL && bytes[OP_AT] == TXN_OP_BATCH &&
-           load_le64(bytes + SESSION_AT);
-}
-
 /* A second copy arrives some time later, and nobody waits for its answer. */
 static void maybe_duplicate(struct rpc *rpc, const struct rpc_call *call)
 {
     struct sim *sim = rpc->node->sim;
     if (has_stragglers(sim) && call->to != rpc->node->id && prng_chance(&sim->rng, 0.05) &&
-        !is_bulk_load(call) && !is_sent_once(call))
+        !is_bulk_load(call))
         post_message(rpc, call, true);
 }
 

@@ -74,6 +74,8 @@ struct kv_postponed {
  * error of the first row that was not written, or 0. */
 int kv_postponed_check(const struct kv_postponed *postponed, struct buf_reader *responses,
                        struct err *err) MUST_CHECK;
+/* Records that the writes were sent with COMMIT, and that the request did not succeed. */
+void kv_postponed_note_failure(struct kv_txn *txn);
 /* Sends the postponed writes without COMMIT, if there are any. */
 int kv_postponed_send(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* Converts an error that asks for a retry of the statement, which has already ended, to

@@ -399,8 +399,7 @@ static int end_commit(struct task *task, struct commit *c, hlc_time *commit_ts, 
 /* ---- COMMIT with the postponed writes (W6) --------------------------------------------------- */
 
 /* Sends the writes and COMMIT in one request, which can be canceled while it waits for a lock. The
- * request is never repeated if it may have been executed, and the leader fails it only before it
- * proposes anything. An error therefore proves that the transaction cannot commit any more. */
+ * request is numbered, so that the leader never serves two copies of it at once (L6). */
 static int send_writes_and_commit(struct task *task, struct commit *c, struct txn_result *result)
 {
     struct kv_txn *txn = c->txn;
@@ -414,6 +413,7 @@ static int send_writes_and_commit(struct task *task, struct commit *c, struct tx
                                                      .body_len = commit_body.len});
     kv_txn_call_init(txn, part, TXN_OP_BATCH, part->group, &call);
     call.session = c->session;
+    call.request = ++part->request;
     call.body = body.data;
     call.body_len = body.len;
     part->asking = true;
@@ -430,7 +430,8 @@ static int send_writes_and_commit(struct task *task, struct commit *c, struct tx
     return code ? kv_postponed_fail(result->retry, &c->reason) : 0;
 }
 
-/* Determines the outcome after send_writes_and_commit has returned `code`. */
+/* Determines the outcome after send_writes_and_commit has returned `code`. An error does not prove
+ * an abort, because another copy of the request may have committed or may still arrive (O1). */
 static void settle_postponed(struct task *task, struct commit *c, int code,
                              const struct txn_result *result)
 {
@@ -439,13 +440,14 @@ static void settle_postponed(struct task *task, struct commit *c, int code,
     size_t len = 0;
     if (!code && result->status == TXN_OK)
         code = kv_postponed_check(c->txn->postponed, &responses, &c->reason);
-    bool is_unsure = code ? code == ERR_PROTOCOL_VIOLATION : result->status != TXN_OK;
-    if (is_unsure && !(c->txn->kv->faults & TXN_FAULT_LOST_RESPONSE_ABORTS)) {
-        ask_outcome(task, c);
-        return;
-    }
-    if (code || is_unsure) {
-        decide(c, TXN_ABORTED, 0);
+    if (code || result->status != TXN_OK) {
+        kv_postponed_note_failure(c->txn);
+        if (c->txn->kv->faults & TXN_FAULT_LOST_RESPONSE_ABORTS)
+            decide(c, TXN_ABORTED, 0);
+        else
+            ask_outcome(task, c);
+        if (c->outcome == TXN_COMMITTED) /* A copy that came too late may have taken new locks. */
+            release_locks(task, c->txn, NULL, false);
         return;
     }
     const uint8_t *bytes = buf_take_sized(&responses, &len);

@@ -50,12 +50,36 @@ static bool has_reachable_leader(struct kv *kv, uint32_t group)
            route.leader_node != kv->self && store_node_alive(kv->store, route.leader_node);
 }
 
+static uint64_t current_second(const struct kv_txn *txn)
+{
+    return env_mono_ns(txn->kv->env) / (1000 * TXN_MS);
+}
+
+void kv_postponed_note_failure(struct kv_txn *txn)
+{
+    struct kv_core *core = txn->core;
+    uint64_t second = current_second(txn);
+    if (core->postponed_failure_second != second)
+        core->postponed_failure_count = 0;
+    core->postponed_failure_second = second;
+    core->postponed_failure_count++;
+}
+
+/* Each failure leaves an abort record in every replica for ten minutes (O8), whereas a separate
+ * write fails without one. This bounds the records of clients that keep inserting duplicates. */
+static bool has_failed_often(const struct kv_txn *txn)
+{
+    enum { FAILURES_PER_SECOND_MAX = 8 };
+    return txn->core->postponed_failure_count >= FAILURES_PER_SECOND_MAX &&
+           txn->core->postponed_failure_second == current_second(txn);
+}
+
 bool kv_may_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes,
                             uint32_t count)
 {
     if (!txn->expects_commit || txn->statements != 1 || txn->n_parts || txn->temps ||
         txn->options.isolation != KV_READ_COMMITTED || !OPTIMIZATION(commit_with_last_write) ||
-        !OPTIMIZATION(one_entry_commit))
+        !OPTIMIZATION(one_entry_commit) || has_failed_often(txn))
         return false;
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < count; i++)

@@ -321,6 +321,9 @@ struct kv_core {
     uint32_t *free_slots;
     uint32_t n_free_slots, cap_free_slots, slot_next;
     uint64_t order_next;
+    /* The last second in which a COMMIT failed together with its writes, and how many did (W6). */
+    uint64_t postponed_failure_second;
+    uint32_t postponed_failure_count;
     struct mutex id_mutex;
     uint64_t id_next, id_end;
     struct exported_snapshots lent;

@@ -45,7 +45,7 @@ static int forbid_repeat(struct txn_group *g, const struct txn_call *call,
 }
 
 /* Executes the COMMIT at the end of a combined request. Whatever goes wrong here, the request must
- * not fail or be turned away, because the sender takes that as proof that nothing was proposed. */
+ * not be turned away, because the sender would repeat it and collide with its own rows. */
 static void eval_final_commit(struct task *task, struct txn_group *g, const struct txn_call *commit,
                               struct buf *responses)
 {

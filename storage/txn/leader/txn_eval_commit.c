@@ -260,8 +260,9 @@ int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_cal
         return 0;
     }
     /* The first try is on its way, and its answer will stand in the state store. Or a write that
-     * was given up has come during the wait for the floor. */
-    if (txn->phase == LOCK_PUBLISHED || txn->spilling || txn->running) {
+     * was given up has come during the wait for the floor. A COMMIT has a request number only if
+     * it ends a combined request, which is then the one that is running (W6). */
+    if (txn->phase == LOCK_PUBLISHED || txn->spilling || txn->running != call->request) {
         result->status = TXN_BUSY;
         return 0;
     }
