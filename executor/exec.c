@@ -12,6 +12,7 @@
 #include "executor/parallel.h"
 #include "executor/trigger_host.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_write_many.h"
 
 /* ---- plans ---- */
 
@@ -455,9 +456,12 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
     struct after_queue *action_queue = host ? host->action_queue : NULL;
     if (action_queue)
         host->action_queue = NULL;
+    int64_t announced_rows = kv_announced_rows(x->env.txn);
     int rc = pull_root(x, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
     if (!rc && !*out && x->finish_writers)
         rc = x->finish_writers(x, err);
+    if (!rc)
+        kv_withdraw_announcements(task, x->env.txn, announced_rows);
     if (action_queue)
         host->action_queue = action_queue;
     if (!rc && (rc = compute_check(0, err))) {

@@ -39,6 +39,13 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
  * transaction's rows are read on another core or node. It does nothing if `txn` is NULL. */
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 
+/* Returns a counter that increases for each row that is locked for writing (W4), and decreases when
+ * such a row is written. It is 0 if `txn` is NULL. */
+int64_t kv_announced_rows(const struct kv_txn *txn);
+/* If the counter is above `before`, its value when the statement began to run, tells the leaders
+ * that the remaining rows are only locked, so that an INSERT of their keys does not wait. */
+void kv_withdraw_announcements(struct task *task, struct kv_txn *txn, int64_t before);
+
 /* Declares that kv_commit directly follows the transaction's first statement. */
 void kv_txn_expect_commit(struct kv_txn *txn);
 /* Returns whether the writes may be postponed and sent with COMMIT. That requires

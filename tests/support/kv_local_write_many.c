@@ -19,6 +19,15 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
     return 0;
 }
 
+int64_t kv_announced_rows(const struct kv_txn *txn)
+{
+    return 0;
+}
+
+void kv_withdraw_announcements(struct task *task, struct kv_txn *txn, int64_t before)
+{
+}
+
 bool kv_may_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes,
                             uint32_t count)
 {

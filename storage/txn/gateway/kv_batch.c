@@ -169,8 +169,25 @@ void kv_note_lock(struct kv_txn *txn, uint32_t group, const struct kv_schema *ta
                   uint16_t flags)
 {
     struct kv_write_lock *lock = &kv_txn_part(txn, group)->write_lock;
-    if (flags & TXN_CALL_FOR_WRITE)
-        *lock = (struct kv_write_lock){table->id, table->version, txn->seq};
-    else if (mode >= KV_LOCK_NO_KEY_UPDATE && lock->table == table->id)
-        lock->table = 0; /* The next write may be to these rows, which the leader has not marked. */
+    if (flags & TXN_CALL_FOR_WRITE) {
+        lock->table = table->id;
+        lock->version = table->version;
+        lock->seq = txn->seq;
+        lock->has_marks = true;
+    } else if (mode >= KV_LOCK_NO_KEY_UPDATE) {
+        lock->unmarked_seq = txn->seq;
+    }
+}
+
+void kv_note_locked_row(struct kv_txn *txn, uint32_t group, const struct kv_schema *table,
+                        uint8_t mode)
+{
+    const struct kv_write_lock *lock = &kv_txn_part(txn, group)->write_lock;
+    txn->announced_rows += mode >= KV_LOCK_NO_KEY_UPDATE && lock->table == table->id &&
+                           lock->seq >= lock->unmarked_seq;
+}
+
+int64_t kv_announced_rows(const struct kv_txn *txn)
+{
+    return txn ? txn->announced_rows : 0;
 }

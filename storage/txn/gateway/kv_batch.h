@@ -33,6 +33,9 @@ uint16_t kv_lock_flags(const struct kv_txn *txn, uint32_t group, const struct kv
 /* Records that a request with the flags from kv_lock_flags has succeeded. */
 void kv_note_lock(struct kv_txn *txn, uint32_t group, const struct kv_schema *table, uint8_t mode,
                   uint16_t flags);
+/* Counts one row that the request has locked, after kv_note_lock (kv_announced_rows). */
+void kv_note_locked_row(struct kv_txn *txn, uint32_t group, const struct kv_schema *table,
+                        uint8_t mode);
 
 /* ---- kv_write.c ---- */
 

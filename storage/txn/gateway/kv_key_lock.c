@@ -139,6 +139,8 @@ static int take_results(const struct group_request *request, const struct buf *b
         if (result == KV_ROW_CHANGED && !take_row(list, asked->index, row, len, locking->arena))
             return err_set(err, ERR_DATA_CORRUPTED, "row of physical table %llu is malformed",
                            (unsigned long long)list->schema->id);
+        if (result != KV_ROW_GONE)
+            kv_note_locked_row(locking->txn, request->group, list->schema, locking->mode);
         if (result == KV_ROW_OK)
             kv_held_rows_add(locking->txn, list->schema->id, &list->keys[asked->index]);
         list->results[asked->index] = result == KV_ROW_CHANGED ? KV_ROW_OK : result;

@@ -131,6 +131,9 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     /* A write request that was abandoned may still have reached the leader. */
     if (!part->incarnation && !part->gated)
         return !part->rows;
+    /* The request also ends the marks of the rows that stay locked (W4). */
+    part->write_lock.unmarked_seq = txn->seq;
+    part->write_lock.has_marks = false;
     kv_txn_call_init(txn, part, TXN_OP_UNLOCK, part->group, &call);
     /* Ignore the statement's deadline. The statement may have failed because it expired. */
     call.deadline_ns = 0;
@@ -168,5 +171,21 @@ void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
         txn->n_void--;
     /* The locks of all sequence numbers so far may have been released, so new locks must use a new
      * number. */
+    txn->seq++;
+}
+
+void kv_withdraw_announcements(struct task *task, struct kv_txn *txn, int64_t before)
+{
+    if (kv_announced_rows(txn) <= before)
+        return;
+    txn->announced_rows = before;
+    if (txn->expects_commit && txn->statements == 1)
+        return; /* The locks are about to be released. */
+    /* No lock has this sequence number, so the requests only carry the buffered writes and end the
+     * marks. */
+    uint32_t unused_seq = ++txn->seq;
+    for (uint32_t i = 0; i < txn->n_parts; i++)
+        if (txn->parts[i].write_lock.has_marks)
+            (void)unlock_part(task, txn, &txn->parts[i], unused_seq);
     txn->seq++;
 }

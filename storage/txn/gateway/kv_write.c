@@ -419,15 +419,19 @@ static int put_changed(const struct kv_lock_request *request, uint32_t i, uint8_
     return 0;
 }
 
-static int take_answers(const struct kv_lock_request *request, const struct share *share,
-                        const struct buf *body, uint8_t *results, struct batch **changed,
-                        struct err *err)
+static int take_answers(const struct share_work *work, const struct share *share,
+                        const struct buf *body, struct err *err)
 {
+    const struct kv_lock_request *request = work->request;
+    uint8_t *results = work->results;
+    struct batch **changed = work->changed;
     struct buf_reader in = buf_reader_of(body->data, body->len);
     for (uint32_t i = 0; i < share->n; i++) {
         uint32_t row = share->rows[i];
         size_t len;
         results[row] = buf_take_u8(&in);
+        if (results[row] != KV_ROW_GONE && results[row] != KV_ROW_SKIPPED)
+            kv_note_locked_row(work->txn, share->group, request->schema, request->mode);
         if (results[row] != KV_ROW_CHANGED && results[row] != KV_ROW_MOVED)
             continue;
         const uint8_t *bytes = buf_take_sized(&in, &len);
@@ -450,7 +454,7 @@ static int lock_share(struct task *task, const struct share_work *work, const st
     struct buf body = {0};
     struct txn_result result = {0};
     if (kv_lock_ahead_answer(txn, request, share->rows, share->n, &body)) {
-        int code = take_answers(request, share, &body, work->results, work->changed, err);
+        int code = take_answers(work, share, &body, err);
         buf_done(&body);
         return code;
     }
@@ -472,7 +476,7 @@ static int lock_share(struct task *task, const struct share_work *work, const st
     if (!code)
         kv_note_lock(txn, share->group, request->schema, request->mode, flags);
     if (!code)
-        code = take_answers(request, share, &result.body, work->results, work->changed, err);
+        code = take_answers(work, share, &result.body, err);
     buf_done(&body);
     buf_done(&result.body);
     return code;

@@ -89,7 +89,23 @@ static bool has_write_lock(struct kv_txn *txn, uint32_t group, const struct kv_s
     const struct kv_part *part = kv_txn_part(txn, group);
     return part->incarnation && part->write_lock.table == table->id &&
            part->write_lock.version == table->version && part->write_lock.seq >= statement_seq &&
-           kv_group_is_remote(txn->kv, group);
+           part->write_lock.unmarked_seq < statement_seq && kv_group_is_remote(txn->kv, group);
+}
+
+/* Counts the rows whose announced write the list makes (kv_announced_rows). */
+static void note_announced_writes(const struct write_list *list, uint32_t statement_seq)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct kv_schema *schema = list->writes[i].write.schema;
+        if (schema->id != schema->home || list->writes[i].kind == KV_WRITE_CONTENDED)
+            continue;
+        for (uint32_t s = 0; s < list->encoded[i].share_count; s++) {
+            const struct kv_write_share *share = &list->encoded[i].shares[s];
+            const struct kv_write_lock *lock = &kv_txn_part(list->txn, share->group)->write_lock;
+            if (lock->unmarked_seq < statement_seq && lock->seq >= statement_seq)
+                list->txn->announced_rows -= share->row_count;
+        }
+    }
 }
 
 /* Returns the schema of the table, or NULL if the list only writes to indexes. */
@@ -267,6 +283,7 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
         return code;
     arena_init(&list.arena, NULL);
     encode_writes(&list, count);
+    note_announced_writes(&list, statement_seq);
     if (list.count == count && may_buffer(&list, statement_seq))
         buffer_writes(&list);
     else if (OPTIMIZATION(combined_requests))

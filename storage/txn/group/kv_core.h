@@ -150,6 +150,10 @@ struct kv_write_lock {
     storage_id table; /* 0 if there was none, or if it no longer allows buffered writes. */
     uint32_t version; /* The schema version of the table. */
     uint32_t seq;
+    /* A statement that began at or before this sequence number may have locked rows that the leader
+     * has not marked, or no longer marks, as about to be written (W4). */
+    uint32_t unmarked_seq;
+    bool has_marks; /* Whether the leader may have marked rows. */
 };
 
 /* The state of a transaction in one participating Raft group. */
@@ -275,6 +279,7 @@ struct kv_txn {
     uint32_t anchor_group;
     bool expects_commit;            /* Whether kv_txn_expect_commit was called. */
     struct kv_postponed *postponed; /* The writes that will be sent with COMMIT, or NULL. */
+    int64_t announced_rows;         /* See kv_announced_rows. */
     uint32_t n_parts, cap_parts;
     struct kv_part *parts;
     uint16_t n_void, cap_void;

@@ -182,7 +182,7 @@ int txn_apply_buffered_writes(struct task *task, struct txn_group *g, struct txn
     return code;
 }
 
-/* The mark is never 0. If an old mark becomes current again, an INSERT merely waits needlessly. */
+/* The mark is never 0, which stands for a row that is only locked. */
 static uint8_t current_mark(const struct lock_txn *txn)
 {
     return (uint8_t)(1 + txn->rollback_count % UINT8_MAX);
@@ -194,6 +194,17 @@ void txn_announce_write(const struct lock_txn *txn, struct lock_row *row)
     {
         if (holder->txn == txn)
             holder->write_mark = current_mark(txn);
+    }
+}
+
+void txn_end_announced_writes(struct lock_txn *txn)
+{
+    if (++txn->rollback_count % UINT8_MAX)
+        return;
+    /* The marks are used again from the first, so the old ones must be removed. */
+    list_each(struct lock_holder, holder, &txn->holders, txn_link)
+    {
+        holder->write_mark = 0;
     }
 }
 

@@ -16,9 +16,10 @@ int txn_eval_combined(struct task *task, struct txn_group *g, const struct txn_c
 int txn_apply_buffered_writes(struct task *task, struct txn_group *g, struct txn_call *call,
                               struct txn_result *result, struct err *err) MUST_CHECK;
 /* Marks the transaction's lock on the row as one whose write may be buffered at the gateway, so
- * that an INSERT of the same key waits as it does for a written row (W4). A rollback to a savepoint
- * ends the marks, because its request carries all writes that remain. */
+ * that an INSERT of the same key waits as it does for a written row (W4). An unlock request ends
+ * all marks, because it carries the writes that remain. */
 void txn_announce_write(const struct lock_txn *txn, struct lock_row *row);
+void txn_end_announced_writes(struct lock_txn *txn);
 bool txn_has_announced_write(const struct lock_holder *holder);
 /* Returns the schema version against which a buffered write is checked. A transaction that locked
  * the rows for writing under `use->version` may write them although the minor version has increased

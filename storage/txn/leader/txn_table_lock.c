@@ -12,6 +12,7 @@
 #include <assert.h>
 
 #include "storage/txn/group/read_leases.h"
+#include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_leader.h"
 
 static bool is_table_lock(const struct lock_holder *h)
@@ -350,7 +351,7 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     if (code || result->status != TXN_OK || !txn || is_stale_unlock(txn, call))
         return code;
     lock_release_since(&g->locks, txn, since, call->seq);
-    txn->rollback_count++;
+    txn_end_announced_writes(txn);
     answer_number(g, &call->txn, result);
     if (call->flags & TXN_CALL_ASKS_REMOVED)
         buf_put_u8(&result->body, txn->lasting_seq < since);
