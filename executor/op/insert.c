@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
+#include "executor/exec_snapshot.h"
 #include "executor/op/upsert_batch.h"
 #include "executor/write/after_queue.h"
 #include "executor/write/exclusion.h"
@@ -547,7 +548,8 @@ static int run_insert(struct insert_op *ins, struct err *err)
         if (rc)
             return rc;
     }
-    if (target_write_gathered(&ins->target, ins->bulk, err))
+    if (target_write_gathered(&ins->target, ins->bulk, err) ||
+        (ins->done && exec_check_empty_insert(x, ins->target.indexes[0].schema, err)))
         return err->code;
     return ins->done ? writers_finish_target(&ins->target, ins->plan->role, err) : 0;
 }
