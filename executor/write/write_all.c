@@ -3,10 +3,8 @@
 
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "storage/kv_write_many.h"
-
-/* A postponed INSERT formats the error for each of its unique keys in advance. */
-enum { POSTPONED_KEYS_MAX = 8 };
 
 /* The state of one call of target_write_all. */
 struct writing {
@@ -128,6 +126,15 @@ static bool is_row_id(const struct target *t, uint32_t index)
     return !index && t->plan->hidden_rowid;
 }
 
+/* Returns how many unique keys a postponed INSERT has at most. It formats the error for each of
+ * them in advance. */
+static int64_t postponed_keys_max(void)
+{
+    enum { KEYS_MAX = 8 };
+    int64_t keys = OPTIMIZATION(write_request_bytes) / 1024;
+    return keys < KEYS_MAX ? keys : KEYS_MAX;
+}
+
 /* Postpones the writes until COMMIT if that is allowed. The leader stops at the first index with a
  * violation, which is also the first row with one only if there is one row or one unique index. */
 static bool try_postpone(struct writing *w)
@@ -140,7 +147,7 @@ static bool try_postpone(struct writing *w)
         key_count += w->listed[i].write.n_rows;
         unique_count += !is_row_id(w->t, w->writes[w->sources[i]].index);
     }
-    if (key_count > POSTPONED_KEYS_MAX || (unique_count > 1 && w->writes[0].rows->n_rows > 1) ||
+    if (key_count > postponed_keys_max() || (unique_count > 1 && w->writes[0].rows->n_rows > 1) ||
         !kv_may_postpone_writes(txn, w->listed, w->listed_count))
         return false;
     struct err *violations = arena_array(w->arena, struct err, key_count), *next = violations;

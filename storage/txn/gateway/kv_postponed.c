@@ -7,8 +7,14 @@
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 
-/* The statement's output must still be in the session's buffer if the commit fails. */
-enum { POSTPONED_BYTES_MAX = 4096 };
+/* Returns how many bytes of rows are postponed at most. The statement's output must still be in the
+ * session's buffer if the commit fails. */
+static uint64_t postponed_bytes_max(void)
+{
+    enum { BYTES_MAX = 4096 };
+    uint64_t bytes = (uint64_t)OPTIMIZATION(write_request_bytes) / 16;
+    return bytes < BYTES_MAX ? bytes : BYTES_MAX;
+}
 
 void kv_txn_expect_commit(struct kv_txn *txn)
 {
@@ -84,7 +90,7 @@ bool kv_may_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *wr
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < count; i++)
         bytes += kv_write_measure(&writes[i].write, &txn->arena);
-    uint32_t group = bytes <= POSTPONED_BYTES_MAX ? find_only_group(txn->kv, writes, count) : 0;
+    uint32_t group = bytes <= postponed_bytes_max() ? find_only_group(txn->kv, writes, count) : 0;
     return group && has_reachable_leader(txn->kv, group);
 }
 
