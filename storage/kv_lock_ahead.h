@@ -1,5 +1,5 @@
 /* kv_lock_ahead.h: lets a scan lock its rows with the request that reads them (transactions.md,
- * L13).
+ * L10).
  *
  * The scan still returns the rows of its snapshot, and the caller still passes them to kv_lock.
  * The leader has already executed that lock request, so kv_lock returns the stored results without

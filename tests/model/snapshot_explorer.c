@@ -1,5 +1,5 @@
 /* snapshot_explorer.c: the model checker for scans that acquire their snapshot and lock their rows
- * in one request (transactions.md, R9 to R11 and L13).
+ * in one request (transactions.md, R9 to R11 and L10).
  *
  * In the scenario "read", a writer commits one row in each of two groups while a statement scans
  * twice. The three clocks may differ. The statement must see both rows or neither, and must see
@@ -24,8 +24,8 @@ static const struct rule_words rules[RULES] = {
     {"same-snapshot", "R9", "later scans use the timestamp that the first one returned"},
     {"pending", "R9", "the first scan returns the transactions that have no outcome yet"},
     {"only-asked", "R10", "a newer row in a group that was not asked restarts the statement"},
-    {"judged", "L13", "a locked row is checked for versions above the scan's snapshot"},
-    {"whole-response", "L13", "a duplicate gets the saved rows with the saved lock results"},
+    {"judged", "L10", "a locked row is checked for versions above the scan's snapshot"},
+    {"whole-response", "L10", "a duplicate gets the saved rows with the saved lock results"},
 };
 
 enum violation { NONE, STALE, FRACTURED, LOST_UPDATE, STUCK };

@@ -1,5 +1,5 @@
 /* txn_first_scan.h: TXN_OP_FIRST_SCAN, which combines up to three requests in one message
- * (transactions.md, R9 and L13). It needs cluster level 10.
+ * (transactions.md, R9 and L10). It needs cluster level 10.
  *
  * The leader executes an optional TXN_OP_OPEN, then a TXN_OP_SCAN at the resulting snapshot, and
  * then an optional TXN_OP_LOCK for the rows that the scan has returned.
