@@ -75,6 +75,8 @@ struct balancer {
     _Atomic bool follows_workload;
     _Atomic uint32_t preferred_node;
     char preferred_zone[STORE_ZONE_MAX + 1]; /* Has room for a name that is too long to match. */
+    /* The rounds, of one second each, since this node last led the system group or started. */
+    uint32_t follower_rounds;
     struct watch seen;
     struct table_load_map heat;
     struct balance_view view;
@@ -124,6 +126,7 @@ enum heat balancer_table_load(const struct balancer *b, uint64_t table)
 
 void balancer_forget(struct balancer *b)
 {
+    b->follower_rounds++;
     table_load_reset(&b->heat);
     if (b->seen.nodes_since || b->seen.round_started)
         memset(&b->seen, 0, sizeof b->seen);
@@ -282,6 +285,10 @@ void balancer_collect_stats(struct task *task, struct balancer *b, struct store 
 {
     uint8_t leaders[2 + PLACE_DATA_GROUPS_MAX] = {0};
     node_set asked = 0;
+    /* The previous controller's record of a transfer of the system group is lost. */
+    leader_affinity_take_over(&b->seen.of_group[PLACE_SYSTEM_GROUP].affinity, b->follower_rounds,
+                              env_mono_ns(task->env));
+    b->follower_rounds = 0;
     if (store_level(store) < STORE_SPREAD_LEVEL || node_set_count(store_nodes(store)) == 1)
         return;
     for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {

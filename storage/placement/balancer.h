@@ -40,7 +40,8 @@ void balancer_set_preferred_zone(struct balancer *b, const char *zone);
  * table becomes cold. */
 void balancer_set_load_limits(struct balancer *b, uint64_t per_second, int64_t cold_ms);
 enum heat balancer_table_load(const struct balancer *b, uint64_t table);
-/* Discards all collected statistics. Called when this node does not lead the system group. */
+/* Discards all collected statistics. Called once per second while this node does not lead the
+ * system group. */
 void balancer_forget(struct balancer *b);
 
 /* Collects statistics from every live node. */

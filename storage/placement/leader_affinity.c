@@ -44,6 +44,12 @@ void leader_affinity_note_attempt(struct leader_affinity *a, uint32_t target, ui
     a->retry_at = now + (SECOND << a->attempts);
 }
 
+void leader_affinity_take_over(struct leader_affinity *a, uint32_t follower_seconds, uint64_t now)
+{
+    if (follower_seconds >= DOMINANT_SECONDS)
+        a->rest_until = now + (REST_SECONDS + DOMINANT_SECONDS) * SECOND;
+}
+
 struct leader_demand leader_affinity_demand(const struct leader_affinity *a, uint64_t now)
 {
     return (struct leader_demand){

@@ -54,6 +54,10 @@ void leader_affinity_end_round(struct leader_affinity *a, const struct leader_ro
                                uint32_t leader);
 /* Records that a transfer of the leadership to `target` is being requested. */
 void leader_affinity_note_attempt(struct leader_affinity *a, uint32_t target, uint64_t now);
+/* Records that the caller has begun to lead the group after `follower_seconds` as a follower. If
+ * that is long enough to have attracted the group, the group rests for 35 s. This outlasts the
+ * default `rebalance_delay`, which starts again with each placement controller. */
+void leader_affinity_take_over(struct leader_affinity *a, uint32_t follower_seconds, uint64_t now);
 struct leader_demand leader_affinity_demand(const struct leader_affinity *a, uint64_t now);
 
 #endif

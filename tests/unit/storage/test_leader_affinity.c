@@ -116,6 +116,22 @@ static void test_system_group_follows_last(void **state)
     assert_int_equal(run(100), 0);
 }
 
+/* The new controller starts without the observations of the previous one. */
+static void test_system_group_rests_under_a_new_controller(void **state)
+{
+    start_cluster(3);
+    leader_affinity_take_over(&affinity[0], 2, now); /* The first election causes no rest. */
+    load[0][2] = 1000;
+    assert_int_equal(run(5), 1);
+    memset(affinity, 0, sizeof affinity);
+    leader_affinity_take_over(&affinity[0], 7, now);
+    load[0][2] = 0;
+    load[0][3] = 1000;
+    assert_int_equal(run(34), 0);
+    assert_int_equal(run(1), 1);
+    assert_int_equal(view.groups[0].leader, 3);
+}
+
 static void test_weak_evidence_moves_nothing(void **state)
 {
     start_cluster(3);
@@ -223,6 +239,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_follows_after_five_seconds_and_rests),
         cmocka_unit_test(test_system_group_follows_last),
+        cmocka_unit_test(test_system_group_rests_under_a_new_controller),
         cmocka_unit_test(test_weak_evidence_moves_nothing),
         cmocka_unit_test(test_failed_transfers_back_off),
         cmocka_unit_test(test_saturated_node_attracts_nothing),
