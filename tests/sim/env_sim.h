@@ -61,6 +61,7 @@ struct sim_config {
     uint32_t node_count;
     uint32_t cores_per_node; /* 0: 1 */
     FILE *log;               /* the nodes' log lines; NULL: only hashed */
+    bool sends_whole_writes; /* The network does not cut a write of up to 64 kB into pieces. */
 };
 
 struct sim *sim_create(const struct sim_config *config);

@@ -335,11 +335,12 @@ int sim_sock_queue(struct sock *sock, const struct file_iov *iov, int iov_count,
     struct sim *sim = s->node->sim;
     if (s->reset || s->shut)
         return broken(s, "send data to", err);
+    bool may_cut = !sim->config.sends_whole_writes;
     for (int i = 0; i < iov_count; i++) {
         const uint8_t *data = iov[i].data;
         size_t left = iov[i].len;
         for (int cut = 1; left; cut++) {
-            size_t n = cut < PIECES_MAX && prng_below(&sim->prng, 4) == 0
+            size_t n = may_cut && cut < PIECES_MAX && prng_below(&sim->prng, 4) == 0
                            ? 1 + prng_below(&sim->prng, left)
                            : left;
             if (n > 64 * 1024)

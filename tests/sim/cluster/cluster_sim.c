@@ -569,7 +569,11 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     w->work = work;
     w->n = config->members ? CLUSTER_NODES + (uint32_t)(config->seed % 3) : CLUSTER_NODES;
     w->evens_out = config->members && config->seed % 4;
+    /* An Execute is forwarded only if its Sync has arrived with it, and these checks assert where
+     * each statement runs. */
+    bool sends_whole_writes = config->forwarding && config->calm;
     w->sim = sim_create(&(struct sim_config){.seed = config->seed,
+                                             .sends_whole_writes = sends_whole_writes,
                                              .node_count = w->n + 1,
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
