@@ -195,16 +195,11 @@ bool kv_follower_choose_stale(struct task *task, struct kv_txn *txn,
 static void set_opened(struct kv_txn *txn, uint32_t first, uint32_t last)
 {
     uint32_t n = last - first + 1;
-    bool is_same = txn->n_opened == n;
-    for (uint32_t i = 0; is_same && i < n; i++)
-        is_same = txn->opened[i] == first + i;
-    if (is_same)
-        return;
-    uint32_t *opened = arena_array(&txn->arena, uint32_t, n);
+    uint32_t opened[TXN_GROUP_ID_MAX];
+    assert(n <= TXN_GROUP_ID_MAX);
     for (uint32_t i = 0; i < n; i++)
         opened[i] = first + i;
-    txn->opened = opened;
-    txn->n_opened = (uint16_t)n;
+    kv_txn_set_opened(txn, opened, n);
 }
 
 bool kv_follower_take_snapshot(struct kv_txn *txn)

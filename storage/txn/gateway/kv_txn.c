@@ -304,6 +304,36 @@ static const void *keep_list(struct kv_txn *txn, const void *last, uint32_t n_la
     return arena_memdup(&txn->arena, now, n * item_bytes);
 }
 
+struct kv_group_list {
+    const struct kv_group_list *older;
+    uint32_t n;
+    uint32_t groups[];
+};
+
+/* Snapshots point to their list until the transaction ends. Statements alternate between a few
+ * lists, and a provisional snapshot has an empty one, so equal lists share one copy. */
+void kv_txn_set_opened(struct kv_txn *txn, const uint32_t *groups, uint32_t n)
+{
+    enum { SEARCHED_LISTS_MAX = 256 };
+    size_t bytes = n * sizeof *groups;
+    const struct kv_group_list *list = txn->group_lists;
+    txn->n_opened = (uint16_t)n;
+    if (!n)
+        return;
+    for (uint32_t i = 0; list && i < SEARCHED_LISTS_MAX; i++, list = list->older) {
+        if (list->n == n && !memcmp(list->groups, groups, bytes)) {
+            txn->opened = list->groups;
+            return;
+        }
+    }
+    struct kv_group_list *copy = arena_alloc(&txn->arena, sizeof *copy + bytes);
+    copy->older = txn->group_lists;
+    copy->n = n;
+    memcpy(copy->groups, groups, bytes);
+    txn->group_lists = copy;
+    txn->opened = copy->groups;
+}
+
 /* A commit acknowledged before now is at or below the largest clock, if all its groups were opened;
  * or else still without an outcome at a group that was, and then it is named in the answer, or it
  * was resolved there, and then that group's clock is above it. */
@@ -329,8 +359,7 @@ static void keep_opened(struct kv_txn *txn, const struct opening *openings, uint
                  load_le64(ids->data + at + 8)},
             };
     }
-    txn->opened = keep_list(txn, txn->opened, txn->n_opened, opened, n_opened, sizeof *opened);
-    txn->n_opened = (uint16_t)n_opened;
+    kv_txn_set_opened(txn, opened, n_opened);
 }
 
 static void add_group(uint32_t *groups, uint32_t *n, uint32_t group)

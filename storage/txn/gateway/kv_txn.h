@@ -36,6 +36,8 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const 
 /* Sets the transaction's snapshot from one group's response to TXN_OP_OPEN. */
 void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
                            const uint8_t *pending, size_t pending_len);
+/* Sets the groups in which the transaction's snapshot needs no read restarts. */
+void kv_txn_set_opened(struct kv_txn *txn, const uint32_t *groups, uint32_t n);
 /* Makes `read` use the transaction's current snapshot. */
 void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read);
 /* kv_read_latest at a timestamp that holds for all groups. */

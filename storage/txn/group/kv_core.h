@@ -289,6 +289,7 @@ struct kv_txn {
     struct buf rolled_back;
     uint16_t n_opened;
     const uint32_t *opened;
+    const struct kv_group_list *group_lists; /* The earlier values of `opened`, newest first. */
     uint16_t n_pending;
     const struct kv_pending *pending;
     /* The number of `holds`, which list the locks that the last read relies on. */
