@@ -42,6 +42,10 @@ check 'a new table is not read at an older snapshot' 5 \
 check 'writes and their transactions read current data' '6 6' "$(sql "$F" -c "$STALE" -c 'INSERT INTO line VALUES (21, 5)' \
     -c 'UPDATE line SET item = item + 1 WHERE id = 21 RETURNING item' \
     -c BEGIN -c 'SELECT item FROM line WHERE id = 21' -c COMMIT | paste -sd ' ' -)"
+check 'a snapshot that a pipeline could write with is current' '7 8 6' "$(
+    for item in 7 8 6; do
+        echo "UPDATE line SET item = $item WHERE id = 21; SELECT item FROM line WHERE id = 21;"
+    done | sql "$F" -c "$STALE" -c "SET default_transaction_isolation = 'repeatable read'" -f - | paste -sd ' ' -)"
 has_stale_join() {
     echo "$STALE BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; $JOIN EXPLAIN ANALYZE $JOIN COMMIT; EXPLAIN ANALYZE $PRICE" |
         sql "$F" >"$DIR/plan" && [ "$(head -n 1 "$DIR/plan")" = 1476 ] && ! grep -q 'Round Trips' "$DIR/plan"

@@ -26,7 +26,8 @@ static bool is_plain_query(const struct session *s, const struct portal *p)
 }
 
 /* A volatile function could write what it has derived from the older snapshot, unless the
- * transaction is read-only. The server's own queries always read current data. */
+ * transaction is read-only. So could a later statement of a pipeline that keeps the snapshot under
+ * REPEATABLE READ. The server's own queries always read current data. */
 static bool may_be_stale(const struct session *s, const struct portal *p)
 {
     if (!s->settings->s.max_read_staleness || !is_plain_query(s, p) || s->is_background ||
@@ -34,7 +35,7 @@ static bool may_be_stale(const struct session *s, const struct portal *p)
         return false;
     if (session_stays_read_only(s))
         return true;
-    if (p->plan->flags & PLAN_VOLATILE)
+    if (p->plan->flags & PLAN_VOLATILE || s->txn.isolation != KV_READ_COMMITTED)
         return false;
     if (s->running)
         return s->running->may_be_stale;
