@@ -13,6 +13,7 @@
 #include "server/sql/session/plpgsql_setting.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"
+#include "server/sql/session/setting_restore.h"
 #include "types/charset/charset.h"
 #include "types/type/datetime/tz.h"
 
@@ -550,15 +551,44 @@ void session_settings_set_role(struct session *s, uint32_t role, bool of_session
     }
 }
 
+/* Returns a reference to `to`, or to a copy that also defines the custom settings of `former`. Only
+ * so many names are kept, so that a session that uses ever new ones does not reach the limit. */
+static struct session_settings *with_names_of(struct session_settings *to,
+                                              const struct session_settings *former)
+{
+    enum { NAMES_KEPT_MAX = 64 };
+    struct session_settings *copy = NULL;
+    for (uint32_t i = 0; to != former && i < former->n_custom; i++) {
+        const char *name = former->custom[i].name;
+        if ((copy ? copy : to)->n_custom >= NAMES_KEPT_MAX || find_custom(to, name) ||
+            pg_setting_find(name) || strncasecmp(name, "plpgsql.", strlen("plpgsql.")) == 0)
+            continue;
+        copy = copy ? copy : copy_settings(to);
+        put_custom(copy, name, "");
+    }
+    return copy ? copy : session_settings_ref(to);
+}
+
+void session_settings_restore(struct session *s, struct session_settings *in_force,
+                              struct session_settings *kept)
+{
+    struct session_settings *next = with_names_of(in_force, s->settings);
+    take_over(&s->settings_session,
+              kept == in_force ? session_settings_ref(next) : with_names_of(kept, s->settings));
+    take_over(&s->settings, next);
+    s->type_env = s->settings->env;
+}
+
 void session_settings_reset(struct session *s, bool roles_too)
 {
-    struct session_settings **snapshots[] = {&s->settings, &s->settings_session};
+    struct session_settings *reset[] = {s->settings, s->settings_session};
     for (size_t i = 0; i < 2; i++) {
-        const struct session_settings *kept = roles_too ? s->settings_start : *snapshots[i];
-        take_over(snapshots[i],
-                  with_roles(s->settings_start, kept->role_oid, kept->session_role_oid));
+        const struct session_settings *kept = roles_too ? s->settings_start : reset[i];
+        reset[i] = with_roles(s->settings_start, kept->role_oid, kept->session_role_oid);
     }
-    s->type_env = s->settings->env;
+    session_settings_restore(s, reset[0], reset[1]);
+    session_settings_unref(reset[0]);
+    session_settings_unref(reset[1]);
 }
 
 /* ---- for a proxy session ---- */

@@ -16,6 +16,7 @@
 #include "server/sql/run/deferred_events.h"
 #include "server/sql/session/prepared_txn.h"
 #include "server/sql/session/session_txid.h"
+#include "server/sql/session/setting_restore.h"
 #include "server/sql/session/transaction_timeout.h"
 #include "server/sql/statement/forward.h"
 #include "server/sql/statement/statement.h"
@@ -31,18 +32,6 @@ static void drop_savepoint(struct session *s)
     session_settings_unref(sp->settings_session);
     free(sp->name);
     free(sp);
-}
-
-static void put_settings(struct session *s, struct session_settings *in_force,
-                         struct session_settings *kept)
-{
-    session_settings_ref(in_force);
-    session_settings_ref(kept);
-    session_settings_unref(s->settings);
-    session_settings_unref(s->settings_session);
-    s->settings = in_force;
-    s->settings_session = kept;
-    s->type_env = s->settings->env;
 }
 
 static void end_transaction(struct task *task, struct session *s, bool committed)
@@ -61,9 +50,9 @@ static void end_transaction(struct task *task, struct session *s, bool committed
     }
     if (t->settings) {
         if (committed)
-            put_settings(s, s->settings_session, s->settings_session);
+            session_settings_restore(s, s->settings_session, s->settings_session);
         else
-            put_settings(s, t->settings, t->settings_session);
+            session_settings_restore(s, t->settings, t->settings_session);
         session_settings_unref(t->settings);
         session_settings_unref(t->settings_session);
     }
@@ -168,7 +157,7 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
     s->view_stamp++; /* what was planned since then may know changes that are undone */
     ddl_rollback_to(s, sp->seq, true);
     object_unlock_to(task, s, sp->locks);
-    put_settings(s, sp->settings, sp->settings_session);
+    session_settings_restore(s, sp->settings, sp->settings_session);
     s->txn.foreign_modes = sp->foreign_modes;
     return true;
 }
