@@ -6,7 +6,7 @@
 
 static bool remains(const struct ctl_node *node, const char *lost_zone)
 {
-    return node && node->alive && (!lost_zone || strcmp(node->zone, lost_zone) != 0);
+    return node && node->answered && (!lost_zone || strcmp(node->zone, lost_zone) != 0);
 }
 
 /* Returns how many more nodes may fail after the loss of `lost_zone`, which may be NULL. The result
@@ -42,19 +42,21 @@ static void describe_zones(const struct ctl_cluster *c, struct ctl_survival *out
     char *text = out->text + len;
     size_t room = sizeof out->text - len;
     for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++) {
-        uint32_t group;
-        if (!*node->zone || find_margin(c, node->zone, &group) >= 0)
+        uint32_t group = 0;
+        if (*node->zone ? find_margin(c, node->zone, &group) >= 0 : node->leaving)
             continue;
-        if (group)
-            snprintf(text, room, ", but not of zone %s: group %u would lose its quorum", node->zone,
-                     group);
+        if (!*node->zone)
+            (void)snprintf(text, room, "; node %u has no zone", node->id);
+        else if (group)
+            (void)snprintf(text, room, ", but not of zone %s: group %u would lose its quorum",
+                           node->zone, group);
         else
-            snprintf(text, room, ", but not of zone %s: too few voting nodes would remain",
-                     node->zone);
+            (void)snprintf(text, room, ", but not of zone %s: too few voting nodes would remain",
+                           node->zone);
         return;
     }
     out->zone = true;
-    snprintf(text, room, ", or of any one zone");
+    (void)snprintf(text, room, ", or of any one zone");
 }
 
 void cluster_survival(const struct ctl_cluster *c, struct ctl_survival *out)
@@ -65,14 +67,14 @@ void cluster_survival(const struct ctl_cluster *c, struct ctl_survival *out)
     for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++)
         out->has_zones |= *node->zone != 0;
     if (margin <= 0) {
-        snprintf(out->text, sizeof out->text, "%s",
-                 margin ? "has lost a quorum" : "may not survive the loss of a node");
+        (void)snprintf(out->text, sizeof out->text, "%s",
+                       margin ? "may have lost a quorum" : "may not survive the loss of a node");
         return;
     }
     if (margin == 1)
-        snprintf(out->text, sizeof out->text, "survives the loss of any one node");
+        (void)snprintf(out->text, sizeof out->text, "survives the loss of any one node");
     else
-        snprintf(out->text, sizeof out->text, "survives the loss of any %d nodes", margin);
+        (void)snprintf(out->text, sizeof out->text, "survives the loss of any %d nodes", margin);
     if (out->has_zones)
         describe_zones(c, out);
 }

@@ -2,7 +2,7 @@
  * no I/O.
  *
  * A cluster serves everything while a majority of its voting nodes and of each Raft group's
- * replicas are up. Nodes that are already down count as lost.
+ * replicas are up. Nodes that did not answer count as lost.
  */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SURVIVAL_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SURVIVAL_H
@@ -12,7 +12,7 @@
 struct ctl_survival {
     int nodes;      /* Any this many more nodes may fail at once. */
     bool has_zones; /* Whether any node has a zone. */
-    bool zone;      /* Whether there are zones, and any one of them may fail. */
+    bool zone;      /* Whether all nodes have zones, and any one of them may fail. */
     char text[300];
 };
 

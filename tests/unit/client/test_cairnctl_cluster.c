@@ -164,9 +164,12 @@ static void test_survival(void **state)
     struct ctl_survival survival;
     *c = (struct ctl_cluster){.n_nodes = 4, .n_groups = 1, .groups = &group};
     for (uint32_t i = 0; i < 4; i++)
-        c->nodes[i] = (struct ctl_node){.id = i + 1, .alive = true, .votes = i < 3};
+        c->nodes[i] = (struct ctl_node){.id = i + 1, .answered = true, .votes = i < 3};
     cluster_survival(c, &survival);
     assert_string_equal(survival.text, "survives the loss of any one node");
+    c->nodes[0].zone[0] = 'a';
+    cluster_survival(c, &survival);
+    assert_string_equal(survival.text, "survives the loss of any one node; node 2 has no zone");
     for (int i = 0; i < 4; i++)
         c->nodes[i].zone[0] = "abca"[i];
     cluster_survival(c, &survival);
@@ -177,7 +180,7 @@ static void test_survival(void **state)
     group.replicas[2].node = 4;
     cluster_survival(c, &survival);
     assert_non_null(strstr(survival.text, "but not of zone a: group 2 would lose its quorum"));
-    c->nodes[1].alive = false;
+    c->nodes[1].answered = false;
     cluster_survival(c, &survival);
     assert_true(survival.nodes == 0 && !survival.zone);
     free(c);
