@@ -154,9 +154,11 @@ static bool statement_writes(const struct kv_txn *txn, storage_id table)
     return false;
 }
 
-uint16_t kv_lock_flags(const struct kv_txn *txn, uint32_t group, const struct kv_schema *table,
-                       uint8_t mode)
+uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uint32_t group,
+                       const struct kv_schema *table, uint8_t mode)
 {
+    if (read && read->read_seq <= txn->named_seq)
+        return 0; /* An earlier statement, such as a cursor, is locking the rows. */
     bool may_buffer =
         mode >= KV_LOCK_NO_KEY_UPDATE && OPTIMIZATION(buffered_writes) &&
         kv_group_is_remote(txn->kv, group) && !txn->serializable && table->id == table->home &&

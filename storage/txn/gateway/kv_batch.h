@@ -27,9 +27,10 @@ int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operatio
 void kv_operations_done(struct kv_operation *operations, uint32_t count);
 
 /* Returns the call flags for a request that locks rows of `table` in `mode` (an enum kv_lock_mode).
- * They are TXN_CALL_FOR_WRITE if the statement is going to write the rows and may buffer that. */
-uint16_t kv_lock_flags(const struct kv_txn *txn, uint32_t group, const struct kv_schema *table,
-                       uint8_t mode);
+ * They are TXN_CALL_FOR_WRITE if the statement is going to write the rows and may buffer that.
+ * `read` identifies the statement, and is NULL for the one that began last. */
+uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uint32_t group,
+                       const struct kv_schema *table, uint8_t mode);
 /* Records that a request with the flags from kv_lock_flags has succeeded. */
 void kv_note_lock(struct kv_txn *txn, uint32_t group, const struct kv_schema *table, uint8_t mode,
                   uint16_t flags);

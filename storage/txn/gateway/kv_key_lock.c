@@ -157,7 +157,7 @@ static int send_request(struct task *task, const struct group_request *request, 
     const struct kv_schema *table = locking->lists[request->first->list].schema;
     const struct asked_key *asked = put_list(locking, request->first, &body);
     if (!asked) /* The flag would apply to all lists of the request. */
-        flags |= kv_lock_flags(locking->txn, request->group, table, locking->mode);
+        flags |= kv_lock_flags(locking->txn, NULL, request->group, table, locking->mode);
     while (asked)
         asked = put_list(locking, asked, &body);
     int code = kv_txn_request(task, locking->txn, kv_txn_part(locking->txn, request->group),

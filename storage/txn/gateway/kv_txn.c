@@ -510,6 +510,7 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
     uint32_t max = count_groups(txn, schemas, n_schemas);
     uint32_t groups[max];
     uint32_t n = list_groups(txn, false, schemas, n_schemas, groups, max);
+    txn->named_seq = txn->seq;
     buf_reset(&txn->named);
     buf_reset(&txn->named_groups);
     for (uint32_t i = 0; i < n_schemas; i++) {

@@ -469,8 +469,9 @@ static int lock_share(struct task *task, const struct share_work *work, const st
         buf_put_varint(&body, share->shards[i]);
         buf_put_sized(&body, view_data(key), key->len);
     }
-    uint16_t flags = kv_lock_flags(txn, share->group, request->schema, request->mode) |
-                     (request->same_row ? TXN_CALL_SAME_ROW : 0);
+    uint16_t flags =
+        kv_lock_flags(txn, request->read, share->group, request->schema, request->mode) |
+        (request->same_row ? TXN_CALL_SAME_ROW : 0);
     int code =
         kv_txn_request(task, txn, part, TXN_OP_LOCK, flags, &body, request->read, &result, err);
     if (!code)

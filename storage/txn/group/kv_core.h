@@ -310,6 +310,7 @@ struct kv_txn {
     struct intmap privates_by_id;
     /* The tables and lock modes of the last kv_stmt_begin, encoded as a TXN_OP_OPEN body. */
     struct buf named;
+    uint32_t named_seq;      /* The sequence number just before that statement began. */
     struct buf named_groups; /* The Raft groups of the tables in `named`, as a u32 each. */
     struct list_node link;   /* The link in the core's `active` list of transactions. */
 };
