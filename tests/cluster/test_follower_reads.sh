@@ -39,6 +39,11 @@ is_stale_and_current() { [ "$(sql "$F" -c "$STALE" -c "$PRICE" -c "$PRICE" | pas
 eventually is_stale_and_current
 check 'a new table is not read at an older snapshot' 5 \
     "$(sql "$F" -c "$STALE" -c 'CREATE TABLE fresh AS SELECT 5' -c 'TABLE fresh')"
+sql "$L" -c 'CREATE TABLE old_rows AS SELECT 1 AS n' -c 'CREATE TABLE new_rows (n int)' -c 'CREATE VIEW shown AS TABLE old_rows'
+has_stale_tables() { ! sql "$F" -c "$STALE" -c 'EXPLAIN ANALYZE TABLE new_rows' | grep -q 'Round Trips'; }
+eventually has_stale_tables
+check 'a new view is not read over older rows' 1 "$(sql "$F" -c "$STALE" \
+    -c 'INSERT INTO new_rows TABLE old_rows; CREATE OR REPLACE VIEW shown (n) AS TABLE new_rows' -c 'TABLE shown')"
 check 'writes and their transactions read current data' '6 6' "$(sql "$F" -c "$STALE" -c 'INSERT INTO line VALUES (21, 5)' \
     -c 'UPDATE line SET item = item + 1 WHERE id = 21 RETURNING item' \
     -c BEGIN -c 'SELECT item FROM line WHERE id = 21' -c COMMIT | paste -sd ' ' -)"

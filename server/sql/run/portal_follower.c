@@ -52,7 +52,12 @@ bool portal_choose_stale(struct task *task, struct session *s, struct portal *p)
         return false;
     struct kv_follower_statement statement = describe(p);
     uint64_t staleness_us = (uint64_t)s->settings->s.max_read_staleness * 1000;
-    return kv_follower_choose_stale(task, session_kv(s), &statement, staleness_us, &p->follower);
+    if (!kv_follower_choose_stale(task, session_kv(s), &statement, staleness_us, &p->follower))
+        return false;
+    /* A catalog that is newer than the rows could show a state that never existed. */
+    if (p->follower.ts && p->follower.ts < catalog_version(s->view.catalog))
+        p->follower = (struct kv_follower_choice){.kind = KV_FOLLOWER_NONE};
+    return p->follower.kind == KV_FOLLOWER_STALE;
 }
 
 int portal_plan_and_choose_stale(struct task *task, struct session *s, struct portal *p,
