@@ -284,13 +284,17 @@ static int meet_locked_row(struct serving *s, uint16_t shard, const uint8_t *key
         *exists = own && own->op == LOCK_OP_PUT;
         return 0;
     }
-    if (!row || row->writer ||
+    if (!row || row->writer)
+        return 0;
+    /* A weaker lock of this transaction must not be raised by an INSERT that writes nothing. */
+    uint8_t held = lock_held(row, s->txn);
+    if ((held == KV_LOCK_NONE || held == KV_LOCK_UPDATE) &&
         lock_is_free(locks, s->txn, s->storage, shard, key, key_len, KV_LOCK_UPDATE))
         return 0;
     list_each(struct lock_holder, h, &row->holders, row_link)
     {
         /* The holder's write may be in its spill tablet, or still at its gateway. */
-        if (h->spilled || txn_has_announced_write(h))
+        if (h->spilled || (h->txn != s->txn && txn_has_announced_write(h)))
             return 0;
     }
     int code = find_newest(s, key, key_len, &info, NULL, err);
