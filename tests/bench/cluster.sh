@@ -1,7 +1,8 @@
 #!/bin/sh
 # cluster.sh compares transactions on three Cairn nodes with PostgreSQL and two standbys, one of
 # which must confirm each commit. It reports the medians through the node that leads the data,
-# through another node, and with the clients spread over all nodes. Then it checks consistency.
+# through a node that did not lead it at first, and with the clients spread over all nodes.
+# Then it checks consistency.
 #
 #   cluster.sh [-k "WORKLOADS"] [-t "TARGETS"] [-c "CLIENTS"] [-T SECONDS] [-r RUNS] [-w SECONDS]
 #              [-d MICROSECONDS] [-m MODE] [-b SCALE] [-W WAREHOUSES] [-S] [-p PORT] [-o DIR]
@@ -9,7 +10,7 @@
 #   -k  any of: tpcb select serial tpcc (all)
 #   -t  any of: pg-sync leader other all (all four); `all` needs at least three clients
 #   -c  numbers of clients (1 8 32)    -T  seconds for each run (10)    -r  runs (5)
-#   -w  seconds of unmeasured load before each run of `other` and `all`, so leaders can move (10)
+#   -w  seconds of unmeasured load before a workload's first run of `other`, so leaders can move (10)
 #   -d  delay in each direction between the nodes, and between PostgreSQL and its standbys (0)
 #   -m  pgbench's query mode (simple for tpcc, and prepared for the others)
 #   -b  pgbench scale (10)             -W  TPC-C warehouses (4)
@@ -30,7 +31,7 @@ while getopts k:t:c:T:r:w:d:m:b:W:Sp:o: o; do case $o in
     k) KINDS=$OPTARG ;; t) TARGETS=$OPTARG ;; c) CLIENTS=$OPTARG ;; T) SECS=$OPTARG ;; r) RUNS=$OPTARG ;;
     w) WARMUP=$OPTARG ;; d) DELAY=$OPTARG ;; m) MODE=$OPTARG ;; b) BANK=$OPTARG ;; W) WAREHOUSES=$OPTARG ;;
     S) ITEMS=2000 CUSTOMERS=60 ;; p) BASE=$OPTARG ;; o) OUT=$OPTARG ;;
-    *) sed -n '2,20p' "$0"; exit 2 ;;
+    *) sed -n '2,21p' "$0"; exit 2 ;;
 esac; done
 CAIRND=${CAIRND:-$BIN/../../cairnd} PEER_PORT=$((BASE + 300)) cairn_pid='' relay_pid='' bad=0
 PG_URL="postgresql://postgres@127.0.0.1:$PEER_PORT/postgres"
@@ -124,15 +125,17 @@ measure() { # KIND CLIENTS TARGET RUN
     pg-sync) urls=$PG_URL ;;
     all) urls="$(node_url 1) $(node_url 2) $(node_url 3)" ;;
     *)
-        node=$(leader_of "$1") || fail "the data of $1 has no leader"
-        [ "$3" = leader ] || node=$((node % 3 + 1))
-        urls=$(node_url "$node")
+        leader=$(leader_of "$1") || fail "the data of $1 has no leader"
+        : "${other:=$((leader % 3 + 1))}"
+        if [ "$3" = leader ]; then urls=$(node_url "$leader"); else urls=$(node_url "$other"); fi
         ;;
     esac
-    # shellcheck disable=SC2086 # there may be several URLs
-    if [ "$WARMUP" -gt 0 ] && has "other all" "$3"; then drive "$1" "$2" "$WARMUP" $urls; fi
+    if [ "$WARMUP" -gt 0 ] && [ "$3" = other ] && [ "$4" = 1 ] && [ "${warmed:-}" != "$1" ]; then
+        drive "$1" "$2" "$WARMUP" "$urls"
+        warmed=$1
+    fi
     cpu_begin
-    # shellcheck disable=SC2086
+    # shellcheck disable=SC2086 # there may be several URLs
     drive "$1" "$2" "$SECS" $urls
     cpu_end
     [ $ok = 1 ] || return
