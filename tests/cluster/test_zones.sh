@@ -8,8 +8,7 @@
 : "${ZONES:=a,a,b,b,c,c}" "${LOSSES:=3,4}"
 NODES=$(echo "$ZONES" | tr ',' '\n' | wc -l)
 SETTINGS="rebalance_delay = 500ms
-preferred_leader_zone = b"
-start_cluster "$1"
+preferred_leader_zone = b" start_cluster "$1"
 make_tables
 
 survives() { status status | grep -qx "the cluster survives the loss of $1"; }

@@ -42,26 +42,26 @@ static bool read_constant(const struct leaf *leaf, struct datum *out)
     return program_take_datum(&at, at + leaf->datum_bytes, out);
 }
 
-bool expr_leaf_check(const void *bytes, size_t len)
+bool expr_leaf_check(const void *leaf, size_t len)
 {
-    const struct leaf *leaf = bytes;
+    const struct leaf *head = leaf;
     struct datum value;
-    return len >= sizeof *leaf && leaf->datum_bytes <= len - sizeof *leaf &&
-           (!leaf->datum_bytes || read_constant(leaf, &value));
+    return len >= sizeof *head && head->datum_bytes <= len - sizeof *head &&
+           (!head->datum_bytes || read_constant(head, &value));
 }
 
-struct datum expr_leaf_value(const void *bytes, const struct datum *params, uint32_t n_params,
+struct datum expr_leaf_value(const void *leaf, const struct datum *params, uint32_t n_params,
                              struct arena *arena)
 {
-    const struct leaf *leaf = bytes;
+    const struct leaf *head = leaf;
     struct datum value = {.null = true};
-    if (leaf->datum_bytes) {
-        bool is_whole = read_constant(leaf, &value);
+    if (head->datum_bytes) {
+        bool is_whole = read_constant(head, &value);
         assert(is_whole);
-    } else if (leaf->param < n_params) {
-        value = params[leaf->param];
+    } else if (head->param < n_params) {
+        value = params[head->param];
     }
-    if (!leaf->is_numeric || value.null)
+    if (!head->is_numeric || value.null)
         return value;
     /* Convert a stored numeric to the form that programs compute with, as the interpreter does. */
     struct vec vector;

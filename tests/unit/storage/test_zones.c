@@ -222,10 +222,8 @@ static void test_refusals(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_drawn_layouts),
-        cmocka_unit_test(test_system_group),
-        cmocka_unit_test(test_preferred_zone),
-        cmocka_unit_test(test_reduction_waits_for_a_zone),
+        cmocka_unit_test(test_drawn_layouts),  cmocka_unit_test(test_system_group),
+        cmocka_unit_test(test_preferred_zone), cmocka_unit_test(test_reduction_waits_for_a_zone),
         cmocka_unit_test(test_refusals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
