@@ -3,11 +3,14 @@
 # Each node's clients use the warehouses that it leads. It reports the servers' CPU time and messages
 # for each transaction, and each node's share of the work. Then it checks consistency.
 #
-#   scale.sh [-n "NODES"] [-W WAREHOUSES] [-c CLIENTS] [-T SECONDS] [-w SECONDS] [-p PORT] [-o DIR]
+#   scale.sh [-n "NODES"] [-W WAREHOUSES] [-c CLIENTS] [-T SECONDS] [-w SECONDS] [-R RATE] [-p PORT]
+#            [-o DIR]
 #
 #   -n  numbers of nodes (3 6 9)       -W  warehouses for each node (3)
 #   -c  clients for each node (2)      -T  seconds of measured load (15)
 #   -w  seconds of unmeasured load before it (3)
+#   -R  transactions per second for each node (as many as possible). On a machine with few cores, a
+#       fixed rate gives each node the same load at every cluster size.
 #   -p  the servers use ports from PORT to PORT+210 (7632)
 #   -o  output directory for the measurements, report.txt and the logs (BENCH_DIR)
 #
@@ -17,12 +20,12 @@ set -u
 . "$(dirname "$0")/lib.sh"
 TPCC=$HERE/tpcc
 . "$TPCC/lib.sh"
-SIZES="3 6 9" EACH=3 CLIENTS=2 SECS=15 WARMUP=3 BASE=7632 OUT=$BENCH_DIR
+SIZES="3 6 9" EACH=3 CLIENTS=2 SECS=15 WARMUP=3 RATE='' BASE=7632 OUT=$BENCH_DIR
 export WAREHOUSES ITEMS=1000 CUSTOMERS=30
-while getopts n:W:c:T:w:p:o: o; do case $o in
+while getopts n:W:c:T:w:R:p:o: o; do case $o in
     n) SIZES=$OPTARG ;; W) EACH=$OPTARG ;; c) CLIENTS=$OPTARG ;; T) SECS=$OPTARG ;; w) WARMUP=$OPTARG ;;
-    p) BASE=$OPTARG ;; o) OUT=$OPTARG ;;
-    *) sed -n '2,15p' "$0"; exit 2 ;;
+    R) RATE=$OPTARG ;; p) BASE=$OPTARG ;; o) OUT=$OPTARG ;;
+    *) sed -n '2,18p' "$0"; exit 2 ;;
 esac; done
 CAIRND=${CAIRND:-$HERE/../../build/cairnd} cairn_pid='' bad=0
 
@@ -103,7 +106,7 @@ drive() { # SECONDS: the reports are in $RUN/out.NODE
     rm -f "$RUN"/out.*
     for n in $(seq "$NODES"); do
         export TPCC_SCRIPTS="$RUN/scripts$n"
-        tpcc_pgbench -c "$CLIENTS" -T "$1" "$(node_url "$n")" >"$RUN/out.$n" 2>&1 &
+        tpcc_pgbench -c "$CLIENTS" -T "$1" ${RATE:+-R "$RATE"} "$(node_url "$n")" >"$RUN/out.$n" 2>&1 &
         pids="$pids $!"
     done
     for pid in $pids; do wait "$pid" || ok=0; done
