@@ -59,15 +59,16 @@ mkfifo "$DIR/typed"
 "$BUILD/cairnsql" -d "postgresql://cairn@127.0.0.1:$PORT/cairn" -q -A -t -f "$DIR/typed" >"$DIR/said" 2>&1 &
 shell_pid=$!
 exec 9>"$DIR/typed"
-echo "SET lock_timeout = '3s'; SELECT 'began';" >&9
+echo "BEGIN; SET LOCAL app.tenant = 'a'; COMMIT; SET lock_timeout = '3s'; SELECT 'began';" >&9
 until grep -q began "$DIR/said"; do sleep 0.1; done
 printf 'log_min_error_statement = panic\nstatement_timeout = 5s\ncore_count = 3\nlock_timeout = 9s\n' >"$DIR/settings"
 check 'pg_reload_conf' t "$(answer 'SELECT pg_reload_conf()')"
 until_log 'event=settings_loaded'
 echo 'SHOW statement_timeout; SHOW lock_timeout; RESET lock_timeout; SHOW lock_timeout;' >&9
+echo "SELECT current_setting('app.tenant') = '';" >&9
 exec 9>&-
 wait $shell_pid
-check 'in a session that was open' 'began 5s 3s 9s' "$(xargs <"$DIR/said")"
+check 'in a session that was open' 'began 5s 3s 9s t' "$(xargs <"$DIR/said")"
 check 'settings read again' 5s "$(answer 'SHOW statement_timeout')"
 check 'what needs a start' 1 "$(grep -c 'event=setting_needs_restart name=core_count' "$DIR/log")"
 echo 'nonsense = 1' >"$DIR/settings"

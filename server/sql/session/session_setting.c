@@ -504,9 +504,9 @@ void session_settings_follow(struct session *s)
         return;
     s->defaults = fresh;
     take_over(&s->settings_start, rebase(s->settings_start, fresh));
-    take_over(&s->settings_session, rebase(s->settings_session, fresh));
-    take_over(&s->settings, session_settings_ref(s->settings_session));
-    s->type_env = s->settings->env;
+    struct session_settings *rebased = rebase(s->settings_session, fresh);
+    session_settings_restore(s, rebased, rebased);
+    session_settings_unref(rebased);
 }
 
 int session_setting_set(struct session *s, const char *name, const char *value, bool local,
