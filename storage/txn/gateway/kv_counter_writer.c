@@ -80,15 +80,7 @@ static int write_row(struct task *task, struct kv_txn *txn, const struct kv_sche
 static const struct kv_schema *copy_schema(struct txn_group *g, storage_id id, struct arena *arena)
 {
     const struct kv_schema *schema = group_tablet_schema(g->group, id, 0);
-    struct kv_schema *copy = NULL;
-    struct buf bytes = {0};
-    struct err ignored;
-    if (!schema)
-        return NULL;
-    kv_schema_encode(schema, &bytes);
-    int code = kv_schema_decode(bytes.data, bytes.len, arena, &copy, &ignored);
-    buf_done(&bytes);
-    return code ? NULL : copy;
+    return schema ? kv_schema_copy(schema, arena) : NULL;
 }
 
 static int write_rows(struct task *task, struct txn_group *g,
