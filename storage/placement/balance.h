@@ -25,7 +25,8 @@
  *
  * With as many groups as nodes, rule 3 leaves three replicas on each node. By Hall's theorem, each
  * node can then lead exactly one group. Rule 6 finds that assignment, if necessary by a chain of
- * transfers through other nodes. The system group is small, so its replicas are not moved.
+ * transfers through other nodes. The system group is small, so rules 3 and 4 do not move its
+ * replicas.
  *
  * Invariants:
  * 1. Balancing never oscillates. If nothing else changes, each step lowers this tuple
