@@ -25,6 +25,8 @@ enum {
     KV_LEVEL_LARGE = 9,
     /* Combined transaction requests, co-located tables, and reads on followers. */
     KV_LEVEL_ROUND_TRIPS = 10,
+    /* Large clusters: the features that base/rpc/rpc.h lists for this version. */
+    KV_LEVEL_SCALE_OUT = 11,
 };
 
 /* Returns 0 if the formats of cluster version `level` may be written. Otherwise fails with

@@ -73,8 +73,9 @@ struct rpc_version {
  * and prepared transactions, files that are compressed or sealed; 9: large objects, objects of
  * text search and statistics, revoked certificates, a leader's last read in its hand-over, files
  * of big transactions that are adopted; 10: combined transaction requests, co-located tables, and
- * reads on followers */
-enum { RPC_LEVEL = 10 };
+ * reads on followers; 11: node numbers above 64 and their reuse, recovery of a single group, and
+ * snapshots that open groups on first use */
+enum { RPC_LEVEL = 11 };
 
 struct rpc_config {
     uint8_t cluster_id[16];
