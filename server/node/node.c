@@ -334,7 +334,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
 }
 
 /* Alone there is nowhere to send a fragment: plans have none then. */
-static void allow_fragments(struct node *node, node_set nodes)
+static void allow_fragments(struct node *node, struct node_set nodes)
 {
     if (node_set_count(nodes) > 1)
         node->sql.remote = node->fragments;

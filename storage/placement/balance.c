@@ -56,7 +56,7 @@ double balance_skew(const struct balance_view *view)
 
 /* Returns the node in `among` with the fewest replicas, breaking ties by fewest bytes. Returns 0 if
  * the set is empty. */
-static uint32_t find_emptiest(const struct cluster_load *s, node_set among)
+static uint32_t find_emptiest(const struct cluster_load *s, struct node_set among)
 {
     uint32_t best = node_set_next(among, 0);
     for (uint32_t node = best; (node = node_set_next(among, node));)
@@ -66,22 +66,24 @@ static uint32_t find_emptiest(const struct cluster_load *s, node_set among)
     return best;
 }
 
-static node_set find_replica_targets(const struct balance_view *view)
+static struct node_set find_replica_targets(const struct balance_view *view)
 {
-    return view->nodes & ~view->full;
+    return node_set_minus(view->nodes, view->full);
 }
 
-static node_set find_leaders(const struct balance_view *view)
+static struct node_set find_leaders(const struct balance_view *view)
 {
-    return find_replica_targets(view) & ~view->slow;
+    return node_set_minus(find_replica_targets(view), view->slow);
 }
 
 /* Returns the nodes that may lead the group. */
-static node_set find_group_leaders(const struct balance_view *view, const struct balance_group *g)
+static struct node_set find_group_leaders(const struct balance_view *view,
+                                          const struct balance_group *g)
 {
-    node_set fit = g->holders & find_leaders(view);
-    return fit & view->preferred_zone ? fit & (view->preferred_zone | node_set_of(view->preferred))
-                                      : fit;
+    struct node_set fit = node_set_intersect(g->holders, find_leaders(view));
+    return node_set_overlaps(fit, view->preferred_zone)
+               ? node_set_intersect(fit, node_set_with(view->preferred_zone, view->preferred))
+               : fit;
 }
 
 /* Returns by how much the group's excess in zones falls if its replica on `from` moves to `to`. */
@@ -89,7 +91,7 @@ static int gain_in_zones(const struct balance_view *view, const struct balance_g
                          uint32_t from, uint32_t to)
 {
     uint32_t replicas = node_set_count(g->holders);
-    node_set after = g->holders ^ (node_set_of(from) | node_set_of(to));
+    struct node_set after = node_set_toggle(g->holders, node_set_with(node_set_of(from), to));
     return (int)zone_excess(&view->zones, g->holders, replicas) -
            (int)zone_excess(&view->zones, after, replicas);
 }
@@ -110,9 +112,9 @@ static bool has_room(const struct balance_view *view, const struct balance_group
 
 /* Returns the node in `holders` that is eligible to lead and leads the fewest groups, or 0 if none
  * is eligible. */
-static uint32_t find_transfer_target(const struct cluster_load *s, node_set holders)
+static uint32_t find_transfer_target(const struct cluster_load *s, struct node_set holders)
 {
-    node_set fit = holders & find_leaders(s->view);
+    struct node_set fit = node_set_intersect(holders, find_leaders(s->view));
     uint32_t target = node_set_next(fit, 0);
     for (uint32_t node = target; (node = node_set_next(fit, node));)
         target = s->of[node].leads < s->of[target].leads ? node : target;
@@ -148,14 +150,14 @@ static bool can_lead_evenly(uint32_t n_groups, uint32_t n_nodes)
 static bool add_group(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
-    node_set holders = 0;
+    struct node_set holders = NODE_SET_EMPTY;
     if (node_set_count(find_replica_targets(v)) < PLACE_REPLICAS ||
         can_lead_evenly(v->n_groups - 1, node_set_count(v->nodes)))
         return false;
     for (uint32_t i = 0; i < PLACE_REPLICAS; i++) {
-        node_set candidates = find_replica_targets(v) & ~holders;
+        struct node_set candidates = node_set_minus(find_replica_targets(v), holders);
         candidates = zone_best_additions(&v->zones, holders, candidates, PLACE_REPLICAS);
-        holders |= node_set_of(find_emptiest(s, candidates));
+        node_set_add(&holders, find_emptiest(s, candidates));
     }
     *step =
         (struct balance_step){.kind = BALANCE_ADD, .group = v->n_groups + 1, .holders = holders};
@@ -175,7 +177,8 @@ static bool find_move_between_zones(const struct cluster_load *s, uint32_t group
     const struct balance_group *g = &v->groups[group - 1];
     int best_rank = INT_MIN;
     for (uint32_t from = 0; (from = node_set_next(g->holders, from));) {
-        for (uint32_t to = 0; (to = node_set_next(find_replica_targets(v) & ~g->holders, to));) {
+        for (uint32_t to = 0;
+             (to = node_set_next(node_set_minus(find_replica_targets(v), g->holders), to));) {
             int rank = 2 * ((int)s->of[from].copies - (int)s->of[to].copies) + (g->leader != from);
             if (rank <= best_rank || gain_in_zones(v, g, from, to) <= 0 || !has_room(v, g, to))
                 continue;
@@ -189,7 +192,7 @@ static bool find_move_between_zones(const struct cluster_load *s, uint32_t group
 static bool spread_over_zones(const struct cluster_load *s, struct balance_step *step)
 {
     for (uint32_t group = 1; group <= s->view->n_groups; group++) {
-        node_set holders = s->view->groups[group - 1].holders;
+        struct node_set holders = s->view->groups[group - 1].holders;
         if (!zone_excess(&s->view->zones, holders, node_set_count(holders)) ||
             !find_move_between_zones(s, group, step))
             continue;
@@ -207,8 +210,8 @@ static bool lead_from_preferred_zone(const struct cluster_load *s, struct balanc
     const struct balance_view *v = s->view;
     for (uint32_t i = 1; i < v->n_groups; i++) {
         const struct balance_group *g = &v->groups[i];
-        node_set fit = find_group_leaders(v, g);
-        if (!(fit & v->preferred_zone) || node_set_has(fit, g->leader) ||
+        struct node_set fit = find_group_leaders(v, g);
+        if (!node_set_overlaps(fit, v->preferred_zone) || node_set_has(fit, g->leader) ||
             node_set_has(fit, v->preferred) || g->demand.is_backing_off)
             continue;
         uint32_t to = find_transfer_target(s, fit);
@@ -265,8 +268,8 @@ static bool find_replica_to_move(const struct cluster_load *s, uint32_t to,
 
 static bool balance_replicas(const struct cluster_load *s, struct balance_step *step)
 {
-    node_set takers = find_replica_targets(s->view);
-    for (uint32_t to; (to = find_emptiest(s, takers)); takers &= ~node_set_of(to))
+    struct node_set takers = find_replica_targets(s->view);
+    for (uint32_t to; (to = find_emptiest(s, takers)); node_set_remove(&takers, to))
         if (find_replica_to_move(s, to, step))
             return true;
     return false;
@@ -326,7 +329,7 @@ static bool transfer_leadership_first(const struct cluster_load *s, uint32_t gro
                                       struct balance_step *step)
 {
     const struct balance_group *g = &s->view->groups[group - 1];
-    uint32_t to = find_transfer_target(s, g->holders & ~node_set_of(from));
+    uint32_t to = find_transfer_target(s, node_set_without(g->holders, from));
     if (g->leader != from || !to)
         return false;
     *step = (struct balance_step){BALANCE_LEAD, group, from, to};
@@ -400,18 +403,19 @@ static bool attract_leader(const struct balance_view *v, struct balance_step *st
  * leads at least two fewer groups. successors[n] is the set of nodes to which node n could transfer
  * a leadership. Returns the length of the chain and stores its last transfer in *from and *to.
  * Returns 0 if there is no such chain. */
-static uint32_t find_transfer_chain(const struct cluster_load *s, const node_set *successors,
+static uint32_t find_transfer_chain(const struct cluster_load *s, const struct node_set *successors,
                                     uint32_t start, uint32_t *from, uint32_t *to)
 {
-    node_set seen = node_set_of(start), edge = seen;
-    for (uint32_t length = 1; edge; length++) {
-        node_set next = 0;
-        for (*from = 0; (*from = node_set_next(edge, *from)); next |= successors[*from])
-            for (*to = 0; (*to = node_set_next(successors[*from] & ~seen, *to));)
+    struct node_set seen = node_set_of(start), edge = seen;
+    for (uint32_t length = 1; !node_set_is_empty(edge); length++) {
+        struct node_set next = NODE_SET_EMPTY;
+        for (*from = 0; (*from = node_set_next(edge, *from));
+             next = node_set_union(next, successors[*from]))
+            for (*to = 0; (*to = node_set_next(node_set_minus(successors[*from], seen), *to));)
                 if (s->of[*to].leads + 2 <= s->of[start].leads)
                     return length;
-        edge = next & ~seen;
-        seen |= next;
+        edge = node_set_minus(next, seen);
+        seen = node_set_union(seen, next);
     }
     return 0;
 }
@@ -421,11 +425,12 @@ static uint32_t find_transfer_chain(const struct cluster_load *s, const node_set
 static bool balance_leaders(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
-    node_set successors[NODE_SET_MAX + 1] = {0};
+    struct node_set successors[NODE_SET_MAX + 1] = {0};
     uint32_t shortest = UINT32_MAX, busiest = 0;
     for (uint32_t i = 1; i < v->n_groups; i++)
         if (!is_pinned(v, &v->groups[i]))
-            successors[v->groups[i].leader] |= find_group_leaders(v, &v->groups[i]);
+            successors[v->groups[i].leader] = node_set_union(successors[v->groups[i].leader],
+                                                             find_group_leaders(v, &v->groups[i]));
     for (uint32_t node = 0; (node = node_set_next(v->nodes, node));) {
         uint32_t from, to, length = find_transfer_chain(s, successors, node, &from, &to);
         if (!length || length >= shortest)
@@ -525,7 +530,7 @@ static void move_replica(struct balance_view *view, struct balance_group *g, uin
     assert(may_move(view, g, from, to) && has_room(view, g, to));
     view->free_bytes[from] += g->bytes;
     view->free_bytes[to] -= g->bytes;
-    g->holders ^= node_set_of(from) | node_set_of(to);
+    g->holders = node_set_toggle(g->holders, node_set_with(node_set_of(from), to));
     if (g->leader == from)
         g->leader = to;
 }

@@ -49,7 +49,7 @@
 enum { BALANCE_GAIN_BYTES_MIN = 32 << 20, BALANCE_TEXT_MAX = 200 };
 
 struct balance_group {
-    node_set holders;
+    struct node_set holders;
     uint32_t leader; /* The leader's node ID, or 0 if it is unknown. */
     uint64_t bytes;
     /* Whether a replica moved recently. The group is then not moved again because of its size. */
@@ -58,13 +58,14 @@ struct balance_group {
 };
 
 struct balance_view {
-    node_set nodes; /* The eligible nodes, which are up and are not being drained or removed. */
-    node_set slow, full; /* The nodes whose disk is slow, and those whose disk is full. */
+    struct node_set
+        nodes; /* The eligible nodes, which are up and are not being drained or removed. */
+    struct node_set slow, full; /* The nodes whose disk is slow, and those whose disk is full. */
     /* Whether all replicas are on eligible nodes and no move is in progress. If not, the only
      * possible step is to move leadership off a slow disk. */
     bool is_calm;
     uint32_t preferred; /* The node that should lead all data groups that it can, or 0 for none. */
-    node_set preferred_zone; /* The nodes of the zone that should lead the data groups. */
+    struct node_set preferred_zone; /* The nodes of the zone that should lead the data groups. */
     struct zone_map zones;
     /* The most requests per second that the groups led by an unsaturated node receive. */
     uint64_t node_requests_max;
@@ -88,7 +89,8 @@ struct balance_step {
     uint32_t group, from, to;
     /* For BALANCE_COPY, the group whose replica moves in the opposite direction, or 0. */
     uint32_t back;
-    node_set holders; /* For BALANCE_ADD, the nodes that get the replicas of the new group. */
+    struct node_set
+        holders; /* For BALANCE_ADD, the nodes that get the replicas of the new group. */
     char text[BALANCE_TEXT_MAX];
 };
 

@@ -58,10 +58,10 @@ struct group_watch {
 };
 
 struct watch {
-    node_set nodes;      /* The nodes that were eligible for replicas at the last check. */
+    struct node_set nodes; /* The nodes that were eligible for replicas at the last check. */
     mono_ns nodes_since; /* When `nodes` last changed, or 0 before the first check. */
     bool is_at_rest;
-    node_set reported;     /* The nodes that have reported their sent requests in this round. */
+    struct node_set reported; /* The nodes that have reported their sent requests in this round. */
     mono_ns round_started; /* When the previous round ended, or 0 if its counts were incomplete. */
     struct node_watch of_node[NODE_SET_MAX + 1];
     struct group_watch of_group[2 + PLACE_DATA_GROUPS_MAX]; /* Indexed by group ID. */
@@ -162,7 +162,7 @@ static void note_groups(struct watch *seen, uint32_t node, struct node_stats_ans
             return;
         struct group_watch *w = &seen->of_group[group];
         if (entry & NODE_STATS_SENT) {
-            seen->reported |= node_set_of(node);
+            node_set_add(&seen->reported, node);
             leader_affinity_count(&w->affinity, node, value);
         } else {
             w->bytes = w->bytes ? w->bytes - w->bytes / SMOOTHING + value / SMOOTHING : value;
@@ -207,11 +207,11 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
 
 /* Returns whether the node's syncs take more than SLOW_SYNC_MS and are SLOW_PER_MEDIAN times slower
  * than the median of the other nodes, that is, than more than half of them. */
-static bool is_far_slower(const struct watch *seen, node_set nodes, uint32_t node)
+static bool is_far_slower(const struct watch *seen, struct node_set nodes, uint32_t node)
 {
     uint64_t own_ns = seen->of_node[node].mean_sync_ns;
     uint32_t others = 0, faster = 0;
-    for (uint32_t other = 0; (other = node_set_next(nodes & ~node_set_of(node), other));) {
+    for (uint32_t other = 0; (other = node_set_next(node_set_without(nodes, node), other));) {
         uint64_t ns = seen->of_node[other].mean_sync_ns;
         others += ns != 0;
         faster += ns && ns * SLOW_PER_MEDIAN < own_ns;
@@ -219,25 +219,26 @@ static bool is_far_slower(const struct watch *seen, node_set nodes, uint32_t nod
     return own_ns > SLOW_SYNC_MS * MS && 2 * faster > others;
 }
 
-static node_set find_slow(const struct watch *seen, node_set nodes, mono_ns now)
+static struct node_set find_slow(const struct watch *seen, struct node_set nodes, mono_ns now)
 {
-    node_set slow = 0;
+    struct node_set slow = NODE_SET_EMPTY;
     for (uint32_t node = 0; (node = node_set_next(nodes, node));)
-        slow |= now < seen->of_node[node].slow_until ? node_set_of(node) : 0;
+        if (now < seen->of_node[node].slow_until)
+            node_set_add(&slow, node);
     return slow;
 }
 
-static void detect_slow_disks(struct task *task, struct balancer *b, node_set nodes)
+static void detect_slow_disks(struct task *task, struct balancer *b, struct node_set nodes)
 {
     mono_ns now = env_mono_ns(task->env);
     for (uint32_t node = 0; (node = node_set_next(nodes, node));) {
         struct node_watch *w = &b->seen.of_node[node];
-        node_set slow = find_slow(&b->seen, nodes, now) | node_set_of(node);
+        struct node_set slow = node_set_with(find_slow(&b->seen, nodes, now), node);
         if (!w->has_synced)
             continue;
         w->has_synced = false;
         w->slow_polls = is_far_slower(&b->seen, nodes, node) ? w->slow_polls + 1 : 0;
-        if (w->slow_polls < SLOW_POLLS || !node_set_is_majority(~slow, nodes))
+        if (w->slow_polls < SLOW_POLLS || !node_set_is_majority(node_set_minus(nodes, slow), nodes))
             continue;
         if (now >= w->slow_until)
             log_event(task->env->log, LOG_WARN, "disk_slow", LOG_U64("peer", node),
@@ -266,10 +267,10 @@ static void classify_tables(struct balancer *b, struct store *store)
 
 /* Ends a round of counting each node's requests. The shares are known only if all the nodes in
  * `asked` have reported, in this round and at its start. Nodes of earlier releases never do. */
-static void end_request_round(struct watch *seen, struct store *store, node_set asked)
+static void end_request_round(struct watch *seen, struct store *store, struct node_set asked)
 {
     mono_ns now = env_mono_ns(store_env(store));
-    bool is_complete = seen->reported == asked;
+    bool is_complete = node_set_equal(seen->reported, asked);
     struct leader_round round = {
         .now = now,
         .elapsed_ns = is_complete && seen->round_started ? now - seen->round_started : 0,
@@ -278,13 +279,13 @@ static void end_request_round(struct watch *seen, struct store *store, node_set 
         leader_affinity_end_round(&seen->of_group[group].affinity, &round,
                                   seen->of_group[group].leader);
     seen->round_started = is_complete ? now : 0;
-    seen->reported = 0;
+    seen->reported = NODE_SET_EMPTY;
 }
 
 void balancer_collect_stats(struct task *task, struct balancer *b, struct store *store)
 {
     uint8_t leaders[2 + PLACE_DATA_GROUPS_MAX] = {0};
-    node_set asked = 0;
+    struct node_set asked = NODE_SET_EMPTY;
     /* The previous controller's record of a transfer of the system group is lost. */
     leader_affinity_take_over(&b->seen.of_group[PLACE_SYSTEM_GROUP].affinity, b->follower_rounds,
                               env_mono_ns(task->env));
@@ -295,7 +296,7 @@ void balancer_collect_stats(struct task *task, struct balancer *b, struct store 
         if (!store_node_alive(store, node))
             continue;
         poll_node(task, b, node, &(struct leadership_transfer){0}, leaders);
-        asked |= node_set_of(node);
+        node_set_add(&asked, node);
     }
     for (uint32_t group = 1; group <= store_group_count(store); group++)
         b->seen.of_group[group].leader = leaders[group];
@@ -311,9 +312,10 @@ static void fill_view(struct balancer *b, struct store *store,
 {
     struct balance_view *v = &b->view;
     mono_ns now = env_mono_ns(store_env(store));
-    v->nodes = sight->alive & store_nodes_serving(store);
+    v->nodes = node_set_intersect(sight->alive, store_nodes_serving(store));
     for (uint32_t node = 0; (node = node_set_next(v->nodes, node));)
-        v->nodes &= store_node_drains(store, node) ? ~node_set_of(node) : UINT64_MAX;
+        if (store_node_drains(store, node))
+            node_set_remove(&v->nodes, node);
     v->slow = find_slow(&b->seen, v->nodes, now);
     v->full = sight->full;
     v->preferred = atomic_load(&b->preferred_node);
@@ -332,7 +334,7 @@ static void fill_view(struct balancer *b, struct store *store,
             .demand = leader_affinity_demand(&w->affinity, now),
             .has_moved = w->moved_at && now - w->moved_at < MOVED_DELAYS * delay_ns(b)};
     }
-    if (!b->seen.nodes_since || b->seen.nodes != v->nodes)
+    if (!b->seen.nodes_since || !node_set_equal(b->seen.nodes, v->nodes))
         b->seen.nodes_since = now;
     b->seen.nodes = v->nodes;
 }
@@ -344,8 +346,8 @@ static bool check_groups(const struct balance_view *v, const struct cluster_obse
 {
     for (uint32_t i = 0; i < v->n_groups; i++) {
         const struct balance_group *g = &v->groups[i];
-        uint32_t away = node_set_next(g->holders & ~v->nodes, 0);
-        uint32_t behind = node_set_next(g->holders & ~sight->in_place, 0);
+        uint32_t away = node_set_next(node_set_minus(g->holders, v->nodes), 0);
+        uint32_t behind = node_set_next(node_set_minus(g->holders, sight->in_place), 0);
         if (away)
             snprintf(why, BALANCE_TEXT_MAX, "node %u is %s", away,
                      node_set_has(sight->alive, away) ? "joining or leaving" : "down");
@@ -479,7 +481,7 @@ uint64_t balancer_free_capacity(const struct balancer *b)
 
 /* ---- JSON output (the texts contain only fixed words and numbers, so need no escaping) ---- */
 
-static void put_nodes(const struct balancer *b, node_set known, struct buf *out)
+static void put_nodes(const struct balancer *b, struct node_set known, struct buf *out)
 {
     struct balance_share shares[NODE_SET_MAX + 1];
     balance_count(&b->view, shares);
@@ -529,7 +531,7 @@ void balancer_explain(struct balancer *b, struct store *store,
                  : step.kind ? "next: "
                              : "waiting: ",
                  step.text);
-    if (*b->preferred_zone && !b->view.preferred_zone)
+    if (*b->preferred_zone && node_set_is_empty(b->view.preferred_zone))
         snprintf(out->text + strlen(out->text), sizeof out->text - strlen(out->text),
                  "; no node is in the zone that preferred_leader_zone names");
     put_nodes(b, store_nodes(store), members);

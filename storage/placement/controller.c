@@ -61,21 +61,26 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
     uint32_t version = s->dir->identity.roster.version;
     uint64_t patience_ms = atomic_load(&s->patience_ms);
     mono_ns now = env_mono_ns(store_env(store));
-    node_set current = 0, known = store_identity_known(&s->dir->identity);
+    struct node_set current = NODE_SET_EMPTY, known = store_identity_known(&s->dir->identity);
     *sight = (struct cluster_observation){0};
     sight->joined_lately = s->joined_at && now - s->joined_at < JOINED_LATELY_MS * MS;
     for (uint32_t node = 0; (node = node_set_next(known, node));) {
         struct store_report report = store_report_of(store, node);
-        node_set it = node_set_of(node);
         if (!store_node_alive(store, node)) {
-            sight->dead |= patience_ms && s->silent_ms[node] >= patience_ms ? it : 0;
+            if (patience_ms && s->silent_ms[node] >= patience_ms)
+                node_set_add(&sight->dead, node);
             continue;
         }
-        current |= report.roster_version == version ? it : 0;
-        sight->alive |= it;
-        sight->full |= report.disk_full ? it : 0;
-        sight->in_place |= report.in_place ? it & current : 0;
-        sight->leading |= report.leads ? it : it & ~current;
+        bool is_current = report.roster_version == version;
+        if (is_current)
+            node_set_add(&current, node);
+        node_set_add(&sight->alive, node);
+        if (report.disk_full)
+            node_set_add(&sight->full, node);
+        if (report.in_place && is_current)
+            node_set_add(&sight->in_place, node);
+        if (report.leads || !is_current)
+            node_set_add(&sight->leading, node);
         sight->epochs[node] = store_node_epoch(store, node);
         sight->levels[node] = rpc_version_of(s->rpc, node).level;
     }
@@ -90,7 +95,7 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
 
 /* Fails if a node in `alive` runs a release that is too old for the command. A node that is down
  * cannot be checked. It is rejected later if it returns with such a release. */
-static int check_versions(struct placement_controller *s, node_set alive, uint8_t verb,
+static int check_versions(struct placement_controller *s, struct node_set alive, uint8_t verb,
                           struct err *err)
 {
     /* The controller of an older release does not know this command. */
@@ -152,7 +157,7 @@ static int decide(struct task *task, struct placement_controller *s, struct stor
     int rc = check_versions(s, sight.alive, order ? order->verb : 0, err);
     if (order && order->verb == ADMIN_FINALIZE && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
         for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
-            sight.alive |= node_set_of(node);
+            node_set_add(&sight.alive, node);
             sight.levels[node] = rpc_own_level(s->rpc);
         }
     if (!rc && order)

@@ -35,9 +35,9 @@ static void init_first_record(struct store_identity *id)
     free(groups);
 }
 
-static node_set find_staying(const struct store_identity *id)
+static struct node_set find_staying(const struct store_identity *id)
 {
-    return store_identity_known(id) & ~id->roster.leaving;
+    return node_set_minus(store_identity_known(id), id->roster.leaving);
 }
 
 static uint32_t count_copies(const struct store_identity *id, uint32_t node)
@@ -64,7 +64,7 @@ static bool is_settled(const struct store_identity *id, const struct cluster_obs
 uint32_t membership_wanted_replicas(const struct store_identity *id, uint32_t group)
 {
     struct zone_map zones;
-    node_set staying = find_staying(id);
+    struct node_set staying = find_staying(id);
     uint32_t factor = store_identity_replication_factor(id);
     if (group != PLACE_SYSTEM_GROUP || id->level < STORE_ZONE_LEVEL ||
         node_set_count(staying) < PLACE_REPLICAS_MAX)
@@ -86,9 +86,11 @@ struct replica_choice {
 
 /* Returns the node of `among` that joins the replicas on `holders` best: it adds no excess to a
  * zone if possible, and then has the fewest replicas. Returns 0 if the set is empty. */
-static uint32_t choose_among(const struct replica_choice *c, node_set holders, node_set among)
+static uint32_t choose_among(const struct replica_choice *c, struct node_set holders,
+                             struct node_set among)
 {
-    node_set fit = zone_best_additions(c->zones, holders, among & ~holders, c->wanted);
+    struct node_set fit =
+        zone_best_additions(c->zones, holders, node_set_minus(among, holders), c->wanted);
     uint32_t best = 0;
     for (uint32_t node = 0; (node = node_set_next(fit, node));)
         if (!best || count_copies(c->id, node) < count_copies(c->id, best))
@@ -97,24 +99,28 @@ static uint32_t choose_among(const struct replica_choice *c, node_set holders, n
 }
 
 /* Returns the nodes that could take a replica of a group that is now on `holders`. */
-static node_set find_takers(const struct store_identity *id,
-                            const struct cluster_observation *sight, node_set holders)
+static struct node_set find_takers(const struct store_identity *id,
+                                   const struct cluster_observation *sight, struct node_set holders)
 {
-    return find_staying(id) & sight->alive & ~sight->full & ~holders;
+    return node_set_minus(
+        node_set_minus(node_set_intersect(find_staying(id), sight->alive), sight->full), holders);
 }
 
 /* Reduces a group to the wanted number of replicas, all of which are complete and on live nodes
  * that stay. Returns false if there are not enough of those, or if a node that is only behind or
  * briefly down would spread the group better over the zones. */
-static bool drop_replicas(const struct replica_choice *c, uint32_t group, node_set *holders,
+static bool drop_replicas(const struct replica_choice *c, uint32_t group, struct node_set *holders,
                           struct admin_result *out)
 {
-    node_set keepers = *holders & find_staying(c->id) & c->sight->in_place, kept = 0;
+    struct node_set keepers = node_set_intersect(node_set_intersect(*holders, find_staying(c->id)),
+                                                 c->sight->in_place),
+                    kept = NODE_SET_EMPTY;
     if (node_set_count(keepers) < c->wanted)
         return false;
     while (node_set_count(kept) < c->wanted)
-        kept |= node_set_of(choose_among(c, kept, keepers));
-    node_set lasting = *holders & find_staying(c->id) & ~c->sight->dead;
+        node_set_add(&kept, choose_among(c, kept, keepers));
+    struct node_set lasting =
+        node_set_minus(node_set_intersect(*holders, find_staying(c->id)), c->sight->dead);
     if (zone_excess(c->zones, kept, c->wanted) && zone_can_spread(c->zones, lasting, c->wanted))
         return false;
     *holders = kept;
@@ -124,22 +130,24 @@ static bool drop_replicas(const struct replica_choice *c, uint32_t group, node_s
 }
 
 /* Replaces a replica on a dead or leaving node, or else adds missing replicas. */
-static bool add_replicas(const struct replica_choice *c, uint32_t group, node_set *holders,
+static bool add_replicas(const struct replica_choice *c, uint32_t group, struct node_set *holders,
                          struct admin_result *out)
 {
-    node_set unwanted = *holders & (c->id->roster.leaving | c->sight->dead);
-    node_set silent = unwanted & ~c->sight->alive, takers = find_takers(c->id, c->sight, *holders);
-    uint32_t from = node_set_next(silent ? silent : unwanted, 0);
+    struct node_set unwanted =
+        node_set_intersect(*holders, node_set_union(c->id->roster.leaving, c->sight->dead));
+    struct node_set silent = node_set_minus(unwanted, c->sight->alive),
+                    takers = find_takers(c->id, c->sight, *holders);
+    uint32_t from = node_set_next(node_set_is_empty(silent) ? unwanted : silent, 0);
     if (!from && node_set_count(*holders) >= c->wanted)
         return false;
-    uint32_t to = choose_among(c, *holders & ~unwanted, takers);
+    uint32_t to = choose_among(c, node_set_minus(*holders, unwanted), takers);
     /* An odd number of replicas grows by two at once, because an even number tolerates no more
      * failures and needs a larger majority. */
     bool needs_two = !from && node_set_count(*holders) % 2 == 1;
-    uint32_t also = needs_two ? choose_among(c, *holders | node_set_of(to), takers) : 0;
+    uint32_t also = needs_two ? choose_among(c, node_set_with(*holders, to), takers) : 0;
     if (!to || (needs_two && !also))
         return false;
-    *holders = (*holders & ~node_set_of(from)) | node_set_of(to) | node_set_of(also);
+    *holders = node_set_with(node_set_with(node_set_without(*holders, from), to), also);
     append_text(out, "%smoving group %u to node %u", out->changed ? "; " : "", group, to);
     if (also)
         append_text(out, " and %u", also);
@@ -156,7 +164,7 @@ static void reassign_replicas(struct store_identity *id, const struct cluster_ob
     zone_map_init(&zones, id);
     for (uint32_t group = 1; group <= 1 + id->n_data_groups; group++) {
         struct replica_choice c = {id, sight, &zones, membership_wanted_replicas(id, group)};
-        node_set *holders = &id->roster.holders[group - 1];
+        struct node_set *holders = &id->roster.holders[group - 1];
         if ((node_set_count(*holders) > c.wanted && drop_replicas(&c, group, holders, out)) ||
             add_replicas(&c, group, holders, out))
             out->changed = true;
@@ -167,7 +175,7 @@ enum node_state { INACTIVE, SPARE, VOTING, GONE };
 
 /* Moves the lowest-numbered node in `nodes` to the state `to`. Returns false if the set is empty.
  */
-static bool set_node_state(struct store_roster *r, node_set nodes, enum node_state to,
+static bool set_node_state(struct store_roster *r, struct node_set nodes, enum node_state to,
                            struct admin_result *out)
 {
     static const char *const words[] = {[INACTIVE] =
@@ -176,20 +184,22 @@ static bool set_node_state(struct store_roster *r, node_set nodes, enum node_sta
                                         [VOTING] = "is a voting node: it has all its replicas",
                                         [GONE] = "has left"};
     uint32_t node = node_set_next(nodes, 0);
-    node_set it = node_set_of(node);
-    r->aside = (r->aside & ~it) | (to == INACTIVE ? it : 0);
-    r->spare = (r->spare & ~it) | (to == SPARE ? it : 0);
-    r->gone |= to == GONE ? it : 0;
-    r->leaving &= ~r->gone;
+    node_set_remove(&r->aside, node);
+    node_set_remove(&r->spare, node);
+    if (to != VOTING)
+        node_set_add(to == INACTIVE ? &r->aside : to == SPARE ? &r->spare : &r->gone, node);
+    r->leaving = node_set_minus(r->leaving, r->gone);
     if (node)
         append_text(out, "node %u %s", node, words[to]);
     return node != 0;
 }
 
-static bool revoke_vote(struct store_identity *id, node_set nodes, struct admin_result *out)
+static bool revoke_vote(struct store_identity *id, struct node_set nodes, struct admin_result *out)
 {
     struct store_roster *r = &id->roster;
-    return set_node_state(r, nodes & r->leaving & ~store_identity_holding(id), INACTIVE, out) ||
+    return set_node_state(
+               r, node_set_minus(node_set_intersect(nodes, r->leaving), store_identity_holding(id)),
+               INACTIVE, out) ||
            set_node_state(r, nodes, SPARE, out);
 }
 
@@ -204,19 +214,24 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
                                 struct admin_result *out)
 {
     struct store_roster *r = &id->roster;
-    node_set counted = store_identity_counted(id), wanted = zone_wanted_voters(id), needless = 0;
-    for (uint32_t node = 0; (node = node_set_next(counted & ~wanted, node));)
-        if (node_set_is_majority(sight->alive, counted & ~node_set_of(node)))
-            needless |= node_set_of(node);
-    if (needless & ~sight->alive)
-        return is_settled(id, sight) && revoke_vote(id, needless & ~sight->alive, out);
-    if (set_node_state(r, sight->in_place & wanted & ~counted, VOTING, out) ||
-        set_node_state(r, sight->in_place & r->aside & ~r->leaving, SPARE, out))
+    struct node_set counted = store_identity_counted(id), wanted = zone_wanted_voters(id),
+                    needless = NODE_SET_EMPTY;
+    for (uint32_t node = 0; (node = node_set_next(node_set_minus(counted, wanted), node));)
+        if (node_set_is_majority(sight->alive, node_set_without(counted, node)))
+            node_set_add(&needless, node);
+    if (!node_set_is_subset(needless, sight->alive))
+        return is_settled(id, sight) &&
+               revoke_vote(id, node_set_minus(needless, sight->alive), out);
+    if (set_node_state(r, node_set_minus(node_set_intersect(sight->in_place, wanted), counted),
+                       VOTING, out) ||
+        set_node_state(r, node_set_minus(node_set_intersect(sight->in_place, r->aside), r->leaving),
+                       SPARE, out))
         return true;
-    node_set going = r->leaving & ~store_identity_holding(id);
+    struct node_set going = node_set_minus(r->leaving, store_identity_holding(id));
     return is_settled(id, sight) &&
-           (revoke_vote(id, needless, out) || set_node_state(r, going & r->spare, INACTIVE, out) ||
-            set_node_state(r, going & r->aside, GONE, out));
+           (revoke_vote(id, needless, out) ||
+            set_node_state(r, node_set_intersect(going, r->spare), INACTIVE, out) ||
+            set_node_state(r, node_set_intersect(going, r->aside), GONE, out));
 }
 
 static bool open_groups(struct store_identity *id, const struct cluster_observation *sight,
@@ -233,7 +248,7 @@ void membership_rebalance(struct store_identity *id, const struct balance_step *
                           struct admin_result *out)
 {
     struct store_roster *r = &id->roster;
-    node_set ends = node_set_of(step->from) | node_set_of(step->to);
+    struct node_set ends = node_set_with(node_set_of(step->from), step->to);
     assert(id->level >= STORE_SPREAD_LEVEL);
     init_first_record(id);
     if (step->kind == BALANCE_ADD) {
@@ -242,11 +257,12 @@ void membership_rebalance(struct store_identity *id, const struct balance_step *
         r->holders[++id->n_data_groups] = r->born[r->n_added++] = step->holders;
         r->n_closed++;
     } else {
-        assert(node_set_count(r->holders[step->group - 1] & ends) == 1);
-        assert(!step->back || node_set_count(r->holders[step->back - 1] & ends) == 1);
-        r->holders[step->group - 1] ^= ends;
+        assert(node_set_count(node_set_intersect(r->holders[step->group - 1], ends)) == 1);
+        assert(!step->back ||
+               node_set_count(node_set_intersect(r->holders[step->back - 1], ends)) == 1);
+        r->holders[step->group - 1] = node_set_toggle(r->holders[step->group - 1], ends);
         if (step->back)
-            r->holders[step->back - 1] ^= ends;
+            r->holders[step->back - 1] = node_set_toggle(r->holders[step->back - 1], ends);
     }
     r->version++;
     *out = (struct admin_result){.changed = true};
@@ -256,7 +272,8 @@ void membership_rebalance(struct store_identity *id, const struct balance_step *
 void membership_next_step(struct store_identity *id, const struct cluster_observation *sight,
                           struct admin_result *out)
 {
-    assert(!(sight->dead & (sight->alive | id->roster.gone)) && !(sight->in_place & ~sight->alive));
+    assert(!node_set_overlaps(sight->dead, node_set_union(sight->alive, id->roster.gone)) &&
+           node_set_is_subset(sight->in_place, sight->alive));
     *out = (struct admin_result){0};
     init_first_record(id);
     reassign_replicas(id, sight, out);
@@ -285,7 +302,7 @@ static bool keeps_joining(const struct store_identity *id, const char *address)
 static int admit(struct store_identity *id, const struct cluster_observation *sight,
                  const struct admin_command *order, struct admin_result *out, struct err *err)
 {
-    node_set known = store_identity_known(id), before = 0;
+    struct node_set known = store_identity_known(id), before = NODE_SET_EMPTY;
     out->done = true;
     for (uint32_t node = 0; (node = node_set_next(known, node));) {
         if (strcmp(id->nodes[node - 1].rpc, order->node.rpc) != 0)
@@ -293,11 +310,11 @@ static int admit(struct store_identity *id, const struct cluster_observation *si
         out->node = node;
         if (id->nodes[node - 1].nonce == order->node.nonce)
             return 0;
-        before |= node_set_of(node);
+        node_set_add(&before, node);
     }
-    if (id->n_nodes == STORE_NODES_MAX) {
+    if (id->n_nodes == NODE_MASK_MAX) {
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                "all %d node numbers of this cluster have been used", STORE_NODES_MAX);
+                "all %d node numbers of this cluster have been used", NODE_MASK_MAX);
         return err_hint(
             err,
             "The numbers of removed nodes are not reused. Restore a backup into a new cluster.");
@@ -311,16 +328,16 @@ static int admit(struct store_identity *id, const struct cluster_observation *si
      * at which the new node reached it. */
     if (node_set_count(known) == 1) {
         memcpy(id->nodes[node_set_next(known, 0) - 1].rpc, order->dialled, STORE_ADDRESS_MAX);
-        before = 0;
+        before = NODE_SET_EMPTY;
     }
     append_text(out, "node %u joins at %s", id->n_nodes + 1, order->node.rpc);
-    if (before)
+    if (!node_set_is_empty(before))
         append_text(out, ", replacing node %u", out->node);
     id->nodes[id->n_nodes] = order->node;
     out->node = id->nodes[id->n_nodes].id = id->n_nodes + 1;
     id->n_nodes++;
-    id->roster.aside |= node_set_of(out->node);
-    id->roster.leaving |= before;
+    node_set_add(&id->roster.aside, out->node);
+    id->roster.leaving = node_set_union(id->roster.leaving, before);
     out->changed = true;
     return 0;
 }
@@ -331,12 +348,12 @@ static int drain(struct store_identity *id, const struct cluster_observation *si
                  struct admin_result *out, struct err *err)
 {
     uint32_t node = out->node;
-    node_set rest = sight->alive & ~node_set_of(node);
+    struct node_set rest = node_set_without(sight->alive, node);
     if (!node_set_has(sight->alive, node))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is down", node);
     for (uint32_t other = 0; (other = node_set_next(rest, other));)
         if (id->nodes[other - 1].drained_epoch == sight->epochs[other])
-            rest &= ~node_set_of(other);
+            node_set_remove(&rest, other);
     bool is_dispensable = node_set_is_majority(rest, store_identity_counted(id));
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
         is_dispensable &= node_set_is_majority(rest, id->roster.holders[i]);
@@ -364,7 +381,8 @@ static int drain(struct store_identity *id, const struct cluster_observation *si
  * the replicas. It either fails or reduces the number of replicas. */
 static int reduce_replication(struct store_identity *id, uint32_t node, struct err *err)
 {
-    node_set rest = find_staying(id) & ~node_set_of(node), counted = store_identity_counted(id);
+    struct node_set rest = node_set_without(find_staying(id), node),
+                    counted = store_identity_counted(id);
     if (id->roster.replication_factor && node_set_count(rest) < id->roster.replication_factor) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "no node can take over the replicas of node %u: only %u would remain, and the "
@@ -378,8 +396,8 @@ static int reduce_replication(struct store_identity *id, uint32_t node, struct e
     /* The number of replicas may be reduced only while a single-node cluster is still growing to
      * three. */
     bool has_three = node_set_count(id->roster.holders[0]) >= PLACE_REPLICAS &&
-                     (node_set_count(counted) > 1 || !(counted & rest));
-    if (has_three || !(rest & store_identity_serving(id))) {
+                     (node_set_count(counted) > 1 || !node_set_overlaps(counted, rest));
+    if (has_three || !node_set_overlaps(rest, store_identity_serving(id))) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "no node can take over the replicas of node %u: only %u would remain", node,
                 node_set_count(rest));
@@ -387,21 +405,25 @@ static int reduce_replication(struct store_identity *id, uint32_t node, struct e
                              "leaving.");
     }
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        if (id->roster.holders[i] & rest & counted)
-            id->roster.holders[i] &= rest & counted;
+        if (node_set_overlaps(node_set_intersect(id->roster.holders[i], rest), counted))
+            id->roster.holders[i] =
+                node_set_intersect(id->roster.holders[i], node_set_intersect(rest, counted));
     return 0;
 }
 
 static void describe_leaving(const struct store_identity *id,
                              const struct cluster_observation *sight, struct admin_result *out)
 {
-    node_set awaited = 0;
+    struct node_set awaited = NODE_SET_EMPTY;
     append_text(out, "removing node %u: ", out->node);
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
-        node_set holders = id->roster.holders[i];
-        awaited |= holders & ~sight->alive & ~node_set_of(out->node);
-        if (!node_set_has(holders, out->node) || find_takers(id, sight, holders) ||
-            node_set_count(holders & find_staying(id)) >= membership_wanted_replicas(id, i + 1))
+        struct node_set holders = id->roster.holders[i];
+        awaited = node_set_union(
+            awaited, node_set_without(node_set_minus(holders, sight->alive), out->node));
+        if (!node_set_has(holders, out->node) ||
+            !node_set_is_empty(find_takers(id, sight, holders)) ||
+            node_set_count(node_set_intersect(holders, find_staying(id))) >=
+                membership_wanted_replicas(id, i + 1))
             continue;
         append_text(
             out,
@@ -411,7 +433,7 @@ static void describe_leaving(const struct store_identity *id,
     }
     if (!count_copies(id, out->node) && !node_set_has(store_identity_counted(id), out->node))
         append_text(out, "its replicas have moved, and the other nodes are being notified");
-    else if (awaited)
+    else if (!node_set_is_empty(awaited))
         append_text(out, "its replicas are being rebuilt, but node %u is down",
                     node_set_next(awaited, 0));
     else
@@ -428,7 +450,7 @@ static int mark_leaving(struct store_identity *id, const struct cluster_observat
     }
     int rc =
         out->changed && verb == ADMIN_DECOMMISSION ? reduce_replication(id, out->node, err) : 0;
-    id->roster.leaving |= node_set_of(out->node);
+    node_set_add(&id->roster.leaving, out->node);
     describe_leaving(id, sight, out);
     return rc;
 }
@@ -451,7 +473,7 @@ static int recommission(struct store_identity *id, const struct cluster_observat
     out->changed = node->drained_epoch || node_set_has(id->roster.leaving, node->id);
     out->done = true;
     node->drained_epoch = 0;
-    id->roster.leaving &= ~node_set_of(node->id);
+    node_set_remove(&id->roster.leaving, node->id);
     append_text(out, "node %u remains in the cluster and can lead groups", node->id);
     return 0;
 }
@@ -472,7 +494,7 @@ static int answer_for_removed(uint8_t verb, struct admin_result *out, struct err
 static int finalize(struct store_identity *id, const struct cluster_observation *sight,
                     struct admin_result *out, struct err *err)
 {
-    node_set needed = find_staying(id) | sight->alive;
+    struct node_set needed = node_set_union(find_staying(id), sight->alive);
     uint32_t level = store_identity_level(id);
     for (uint32_t node = 0; (node = node_set_next(sight->alive, node));)
         level = sight->levels[node] > level ? sight->levels[node] : level;
@@ -491,7 +513,7 @@ static int finalize(struct store_identity *id, const struct cluster_observation 
     }
     if (out->changed)
         id->level = level;
-    out->done = !out->changed && !(sight->alive & ~sight->current);
+    out->done = !out->changed && node_set_is_subset(sight->alive, sight->current);
     if (out->done)
         append_text(out, "the upgrade is finalized at cluster version %u", level);
     else
@@ -546,7 +568,7 @@ static int set_replication(struct store_identity *id, const struct cluster_obser
     id->roster.replication_factor = factor == PLACE_REPLICAS ? 0 : (uint8_t)factor;
     for (uint32_t i = 1; i <= id->n_data_groups; i++)
         n_reached += node_set_count(id->roster.holders[i]) == factor &&
-                     !(id->roster.holders[i] & ~sight->in_place);
+                     node_set_is_subset(id->roster.holders[i], sight->in_place);
     out->done = !out->changed && n_reached == id->n_data_groups;
     if (out->done)
         append_text(out, "every data group has %u replicas", factor);

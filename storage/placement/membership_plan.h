@@ -34,20 +34,20 @@
 
 /* The state of the nodes as the placement controller observes it. */
 struct cluster_observation {
-    node_set alive;
+    struct node_set alive;
     /* Nodes that have been unresponsive for so long that their replicas are replaced. */
-    node_set dead;
-    node_set full; /* Nodes whose disk is full. */
+    struct node_set dead;
+    struct node_set full; /* Nodes whose disk is full. */
     /* Live nodes that have the current membership record and whose Raft groups are on their
      * assigned nodes. */
-    node_set in_place;
+    struct node_set in_place;
     /* Nodes that lead some Raft group, or might because they have an older membership record. */
-    node_set leading;
+    struct node_set leading;
     /* Whether the current membership record has propagated, so that no node holds a lease under an
      * older one (membership.md, M4). */
     bool has_propagated;
     bool joined_lately;
-    node_set current; /* Live nodes that have the current membership record. */
+    struct node_set current; /* Live nodes that have the current membership record. */
     /* The highest cluster version that each live node supports, indexed by node ID. */
     uint32_t levels[STORE_NODES_MAX + 1];
     uint32_t epochs[STORE_NODES_MAX + 1];

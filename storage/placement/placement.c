@@ -39,7 +39,7 @@ struct placement {
     char rpc[STORE_ADDRESS_MAX], sql[STORE_ADDRESS_MAX], http[STORE_ADDRESS_MAX];
     bool stopped, joins;
     mono_ns started_at;
-    node_set met;
+    struct node_set met;
     struct task *announcer;
     /* While the cluster is formed: what the last round heard of each address; "" = all is well. */
     char (*missing)[PLACEMENT_WHY_MAX];
@@ -496,7 +496,7 @@ int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
     p->runtime = task_core(task)->runtime;
     p->started_at = env_mono_ns(task->env);
     int rc = p->config.dir->has_identity ? adopt_identity(task, p, err) : 0;
-    struct bootstrap_stand *stands = mem_zalloc(STORE_NODES_MAX, sizeof *stands);
+    struct bootstrap_stand *stands = mem_zalloc(NODE_MASK_MAX, sizeof *stands);
     uint64_t wait_ms = WAIT_MS_MIN, complain_at = env_mono_ns(task->env) + COMPLAIN_MS * MS;
     bool done = false;
     while (!rc) {
@@ -513,13 +513,13 @@ int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
     for (uint32_t i = 0; i < p->list.count; i++)
         if (stands[i].nonce != p->nonce &&
             memcmp(stands[i].cluster_id, p->config.dir->identity.cluster_id, 16) == 0)
-            p->met |= node_set_of(stands[i].node_id);
-    memset(p->missing, 0, STORE_NODES_MAX * sizeof *p->missing);
+            node_set_add(&p->met, stands[i].node_id);
+    memset(p->missing, 0, NODE_MASK_MAX * sizeof *p->missing);
     free(stands);
     return rc;
 }
 
-node_set placement_met(const struct placement *p)
+struct node_set placement_met(const struct placement *p)
 {
     return p->met;
 }
@@ -559,8 +559,9 @@ static void run_announcer(struct task *task, void *arg)
     bootstrap_put_stand(&msg, &me, &p->list);
     struct err err;
     const struct store_identity *id = &p->config.dir->identity;
-    node_set left = store_identity_known(id) & ~node_set_of(id->node_id);
-    while ((left &= store_identity_known(id)) && !task_check(task, &err)) {
+    struct node_set left = node_set_without(store_identity_known(id), id->node_id);
+    while (!node_set_is_empty(left = node_set_intersect(left, store_identity_known(id))) &&
+           !task_check(task, &err)) {
         for (uint32_t node = 0; !p->stopped && (node = node_set_next(left, node));) {
             stand.answered = false;
             struct question q = {.placement = p,
@@ -571,11 +572,12 @@ static void run_announcer(struct task *task, void *arg)
             ask_one(task, &q);
             if (!stand.answered)
                 continue;
-            left &= ~node_set_of(node);
+            node_set_remove(&left, node);
             if (!p->stopped && learn_addresses(task, p, &stand, &err) && p->config.log)
                 log_event(p->config.log, LOG_WARN, "registry_write_failed", LOG_ERR(&err));
         }
-        if (p->stopped || (left && task_sleep(task, ANNOUNCE_RETRY_MS * MS, &err)))
+        if (p->stopped ||
+            (!node_set_is_empty(left) && task_sleep(task, ANNOUNCE_RETRY_MS * MS, &err)))
             break;
     }
     buf_done(&msg);
@@ -594,7 +596,7 @@ static int tell_rpc(struct placement *p, struct err *err)
         if (strcmp(id->nodes[i].rpc, id->nodes[id->node_id - 1].rpc) != 0) /* nor a predecessor */
             rpc_peer_set(p->config.rpc, id->nodes[i].id, host, port);
     }
-    rpc_guard_set_gone(p->config.rpc, id->roster.gone);
+    rpc_guard_set_gone(p->config.rpc, node_set_to_mask(id->roster.gone));
     rpc_set_level_min(p->config.rpc,
                       id->level || id->roster.version ? store_identity_level(id) : 0);
     return 0;
@@ -789,7 +791,7 @@ int placement_create(const struct placement_config *config, struct placement **o
     if (!p)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     p->config = *config;
-    p->missing = mem_zalloc(STORE_NODES_MAX, sizeof *p->missing);
+    p->missing = mem_zalloc(NODE_MASK_MAX, sizeof *p->missing);
     if (!p->config.n_data_groups)
         p->config.n_data_groups = PLACE_DATA_GROUPS_DEFAULT;
     snprintf(p->rpc, sizeof p->rpc, "%s", config->rpc_address ? config->rpc_address : "");

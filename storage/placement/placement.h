@@ -46,7 +46,7 @@ int placement_create(const struct placement_config *config, struct placement **o
 /* Waits until the cluster is formed; cancelable. */
 int placement_bootstrap(struct task *task, struct placement *placement, struct err *err) MUST_CHECK;
 /* The other nodes of its cluster that answered it. */
-node_set placement_met(const struct placement *placement);
+struct node_set placement_met(const struct placement *placement);
 /* Cluster and node id and all addresses to rpc; begins to announce this node's addresses. */
 int placement_connect(struct task *task, struct placement *placement, struct err *err) MUST_CHECK;
 /* store_config.on_roster, of a placement. */

@@ -44,26 +44,26 @@ static int report_groups(struct task *task, struct store *store, struct buf *rep
 
 static void make_single_node_cluster(struct store_identity *id, void *env)
 {
-    node_set self = node_set_of(id->node_id);
+    struct node_set self = node_set_of(id->node_id);
     struct store_roster *r = &id->roster;
     env_random(env, id->cluster_id, sizeof id->cluster_id);
     if (!r->version)
         r->n_founders = id->n_nodes;
     r->version += VERSION_LEAP;
-    r->aside = r->spare = r->leaving = 0;
+    r->aside = r->spare = r->leaving = NODE_SET_EMPTY;
     r->replication_factor = 0;
-    r->gone = node_set_upto(id->n_nodes) & ~self;
+    r->gone = node_set_minus(node_set_upto(id->n_nodes), self);
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
         r->holders[i] = self;
 }
 
-static int check_preconditions(const struct survivor *s, node_set others, const char *cluster,
-                               struct err *err)
+static int check_preconditions(const struct survivor *s, struct node_set others,
+                               const char *cluster, struct err *err)
 {
-    if (!others)
+    if (node_set_is_empty(others))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "this is the only node of its cluster: start it without --recover");
-    if (s->answering) {
+    if (!node_set_is_empty(s->answering)) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u of this cluster is up",
                 node_set_next(s->answering, 0));
         return err_hint(
@@ -80,7 +80,7 @@ int quorum_recovery_run(struct task *task, const struct survivor *survivor, stru
                         struct err *err)
 {
     const struct store_identity *id = &survivor->dir->identity;
-    node_set others = store_identity_known(id) & ~node_set_of(id->node_id);
+    struct node_set others = node_set_without(store_identity_known(id), id->node_id);
     char cluster[33];
     store_cluster_text(id->cluster_id, cluster);
     buf_printf(report, "Node %u will continue as a new single-node cluster, with\n", id->node_id);

@@ -17,7 +17,7 @@
 struct survivor {
     struct store *store;
     struct store_dir *dir; /* The directory of `store`. */
-    node_set answering;    /* The other nodes of the cluster that are still reachable. */
+    struct node_set answering; /* The other nodes of the cluster that are still reachable. */
     /* The argument of --recover: "plan" for a dry run, or the cluster ID to confirm. */
     const char *word;
 };

@@ -195,7 +195,7 @@ bool group_act(struct group *group)
 
 /* ---- life ---- */
 
-void group_conf_make(node_set voters, struct raft_conf *conf)
+void group_conf_make(struct node_set voters, struct raft_conf *conf)
 {
     memset(conf, 0, sizeof *conf);
     for (uint32_t node = 0; (node = node_set_next(voters, node));) {
@@ -207,25 +207,27 @@ void group_conf_make(node_set voters, struct raft_conf *conf)
     }
 }
 
-node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles)
+struct node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles)
 {
-    node_set nodes = 0;
+    struct node_set nodes = NODE_SET_EMPTY;
     for (uint32_t i = 0; i < conf->count; i++)
-        nodes |= conf->members[i].roles & roles ? node_set_of(conf->members[i].node_id) : 0;
+        if (conf->members[i].roles & roles)
+            node_set_add(&nodes, conf->members[i].node_id);
     return nodes;
 }
 
 void group_conf_set(struct group *group, const struct raft_conf *conf)
 {
-    bool changing = group_conf_nodes(conf, RAFT_VOTER_OUTGOING | RAFT_LEARNER) != 0;
+    bool changing = !node_set_is_empty(group_conf_nodes(conf, RAFT_VOTER_OUTGOING | RAFT_LEARNER));
     group->conf = *conf;
-    atomic_store(&group->route->settled, changing ? 0 : group_conf_nodes(conf, RAFT_VOTER));
+    node_set_store(&group->route->settled,
+                   changing ? NODE_SET_EMPTY : group_conf_nodes(conf, RAFT_VOTER));
 }
 
-node_set group_others(const struct group *group)
+struct node_set group_others(const struct group *group)
 {
-    return group_conf_nodes(raft_conf_of(group->raft), RAFT_VOTER) &
-           ~node_set_of(group->store->node);
+    return node_set_without(group_conf_nodes(raft_conf_of(group->raft), RAFT_VOTER),
+                            group->store->node);
 }
 
 int group_open(struct task *task, struct store_core *sc, struct store_route_entry *route,
@@ -436,7 +438,7 @@ int group_read_barrier(struct task *task, struct group *group, bool *ok, struct 
 void group_resign_full(struct group *group)
 {
     struct store *store = group->store;
-    node_set others = group->role == RAFT_LEADER ? group_others(group) : 0;
+    struct node_set others = group->role == RAFT_LEADER ? group_others(group) : NODE_SET_EMPTY;
     for (uint32_t node = 0; (node = node_set_next(others, node));) {
         if (store_node_alive(store, node) && !atomic_load(&store->peers[node].disk_full)) {
             group_resign(group);

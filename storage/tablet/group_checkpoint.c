@@ -607,7 +607,7 @@ static int go_on_alone(struct task *task, struct group *group, struct recovered 
                        struct err *err)
 {
     struct raft_conf conf = group->conf;
-    node_set self = node_set_of(group->store->node);
+    struct node_set self = node_set_of(group->store->node);
     size_t len;
     for (size_t i = 0; i < rec->count; i++) {
         const struct raft_entry *e = rec->entries[i];
@@ -615,7 +615,7 @@ static int go_on_alone(struct task *task, struct group *group, struct recovered 
             raft_conf_decode(e->bytes, e->size_bytes, &conf, &len, err))
             return err->code;
     }
-    if (group_conf_nodes(&conf, RAFT_VOTER | RAFT_VOTER_OUTGOING) == self)
+    if (node_set_equal(group_conf_nodes(&conf, RAFT_VOTER | RAFT_VOTER_OUTGOING), self))
         return 0;
     uint8_t bytes[RAFT_CONF_ENCODED_MAX];
     raft_term term = rec->count ? rec->entries[rec->count - 1]->term : group->checkpoint_term;
@@ -657,7 +657,7 @@ int group_recover(struct task *task, struct group *group, struct err *err)
             rc = start_raft(group, &hard_state, &rec, boot_us, err);
     }
     if (!rc && hard_state.quarantine != RAFT_HEALTHY && group->store->log &&
-        node_set_has(atomic_load(&group->route->holders), group->store->node))
+        node_set_has(node_set_load(&group->route->holders), group->store->node))
         log_event(group->store->log, LOG_ERROR, "group_quarantined", LOG_U64("group", group->id),
                   LOG_U64("kind", hard_state.quarantine));
     drop_entries(&rec);

@@ -205,12 +205,12 @@ void group_spawned_end(struct group *group);
 void group_pause(struct task *task, struct group *group, uint64_t ms);
 
 /* A configuration of these voters; the nodes that have one of these roles. */
-void group_conf_make(node_set voters, struct raft_conf *conf);
-node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles);
+void group_conf_make(struct node_set voters, struct raft_conf *conf);
+struct node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles);
 /* The state has come to this configuration. */
 void group_conf_set(struct group *group, const struct raft_conf *conf);
 /* The other nodes with a replica that votes. */
-node_set group_others(const struct group *group);
+struct node_set group_others(const struct group *group);
 
 /* ---- group_propose.c ---- */
 
@@ -232,7 +232,7 @@ void group_follow_advice(struct task *task, struct group *group, uint32_t target
 
 /* Gives up log, state and tablets, if there are any and nothing is at work on them. Not while the
  * store closes. */
-void group_shed(struct task *task, struct group *group, node_set holders);
+void group_shed(struct task *task, struct group *group, struct node_set holders);
 /* The same for a stale member that needs the room for a snapshot. It stays a voter, and until the
  * node restarts it votes as if it still had its log. Returns whether it was discarded. */
 bool group_discard(struct task *task, struct group *group);

@@ -61,7 +61,8 @@ void group_follow_advice(struct task *task, struct group *group, uint32_t target
                          bool anyway)
 {
     if (group->heir || !group_is_leader(group) || !may_take_leadership(group, target) ||
-        atomic_load(&group->route->settled) != atomic_load(&group->route->holders))
+        !node_set_equal(node_set_load(&group->route->settled),
+                        node_set_load(&group->route->holders)))
         return;
     group->heir = target;
     group->busy++;
@@ -73,15 +74,16 @@ void group_follow_advice(struct task *task, struct group *group, uint32_t target
 /* Chooses the target of a leadership transfer among the voters that stay in the group. Returns 0 if
  * there is none. The choice varies with the group and the attempt, which distributes leaders across
  * nodes and gets past a replica that lags. */
-static uint32_t choose_transfer_target(const struct group *group, node_set holders)
+static uint32_t choose_transfer_target(const struct group *group, struct node_set holders)
 {
-    node_set candidates = 0;
+    struct node_set candidates = NODE_SET_EMPTY;
     for (uint32_t node = 0; (node = node_set_next(holders, node));)
         if (may_take_leadership(group, node))
-            candidates |= node_set_of(node);
+            node_set_add(&candidates, node);
     uint32_t target = 0;
-    for (uint32_t i = 0;
-         candidates && i <= (group->id + group->heir_tries) % node_set_count(candidates); i++)
+    for (uint32_t i = 0; !node_set_is_empty(candidates) &&
+                         i <= (group->id + group->heir_tries) % node_set_count(candidates);
+         i++)
         target = node_set_next(candidates, target);
     return target;
 }
@@ -89,7 +91,7 @@ static uint32_t choose_transfer_target(const struct group *group, node_set holde
 void group_steer(struct group *group)
 {
     struct store *store = group->store;
-    node_set holders = atomic_load(&group->route->holders);
+    struct node_set holders = node_set_load(&group->route->holders);
     struct raft_conf goal, next;
     if (group->heir)
         return;

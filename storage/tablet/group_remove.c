@@ -109,7 +109,7 @@ bool group_discard(struct task *task, struct group *group)
     return is_empty;
 }
 
-void group_shed(struct task *task, struct group *group, node_set holders)
+void group_shed(struct task *task, struct group *group, struct node_set holders)
 {
     struct store *store = group->store;
     struct raft_conf conf;

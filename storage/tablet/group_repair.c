@@ -38,12 +38,12 @@ enum {
 static bool transfer_to_any_replica(struct task *task, struct group *group)
 {
     const struct store *store = group->store;
-    node_set left = group_others(group);
+    struct node_set left = group_others(group);
     /* Try the other replicas in circular order, so that leadership moves on past replicas that are
      * also corrupt. */
-    for (uint32_t node = store->node; left && group->role == RAFT_LEADER;) {
+    for (uint32_t node = store->node; !node_set_is_empty(left) && group->role == RAFT_LEADER;) {
         node = node_set_next_round(left, node);
-        left &= ~node_set_of(node);
+        node_set_remove(&left, node);
         struct err err;
         bool moved = false;
         if (store_node_alive(store, node) && group_transfer(task, group, node, &moved, &err) != 0)
@@ -234,7 +234,8 @@ static void run_repair(struct task *task, void *arg)
 void group_mend_start(struct group *group)
 {
     log_corruption(group);
-    if (group->stopped || group->mender || !group_others(group) || !find_damaged(group))
+    if (group->stopped || group->mender || node_set_is_empty(group_others(group)) ||
+        !find_damaged(group))
         return;
     group->mender = group_spawn(group, "mend", run_repair, group);
 }

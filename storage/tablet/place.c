@@ -19,11 +19,11 @@ void place_groups(uint32_t n_nodes, uint32_t n_data_groups, struct store_group_c
     }
 }
 
-node_set place_nodes_of(const struct store_group_config *group)
+struct node_set place_nodes_of(const struct store_group_config *group)
 {
-    node_set nodes = 0;
+    struct node_set nodes = NODE_SET_EMPTY;
     for (uint32_t i = 0; i < group->n_replicas; i++)
-        nodes |= node_set_of(group->nodes[i]);
+        node_set_add(&nodes, group->nodes[i]);
     return nodes;
 }
 

@@ -31,7 +31,7 @@ enum {
 
 /* Fills groups[1 + n_data_groups]; nodes are 1..n_nodes. */
 void place_groups(uint32_t n_nodes, uint32_t n_data_groups, struct store_group_config *groups);
-node_set place_nodes_of(const struct store_group_config *group);
+struct node_set place_nodes_of(const struct store_group_config *group);
 uint32_t place_shard(uint64_t home_storage, uint32_t shard, uint32_t n_data_groups);
 
 #endif

@@ -83,7 +83,7 @@ static int open_groups(struct task *task, struct store *store, struct err *err)
         store->routes[i].config = config->groups[i];
     qsort(store->routes, config->n_groups, sizeof *store->routes, compare_routes);
     for (size_t i = 0; i < config->n_groups; i++)
-        store->routes[i].holders = place_nodes_of(&store->routes[i].config);
+        node_set_store(&store->routes[i].holders, place_nodes_of(&store->routes[i].config));
     store->n_routes = (uint32_t)config->n_groups;
     store_roster_publish(store);
     return store_groups_open(task, store, 0, store->n_routes, err);
@@ -427,11 +427,12 @@ static void fill_status(struct task *task, void *arg)
     uint64_t until = raft_lease_until_us(group->raft);
     out->lease_left_us = until == RAFT_NEVER ? RAFT_NEVER : until > now_us ? until - now_us : 0;
     out->state_bytes = group->state.bytes;
-    node_set voters = group_conf_nodes(&raft->conf, RAFT_VOTER);
+    struct node_set voters = group_conf_nodes(&raft->conf, RAFT_VOTER);
     out->n_replicas = store_route_list(call->route, voters, out->nodes);
-    node_set arrived =
-        voters & (store_nodes_counted(group->store) | atomic_load(&group->store->nonvoting));
-    out->coming = atomic_load(&call->route->holders) & ~arrived;
+    struct node_set arrived =
+        node_set_intersect(voters, node_set_union(store_nodes_counted(group->store),
+                                                  node_set_load(&group->store->nonvoting)));
+    out->coming = node_set_minus(node_set_load(&call->route->holders), arrived);
     if (call->with_tablets)
         fill_tablets(call, group);
 }

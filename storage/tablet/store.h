@@ -159,7 +159,7 @@ void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node);
 /* Their ids are 1 to this. Only rises. */
 uint32_t store_group_count(const struct store *store);
 /* Where the roster wants its replicas. */
-node_set store_group_holders(const struct store *store, uint32_t group_id);
+struct node_set store_group_holders(const struct store *store, uint32_t group_id);
 /* The core a local group lives on. */
 struct core *store_group_core(const struct store *store, uint32_t group_id);
 /* The local replica; NULL when none. Use it on its core only. */
@@ -184,10 +184,10 @@ uint32_t store_level(const struct store *store);
 /* Raises it to this program's, durably, if this node is the only one. */
 int store_level_raise_alone(struct task *task, struct store *store, struct err *err) MUST_CHECK;
 /* All that are not gone; those of them that may serve; those of these that make majorities. */
-node_set store_nodes(const struct store *store);
-node_set store_nodes_serving(const struct store *store);
-node_set store_nodes_counted(const struct store *store);
-node_set store_nodes_leaving(const struct store *store);
+struct node_set store_nodes(const struct store *store);
+struct node_set store_nodes_serving(const struct store *store);
+struct node_set store_nodes_counted(const struct store *store);
+struct node_set store_nodes_leaving(const struct store *store);
 /* It is drained or leaves: it shall lead nothing. */
 bool store_node_drains(const struct store *store, uint32_t node);
 /* How many groups that belong here have not finished moving; of how many that belong here. */
@@ -238,7 +238,7 @@ bool store_is_unrevoked_since(const struct store *store, uint64_t since_us);
 /* For how long it has had none. */
 uint64_t store_cut_off_ms(const struct store *store);
 /* Gives the error a hint that names those of these nodes that are not alive; returns its code. */
-int store_name_silent(const struct store *store, node_set among, struct err *err);
+int store_name_silent(const struct store *store, struct node_set among, struct err *err);
 uint64_t store_clock_us(const struct store *store);
 /* Revokes this node's support for `node` if its last promise and the patience for it ended at
  * least `grace_us` ago, and returns whether it has. `node` learns of it with its next answer. */
@@ -271,7 +271,7 @@ struct store_group_status {
     uint64_t state_bytes;
     uint8_t n_replicas; /* that vote */
     uint32_t nodes[STORE_REPLICAS_MAX];
-    node_set coming; /* where it belongs too, and does not vote or count yet */
+    struct node_set coming; /* where it belongs too, and does not vote or count yet */
     uint32_t n_tablets;
     struct store_tablet_status *tablets; /* in the arena; by storage and shard */
 };

@@ -20,18 +20,18 @@ void store_text_put(struct buf *out, const char *text)
 static void put_roster(struct buf *out, const struct store_identity *id)
 {
     buf_put_le32(out, id->roster.n_founders);
-    buf_put_le64(out, id->roster.aside);
-    buf_put_le64(out, id->roster.spare);
-    buf_put_le64(out, id->roster.leaving);
-    buf_put_le64(out, id->roster.gone);
+    buf_put_le64(out, node_set_to_mask(id->roster.aside));
+    buf_put_le64(out, node_set_to_mask(id->roster.spare));
+    buf_put_le64(out, node_set_to_mask(id->roster.leaving));
+    buf_put_le64(out, node_set_to_mask(id->roster.gone));
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        buf_put_le64(out, id->roster.holders[i]);
+        buf_put_le64(out, node_set_to_mask(id->roster.holders[i]));
     if (id->level < STORE_SPREAD_LEVEL)
         return;
     buf_put_le32(out, id->roster.n_added);
     buf_put_le32(out, id->roster.n_closed);
     for (uint32_t i = 0; i < id->roster.n_added; i++)
-        buf_put_le64(out, id->roster.born[i]);
+        buf_put_le64(out, node_set_to_mask(id->roster.born[i]));
     if (id->level >= STORE_ZONE_LEVEL)
         buf_put_u8(out, id->roster.replication_factor);
 }
@@ -92,9 +92,9 @@ static bool take_added(struct buf_reader *in, struct store_identity *id)
     if ((r->n_added && r->n_added >= id->n_data_groups) || r->n_closed > r->n_added)
         return false;
     for (uint32_t i = 0; i < r->n_added; i++) {
-        r->born[i] = buf_take_le64(in);
+        r->born[i] = node_set_from_mask(buf_take_le64(in));
         if (node_set_count(r->born[i]) != PLACE_REPLICAS ||
-            r->born[i] & ~node_set_upto(id->n_nodes))
+            !node_set_is_subset(r->born[i], node_set_upto(id->n_nodes)))
             return false;
     }
     return true;
@@ -104,15 +104,16 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
 {
     struct store_roster *r = &id->roster;
     r->n_founders = buf_take_le32(in);
-    r->aside = buf_take_le64(in);
-    r->spare = buf_take_le64(in);
-    r->leaving = buf_take_le64(in);
-    r->gone = buf_take_le64(in);
-    node_set named = r->aside | r->spare | r->leaving;
+    r->aside = node_set_from_mask(buf_take_le64(in));
+    r->spare = node_set_from_mask(buf_take_le64(in));
+    r->leaving = node_set_from_mask(buf_take_le64(in));
+    r->gone = node_set_from_mask(buf_take_le64(in));
+    struct node_set named = node_set_union(node_set_union(r->aside, r->spare), r->leaving);
     bool has_zones = id->level >= STORE_ZONE_LEVEL;
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
-        named |= r->holders[i] = buf_take_le64(in);
-        if (!r->holders[i] ||
+        r->holders[i] = node_set_from_mask(buf_take_le64(in));
+        named = node_set_union(named, r->holders[i]);
+        if (node_set_is_empty(r->holders[i]) ||
             node_set_count(r->holders[i]) > (has_zones ? PLACE_REPLICAS_MAX : PLACE_REPLICAS))
             return false;
     }
@@ -122,8 +123,9 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
     if (r->replication_factor && r->replication_factor != PLACE_REPLICAS_MAX)
         return false;
     return r->n_founders && r->n_founders <= id->n_nodes &&
-           !(r->gone & ~node_set_upto(id->n_nodes)) && !(named & ~store_identity_known(id)) &&
-           !(r->aside & r->spare) && store_identity_counted(id);
+           node_set_is_subset(r->gone, node_set_upto(id->n_nodes)) &&
+           node_set_is_subset(named, store_identity_known(id)) &&
+           !node_set_overlaps(r->aside, r->spare) && !node_set_is_empty(store_identity_counted(id));
 }
 
 static bool decode_body(struct buf_reader *in, uint32_t format, struct store_identity *id)
@@ -142,7 +144,7 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
     id->level = format > 2 ? buf_take_le32(in) : 0;
     if (format > 2 ? id->level <= STORE_LEVEL_UNWRITTEN : format == 2 && !has_roster)
         return false;
-    if (id->n_nodes < 1 || id->n_nodes > STORE_NODES_MAX || id->node_id < 1 ||
+    if (id->n_nodes < 1 || id->n_nodes > NODE_MASK_MAX || id->node_id < 1 ||
         id->node_id > id->n_nodes || complete > 1 || id->n_data_groups > PLACE_DATA_GROUPS_MAX ||
         (has_roster && !take_roster(in, id)))
         return false;

@@ -72,14 +72,15 @@ struct store_node {
 struct store_roster {
     uint32_t version;    /* 0: as the cluster was formed, and all below is zero */
     uint32_t n_founders; /* the groups began on these (place.h) */
-    node_set aside;      /* count for no majority of nodes and serve no statements */
-    node_set spare;      /* serve, but do not count; none of them is aside */
-    node_set leaving;    /* are to go */
-    node_set gone;       /* for ever; in no other set */
-    node_set holders[1 + PLACE_DATA_GROUPS_MAX]; /* where the replicas of group i + 1 belong */
+    struct node_set aside;   /* count for no majority of nodes and serve no statements */
+    struct node_set spare;   /* serve, but do not count; none of them is aside */
+    struct node_set leaving; /* are to go */
+    struct node_set gone;    /* for ever; in no other set */
+    struct node_set
+        holders[1 + PLACE_DATA_GROUPS_MAX]; /* where the replicas of group i + 1 belong */
     uint32_t n_added;  /* the last groups: they were not there when the cluster was formed */
     uint32_t n_closed; /* the last of these: they take no tablets yet */
-    node_set born[PLACE_DATA_GROUPS_MAX]; /* the first voters of each added group */
+    struct node_set born[PLACE_DATA_GROUPS_MAX]; /* the first voters of each added group */
     uint8_t replication_factor; /* The replicas of each data group, or 0 for PLACE_REPLICAS. */
 };
 
@@ -100,27 +101,27 @@ static inline uint32_t store_identity_level(const struct store_identity *id)
     return id->level ? id->level : STORE_LEVEL_UNWRITTEN;
 }
 
-static inline node_set store_identity_known(const struct store_identity *id)
+static inline struct node_set store_identity_known(const struct store_identity *id)
 {
-    return node_set_upto(id->n_nodes) & ~id->roster.gone;
+    return node_set_minus(node_set_upto(id->n_nodes), id->roster.gone);
 }
 
-static inline node_set store_identity_serving(const struct store_identity *id)
+static inline struct node_set store_identity_serving(const struct store_identity *id)
 {
-    return store_identity_known(id) & ~id->roster.aside;
+    return node_set_minus(store_identity_known(id), id->roster.aside);
 }
 
-static inline node_set store_identity_counted(const struct store_identity *id)
+static inline struct node_set store_identity_counted(const struct store_identity *id)
 {
-    return store_identity_serving(id) & ~id->roster.spare;
+    return node_set_minus(store_identity_serving(id), id->roster.spare);
 }
 
 /* Returns the nodes to which any replica is assigned. It is empty for version 0 of the record. */
-static inline node_set store_identity_holding(const struct store_identity *id)
+static inline struct node_set store_identity_holding(const struct store_identity *id)
 {
-    node_set holding = 0;
+    struct node_set holding = NODE_SET_EMPTY;
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        holding |= id->roster.holders[i];
+        holding = node_set_union(holding, id->roster.holders[i]);
     return holding;
 }
 

@@ -66,7 +66,7 @@ int store_groups_add(struct task *task, struct store *store, struct err *err)
     store_identity_groups(id, configs);
     for (uint32_t i = store->n_routes; i < end && !rc; i++) {
         store->routes[i].config = configs[i];
-        store->routes[i].holders = id->roster.holders[i];
+        node_set_store(&store->routes[i].holders, id->roster.holders[i]);
         store->routes[i].is_new = true;
         rc = store_groups_open(task, store, i, i + 1, err);
         if (rc)

@@ -87,8 +87,9 @@ struct store_core {
 struct store_route_entry {
     struct store_group_config config;
     struct group *group;
-    _Atomic node_set holders; /* where it belongs */
-    _Atomic node_set settled; /* where it is, as applied here; none while it is being changed */
+    struct shared_node_set holders; /* where it belongs */
+    struct shared_node_set
+        settled; /* where it is, as applied here; none while it is being changed */
     _Atomic bool leads;
     bool is_new; /* has come in this boot: no log was ever written for it here */
     uint32_t core;
@@ -112,8 +113,9 @@ struct store {
     uint8_t cluster_id[16];
     /* Of the roster; written by core 0, the version last. */
     _Atomic uint32_t n_nodes, level, roster_version;
-    _Atomic node_set known, serving, counted, leaving;
-    _Atomic node_set nonvoting; /* Nodes that hold replicas but should not vote (zone_map.h). */
+    struct shared_node_set known, serving, counted, leaving;
+    struct shared_node_set
+        nonvoting;                 /* Nodes that hold replicas but should not vote (zone_map.h). */
     struct buf roster_bytes;       /* core 0: for who has an older one */
     struct buf roster_heard;       /* core 0: a newer one, for the keeper */
     struct wait_queue roster_news; /* which waits here */
@@ -177,7 +179,7 @@ static inline bool store_disk_is_full(const struct store *store)
 /* No other node could have a copy of anything. */
 static inline bool store_is_alone(const struct store *store)
 {
-    return atomic_load(&store->known) == node_set_of(store->node);
+    return node_set_equal(node_set_load(&store->known), node_set_of(store->node));
 }
 
 static inline bool store_has_bug(const struct store *store, enum store_bug bug)
@@ -189,7 +191,8 @@ static inline bool store_has_bug(const struct store *store, enum store_bug bug)
 hlc_time store_read_limit_now(struct store *store);
 struct store_route_entry *store_find(const struct store *store, uint32_t group_id);
 /* The set as a list that begins where the group began: groups differ in whom they name first. */
-uint8_t store_route_list(const struct store_route_entry *entry, node_set set, uint32_t *nodes);
+uint8_t store_route_list(const struct store_route_entry *entry, struct node_set set,
+                         uint32_t *nodes);
 /* From any thread: nothing is acknowledged any more. */
 void store_fail(struct store *store, const struct err *err);
 

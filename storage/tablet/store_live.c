@@ -183,10 +183,10 @@ static void note_lost(struct store *store, struct store_peer *peer)
 /* Whether only patience keeps a majority alive: the lease is expected to come back. */
 static bool awaits_slow_majority(const struct store *store)
 {
-    node_set counted = store_nodes_counted(store), slow = node_set_of(store->node);
+    struct node_set counted = store_nodes_counted(store), slow = node_set_of(store->node);
     for (uint32_t node = 0; (node = node_set_next(counted, node));)
         if (store_patience_us(store, node) && store_node_alive(store, node))
-            slow |= node_set_of(node);
+            node_set_add(&slow, node);
     return node_set_has(store_nodes_serving(store), store->node) &&
            node_set_is_majority(slow, counted);
 }
@@ -228,15 +228,16 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
 /* Until when a majority supports this node, as far as it knows. */
 static uint64_t quorum_end(const struct store *store)
 {
-    node_set counted = store_nodes_counted(store), self = node_set_of(store->node);
-    uint64_t end = counted == self ? UINT64_MAX : 0;
-    if (!(store_nodes_serving(store) & self))
+    struct node_set counted = store_nodes_counted(store), self = node_set_of(store->node);
+    uint64_t end = node_set_equal(counted, self) ? UINT64_MAX : 0;
+    if (!node_set_overlaps(store_nodes_serving(store), self))
         return 0;
-    for (uint32_t node = 0; (node = node_set_next(counted & ~self, node));) {
+    for (uint32_t node = 0; (node = node_set_next(node_set_minus(counted, self), node));) {
         uint64_t until = store->peers[node].counts_until_us;
-        node_set as_long = self;
+        struct node_set as_long = self;
         for (uint32_t other = 0; (other = node_set_next(counted, other));)
-            as_long |= store->peers[other].counts_until_us >= until ? node_set_of(other) : 0;
+            if (store->peers[other].counts_until_us >= until)
+                node_set_add(&as_long, other);
         if (node_set_is_majority(as_long, counted) && until > end)
             end = until;
     }
@@ -246,11 +247,11 @@ static uint64_t quorum_end(const struct store *store)
 /* Whether a majority that supports this node now has revoked nothing since the last lease ended. */
 static bool lapse_was_harmless(const struct store *store, uint64_t now_us)
 {
-    node_set counted = store_nodes_counted(store), unrevoked = node_set_of(store->node);
+    struct node_set counted = store_nodes_counted(store), unrevoked = node_set_of(store->node);
     for (uint32_t node = 0; (node = node_set_next(counted, node));) {
         const struct store_peer *peer = &store->peers[node];
         if (peer->counts_until_us > now_us && peer->unrevoked_since_us < store->lease_end_us)
-            unrevoked |= node_set_of(node);
+            node_set_add(&unrevoked, node);
     }
     return store->lease_end_us && store->lease_roster_version == store_roster_version(store) &&
            node_set_is_majority(unrevoked, counted);
@@ -457,7 +458,7 @@ uint64_t store_cut_off_ms(const struct store *store)
     return atomic_load(&store->cut_off_ms);
 }
 
-int store_name_silent(const struct store *store, node_set among, struct err *err)
+int store_name_silent(const struct store *store, struct node_set among, struct err *err)
 {
     struct buf names = {0};
     uint32_t n = 0;

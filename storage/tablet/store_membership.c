@@ -26,16 +26,17 @@ void store_roster_publish(struct store *store)
     const struct store_roster *roster = &id->roster;
     assert(roster->version >= atomic_load(&store->roster_version));
     for (uint32_t i = 0; roster->version && i < store->n_routes; i++)
-        atomic_store(&store->routes[i].holders, roster->holders[i]);
+        node_set_store(&store->routes[i].holders, roster->holders[i]);
     for (uint32_t i = 0; i < id->n_nodes; i++)
         atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
     atomic_store(&store->n_open_groups, store->n_routes - 1 - roster->n_closed);
     atomic_store(&store->n_nodes, id->n_nodes);
-    atomic_store(&store->known, store_identity_known(id));
-    atomic_store(&store->serving, store_identity_serving(id));
-    atomic_store(&store->counted, store_identity_counted(id));
-    atomic_store(&store->nonvoting, store_identity_holding(id) & ~zone_wanted_voters(id));
-    atomic_store(&store->leaving, roster->leaving);
+    node_set_store(&store->known, store_identity_known(id));
+    node_set_store(&store->serving, store_identity_serving(id));
+    node_set_store(&store->counted, store_identity_counted(id));
+    node_set_store(&store->nonvoting,
+                   node_set_minus(store_identity_holding(id), zone_wanted_voters(id)));
+    node_set_store(&store->leaving, roster->leaving);
     atomic_store(&store->level, store_identity_level(id));
     atomic_store(&store->roster_version, roster->version);
     buf_reset(&store->roster_bytes);
@@ -53,7 +54,7 @@ static void merge_membership(struct store_identity *id, void *arg)
         return;
     assert(newer_identity->n_data_groups >= id->n_data_groups);
     assert(newer_identity->n_nodes >= id->n_nodes &&
-           !(id->roster.gone & ~newer_identity->roster.gone));
+           node_set_is_subset(id->roster.gone, newer_identity->roster.gone));
     for (uint32_t i = 0; i < newer_identity->n_nodes; i++) {
         struct store_node node = newer_identity->nodes[i];
         if (i < id->n_nodes) {
@@ -124,7 +125,7 @@ struct version_raise_call {
 
 static void set_level_if_alone(struct store_identity *id, void *rpc)
 {
-    if (store_identity_known(id) == node_set_of(id->node_id))
+    if (node_set_equal(store_identity_known(id), node_set_of(id->node_id)))
         id->level = rpc_own_level(rpc);
 }
 
@@ -226,14 +227,14 @@ struct reconfigure_call {
     struct group *group;
     /* If the replica has moved off this node, the nodes that now hold complete replicas. Otherwise
      * empty. */
-    node_set moved_to;
+    struct node_set moved_to;
 };
 
 static void reconfigure_group(struct task *task, void *arg)
 {
     const struct reconfigure_call *s = arg;
     group_steer(s->group);
-    if (s->moved_to)
+    if (!node_set_is_empty(s->moved_to))
         group_shed(task, s->group, s->moved_to);
 }
 
@@ -242,17 +243,17 @@ static void reconfigure_group(struct task *task, void *arg)
  * `holders` and all of them report that their replicas are in place (resharding.md, P4). The
  * cluster version must allow the deletion, because older releases cannot interpret what remains of
  * a deleted replica. */
-static node_set find_successors(const struct store *store, node_set holders)
+static struct node_set find_successors(const struct store *store, struct node_set holders)
 {
     if (node_set_has(holders, store->node) || store_level(store) < STORE_SPREAD_LEVEL)
-        return 0;
+        return NODE_SET_EMPTY;
     if (store_has_bug(store, STORE_BUG_SHED_EARLY))
         return holders;
     for (uint32_t node = 0; (node = node_set_next(holders, node));) {
         struct store_report report = store_report_of(store, node);
         if (!store_node_alive(store, node) || !report.in_place ||
             report.roster_version != store_roster_version(store))
-            return 0;
+            return NODE_SET_EMPTY;
     }
     return holders;
 }
@@ -269,7 +270,7 @@ static int follow_membership(struct task *task, struct store *store, struct err 
     for (uint32_t i = 0; !rc && store_roster_version(store) && i < store->n_routes; i++) {
         const struct store_route_entry *route = &store->routes[i];
         struct reconfigure_call s = {route->group,
-                                     find_successors(store, atomic_load(&route->holders))};
+                                     find_successors(store, node_set_load(&route->holders))};
         core_call(task, store->runtime->cores[route->core], TASK_TXN, reconfigure_group, &s);
     }
     return rc;

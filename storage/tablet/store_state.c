@@ -105,10 +105,12 @@ struct store_route_entry *store_find(const struct store *store, uint32_t group_i
                : NULL;
 }
 
-uint8_t store_route_list(const struct store_route_entry *entry, node_set set, uint32_t *nodes)
+uint8_t store_route_list(const struct store_route_entry *entry, struct node_set set,
+                         uint32_t *nodes)
 {
     uint8_t n = 0;
-    for (uint32_t node = entry->config.nodes[0] - 1; set; set &= ~node_set_of(node))
+    for (uint32_t node = entry->config.nodes[0] - 1; !node_set_is_empty(set);
+         node_set_remove(&set, node))
         nodes[n++] = node = node_set_next_round(set, node);
     return n;
 }
@@ -117,7 +119,7 @@ uint8_t store_route_list(const struct store_route_entry *entry, node_set set, ui
  * moved to another node is stale and does not count. */
 static bool is_here(const struct store *store, const struct store_route_entry *entry)
 {
-    return node_set_has(atomic_load(&entry->holders), store->node) || atomic_load(&entry->leads);
+    return node_set_has(node_set_load(&entry->holders), store->node) || atomic_load(&entry->leads);
 }
 
 bool store_route(const struct store *store, uint32_t group_id, struct store_route *route)
@@ -125,7 +127,7 @@ bool store_route(const struct store *store, uint32_t group_id, struct store_rout
     struct store_route_entry *entry = store_find(store, group_id);
     if (!entry)
         return false;
-    route->n_replicas = store_route_list(entry, atomic_load(&entry->holders), route->nodes);
+    route->n_replicas = store_route_list(entry, node_set_load(&entry->holders), route->nodes);
     route->leader_node = atomic_load_explicit(&entry->leader_hint, memory_order_relaxed);
     return true;
 }
@@ -158,9 +160,9 @@ uint32_t store_group_count(const struct store *store)
     return store->n_routes;
 }
 
-node_set store_group_holders(const struct store *store, uint32_t group_id)
+struct node_set store_group_holders(const struct store *store, uint32_t group_id)
 {
-    return atomic_load(&store_find(store, group_id)->holders);
+    return node_set_load(&store_find(store, group_id)->holders);
 }
 
 struct core *store_group_core(const struct store *store, uint32_t group_id)
@@ -192,24 +194,24 @@ uint32_t store_level(const struct store *store)
     return atomic_load(&store->level);
 }
 
-node_set store_nodes(const struct store *store)
+struct node_set store_nodes(const struct store *store)
 {
-    return atomic_load(&store->known);
+    return node_set_load(&store->known);
 }
 
-node_set store_nodes_serving(const struct store *store)
+struct node_set store_nodes_serving(const struct store *store)
 {
-    return atomic_load(&store->serving);
+    return node_set_load(&store->serving);
 }
 
-node_set store_nodes_counted(const struct store *store)
+struct node_set store_nodes_counted(const struct store *store)
 {
-    return atomic_load(&store->counted);
+    return node_set_load(&store->counted);
 }
 
-node_set store_nodes_leaving(const struct store *store)
+struct node_set store_nodes_leaving(const struct store *store)
 {
-    return atomic_load(&store->leaving);
+    return node_set_load(&store->leaving);
 }
 
 uint32_t store_groups_moving(const struct store *store, uint32_t *held)
@@ -217,11 +219,11 @@ uint32_t store_groups_moving(const struct store *store, uint32_t *held)
     uint32_t moving = 0;
     *held = 0;
     for (uint32_t i = 0; i < store->n_routes; i++) {
-        node_set holders = atomic_load(&store->routes[i].holders);
+        struct node_set holders = node_set_load(&store->routes[i].holders);
         if (!node_set_has(holders, store->node))
             continue;
         ++*held;
-        moving += atomic_load(&store->routes[i].settled) != holders;
+        moving += !node_set_equal(node_set_load(&store->routes[i].settled), holders);
     }
     return moving;
 }

@@ -15,26 +15,26 @@
 
 /* A zeroed map has no zones. */
 struct zone_map {
-    node_set others[NODE_SET_MAX + 1]; /* The other nodes of each node's zone, by node ID. */
+    struct node_set others[NODE_SET_MAX + 1]; /* The other nodes of each node's zone, by node ID. */
 };
 
 /* Returns whether `name` has 1 to 63 characters, which are letters, digits, ".", "_" or "-". */
 bool zone_name_is_valid(const char *name);
 /* Returns the nodes that belong to the zone. It is empty for the empty name. */
-node_set zone_members(const struct store_identity *id, const char *name);
+struct node_set zone_members(const struct store_identity *id, const char *name);
 void zone_map_init(struct zone_map *map, const struct store_identity *id);
 
 /* Returns the excess of `nodes` as all or part of a group that has `replicas` replicas. */
-uint32_t zone_excess(const struct zone_map *map, node_set nodes, uint32_t replicas);
+uint32_t zone_excess(const struct zone_map *map, struct node_set nodes, uint32_t replicas);
 /* Returns whether `replicas` of the nodes can be chosen that have no excess. */
-bool zone_can_spread(const struct zone_map *map, node_set nodes, uint32_t replicas);
+bool zone_can_spread(const struct zone_map *map, struct node_set nodes, uint32_t replicas);
 /* Returns the nodes of `candidates` whose addition to `holders` leaves the least excess. */
-node_set zone_best_additions(const struct zone_map *map, node_set holders, node_set candidates,
-                             uint32_t replicas);
+struct node_set zone_best_additions(const struct zone_map *map, struct node_set holders,
+                                    struct node_set candidates, uint32_t replicas);
 
 /* Returns the nodes that should vote for the leases of nodes (membership.md). They are the nodes
  * that hold replicas. If one zone has half of these, but not of the system group's replicas, only
  * the nodes of the system group vote, so that the zone's loss leaves a majority. */
-node_set zone_wanted_voters(const struct store_identity *id);
+struct node_set zone_wanted_voters(const struct store_identity *id);
 
 #endif

@@ -59,14 +59,16 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     id->node_id = id->n_data_groups = 1;
     id->n_nodes = 4;
     id->level = prng_below(prng, 2) ? STORE_LEVEL_UNWRITTEN + 1 : 0;
-    id->roster = (struct store_roster){.version = (uint32_t)prng_below(prng, 5),
-                                       .n_founders = 3,
-                                       .aside = prng_below(prng, 15),
-                                       .leaving = prng_below(prng, 16),
-                                       .holders = {7, 1 + prng_below(prng, 14)}};
+    id->roster = (struct store_roster){
+        .version = (uint32_t)prng_below(prng, 5),
+        .n_founders = 3,
+        .aside = node_set_from_mask(prng_below(prng, 15)),
+        .leaving = node_set_from_mask(prng_below(prng, 16)),
+        .holders = {node_set_upto(3), node_set_from_mask(1 + prng_below(prng, 14))}};
     if (id->level && prng_below(prng, 2)) {
         id->level = STORE_SPREAD_LEVEL;
-        id->roster.holders[++id->n_data_groups] = id->roster.born[id->roster.n_added++] = 14;
+        id->roster.holders[++id->n_data_groups] = id->roster.born[id->roster.n_added++] =
+            node_set_from_mask(14);
         id->roster.n_closed = (uint32_t)prng_below(prng, 3);
     }
     for (uint32_t i = 0; i < id->n_nodes; i++)

@@ -723,7 +723,7 @@ int store_level_raise_alone(struct task *task, struct store *store, struct err *
     abort(); /* it is never lower */
 }
 
-node_set store_nodes(const struct store *store)
+struct node_set store_nodes(const struct store *store)
 {
     return node_set_upto(store->node->sim->n_nodes);
 }

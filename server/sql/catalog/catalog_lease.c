@@ -130,7 +130,7 @@ int catalog_lease_forward(struct task *task, struct sql_node *node, const struct
     struct buf_reader r = buf_reader_of(in->msg, in->msg_len);
     struct catalog_call c = {.to = buf_take_le32(&r), .method = buf_take_le16(&r)};
     c.locks = buf_take_u8(&r) != 0;
-    if (bug_if(r.bad || !node_set_of(c.to), err))
+    if (bug_if(r.bad || !node_id_is_valid(c.to), err))
         return err->code;
     struct buf msg = {.data = (uint8_t *)r.at, .len = buf_reader_left(&r)}, reply = {0};
     struct err unreached;
@@ -188,19 +188,19 @@ static enum forwarded ask(struct task *task, struct sql_node *node, node_id othe
 
 /* Once each said that its support was over, who has not renewed it? Among those there was a moment
  * when it was over everywhere. */
-static node_set find_over_at_once(struct task *task, struct sql_node *node,
-                                  const struct catalog_call *c, const uint64_t *untils,
-                                  node_set over)
+static struct node_set find_over_at_once(struct task *task, struct sql_node *node,
+                                         const struct catalog_call *c, const uint64_t *untils,
+                                         struct node_set over)
 {
     struct catalog_call only_ask = {.to = c->to, .locks = c->locks};
     uint32_t self = store_node_id(node->store);
-    for (node_id other = 0; (other = node_set_next(over & ~node_set_of(self), other));) {
+    for (node_id other = 0; (other = node_set_next(node_set_without(over, self), other));) {
         uint64_t until = 0;
         if (ask(task, node, other, &only_ask, &until) != SUPPORT_OVER || until != untils[other])
-            over &= ~node_set_of(other);
+            node_set_remove(&over, other);
     }
     if (store_support_until(node->store, c->to) != untils[self])
-        over &= ~node_set_of(self);
+        node_set_remove(&over, self);
     return over;
 }
 
@@ -209,8 +209,8 @@ static bool ask_others(struct task *task, struct sql_node *node, const struct ca
                        bool *answered, bool *granted)
 {
     uint32_t self = store_node_id(node->store), version = store_roster_version(node->store);
-    node_set counted = store_nodes_counted(node->store), over = 0;
-    node_set others = counted & ~node_set_of(self) & ~node_set_of(c->to);
+    struct node_set counted = store_nodes_counted(node->store), over = NODE_SET_EMPTY;
+    struct node_set others = node_set_without(node_set_without(counted, self), c->to);
     uint64_t untils[NODE_SET_MAX + 1] = {0};
     *answered = false;
     if (!node_set_has(store_nodes(node->store), c->to))
@@ -225,7 +225,8 @@ static bool ask_others(struct task *task, struct sql_node *node, const struct ca
         *granted = f == ANSWERED_YES;
         if (*answered)
             return true;
-        over |= f == SUPPORT_OVER ? node_set_of(other) : 0;
+        if (f == SUPPORT_OVER)
+            node_set_add(&over, other);
     }
     /* membership.md, M5 */
     return node_set_is_majority(over, counted) &&
@@ -253,13 +254,13 @@ int catalog_lease_tell_all(struct task *task, struct sql_node *node, uint16_t me
                            const struct buf *msg, struct err *err)
 {
     struct catalog_call call = {.method = method, .msg = msg};
-    node_set told = node_set_of(kv_self(node->kv));
+    struct node_set told = node_set_of(kv_self(node->kv));
     bool answered, granted;
     int rc = 0;
     while (node->store && !rc) {
         bool knows_all = store_has_quorum(node->store); /* membership.md, M6 */
-        call.to = node_set_next(store_nodes(node->store) & ~told, 0);
-        told |= node_set_of(call.to);
+        call.to = node_set_next(node_set_minus(store_nodes(node->store), told), 0);
+        node_set_add(&told, call.to);
         if (call.to)
             rc = catalog_lease_call(task, node, &call, &answered, &granted, err);
         else if (knows_all)
@@ -270,7 +271,8 @@ int catalog_lease_tell_all(struct task *task, struct sql_node *node, uint16_t me
     /* One that is down must not keep the news from those who are up: their marks are about to go,
      * and who waited behind them would be planned by the old catalog. */
     struct err ignored;
-    for (call.to = 0; rc && (call.to = node_set_next(store_nodes(node->store) & ~told, call.to));)
+    for (call.to = 0;
+         rc && (call.to = node_set_next(node_set_minus(store_nodes(node->store), told), call.to));)
         (void)call_directly(task, node, &call, CALL_NS, &granted, &ignored);
     return rc;
 }

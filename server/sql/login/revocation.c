@@ -36,8 +36,8 @@ void revocation_serve(struct rpc *rpc, struct sql_node *node)
 
 /* Asks every node for its certificate. A node that answers is added to *cut if its certificate is
  * in `serials`, and to *left otherwise. */
-static void ask_nodes(struct task *task, struct sql_node *node, const char *serials, node_set *cut,
-                      node_set *left)
+static void ask_nodes(struct task *task, struct sql_node *node, const char *serials,
+                      struct node_set *cut, struct node_set *left)
 {
     struct rpc_call call = {.method = METHOD_SERIAL, .cls = RPC_STATEMENT, .timeout_ns = ANSWER_NS};
     while ((call.to = node_set_next(store_nodes(node->store), call.to))) {
@@ -49,19 +49,19 @@ static void ask_nodes(struct task *task, struct sql_node *node, const char *seri
         if (reply.payload_len && reply.payload_len < sizeof serial)
             memcpy(serial, reply.payload, reply.payload_len);
         rpc_reply_done(&reply);
-        *(cert_serials_have(serials, serial) ? cut : left) |= node_set_of(call.to);
+        node_set_add(cert_serials_have(serials, serial) ? cut : left, call.to);
     }
 }
 
 /* Returns true if the nodes in `left` form a quorum of the cluster and of every group that has a
  * replica in `cut`. Other groups are ignored, so that a group that has lost its quorum for another
  * reason does not prevent revoking a client's certificate. */
-static bool keeps_quorum(const struct store *store, node_set cut, node_set left)
+static bool keeps_quorum(const struct store *store, struct node_set cut, struct node_set left)
 {
     bool can = node_set_is_majority(left, store_nodes_counted(store));
     for (uint32_t group = 1; can && group <= store_group_count(store); group++) {
-        node_set holders = store_group_holders(store, group);
-        can = !(holders & cut) || node_set_is_majority(left, holders);
+        struct node_set holders = store_group_holders(store, group);
+        can = !node_set_overlaps(holders, cut) || node_set_is_majority(left, holders);
     }
     return can;
 }
@@ -69,7 +69,7 @@ static bool keeps_quorum(const struct store *store, node_set cut, node_set left)
 static int check_nodes(struct task *task, struct sql_node *node, const char *serials,
                        struct err *err)
 {
-    node_set cut = 0, left = 0;
+    struct node_set cut = NODE_SET_EMPTY, left = NODE_SET_EMPTY;
     ask_nodes(task, node, serials, &cut, &left);
     if (task_check(task, err))
         return err->code;
@@ -79,7 +79,7 @@ static int check_nodes(struct task *task, struct sql_node *node, const char *ser
         err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
         "too few nodes would remain: of %u nodes, %u would be disconnected and %u do not answer",
         node_set_count(store_nodes(node->store)), node_set_count(cut),
-        node_set_count(store_nodes(node->store) & ~(cut | left)));
+        node_set_count(node_set_minus(store_nodes(node->store), node_set_union(cut, left))));
     return err_hint(err, "Give the nodes new certificates before you revoke the old ones.");
 }
 

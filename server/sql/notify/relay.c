@@ -24,7 +24,7 @@ struct notify_node {
     /* This node's committing transactions in order of their numbers, linked by relay_txn.link. */
     struct list open;
     uint64_t last_number;
-    node_set no_listeners; /* The nodes that are known to have no listeners. */
+    struct node_set no_listeners; /* The nodes that are known to have no listeners. */
     /* `no_listeners` is valid only if this node has held its catalog lease continuously since this
      * time, because it may otherwise have missed a message. */
     uint64_t no_listeners_since_us;
@@ -49,7 +49,7 @@ static int note_listener(struct task *task, struct notify_node *n, node_id at, s
 {
     lock_take(&n->lock);
     uint64_t last = n->last_number;
-    n->no_listeners &= ~node_set_of(at);
+    node_set_remove(&n->no_listeners, at);
     n->n_listens++;
     lock_give(&n->lock);
     int rc = 0;
@@ -81,7 +81,7 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
     struct buf_reader msg = buf_reader_of(in->msg, in->msg_len);
     struct kv_txn_id id = notify_codec_take_id(&msg);
     uint8_t answer = 0, outcome = in->method == METHOD_OUTCOME ? buf_take_u8(&msg) : 0;
-    if (msg.bad || !out || !node_set_of(id.gateway) || outcome > NOTIFY_UNKNOWN)
+    if (msg.bad || !out || !node_id_is_valid(id.gateway) || outcome > NOTIFY_UNKNOWN)
         return refuse_message(err);
     int rc = 0;
     if (in->method == METHOD_LISTENS)
@@ -135,11 +135,11 @@ struct broadcast {
     struct sql_node *node;
     uint16_t method;
     const struct buf *msg;
-    node_set left; /* The nodes that no fiber has started to contact yet. */
+    struct node_set left; /* The nodes that no fiber has started to contact yet. */
     /* `nobody` has the nodes with no listeners or an expired catalog lease. `no_room` has those
      * whose notification queue is full. */
-    node_set nobody, no_room;
-    node_set unreached;
+    struct node_set nobody, no_room;
+    struct node_set unreached;
 };
 
 static void send_to_one(struct task *task, void *arg)
@@ -148,25 +148,25 @@ static void send_to_one(struct task *task, void *arg)
     struct buf answer = {0};
     struct catalog_call call = {
         .to = node_set_next(t->left, 0), .method = t->method, .msg = t->msg, .answer = &answer};
-    node_set to = node_set_of(call.to);
+    struct node_set to = node_set_of(call.to);
     struct err err;
     bool answered, granted;
-    t->left &= ~to;
+    t->left = node_set_minus(t->left, to);
     task_deadline_set(task, env_mono_ns(task->env) + TELL_NS, ERR_CANNOT_CONNECT_NOW, "");
     if (catalog_lease_call(task, t->node, &call, &answered, &granted, &err))
-        t->unreached |= to;
+        t->unreached = node_set_union(t->unreached, to);
     else if (!answered || !granted)
-        t->nobody |= to;
+        t->nobody = node_set_union(t->nobody, to);
     else if (answer.len && answer.data[0] == INTENT_NO_ROOM)
-        t->no_room |= to;
+        t->no_room = node_set_union(t->no_room, to);
     buf_done(&answer);
 }
 
 static int send_to_all(struct task *task, struct broadcast *t, struct err *err)
 {
     struct task_group group;
-    node_set all = t->left;
-    if (!all)
+    struct node_set all = t->left;
+    if (node_set_is_empty(all))
         return 0;
     task_group_init(&group, task_core(task));
     for (node_id id = 0; (id = node_set_next(all, id));)
@@ -186,16 +186,17 @@ void relay_begin(struct sql_node *node, struct relay_txn *t)
 
 /* Returns the other nodes that may have listeners. Sets *n_listens to n->n_listens, with which the
  * caller can detect a listener that is announced later. */
-static node_set find_listening_nodes(struct notify_node *n, uint64_t *n_listens)
+static struct node_set find_listening_nodes(struct notify_node *n, uint64_t *n_listens)
 {
     struct store *store = n->node->store;
     lock_take(&n->lock);
     if (!store_has_quorum_since(store, n->no_listeners_since_us)) {
-        n->no_listeners = 0;
+        n->no_listeners = NODE_SET_EMPTY;
         n->no_listeners_since_us = store_clock_us(store);
         n->n_listens++;
     }
-    node_set listening = store_nodes(store) & ~n->no_listeners & ~node_set_of(store_node_id(store));
+    struct node_set listening =
+        node_set_without(node_set_minus(store_nodes(store), n->no_listeners), store_node_id(store));
     *n_listens = n->n_listens;
     lock_give(&n->lock);
     return listening;
@@ -216,17 +217,17 @@ int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
                             .left = find_listening_nodes(n, &n_listens)};
     t->told = all.left;
     rc = send_to_all(task, &all, err);
-    t->told &= ~all.nobody;
+    t->told = node_set_minus(t->told, all.nobody);
     lock_take(&n->lock);
     /* Trust the replies that reported no listeners only if no node has announced a listener since,
      * because they could predate the announcement. */
     if (n->n_listens == n_listens)
-        n->no_listeners |= all.nobody;
+        n->no_listeners = node_set_union(n->no_listeners, all.nobody);
     lock_give(&n->lock);
-    if (!rc && (here == INTENT_NO_ROOM || all.no_room))
+    if (!rc && (here == INTENT_NO_ROOM || !node_set_is_empty(all.no_room)))
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "too many notifications in the NOTIFY queue");
-    if (!rc && all.unreached)
+    if (!rc && !node_set_is_empty(all.unreached))
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "could not deliver notifications to node %u",
                        node_set_next(all.unreached, 0));
     return rc;
@@ -245,7 +246,7 @@ void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
     task_mask(task);
     /* A node that was not reached will ask whether the transaction is still committing (IS_OPEN),
      * and then treat its outcome as unknown. */
-    if (send_to_all(task, &all, &err) || all.unreached)
+    if (send_to_all(task, &all, &err) || !node_set_is_empty(all.unreached))
         log_event(node->log, LOG_WARN, "notify_outcome_untold",
                   LOG_U64("node", node_set_next(all.unreached, 0)));
     task_unmask(task);

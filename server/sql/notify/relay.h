@@ -22,7 +22,7 @@
 struct relay_txn {
     struct list_node link;
     struct kv_txn_id id;
-    node_set told; /* The nodes that may have queued the transaction's notifications. */
+    struct node_set told; /* The nodes that may have queued the transaction's notifications. */
 };
 
 /* Creates a subscriber that has no channels yet, and returns once every node knows that this node

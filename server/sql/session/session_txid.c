@@ -26,7 +26,7 @@ int64_t session_txid(struct session *s)
     do
         tick = now > last ? now : last + 1;
     while (!atomic_compare_exchange_weak(&node->last_txid_tick, &last, tick));
-    s->txn.txid = tick * NODE_SET_MAX + kv_self(node->kv) - 1;
+    s->txn.txid = tick * NODE_MASK_MAX + kv_self(node->kv) - 1;
     txid_table_begin(node->txids, s->txn.txid);
     return (int64_t)s->txn.txid;
 }
@@ -79,9 +79,9 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
     static const char *const words[] = {
         [TXID_OPEN] = "in progress", [TXID_COMMITTED] = "committed", [TXID_ABORTED] = "aborted"};
     struct sql_node *node = s->node;
-    node_id owner_node = (node_id)(txid % NODE_SET_MAX) + 1;
+    node_id owner_node = (node_id)(txid % NODE_MASK_MAX) + 1;
     enum txid_outcome fate =
-        txid / NODE_SET_MAX > tick_now(node) ? TXID_NOT_ASSIGNED : TXID_UNKNOWN;
+        txid / NODE_MASK_MAX > tick_now(node) ? TXID_NOT_ASSIGNED : TXID_UNKNOWN;
     if (txid == TXID_BOOTSTRAP || txid == TXID_FROZEN)
         fate = TXID_COMMITTED;
     else if (owner_node == kv_self(node->kv))
@@ -98,7 +98,7 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
 
 void session_txids_open(struct sql_node *node)
 {
-    node->txids = txid_table_create(tick_now(node) * NODE_SET_MAX);
+    node->txids = txid_table_create(tick_now(node) * NODE_MASK_MAX);
     rpc_handle(node->rpc, METHOD_FATE, "txid_fate", serve_fate, node->txids);
 }
 

@@ -70,13 +70,14 @@ static bool is_in_cooldown(const struct resharder *g, const struct rest *now)
 static bool may_reshard_now(const struct sql_node *sql)
 {
     const struct store *store = sql->store;
-    node_set counted = store_nodes_counted(store);
+    struct node_set counted = store_nodes_counted(store);
     bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_RESHARD &&
-                node_set_count(counted) >= PLACE_REPLICAS && !store_nodes_leaving(store) &&
+                node_set_count(counted) >= PLACE_REPLICAS &&
+                node_set_is_empty(store_nodes_leaving(store)) &&
                 controller_is_at_rest(sql->placement_controller);
-    node_set needed = counted;
+    struct node_set needed = counted;
     for (uint32_t group = 1; group <= store_group_count(store); group++)
-        needed |= store_group_holders(store, group);
+        needed = node_set_union(needed, store_group_holders(store, group));
     for (uint32_t node = 0; calm && (node = node_set_next(needed, node));) {
         struct store_report report = store_report_of(store, node);
         calm = store_node_alive(store, node) && report.in_place && !report.disk_full;

@@ -17,15 +17,15 @@ struct sweep {
     mono_ns last_alive[NODE_SET_MAX + 1]; /* The last time at which each node was seen alive. */
     /* The nodes that have left or are unreachable, and whose temporary schemas this node must drop.
      */
-    node_set gone;
+    struct node_set gone;
     bool failed;
 };
 
-static node_set find_gone(struct sweep *w)
+static struct node_set find_gone(struct sweep *w)
 {
     struct store *store = w->node->store;
     mono_ns now = env_mono_ns(w->node->env);
-    node_set gone = 0;
+    struct node_set gone = NODE_SET_EMPTY;
     node_id first = 0;
     for (node_id id = 1; id <= NODE_SET_MAX; id++) {
         bool member = node_set_has(store_nodes(store), id), alive = store_node_alive(store, id);
@@ -34,9 +34,9 @@ static node_set find_gone(struct sweep *w)
         if (alive || !w->last_alive[id] || !store_has_quorum(store))
             w->last_alive[id] = now;
         if (!member || now - w->last_alive[id] > SILENT_NS)
-            gone |= node_set_of(id);
+            node_set_add(&gone, id);
     }
-    return first == store_node_id(store) ? gone : 0;
+    return first == store_node_id(store) ? gone : NODE_SET_EMPTY;
 }
 
 static bool is_left_behind(const struct sweep *w, const struct cat_object *schema)
@@ -101,8 +101,9 @@ static void keep_sweeping(struct task *task, void *arg)
     struct err err;
     uint64_t swept = 0;
     while (task_park(task, env_mono_ns(task->env) + LOOK_NS) != PARK_CANCELED) {
-        node_set gone = find_gone(&w);
-        bool news = w.failed || gone != w.gone || swept != node_catalog_number(w.node->catalog);
+        struct node_set gone = find_gone(&w);
+        bool news = w.failed || !node_set_equal(gone, w.gone) ||
+                    swept != node_catalog_number(w.node->catalog);
         w.gone = gone;
         if (news && sweep(task, &w, &swept, &err))
             return;

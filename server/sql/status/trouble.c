@@ -83,7 +83,7 @@ static void list_start(struct task *task, struct sql_node *node, struct troubles
 
 static void describe_majority(struct task *task, struct sql_node *node, struct trouble *one)
 {
-    node_set counted = store_nodes_counted(node->store);
+    struct node_set counted = store_nodes_counted(node->store);
     uint32_t count = node_set_count(counted), alive = 0;
     for (uint32_t id = 0; (id = node_set_next(counted, id));)
         alive += store_node_alive(node->store, id);
@@ -128,7 +128,8 @@ static void list_standing(struct task *task, struct sql_node *node, struct troub
                  "joining the cluster: %u of its %u replicas have been copied", held - moving,
                  held);
     if (claimed && env_mono_ns(node->env) - claimed < CLAIM_NS &&
-        store_nodes(node->store) == node_set_of(self) && !store_roster_version(node->store))
+        node_set_equal(store_nodes(node->store), node_set_of(self)) &&
+        !store_roster_version(node->store))
         snprintf(add(t, TROUBLE_CLAIMED)->text, sizeof t->list->text,
                  "this node forms its own cluster, but another cluster has a node at this address; "
                  "to join that cluster, start with an empty directory and with --join set to one "

@@ -108,12 +108,12 @@ void kv_sizes_tell(struct txn_group *g, struct core *core)
     struct kv *kv = g->kv;
     struct store_route route;
     struct buf message = {0};
-    node_set without = store_nodes(kv->store) & ~node_set_of(kv->self);
+    struct node_set without = node_set_without(store_nodes(kv->store), kv->self);
     bool known = store_route(kv->store, group_id(g->group), &route);
     assert(known);
     for (uint32_t i = 0; i < route.n_replicas; i++)
-        without &= ~node_set_of(route.nodes[i]);
-    if (!without)
+        node_set_remove(&without, route.nodes[i]);
+    if (node_set_is_empty(without))
         return;
     buf_put_varint(&message, group_id(g->group));
     group_tablet_each(g->group, 0, put_tablet, &message);

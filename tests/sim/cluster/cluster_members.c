@@ -107,16 +107,17 @@ uint32_t members_settled(const struct store *store)
     uint32_t held;
     struct store_route route;
     const struct store_identity *id = &store->dir->identity;
-    node_set holding = 0;
+    struct node_set holding = NODE_SET_EMPTY;
     for (uint32_t group = 1; store_route(store, group, &route); group++) {
         if (route.n_replicas != membership_wanted_replicas(id, group))
             return 0;
         for (uint32_t i = 0; i < route.n_replicas; i++)
-            holding |= node_set_of(route.nodes[i]);
+            node_set_add(&holding, route.nodes[i]);
     }
-    holding &= ~atomic_load(&store->nonvoting);
-    bool settled = store_nodes_serving(store) == store_nodes(store) &&
-                   store_nodes_counted(store) == holding && !store_nodes_leaving(store) &&
+    holding = node_set_minus(holding, node_set_load(&store->nonvoting));
+    bool settled = node_set_equal(store_nodes_serving(store), store_nodes(store)) &&
+                   node_set_equal(store_nodes_counted(store), holding) &&
+                   node_set_is_empty(store_nodes_leaving(store)) &&
                    !store_groups_moving(store, &held);
     return settled ? node_set_count(store_nodes(store)) : 0;
 }

@@ -17,11 +17,11 @@ static struct balance_view view;
 static struct balance_share shares[NODE_SET_MAX + 1];
 static struct balance_step step;
 /* For each group, the nodes that a replica has moved away from. */
-static node_set left[2 + PLACE_DATA_GROUPS_MAX];
+static struct node_set left[2 + PLACE_DATA_GROUPS_MAX];
 /* The number of replicas that moved back to a node that their group had left. */
 static uint32_t returns;
 
-static uint32_t draw_node(struct prng *prng, node_set among)
+static uint32_t draw_node(struct prng *prng, struct node_set among)
 {
     uint32_t node = 0;
     for (uint64_t n = 1 + prng_below(prng, node_set_count(among)); n--;)
@@ -30,14 +30,15 @@ static uint32_t draw_node(struct prng *prng, node_set among)
 }
 
 /* Creates groups whose replicas are on three random nodes of `among`. */
-static void draw_groups(struct prng *prng, node_set among, uint32_t n_data_groups, uint64_t bytes)
+static void draw_groups(struct prng *prng, struct node_set among, uint32_t n_data_groups,
+                        uint64_t bytes)
 {
     view = (struct balance_view){.nodes = among, .is_calm = true, .n_groups = 1 + n_data_groups};
-    for (uint32_t node = 1; node <= NODE_SET_MAX; node++)
+    for (uint32_t node = 1; node <= NODE_MASK_MAX; node++)
         view.free_bytes[node] = GIB << 20;
     for (struct balance_group *g = view.groups; g < view.groups + view.n_groups; g++) {
         while (node_set_count(g->holders) < PLACE_REPLICAS)
-            g->holders |= node_set_of(draw_node(prng, among));
+            node_set_add(&g->holders, draw_node(prng, among));
         g->leader = draw_node(prng, g->holders);
         g->bytes = bytes;
     }
@@ -46,7 +47,7 @@ static void draw_groups(struct prng *prng, node_set among, uint32_t n_data_group
 static void note_move(uint32_t group, uint32_t from, uint32_t to)
 {
     returns += node_set_has(left[group], to);
-    left[group] |= node_set_of(from);
+    node_set_add(&left[group], from);
 }
 
 /* Applies rebalancing steps until none is left. Returns the number of steps that moved data. */
@@ -54,17 +55,19 @@ static uint32_t settle(void)
 {
     uint32_t moved = 0;
     for (uint32_t n = 0;; n++) {
-        assert_true(n < 20 * NODE_SET_MAX);
+        assert_true(n < 20 * NODE_MASK_MAX);
         balance_next(&view, &step);
         assert_true(step.text[0]);
         if (!step.kind)
             break;
         struct balance_group *g = &view.groups[step.group - 1];
-        assert_false(view.full & (step.holders | node_set_of(step.to)));
+        assert_false(node_set_overlaps(view.full, node_set_with(step.holders, step.to)));
         assert_false(step.back && node_set_has(view.full, step.from));
         if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE)
-            assert_true(g->leader == step.from && node_set_has(g->holders & ~view.slow, step.to));
-        if (step.kind == BALANCE_COPY && !view.slow && !view.full)
+            assert_true(g->leader == step.from &&
+                        node_set_has(node_set_minus(g->holders, view.slow), step.to));
+        if (step.kind == BALANCE_COPY && node_set_is_empty(view.slow) &&
+            node_set_is_empty(view.full))
             assert_int_not_equal(g->leader, step.from);
         moved += step.kind == BALANCE_COPY && g->bytes;
         if (step.kind == BALANCE_COPY)
@@ -72,7 +75,8 @@ static uint32_t settle(void)
         if (step.back)
             note_move(step.back, step.to, step.from);
         balance_apply(&view, &step);
-        assert_int_equal(node_set_count(g->holders & view.nodes), PLACE_REPLICAS);
+        assert_int_equal(node_set_count(node_set_intersect(g->holders, view.nodes)),
+                         PLACE_REPLICAS);
         assert_true(node_set_has(g->holders, g->leader));
     }
     balance_count(&view, shares);
@@ -90,7 +94,7 @@ static void test_nodes_join(void **state)
 {
     struct prng prng;
     prng_init(&prng, 1);
-    for (uint32_t n = 3; n <= NODE_SET_MAX; n++) {
+    for (uint32_t n = 3; n <= NODE_MASK_MAX; n++) {
         draw_groups(&prng, node_set_upto(3), 3, GIB);
         view.nodes = node_set_upto(n);
         /* At most the replicas that contain data are moved. */
@@ -163,13 +167,15 @@ static void test_drawn_troubles(void **state)
             view.groups[i].has_moved = prng_chance(&prng, 0.1);
         }
         view.nodes = node_set_upto(n + (uint32_t)prng_below(&prng, 4));
-        view.slow = prng_chance(&prng, 0.5) ? node_set_of(draw_node(&prng, view.nodes)) : 0;
-        view.full = prng_chance(&prng, 0.3) ? node_set_of(draw_node(&prng, view.nodes)) : 0;
+        view.slow =
+            prng_chance(&prng, 0.5) ? node_set_of(draw_node(&prng, view.nodes)) : NODE_SET_EMPTY;
+        view.full =
+            prng_chance(&prng, 0.3) ? node_set_of(draw_node(&prng, view.nodes)) : NODE_SET_EMPTY;
         settle();
         for (uint32_t i = 0; i < view.n_groups; i++)
             assert_false(node_set_has(view.slow, view.groups[i].leader));
         for (uint32_t a = 0; (a = node_set_next(view.nodes, a));)
-            for (uint32_t b = 0; (b = node_set_next(view.nodes & ~view.full, b));)
+            for (uint32_t b = 0; (b = node_set_next(node_set_minus(view.nodes, view.full), b));)
                 assert_true(shares[a].copies <= shares[b].copies + 1);
     }
 }

@@ -32,7 +32,7 @@ static void start_cluster(uint32_t n)
     view.groups[0] = (struct balance_group){node_set_upto(3), 1};
     for (uint32_t i = 1; i <= n; i++)
         view.groups[i] = (struct balance_group){
-            node_set_of(i) | node_set_of(i % n + 1) | node_set_of((i + 1) % n + 1), i};
+            node_set_with(node_set_with(node_set_of(i), i % n + 1), (i + 1) % n + 1), i};
     memset(affinity, 0, sizeof affinity);
     memset(load, 0, sizeof load);
     transfers_fail = counts_are_lost = false;
@@ -45,7 +45,10 @@ static void check_attraction(const struct balance_step *step)
     const struct balance_group *g = &view.groups[step->group - 1];
     uint64_t led = 0;
     assert_true(view.is_calm && g->leader == step->from);
-    assert_true(node_set_has(g->holders & view.nodes & ~view.slow & ~view.full, step->to));
+    assert_true(node_set_has(
+        node_set_minus(node_set_minus(node_set_intersect(g->holders, view.nodes), view.slow),
+                       view.full),
+        step->to));
     if (step->to == view.preferred && step->group != PLACE_SYSTEM_GROUP)
         return;
     for (uint32_t i = 1; i < view.n_groups; i++)
@@ -211,10 +214,10 @@ static void test_steady_load_terminates(void **state)
         uint32_t n = 2 + draw_node(&prng, NODES_MAX - 2);
         start_cluster(n);
         view.preferred = prng_chance(&prng, 0.2) ? draw_node(&prng, n) : 0;
-        view.slow = prng_chance(&prng, 0.3) ? node_set_of(draw_node(&prng, n)) : 0;
-        view.full = prng_chance(&prng, 0.2) ? node_set_of(draw_node(&prng, n)) : 0;
+        view.slow = prng_chance(&prng, 0.3) ? node_set_of(draw_node(&prng, n)) : NODE_SET_EMPTY;
+        view.full = prng_chance(&prng, 0.2) ? node_set_of(draw_node(&prng, n)) : NODE_SET_EMPTY;
         if (prng_chance(&prng, 0.1)) { /* A node is drained or dead. */
-            view.nodes &= ~node_set_of(draw_node(&prng, n));
+            node_set_remove(&view.nodes, draw_node(&prng, n));
             view.is_calm = false;
         }
         for (int phase = 0; phase < 2; phase++) {

@@ -17,13 +17,14 @@ static struct store_identity id, before;
 static struct cluster_observation sight;
 static struct admin_result outcome;
 
-static void see(node_set alive, node_set dead)
+static void see(struct node_set alive, struct node_set dead)
 {
-    node_set known = store_identity_known(&id);
-    sight = (struct cluster_observation){.alive = alive & known,
-                                         .in_place = alive & known,
-                                         .dead = dead & known & ~alive,
-                                         .has_propagated = true};
+    struct node_set known = store_identity_known(&id);
+    sight =
+        (struct cluster_observation){.alive = node_set_intersect(alive, known),
+                                     .in_place = node_set_intersect(alive, known),
+                                     .dead = node_set_minus(node_set_intersect(dead, known), alive),
+                                     .has_propagated = true};
     for (uint32_t node = 1; node <= id.n_nodes; node++)
         sight.epochs[node] = 1;
 }
@@ -35,7 +36,7 @@ static void found(uint32_t n_nodes)
         id.nodes[i].id = i + 1;
         snprintf(id.nodes[i].rpc, STORE_ADDRESS_MAX, "h%u:1", i + 1);
     }
-    see(UINT64_MAX, 0);
+    see(node_set_upto(NODE_SET_MAX), NODE_SET_EMPTY);
     membership_next_step(&id, &sight, &outcome);
     assert_false(outcome.changed); /* The membership is unchanged, so the stores keep format 1. */
 }
@@ -52,7 +53,7 @@ static int order(uint8_t verb, uint32_t node, uint64_t nonce)
     int rc = membership_apply_command(&id, &sight, &o, &outcome, &err);
     if (rc)
         id = before;
-    assert_true(store_identity_counted(&id) == store_identity_counted(&before));
+    assert_true(node_set_equal(store_identity_counted(&id), store_identity_counted(&before)));
     return rc;
 }
 
@@ -60,27 +61,34 @@ static bool step(void)
 {
     before = id;
     membership_next_step(&id, &sight, &outcome);
-    node_set counted = store_identity_counted(&id), was = store_identity_counted(&before);
-    node_set went = id.roster.gone & ~before.roster.gone;
-    node_set moved = (id.roster.aside ^ before.roster.aside) | (counted ^ was) | went;
+    struct node_set counted = store_identity_counted(&id), was = store_identity_counted(&before);
+    struct node_set went = node_set_minus(id.roster.gone, before.roster.gone);
+    struct node_set moved =
+        node_set_union(node_set_union(node_set_toggle(id.roster.aside, before.roster.aside),
+                                      node_set_toggle(counted, was)),
+                       went);
     assert_true(node_set_count(moved) <= sight.has_propagated);
-    assert_false(went & ~(before.roster.leaving & before.roster.aside));
-    assert_true(!(was & ~counted) || node_set_is_majority(sight.alive, counted));
+    assert_true(
+        node_set_is_subset(went, node_set_intersect(before.roster.leaving, before.roster.aside)));
+    assert_true(node_set_is_subset(was, counted) || node_set_is_majority(sight.alive, counted));
     for (uint32_t i = 0; i < GROUPS; i++) {
-        node_set holders = id.roster.holders[i], held = before.roster.holders[i];
+        struct node_set holders = id.roster.holders[i], held = before.roster.holders[i];
         assert_in_range(node_set_count(holders), node_set_count(held), PLACE_REPLICAS);
-        assert_false(holders & ~held & (~sight.alive | sight.full | id.roster.leaving));
-        assert_false(holders & id.roster.gone);
+        assert_false(node_set_overlaps(
+            node_set_minus(holders, held),
+            node_set_union(node_set_union(node_set_minus(holders, sight.alive), sight.full),
+                           id.roster.leaving)));
+        assert_false(node_set_overlaps(holders, id.roster.gone));
     }
     assert_int_equal(id.roster.version, before.roster.version + outcome.changed);
     assert_true(outcome.changed == (outcome.text[0] != 0));
     return outcome.changed;
 }
 
-static void run_until_stable(node_set alive, node_set dead)
+static void run_until_stable(struct node_set alive, struct node_set dead)
 {
     for (int steps = 0; see(alive, dead), step(); steps++)
-        assert_true(steps < 4 * STORE_NODES_MAX);
+        assert_true(steps < 4 * NODE_MASK_MAX);
 }
 
 static void test_drawn_clusters(void **state)
@@ -90,9 +98,11 @@ static void test_drawn_clusters(void **state)
         prng_init(&prng, seed);
         found(1 + (uint32_t)prng_below(&prng, 7));
         for (uint32_t i = 1; i < 100; i++) {
-            node_set some = prng_next(&prng), others = prng_next(&prng);
-            see(some | others, prng_next(&prng));
-            sight.full = some & others & prng_next(&prng);
+            struct node_set some = node_set_from_mask(prng_next(&prng)),
+                            others = node_set_from_mask(prng_next(&prng));
+            see(node_set_union(some, others), node_set_from_mask(prng_next(&prng)));
+            sight.full = node_set_intersect(node_set_intersect(some, others),
+                                            node_set_from_mask(prng_next(&prng)));
             sight.has_propagated = prng_chance(&prng, 0.5);
             uint8_t verb = (uint8_t)(1 + prng_below(&prng, 12));
             if (verb < ADMIN_COMMANDS_END)
@@ -102,8 +112,8 @@ static void test_drawn_clusters(void **state)
         }
         for (uint32_t machine = 100; machine < 103; machine++)
             assert_int_equal(order(ADMIN_JOIN, machine, machine), 0);
-        run_until_stable(UINT64_MAX, 0);
-        assert_false(id.roster.leaving | id.roster.aside);
+        run_until_stable(node_set_upto(NODE_SET_MAX), NODE_SET_EMPTY);
+        assert_true(node_set_is_empty(node_set_union(id.roster.leaving, id.roster.aside)));
         for (uint32_t i = 0; i < GROUPS; i++)
             assert_int_equal(node_set_count(id.roster.holders[i]), PLACE_REPLICAS);
     }
@@ -112,32 +122,36 @@ static void test_drawn_clusters(void **state)
 static void test_dead_node_returns(void **state)
 {
     found(4);
-    run_until_stable(0xb, 0);
+    run_until_stable(node_set_from_mask(0xb), NODE_SET_EMPTY);
     assert_int_equal(id.roster.version, 0);
-    run_until_stable(0xb, 0x4);
-    assert_true(id.roster.spare == 0x4 && id.roster.holders[0] == 0xb && !id.roster.gone);
-    run_until_stable(0xf, 0);
-    assert_true(!id.roster.aside && id.roster.holders[0] == 0xb);
+    run_until_stable(node_set_from_mask(0xb), node_set_from_mask(0x4));
+    assert_true(node_set_equal(id.roster.spare, node_set_from_mask(0x4)) &&
+                node_set_equal(id.roster.holders[0], node_set_from_mask(0xb)) &&
+                node_set_is_empty(id.roster.gone));
+    run_until_stable(node_set_from_mask(0xf), NODE_SET_EMPTY);
+    assert_true(node_set_is_empty(id.roster.aside) &&
+                node_set_equal(id.roster.holders[0], node_set_from_mask(0xb)));
 }
 
 static void test_disk_was_only_not_mounted(void **state)
 {
     found(3);
     assert_int_equal(order(ADMIN_JOIN, 3, 77), 0);
-    assert_true(outcome.node == 4 && id.roster.leaving == 0x4);
+    assert_true(outcome.node == 4 && node_set_equal(id.roster.leaving, node_set_from_mask(0x4)));
     assert_int_equal(order(ADMIN_JOIN, 3, 77), 0);
     assert_true(outcome.node == 4 && !outcome.changed);
-    see(0xb, 0);
+    see(node_set_from_mask(0xb), NODE_SET_EMPTY);
     assert_true(step());
     assert_int_equal(order(ADMIN_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    see(0xf, 0);
+    see(node_set_from_mask(0xf), NODE_SET_EMPTY);
     assert_int_equal(order(ADMIN_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    see(0x7, 0);
+    see(node_set_from_mask(0x7), NODE_SET_EMPTY);
     assert_int_equal(order(ADMIN_DECOMMISSION, 4, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     assert_int_equal(order(ADMIN_RECOMMISSION, 3, 0), 0);
     assert_int_equal(order(ADMIN_DECOMMISSION, 4, 0), 0);
-    run_until_stable(0x7, 0);
-    assert_true(id.roster.gone == 0x8 && id.roster.holders[1] == 0x7);
+    run_until_stable(node_set_from_mask(0x7), NODE_SET_EMPTY);
+    assert_true(node_set_equal(id.roster.gone, node_set_from_mask(0x8)) &&
+                node_set_equal(id.roster.holders[1], node_set_from_mask(0x7)));
 }
 
 /* Each node loses its disk as soon as the previous replacement is active. The test also runs with
@@ -145,20 +159,21 @@ static void test_disk_was_only_not_mounted(void **state)
 static void test_disks_lost_in_turn(void **state)
 {
     for (int spares = 0; spares < 2; spares++) {
-        node_set alive = UINT64_MAX;
+        struct node_set alive = node_set_upto(NODE_SET_MAX);
         found(3);
         assert_int_equal(spares ? order(ADMIN_JOIN, 4, 4) : 0, 0);
-        run_until_stable(alive, 0);
-        assert_true(store_identity_counted(&id) == 0x7);
+        run_until_stable(alive, NODE_SET_EMPTY);
+        assert_true(node_set_equal(store_identity_counted(&id), node_set_from_mask(0x7)));
         for (uint32_t lost = 3; lost >= 1; lost--) {
-            see(alive &= ~node_set_of(lost), 0);
+            node_set_remove(&alive, lost);
+            see(alive, NODE_SET_EMPTY);
             assert_int_equal(order(ADMIN_JOIN, lost, lost), 0);
             while (node_set_has(id.roster.aside, id.n_nodes)) {
                 assert_true(node_set_is_majority(alive, store_identity_counted(&id)));
-                see(alive, 0);
+                see(alive, NODE_SET_EMPTY);
                 assert_true(step());
             }
-            assert_false(store_identity_counted(&id) & ~alive);
+            assert_true(node_set_is_subset(store_identity_counted(&id), alive));
             assert_true(node_set_count(store_identity_counted(&id)) >= PLACE_REPLICAS);
         }
     }
@@ -166,11 +181,11 @@ static void test_disks_lost_in_turn(void **state)
 
 static void test_numbers_run_out(void **state)
 {
-    found(STORE_NODES_MAX - 1);
+    found(NODE_MASK_MAX - 1);
     assert_int_equal(order(ADMIN_JOIN, 100, 1), 0);
     assert_int_equal(order(ADMIN_JOIN, 101, 2), ERR_PROGRAM_LIMIT_EXCEEDED);
-    run_until_stable(UINT64_MAX, 0);
-    assert_true(store_identity_serving(&id) == UINT64_MAX);
+    run_until_stable(node_set_upto(NODE_SET_MAX), NODE_SET_EMPTY);
+    assert_int_equal(node_set_count(store_identity_serving(&id)), NODE_MASK_MAX);
     found(3);
     sight.joined_lately = true;
     for (uint64_t nonce = 1; nonce <= 5; nonce++)
@@ -185,16 +200,16 @@ static void test_finalize(void **state)
     sight.levels[3] = 5;
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     sight.levels[3] = 6;
-    sight.alive = sight.in_place = sight.current = 0x3;
+    sight.alive = sight.in_place = sight.current = node_set_from_mask(0x3);
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     assert_int_equal(order(ADMIN_REPLACE, 3, 0), 0);
     assert_int_equal(id.level, 0);
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), 0);
     assert_true(id.level == 6 && outcome.changed && !outcome.done);
-    sight.current = 0x1;
+    sight.current = node_set_from_mask(0x1);
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), 0);
     assert_true(!outcome.changed && !outcome.done);
-    sight.current = 0x3;
+    sight.current = node_set_from_mask(0x3);
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), 0);
     assert_true(!outcome.changed && outcome.done);
 }

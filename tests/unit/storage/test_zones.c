@@ -16,15 +16,15 @@ static struct store_identity id;
 static struct cluster_observation sight;
 static struct balance_view view;
 static struct admin_result outcome;
-static node_set dead;
+static struct node_set dead;
 static const char *preferred_zone = "";
 
 static void observe(void)
 {
-    node_set known = store_identity_known(&id);
-    sight = (struct cluster_observation){.alive = known & ~dead,
-                                         .in_place = known & ~dead,
-                                         .dead = known & dead,
+    struct node_set known = store_identity_known(&id);
+    sight = (struct cluster_observation){.alive = node_set_minus(known, dead),
+                                         .in_place = node_set_minus(known, dead),
+                                         .dead = node_set_intersect(known, dead),
                                          .has_propagated = true};
 }
 
@@ -50,7 +50,7 @@ static void form(const char *zones)
                                  .n_data_groups = PLACE_DATA_GROUPS_DEFAULT,
                                  .level = STORE_ZONE_LEVEL};
     view = (struct balance_view){0};
-    dead = 0;
+    dead = NODE_SET_EMPTY;
     for (uint32_t i = 0; i < id.n_nodes; i++)
         id.nodes[i].id = i + 1;
     for (uint32_t i = 0; i < id.n_nodes; i++)
@@ -59,8 +59,9 @@ static void form(const char *zones)
 
 static void fill_view(void)
 {
-    view.nodes = store_identity_serving(&id) & ~dead & ~id.roster.leaving;
-    view.is_calm = !(store_identity_holding(&id) & ~view.nodes);
+    view.nodes =
+        node_set_minus(node_set_minus(store_identity_serving(&id), dead), id.roster.leaving);
+    view.is_calm = node_set_is_subset(store_identity_holding(&id), view.nodes);
     view.n_groups = 1 + id.n_data_groups;
     view.preferred_zone = zone_members(&id, preferred_zone);
     zone_map_init(&view.zones, &id);
@@ -106,17 +107,18 @@ static void settle(void)
     expect_round_trip();
 }
 
-static bool survives(node_set lost)
+static bool survives(struct node_set lost)
 {
-    bool all = node_set_is_majority(~lost, store_identity_counted(&id));
+    struct node_set rest = node_set_minus(store_identity_known(&id), lost);
+    bool all = node_set_is_majority(rest, store_identity_counted(&id));
     for (uint32_t i = 0; i <= id.n_data_groups; i++)
-        all = all && node_set_is_majority(~lost, id.roster.holders[i]);
+        all = all && node_set_is_majority(rest, id.roster.holders[i]);
     return all;
 }
 
 static void expect_best_layout(uint32_t factor)
 {
-    node_set known = store_identity_known(&id);
+    struct node_set known = store_identity_known(&id);
     for (uint32_t i = 1; i <= id.n_data_groups; i++)
         assert_int_equal(node_set_count(id.roster.holders[i]), factor);
     for (uint32_t a = 0; (a = node_set_next(known, a));) {
@@ -125,7 +127,7 @@ static void expect_best_layout(uint32_t factor)
         for (uint32_t b = 0; (b = node_set_next(known, b));) {
             bool is_pair = a != b;
             if (factor == PLACE_REPLICAS_MAX || !is_pair)
-                assert_true(survives(node_set_of(a) | node_set_of(b)));
+                assert_true(survives(node_set_with(node_set_of(a), b)));
         }
     }
 }
@@ -148,9 +150,9 @@ static void test_drawn_layouts(void **state)
         expect_best_layout(n >= 5 ? 5 : 3);
 
         /* A zone is dead for so long that its replicas are rebuilt, and then it returns. */
-        dead = survives(zone_members(&id, "a")) ? zone_members(&id, "a") : 0;
+        dead = survives(zone_members(&id, "a")) ? zone_members(&id, "a") : NODE_SET_EMPTY;
         settle();
-        dead = 0;
+        dead = NODE_SET_EMPTY;
         settle();
         expect_best_layout(n >= 5 ? 5 : 3);
 
@@ -176,7 +178,7 @@ static void test_system_group(void **state)
     form("aaabc");
     settle();
     assert_int_equal(node_set_count(id.roster.holders[0]), 3);
-    assert_true(store_identity_counted(&id) == id.roster.holders[0]);
+    assert_true(node_set_equal(store_identity_counted(&id), id.roster.holders[0]));
 }
 
 static void test_preferred_zone(void **state)
@@ -200,7 +202,7 @@ static void test_reduction_waits_for_a_zone(void **state)
     assert_int_equal(command(ADMIN_SET_REPLICATION, 5, ""), 0);
     settle();
     assert_int_equal(command(ADMIN_SET_REPLICATION, 3, ""), 0);
-    sight.in_place &= ~node_set_of(5);
+    node_set_remove(&sight.in_place, 5);
     membership_next_step(&id, &sight, &outcome);
     assert_false(outcome.changed);
 }

@@ -154,7 +154,7 @@ static int refuse_old_lock(struct task *task, struct rpc *rpc, const struct rpc_
                               .cls = RPC_STATEMENT,
                               .msg = in->msg,
                               .msg_len = OLD_OWNER_BYTES};
-    for (unlock.to = 1; unlock.to <= STORE_NODES_MAX; unlock.to++)
+    for (unlock.to = 1; unlock.to <= NODE_MASK_MAX; unlock.to++)
         if (rpc_version_of(rpc, unlock.to).level == 1)
             (void)rpc_send(task_core(task), rpc, &unlock); /* he asks again, and so does this */
     return task_sleep(task, OLD_LOCK_NS, err);
