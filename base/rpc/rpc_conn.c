@@ -498,7 +498,8 @@ static int serve_frames(struct task *task, struct rpc_conn *conn, struct err *er
             free(owned);
             break;
         }
-        if (conn->bearer && rpc_guard_frame(conn, &h, err)) {
+        if (rpc_check_generation(conn->rc->rpc, conn->remote, conn->generation, err) ||
+            (conn->bearer && rpc_guard_frame(conn, &h, err))) {
             free(owned);
             return err->code;
         }
@@ -519,6 +520,7 @@ static void own_hello(struct rpc *rpc, struct rpc_conn *conn, struct rpc_hello *
                               .core = conn->rc->core->index,
                               .version = RPC_VERSION,
                               .is = rpc->config.version};
+    out->generation = rpc_generation_of(rpc, out->self);
     store_le64(out->cluster_id, atomic_load(&rpc->cluster_lo));
     store_le64(out->cluster_id + 8, atomic_load(&rpc->cluster_hi));
 }
@@ -544,7 +546,9 @@ static int check_hello(struct rpc *rpc, const struct rpc_hello *mine,
         return err_set(err, ERR_PROTOCOL_VIOLATION,
                        "node %u runs a version of Cairn that is too old for this cluster",
                        theirs->self);
-    return 0;
+    if (is_zero_cluster(mine->cluster_id) || is_zero_cluster(theirs->cluster_id))
+        return 0;
+    return rpc_check_generation(rpc, theirs->self, theirs->generation, err);
 }
 
 static void send_hello(struct rpc_conn *conn, enum rpc_kind kind, const struct rpc_hello *hello,
@@ -596,6 +600,8 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
     own_hello(conn->rc->rpc, conn, &mine);
     send_hello(conn, RPC_HELLO, &mine, NULL);
     int rc = read_hello(task, conn, &theirs, err);
+    if (rc == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE) /* The peer's rpc_check_generation failed. */
+        rpc_set_superseded(conn->rc->rpc);
     if (!rc)
         rc = rpc_guard_judge(conn, &theirs, err);
     if (!rc)
@@ -607,6 +613,7 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
                      conn->port, theirs.self, conn->remote);
     if (!rc) {
         conn->remote = theirs.self;
+        conn->generation = theirs.generation;
         conn->takes_parts = theirs.is.level >= RPC_PART_LEVEL;
         rpc_version_note(conn->rc->rpc, &theirs);
     }
@@ -743,9 +750,10 @@ static void adopt_conn(struct task *task, void *arg)
     }
     struct rpc_conn *conn = make_conn(rc, a->hello.cls, false);
     conn->remote = a->hello.self;
+    conn->generation = a->hello.generation;
     conn->takes_parts = a->hello.is.level >= RPC_PART_LEVEL;
     conn->sock = a->sock;
-    conn->bearer = rpc_guard_bearer(conn);
+    rpc_guard_set_bearer(conn);
     conn->in = mem_alloc(RPC_READ_BYTES);
     conn->fiber =
         task_spawn(rc->core, rpc_task_class(conn->cls), "rpc_accepted", run_accepted, conn);

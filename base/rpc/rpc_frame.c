@@ -76,6 +76,7 @@ void rpc_hello_store(struct buf *out, const struct rpc_hello *hello)
     buf_put_u8(out, hello->cls);
     buf_put_le32(out, hello->is.level);
     buf_put_le64(out, hello->is.build);
+    buf_put_le32(out, hello->generation);
 }
 
 /* Longer hellos of later versions are fine: what is behind is not ours to read. */
@@ -97,6 +98,7 @@ bool rpc_hello_load(const uint8_t *at, size_t len, struct rpc_hello *out)
         out->is.level = buf_take_le32(&r);
         out->is.build = buf_take_le64(&r);
     }
+    out->generation = buf_reader_left(&r) >= 4 ? buf_take_le32(&r) : 0;
     return !r.bad && out->cls < RPC_CLASS_COUNT;
 }
 

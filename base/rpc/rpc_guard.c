@@ -14,7 +14,8 @@ void rpc_guard_set(struct rpc *rpc, const struct rpc_guard *guard)
     rpc->guard = guard;
 }
 
-void rpc_guard_uri(const uint8_t cluster_id[16], node_id id, char out[RPC_URI_BYTES])
+void rpc_guard_uri(const uint8_t cluster_id[16], node_id id, uint32_t generation,
+                   char out[RPC_URI_BYTES])
 {
     if (id)
         snprintf(out, RPC_URI_BYTES, "cairn:%016llx%016llx/node/%u",
@@ -22,6 +23,8 @@ void rpc_guard_uri(const uint8_t cluster_id[16], node_id id, char out[RPC_URI_BY
                  (unsigned long long)load_be64(cluster_id + 8), id);
     else
         snprintf(out, RPC_URI_BYTES, "%s", any_node);
+    if (generation)
+        snprintf(out + strlen(out), RPC_URI_BYTES - strlen(out), ".%u", generation);
 }
 
 /* ---- the TLS handshake, before the hello message ---- */
@@ -112,7 +115,7 @@ static bool certificate_matches_hello(const struct rpc_conn *conn, const char *u
 {
     char claimed[RPC_URI_BYTES];
     if (strstr(uri, "/node/")) {
-        rpc_guard_uri(theirs->cluster_id, theirs->self, claimed);
+        rpc_guard_uri(theirs->cluster_id, theirs->self, theirs->generation, claimed);
         return !theirs->self || strcmp(uri, claimed) == 0;
     }
     if (conn->dialled)
@@ -151,27 +154,25 @@ int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
 
 /* ---- established connections ---- */
 
-void rpc_guard_set_gone(struct rpc *rpc, uint64_t nodes)
-{
-    atomic_store(&rpc->gone, nodes);
-}
-
-node_id rpc_guard_bearer(const struct rpc_conn *conn)
+void rpc_guard_set_bearer(struct rpc_conn *conn)
 {
     struct tls_connection_info facts = {0};
+    char *end = NULL;
     if (!conn->rc->rpc->guard)
-        return 0;
+        return;
     if (tls_is_on(conn->sock))
         tls_describe(conn->sock, &facts);
     const char *number = strstr(facts.peer_uri, "/node/");
-    return number ? (node_id)strtoul(number + strlen("/node/"), NULL, 10) : conn->remote;
+    conn->bearer = number ? (node_id)strtoul(number + strlen("/node/"), &end, 10) : conn->remote;
+    conn->bearer_generation = !number       ? conn->generation
+                              : *end == '.' ? (uint32_t)strtoul(end + 1, NULL, 10)
+                                            : 0;
 }
 
 int rpc_guard_frame(const struct rpc_conn *conn, const struct rpc_header *header, struct err *err)
 {
     const struct rpc_guard *guard = conn->rc->rpc->guard;
-    uint64_t gone = atomic_load(&conn->rc->rpc->gone);
-    bool is_gone = conn->bearer <= 64 && gone >> (conn->bearer - 1) & 1;
+    bool is_gone = rpc_holder_is_removed(conn->rc->rpc, conn->bearer, conn->bearer_generation);
     if (!is_gone || header->method == guard->for_gone[0] || header->method == guard->for_gone[1])
         return 0;
     return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "node %u has left the cluster",

@@ -3,7 +3,7 @@
  * With a guard, both sides present a certificate from a trusted certificate authority. The identity
  * that a peer claims in its hello message is accepted only if its certificate (cert.h) supports it:
  *
- *     certificate with a node URI    the hello has the same cluster and node ID, or says
+ *     certificate with a node URI    the hello has the same cluster, node and generation, or says
  *                                    that the node is starting
  *     other, from a known node       it names the host at which that node is known
  *     other, from a new node         it has the URI cairn:node, or names a host in `addresses`
@@ -40,15 +40,13 @@ struct rpc_guard {
 /* Makes `rpc` authenticate its peers as `guard` specifies. Call this before rpc_listen. `guard`
  * must stay valid until after rpc_stop. */
 void rpc_guard_set(struct rpc *rpc, const struct rpc_guard *guard);
-/* Sets the bit mask of removed nodes, in which node 1 is the lowest bit. May be called on any core.
- */
-void rpc_guard_set_gone(struct rpc *rpc, uint64_t nodes);
 /* Closes all connections whose peer certificate is now revoked. Call this after revoking one. */
 void rpc_guard_close_revoked(struct task *task, struct rpc *rpc);
 
 enum { RPC_URI_BYTES = 64 };
 /* Writes the URI that identifies a node in its certificate. `id` is 0 for a node without an ID yet.
  */
-void rpc_guard_uri(const uint8_t cluster_id[16], node_id id, char out[RPC_URI_BYTES]);
+void rpc_guard_uri(const uint8_t cluster_id[16], node_id id, uint32_t generation,
+                   char out[RPC_URI_BYTES]);
 
 #endif

@@ -24,6 +24,7 @@
 #include "base/lock.h"
 #include "base/metric.h"
 #include "base/rpc/rpc.h"
+#include "base/rpc/rpc_generation.h"
 #include "base/runtime/log.h"
 #include "base/runtime/sync.h"
 
@@ -84,6 +85,7 @@ struct rpc_hello {
     uint32_t core;
     uint32_t version;
     struct rpc_version is; /* behind what level 1 programs say and read */
+    uint32_t generation;   /* Of `self`. Programs before level 11 do not send it. */
 };
 
 enum rpc_state { RPC_DIALLING, RPC_UP, RPC_BROKEN };
@@ -106,6 +108,7 @@ struct rpc_conn {
     bool is_stranger; /* it is in rc->strangers */
     node_id remote;
     node_id bearer; /* of an accepted one, with a guard: by its certificate, or else its hello */
+    uint32_t generation, bearer_generation; /* Of `remote` and of `bearer`. */
     char host[RPC_HOST_MAX];
     uint16_t port;
     struct buf out; /* frames of this turn */
@@ -178,7 +181,9 @@ struct rpc {
     _Atomic uint32_t self;
     _Atomic uint64_t cluster_lo, cluster_hi;
     _Atomic uint32_t level_min;
-    _Atomic uint64_t gone;
+    /* By node number: twice the generation of its latest holder, plus 1 if that was removed. */
+    _Atomic uint32_t holders[RPC_NODES_MAX + 1];
+    _Atomic bool is_superseded;
     _Atomic mono_ns claimed_at;
     struct rpc_method methods[RPC_METHOD_MAX];
     struct rpc_core **cores;
@@ -250,7 +255,7 @@ MUST_CHECK int rpc_guard_accept(struct task *task, struct rpc_conn *conn, bool *
                                 struct err *err);
 MUST_CHECK int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
                                struct err *err);
-node_id rpc_guard_bearer(const struct rpc_conn *conn);
+void rpc_guard_set_bearer(struct rpc_conn *conn);
 /* Of a connection that has a bearer. */
 MUST_CHECK int rpc_guard_frame(const struct rpc_conn *conn, const struct rpc_header *header,
                                struct err *err);

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "base/rpc/rpc_generation.h"
 #include "base/runtime/stall.h"
 #include "executor/remote.h"
 #include "server/http/http.h"
@@ -31,6 +32,7 @@
 #include "storage/placement/join_list.h"
 #include "storage/placement/quorum_recovery.h"
 #include "storage/tablet/store_dir.h"
+#include "storage/tablet/store_generation.h"
 #include "storage/txn/kv_node.h"
 
 #define MS UINT64_C(1000000)
@@ -400,14 +402,16 @@ static int open_store(struct task *task, struct node *node, struct err *err)
 
 static bool has_left(const struct node *node)
 {
-    return !node_set_has(store_nodes(node->store), store_node_id(node->store));
+    return rpc_is_superseded(node->rpc) ||
+           !node_set_has(store_nodes(node->store), store_node_id(node->store));
 }
 
 /* A node that joins serves once it has its copies and the others know it. */
 static int wait_to_serve(struct task *task, struct node *node, struct err *err)
 {
     uint32_t self = store_node_id(node->store);
-    for (uint32_t turn = 1; !node_set_has(store_nodes_serving(node->store), self); turn++) {
+    for (uint32_t turn = 1; has_left(node) || !node_set_has(store_nodes_serving(node->store), self);
+         turn++) {
         if (has_left(node)) {
             node->failed_for_good = true;
             err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -446,11 +450,28 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
     }
 }
 
+/* A node with a reused number, or one above 64, could repeat IDs that other nodes have assigned
+ * (membership.md, M13). By now its hybrid logical clock has caught up with the cluster's, and the
+ * wait covers the offset of its wall clock. */
+static int skip_foreign_ids(struct task *task, struct node *node, struct err *err)
+{
+    uint32_t self = store_node_id(node->store);
+    if (self > NODE_MASK_MAX || store_generation(node->store, self)) {
+        if (task_sleep(task, (uint64_t)node->sql.defaults->s.max_clock_offset_ms * MS, err))
+            return err->code;
+        row_id_buckets_skip(node->sql.row_ids, store_hlc(node->store));
+    }
+    session_txids_start(&node->sql);
+    return 0;
+}
+
 static int open_catalog(struct task *task, struct node *node, struct err *err)
 {
     int rc = load_catalog(task, node, err);
     if (!rc)
         rc = wait_to_serve(task, node, err); /* by now it has heard from the others */
+    if (!rc)
+        rc = skip_foreign_ids(task, node, err);
     if (rc)
         return rc;
     ddl_node_start(&node->sql, task->core);

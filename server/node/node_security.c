@@ -257,7 +257,8 @@ int security_name(struct task *task, struct node *node, struct err *err)
     char uri[RPC_URI_BYTES];
     if (!node->security)
         return 0;
-    rpc_guard_uri(node->dir->identity.cluster_id, node->dir->identity.node_id, uri);
+    const struct store_identity *id = &node->dir->identity;
+    rpc_guard_uri(id->cluster_id, id->node_id, store_identity_generation(id), uri);
     return credentials_name(task, node->security->login.credentials, uri, err);
 }
 

@@ -431,7 +431,7 @@ int credentials_open(struct task *task, const struct credentials_config *config,
     c->tls = tls_create(find_token, c);
     snprintf(c->dir, sizeof c->dir, "%s%s", config->certs ? config->certs : config->store,
              config->certs ? "" : "/certs");
-    rpc_guard_uri(NULL, 0, c->uri);
+    rpc_guard_uri(NULL, 0, 0, c->uri);
     config->local->host_name(machine, sizeof machine);
     buf_printf(&c->hosts, "localhost,127.0.0.1,::1,%s,%s", machine, config->hosts);
     if (config->token)

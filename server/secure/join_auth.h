@@ -31,7 +31,7 @@ struct admission {
     struct token token;
     /* For each address in `list`, the reason why this node is still waiting for the node there, or
      * "" if it is not. */
-    char why[NODE_MASK_MAX][JOIN_AUTH_REASON_MAX];
+    char why[STORE_NODES_MAX][JOIN_AUTH_REASON_MAX];
     /* True if another node already has a certificate and does not accept the token. */
     bool met_cluster;
     bool made_authority;

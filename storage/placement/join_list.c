@@ -30,9 +30,9 @@ int join_address_split(const char *address, char *host, size_t host_size, uint16
 /* Puts one address in its place. */
 static int insert_address(struct join_list *list, const char *address, struct err *err)
 {
-    if (list->count == NODE_MASK_MAX)
+    if (list->count == STORE_NODES_MAX)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "more than %d addresses to join",
-                       NODE_MASK_MAX);
+                       STORE_NODES_MAX);
     uint32_t at = list->count;
     for (; at > 0; at--) {
         int c = strcmp(list->addresses[at - 1], address);

@@ -14,7 +14,7 @@
 
 struct join_list {
     uint32_t count;
-    char addresses[NODE_MASK_MAX][STORE_ADDRESS_MAX]; /* ascending */
+    char addresses[STORE_NODES_MAX][STORE_ADDRESS_MAX]; /* ascending */
 };
 
 /* "host:port,host:port"; spaces around addresses are ignored. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/placement/node_number.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/zone_map.h"
 
@@ -175,7 +176,7 @@ enum node_state { INACTIVE, SPARE, VOTING, GONE };
 
 /* Moves the lowest-numbered node in `nodes` to the state `to`. Returns false if the set is empty.
  */
-static bool set_node_state(struct store_roster *r, struct node_set nodes, enum node_state to,
+static bool set_node_state(struct store_identity *id, struct node_set nodes, enum node_state to,
                            struct admin_result *out)
 {
     static const char *const words[] = {[INACTIVE] =
@@ -183,7 +184,10 @@ static bool set_node_state(struct store_roster *r, struct node_set nodes, enum n
                                         [SPARE] = "is a spare node: it serves but does not vote",
                                         [VOTING] = "is a voting node: it has all its replicas",
                                         [GONE] = "has left"};
+    struct store_roster *r = &id->roster;
     uint32_t node = node_set_next(nodes, 0);
+    if (node && to == GONE && id->level >= STORE_REUSE_LEVEL)
+        id->nodes[node - 1].removed_version = r->version + 1;
     node_set_remove(&r->aside, node);
     node_set_remove(&r->spare, node);
     if (to != VOTING)
@@ -198,9 +202,10 @@ static bool revoke_vote(struct store_identity *id, struct node_set nodes, struct
 {
     struct store_roster *r = &id->roster;
     return set_node_state(
-               r, node_set_minus(node_set_intersect(nodes, r->leaving), store_identity_holding(id)),
+               id,
+               node_set_minus(node_set_intersect(nodes, r->leaving), store_identity_holding(id)),
                INACTIVE, out) ||
-           set_node_state(r, nodes, SPARE, out);
+           set_node_state(id, nodes, SPARE, out);
 }
 
 /* Changes the state of at most one node, with the goal that exactly the nodes with replicas vote.
@@ -222,16 +227,17 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
     if (!node_set_is_subset(needless, sight->alive))
         return is_settled(id, sight) &&
                revoke_vote(id, node_set_minus(needless, sight->alive), out);
-    if (set_node_state(r, node_set_minus(node_set_intersect(sight->in_place, wanted), counted),
+    if (set_node_state(id, node_set_minus(node_set_intersect(sight->in_place, wanted), counted),
                        VOTING, out) ||
-        set_node_state(r, node_set_minus(node_set_intersect(sight->in_place, r->aside), r->leaving),
+        set_node_state(id,
+                       node_set_minus(node_set_intersect(sight->in_place, r->aside), r->leaving),
                        SPARE, out))
         return true;
     struct node_set going = node_set_minus(r->leaving, store_identity_holding(id));
     return is_settled(id, sight) &&
            (revoke_vote(id, needless, out) ||
-            set_node_state(r, node_set_intersect(going, r->spare), INACTIVE, out) ||
-            set_node_state(r, node_set_intersect(going, r->aside), GONE, out));
+            set_node_state(id, node_set_intersect(going, r->spare), INACTIVE, out) ||
+            set_node_state(id, node_set_intersect(going, r->aside), GONE, out));
 }
 
 static bool open_groups(struct store_identity *id, const struct cluster_observation *sight,
@@ -289,10 +295,17 @@ void membership_next_step(struct store_identity *id, const struct cluster_observ
 static bool keeps_joining(const struct store_identity *id, const char *address)
 {
     enum { IN_A_ROW = 5 };
-    uint32_t n = 0;
-    while (n < id->n_nodes - id->roster.n_founders &&
-           strcmp(id->nodes[id->n_nodes - 1 - n].rpc, address) == 0)
-        n++;
+    uint32_t n = 0, other = 0;
+    struct node_set same = NODE_SET_EMPTY;
+    for (uint32_t node = 1; node <= id->n_nodes; node++) {
+        bool is_founder = node <= id->roster.n_founders && !id->nodes[node - 1].generation;
+        if (!is_founder && strcmp(id->nodes[node - 1].rpc, address) == 0)
+            node_set_add(&same, node);
+        else if (!other || node_joined_before(id, other, node))
+            other = node;
+    }
+    for (uint32_t node = 0; (node = node_set_next(same, node));)
+        n += !other || node_joined_before(id, other, node);
     return n >= IN_A_ROW;
 }
 
@@ -312,13 +325,9 @@ static int admit(struct store_identity *id, const struct cluster_observation *si
             return 0;
         node_set_add(&before, node);
     }
-    if (id->n_nodes == NODE_MASK_MAX) {
-        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                "all %d node numbers of this cluster have been used", NODE_MASK_MAX);
-        return err_hint(
-            err,
-            "The numbers of removed nodes are not reused. Restore a backup into a new cluster.");
-    }
+    uint32_t number;
+    if (node_number_choose(id, &number, err))
+        return err->code;
     if (sight->joined_lately && keeps_joining(id, order->node.rpc))
         return err_set(
             err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -330,13 +339,11 @@ static int admit(struct store_identity *id, const struct cluster_observation *si
         memcpy(id->nodes[node_set_next(known, 0) - 1].rpc, order->dialled, STORE_ADDRESS_MAX);
         before = NODE_SET_EMPTY;
     }
-    append_text(out, "node %u joins at %s", id->n_nodes + 1, order->node.rpc);
+    append_text(out, "node %u joins at %s", number, order->node.rpc);
     if (!node_set_is_empty(before))
         append_text(out, ", replacing node %u", out->node);
-    id->nodes[id->n_nodes] = order->node;
-    out->node = id->nodes[id->n_nodes].id = id->n_nodes + 1;
-    id->n_nodes++;
-    node_set_add(&id->roster.aside, out->node);
+    node_number_assign(id, number, &order->node);
+    out->node = number;
     id->roster.leaving = node_set_union(id->roster.leaving, before);
     out->changed = true;
     return 0;
@@ -459,12 +466,13 @@ static int recommission(struct store_identity *id, const struct cluster_observat
                         struct admin_result *out, struct err *err)
 {
     struct store_node *node = &id->nodes[out->node - 1];
-    for (uint32_t i = node->id; i < id->n_nodes; i++) {
+    for (uint32_t i = 0; i < id->n_nodes; i++) {
         /* The old node and the new one at its address can briefly both appear alive, because a node
          * counts as alive for a short time after its last heartbeat. The old node is back only if
          * the new one is down. */
         bool is_back = node_set_has(sight->alive, node->id) && !node_set_has(sight->alive, i + 1);
-        if (is_back || strcmp(id->nodes[i].rpc, node->rpc) != 0)
+        if (is_back || !node_joined_before(id, node->id, i + 1) ||
+            strcmp(id->nodes[i].rpc, node->rpc) != 0)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "node %u is down, and node %u has since joined at its address", node->id, i + 1);

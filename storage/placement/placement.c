@@ -9,7 +9,7 @@
 #include "base/arena.h"
 #include "base/crypto/tls.h"
 #include "base/mem.h"
-#include "base/rpc/rpc_guard.h"
+#include "base/rpc/rpc_generation.h"
 #include "base/runtime/core.h"
 #include "base/runtime/env.h"
 #include "base/runtime/log.h"
@@ -305,7 +305,7 @@ static int take_welcome(struct task *task, struct placement *p, const struct rpc
                 id->nodes[outcome.node - 1].nonce != p->nonce))
         rc = err_set(err, ERR_PROTOCOL_VIOLATION, "this node is not in the cluster membership");
     id->node_id = outcome.node;
-    id->boot_epoch = 0;
+    id->boot_epoch = rc ? 0 : store_epoch_base(store_identity_generation(id));
     if (!rc)
         rc = store_dir_update(task, p->config.dir, take_offer, id, err);
     if (!rc && p->config.log)
@@ -496,7 +496,7 @@ int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
     p->runtime = task_core(task)->runtime;
     p->started_at = env_mono_ns(task->env);
     int rc = p->config.dir->has_identity ? adopt_identity(task, p, err) : 0;
-    struct bootstrap_stand *stands = mem_zalloc(NODE_MASK_MAX, sizeof *stands);
+    struct bootstrap_stand *stands = mem_zalloc(STORE_NODES_MAX, sizeof *stands);
     uint64_t wait_ms = WAIT_MS_MIN, complain_at = env_mono_ns(task->env) + COMPLAIN_MS * MS;
     bool done = false;
     while (!rc) {
@@ -514,7 +514,7 @@ int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
         if (stands[i].nonce != p->nonce &&
             memcmp(stands[i].cluster_id, p->config.dir->identity.cluster_id, 16) == 0)
             node_set_add(&p->met, stands[i].node_id);
-    memset(p->missing, 0, NODE_MASK_MAX * sizeof *p->missing);
+    memset(p->missing, 0, STORE_NODES_MAX * sizeof *p->missing);
     free(stands);
     return rc;
 }
@@ -593,10 +593,11 @@ static int tell_rpc(struct placement *p, struct err *err)
         int rc = join_address_split(id->nodes[i].rpc, host, sizeof host, &port, err);
         if (rc)
             return rc;
+        rpc_set_holder(p->config.rpc, i + 1, id->nodes[i].generation,
+                       node_set_has(id->roster.gone, i + 1));
         if (strcmp(id->nodes[i].rpc, id->nodes[id->node_id - 1].rpc) != 0) /* nor a predecessor */
             rpc_peer_set(p->config.rpc, id->nodes[i].id, host, port);
     }
-    rpc_guard_set_gone(p->config.rpc, node_set_to_mask(id->roster.gone));
     rpc_set_level_min(p->config.rpc,
                       id->level || id->roster.version ? store_identity_level(id) : 0);
     return 0;
@@ -791,7 +792,7 @@ int placement_create(const struct placement_config *config, struct placement **o
     if (!p)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     p->config = *config;
-    p->missing = mem_zalloc(NODE_MASK_MAX, sizeof *p->missing);
+    p->missing = mem_zalloc(STORE_NODES_MAX, sizeof *p->missing);
     if (!p->config.n_data_groups)
         p->config.n_data_groups = PLACE_DATA_GROUPS_DEFAULT;
     snprintf(p->rpc, sizeof p->rpc, "%s", config->rpc_address ? config->rpc_address : "");

@@ -195,12 +195,14 @@ bool group_act(struct group *group)
 
 /* ---- life ---- */
 
-void group_conf_make(struct node_set voters, struct raft_conf *conf)
+void group_conf_make(const struct store *store, struct node_set voters, struct raft_conf *conf)
 {
     memset(conf, 0, sizeof *conf);
     for (uint32_t node = 0; (node = node_set_next(voters, node));) {
-        struct raft_member member = {
-            .replica_id = node, .node_id = node, .generation = 1, .roles = RAFT_VOTER};
+        struct raft_member member = {.replica_id = store_replica_id(store, node),
+                                     .node_id = node,
+                                     .generation = 1,
+                                     .roles = RAFT_VOTER};
         bool fits = raft_conf_put(conf, member);
         assert(fits);
         (void)fits;
@@ -218,7 +220,9 @@ struct node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles)
 
 void group_conf_set(struct group *group, const struct raft_conf *conf)
 {
-    bool changing = !node_set_is_empty(group_conf_nodes(conf, RAFT_VOTER_OUTGOING | RAFT_LEARNER));
+    bool changing =
+        !node_set_is_empty(group_conf_nodes(conf, RAFT_VOTER_OUTGOING | RAFT_LEARNER)) ||
+        group_conf_is_outdated(group->store, conf);
     group->conf = *conf;
     node_set_store(&group->route->settled,
                    changing ? NODE_SET_EMPTY : group_conf_nodes(conf, RAFT_VOTER));
@@ -250,7 +254,7 @@ int group_open(struct task *task, struct store_core *sc, struct store_route_entr
     group_chunks_init(&group->chunks);
     state_map_init(&group->state);
     struct raft_conf first;
-    group_conf_make(place_nodes_of(&route->config), &first);
+    group_conf_initial(group, &first);
     group_conf_set(group, &first);
     const struct store_config *config = &group->store->config;
     group->machine = config->machine->create(config->machine_factory, group);
@@ -455,7 +459,8 @@ int group_transfer(struct task *task, struct group *group, uint32_t to_node, boo
         return 0;
     }
     raft_term term = group->term;
-    struct raft_event event = {.kind = RAFT_EV_TRANSFER, .peer = to_node};
+    struct raft_event event = {.kind = RAFT_EV_TRANSFER,
+                               .peer = store_replica_id(group->store, to_node)};
     group_step(group, &event);
     mono_ns until = env_mono_ns(group->store->env) + GROUP_TRANSFER_MS * UINT64_C(1000000);
     int rc = 0;

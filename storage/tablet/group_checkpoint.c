@@ -425,7 +425,7 @@ static void fill_raft_config(const struct group *group, struct raft_config *conf
 {
     const struct store *store = group->store;
     *config = (struct raft_config){.group_id = group->id,
-                                   .replica_id = store->node,
+                                   .replica_id = store_replica_id(store, store->node),
                                    .generation = 1,
                                    .node_id = store->node,
                                    .boot_epoch = store_boot_epoch(store),
@@ -615,11 +615,12 @@ static int go_on_alone(struct task *task, struct group *group, struct recovered 
             raft_conf_decode(e->bytes, e->size_bytes, &conf, &len, err))
             return err->code;
     }
-    if (node_set_equal(group_conf_nodes(&conf, RAFT_VOTER | RAFT_VOTER_OUTGOING), self))
+    if (node_set_equal(group_conf_nodes(&conf, RAFT_VOTER | RAFT_VOTER_OUTGOING), self) &&
+        !group_conf_is_outdated(group->store, &conf))
         return 0;
     uint8_t bytes[RAFT_CONF_ENCODED_MAX];
     raft_term term = rec->count ? rec->entries[rec->count - 1]->term : group->checkpoint_term;
-    group_conf_make(self, &conf);
+    group_conf_make(group->store, self, &conf);
     conf.index = group->checkpoint + rec->count + 1;
     len = raft_conf_encode(&conf, bytes);
     struct raft_entry *entry = raft_entry_create(RAFT_ENTRY_CONF, bytes, (uint32_t)len);

@@ -25,6 +25,7 @@
 
 #include "storage/tablet/group_chunk.h"
 #include "storage/tablet/state_map.h"
+#include "storage/tablet/store_generation.h"
 #include "storage/tablet/store_int.h"
 
 enum {
@@ -205,7 +206,7 @@ void group_spawned_end(struct group *group);
 void group_pause(struct task *task, struct group *group, uint64_t ms);
 
 /* A configuration of these voters; the nodes that have one of these roles. */
-void group_conf_make(struct node_set voters, struct raft_conf *conf);
+void group_conf_make(const struct store *store, struct node_set voters, struct raft_conf *conf);
 struct node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles);
 /* The state has come to this configuration. */
 void group_conf_set(struct group *group, const struct raft_conf *conf);

@@ -54,7 +54,8 @@ static bool may_take_leadership(const struct group *group, uint32_t node)
 {
     const struct store *store = group->store;
     return node != store->node && store_node_alive(store, node) &&
-           !store_node_drains(store, node) && raft_conf_is_voter(raft_conf_of(group->raft), node);
+           !store_node_drains(store, node) &&
+           raft_conf_is_voter(raft_conf_of(group->raft), store_replica_id(store, node));
 }
 
 void group_follow_advice(struct task *task, struct group *group, uint32_t target, uint32_t lull_ms,
@@ -99,7 +100,7 @@ void group_steer(struct group *group)
         group->heir_tries = 0;
         return;
     }
-    group_conf_make(holders, &goal);
+    group_conf_make(store, holders, &goal);
     enum raft_change step = raft_change_next(group->raft, &goal, store_now_us(store), &next);
     if (step != RAFT_CHANGE_DONE)
         group_wake_up(group);

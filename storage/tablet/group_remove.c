@@ -26,7 +26,8 @@ static bool is_idle(const struct group *group)
 static bool is_needed(const struct group *group)
 {
     return group->leader_node &&
-           raft_conf_is_voter(raft_conf_of(group->raft), group->store->node) &&
+           raft_conf_is_voter(raft_conf_of(group->raft),
+                              store_replica_id(group->store, group->store->node)) &&
            !store_has_bug(group->store, STORE_BUG_SHED_EARLY);
 }
 
@@ -100,7 +101,7 @@ bool group_discard(struct task *task, struct group *group)
     raft_status(group->raft, &status);
     bool knows_end = status.quarantine == RAFT_HEALTHY;
     /* Use the group's initial configuration, which is the one that belongs to an empty log. */
-    group_conf_make(place_nodes_of(&group->route->config), &conf);
+    group_conf_initial(group, &conf);
     bool is_empty = empty_replica(task, group, &conf, knows_end ? status.last : 0,
                                   knows_end ? status.last_term : 0);
     if (is_empty && store->log)
@@ -118,7 +119,7 @@ void group_shed(struct task *task, struct group *group, struct node_set holders)
         return;
     /* This node is not in the configuration, so the replica runs no election timer and sends no
      * messages. */
-    group_conf_make(holders, &conf);
+    group_conf_make(store, holders, &conf);
     if (empty_replica(task, group, &conf, 0, 0) && store->log)
         log_event(store->log, LOG_INFO, "copy_removed", LOG_U64("group", group->id));
 }

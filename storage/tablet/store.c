@@ -85,6 +85,7 @@ static int open_groups(struct task *task, struct store *store, struct err *err)
     for (size_t i = 0; i < config->n_groups; i++)
         node_set_store(&store->routes[i].holders, place_nodes_of(&store->routes[i].config));
     store->n_routes = (uint32_t)config->n_groups;
+    store_generations_publish(store);
     store_roster_publish(store);
     return store_groups_open(task, store, 0, store->n_routes, err);
 }
@@ -244,7 +245,8 @@ int store_open(struct task *task, struct env *env, struct store_dir *take_dir,
         return rc;
     }
     struct store *store = create_store(env, take_dir, config, runtime);
-    store->first_boot = take_dir->identity.boot_epoch == 1;
+    store->first_boot = take_dir->identity.boot_epoch ==
+                        store_epoch_base(store_identity_generation(&take_dir->identity)) + 1;
     rc = open_engines(task, store, err);
     if (!rc)
         rc = open_groups(task, store, err);
@@ -427,7 +429,7 @@ static void fill_status(struct task *task, void *arg)
     uint64_t until = raft_lease_until_us(group->raft);
     out->lease_left_us = until == RAFT_NEVER ? RAFT_NEVER : until > now_us ? until - now_us : 0;
     out->state_bytes = group->state.bytes;
-    struct node_set voters = group_conf_nodes(&raft->conf, RAFT_VOTER);
+    struct node_set voters = group_conf_current_nodes(group->store, &raft->conf, RAFT_VOTER);
     out->n_replicas = store_route_list(call->route, voters, out->nodes);
     struct node_set arrived =
         node_set_intersect(voters, node_set_union(store_nodes_counted(group->store),

@@ -17,21 +17,58 @@ void store_text_put(struct buf *out, const char *text)
     buf_put_sized(out, text, strlen(text));
 }
 
+static void put_set(struct buf *out, const struct store_identity *id, struct node_set set)
+{
+    if (id->level >= STORE_REUSE_LEVEL)
+        node_set_put(out, set);
+    else
+        buf_put_le64(out, node_set_to_mask(set));
+}
+
+static struct node_set take_set(struct buf_reader *in, const struct store_identity *id)
+{
+    return id->level >= STORE_REUSE_LEVEL ? node_set_take(in)
+                                          : node_set_from_mask(buf_take_le64(in));
+}
+
+static void put_generation(struct buf *out, const struct store_node *node)
+{
+    buf_put_varint(out, node->generation);
+    buf_put_varint(out, node->first_group);
+    buf_put_varint(out, node->joined_version);
+    buf_put_varint(out, node->removed_version);
+}
+
+static uint32_t take_at_most(struct buf_reader *in, uint32_t max)
+{
+    uint64_t value = buf_take_varint(in);
+    in->bad |= value > max;
+    return (uint32_t)value;
+}
+
+static void take_generation(struct buf_reader *in, struct store_node *node)
+{
+    node->generation = take_at_most(in, STORE_GENERATION_MAX);
+    node->first_group = take_at_most(in, PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_MAX);
+    node->joined_version = take_at_most(in, UINT32_MAX);
+    node->removed_version = take_at_most(in, UINT32_MAX);
+}
+
 static void put_roster(struct buf *out, const struct store_identity *id)
 {
     buf_put_le32(out, id->roster.n_founders);
-    buf_put_le64(out, node_set_to_mask(id->roster.aside));
-    buf_put_le64(out, node_set_to_mask(id->roster.spare));
-    buf_put_le64(out, node_set_to_mask(id->roster.leaving));
-    buf_put_le64(out, node_set_to_mask(id->roster.gone));
+    put_set(out, id, id->roster.aside);
+    put_set(out, id, id->roster.spare);
+    put_set(out, id, id->roster.leaving);
+    put_set(out, id, id->roster.gone);
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        buf_put_le64(out, node_set_to_mask(id->roster.holders[i]));
+        put_set(out, id, id->roster.holders[i]);
     if (id->level < STORE_SPREAD_LEVEL)
         return;
     buf_put_le32(out, id->roster.n_added);
     buf_put_le32(out, id->roster.n_closed);
     for (uint32_t i = 0; i < id->roster.n_added; i++)
-        buf_put_le64(out, node_set_to_mask(id->roster.born[i]));
+        put_set(out, id, id->roster.born[i]);
     if (id->level >= STORE_ZONE_LEVEL)
         buf_put_u8(out, id->roster.replication_factor);
 }
@@ -66,6 +103,8 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
         buf_put_le32(out, identity->nodes[i].drained_epoch);
         if (identity->level >= STORE_ZONE_LEVEL)
             store_text_put(out, identity->nodes[i].zone);
+        if (identity->level >= STORE_REUSE_LEVEL)
+            put_generation(out, &identity->nodes[i]);
     }
     const uint8_t *body = out->data + at + IDENTITY_HEAD;
     uint32_t crc = crc32c(0, body, out->len - at - IDENTITY_HEAD);
@@ -92,7 +131,7 @@ static bool take_added(struct buf_reader *in, struct store_identity *id)
     if ((r->n_added && r->n_added >= id->n_data_groups) || r->n_closed > r->n_added)
         return false;
     for (uint32_t i = 0; i < r->n_added; i++) {
-        r->born[i] = node_set_from_mask(buf_take_le64(in));
+        r->born[i] = take_set(in, id);
         if (node_set_count(r->born[i]) != PLACE_REPLICAS ||
             !node_set_is_subset(r->born[i], node_set_upto(id->n_nodes)))
             return false;
@@ -104,14 +143,14 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
 {
     struct store_roster *r = &id->roster;
     r->n_founders = buf_take_le32(in);
-    r->aside = node_set_from_mask(buf_take_le64(in));
-    r->spare = node_set_from_mask(buf_take_le64(in));
-    r->leaving = node_set_from_mask(buf_take_le64(in));
-    r->gone = node_set_from_mask(buf_take_le64(in));
+    r->aside = take_set(in, id);
+    r->spare = take_set(in, id);
+    r->leaving = take_set(in, id);
+    r->gone = take_set(in, id);
     struct node_set named = node_set_union(node_set_union(r->aside, r->spare), r->leaving);
     bool has_zones = id->level >= STORE_ZONE_LEVEL;
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
-        r->holders[i] = node_set_from_mask(buf_take_le64(in));
+        r->holders[i] = take_set(in, id);
         named = node_set_union(named, r->holders[i]);
         if (node_set_is_empty(r->holders[i]) ||
             node_set_count(r->holders[i]) > (has_zones ? PLACE_REPLICAS_MAX : PLACE_REPLICAS))
@@ -144,7 +183,8 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
     id->level = format > 2 ? buf_take_le32(in) : 0;
     if (format > 2 ? id->level <= STORE_LEVEL_UNWRITTEN : format == 2 && !has_roster)
         return false;
-    if (id->n_nodes < 1 || id->n_nodes > NODE_MASK_MAX || id->node_id < 1 ||
+    uint32_t nodes_max = id->level >= STORE_REUSE_LEVEL ? STORE_NODES_MAX : NODE_MASK_MAX;
+    if (id->n_nodes < 1 || id->n_nodes > nodes_max || id->node_id < 1 ||
         id->node_id > id->n_nodes || complete > 1 || id->n_data_groups > PLACE_DATA_GROUPS_MAX ||
         (has_roster && !take_roster(in, id)))
         return false;
@@ -157,6 +197,8 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
         id->nodes[i].drained_epoch = has_roster ? buf_take_le32(in) : 0;
         if (has_roster && id->level >= STORE_ZONE_LEVEL)
             store_text_take(in, id->nodes[i].zone, STORE_ZONE_MAX);
+        if (has_roster && id->level >= STORE_REUSE_LEVEL)
+            take_generation(in, &id->nodes[i]);
         if (id->nodes[i].id != i + 1)
             return false;
     }
@@ -356,14 +398,14 @@ void store_dir_close(struct task *task, struct store_dir *dir)
 }
 
 /* Room for the next identity, so that a store whose disk is full can be started. */
-static int keep_reserve(struct task *task, const char *path, struct err *err)
+static int keep_reserve(struct task *task, const char *path, size_t len, struct err *err)
 {
     struct file *file;
     enum fs_result result;
     int rc = file_open(task, path, FILE_WRITE | FILE_CREATE, &result, &file, err);
     if (rc)
         return rc == ERR_DISK_FULL ? 0 : rc;
-    rc = file_allocate(task, file, RESERVE_BYTES, err);
+    rc = file_allocate(task, file, 2 * len > RESERVE_BYTES ? 2 * len : RESERVE_BYTES, err);
     file_close(task, file);
     return rc == ERR_DISK_FULL ? 0 : rc; /* next time */
 }
@@ -384,8 +426,9 @@ static int write_identity(struct task *task, const struct store_dir *dir,
         if (!rc)
             rc = file_replace(task, path, content.data, content.len, err);
     }
+    size_t len = content.len;
     buf_done(&content);
-    return rc ? rc : keep_reserve(task, reserve, err);
+    return rc ? rc : keep_reserve(task, reserve, len, err);
 }
 
 int store_dir_update(struct task *task, struct store_dir *dir,
@@ -415,5 +458,11 @@ static void raise_epoch(struct store_identity *identity, void *arg)
 
 int store_dir_boot(struct task *task, struct store_dir *dir, struct err *err)
 {
+    const struct store_identity *id = &dir->identity;
+    if (id->level >= STORE_REUSE_LEVEL && (id->boot_epoch + 1) % store_epoch_base(1) == 0) {
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a store cannot be started more than %u times",
+                store_epoch_base(1) - 1);
+        return err_hint(err, "Start with an empty directory to join as a new node.");
+    }
     return store_dir_update(task, dir, raise_epoch, NULL, err);
 }

@@ -17,7 +17,9 @@
  *                   from level 7 on: u32 groups added, u32 closed, per added group u64 born;
  *                   from level 10 on: u8 replication factor
  *         per node: varint id, sized rpc address, sized sql address, sized http address;
- *                   with a roster: u64 nonce, u32 drained epoch; from level 10 on: sized zone
+ *                   with a roster: u64 nonce, u32 drained epoch; from level 10 on: sized zone;
+ *                   from level 11 on: varint generation, first group, joined and removed version
+ *         From level 11 on, each set of nodes is written by node_set_put instead of as a u64.
  *
  * The nodes and who holds which group are the roster (membership.md). As long as it is the one the
  * cluster was formed with, version 0, none is written. The file has the lowest format that can say
@@ -58,6 +60,9 @@ enum { STORE_SPREAD_LEVEL = 7 };    /* from this one on groups become more and a
 enum { STORE_LAST_READ_LEVEL = 9 }; /* from this one on a leader hands over its last read */
 /* From this level on, nodes have zones and a group can have five replicas. */
 enum { STORE_ZONE_LEVEL = 10, STORE_ZONE_MAX = 64 };
+/* From this level on, node numbers go up to STORE_NODES_MAX and are reused. The boot epochs of a
+ * node have its generation above their low STORE_BOOT_BITS bits (membership.md, M12). */
+enum { STORE_REUSE_LEVEL = 11, STORE_BOOT_BITS = 20, STORE_GENERATION_MAX = 4095 };
 
 struct store_node {
     uint32_t id;
@@ -67,6 +72,10 @@ struct store_node {
     uint64_t nonce;         /* of the process that asked to join: it may ask twice */
     uint32_t drained_epoch; /* in this boot it shall lead nothing */
     char zone[STORE_ZONE_MAX]; /* Empty if the node has none (zone_map.h). */
+    uint32_t generation;       /* How many nodes have had this number before. */
+    uint32_t first_group;      /* Groups with a lower ID were born under a former holder. */
+    /* The versions of the record that added and removed the node, or 0 before STORE_REUSE_LEVEL. */
+    uint32_t joined_version, removed_version;
 };
 
 struct store_roster {
@@ -75,7 +84,7 @@ struct store_roster {
     struct node_set aside;   /* count for no majority of nodes and serve no statements */
     struct node_set spare;   /* serve, but do not count; none of them is aside */
     struct node_set leaving; /* are to go */
-    struct node_set gone;    /* for ever; in no other set */
+    struct node_set gone;    /* until the number is reused; in no other set */
     struct node_set
         holders[1 + PLACE_DATA_GROUPS_MAX]; /* where the replicas of group i + 1 belong */
     uint32_t n_added;  /* the last groups: they were not there when the cluster was formed */
@@ -99,6 +108,17 @@ struct store_identity {
 static inline uint32_t store_identity_level(const struct store_identity *id)
 {
     return id->level ? id->level : STORE_LEVEL_UNWRITTEN;
+}
+
+static inline uint32_t store_identity_generation(const struct store_identity *id)
+{
+    return id->nodes[id->node_id - 1].generation;
+}
+
+/* Returns the boot epoch that a store of this generation has before its first start. */
+static inline uint32_t store_epoch_base(uint32_t generation)
+{
+    return generation << STORE_BOOT_BITS;
 }
 
 static inline struct node_set store_identity_known(const struct store_identity *id)

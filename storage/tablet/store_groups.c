@@ -42,7 +42,7 @@ static void start_group(struct task *task, void *arg)
     /* In a new cluster, the first replica listed for each group starts an election at once, so that
      * the leaders are distributed across the nodes from the start. */
     if (group->store->first_boot && !route->is_new &&
-        route->config.nodes[0] == group->store->node) {
+        route->config.nodes[0] == store_replica_id(group->store, group->store->node)) {
         struct raft_event event = {.kind = RAFT_EV_CAMPAIGN};
         group_step(group, &event);
     }

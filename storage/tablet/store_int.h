@@ -64,6 +64,7 @@ struct store_peer {
     /* Core 0: its own count of revocations for this node, and since when that has not changed. */
     uint32_t seen_revocations, seen_boot_epoch;
     uint64_t unrevoked_since_us;
+    _Atomic uint32_t generation, first_group; /* As in struct store_node. */
 };
 
 struct store_out {

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/rpc/rpc_generation.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/zone_map.h"
 
@@ -53,11 +54,12 @@ static void merge_membership(struct store_identity *id, void *arg)
     if (newer_identity->roster.version <= id->roster.version)
         return;
     assert(newer_identity->n_data_groups >= id->n_data_groups);
-    assert(newer_identity->n_nodes >= id->n_nodes &&
-           node_set_is_subset(id->roster.gone, newer_identity->roster.gone));
+    assert(newer_identity->n_nodes >= id->n_nodes);
     for (uint32_t i = 0; i < newer_identity->n_nodes; i++) {
         struct store_node node = newer_identity->nodes[i];
-        if (i < id->n_nodes) {
+        if (i < id->n_nodes && node.generation == id->nodes[i].generation) {
+            assert(!node_set_has(id->roster.gone, i + 1) ||
+                   node_set_has(newer_identity->roster.gone, i + 1));
             memcpy(node.sql, id->nodes[i].sql, sizeof node.sql);
             memcpy(node.http, id->nodes[i].http, sizeof node.http);
         }
@@ -90,7 +92,10 @@ static int persist_if_newer(struct task *task, struct store *store, const struct
     if (!rc && memcmp(newer_identity->cluster_id, id->cluster_id, sizeof id->cluster_id) != 0)
         rc = err_set(err, ERR_PROTOCOL_VIOLATION,
                      "the membership record belongs to another cluster");
-    if (!rc)
+    /* A store never takes the place of the later holder of its number. */
+    if (!rc && newer_identity->nodes[id->node_id - 1].generation > store_identity_generation(id))
+        rpc_set_superseded(store->rpc);
+    else if (!rc)
         rc = store_dir_update(task, store->dir, merge_membership, newer_identity, err);
     free(newer_identity);
     return rc;
@@ -107,10 +112,16 @@ static int install_membership(struct task *task, struct store *store, const stru
         return 0;
     mutex_lock_always(task, &store->adopting);
     int rc = persist_if_newer(task, store, bytes, err);
+    if (!rc) {
+        /* The RPC layer stops listening to former holders before their promises are forgotten. */
+        if (store->config.on_roster)
+            store->config.on_roster(store->config.roster_arg);
+        store_generations_publish(store);
+    }
     if (!rc)
         rc = store_groups_add(task, store, err);
     if (!rc)
-        follow_identity(store);
+        store_roster_publish(store);
     mutex_unlock(task, &store->adopting);
     return rc;
 }

@@ -12,6 +12,7 @@
 #include "storage/tablet/store.h"
 
 enum { METHOD_LIST = 170, METHOD_END = 171, NODE_SPAN = 10000000, MESSAGE_VERSION = 1 };
+enum { HIGH_NODE_FIRST = NODE_MASK_MAX + 1, HIGH_NODE_SPAN = NODE_SPAN / 2 };
 /* Of a list of sessions: with what each has locked, and its TLS, for who asks by that number. */
 enum { WITH_LOCKS = 2, WITH_TLS = 3 };
 #define ANSWER_NS UINT64_C(1000000000)
@@ -21,13 +22,25 @@ static uint32_t self(const struct sql_node *node)
     return node->store ? store_node_id(node->store) : 0;
 }
 
+static uint32_t first_pid(uint32_t node)
+{
+    return node <= HIGH_NODE_FIRST ? node * NODE_SPAN : (node + HIGH_NODE_FIRST) * HIGH_NODE_SPAN;
+}
+
+uint32_t activity_pid_node(uint32_t pid)
+{
+    return pid < first_pid(HIGH_NODE_FIRST) ? pid / NODE_SPAN
+                                            : pid / HIGH_NODE_SPAN - HIGH_NODE_FIRST;
+}
+
 uint32_t activity_number(struct sql_core *core)
 {
     struct sql_node *node = core->node;
     uint32_t cores = node->runtime->core_count, index = core_running()->index, pid;
+    uint32_t span = first_pid(self(node) + 1) - first_pid(self(node));
     do {
-        uint32_t n = atomic_fetch_add(&node->next_session, 1) % (NODE_SPAN / cores - 1) + 1;
-        pid = self(node) * NODE_SPAN + n * cores + index;
+        uint32_t n = atomic_fetch_add(&node->next_session, 1) % (span / cores - 1) + 1;
+        pid = first_pid(self(node)) + n * cores + index;
     } while (intmap_get(&core->by_pid, pid));
     return pid;
 }
@@ -176,7 +189,7 @@ static void end_there(struct task *task, void *arg)
 static bool end_here(struct task *task, struct sql_node *node, struct activity_end end)
 {
     struct activity_end *left = &end;
-    uint32_t core = end.pid % NODE_SPAN % node->runtime->core_count;
+    uint32_t core = (end.pid - first_pid(activity_pid_node(end.pid))) % node->runtime->core_count;
     core_call(task, node->runtime->cores[core], TASK_TXN, end_there, &left);
     return !left;
 }
@@ -438,7 +451,7 @@ int activity_list(struct task *task, struct sql_node *node, bool everywhere, str
 
 bool activity_cancel(struct task *task, struct sql_node *node, const struct activity_end *end)
 {
-    uint32_t owner = end->pid / NODE_SPAN;
+    uint32_t owner = activity_pid_node(end->pid);
     if (owner == self(node))
         return end_here(task, node, *end);
     if (!node->store || !node_set_has(store_nodes(node->store), owner))

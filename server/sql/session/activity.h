@@ -5,7 +5,8 @@
  *     node * 10,000,000 + n * cores + core
  *
  * so pg_cancel_backend, pg_terminate_backend and a client's cancel request reach it through any
- * node. A node that does not answer within a second is left out of the list.
+ * node. A node that does not answer within a second is left out of the list. From node 65 on, each
+ * node has only 5,000,000 numbers, so that all fit into a positive 32-bit integer.
  */
 #ifndef CAIRN_SERVER_SQL_ACTIVITY_H
 #define CAIRN_SERVER_SQL_ACTIVITY_H
@@ -38,6 +39,8 @@ struct session_info {
 
 /* Takes a free number for a session of the running core. */
 uint32_t activity_number(struct sql_core *core);
+/* Returns the number of the node that assigns this process ID. */
+uint32_t activity_pid_node(uint32_t pid);
 /* Answers other nodes; before rpc_listen. */
 void activity_serve(struct sql_node *node);
 /* The sessions of this node, or of all nodes, in pid order, in the arena; visits every core. */

@@ -18,8 +18,13 @@
 
 struct hlc;
 
+/* An ID has room for 64 nodes. With more, the nodes form banks of 64, and a bank uses only the
+ * ticks whose remainder modulo ROW_ID_BANKS is its index. `banks` is 1 or ROW_ID_BANKS. */
+enum { ROW_ID_BANKS = 5 };
+
 /* last: of this life of the node, 0 at first; any core. life: rises at each start. */
-uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, uint32_t node);
+uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, uint32_t node,
+                     uint32_t banks);
 
 /* The row IDs of co-located tables contain a bucket (resharding.md, H3). They consist of a 1 in the
  * sign bit, 10 bits for the bucket, 45 bits for a tick of 64 microseconds since 2020, and the same
@@ -29,10 +34,12 @@ struct row_id_buckets;
 
 /* Call it after the clock has been recovered, and release the result with free(). */
 struct row_id_buckets *row_id_buckets_create(struct hlc *clock);
+/* Gives up all ticks before the current one. */
+void row_id_buckets_skip(struct row_id_buckets *buckets, struct hlc *clock);
 /* Returns an ID in `bucket`. If that has no tick left, it uses another bucket of the same shard.
  * Returns 0 if none has one. Any core may call it. */
 uint64_t row_id_next_in_bucket(struct row_id_buckets *buckets, struct hlc *clock, uint32_t bucket,
-                               uint32_t n_shards, uint32_t life, uint32_t node);
+                               uint32_t n_shards, uint32_t life, uint32_t node, uint32_t banks);
 /* Returns whether `id` has a bucket and is so recent that a node may still generate it. Such an ID
  * must be replaced if it comes from another cluster. */
 bool row_id_may_recur(struct hlc *clock, uint64_t id);

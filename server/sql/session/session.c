@@ -13,6 +13,7 @@
 #include "server/sql/session/transaction_timeout.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_generation.h"
 
 struct sql_core *sql_core_of(struct core *core)
 {
@@ -81,18 +82,42 @@ int64_t session_clock(struct session *s)
     return (int64_t)(session_wall_us(s) - SQL_EPOCH_US);
 }
 
+_Static_assert(NODE_SET_MAX <= 64 * ROW_ID_BANKS, "every node needs a bank of row IDs");
+
+/* Returns whether a node above 64 may have been serving when the last row ID was generated. A node
+ * that holds a lease knows every node that serves (membership.md, M2). */
+static bool needs_banks(const struct store *store)
+{
+    return !store_has_quorum(store) || store_has_high_numbers(store);
+}
+
+static uint64_t next_row_id(struct sql_node *node, uint32_t banks)
+{
+    return row_id_next(store_hlc(node->store), &node->next_row_id, store_boot_epoch(node->store),
+                       kv_self(node->kv), banks);
+}
+
 uint64_t session_row_id(void *sql_node)
 {
     struct sql_node *node = sql_node;
-    return row_id_next(store_hlc(node->store), &node->next_row_id, store_boot_epoch(node->store),
-                       kv_self(node->kv));
+    uint64_t id = store_has_high_numbers(node->store) ? 0 : next_row_id(node, 1);
+    return id && !needs_banks(node->store) ? id : next_row_id(node, ROW_ID_BANKS);
+}
+
+static uint64_t next_in_bucket(struct sql_node *node, uint32_t bucket, uint32_t n_shards,
+                               uint32_t banks)
+{
+    return row_id_next_in_bucket(node->row_ids, store_hlc(node->store), bucket, n_shards,
+                                 store_boot_epoch(node->store), kv_self(node->kv), banks);
 }
 
 uint64_t session_row_id_in_bucket(void *sql_node, uint32_t bucket, uint32_t n_shards)
 {
     struct sql_node *node = sql_node;
-    uint64_t id = row_id_next_in_bucket(node->row_ids, store_hlc(node->store), bucket, n_shards,
-                                        store_boot_epoch(node->store), kv_self(node->kv));
+    uint64_t id =
+        store_has_high_numbers(node->store) ? 0 : next_in_bucket(node, bucket, n_shards, 1);
+    if (needs_banks(node->store))
+        id = next_in_bucket(node, bucket, n_shards, ROW_ID_BANKS);
     return id ? id : session_row_id(node);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/rpc/rpc.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_generation.h"
 
 #define EPOCH_US UINT64_C(1577836800000000)
 
@@ -17,16 +18,23 @@ static uint64_t tick_now(struct sql_node *node)
     return wall > EPOCH_US ? (wall - EPOCH_US) / TICK_US : 0;
 }
 
+static uint64_t first_txid(uint64_t tick, bool is_wide)
+{
+    return is_wide ? tick / 2 * NODE_SET_MAX : tick * NODE_MASK_MAX;
+}
+
 int64_t session_txid(struct session *s)
 {
     struct sql_node *node = s->node;
     if (s->txn.txid)
         return (int64_t)s->txn.txid;
     uint64_t now = tick_now(node), last = atomic_load(&node->last_txid_tick), tick;
-    do
+    bool is_wide = store_has_high_numbers(node->store);
+    do {
         tick = now > last ? now : last + 1;
-    while (!atomic_compare_exchange_weak(&node->last_txid_tick, &last, tick));
-    s->txn.txid = tick * NODE_MASK_MAX + kv_self(node->kv) - 1;
+        tick += is_wide ? tick % 2 : 0;
+    } while (!atomic_compare_exchange_weak(&node->last_txid_tick, &last, tick));
+    s->txn.txid = first_txid(tick, is_wide) + kv_self(node->kv) - 1;
     txid_table_begin(node->txids, s->txn.txid);
     return (int64_t)s->txn.txid;
 }
@@ -79,9 +87,13 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
     static const char *const words[] = {
         [TXID_OPEN] = "in progress", [TXID_COMMITTED] = "committed", [TXID_ABORTED] = "aborted"};
     struct sql_node *node = s->node;
-    node_id owner_node = (node_id)(txid % NODE_MASK_MAX) + 1;
+    uint64_t now = tick_now(node);
+    /* IDs of the wide form are 2.5 times as large as the others of their time. */
+    bool has_wide = store_has_high_numbers(node->store);
+    bool is_wide = has_wide && txid > first_txid(now, false) / 2 * 3;
+    node_id owner_node = (node_id)(txid % (is_wide ? NODE_SET_MAX : NODE_MASK_MAX)) + 1;
     enum txid_outcome fate =
-        txid / NODE_MASK_MAX > tick_now(node) ? TXID_NOT_ASSIGNED : TXID_UNKNOWN;
+        txid >= first_txid(now + 1 + is_wide, is_wide) ? TXID_NOT_ASSIGNED : TXID_UNKNOWN;
     if (txid == TXID_BOOTSTRAP || txid == TXID_FROZEN)
         fate = TXID_COMMITTED;
     else if (owner_node == kv_self(node->kv))
@@ -89,6 +101,8 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
     else if (node_set_has(store_nodes(node->store), owner_node) &&
              ask_fate(task, node, owner_node, txid, &fate, err))
         return err->code;
+    if (fate == TXID_NOT_ASSIGNED && has_wide && !is_wide)
+        fate = TXID_UNKNOWN;
     if (fate == TXID_NOT_ASSIGNED)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "transaction ID %llu is in the future",
                        (unsigned long long)txid);
@@ -100,6 +114,11 @@ void session_txids_open(struct sql_node *node)
 {
     node->txids = txid_table_create(tick_now(node) * NODE_MASK_MAX);
     rpc_handle(node->rpc, METHOD_FATE, "txid_fate", serve_fate, node->txids);
+}
+
+void session_txids_start(struct sql_node *node)
+{
+    txid_table_forget(node->txids, first_txid(tick_now(node), store_has_high_numbers(node->store)));
 }
 
 void session_txids_close(struct sql_node *node)

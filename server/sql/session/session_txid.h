@@ -2,6 +2,9 @@
  *
  *     txid = tick * 64 + node - 1        tick: wall clock since 2020, in units of 32 us
  *
+ * Once a cluster has had a node number above 64, IDs have the wide form tick / 2 * 320 + node - 1
+ * with an even tick. These are larger than all earlier IDs, and stay below 2^53 until 2077.
+ *
  * A node never uses a tick twice, so IDs are unique in the cluster. They increase with the time at
  * which they are requested, as far as the nodes' clocks agree. For a hundred years they stay below
  * 2^53, so JSON parsers represent them exactly. Nothing is stored. A transaction's outcome is
@@ -29,6 +32,8 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
 /* Creates the node's table of transaction outcomes and registers the RPC handler through which
  * other nodes query it. Call it before rpc_listen. */
 void session_txids_open(struct sql_node *node);
+/* Call it when the node starts to serve. The outcomes of all earlier IDs are unknown. */
+void session_txids_start(struct sql_node *node);
 void session_txids_close(struct sql_node *node);
 
 #endif

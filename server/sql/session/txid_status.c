@@ -37,6 +37,14 @@ void txid_table_destroy(struct txid_table *book)
     free(book);
 }
 
+void txid_table_forget(struct txid_table *book, uint64_t known_from)
+{
+    lock_take(&book->lock);
+    if (book->known_from < known_from)
+        book->known_from = known_from;
+    lock_give(&book->lock);
+}
+
 void txid_table_begin(struct txid_table *book, uint64_t txid)
 {
     lock_take(&book->lock);

@@ -20,6 +20,8 @@ struct txid_table;
  * they are reported as unknown. */
 struct txid_table *txid_table_create(uint64_t known_from);
 void txid_table_destroy(struct txid_table *book);
+/* Makes IDs below `known_from` that are not in the table count as unknown. */
+void txid_table_forget(struct txid_table *book, uint64_t known_from);
 void txid_table_begin(struct txid_table *book, uint64_t txid);
 /* Records that a transaction has ended. `fate` is TXID_COMMITTED, TXID_ABORTED or TXID_UNKNOWN. */
 void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fate);

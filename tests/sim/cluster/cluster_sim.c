@@ -11,6 +11,7 @@
 #include "base/runtime/log.h"
 #include "server/node/node.h"
 #include "storage/placement/controller.h"
+#include "storage/tablet/store_generation.h"
 #include "storage/tablet/store_int.h"
 #include "tests/sim/cluster/cluster_audit.h"
 #include "tests/sim/cluster/cluster_change.h"
@@ -282,7 +283,9 @@ uint32_t world_count_settled(const struct world *w)
         if (!m->ready || m->stopping || !atomic_load(&m->node->is_ready))
             continue;
         count = members_settled(m->node->store);
-        if (!count || node_set_has(store_nodes(m->node->store), w->lost))
+        bool lists_lost = node_set_has(store_nodes(m->node->store), w->lost) &&
+                          store_generation(m->node->store, w->lost) == w->lost_generation;
+        if (!count || lists_lost)
             return 0;
         ready++;
     }
@@ -295,6 +298,7 @@ static void lose_disk(struct world *w)
     if (!m->ready || m->stopping || !atomic_load(&m->node->is_ready) || !world_count_settled(w))
         return;
     w->lost = store_node_id(m->node->store);
+    w->lost_generation = store_generation(m->node->store, w->lost);
     world_crash(w, m->i, prng_below(sim_prng(w->sim), 3000) * SIM_MS);
     wipe(m);
 }
@@ -582,6 +586,9 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
         (config->forwarding ? forward_scene_run : round_trips_run)(w);
         return;
     }
+    if (config->members) /* In half of the runs, new nodes get the numbers of removed ones. */
+        optimization_values[OPTIMIZATION_ID_unused_node_numbers] =
+            config->seed / 2 % 2 ? STORE_NODES_MAX : 4;
     if (leaders_follow_workload(config)) /* A light load costs less time to simulate. */
         optimization_values[OPTIMIZATION_ID_leader_follow_requests] = 1;
     sim_net_replay(w->sim, !config->calm && config->seed % 2 ? SIM_REPLAY_CHANCE : 0);

@@ -30,6 +30,7 @@ struct world {
     uint32_t n; /* The number of server machines. The clients run on machine n. */
     char founders[80], everybody[80]; /* Address lists for --join. */
     uint32_t lost;                    /* The node whose disk was wiped most recently. */
+    uint32_t lost_generation;
     struct sim_disk_faults disk;
     struct machine *slow; /* The machine whose disk is slow while the workload runs. */
     uint64_t memtable_bytes, segment_bytes;

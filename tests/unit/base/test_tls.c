@@ -9,6 +9,7 @@
 #include <openssl/kdf.h>
 #include <openssl/ssl.h>
 
+#include "base/rpc/rpc_generation.h"
 #include "base/rpc/rpc_guard.h"
 #include "base/rpc/rpc_int.h"
 #include "tests/support/rt_test.h"
@@ -214,9 +215,18 @@ static void leave_the_cluster(struct task *task, void *arg)
     rt_ok(rpc_listen(task, nodes[0], "127.0.0.1", 0, &err), &err);
     rpc_peer_set(nodes[1], 1, "127.0.0.1", rpc_port(nodes[0]));
     rt_ok(call_first(task, nodes[1], WORK), &err);
-    rpc_guard_set_gone(nodes[0], 2);
+    rpc_set_holder(nodes[0], 2, 0, true);
     rt_ok(call_first(task, nodes[1], ASK), &err);
     rt_check(call_first(task, nodes[1], WORK) == ERR_CONNECTION_FAILURE);
+    /* Once the number has a new holder, the former one is refused and learns why. */
+    rpc_set_holder(nodes[0], 2, 1, false);
+    rpc_set_cluster(nodes[0], (uint8_t[16]){1});
+    rpc_set_cluster(nodes[1], (uint8_t[16]){1});
+    while (!rpc_is_superseded(nodes[1])) {
+        rt_check(call_first(task, nodes[1], ASK) != 0);
+        rt_ok(task_sleep(task, 1000000, &err), &err);
+    }
+    rt_check(!rpc_is_superseded(nodes[0]));
     for (int i = 0; i < 2; i++) {
         rpc_stop(task, nodes[i]);
         rpc_destroy(nodes[i]);

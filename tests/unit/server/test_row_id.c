@@ -28,7 +28,7 @@ static void live(uint32_t life, int n, hlc_time *commit, uint64_t *last)
     hlc_init(&clock, &env, 250000);
     hlc_merge_trusted(&clock, *commit);
     for (int i = 0; i < n; i++) {
-        uint64_t id = row_id_next(&clock, &given, life, 1);
+        uint64_t id = row_id_next(&clock, &given, life, 1, 1);
         assert_true(id > *last && (int64_t)id > 0);
         *last = id;
     }
@@ -53,7 +53,7 @@ static void test_nodes_and_lives_differ(void **state)
     hlc_init(&clock, &env, 250000);
     for (uint32_t i = 0; i < 8; i++) {
         _Atomic uint64_t given = UINT64_C(1) << 53; /* all at the same moment */
-        seen[i] = row_id_next(&clock, &given, i / 2, 63 + i % 2);
+        seen[i] = row_id_next(&clock, &given, i / 2, 63 + i % 2, 1);
         for (uint32_t k = 0; k < i; k++)
             assert_true(seen[k] != seen[i]);
     }
@@ -66,7 +66,7 @@ static void test_above_the_first_version(void **state)
     struct hlc clock;
     _Atomic uint64_t given = 0;
     hlc_init(&clock, &env, 250000);
-    assert_true(row_id_next(&clock, &given, 1, 1) > UINT64_C(1) << 62);
+    assert_true(row_id_next(&clock, &given, 1, 1, 1) > UINT64_C(1) << 62);
     hlc_done(&clock);
 }
 
@@ -82,7 +82,7 @@ static void test_buckets(void **state)
     for (uint32_t lives = 1; lives <= 2; lives++) {
         struct row_id_buckets *buckets = row_id_buckets_create(&clock);
         wall_us += (uint64_t)TICKS * 64;
-        for (uint32_t i = 0; (id = row_id_next_in_bucket(buckets, &clock, BUCKET, SHARDS, 1, 1));
+        for (uint32_t i = 0; (id = row_id_next_in_bucket(buckets, &clock, BUCKET, SHARDS, 1, 1, 1));
              i++) {
             uint32_t bucket = (uint32_t)(id >> KEY_ROW_ID_BUCKET_SHIFT) % KEY_BUCKETS;
             assert_true((int64_t)id < 0 && i < IN_SHARD * TICKS);
@@ -106,20 +106,40 @@ static void test_old_ids_do_not_recur(void **state)
     struct row_id_buckets *source = row_id_buckets_create(&clock);
     struct row_id_buckets *target = row_id_buckets_create(&clock);
     wall_us += 1000;
-    uint64_t id = row_id_next_in_bucket(source, &clock, 7, 3, 1, 1);
+    uint64_t id = row_id_next_in_bucket(source, &clock, 7, 3, 1, 1, 1);
     hlc_merge_trusted(&clock, hlc_make(wall_us + UINT64_C(3600000000), 0));
     assert_true(row_id_may_recur(&clock, id));
     hlc_merge_trusted(&clock, hlc_make(wall_us + UINT64_C(3661000000), 0));
     assert_false(row_id_may_recur(&clock, id));
-    assert_true(row_id_next_in_bucket(target, &clock, 7, 3, 1, 1) > id);
+    assert_true(row_id_next_in_bucket(target, &clock, 7, 3, 1, 1, 1) > id);
     free(source);
     free(target);
     hlc_done(&clock);
 }
 
+/* Nodes whose numbers differ by a multiple of 64 get different IDs from equal clocks. */
+static void test_banks(void **state)
+{
+    enum { EACH = 20 };
+    uint64_t seen[ROW_ID_BANKS * EACH];
+    uint32_t n = 0;
+    for (uint32_t node = 64; node <= 64 * ROW_ID_BANKS; node += 64) {
+        struct hlc clock;
+        _Atomic uint64_t given = 0;
+        hlc_init(&clock, &env, 250000);
+        for (int i = 0; i < EACH; i++, n++) {
+            seen[n] = row_id_next(&clock, &given, 1, node, ROW_ID_BANKS);
+            for (uint32_t k = 0; k < n; k++)
+                assert_true(seen[k] != seen[n]);
+        }
+        hlc_done(&clock);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_banks),
         cmocka_unit_test(test_clock_set_back),
         cmocka_unit_test(test_nodes_and_lives_differ),
         cmocka_unit_test(test_above_the_first_version),

@@ -73,7 +73,9 @@ static bool step(void)
     assert_true(node_set_is_subset(was, counted) || node_set_is_majority(sight.alive, counted));
     for (uint32_t i = 0; i < GROUPS; i++) {
         struct node_set holders = id.roster.holders[i], held = before.roster.holders[i];
-        assert_in_range(node_set_count(holders), node_set_count(held), PLACE_REPLICAS);
+        bool may_have_five = i == 0 && id.level >= STORE_ZONE_LEVEL;
+        assert_in_range(node_set_count(holders), node_set_count(held),
+                        may_have_five ? PLACE_REPLICAS_MAX : PLACE_REPLICAS);
         assert_false(node_set_overlaps(
             node_set_minus(holders, held),
             node_set_union(node_set_union(node_set_minus(holders, sight.alive), sight.full),
@@ -193,6 +195,57 @@ static void test_numbers_run_out(void **state)
     assert_int_equal(order(ADMIN_JOIN, 3, 6), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
 }
 
+/* Checks that the record survives encoding, and returns its size. */
+static size_t check_encoding(void)
+{
+    struct buf bytes = {0};
+    struct err err;
+    store_identity_encode(&id, &bytes);
+    assert_int_equal(store_identity_decode(bytes.data, bytes.len, &before, &err), 0);
+    assert_memory_equal(&before.roster, &id.roster, sizeof id.roster);
+    for (uint32_t i = 0; i < id.n_nodes; i++) {
+        assert_int_equal(before.nodes[i].generation, id.nodes[i].generation);
+        assert_int_equal(before.nodes[i].first_group, id.nodes[i].first_group);
+        assert_int_equal(before.nodes[i].removed_version, id.nodes[i].removed_version);
+    }
+    size_t len = bytes.len;
+    buf_done(&bytes);
+    return len;
+}
+
+static void test_numbers_are_reused(void **state)
+{
+    struct node_set all = node_set_upto(NODE_SET_MAX);
+    found(NODE_MASK_MAX);
+    id.node_id = 1;
+    id.level = STORE_REUSE_LEVEL - 1;
+    assert_int_equal(order(ADMIN_JOIN, 1000, 1), ERR_PROGRAM_LIMIT_EXCEEDED);
+    id.level = STORE_REUSE_LEVEL;
+    for (uint32_t number = NODE_MASK_MAX + 1; number <= STORE_NODES_MAX; number++) {
+        assert_int_equal(order(ADMIN_JOIN, number, number), 0);
+        assert_int_equal(outcome.node, number);
+    }
+    assert_int_equal(order(ADMIN_JOIN, 1000, 1), ERR_PROGRAM_LIMIT_EXCEEDED);
+    id.roster.spare = id.roster.aside;
+    id.roster.aside = NODE_SET_EMPTY;
+    static const uint32_t leaving[] = {STORE_NODES_MAX, 2, 65};
+    for (uint32_t generation = 1; generation <= 2; generation++) {
+        for (uint32_t i = 0; i < 3; i++) {
+            see(all, NODE_SET_EMPTY);
+            assert_int_equal(order(ADMIN_DECOMMISSION, leaving[i], 0), 0);
+            run_until_stable(all, NODE_SET_EMPTY);
+        }
+        for (uint32_t i = 0; i < 3; i++) {
+            assert_int_equal(order(ADMIN_JOIN, 1000 * generation + i, 1), 0);
+            assert_int_equal(outcome.node, leaving[i]);
+            assert_int_equal(id.nodes[leaving[i] - 1].generation, generation);
+            assert_int_equal(id.nodes[leaving[i] - 1].first_group, GROUPS + 1);
+        }
+        assert_true(node_set_equal(store_identity_known(&id), all));
+        assert_true(check_encoding() < 40 * STORE_NODES_MAX);
+    }
+}
+
 static void test_finalize(void **state)
 {
     found(3);
@@ -222,6 +275,7 @@ int main(void)
         cmocka_unit_test(test_disk_was_only_not_mounted),
         cmocka_unit_test(test_disks_lost_in_turn),
         cmocka_unit_test(test_numbers_run_out),
+        cmocka_unit_test(test_numbers_are_reused),
         cmocka_unit_test(test_finalize),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
