@@ -7,30 +7,37 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SKEW_MAX 1.1
+#include "base/hash.h"
+#include "storage/placement/balance_int.h"
+
 enum {
-    GAIN_PER_MEAN = 20,
     ROOM_PER_BYTE = 2,
     IDLE_PER_SATURATED = 100,
-    LEADS_PERCENT_MAX =
-        120 /* The most leaderships that a node should need to have, as a percentage of the mean. */
+    /* The most leaderships that a node should need to have, as a percentage of the mean. */
+    LEADS_PERCENT_MAX = 120,
+    /* The most load that a node should lead, as a percentage of the mean. */
+    LED_LOAD_PERCENT_MAX = 115,
+    /* A transfer for load must relieve the leader's node of this fraction of its load. */
+    LED_LOAD_PER_GAIN = 10,
 };
 
-struct cluster_load {
-    const struct balance_view *view;
-    struct balance_share of[NODE_SET_MAX + 1];
-};
+static void count_group(const struct balance_group *g, struct balance_share *shares)
+{
+    shares[g->leader].leads++;
+    shares[g->leader].led_bytes += g->bytes;
+    shares[g->leader].led_load += g->load;
+    for (uint32_t node = 0; (node = node_set_next(g->holders, node));) {
+        shares[node].copies++;
+        shares[node].bytes += g->bytes;
+        shares[node].load += g->load;
+    }
+}
 
 void balance_count(const struct balance_view *view, struct balance_share *shares)
 {
     memset(shares, 0, (NODE_SET_MAX + 1) * sizeof *shares);
-    for (const struct balance_group *g = view->groups + 1; g < view->groups + view->n_groups; g++) {
-        shares[g->leader].leads++;
-        for (uint32_t node = 0; (node = node_set_next(g->holders, node));) {
-            shares[node].copies++;
-            shares[node].bytes += g->bytes;
-        }
-    }
+    for (uint32_t i = 1; i < view->n_groups; i++)
+        count_group(&view->groups[i], shares);
 }
 
 static uint32_t find_heaviest(const struct cluster_load *s, uint64_t *mean)
@@ -54,9 +61,7 @@ double balance_skew(const struct balance_view *view)
     return mean ? (double)s.of[heaviest].bytes / (double)mean : 1;
 }
 
-/* Returns the node in `among` with the fewest replicas, breaking ties by fewest bytes. Returns 0 if
- * the set is empty. */
-static uint32_t find_emptiest(const struct cluster_load *s, struct node_set among)
+uint32_t balance_find_emptiest(const struct cluster_load *s, struct node_set among)
 {
     uint32_t best = node_set_next(among, 0);
     for (uint32_t node = best; (node = node_set_next(among, node));)
@@ -66,14 +71,14 @@ static uint32_t find_emptiest(const struct cluster_load *s, struct node_set amon
     return best;
 }
 
-static struct node_set find_replica_targets(const struct balance_view *view)
+struct node_set balance_targets(const struct balance_view *view)
 {
     return node_set_minus(view->nodes, view->full);
 }
 
 static struct node_set find_leaders(const struct balance_view *view)
 {
-    return node_set_minus(find_replica_targets(view), view->slow);
+    return node_set_minus(balance_targets(view), view->slow);
 }
 
 /* Returns the nodes that may lead the group. */
@@ -96,14 +101,14 @@ static int gain_in_zones(const struct balance_view *view, const struct balance_g
            (int)zone_excess(&view->zones, after, replicas);
 }
 
-static bool may_move(const struct balance_view *view, const struct balance_group *g, uint32_t from,
-                     uint32_t to)
+bool balance_may_move(const struct balance_view *view, const struct balance_group *g, uint32_t from,
+                      uint32_t to)
 {
     return node_set_has(g->holders, from) && !node_set_has(g->holders, to) &&
-           gain_in_zones(view, g, from, to) >= 0;
+           zone_allows_move(&view->zones, g->holders, from, to);
 }
 
-static bool has_room(const struct balance_view *view, const struct balance_group *g, uint32_t to)
+bool balance_has_room(const struct balance_view *view, const struct balance_group *g, uint32_t to)
 {
     return !node_set_has(view->full, to) && view->free_bytes[to] / ROOM_PER_BYTE >= g->bytes;
 }
@@ -125,8 +130,10 @@ static bool relieve_slow_disk(const struct cluster_load *s, struct balance_step 
 {
     const struct balance_view *v = s->view;
     for (uint32_t i = 0; i < v->n_groups; i++) {
-        uint32_t from = v->groups[i].leader, to = find_transfer_target(s, v->groups[i].holders);
-        if (!to || !node_set_has(v->slow, from))
+        uint32_t from = v->groups[i].leader;
+        uint32_t to =
+            node_set_has(v->slow, from) ? find_transfer_target(s, v->groups[i].holders) : 0;
+        if (!to)
             continue;
         *step = (struct balance_step){BALANCE_RELIEVE, i + 1, from, to};
         snprintf(
@@ -147,23 +154,66 @@ static bool can_lead_evenly(uint32_t n_groups, uint32_t n_nodes)
     return n_groups >= n_nodes && 100 * most * n_nodes <= LEADS_PERCENT_MAX * n_groups;
 }
 
+uint32_t balance_doubled(uint32_t n_groups, uint32_t needed)
+{
+    while (n_groups && n_groups < needed && 2 * n_groups <= PLACE_DATA_GROUPS_MAX)
+        n_groups *= 2;
+    return n_groups;
+}
+
+static bool lacks_groups(const struct balance_view *v)
+{
+    return v->groups_goal ? v->n_groups - 1 < v->groups_goal
+                          : !can_lead_evenly(v->n_groups - 1, node_set_count(v->nodes));
+}
+
+/* Returns the node in `among` that gets a replica of a new group. It has the fewest replicas, and
+ * ties are broken in one of three fixed orders, which take turns. However many groups there are,
+ * a node then shares them with about six others. That is enough for a parallel repair, and few
+ * pairs of nodes can stop a group by failing together. */
+static uint32_t choose_founder(const struct cluster_load *s, struct node_set among)
+{
+    uint32_t best = 0;
+    uint64_t best_rank = UINT64_MAX;
+    for (uint32_t node = 0; (node = node_set_next(among, node));) {
+        uint64_t copies = s->of[node].copies;
+        uint64_t rank = copies << 32 | (uint32_t)hash_u64(node, copies % PLACE_REPLICAS);
+        if (rank < best_rank) {
+            best_rank = rank;
+            best = node;
+        }
+    }
+    return best;
+}
+
 static bool add_group(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
     struct node_set holders = NODE_SET_EMPTY;
-    if (node_set_count(find_replica_targets(v)) < PLACE_REPLICAS ||
-        can_lead_evenly(v->n_groups - 1, node_set_count(v->nodes)))
+    if (node_set_count(balance_targets(v)) < PLACE_REPLICAS || !lacks_groups(v))
         return false;
     for (uint32_t i = 0; i < PLACE_REPLICAS; i++) {
-        struct node_set candidates = node_set_minus(find_replica_targets(v), holders);
+        struct node_set candidates = node_set_minus(balance_targets(v), holders);
         candidates = zone_best_additions(&v->zones, holders, candidates, PLACE_REPLICAS);
-        node_set_add(&holders, find_emptiest(s, candidates));
+        node_set_add(&holders, v->groups_goal ? choose_founder(s, candidates)
+                                              : balance_find_emptiest(s, candidates));
     }
     *step =
         (struct balance_step){.kind = BALANCE_ADD, .group = v->n_groups + 1, .holders = holders};
     snprintf(step->text, sizeof step->text, "add group %u: %u nodes share %u data groups",
              step->group, node_set_count(v->nodes), v->n_groups - 1);
     return true;
+}
+
+void balance_add_groups(struct balance_view *view)
+{
+    struct cluster_load s = {.view = view};
+    struct balance_step step;
+    balance_count(view, s.of);
+    while (add_group(&s, &step)) {
+        balance_apply(view, &step);
+        count_group(&view->groups[step.group - 1], s.of);
+    }
 }
 
 /* ---- zones ---- */
@@ -178,9 +228,10 @@ static bool find_move_between_zones(const struct cluster_load *s, uint32_t group
     int best_rank = INT_MIN;
     for (uint32_t from = 0; (from = node_set_next(g->holders, from));) {
         for (uint32_t to = 0;
-             (to = node_set_next(node_set_minus(find_replica_targets(v), g->holders), to));) {
+             (to = node_set_next(node_set_minus(balance_targets(v), g->holders), to));) {
             int rank = 2 * ((int)s->of[from].copies - (int)s->of[to].copies) + (g->leader != from);
-            if (rank <= best_rank || gain_in_zones(v, g, from, to) <= 0 || !has_room(v, g, to))
+            if (rank <= best_rank || gain_in_zones(v, g, from, to) <= 0 ||
+                !balance_has_room(v, g, to))
                 continue;
             best_rank = rank;
             *step = (struct balance_step){BALANCE_COPY, group, from, to};
@@ -225,102 +276,7 @@ static bool lead_from_preferred_zone(const struct cluster_load *s, struct balanc
     return false;
 }
 
-/* ---- rules 3 and 4: moving replicas ---- */
-
-/* Returns how much the larger of the two nodes' data sizes shrinks if `bytes` bytes move from
- * `from` to `to`. */
-static int64_t gain_of(const struct cluster_load *s, uint32_t from, uint32_t to, int64_t bytes)
-{
-    int64_t giver = (int64_t)s->of[from].bytes, taker = (int64_t)s->of[to].bytes;
-    return (giver > taker ? giver : taker) -
-           (giver - bytes > taker + bytes ? giver - bytes : taker + bytes);
-}
-
-/* Looks for a replica to move to the node `to`, and returns whether it found one. It prefers the
- * source node with the most replicas, and then a replica that is not the leader, because moving a
- * leader takes an extra step. */
-static bool find_replica_to_move(const struct cluster_load *s, uint32_t to,
-                                 struct balance_step *step)
-{
-    const struct balance_view *v = s->view;
-    uint32_t best_rank = 0;
-    int64_t best_gain = 0;
-    for (uint32_t i = 1; i < v->n_groups; i++) {
-        const struct balance_group *g = &v->groups[i];
-        for (uint32_t from = 0; (from = node_set_next(g->holders, from));) {
-            uint32_t rank = 2 * s->of[from].copies + (g->leader != from);
-            int64_t gain = gain_of(s, from, to, (int64_t)g->bytes);
-            if (!may_move(v, g, from, to) || !has_room(v, g, to) ||
-                s->of[from].copies < s->of[to].copies + 2 || rank < best_rank ||
-                (rank == best_rank && gain <= best_gain))
-                continue;
-            best_rank = rank;
-            best_gain = gain;
-            *step = (struct balance_step){BALANCE_COPY, i + 1, from, to};
-        }
-    }
-    if (best_rank)
-        snprintf(step->text, sizeof step->text,
-                 "move a replica of group %u from node %u to %u: they hold %u and %u replicas",
-                 step->group, step->from, to, s->of[step->from].copies, s->of[to].copies);
-    return best_rank != 0;
-}
-
-static bool balance_replicas(const struct cluster_load *s, struct balance_step *step)
-{
-    struct node_set takers = find_replica_targets(s->view);
-    for (uint32_t to; (to = find_emptiest(s, takers)); node_set_remove(&takers, to))
-        if (find_replica_to_move(s, to, step))
-            return true;
-    return false;
-}
-
-/* Evaluates moving the replica of group i + 1 from `from` to `to`, and updates *step if that beats
- * *best_gain. The replica may move alone if the replica counts stay equally even. Otherwise it is
- * swapped with a replica of another group. */
-static void weigh_exchanges(const struct cluster_load *s, uint32_t i, uint32_t from, uint32_t to,
-                            int64_t *best_gain, struct balance_step *step)
-{
-    const struct balance_view *v = s->view;
-    for (uint32_t k = 0; k < v->n_groups; k++) {
-        const struct balance_group *back = &v->groups[k];
-        if (k ? !may_move(v, back, to, from) || back->has_moved || !has_room(v, back, from)
-              : s->of[from].copies <= s->of[to].copies)
-            continue;
-        int64_t gain =
-            gain_of(s, from, to, (int64_t)v->groups[i].bytes - (k ? (int64_t)back->bytes : 0));
-        if (gain <= *best_gain)
-            continue;
-        *best_gain = gain;
-        *step = (struct balance_step){BALANCE_COPY, i + 1, from, to, .back = k ? k + 1 : 0};
-    }
-}
-
-static bool balance_bytes(const struct cluster_load *s, struct balance_step *step)
-{
-    const struct balance_view *v = s->view;
-    uint64_t mean;
-    uint32_t from = find_heaviest(s, &mean);
-    int64_t gain = (int64_t)(mean / GAIN_PER_MEAN);
-    char back[40] = "";
-    if ((double)s->of[from].bytes <= SKEW_MAX * (double)mean)
-        return false;
-    gain = gain > BALANCE_GAIN_BYTES_MIN ? gain : BALANCE_GAIN_BYTES_MIN;
-    for (uint32_t i = 1; i < v->n_groups; i++)
-        for (uint32_t to = 0; (to = node_set_next(find_replica_targets(v), to));)
-            if (may_move(v, &v->groups[i], from, to) && !v->groups[i].has_moved &&
-                has_room(v, &v->groups[i], to))
-                weigh_exchanges(s, i, from, to, &gain, step);
-    if (!step->kind)
-        return false;
-    if (step->back)
-        snprintf(back, sizeof back, ", in exchange for group %u", step->back);
-    snprintf(step->text, sizeof step->text,
-             "move a replica of group %u from node %u to %u%s: node %u holds %.2f times the "
-             "average amount of data",
-             step->group, from, step->to, back, from, balance_skew(v));
-    return true;
-}
+/* ---- preparing the move of a replica ---- */
 
 /* If the replica that is to move is the leader, replaces the step with a leadership transfer and
  * returns true. Removing a leader's replica eventually forces a transfer that aborts transactions,
@@ -332,7 +288,7 @@ static bool transfer_leadership_first(const struct cluster_load *s, uint32_t gro
     uint32_t to = find_transfer_target(s, node_set_without(g->holders, from));
     if (g->leader != from || !to)
         return false;
-    *step = (struct balance_step){BALANCE_LEAD, group, from, to};
+    *step = (struct balance_step){BALANCE_LEAD, group, from, to, .prepares_move = true};
     snprintf(step->text, sizeof step->text,
              "transfer the leadership of group %u from node %u to %u: the leader's replica is "
              "about to move",
@@ -347,8 +303,7 @@ static bool may_lead(const struct balance_view *v, const struct balance_group *g
     return node_set_has(find_group_leaders(v, g), node);
 }
 
-/* Returns whether the group's leader must not be moved merely to even out the counts. */
-static bool is_pinned(const struct balance_view *v, const struct balance_group *g)
+bool balance_is_pinned(const struct balance_view *v, const struct balance_group *g)
 {
     return g->demand.is_resting || g->leader == v->preferred || g->leader == g->demand.majority;
 }
@@ -399,6 +354,72 @@ static bool attract_leader(const struct balance_view *v, struct balance_step *st
 
 /* ---- rule 6: evening out leaderships ---- */
 
+/* Chooses the transfer that relieves a node with too much load of the most. */
+static bool balance_led_load(const struct cluster_load *s, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    uint64_t total = 0;
+    uint64_t n_nodes = node_set_count(v->nodes);
+    int64_t best_gain = (int64_t)v->load_gain_min;
+    for (uint32_t i = 1; i < v->n_groups; i++)
+        total += v->groups[i].load;
+    for (uint32_t i = 1; i < v->n_groups; i++) {
+        const struct balance_group *g = &v->groups[i];
+        uint64_t led = s->of[g->leader].led_load;
+        if (100 * led * n_nodes <= LED_LOAD_PERCENT_MAX * total || balance_is_pinned(v, g))
+            continue;
+        struct node_set fit = find_group_leaders(v, g);
+        for (uint32_t to = 0; (to = node_set_next(fit, to));) {
+            int64_t gain = gain_of(led, s->of[to].led_load, (int64_t)g->load);
+            if (gain <= best_gain || gain < (int64_t)(led / LED_LOAD_PER_GAIN))
+                continue;
+            best_gain = gain;
+            *step = (struct balance_step){BALANCE_LEAD, i + 1, g->leader, to};
+        }
+    }
+    if (step->kind)
+        snprintf(step->text, sizeof step->text,
+                 "transfer the leadership of group %u from node %u to %u: they serve %llu and %llu "
+                 "requests per second",
+                 step->group, step->from, step->to, (unsigned long long)s->of[step->from].led_load,
+                 (unsigned long long)s->of[step->to].led_load);
+    return step->kind != BALANCE_NONE;
+}
+
+/* Returns the nodes to which the group's leadership may move in order to even out the counts. */
+static struct node_set find_successors(const struct cluster_load *s, const struct balance_group *g)
+{
+    if (balance_is_pinned(s->view, g))
+        return NODE_SET_EMPTY;
+    struct node_set fit = find_group_leaders(s->view, g);
+    for (uint32_t to = 0; g->load && (to = node_set_next(fit, to));)
+        if (s->of[to].led_load + g->load >= s->of[g->leader].led_load)
+            node_set_remove(&fit, to);
+    return fit;
+}
+
+/* Returns the group whose leadership moves from `from` to `to`. Scans run at the leader, so it is
+ * the one that evens out the bytes best. If none does so noticeably, it is the smallest. */
+static uint32_t choose_led_group(const struct cluster_load *s, uint32_t from, uint32_t to)
+{
+    const struct balance_view *v = s->view;
+    uint32_t best = 0;
+    int64_t best_gain = 0;
+    for (uint32_t i = 1; i < v->n_groups; i++) {
+        const struct balance_group *g = &v->groups[i];
+        if (g->leader != from || !node_set_has(find_successors(s, g), to))
+            continue;
+        int64_t gain = gain_of(s->of[from].led_bytes, s->of[to].led_bytes, (int64_t)g->bytes) /
+                       BALANCE_GAIN_BYTES_MIN;
+        if (best && (gain != best_gain ? gain < best_gain : g->bytes >= v->groups[best].bytes))
+            continue;
+        best = i;
+        best_gain = gain;
+    }
+    assert(best);
+    return best + 1;
+}
+
 /* Searches breadth-first for a chain of leadership transfers from the node `start` to a node that
  * leads at least two fewer groups. successors[n] is the set of nodes to which node n could transfer
  * a leadership. Returns the length of the chain and stores its last transfer in *from and *to.
@@ -427,11 +448,12 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
     const struct balance_view *v = s->view;
     struct node_set successors[NODE_SET_MAX + 1] = {0};
     uint32_t shortest = UINT32_MAX, busiest = 0;
-    for (uint32_t i = 1; i < v->n_groups; i++)
-        if (!is_pinned(v, &v->groups[i]))
-            successors[v->groups[i].leader] = node_set_union(successors[v->groups[i].leader],
-                                                             find_group_leaders(v, &v->groups[i]));
-    for (uint32_t node = 0; (node = node_set_next(v->nodes, node));) {
+    uint32_t fewest = s->of[find_transfer_target(s, v->nodes)].leads;
+    for (const struct balance_group *g = v->groups + 1; g < v->groups + v->n_groups; g++)
+        successors[g->leader] = node_set_union(successors[g->leader], find_successors(s, g));
+    for (uint32_t node = 0; shortest > 1 && (node = node_set_next(v->nodes, node));) {
+        if (s->of[node].leads < fewest + 2)
+            continue;
         uint32_t from, to, length = find_transfer_chain(s, successors, node, &from, &to);
         if (!length || length >= shortest)
             continue;
@@ -439,19 +461,15 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
         busiest = node;
         *step = (struct balance_step){.kind = BALANCE_LEAD, .from = from, .to = to};
     }
-    for (uint32_t i = 1; busiest && i < v->n_groups; i++) {
-        const struct balance_group *g = &v->groups[i];
-        if (g->leader == step->from && may_lead(v, g, step->to) && !is_pinned(v, g) &&
-            (!step->group || g->bytes < v->groups[step->group - 1].bytes))
-            step->group = i + 1;
-    }
-    if (busiest)
-        snprintf(step->text, sizeof step->text,
-                 "transfer the leadership of group %u from node %u to %u: node %u leads %u data "
-                 "groups and node %u leads %u",
-                 step->group, step->from, step->to, busiest, s->of[busiest].leads, step->to,
-                 s->of[step->to].leads);
-    return busiest != 0;
+    if (!busiest)
+        return false;
+    step->group = choose_led_group(s, step->from, step->to);
+    snprintf(step->text, sizeof step->text,
+             "transfer the leadership of group %u from node %u to %u: node %u leads %u data "
+             "groups and node %u leads %u",
+             step->group, step->from, step->to, busiest, s->of[busiest].leads, step->to,
+             s->of[step->to].leads);
+    return true;
 }
 
 /* ---- choosing and applying a step ---- */
@@ -462,7 +480,7 @@ static bool has_pinned_surplus(const struct cluster_load *s)
     const struct balance_view *v = s->view;
     uint32_t fewest = s->of[find_transfer_target(s, v->nodes)].leads;
     for (const struct balance_group *g = v->groups + 1; g < v->groups + v->n_groups; g++)
-        if (is_pinned(v, g) && s->of[g->leader].leads >= fewest + 2)
+        if (balance_is_pinned(v, g) && s->of[g->leader].leads >= fewest + 2)
             return true;
     return false;
 }
@@ -474,7 +492,7 @@ static bool has_room_for_share(const struct cluster_load *s, uint32_t node)
     for (const struct balance_group *g = v->groups + 1; g < v->groups + v->n_groups; g++)
         for (uint32_t from = 0; (from = node_set_next(g->holders, from));)
             if (s->of[from].copies >= s->of[node].copies + 2 && !node_set_has(g->holders, node) &&
-                has_room(v, g, node))
+                balance_has_room(v, g, node))
                 return true;
     return false;
 }
@@ -484,10 +502,11 @@ static void explain_no_step(const struct cluster_load *s, struct balance_step *s
     double skew = balance_skew(s->view);
     uint64_t mean;
     uint32_t heaviest = find_heaviest(s, &mean);
-    uint32_t emptiest = find_emptiest(s, s->view->nodes), most = 0;
+    uint32_t emptiest = balance_find_emptiest(s, s->view->nodes), most = 0;
     for (uint32_t node = 0; (node = node_set_next(s->view->nodes, node));)
         most = s->of[node].copies > most ? s->of[node].copies : most;
-    bool are_bytes_even = skew <= SKEW_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN;
+    bool are_bytes_even =
+        100 * skew <= BYTES_PERCENT_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN;
     if (has_room_for_share(s, emptiest))
         snprintf(step->text, sizeof step->text,
                  "replicas are as balanced as the sizes of the zones allow");
@@ -516,8 +535,8 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
         return;
     assert(!s.of[0].leads);
     if (!spread_over_zones(&s, step) && !add_group(&s, step) && !balance_replicas(&s, step) &&
-        !balance_bytes(&s, step) && !lead_from_preferred_zone(&s, step) &&
-        !attract_leader(view, step) && !balance_leaders(&s, step))
+        !balance_sizes_and_load(&s, step) && !lead_from_preferred_zone(&s, step) &&
+        !attract_leader(view, step) && !balance_led_load(&s, step) && !balance_leaders(&s, step))
         explain_no_step(&s, step);
     if (step->kind == BALANCE_COPY &&
         !transfer_leadership_first(&s, step->group, step->from, step) && step->back)
@@ -527,7 +546,7 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
 static void move_replica(struct balance_view *view, struct balance_group *g, uint32_t from,
                          uint32_t to)
 {
-    assert(may_move(view, g, from, to) && has_room(view, g, to));
+    assert(balance_may_move(view, g, from, to) && balance_has_room(view, g, to));
     view->free_bytes[from] += g->bytes;
     view->free_bytes[to] -= g->bytes;
     g->holders = node_set_toggle(g->holders, node_set_with(node_set_of(from), to));

@@ -5,16 +5,20 @@
  * The rules are tried in this order, and the first that applies is used:
  *
  * 1. Move the leadership of any Raft group away from a node whose disk is slow.
- * 2. Add a data group, until there are at least as many groups as nodes and no node has to lead
- *    more than 1.2 times the mean.
- * 3. Move a replica from a node to one that has at least two fewer replicas.
- * 4. Move a replica, or swap two, if a node stores more than 1.1 times the mean number of bytes.
+ * 2. Add data groups until there are `groups_goal` of them (balance_doubled). Before the upgrade
+ *    that introduced this goal is finalized, add them until no node has to lead more than 1.2 times
+ *    the mean.
+ * 3. Move a replica from a node to one that has at least two fewer replicas. Its size is chosen so
+ *    that the receiver ends with its share of the bytes.
+ * 4. Move a replica, or swap two, if a node stores more than 1.1 or less than 0.8 times the mean
+ *    number of bytes. Then do the same if its replicas get more than 1.25 times the mean load.
  * 5. Move the leadership of a data group to the preferred node, or else to the node that sends most
  *    of its requests (leader_affinity.h), unless that node is saturated. Then move the leadership
  *    of the system group to the node that sends most of the requests for sequences.
- * 6. Move the leadership of a data group, until no transfer can reduce a difference of two
- *    leaderships between nodes. Leaders that are on the preferred node or with their clients count,
- *    but are not moved.
+ * 6. Move the leadership of a data group away from a node that leads more than 1.15 times the mean
+ *    load. Then move leaderships until no transfer can reduce a difference of two between nodes
+ *    without making the load less even. Leaders that are on the preferred node or with their
+ *    clients count, but are not moved.
  *
  * Zones take precedence over rules 2 to 6. A replica of any group first moves out of a zone that
  * has too many of them (zone_map.h), and no other rule moves one into such a zone. A data group
@@ -31,12 +35,14 @@
  * Invariants:
  * 1. Balancing never oscillates. If nothing else changes, each step lowers this tuple
  *    lexicographically: the leaderships on slow nodes, the groups' excess in zones, the missing
- *    groups, the sums of squares of the nodes' replicas, bytes and leaderships, and the length of
- *    the shortest chain of transfers that lowers the last sum. A transfer that prepares a replica
- *    move is followed by a replica move. Rule 5 may raise the last two values, but under a steady
- *    load it moves a leader to a node from which rules 5 and 6 never move it again.
+ *    groups, the sums of squares of the nodes' replicas, of their bytes outside the limits of rule
+ *    4, of their replicas' load, of the load that they lead and of their leaderships, and the
+ *    length of the shortest chain of transfers that lowers the last sum. A transfer that prepares a
+ *    replica move is followed by a replica move. Rule 5 may raise the last three values, but under
+ *    a steady load it moves a leader to a node from which rules 5 and 6 never move it again.
  * 2. A replica is moved for its size only if the gain is at least one twentieth of the mean and at
- *    least BALANCE_GAIN_BYTES_MIN, so that noise causes no moves.
+ *    least BALANCE_GAIN_BYTES_MIN, so that noise causes no moves. Moves for load have such limits
+ *    too.
  * 3. Every group keeps its replicas on eligible nodes. A replica is moved only to a disk with
  *    free space for twice its size.
  */
@@ -55,6 +61,7 @@ struct balance_group {
     /* Whether a replica moved recently. The group is then not moved again because of its size. */
     bool has_moved;
     struct leader_demand demand;
+    uint64_t load; /* The average number of requests per second, or 0 if it is negligible. */
 };
 
 struct balance_view {
@@ -69,6 +76,9 @@ struct balance_view {
     struct zone_map zones;
     /* The most requests per second that the groups led by an unsaturated node receive. */
     uint64_t node_requests_max;
+    /* The fewest requests per second of which a move for load must relieve a node. */
+    uint64_t load_gain_min;
+    uint32_t groups_goal; /* How many data groups there should be, or 0 (see rule 2). */
     uint64_t free_bytes[NODE_SET_MAX + 1]; /* The free disk space, indexed by node ID. */
     uint32_t n_groups;
     /* Element i describes the group with ID i + 1. */
@@ -92,16 +102,22 @@ struct balance_step {
     struct node_set
         holders; /* For BALANCE_ADD, the nodes that get the replicas of the new group. */
     char text[BALANCE_TEXT_MAX];
+    bool prepares_move; /* For BALANCE_LEAD, whether the leader's replica is about to move. */
 };
 
 /* A node's share of the data groups: its replicas, its leaderships and its bytes. */
 struct balance_share {
     uint32_t copies, leads;
-    uint64_t bytes;
+    uint64_t bytes, load;
+    uint64_t led_bytes, led_load; /* The part of the above in the groups that it leads. */
 };
 
 /* Chooses the next step. If there is none, step->kind is BALANCE_NONE and step->text says why. */
 void balance_next(const struct balance_view *view, struct balance_step *step);
+/* Returns `n_groups`, doubled until it reaches `needed` or would exceed PLACE_DATA_GROUPS_MAX. */
+uint32_t balance_doubled(uint32_t n_groups, uint32_t needed);
+/* Applies all the BALANCE_ADD steps that are due to the view. The next step must be one of them. */
+void balance_add_groups(struct balance_view *view);
 /* Updates the view to what it will be after the step has completed. */
 void balance_apply(struct balance_view *view, const struct balance_step *step);
 /* Computes each node's share. `shares` is indexed by node ID and must have NODE_SET_MAX + 1

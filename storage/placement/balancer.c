@@ -10,7 +10,9 @@
 #include "base/mem.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/log.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/placement/node_stats.h"
+#include "storage/tablet/node_fan_out.h"
 
 enum {
     STATS_TIMEOUT_MS = 500, /* The timeout of a request for statistics. */
@@ -33,6 +35,9 @@ enum {
     /* Group sizes are averaged over about this many polls, because compactions make them fluctuate.
      */
     SMOOTHING = 16,
+    LOAD_SMOOTHING = 32, /* The same for their request rates, so that bursts cause no moves. */
+    /* A group's load counts as none below this fraction of what is worth a move. */
+    NEGLIGIBLE_PER_GAIN = 10,
     PLAN_STEPS_MAX = 200,
 };
 #define MS UINT64_C(1000000)
@@ -51,6 +56,8 @@ struct group_watch {
     /* The node that reported being the leader in the last poll, or 0 if none did. */
     uint32_t leader;
     uint64_t bytes;
+    uint64_t requests; /* The requests of the current round. */
+    double load;       /* The average number of requests per second. */
     /* When a replica was last moved and a leadership transfer last requested, or 0 for never. */
     mono_ns moved_at, advised_at;
     uint32_t transfer_requests; /* The number of consecutive leadership transfer requests. */
@@ -59,8 +66,10 @@ struct group_watch {
 
 struct watch {
     struct node_set nodes; /* The nodes that were eligible for replicas at the last check. */
-    mono_ns nodes_since; /* When `nodes` last changed, or 0 before the first check. */
+    mono_ns nodes_since;   /* When `nodes` last changed, or 0 before the first check. */
     bool is_at_rest;
+    bool has_prepared;      /* Whether the last batch moved leaders off replicas that will move. */
+    uint32_t groups_needed; /* The number of data groups that resharding has asked for. */
     struct node_set reported; /* The nodes that have reported their sent requests in this round. */
     mono_ns round_started; /* When the previous round ended, or 0 if its counts were incomplete. */
     struct node_watch of_node[NODE_SET_MAX + 1];
@@ -80,6 +89,7 @@ struct balancer {
     struct watch seen;
     struct table_load_map heat;
     struct balance_view view;
+    struct balance_batch batch;
 };
 
 struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir)
@@ -124,6 +134,16 @@ enum heat balancer_table_load(const struct balancer *b, uint64_t table)
     return table_load_of(&b->heat, table);
 }
 
+uint32_t balancer_table_overload(const struct balancer *b, uint64_t table)
+{
+    return table_load_overload(&b->heat, table);
+}
+
+uint64_t balancer_group_bytes(const struct balancer *b, uint32_t group)
+{
+    return b->seen.of_group[group].bytes;
+}
+
 void balancer_forget(struct balancer *b)
 {
     b->follower_rounds++;
@@ -151,9 +171,10 @@ static void note_disk(struct node_watch *w, const struct node_stats_answer *answ
 }
 
 /* Records the per-group entries of a node's response. */
-static void note_groups(struct watch *seen, uint32_t node, struct node_stats_answer *answer,
-                        uint8_t *leaders)
+static void note_groups(struct balancer *b, uint32_t node, struct node_stats_answer *answer,
+                        uint16_t *leaders)
 {
+    struct watch *seen = &b->seen;
     uint32_t entry;
     uint64_t value;
     while (node_stats_next_group(answer, &entry, &value)) {
@@ -163,10 +184,12 @@ static void note_groups(struct watch *seen, uint32_t node, struct node_stats_ans
         struct group_watch *w = &seen->of_group[group];
         if (entry & NODE_STATS_SENT) {
             node_set_add(&seen->reported, node);
-            leader_affinity_count(&w->affinity, node, value);
+            w->requests += value;
+            if (atomic_load(&b->follows_workload))
+                leader_affinity_count(&w->affinity, node, value);
         } else {
             w->bytes = w->bytes ? w->bytes - w->bytes / SMOOTHING + value / SMOOTHING : value;
-            leaders[group] = (uint8_t)node;
+            leaders[group] = (uint16_t)node;
         }
     }
 }
@@ -175,7 +198,7 @@ static void note_groups(struct watch *seen, uint32_t node, struct node_stats_ans
  * not NULL, the response is recorded, and leaders[g] is set to the node for each group g that it
  * leads. */
 static void poll_node(struct task *task, struct balancer *b, uint32_t node,
-                      const struct leadership_transfer *advice, uint8_t *leaders)
+                      const struct leadership_transfer *advice, uint16_t *leaders)
 {
     struct buf msg = {0};
     struct rpc_reply reply;
@@ -183,7 +206,7 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
     struct err ignored; /* If the request fails, the node's groups simply have no known leader. */
     bool counts = leaders && rpc_version_of(b->rpc, node).level >= NODE_STATS_REQUESTS_LEVEL;
     uint64_t table, requests;
-    node_stats_request_put(&msg, advice, counts, leaders && atomic_load(&b->follows_workload));
+    node_stats_request_put(&msg, advice, counts, leaders != NULL);
     struct rpc_call call = {.to = node,
                             .method = STORE_METHOD_SURVEY,
                             .cls = RPC_STATEMENT,
@@ -197,7 +220,7 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
         return;
     if (leaders && !node_stats_answer_take(reply.msg, reply.msg_len, &answer, &ignored)) {
         note_disk(&b->seen.of_node[node], &answer);
-        note_groups(&b->seen, node, &answer, leaders);
+        note_groups(b, node, &answer, leaders);
         struct buf_reader tables = buf_reader_of(reply.payload, reply.payload_len);
         while (node_stats_next_table(&tables, &table, &requests))
             table_load_count(&b->heat, table, requests);
@@ -275,31 +298,49 @@ static void end_request_round(struct watch *seen, struct store *store, struct no
         .now = now,
         .elapsed_ns = is_complete && seen->round_started ? now - seen->round_started : 0,
         .requests_min = (uint64_t)OPTIMIZATION(leader_follow_requests)};
-    for (uint32_t group = 1; group <= store_group_count(store); group++)
-        leader_affinity_end_round(&seen->of_group[group].affinity, &round,
-                                  seen->of_group[group].leader);
+    for (uint32_t group = 1; group <= store_group_count(store); group++) {
+        struct group_watch *w = &seen->of_group[group];
+        leader_affinity_end_round(&w->affinity, &round, w->leader);
+        if (round.elapsed_ns)
+            w->load +=
+                ((double)w->requests * 1e9 / (double)round.elapsed_ns - w->load) / LOAD_SMOOTHING;
+        w->requests = 0;
+    }
     seen->round_started = is_complete ? now : 0;
     seen->reported = NODE_SET_EMPTY;
 }
 
+/* One round of requests for statistics. */
+struct survey {
+    struct balancer *balancer;
+    uint16_t leaders[2 + PLACE_DATA_GROUPS_MAX];
+};
+
+static int survey_node(struct task *task, void *arg, uint32_t node, struct err *err)
+{
+    struct survey *s = arg;
+    poll_node(task, s->balancer, node, &(struct leadership_transfer){0}, s->leaders);
+    return 0;
+}
+
 void balancer_collect_stats(struct task *task, struct balancer *b, struct store *store)
 {
-    uint8_t leaders[2 + PLACE_DATA_GROUPS_MAX] = {0};
+    struct survey survey = {.balancer = b};
     struct node_set asked = NODE_SET_EMPTY;
+    struct err err;
     /* The previous controller's record of a transfer of the system group is lost. */
     leader_affinity_take_over(&b->seen.of_group[PLACE_SYSTEM_GROUP].affinity, b->follower_rounds,
                               env_mono_ns(task->env));
     b->follower_rounds = 0;
     if (store_level(store) < STORE_SPREAD_LEVEL || node_set_count(store_nodes(store)) == 1)
         return;
-    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
-        if (!store_node_alive(store, node))
-            continue;
-        poll_node(task, b, node, &(struct leadership_transfer){0}, leaders);
-        node_set_add(&asked, node);
-    }
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
+        if (store_node_alive(store, node))
+            node_set_add(&asked, node);
+    if (node_fan_out(task, "survey", asked, survey_node, &survey, &err))
+        return; /* The node is stopping. */
     for (uint32_t group = 1; group <= store_group_count(store); group++)
-        b->seen.of_group[group].leader = leaders[group];
+        b->seen.of_group[group].leader = survey.leaders[group];
     detect_slow_disks(task, b, asked);
     classify_tables(b, store);
     end_request_round(&b->seen, store, asked);
@@ -325,12 +366,19 @@ static void fill_view(struct balancer *b, struct store *store,
     for (uint32_t node = 1; node <= NODE_SET_MAX; node++)
         v->free_bytes[node] = b->seen.of_node[node].free_bytes;
     v->n_groups = store_group_count(store);
+    v->load_gain_min = (uint64_t)OPTIMIZATION(balance_load_requests);
+    uint32_t needed = node_set_count(v->nodes);
+    needed = b->seen.groups_needed > needed ? b->seen.groups_needed : needed;
+    bool scales_out = store_level(store) >= KV_LEVEL_SCALE_OUT;
+    v->groups_goal = scales_out ? balance_doubled(v->n_groups - 1, needed) : 0;
     for (uint32_t i = 0; i < v->n_groups; i++) {
         const struct group_watch *w = &b->seen.of_group[i + 1];
+        bool is_loaded = scales_out && w->load * NEGLIGIBLE_PER_GAIN >= (double)v->load_gain_min;
         v->groups[i] = (struct balance_group){
             .holders = store_group_holders(store, i + 1),
             .leader = w->leader,
             .bytes = w->bytes,
+            .load = is_loaded ? (uint64_t)w->load : 0,
             .demand = leader_affinity_demand(&w->affinity, now),
             .has_moved = w->moved_at && now - w->moved_at < MOVED_DELAYS * delay_ns(b)};
     }
@@ -397,8 +445,10 @@ static uint64_t wait_ns(const struct balancer *b, const struct balance_step *ste
                        !node_set_has(b->view.preferred_zone, step->from);
     bool follows_clients =
         step->kind == BALANCE_ATTRACT && step->to != b->view.preferred && !enters_zone;
-    mono_ns at =
-        step->kind == BALANCE_RELIEVE || follows_clients ? 0 : b->seen.nodes_since + delay_ns(b);
+    bool is_requested = step->kind == BALANCE_ADD && step->group - 1 <= b->seen.groups_needed;
+    mono_ns at = step->kind == BALANCE_RELIEVE || follows_clients || is_requested
+                     ? 0
+                     : b->seen.nodes_since + delay_ns(b);
     if (w->advised_at && step->kind != BALANCE_ATTRACT &&
         (step->kind == BALANCE_LEAD || w->transfer_requests > GENTLE_ATTEMPTS)) {
         uint32_t doublings =
@@ -411,41 +461,68 @@ static uint64_t wait_ns(const struct balancer *b, const struct balance_step *ste
 
 /* ---- steps ---- */
 
-static bool moves_lead(const struct balance_step *step)
+static void note_step(struct balancer *b, const struct balance_step *step, mono_ns now)
 {
-    return step->kind == BALANCE_LEAD || step->kind == BALANCE_RELIEVE ||
-           step->kind == BALANCE_ATTRACT;
+    struct group_watch *w = &b->seen.of_group[step->group];
+    if (step->kind == BALANCE_COPY) {
+        w->moved_at = b->seen.of_group[step->back].moved_at = now;
+    } else if (step->kind == BALANCE_ATTRACT) {
+        leader_affinity_note_attempt(&w->affinity, step->to, now);
+    } else if (balance_moves_leader(step)) {
+        w->transfer_requests =
+            now - w->advised_at > MOVED_DELAYS * delay_ns(b) + 2 * TRANSFER_TIMEOUT_MS * MS
+                ? 1
+                : w->transfer_requests + 1;
+        w->advised_at = now;
+    }
 }
 
-void balancer_choose(struct balancer *b, struct store *store,
-                     const struct cluster_observation *sight, struct balance_step *step)
+const struct balance_batch *balancer_choose(struct balancer *b, struct store *store,
+                                            const struct cluster_observation *sight)
 {
+    struct balance_batch *batch = &b->batch;
+    struct balance_step first;
     mono_ns now = env_mono_ns(store_env(store));
     fill_view(b, store, sight);
-    b->seen.is_at_rest = is_off(b, store, step);
+    batch->n_steps = 0;
+    b->seen.is_at_rest = is_off(b, store, &first);
     if (b->seen.is_at_rest)
-        return;
-    plan_step(b, sight, step);
-    b->seen.is_at_rest =
-        b->view.is_calm && !b->dir->identity.roster.n_closed && (!step->kind || moves_lead(step));
+        return batch;
+    plan_step(b, sight, &first);
+    bool changes_record = first.kind && !balance_moves_leader(&first);
+    b->seen.is_at_rest = b->view.is_calm && !b->dir->identity.roster.n_closed && !changes_record &&
+                         !first.prepares_move;
     /* Change the membership record only after the previous one has propagated. This gives the
      * placement controller's changes to the voting nodes priority over rebalancing. */
-    if (step->kind && (wait_ns(b, step, now) || (!moves_lead(step) && !sight->has_propagated)))
-        step->kind = BALANCE_NONE;
-    if (step->kind == BALANCE_COPY)
-        b->seen.of_group[step->group].moved_at = b->seen.of_group[step->back].moved_at = now;
-    if (!moves_lead(step))
-        return;
-    struct group_watch *w = &b->seen.of_group[step->group];
-    if (step->kind == BALANCE_ATTRACT) {
-        leader_affinity_note_attempt(&w->affinity, step->to, now);
-        return;
-    }
-    w->transfer_requests =
-        now - w->advised_at > MOVED_DELAYS * delay_ns(b) + 2 * TRANSFER_TIMEOUT_MS * MS
-            ? 1
-            : w->transfer_requests + 1;
-    w->advised_at = now;
+    if (!first.kind || wait_ns(b, &first, now) || (changes_record && !sight->has_propagated))
+        return batch;
+    balance_plan_batch(&b->view, &first, (uint32_t)OPTIMIZATION(balance_copies_per_node),
+                       !b->seen.has_prepared, batch);
+    b->seen.has_prepared = batch->steps[0].prepares_move;
+    uint32_t n_due = 0;
+    while (n_due < batch->n_steps && !wait_ns(b, &batch->steps[n_due], now))
+        note_step(b, &batch->steps[n_due++], now);
+    batch->n_steps = n_due;
+    return batch;
+}
+
+void balancer_change_record(const struct balancer *b, struct store_identity *id,
+                            struct admin_result *out)
+{
+    balance_batch_apply(&b->batch, &b->view, id, out);
+}
+
+bool balancer_can_add_groups(const struct balancer *b, const struct store *store)
+{
+    struct balance_step unused;
+    return store_level(store) >= KV_LEVEL_SCALE_OUT && !is_off(b, store, &unused);
+}
+
+void balancer_request_groups(struct balancer *b, uint32_t n_groups)
+{
+    if (n_groups > b->seen.groups_needed)
+        b->seen.groups_needed = n_groups;
+    b->seen.is_at_rest = false;
 }
 
 void balancer_request_transfer(struct task *task, struct balancer *b,

@@ -1,11 +1,11 @@
 /* balancer.h: the rebalancing part of the placement controller. It collects statistics from the
- * nodes once per second, asks balance.h for the next step, and decides when to take it.
+ * nodes once per second, asks balance_batch.h for the next steps, and decides when to take them.
  *
  * Delays are multiples of the setting `rebalance_delay`, called d here:
  *
  * - No step starts until the set of available nodes has been stable for d, except for moving
  *   leadership off a slow disk or to a group's clients. leader_affinity.h has the delays of the
- *   latter, which do not depend on d.
+ *   latter, which do not depend on d. Groups that resharding asks for are added at once too.
  * - After a replica has moved, its group is not moved because of its size for 20 d.
  * - Repeated attempts to transfer the leadership of one group back off exponentially.
  * - A disk is slow if, in three consecutive polls, its syncs take more than 20 ms and more than 8
@@ -19,7 +19,7 @@
 #ifndef CAIRN_STORAGE_PLACEMENT_BALANCER_H
 #define CAIRN_STORAGE_PLACEMENT_BALANCER_H
 
-#include "storage/placement/balance.h"
+#include "storage/placement/balance_batch.h"
 #include "storage/placement/membership_plan.h"
 #include "storage/placement/table_load.h"
 
@@ -40,16 +40,29 @@ void balancer_set_preferred_zone(struct balancer *b, const char *zone);
  * table becomes cold. */
 void balancer_set_load_limits(struct balancer *b, uint64_t per_second, int64_t cold_ms);
 enum heat balancer_table_load(const struct balancer *b, uint64_t table);
+/* Returns table_load_overload of the table. */
+uint32_t balancer_table_overload(const struct balancer *b, uint64_t table);
+/* Returns the size of the group's files, or 0 if it is unknown. */
+uint64_t balancer_group_bytes(const struct balancer *b, uint32_t group);
 /* Discards all collected statistics. Called once per second while this node does not lead the
  * system group. */
 void balancer_forget(struct balancer *b);
 
 /* Collects statistics from every live node. */
 void balancer_collect_stats(struct task *task, struct balancer *b, struct store *store);
-/* Stores in *step the rebalancing step that is due according to the latest statistics, or
- * BALANCE_NONE. The balancer assumes that the caller carries the step out. Never waits. */
-void balancer_choose(struct balancer *b, struct store *store,
-                     const struct cluster_observation *sight, struct balance_step *step);
+/* Returns the steps that are due according to the latest statistics, which may be none. They are
+ * valid until the next call. The balancer assumes that the caller carries them out. Never waits. */
+const struct balance_batch *balancer_choose(struct balancer *b, struct store *store,
+                                            const struct cluster_observation *sight);
+/* Applies steps that add groups or move replicas to the membership record in `id`. The caller must
+ * not have waited since balancer_choose. */
+void balancer_change_record(const struct balancer *b, struct store_identity *id,
+                            struct admin_result *out);
+/* Returns whether balancer_request_groups may be called. */
+bool balancer_can_add_groups(const struct balancer *b, const struct store *store);
+/* Has the number of data groups doubled until it reaches `n_groups`, which must be more than now
+ * accept tablets. The balancer is not at rest until they all do. */
+void balancer_request_groups(struct balancer *b, uint32_t n_groups);
 /* Carries out a step that transfers leadership. It logs the reason and asks the current leader to
  * make the transfer. */
 void balancer_request_transfer(struct task *task, struct balancer *b,

@@ -204,21 +204,21 @@ static int rebalance_once(struct task *task, struct placement_controller *s, str
                           struct err *err)
 {
     struct cluster_observation sight;
-    struct balance_step step;
     struct admin_result outcome;
     balancer_collect_stats(task, s->balancer, store);
     /* The newest membership record is not published yet, so the view would be stale. */
     if (s->dir->identity.roster.version != store_roster_version(store))
         return 0;
     observe_nodes(s, store, &sight);
-    balancer_choose(s->balancer, store, &sight, &step);
-    if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE || step.kind == BALANCE_ATTRACT)
-        balancer_request_transfer(task, s->balancer, &step);
-    if (step.kind != BALANCE_ADD && step.kind != BALANCE_COPY)
+    const struct balance_batch *batch = balancer_choose(s->balancer, store, &sight);
+    if (!batch->n_steps || balance_moves_leader(&batch->steps[0])) {
+        for (uint32_t i = 0; i < batch->n_steps && !task_is_cancelled(task); i++)
+            balancer_request_transfer(task, s->balancer, &batch->steps[i]);
         return 0;
+    }
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
-    membership_rebalance(next, &step, &outcome);
+    balancer_change_record(s->balancer, next, &outcome);
     int rc = propose(task, store, next, outcome.text, err);
     free(next);
     return rc;
@@ -501,6 +501,11 @@ enum heat controller_table_load(const struct placement_controller *placement_con
                                 uint64_t table)
 {
     return balancer_table_load(placement_controller->balancer, table);
+}
+
+struct balancer *controller_balancer(struct placement_controller *placement_controller)
+{
+    return placement_controller->balancer;
 }
 
 bool controller_is_at_rest(const struct placement_controller *placement_controller)

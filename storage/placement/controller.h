@@ -21,6 +21,7 @@
 #include "storage/placement/membership_plan.h"
 #include "storage/placement/table_load.h"
 
+struct balancer;
 struct placement;
 struct rpc;
 struct placement_controller;
@@ -51,6 +52,8 @@ void controller_set_load_limits(struct placement_controller *placement_controlle
  * controller is not active, every table is TABLE_LOAD_NORMAL. */
 enum heat controller_table_load(const struct placement_controller *placement_controller,
                                 uint64_t table);
+/* Returns the balancer (balancer.h), which has statistics only while the controller is active. */
+struct balancer *controller_balancer(struct placement_controller *placement_controller);
 /* Returns whether this controller is active, no group is about to be added and no replica is about
  * to move. */
 bool controller_is_at_rest(const struct placement_controller *placement_controller);

@@ -91,3 +91,12 @@ enum heat table_load_of(const struct table_load_map *map, uint64_t table)
                ? TABLE_LOAD_COLD
                : TABLE_LOAD_NORMAL;
 }
+
+uint32_t table_load_overload(const struct table_load_map *map, uint64_t table)
+{
+    const struct table_rate *t = intmap_get(&map->tables, table);
+    if (table_load_of(map, table) != TABLE_LOAD_HOT)
+        return 0;
+    double times = t->per_second / (double)map->limits.per_second;
+    return times < UINT32_MAX ? (uint32_t)times : UINT32_MAX;
+}

@@ -97,6 +97,8 @@ struct store_route_entry {
     _Atomic uint32_t leader_hint;
     /* The requests that this node has sent to the group since they were last reported. */
     _Atomic uint64_t requests_sent;
+    /* Core 0: the membership version under which the replica last needed no change, or 0. */
+    uint32_t idle_at_version;
 };
 
 struct store {

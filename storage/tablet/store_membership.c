@@ -18,7 +18,7 @@
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/zone_map.h"
 
-enum { KEEP_MS = 100, PROPOSE_MS = 2000 };
+enum { KEEP_MS = 100, PROPOSE_MS = 2000, IDLE_TURNS = 32 };
 #define MS UINT64_C(1000000)
 
 void store_roster_publish(struct store *store)
@@ -239,11 +239,14 @@ struct reconfigure_call {
     /* If the replica has moved off this node, the nodes that now hold complete replicas. Otherwise
      * empty. */
     struct node_set moved_to;
+    bool is_leader, has_data; /* The state in which the replica was found. */
 };
 
 static void reconfigure_group(struct task *task, void *arg)
 {
-    const struct reconfigure_call *s = arg;
+    struct reconfigure_call *s = arg;
+    s->is_leader = group_is_leader(s->group);
+    s->has_data = s->group->applied != 0;
     group_steer(s->group);
     if (!node_set_is_empty(s->moved_to))
         group_shed(task, s->group, s->moved_to);
@@ -269,7 +272,24 @@ static struct node_set find_successors(const struct store *store, struct node_se
     return holders;
 }
 
-static int follow_membership(struct task *task, struct store *store, struct err *err)
+/* Lets a leader move its group, and deletes a replica that has moved away. A follower that stays
+ * and a replica without data have nothing to do. Most are like that in a large cluster, so they are
+ * visited only in one of IDLE_TURNS turns, and once after each new record. */
+static void keep_group(struct task *task, struct store *store, struct store_route_entry *route,
+                       uint32_t turn)
+{
+    uint32_t version = store_roster_version(store);
+    if (route->idle_at_version == version && !atomic_load(&route->leads) &&
+        (turn + route->config.group_id) % IDLE_TURNS)
+        return;
+    struct node_set holders = node_set_load(&route->holders);
+    struct reconfigure_call s = {route->group, find_successors(store, holders)};
+    core_call(task, store->runtime->cores[route->core], TASK_TXN, reconfigure_group, &s);
+    bool is_idle = !s.is_leader && (!s.has_data || node_set_has(holders, store->node));
+    route->idle_at_version = is_idle ? version : 0;
+}
+
+static int follow_membership(struct task *task, struct store *store, uint32_t turn, struct err *err)
 {
     struct buf received = store->roster_heard;
     store->roster_heard = (struct buf){0};
@@ -278,12 +298,8 @@ static int follow_membership(struct task *task, struct store *store, struct err 
     struct system_group_call a = {.known = store_roster_version(store)};
     if (!rc)
         rc = follow_group(task, store, &a, NULL, err);
-    for (uint32_t i = 0; !rc && store_roster_version(store) && i < store->n_routes; i++) {
-        const struct store_route_entry *route = &store->routes[i];
-        struct reconfigure_call s = {route->group,
-                                     find_successors(store, node_set_load(&route->holders))};
-        core_call(task, store->runtime->cores[route->core], TASK_TXN, reconfigure_group, &s);
-    }
+    for (uint32_t i = 0; !rc && store_roster_version(store) && i < store->n_routes; i++)
+        keep_group(task, store, &store->routes[i], turn);
     return rc;
 }
 
@@ -291,9 +307,10 @@ void store_roster_keep(struct task *task, void *arg)
 {
     struct store *store = arg;
     bool failing = false;
+    uint32_t turn = 0;
     do {
         struct err err;
-        bool failed = follow_membership(task, store, &err) != 0;
+        bool failed = follow_membership(task, store, turn++, &err) != 0;
         if (failed && !failing && store->log)
             log_event(store->log, LOG_ERROR, "roster_not_taken", LOG_ERR(&err));
         failing = failed;

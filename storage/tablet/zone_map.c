@@ -25,9 +25,15 @@ void zone_map_init(struct zone_map *map, const struct store_identity *id)
         map->others[node] = node_set_without(zone_members(id, id->nodes[node - 1].zone), node);
 }
 
+/* Returns how many of a group's replicas one zone may hold. */
+static uint32_t zone_limit(uint32_t replicas)
+{
+    return replicas > 2 ? (replicas - 1) / 2 : 1;
+}
+
 uint32_t zone_excess(const struct zone_map *map, struct node_set nodes, uint32_t replicas)
 {
-    uint32_t limit = replicas > 2 ? (replicas - 1) / 2 : 1;
+    uint32_t limit = zone_limit(replicas);
     uint32_t excess = 0;
     for (uint32_t node = 0; (node = node_set_next(nodes, node));) {
         uint32_t in_zone = 1 + node_set_count(node_set_intersect(nodes, map->others[node]));
@@ -40,6 +46,16 @@ uint32_t zone_excess(const struct zone_map *map, struct node_set nodes, uint32_t
 bool zone_can_spread(const struct zone_map *map, struct node_set nodes, uint32_t replicas)
 {
     return node_set_count(nodes) - zone_excess(map, nodes, replicas) >= replicas;
+}
+
+bool zone_allows_move(const struct zone_map *map, struct node_set holders, uint32_t from,
+                      uint32_t to)
+{
+    if (!node_set_overlaps(holders, map->others[to]) || node_set_has(map->others[to], from))
+        return true;
+    uint32_t limit = zone_limit(node_set_count(holders));
+    return node_set_count(node_set_intersect(holders, map->others[to])) < limit ||
+           node_set_count(node_set_intersect(holders, map->others[from])) >= limit;
 }
 
 struct node_set zone_best_additions(const struct zone_map *map, struct node_set holders,

@@ -28,6 +28,9 @@ void zone_map_init(struct zone_map *map, const struct store_identity *id);
 uint32_t zone_excess(const struct zone_map *map, struct node_set nodes, uint32_t replicas);
 /* Returns whether `replicas` of the nodes can be chosen that have no excess. */
 bool zone_can_spread(const struct zone_map *map, struct node_set nodes, uint32_t replicas);
+/* Returns whether the excess of `holders` does not rise if `to` takes the place of `from`. */
+bool zone_allows_move(const struct zone_map *map, struct node_set holders, uint32_t from,
+                      uint32_t to);
 /* Returns the nodes of `candidates` whose addition to `holders` leaves the least excess. */
 struct node_set zone_best_additions(const struct zone_map *map, struct node_set holders,
                                     struct node_set candidates, uint32_t replicas);

@@ -11,10 +11,13 @@
  */
 #include "server/sql/ddl/rows/ddl_reshard.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "base/runtime/core.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/common/ddl_access.h"
@@ -25,15 +28,13 @@
 #include "storage/kv_reshard.h"
 #include "storage/kv_schema.h"
 #include "storage/kv_temp.h"
+#include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
+#include "storage/placement/tablet_plan.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 
 enum {
-    /* A growing table is resharded about once each time its size grows by this factor. */
-    GROWTH = 4,
-    /* A table larger than tablet_size_max / WORTH_MOVING is redistributed onto new Raft groups. */
-    WORTH_MOVING = 8,
     /* If one pass of copying changes takes less than this, the next pass will be short too, so it
      * is time to lock the table for the final pass. */
     SHORT_ROUND_MS = 100,
@@ -49,6 +50,7 @@ enum {
     REST_MS_MAX = 500,
 };
 #define MS UINT64_C(1000000)
+static_assert((int)DDL_TABLETS_MAX == (int)TABLET_PLAN_MAX, "one limit on the number of tablets");
 
 /* ---- number and placement of tablets ---- */
 
@@ -65,7 +67,7 @@ bool ddl_may_reshard(const struct cat_object *obj)
 
 bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)
 {
-    return size_limit(node) && bytes > size_limit(node) / WORTH_MOVING;
+    return size_limit(node) && bytes > size_limit(node) / TABLET_WORTH_MOVING;
 }
 
 uint16_t ddl_tablets_requested(const struct cat_relation *r)
@@ -77,61 +79,16 @@ uint16_t ddl_tablets_requested(const struct cat_relation *r)
     return 0;
 }
 
-/* Returns whether the table has tablets in fewer than `n_groups` Raft groups. Tablets are assigned
- * round robin, so it is enough to see whether the first group repeats too early. */
-static bool leaves_groups_out(const struct kv_schema *schema, uint32_t n_groups)
+/* Returns the number of Raft groups that hold the tablets of `schema`. */
+static uint32_t count_groups(const struct kv_schema *schema)
 {
-    for (uint32_t shard = 1; shard < schema->n_shards && shard < n_groups; shard++)
-        if (schema->groups[shard] == schema->groups[0])
-            return true;
-    return schema->n_shards < n_groups;
-}
-
-/* Returns the number of tablets for a table of `bytes` bytes. It is a multiple of the number of
- * groups and leaves each tablet room to grow. */
-static uint16_t count_for(uint64_t bytes, uint64_t limit, uint32_t n_groups)
-{
-    uint64_t wanted = bytes * GROWTH / limit / n_groups * n_groups + n_groups;
-    return (uint16_t)(wanted > DDL_TABLETS_MAX ? DDL_TABLETS_MAX / n_groups * n_groups : wanted);
-}
-
-static uint16_t count_due(struct sql_node *node, const struct cat_relation *r, uint64_t bytes,
-                          enum heat heat)
-{
-    uint64_t limit = size_limit(node);
-    uint32_t n_groups = kv_data_group_count(node->kv), now = r->schema->n_shards;
-    uint16_t ordered = ddl_tablets_requested(r);
-    if (ordered)
-        return ordered != now || leaves_groups_out(r->schema, now < n_groups ? now : n_groups)
-                   ? ordered
-                   : 0;
-    if (!limit)
-        return 0;
-    uint16_t wanted = count_for(bytes, limit, n_groups);
-    /* With more than three nodes, a single tablet leaves some nodes without any of the table's
-     * data. */
-    bool is_narrow =
-        ddl_is_worth_moving(node, bytes) &&
-        (now == 1 ? n_groups > PLACE_REPLICAS : leaves_groups_out(r->schema, n_groups));
-    if (is_narrow || (heat == TABLE_LOAD_HOT && leaves_groups_out(r->schema, n_groups)))
-        return wanted;
-    if (bytes > now * limit)
-        return wanted > now ? wanted : 0;
-    if (heat != TABLE_LOAD_COLD)
-        return 0;
-    /* Merge tablets only far below the size at which the table would be split again, to avoid
-     * oscillation. */
-    if (!ddl_is_worth_moving(node, 2 * bytes))
-        return now > 1 ? 1 : 0;
-    return wanted * GROWTH <= now ? wanted : 0;
-}
-
-uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *layout,
-                         const struct cat_relation *measured, enum heat heat)
-{
-    uint64_t rows, bytes;
-    kv_size_est(node->kv, measured->schema, &rows, &bytes);
-    return count_due(node, layout, bytes, heat);
+    bool is_used[KV_GROUP_FIRST + PLACE_DATA_GROUPS_MAX] = {0};
+    uint32_t n = 0;
+    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
+        n += !is_used[schema->groups[shard]];
+        is_used[schema->groups[shard]] = true;
+    }
+    return n;
 }
 
 /* The size of the largest table of a family, and the load of the busiest. */
@@ -139,20 +96,66 @@ struct family_demand {
     struct sql_node *node;
     const struct catalog_view *view;
     uint64_t bytes;
-    bool is_automatic, is_hot, is_used;
+    uint32_t overload;
+    bool is_automatic, is_used;
 };
+
+/* Returns the number of tablets that `r` should be resharded to now, or 0. If automatic resharding
+ * needs more Raft groups first, it asks the balancer for them and returns 0. */
+static uint16_t count_due(const struct family_demand *f, const struct cat_relation *r)
+{
+    struct sql_node *node = f->node;
+    struct balancer *balancer =
+        f->is_automatic ? controller_balancer(node->placement_controller) : NULL;
+    struct tablet_facts facts = {
+        .tablets = r->schema->n_shards,
+        .groups = count_groups(r->schema),
+        .requested = ddl_tablets_requested(r),
+        .bytes = f->bytes,
+        .overload = f->overload,
+        .is_cold = !f->is_used,
+        .first_group_bytes = balancer ? balancer_group_bytes(balancer, r->schema->groups[0]) : 0,
+        .size_max = size_limit(node),
+        .many_groups_bytes = (uint64_t)OPTIMIZATION(many_groups_bytes),
+        .n_groups = kv_data_group_count(node->kv),
+        .n_nodes = node_set_count(store_nodes_serving(node->store)),
+        .n_cores = core_running()->runtime->serving_count,
+        .can_add_groups = balancer && balancer_can_add_groups(balancer, node->store),
+        .follows_new_groups = !balancer || store_level(node->store) < KV_LEVEL_SCALE_OUT};
+    struct tablet_plan plan = tablet_plan_of(&facts);
+    if (plan.n_groups <= facts.n_groups)
+        return (uint16_t)plan.tablets;
+    balancer_request_groups(balancer, plan.n_groups);
+    return 0;
+}
+
+static void add_load(struct family_demand *f, const struct kv_schema *schema, enum heat heat)
+{
+    uint64_t rows, bytes;
+    kv_size_est(f->node->kv, schema, &rows, &bytes);
+    uint32_t overload = heat == TABLE_LOAD_HOT
+                            ? balancer_table_overload(
+                                  controller_balancer(f->node->placement_controller), schema->id)
+                            : 0;
+    f->bytes = bytes > f->bytes ? bytes : f->bytes;
+    f->overload = overload > f->overload ? overload : f->overload;
+    f->is_used |= heat != TABLE_LOAD_COLD;
+}
+
+uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *layout,
+                         const struct cat_relation *measured, enum heat heat)
+{
+    struct family_demand f = {.node = node, .is_automatic = true};
+    add_load(&f, measured->schema, heat);
+    return count_due(&f, layout);
+}
 
 static void add_demand(struct family_demand *f, const struct cat_object *table)
 {
     const struct kv_schema *schema = table->relation->schema;
-    uint64_t rows, bytes;
-    kv_size_est(f->node->kv, schema, &rows, &bytes);
-    enum heat heat = f->is_automatic
-                         ? controller_table_load(f->node->placement_controller, schema->id)
-                         : TABLE_LOAD_NORMAL;
-    f->bytes = bytes > f->bytes ? bytes : f->bytes;
-    f->is_hot |= heat == TABLE_LOAD_HOT;
-    f->is_used |= heat != TABLE_LOAD_COLD;
+    add_load(f, schema,
+             f->is_automatic ? controller_table_load(f->node->placement_controller, schema->id)
+                             : TABLE_LOAD_NORMAL);
 }
 
 /* Adds the tables that foreign keys tie to `parent`, because they are about to join its family. */
@@ -183,29 +186,64 @@ uint16_t ddl_family_tablets_due(struct sql_node *node, const struct catalog_view
         add_demand(&f, member);
     if (is_automatic && root->relation->distribution_inferred)
         add_inferred_demand(&f, root, 0);
-    enum heat heat = f.is_hot ? TABLE_LOAD_HOT : f.is_used ? TABLE_LOAD_NORMAL : TABLE_LOAD_COLD;
-    return count_due(node, root->relation, f.bytes, heat);
+    return count_due(&f, root->relation);
 }
 
-/* Returns the Raft group for the first tablet of a new table. It is the group of the other tables
- * in the same database, so that a transaction on small tables commits with one Raft entry. A
+/* Returns the Raft group for the first tablet of a new table. It is the group of the other small
+ * tables in the same database, so that a transaction on them commits with one Raft entry. A
  * database's first table goes to the group in which the fewest tables start. */
 static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
 {
     uint32_t n = kv_data_group_count(d->s->node->kv), best = 0;
+    uint32_t related = 0; /* The first group of a table of the database that has several tablets. */
     uint32_t *tables = arena_array(d->arena, uint32_t, n);
     const struct cat_object *other;
     for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
         const struct cat_relation *r = other->relation;
         if (!r || r->system || !r->schema || kv_is_temp(r->storage))
             continue;
-        if (other->db_oid == table->db_oid)
+        if (other->db_oid == table->db_oid && r->schema->n_shards == 1)
             return r->schema->groups[0];
+        if (other->db_oid == table->db_oid && (!related || ddl_tablets_requested(r)))
+            related = r->schema->groups[0];
         tables[(r->schema->groups[0] - KV_GROUP_FIRST) % n]++;
     }
     for (uint32_t i = 1; i < n; i++)
         best = tables[i] < tables[best] ? i : best;
-    return KV_GROUP_FIRST + best;
+    return related ? related : KV_GROUP_FIRST + best;
+}
+
+/* Returns the first of the consecutive groups for a table that is spread over only some groups.
+ * They are those that hold the least of the other tables. */
+static uint32_t choose_emptiest_groups(struct ddl *d, const struct cat_object *table,
+                                       uint32_t n_tablets, uint32_t n_groups)
+{
+    uint64_t *weights = arena_array(d->arena, uint64_t, n_groups);
+    const struct cat_object *other;
+    for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
+        if (other->oid == table->oid || !ddl_may_reshard(other) ||
+            kv_is_temp(other->relation->storage))
+            continue;
+        const struct kv_schema *schema = other->relation->schema;
+        uint64_t rows, bytes;
+        kv_size_est(d->s->node->kv, schema, &rows, &bytes);
+        for (uint32_t shard = 0; shard < schema->n_shards; shard++)
+            weights[(schema->groups[shard] - KV_GROUP_FIRST) % n_groups] +=
+                1 + bytes / schema->n_shards;
+    }
+    return KV_GROUP_FIRST + tablet_plan_first_group(weights, n_groups, n_tablets);
+}
+
+static uint32_t choose_first_group(struct ddl *d, const struct cat_object *table,
+                                   uint32_t n_tablets)
+{
+    uint32_t level = store_level(d->s->node->store);
+    uint32_t n_groups = kv_data_group_count(d->s->node->kv);
+    /* Tables with the same `tablets` option share their groups, so that equal keys meet. */
+    if (level >= KV_LEVEL_SCALE_OUT && n_tablets > 1 && n_tablets < n_groups &&
+        !ddl_tablets_requested(table->relation))
+        return choose_emptiest_groups(d, table, n_tablets, n_groups);
+    return level >= KV_LEVEL_RESHARD ? choose_group(d, table) : KV_GROUP_FIRST;
 }
 
 void ddl_place_with_family(struct ddl *d, struct cat_object *table)
@@ -226,8 +264,7 @@ void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
             arena_memdup(table->arena, placed->groups, schema->n_shards * sizeof *schema->groups);
         return;
     }
-    bool is_free = store_level(node->store) >= KV_LEVEL_RESHARD;
-    kv_assign_shard_groups(node->kv, schema, is_free ? choose_group(d, table) : KV_GROUP_FIRST,
+    kv_assign_shard_groups(node->kv, schema, choose_first_group(d, table, schema->n_shards),
                            table->arena);
 }
 

@@ -23,7 +23,8 @@ bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes);
 uint16_t ddl_tablets_requested(const struct cat_relation *r);
 /* Returns the number of tablets that the table `layout` should be resharded to now, based on its
  * `tablets` option or else on the size and load of `measured`. That is the same table or another
- * member of its family. Returns 0 if it should stay as it is. */
+ * member of its family. Returns 0 if it should stay as it is, or if groups must be added first,
+ * which this then requests. It is for automatic resharding, and must be called on core 0. */
 uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *layout,
                          const struct cat_relation *measured, enum heat heat);
 /* The same by the largest and the busiest table in the family of `root`, which may be in no family.
