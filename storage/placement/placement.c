@@ -40,6 +40,8 @@ struct placement {
     bool stopped, joins;
     mono_ns started_at;
     struct node_set met;
+    uint32_t rounds; /* How often the list has been asked. */
+    bool was_empty;  /* The store had no identity when this process started. */
     struct task *announcer;
     /* While the cluster is formed: what the last round heard of each address; "" = all is well. */
     char (*missing)[PLACEMENT_WHY_MAX];
@@ -121,6 +123,15 @@ static void note_missing(struct placement *p, uint32_t at, const struct bootstra
                      : "it was started with a different list of addresses (--join)");
 }
 
+/* While a large cluster forms, only the coordinator needs all answers. The others ask it and a few
+ * more in turn, because any node can tell them that the cluster is complete. */
+static bool is_asked(const struct placement *p, uint32_t at)
+{
+    if (p->list.count <= STORE_VOTERS_MAX || p->self <= 0 || p->config.dir->identity.complete)
+        return true;
+    return at == 0 || (at + (uint32_t)p->self + p->rounds) % (p->list.count / 3) == 0;
+}
+
 /* Asks all others at once; waits for the slowest, at most the timeout. */
 static int ask_all(struct task *task, struct placement *p, struct bootstrap_stand *stands,
                    struct err *err)
@@ -134,7 +145,7 @@ static int ask_all(struct task *task, struct placement *p, struct bootstrap_stan
     task_group_init(&group, task_core(task));
     memset(stands, 0, p->list.count * sizeof *stands);
     for (uint32_t i = 0; i < p->list.count; i++) {
-        if ((int)i == p->self)
+        if ((int)i == p->self || !is_asked(p, i))
             continue;
         questions[i] = (struct question){.placement = p,
                                          .address = p->list.addresses[i],
@@ -145,9 +156,11 @@ static int ask_all(struct task *task, struct placement *p, struct bootstrap_stan
     }
     int rc = task_group_wait(task, &group, err);
     for (uint32_t i = 0; !rc && i < p->list.count; i++) {
-        note_missing(p, i, &stands[i], &questions[i].err);
+        if (questions[i].placement || (int)i == p->self)
+            note_missing(p, i, &stands[i], &questions[i].err);
         stands[i].is_untrusted = tls_error_is_refused_certificate(&questions[i].err);
     }
+    p->rounds++;
     buf_done(&msg);
     free(questions);
     return rc;
@@ -620,8 +633,12 @@ int placement_connect(struct task *task, struct placement *p, struct err *err)
     rpc_set_cluster(p->config.rpc, id->cluster_id);
     struct bootstrap_stand me;
     fill_own_stand(p, &me);
+    /* The founders of a large cluster have each other's addresses from the coordinator. */
+    const struct store_node *own = &id->nodes[id->node_id - 1];
+    bool is_known = p->was_empty && !p->joins && id->n_nodes > STORE_VOTERS_MAX &&
+                    strcmp(own->sql, p->sql) == 0 && strcmp(own->http, p->http) == 0;
     int rc = learn_addresses(task, p, &me, err);
-    if (!rc && id->n_nodes > 1)
+    if (!rc && id->n_nodes > 1 && !is_known)
         p->announcer = task_spawn_joinable(p->runtime->cores[0], TASK_BACKGROUND, "announce",
                                            run_announcer, p);
     return rc;
@@ -792,6 +809,7 @@ int placement_create(const struct placement_config *config, struct placement **o
     if (!p)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     p->config = *config;
+    p->was_empty = !config->dir->has_identity;
     p->missing = mem_zalloc(STORE_NODES_MAX, sizeof *p->missing);
     if (!p->config.n_data_groups)
         p->config.n_data_groups = PLACE_DATA_GROUPS_DEFAULT;
