@@ -30,6 +30,7 @@ static void init_first_record(struct store_identity *id)
         return;
     struct store_group_config *groups = mem_zalloc(1 + id->n_data_groups, sizeof *groups);
     place_groups(id->n_nodes, id->n_data_groups, groups);
+    id->roster.spare = node_set_minus(store_identity_serving(id), store_identity_counted(id));
     id->roster.n_founders = id->n_nodes;
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
         id->roster.holders[i] = place_nodes_of(&groups[i]);

@@ -63,6 +63,9 @@ enum { STORE_ZONE_LEVEL = 10, STORE_ZONE_MAX = 64 };
 /* From this level on, node numbers go up to STORE_NODES_MAX and are reused. The boot epochs of a
  * node have its generation above their low STORE_BOOT_BITS bits (membership.md, M12). */
 enum { STORE_REUSE_LEVEL = 11, STORE_BOOT_BITS = 20, STORE_GENERATION_MAX = 4095 };
+/* From this level on, heartbeats can be sparse (store_sparse.h), and the nodes that hold replicas
+ * all vote only while there are at most STORE_VOTERS_MAX of them. */
+enum { STORE_SPARSE_LEVEL = 11, STORE_VOTERS_MAX = 9 };
 
 struct store_node {
     uint32_t id;
@@ -133,6 +136,10 @@ static inline struct node_set store_identity_serving(const struct store_identity
 
 static inline struct node_set store_identity_counted(const struct store_identity *id)
 {
+    /* In a large new cluster, only the first nodes of the system group vote. */
+    if (!id->roster.version && id->level >= STORE_SPARSE_LEVEL && id->n_nodes > STORE_VOTERS_MAX &&
+        !id->roster.n_founders)
+        return node_set_upto(PLACE_REPLICAS);
     return node_set_minus(store_identity_serving(id), id->roster.spare);
 }
 

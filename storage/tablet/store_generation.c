@@ -28,6 +28,7 @@ void store_generations_publish(struct store *store)
         atomic_store(&peer->first_group, node->first_group);
         atomic_store(&peer->generation, node->generation);
         peer->counts_until_us = 0;
+        peer->suspects = NODE_SET_EMPTY;
         peer->report = (struct store_report){0};
         atomic_store(&peer->alive_until_us, 0);
         /* This also discards heartbeats of the former holder that are still queued. */

@@ -65,6 +65,10 @@ struct store_peer {
     uint32_t seen_revocations, seen_boot_epoch;
     uint64_t unrevoked_since_us;
     _Atomic uint32_t generation, first_group; /* As in struct store_node. */
+    /* Core 0, for store_sparse.c. The node's own entry has its own suspects. */
+    struct node_set suspects; /* The nodes that its last heartbeat named. */
+    uint64_t probed_at_us;    /* When this node last had a reason to check on it. */
+    uint64_t ping_turn;       /* The first heartbeat turn in which it may be pinged again. */
 };
 
 struct store_out {
@@ -134,7 +138,14 @@ struct store {
     struct core_timer live_timer;
     _Atomic uint64_t log_alive_us; /* when the log writer was last seen to make progress */
     uint64_t log_syncs_seen;
-    uint32_t live_turns;
+    uint64_t live_turns;
+    struct store_report turn_report; /* Core 0: this node's report in the last heartbeat turn. */
+    _Atomic bool is_sparse;          /* See store_sparse.h for these three. */
+    struct shared_node_set monitors;
+    struct {
+        uint32_t patience_ms;
+        bool is_full, had_quorum;
+    } told;
     _Atomic uint64_t live_fired_us;  /* The last heartbeat turn; 0 while heartbeats do not run. */
     _Atomic uint32_t patience_ms;    /* What this node asks for because it is starved of CPU. */
     _Atomic uint32_t patience_any_ms; /* The largest among this node and its live peers. */

@@ -5,6 +5,7 @@
  *     u64 wall clock of the writer | u64 hlc
  *     u32 version of its roster | u8 in place | u8 leads  (older programs neither say nor read it)
  *     u32 patience asked for, ms | u32 revocations of support for the receiver  (likewise)
+ *     the sender's suspects, by node_set_put, if it has any (store_sparse.h)
  *     payload: the roster, for who has not said that he has it
  *
  * Each node pings each other every 50 ms on the liveness connection, from core 0. An answer means
@@ -22,6 +23,8 @@
  * A lapse of that support ends the node's table locks only if a majority has told a schema change
  * about it. Each pong says how often its sender has done so (transactions.md, S12).
  *
+ * In a large cluster most pairs of nodes exchange heartbeats rarely: see store_sparse.h.
+ *
  * A node whose log writer owes a sync for longer than STORE_GRAY_MS sends nothing: a stalled disk
  * shall look like a dead node.
  *
@@ -29,6 +32,7 @@
  * leading who can. As long as it is fenced it resigns what it leads, again if it is elected again.
  */
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/store_sparse.h"
 
 enum { HEARTBEAT_VERSION = 2, PING = 1, PONG = 2 };
 enum { IDLE_TICK_EVERY = 2, SUPPORT_US = STORE_SUPPORT_MS * 1000 };
@@ -44,6 +48,7 @@ struct heartbeat {
     uint32_t patience_ms;
     uint32_t revocations;
     bool has_revocations;
+    struct node_set suspects;
 };
 
 static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
@@ -61,6 +66,8 @@ static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
     buf_put_u8(out, hb->report.leads);
     buf_put_le32(out, hb->patience_ms);
     buf_put_le32(out, hb->revocations);
+    if (!node_set_is_empty(hb->suspects))
+        node_set_put(out, hb->suspects);
 }
 
 static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
@@ -84,17 +91,25 @@ static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
         hb->patience_ms = buf_take_le32(&msg);
         hb->revocations = buf_take_le32(&msg);
     }
+    if (buf_reader_left(&msg))
+        hb->suspects = node_set_take(&msg);
     return !msg.bad && version == HEARTBEAT_VERSION && (hb->kind == PING || hb->kind == PONG);
 }
 
 static struct heartbeat make_heartbeat(struct store *store, uint8_t kind)
 {
+    /* A report takes a pass over all groups, which a monitor cannot afford for each answer. The
+     * version of the membership record must be current all the same (membership.md, M3). */
+    if (kind == PING || !store_is_sparse(store) ||
+        store->turn_report.roster_version != store_roster_version(store))
+        store->turn_report = store_report_of(store, store->node);
     return (struct heartbeat){.kind = kind,
                               .boot_epoch = store_boot_epoch(store),
                               .wall_us = env_wall_us(store->env),
                               .hlc = hlc_last(&store->hlc),
                               .patience_ms = atomic_load(&store->patience_ms),
-                              .report = store_report_of(store, store->node)};
+                              .suspects = store->peers[store->node].suspects,
+                              .report = store->turn_report};
 }
 
 static void send_heartbeat(struct store *store, uint32_t node, const struct heartbeat *hb)
@@ -106,7 +121,10 @@ static void send_heartbeat(struct store *store, uint32_t node, const struct hear
                             .cls = RPC_LIVENESS,
                             .msg = msg.data,
                             .msg_len = msg.len};
-    if (store->peers[node].report.roster_version < hb->report.roster_version) {
+    /* An ordinary peer's report is old. If its record is too, the monitors send it a newer one. */
+    bool is_served = hb->kind == PING && store->peers[node].was_alive &&
+                     !node_set_has(store_monitors(store), node);
+    if (store->peers[node].report.roster_version < hb->report.roster_version && !is_served) {
         call.payload = store->roster_bytes.data;
         call.payload_len = store->roster_bytes.len;
     }
@@ -172,6 +190,10 @@ static void note_lost(struct store *store, struct store_peer *peer)
 {
     if (store_patience_us(store, peer->node))
         atomic_store(&peer->lost_at_us, store_now_us(store));
+    /* An ordinary peer's silence counts only from the pings that it has failed to answer. */
+    if (store_is_sparse(store) && peer->heard_us + SUPPORT_US < store_now_us(store))
+        peer->heard_us = store_now_us(store) - SUPPORT_US;
+    peer->ping_turn = store->live_turns;
     peer->was_alive = false;
     atomic_fetch_add(&store->live_changes, 1);
     if (store->log)
@@ -197,6 +219,7 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
     uint64_t now_us = store_now_us(store);
     /* After a pause of our own everybody looks dead: let answers come in first. */
     bool late = store_patience_update(store, now_us);
+    struct node_set due = store_sparse_turn(store, now_us, late);
     struct heartbeat hb = make_heartbeat(store, PING);
     hb.sent_us = now_us;
     hb.sent_wall_us = hb.wall_us;
@@ -205,7 +228,7 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
         struct store_peer *peer = &store->peers[node];
         if (node == store->node)
             continue;
-        if (!stuck && node_set_has(store_nodes(store), node))
+        if (!stuck && node_set_has(due, node))
             send_heartbeat(store, node, &hb);
         if (peer->was_alive && !late && !store_node_alive(store, node))
             note_lost(store, peer);
@@ -282,6 +305,19 @@ static void note_revocations(struct store_peer *peer, const struct heartbeat *hb
     peer->seen_boot_epoch = hb->boot_epoch;
 }
 
+/* The clock offset check uses the best of a peer's last samples, so they must be recent. Only
+ * monitors are pinged often enough, and their samples count once for each turn that they cover. */
+static void sample_clock(struct store *store, uint32_t node, const struct heartbeat *hb)
+{
+    bool is_sparse = store_is_sparse(store);
+    if (is_sparse && !node_set_has(store_monitors(store), node)) {
+        hlc_forget_peer(&store->hlc, node);
+        return;
+    }
+    for (int i = 0; i < (is_sparse ? STORE_SPARSE_TURNS : 1); i++)
+        hlc_sample(&store->hlc, node, hb->sent_wall_us, hb->wall_us, env_wall_us(store->env));
+}
+
 static void hear_pong(struct store *store, struct store_peer *peer, const struct heartbeat *hb)
 {
     uint64_t now_us = store_now_us(store), until = hb->sent_us + SUPPORT_US;
@@ -293,11 +329,12 @@ static void hear_pong(struct store *store, struct store_peer *peer, const struct
         note_revocations(peer, hb, now_us);
     }
     store_live_recount(store);
+    until += store_sparse_extension_us(store, peer->node, hb->sent_us);
     if (atomic_load(&peer->alive_until_us) <= now_us)
         atomic_fetch_add(&store->live_changes, 1);
     if (until > atomic_load(&peer->alive_until_us))
         atomic_store(&peer->alive_until_us, until);
-    hlc_sample(&store->hlc, peer->node, hb->sent_wall_us, hb->wall_us, env_wall_us(store->env));
+    sample_clock(store, peer->node, hb);
     if (peer->was_alive || until <= now_us)
         return;
     atomic_store(&peer->is_unreachable, false);
@@ -339,6 +376,7 @@ static void hear(struct task *task, void *arg)
         return;
     peer->heard_us = store_now_us(store);
     peer->report = h->hb.report;
+    store_sparse_hear(store, h->from, h->hb.suspects);
     atomic_store(&peer->patience_ms, h->hb.patience_ms < STARVATION_PATIENCE_MS_MAX
                                          ? h->hb.patience_ms
                                          : STARVATION_PATIENCE_MS_MAX);

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/rpc/rpc_generation.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/store_sparse.h"
 #include "storage/tablet/zone_map.h"
 
 enum { KEEP_MS = 100, PROPOSE_MS = 2000, IDLE_TURNS = 32 };
@@ -38,6 +39,7 @@ void store_roster_publish(struct store *store)
     node_set_store(&store->nonvoting,
                    node_set_minus(store_identity_holding(id), zone_wanted_voters(id)));
     node_set_store(&store->leaving, roster->leaving);
+    store_sparse_publish(store);
     atomic_store(&store->level, store_identity_level(id));
     atomic_store(&store->roster_version, roster->version);
     buf_reset(&store->roster_bytes);

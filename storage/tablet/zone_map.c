@@ -74,6 +74,9 @@ struct node_set zone_wanted_voters(const struct store_identity *id)
     struct zone_map map;
     struct node_set holding = store_identity_holding(id);
     struct node_set system = id->roster.holders[0];
+    if (id->level >= STORE_SPARSE_LEVEL && node_set_count(holding) > STORE_VOTERS_MAX &&
+        node_set_count(system) >= PLACE_REPLICAS)
+        return system;
     zone_map_init(&map, id);
     bool is_lopsided = zone_excess(&map, holding, node_set_count(holding)) > 0;
     bool is_spread = node_set_count(system) >= PLACE_REPLICAS &&

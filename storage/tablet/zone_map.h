@@ -37,7 +37,8 @@ struct node_set zone_best_additions(const struct zone_map *map, struct node_set 
 
 /* Returns the nodes that should vote for the leases of nodes (membership.md). They are the nodes
  * that hold replicas. If one zone has half of these, but not of the system group's replicas, only
- * the nodes of the system group vote, so that the zone's loss leaves a majority. */
+ * the nodes of the system group vote, so that the zone's loss leaves a majority. The same holds if
+ * more than STORE_VOTERS_MAX nodes have replicas, because every node pings every voter. */
 struct node_set zone_wanted_voters(const struct store_identity *id);
 
 #endif
