@@ -3,8 +3,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "storage/kv_unflushed.h"
+#include "storage/tablet/store_sparse.h"
 #include "storage/txn/group/txn_group.h"
 
 struct size {
@@ -103,6 +105,43 @@ static void put_tablet(void *message, uint64_t storage, uint16_t shard, struct l
     buf_put_varint(message, stats.bytes_est);
 }
 
+/* Keeps the four leading bits, so that the result changes whenever `n` changes by an eighth. */
+static uint64_t round_size(uint64_t n)
+{
+    int shift = n < 16 ? 0 : 60 - __builtin_clzll(n);
+    return n >> shift << shift;
+}
+
+/* Chooses who gets the sizes in `message` when heartbeats are sparse. Monitors get every change,
+ * because automatic resharding runs on one of them. All nodes get large changes, and everything
+ * again after a change of leader, replicas or liveness. A slow repetition replaces lost messages.
+ */
+static struct node_set choose_receivers(struct txn_group *g, const struct store_route *route,
+                                        const struct buf *message)
+{
+    enum { REPEAT_ROUNDS = 30 };
+    struct store *store = g->kv->store;
+    uint64_t exact = hash_bytes(message->data, message->len, 0);
+    uint64_t rough = hash_bytes(route->nodes, route->n_replicas * sizeof *route->nodes, g->term);
+    rough = hash_combine(rough, store_support_changes(store));
+    struct buf_reader r = buf_reader_of(message->data, message->len);
+    (void)buf_take_varint(&r);
+    while (buf_reader_left(&r)) {
+        rough = hash_combine(rough, buf_take_varint(&r));
+        rough = hash_combine(rough, buf_take_varint(&r));
+        rough = hash_combine(rough, round_size(buf_take_varint(&r)));
+        rough = hash_combine(rough, round_size(buf_take_varint(&r)));
+    }
+    struct node_set receivers = NODE_SET_EMPTY;
+    if ((++g->sizes_rounds + group_id(g->group)) % REPEAT_ROUNDS == 0 || rough != g->sizes_rough)
+        receivers = store_nodes(store);
+    else if (exact != g->sizes_exact)
+        receivers = store_monitors(store);
+    g->sizes_exact = exact;
+    g->sizes_rough = rough;
+    return receivers;
+}
+
 void kv_sizes_tell(struct txn_group *g, struct core *core)
 {
     struct kv *kv = g->kv;
@@ -117,6 +156,8 @@ void kv_sizes_tell(struct txn_group *g, struct core *core)
         return;
     buf_put_varint(&message, group_id(g->group));
     group_tablet_each(g->group, 0, put_tablet, &message);
+    if (store_is_sparse(kv->store))
+        without = node_set_intersect(without, choose_receivers(g, &route, &message));
     struct rpc_call call = {.method = TXN_METHOD_SIZES,
                             .cls = RPC_STATEMENT,
                             .msg = message.data,

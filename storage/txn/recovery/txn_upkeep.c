@@ -11,10 +11,11 @@
  *
  * Each node reports its oldest read to all once a second; a node that is silent does not hold the
  * threshold back for longer than READ_REPORT_NS, since its readers are refused, not answered, below
- * it.
+ * it. In a large cluster a node reports only while it has a read that is older than `retention`.
  */
 #include <assert.h>
 
+#include "storage/tablet/store_sparse.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
@@ -423,6 +424,9 @@ static void report_reads(struct kv *kv, struct core *core)
         oldest = now;
     atomic_store(&kv->oldest_read[kv->self], oldest);
     atomic_store(&kv->oldest_read_at[kv->self], env_mono_ns(kv->env));
+    /* choose_threshold protects the reads of a silent node for READ_REPORT_NS beyond this age. */
+    if (store_is_large(kv->store) && oldest > ago(now, kv->retention_us))
+        return;
     buf_put_le64(&message, oldest);
     for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
         struct rpc_call call = {
