@@ -62,6 +62,9 @@ struct balance_group {
     bool has_moved;
     struct leader_demand demand;
     uint64_t load; /* The average number of requests per second, or 0 if it is negligible. */
+    /* Whether several transfers of its leadership were requested lately, as happens while a long
+     * transaction prevents them. Rules 3 and 4 then avoid moving the leader's replica. */
+    bool resists_transfer;
 };
 
 struct balance_view {

@@ -21,6 +21,12 @@ static uint64_t larger_of(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+/* Returns whether moving the replica needs a leadership transfer that is likely to fail. */
+static bool is_held_up(const struct balance_group *g, uint32_t from)
+{
+    return g->resists_transfer && g->leader == from;
+}
+
 /* ---- rule 3: the number of replicas ---- */
 
 /* What a node that has too few replicas should receive. */
@@ -97,7 +103,7 @@ static struct intake plan_intake(const struct cluster_load *s, uint32_t to)
 
 /* How suitable a replica is for a move. Earlier criteria come first, and higher is better. */
 struct move_rank {
-    int64_t criteria[5];
+    int64_t criteria[6];
 };
 
 static struct move_rank rank_move(const struct cluster_load *s, const struct intake *in,
@@ -107,7 +113,8 @@ static struct move_rank rank_move(const struct cluster_load *s, const struct int
     uint64_t misfit = g->bytes > in->bytes ? g->bytes - in->bytes : in->bytes - g->bytes;
     /* A giver that falls below the mean would need another move. Moving a leader takes an extra
      * step. */
-    return (struct move_rank){{(giver->copies > in->copies_min) + (giver->copies > in->copies_max),
+    return (struct move_rank){{!is_held_up(g, from),
+                               (giver->copies > in->copies_min) + (giver->copies > in->copies_max),
                                -(int64_t)(misfit / in->grain), (int64_t)(giver->bytes / in->grain),
                                giver->copies, g->leader != from}};
 }
@@ -200,7 +207,8 @@ static bool may_exchange(const struct exchange *x, const struct balance_group *g
                          uint32_t to)
 {
     const struct balance_view *v = x->s->view;
-    return !g->has_moved && !(x->is_by_load && g->leader == from && balance_is_pinned(v, g)) &&
+    return !g->has_moved && !is_held_up(g, from) &&
+           !(x->is_by_load && g->leader == from && balance_is_pinned(v, g)) &&
            balance_may_move(v, g, from, to) && balance_has_room(v, g, to);
 }
 

@@ -348,6 +348,12 @@ void balancer_collect_stats(struct task *task, struct balancer *b, struct store 
 
 /* ---- building the view of the cluster ---- */
 
+/* Returns whether a leadership transfer that is requested now counts as a repetition. */
+static bool was_advised_lately(const struct balancer *b, const struct group_watch *w, mono_ns now)
+{
+    return now - w->advised_at <= MOVED_DELAYS * delay_ns(b) + 2 * TRANSFER_TIMEOUT_MS * MS;
+}
+
 static void fill_view(struct balancer *b, struct store *store,
                       const struct cluster_observation *sight)
 {
@@ -380,6 +386,8 @@ static void fill_view(struct balancer *b, struct store *store,
             .bytes = w->bytes,
             .load = is_loaded ? (uint64_t)w->load : 0,
             .demand = leader_affinity_demand(&w->affinity, now),
+            .resists_transfer =
+                w->transfer_requests > GENTLE_ATTEMPTS && was_advised_lately(b, w, now),
             .has_moved = w->moved_at && now - w->moved_at < MOVED_DELAYS * delay_ns(b)};
     }
     if (!b->seen.nodes_since || !node_set_equal(b->seen.nodes, v->nodes))
@@ -469,10 +477,7 @@ static void note_step(struct balancer *b, const struct balance_step *step, mono_
     } else if (step->kind == BALANCE_ATTRACT) {
         leader_affinity_note_attempt(&w->affinity, step->to, now);
     } else if (balance_moves_leader(step)) {
-        w->transfer_requests =
-            now - w->advised_at > MOVED_DELAYS * delay_ns(b) + 2 * TRANSFER_TIMEOUT_MS * MS
-                ? 1
-                : w->transfer_requests + 1;
+        w->transfer_requests = was_advised_lately(b, w, now) ? w->transfer_requests + 1 : 1;
         w->advised_at = now;
     }
 }
@@ -490,8 +495,9 @@ const struct balance_batch *balancer_choose(struct balancer *b, struct store *st
         return batch;
     plan_step(b, sight, &first);
     bool changes_record = first.kind && !balance_moves_leader(&first);
-    b->seen.is_at_rest = b->view.is_calm && !b->dir->identity.roster.n_closed && !changes_record &&
-                         !first.prepares_move;
+    bool will_move = first.prepares_move && !b->view.groups[first.group - 1].resists_transfer;
+    b->seen.is_at_rest =
+        b->view.is_calm && !b->dir->identity.roster.n_closed && !changes_record && !will_move;
     /* Change the membership record only after the previous one has propagated. This gives the
      * placement controller's changes to the voting nodes priority over rebalancing. */
     if (!first.kind || wait_ns(b, &first, now) || (changes_record && !sight->has_propagated))

@@ -21,6 +21,7 @@ static struct balance_share shares[NODE_SET_MAX + 1];
 static struct prng prng;
 static uint32_t n_nodes, n_zones;
 static double transfer_failures; /* The probability that a leadership transfer fails. */
+static uint32_t pinned_group;    /* The group whose transfers always fail, or 0. */
 
 /* What one call of settle has done. */
 struct effort {
@@ -49,6 +50,7 @@ static void form(uint64_t seed, uint32_t zones)
         view.groups[i] = (struct balance_group){node_set_upto(3), 1 + i % 3};
     n_zones = zones;
     transfer_failures = 0;
+    pinned_group = 0;
     add_nodes(3);
 }
 
@@ -73,7 +75,9 @@ static void carry_out(const struct balance_batch *batch, struct effort *effort)
             effort->moves++;
         }
         effort->transfers += balance_moves_leader(s);
-        if (s->kind == BALANCE_COPY || !prng_chance(&prng, transfer_failures))
+        if (balance_moves_leader(s) && s->group == pinned_group)
+            view.groups[s->group - 1].resists_transfer = true;
+        else if (s->kind == BALANCE_COPY || !prng_chance(&prng, transfer_failures))
             balance_apply(&view, s);
     }
 }
@@ -336,6 +340,22 @@ static void test_hot_groups_are_separated(void **state)
         assert_true(shares[node].load == 15000 && shares[node].copies == 6);
 }
 
+/* A long transaction keeps one leadership from moving. The new node still gets its replicas. */
+static void test_failing_transfer_blocks_no_moves(void **state)
+{
+    for (uint64_t seed = 1; seed <= 120; seed++) {
+        form(seed / 12, 0);
+        raise_groups(12);
+        for (uint32_t i = 1; i < view.n_groups; i++)
+            view.groups[i].bytes = prng_below(&prng, GIB);
+        pinned_group = 2 + (uint32_t)(seed % 12);
+        view.groups[pinned_group - 1].demand.is_resting = true; /* Rule 6 leaves it alone. */
+        add_nodes(4);
+        settle();
+        assert_int_equal(shares[4].copies, 9);
+    }
+}
+
 static void test_noise_causes_no_oscillation(void **state)
 {
     static struct balance_view steady;
@@ -372,6 +392,7 @@ int main(void)
         cmocka_unit_test(test_hundred_nodes),
         cmocka_unit_test(test_batch_is_one_record),
         cmocka_unit_test(test_hot_groups_are_separated),
+        cmocka_unit_test(test_failing_transfer_blocks_no_moves),
         cmocka_unit_test(test_noise_causes_no_oscillation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
