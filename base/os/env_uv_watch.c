@@ -18,7 +18,7 @@
  * computed, from one look to another: on a busy machine a thread that was not scheduled has not
  * stalled. */
 
-enum { WATCH_MS = 50, FRAMES_MAX = 40, ABORT_ANSWER_MS = 1000 };
+enum { WATCH_MS = 50, UNUSED_WATCH_MS = 900, FRAMES_MAX = 40, ABORT_ANSWER_MS = 1000 };
 
 static int trace_signal(void)
 {
@@ -109,7 +109,9 @@ static void *watch(void *arg)
     while (!w->stopping) {
         struct timespec until;
         clock_gettime(CLOCK_MONOTONIC, &until);
-        until.tv_nsec += WATCH_MS * 1000000L;
+        /* With nothing to report, the thread only checks whether the settings have changed. */
+        bool is_used = stall_abort_ns() || log_wants(&env->log, LOG_DEBUG);
+        until.tv_nsec += (is_used ? WATCH_MS : UNUSED_WATCH_MS) * 1000000L;
         until.tv_sec += until.tv_nsec / 1000000000;
         until.tv_nsec %= 1000000000;
         pthread_cond_timedwait(&w->wake, &w->lock, &until);
