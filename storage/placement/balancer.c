@@ -482,6 +482,28 @@ static void note_step(struct balancer *b, const struct balance_step *step, mono_
     }
 }
 
+/* Returns whether the balancer may change the membership record now. The placement controller's
+ * own changes wait until a record has propagated (membership.md, M4), and a new record would
+ * restart that wait, so they come first. Replicas of data groups need not wait otherwise. */
+static bool may_change_record(const struct balancer *b, const struct store *store,
+                              const struct cluster_observation *sight,
+                              const struct balance_step *first)
+{
+    if (sight->has_propagated)
+        return true;
+    if (first->group == PLACE_SYSTEM_GROUP || store_level(store) < KV_LEVEL_SCALE_OUT ||
+        !node_set_equal(sight->current, sight->alive))
+        return false;
+    struct store_identity *next = mem_alloc(sizeof *next);
+    struct cluster_observation later = *sight;
+    struct admin_result pending;
+    *next = b->dir->identity;
+    later.has_propagated = true;
+    membership_next_step(next, &later, &pending);
+    free(next);
+    return !pending.changed;
+}
+
 const struct balance_batch *balancer_choose(struct balancer *b, struct store *store,
                                             const struct cluster_observation *sight)
 {
@@ -498,9 +520,8 @@ const struct balance_batch *balancer_choose(struct balancer *b, struct store *st
     bool will_move = first.prepares_move && !b->view.groups[first.group - 1].resists_transfer;
     b->seen.is_at_rest =
         b->view.is_calm && !b->dir->identity.roster.n_closed && !changes_record && !will_move;
-    /* Change the membership record only after the previous one has propagated. This gives the
-     * placement controller's changes to the voting nodes priority over rebalancing. */
-    if (!first.kind || wait_ns(b, &first, now) || (changes_record && !sight->has_propagated))
+    if (!first.kind || wait_ns(b, &first, now) ||
+        (changes_record && !may_change_record(b, store, sight, &first)))
         return batch;
     balance_plan_batch(&b->view, &first, (uint32_t)OPTIMIZATION(balance_copies_per_node),
                        !b->seen.has_prepared, batch);

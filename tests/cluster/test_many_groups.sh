@@ -4,7 +4,7 @@
 OPTIMIZATIONS=${OPTIMIZATIONS:-normal},many_groups_bytes=eager
 . "$(dirname "$0")/common.sh"
 SETTINGS='rebalance_delay = 100
-tablet_size_max = 0' start_cluster "$1"
+tablet_size_max = 1MB' start_cluster "$1"
 make_tables
 A=$(node_url 1)
 groups_of() { status tablet ls "$1" --plain | cut -f 4 | sort -un | paste -sd ' '; }
@@ -15,8 +15,6 @@ is_spread() { [ "$(groups_of large)" = "$(seq -s ' ' 2 13)" ] && grep -q table_s
 
 sql "$A" -c 'CREATE TABLE large (id int PRIMARY KEY, v text)' \
     -c 'INSERT INTO large SELECT i, repeat(md5(i::text), 30) FROM generate_series(1, 1500) i' || exit 1
-echo 'tablet_size_max = 1MB' >>"$DIR/settings"
-kill -HUP "$(node_pid 1)" "$(node_pid 2)" "$(node_pid 3)"
 eventually is_spread
 check 'the groups are added at once' 1 "$(count_logged 'add groups 5 to 13')"
 sql "$A" -c 'CREATE TABLE later (id int)'
