@@ -11,18 +11,19 @@ groups_of() { status tablet ls "$1" --plain | cut -f 4 | sort -un | paste -sd ' 
 shares() { status rebalance status | awk '$1 ~ /^[0-9]+$/ { print $2 "/" $3 }' | paste -sd ' '; }
 are_even() { status rebalance status && [ "$(shares)" = "$1" ]; }
 count_logged() { cat "$DIR"/nodes/*.log | grep -c "$1"; }
-is_spread() { [ "$(groups_of large)" = "$(seq -s ' ' 2 13)" ] && grep -q table_spread "$DIR"/nodes/*.log; }
 
 sql "$A" -c 'CREATE TABLE large (id int PRIMARY KEY, v text)' \
     -c 'INSERT INTO large SELECT i, repeat(md5(i::text), 30) FROM generate_series(1, 1500) i' || exit 1
-eventually is_spread
+eventually count_logged 'table_spread.*table=large'
+check 'the large table uses all groups' "$(seq -s ' ' 2 13)" "$(groups_of large)"
 check 'the groups are added at once' 1 "$(count_logged 'add groups 5 to 13')"
-sql "$A" -c 'CREATE TABLE later (id int)'
-check 'small tables stay together' '2 2' "$(groups_of acked) $(groups_of later)"
 
 WRITERS=2 start_load
 machine 4
 start_node 4
+sql "$A" -c 'CREATE TABLE later (id int)'
+check 'small tables stay together' '2 2' "$(groups_of acked) $(groups_of later)"
+eventually grep -q group_leads "$DIR"/nodes/n4.log
 eventually are_even '9/3 9/3 9/3 9/3'
 stop_load
 check 'the table was copied once' 1 "$(count_logged 'table_spread.*table=large')"
