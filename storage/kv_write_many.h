@@ -36,7 +36,8 @@ bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table);
 int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_write *writes,
                   uint32_t count, uint32_t statement_seq, struct err *err) MUST_CHECK;
 /* Sends all writes that the gateway still holds to the leaders. It must be called before the
- * transaction's rows are read on another core or node. It does nothing if `txn` is NULL. */
+ * transaction's rows are read on another core or node, and also enrolls a SERIALIZABLE transaction
+ * for such reads (transactions.md, V10). It does nothing if `txn` is NULL. */
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 
 /* Returns a counter that increases for each row that is locked for writing (W4), and decreases when

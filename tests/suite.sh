@@ -116,6 +116,8 @@ list_simulations() {
     simulation kv_late_request kv --seeds 3678..3678
     simulation kv_unheard_writer kv --seeds 6020..6020
     simulation kv_followers kv --seeds 1..60 --followers
+    simulation kv_lazy kv --seeds 1..20 --lazy
+    simulation kv_clock_service kv --seeds 1..20 --lazy --nodes 5 --ms 8000
     simulation kv_stack_followers kv_stack --seeds 1..4 --followers
     simulation kv_stack kv_stack --seeds 1..10
     simulation cluster cluster --seeds 1..20

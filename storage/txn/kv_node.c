@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/txn/gateway/kv_clock.h"
 #include "storage/txn/gateway/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/kv_size.h"
@@ -134,6 +135,7 @@ static struct kv_core *create_core(struct kv *kv, struct core *core)
     intmap_init(&c->txns);
     list_init(&c->active);
     mutex_init(&c->id_mutex);
+    wait_queue_init(&c->clock.finished);
     return c;
 }
 
@@ -144,6 +146,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     kv->runtime = config->runtime;
     kv->env = config->runtime->env;
+    kv->started_ns = env_mono_ns(kv->env);
     kv->rpc = config->rpc;
     kv->self = config->self;
     kv->faults = config->faults;
@@ -164,6 +167,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     txn_deadlock_register(kv);
     txn_maintenance_register(kv);
     kv_export_register(kv);
+    kv_clock_register(kv);
     kv_sizes_register(kv);
     read_leases_register(kv);
     *out = kv;

@@ -1,11 +1,12 @@
-/* serial_explorer.c: the model checker for SERIALIZABLE isolation (transactions.md, V1 to V9).
+/* serial_explorer.c: the model checker for SERIALIZABLE isolation (transactions.md, V1 to V12).
  *
  * Three transactions use keys that are each in a separate group. A transaction takes a snapshot,
  * sets predicate locks, gets a certification timestamp (`stamp`), is validated by each group in any
  * order, commits, and notifies each group. One leader may change. The committed transactions must
  * have no dependency cycle, even together with a DEFERRABLE reader. A commit is simplified to
- * prepare and resolve, because txn_explorer checks that protocol. The model omits discarding and
- * merging records to save memory.
+ * prepare and resolve, because txn_explorer checks that protocol. The model omits merging records
+ * to save memory. In the "lazy" scenarios, a transaction enrolls only where it reads and writes, at
+ * the time when it does so, and a leader may also forget a transaction that has ended.
  */
 #include <string.h>
 
@@ -13,7 +14,23 @@
 
 enum { TXNS = 3, GROUPS = 3, NEVER = 255, RUNNING = 254, X = 1, Y = 2, Z = 4 };
 
-enum rule { PIVOT, AHEAD, SEEN, AWAITED, LATE, TICKET, FLOOR, INHERITED, SAFE, UNHEARD, RULES };
+enum rule {
+    PIVOT,
+    AHEAD,
+    SEEN,
+    AWAITED,
+    LATE,
+    TICKET,
+    FLOOR,
+    INHERITED,
+    SAFE,
+    UNHEARD,
+    UNTRACKED,
+    RETAINED,
+    GUARDED,
+    SKIPPED,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
     {"pivot", "V5", "who precedes a smaller stamp, and follows a place not before that, fails"},
     {"ahead", "V5", "who precedes somebody that precedes a smaller stamp fails"},
@@ -25,6 +42,10 @@ static const struct rule_words rules[RULES] = {
     {"inherited", "V7", "a new leader enrolls nobody while what it found prepared is open"},
     {"safe", "V9", "a DEFERRABLE reader waits for the writers with older snapshots"},
     {"unheard", "V9", "a DEFERRABLE reader must see a writer whose stamp lies below a floor"},
+    {"untracked", "V11", "a read fails if it misses a writer that the leader does not track"},
+    {"retained", "V11", "a leader forgets no writer that an enrolled transaction does not see"},
+    {"guarded", "V12", "a writer that enrolls after a safe snapshot follows that snapshot"},
+    {"skipped", "V12", "a group that a DEFERRABLE reader skips may have any floor"},
 };
 
 enum violation { NONE, CIRCLE, STUCK };
@@ -38,6 +59,9 @@ struct scenario {
         bool defers;
     } plan[TXNS];
     uint8_t may_fail; /* The bit of the group whose leader may change, or 0. */
+    bool is_lazy;
+    bool forgets;    /* The leader of `may_fail` forgets transactions instead of changing. */
+    uint8_t skipped; /* The bit of the group that a DEFERRABLE reader cannot reach, or 0. */
 };
 
 static const struct scenario scenarios[] = {
@@ -59,6 +83,40 @@ static const struct scenario scenarios[] = {
     {{"blind", "two overwrite a key that nobody reads", true, true, 25050},
      {{X, Y}, {0, X | Z}, {Y, Z}},
      0},
+    {{"lazy-skew", "write skew; a leader changes", true, true, 5129}, {{X, Y}, {Y, X}}, X, true},
+    {{"lazy-forget", "write skew; a leader forgets", true, true, 882},
+     {{X, Y}, {Y, X}},
+     X,
+     true,
+     true},
+    {{"lazy-ring", "a ring; a leader changes", false, false, 1414453},
+     {{X, Y}, {Y, Z}, {Z, X}},
+     X,
+     true},
+    {{"lazy-report", "a reader closes the circle; a leader changes", false, false, 638312},
+     {{X, Y}, {0, X}, {X | Y, 0}},
+     Y,
+     true},
+    {{"lazy-report-forget", "the same; a leader forgets", false, true, 97175},
+     {{X, Y}, {0, X}, {X | Y, 0}},
+     X,
+     true,
+     true},
+    {{"lazy-window", "a snapshot between a stamp and its commit; a leader changes", false, false,
+      1208949},
+     {{X, Y}, {0, X | Z}, {Y | Z, 0}},
+     X,
+     true},
+    {{"lazy-defer", "the reader is DEFERRABLE; a leader changes", false, true, 33861},
+     {{X, Y}, {0, X}, {X | Y, 0, true}},
+     Y,
+     true},
+    {{"lazy-skip", "the DEFERRABLE reader cannot reach a group", false, true, 59873},
+     {{X, Y}, {0, X | Z}, {Y | Z, 0, true}},
+     X,
+     true,
+     false,
+     X},
 };
 
 struct model {
@@ -73,6 +131,7 @@ struct txn {
     uint8_t phase, snapshot, stamp, end;
     uint8_t known, stamped, judged, told;
     uint8_t in, out, ahead;
+    bool follows_safe; /* It enrolled after a later snapshot had been found safe. */
 };
 
 struct state {
@@ -80,6 +139,7 @@ struct state {
     /* The timestamp up to which the new leader of group `may_fail` assumes conflicts, because it
      * has lost its predecessor's predicate locks. It is 0 before the leader change. */
     uint8_t floor;
+    uint8_t safe; /* The snapshot that was found safe in a lazy scenario, or 0. */
     struct txn txns[TXNS];
 };
 
@@ -116,8 +176,8 @@ static bool comes_before(const struct model *m, const struct state *s, int t, in
  * byte-identical. */
 static void renumber(struct state *s)
 {
-    uint8_t *times[2 + 6 * TXNS] = {&s->clock, &s->floor}, rank[2 + 6 * TXNS + 2] = {0};
-    int n = 2;
+    uint8_t *times[3 + 6 * TXNS] = {&s->clock, &s->floor, &s->safe}, rank[3 + 6 * TXNS + 2] = {0};
+    int n = 3;
     for (struct txn *x = s->txns; x < s->txns + TXNS; x++) {
         uint8_t *own[] = {&x->snapshot, &x->stamp, &x->end, &x->in, &x->out, &x->ahead};
         memcpy(times + n, own, sizeof own);
@@ -156,7 +216,10 @@ static void fail(const struct model *m, const struct state *s, int t, struct tak
 static void draw_stamp(struct state *s, int t)
 {
     struct txn *x = &s->txns[t];
-    *x = (struct txn){.phase = STAMPED, .snapshot = x->snapshot, .known = x->known};
+    *x = (struct txn){.phase = STAMPED,
+                      .snapshot = x->snapshot,
+                      .known = x->known,
+                      .follows_safe = x->follows_safe};
     x->stamp = ++s->clock;
     x->out = x->ahead = NEVER;
 }
@@ -200,6 +263,8 @@ static void judge(const struct model *m, const struct state *s, int t, uint8_t g
     for (int u = 0; u < TXNS; u++)
         verdict = most(verdict, meet(m, &next, t, u, group));
     next.txns[t].in = most(next.txns[t].in, floor);
+    if (s->txns[t].follows_safe && writes(m, t) & group & ~m->scenario->skipped)
+        next.txns[t].in = most(next.txns[t].in, s->safe);
     next.txns[t].judged |= group;
     if (verdict != DONE)
         next = *s;
@@ -230,27 +295,33 @@ static void defer(const struct model *m, const struct state *s, int t, struct ta
 {
     struct state next = *s;
     const struct txn *x = &s->txns[t];
-    bool again = x->known != (X | Y | Z);
+    uint8_t asked = (X | Y | Z) & (uint8_t)~m->scenario->skipped;
+    uint8_t floor = !m->scenario->skipped ? s->floor : m->on[SKIPPED] ? NEVER : 0;
+    bool again = x->known != asked;
     for (int u = 0; u < TXNS && m->on[SAFE]; u++) {
         const struct txn *other = &s->txns[u];
-        if (other->known & ~other->told & writes(m, u) && other->snapshot < x->snapshot)
+        uint8_t known = other->known & asked;
+        if (known & ~other->told & writes(m, u) && other->snapshot < x->snapshot)
             return;
-        bool unseen = other->told & other->known & writes(m, u) && other->end > x->snapshot;
-        bool unheard = m->on[UNHEARD] && other->stamp <= least(s->floor, x->snapshot);
+        bool unseen = other->told & known & writes(m, u) && other->end > x->snapshot;
+        bool unheard = m->on[UNHEARD] && other->stamp <= least(floor, x->snapshot);
         again |= unseen && (other->out <= x->snapshot || unheard);
     }
     next.txns[t] = (struct txn){.phase = again ? NEW : COMMITTED};
     next.txns[t].snapshot = again ? 0 : x->snapshot;
+    next.safe = m->scenario->is_lazy ? next.txns[t].snapshot : 0;
     take(m, taker, next, again ? "a snapshot is not safe" : "a snapshot is safe");
 }
 
 static void begin(const struct model *m, const struct state *s, int t, struct taker *taker)
 {
     struct state next = *s;
+    bool enrolls = !m->scenario->is_lazy || m->scenario->plan[t].defers;
+    uint8_t asked = enrolls ? (X | Y | Z) & (uint8_t)~m->scenario->skipped : 0;
     for (int u = 0; u < TXNS && m->on[INHERITED]; u++)
-        if (s->txns[u].phase == PREPARED && writes(m, u) & ~s->txns[u].known)
+        if (s->txns[u].phase == PREPARED && writes(m, u) & ~s->txns[u].known & asked)
             return;
-    next.txns[t] = (struct txn){.phase = BEGUN, .snapshot = ++next.clock, .known = X | Y | Z};
+    next.txns[t] = (struct txn){.phase = BEGUN, .snapshot = ++next.clock, .known = asked};
     take(m, taker, next, "one takes a snapshot");
 }
 
@@ -261,7 +332,9 @@ static void mark(const struct model *m, const struct state *s, int t, struct tak
     struct state next = *s;
     for (int u = 0; u < TXNS; u++) {
         const struct txn *other = &s->txns[u];
-        if (u == t || !(writes(m, t) & writes(m, u)) || other->phase < MARKED)
+        bool is_untracked = m->scenario->is_lazy && m->on[UNTRACKED] && other->phase >= PREPARED &&
+                            reads(m, t) & writes(m, u) & ~other->known;
+        if (u == t || !(writes(m, t) & writes(m, u) || is_untracked) || other->phase < MARKED)
             continue;
         if (other->phase < COMMITTED)
             return;
@@ -271,6 +344,10 @@ static void mark(const struct model *m, const struct state *s, int t, struct tak
         }
     }
     next.txns[t].phase = MARKED;
+    if (m->scenario->is_lazy) {
+        next.txns[t].known = reads(m, t) | writes(m, t);
+        next.txns[t].follows_safe = m->on[GUARDED] && s->txns[t].snapshot < s->safe;
+    }
     take(m, taker, next, "one reads and writes");
 }
 
@@ -305,13 +382,29 @@ static void move_txn(const struct model *m, const struct state *s, int t, struct
     }
 }
 
+static void forget(const struct model *m, const struct state *s, int t, struct taker *taker)
+{
+    struct state next = *s;
+    uint8_t group = m->scenario->may_fail;
+    if (!(s->txns[t].told & s->txns[t].known & group))
+        return;
+    for (const struct txn *x = s->txns; x < s->txns + TXNS && m->on[RETAINED]; x++)
+        if (x->known & ~x->told & group && x->snapshot < s->txns[t].end)
+            return;
+    next.txns[t].known &= (uint8_t)~group;
+    next.floor = most(s->floor, s->txns[t].stamp);
+    take(m, taker, next, "a leader forgets a transaction");
+}
+
 static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct model *m = model;
     struct state next = *(const struct state *)from;
     for (int t = 0; t < TXNS; t++)
         move_txn(m, from, t, taker);
-    if (next.floor || !m->scenario->may_fail)
+    for (int t = 0; t < TXNS && m->scenario->forgets; t++)
+        forget(m, from, t, taker);
+    if (next.floor || !m->scenario->may_fail || m->scenario->forgets)
         return;
     next.floor = ++next.clock;
     for (int t = 0; t < TXNS; t++)
@@ -347,11 +440,21 @@ static const void *make_model(int i, const bool *on)
 }
 
 static const struct planted planted[] = {
-    {"skew", {"pivot"}, CIRCLE},  {"report", {"ahead"}, CIRCLE},
-    {"window", {"seen"}, CIRCLE}, {"skew", {"awaited"}, CIRCLE},
-    {"skew", {"late"}, CIRCLE},   {"skew", {"ticket"}, CIRCLE},
-    {"skew", {"floor"}, CIRCLE},  {"skew", {"inherited"}, CIRCLE},
-    {"defer", {"safe"}, CIRCLE},  {"defer-read", {"unheard"}, CIRCLE},
+    {"skew", {"pivot"}, CIRCLE},
+    {"report", {"ahead"}, CIRCLE},
+    {"window", {"seen"}, CIRCLE},
+    {"skew", {"awaited"}, CIRCLE},
+    {"skew", {"late"}, CIRCLE},
+    {"skew", {"ticket"}, CIRCLE},
+    {"skew", {"floor"}, CIRCLE},
+    {"skew", {"inherited"}, CIRCLE},
+    {"defer", {"safe"}, CIRCLE},
+    {"defer-read", {"unheard"}, CIRCLE},
+    {"lazy-skew", {"untracked"}, CIRCLE},
+    {"lazy-forget", {"untracked"}, CIRCLE},
+    {"lazy-forget", {"retained"}, CIRCLE},
+    {"lazy-defer", {"guarded"}, CIRCLE},
+    {"lazy-skip", {"skipped"}, CIRCLE},
 };
 
 const struct protocol protocol = {

@@ -52,6 +52,9 @@ txn trail-unread 300
 txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400
+txn commit-uncovered 300
+txn untracked-writers-ignored 300
+txn snapshot-unbounded 100
 for bug in read-index-unapplied closes-above-commits read-lease-unrevoked read-lease-forgotten read-lease-late-grant \
     staleness-unbounded follower-skips-own-writes; do
     txn $bug 500

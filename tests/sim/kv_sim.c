@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "tests/sim/kv_sim_int.h"
 
@@ -170,6 +171,9 @@ static void run_node(struct task *task, void *arg)
         sim_fail(node->sim, "node %u did not start: %s", node->id, err.message);
         return;
     }
+    /* The clock of a node without clients reaches the others only through its commit timestamps. */
+    if (node->sim->config.lazy && node->id > 3)
+        return;
     kv_work_start(node->sim->work, &(struct kv_work_node){.kv = node->kv, .core = node->core},
                   node->id == 1 && node->boot == 1);
 }
@@ -400,6 +404,13 @@ void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result
         abort();
     *result = (struct kv_sim_result){0};
     sim->config = *config;
+    struct err err;
+    if (config->lazy &&
+        optimization_configure(config->seed % 2
+                                   ? "lazy_snapshot_groups=eager"
+                                   : "lazy_snapshot_groups=eager,statement_groups_asked=eager",
+                               &err))
+        abort();
     sim->result = result;
     sim->n_nodes = config->n_nodes ? config->n_nodes : 3;
     sim->now_ns = 1000 * SIM_MS;
@@ -415,6 +426,7 @@ void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result
         .seed = config->seed,
         .clients = sim->clients,
         .followers = config->followers,
+        .lazy = config->lazy,
         .prng = &sim->rng,
         .result = result,
         .now_ns = read_world,

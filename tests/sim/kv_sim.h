@@ -28,6 +28,7 @@ struct kv_sim_config {
     uint32_t work_ms; /* virtual; 0 = 4000 */
     bool no_nemesis;
     bool followers; /* Most clients read from followers (kv_work_follower.c). */
+    bool lazy;      /* No snapshot asks all groups, and clients rely on that path more. */
     bool verbose;
 };
 

@@ -11,7 +11,7 @@
 static const struct {
     const char *name;
     uint64_t fault;
-    bool needs_followers;
+    bool needs_followers, needs_lazy;
 } bugs[] = {
     {"lost-prepare", TXN_FAULT_LOST_PREPARE},
     {"lock-only-left-out", TXN_FAULT_LOCK_ONLY_LEFT_OUT},
@@ -49,6 +49,9 @@ static const struct {
     {"scan-passes-buffer", TXN_FAULT_SCAN_PASSES_BUFFER},
     {"rollback-drops-buffer", TXN_FAULT_ROLLBACK_DROPS_BUFFER},
     {"lost-response-aborts", TXN_FAULT_LOST_RESPONSE_ABORTS},
+    {"commit-uncovered", TXN_FAULT_COMMIT_UNCOVERED, false, true},
+    {"untracked-writers-ignored", TXN_FAULT_UNTRACKED_WRITERS_IGNORED, false, true},
+    {"snapshot-unbounded", TXN_FAULT_SNAPSHOT_UNBOUNDED, false, true},
     {"read-index-unapplied", TXN_FAULT_READ_INDEX_UNAPPLIED, true},
     {"closes-above-commits", TXN_FAULT_CLOSES_ABOVE_COMMITS, true},
     {"read-lease-unrevoked", TXN_FAULT_READ_LEASE_UNREVOKED, true},
@@ -124,6 +127,8 @@ static int run_seeds(struct kv_sim_config *config, uint64_t from, uint64_t to)
 static int run_bugs(struct kv_sim_config *config, uint64_t seeds, const char *only)
 {
     int missed = 0, hunted = 0;
+    uint32_t n_nodes = config->n_nodes;
+    bool is_calm = config->no_nemesis;
     for (uint32_t i = 0; i < BUGS; i++) {
         struct kv_sim_result result = {0};
         uint64_t seed = 0;
@@ -132,6 +137,10 @@ static int run_bugs(struct kv_sim_config *config, uint64_t seeds, const char *on
         hunted++;
         config->faults = bugs[i].fault;
         config->followers = bugs[i].needs_followers;
+        config->lazy = bugs[i].needs_lazy;
+        config->n_nodes = config->lazy && !n_nodes ? 5 : n_nodes; /* The clock service needs 4. */
+        /* Changes of leader keep the clock service from becoming ready (transactions.md, R15). */
+        config->no_nemesis = is_calm || bugs[i].fault == TXN_FAULT_COMMIT_UNCOVERED;
         while (!result.failed && seed < seeds) {
             config->seed = ++seed;
             memset(&result, 0, sizeof result);
@@ -171,6 +180,8 @@ int main(int argc, char **argv)
             config.n_nodes = (uint32_t)atoi(argv[++i]);
         } else if (!strcmp(argv[i], "--followers")) {
             config.followers = true;
+        } else if (!strcmp(argv[i], "--lazy")) {
+            config.lazy = true;
         } else if (!strcmp(argv[i], "--calm")) {
             config.no_nemesis = true;
         } else if (!strcmp(argv[i], "--verbose")) {
@@ -179,7 +190,7 @@ int main(int argc, char **argv)
             fprintf(
                 stderr,
                 "usage: kv_sim [--seeds A..B] [--bugs] [--bug NAME] [--ms N] [--nodes N] [--calm] "
-                "[--followers] [--verbose]\n");
+                "[--followers] [--lazy] [--verbose]\n");
             return 2;
         }
     }

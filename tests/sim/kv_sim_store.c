@@ -299,6 +299,13 @@ static void run_apply(struct sim *sim, struct sim_event *event)
     free(a);
 }
 
+/* Every node has a replica of every group here, and learns commit timestamps by applying entries.
+ * In a large cluster most nodes do not, which a long delay imitates. */
+static uint64_t follower_delay(struct sim *sim)
+{
+    return sim_delay(sim) + (sim->config.lazy ? 100 * SIM_MS : 0);
+}
+
 static void schedule_apply(struct sim *sim, uint32_t node, uint32_t group, uint64_t delay_ns)
 {
     struct sim_node *n = &sim->nodes[node];
@@ -321,7 +328,7 @@ static void commit_to(struct sim_group *g, uint64_t count)
         g->n_committed = count;
     for (uint32_t node = 1; node <= g->sim->n_nodes; node++)
         if (sim_connected(g->sim, node, g->leader))
-            schedule_apply(g->sim, node, g->id, node == g->leader ? 0 : sim_delay(g->sim));
+            schedule_apply(g->sim, node, g->id, node == g->leader ? 0 : follower_delay(g->sim));
 }
 
 void group_announce_commit(struct group *group)
@@ -711,6 +718,11 @@ struct group *store_group(const struct store *store, uint32_t id)
 bool store_has_quorum(const struct store *store)
 {
     abort(); /* Only sequence counters ask, and this simulator has none. */
+}
+
+uint32_t store_roster_version(const struct store *store)
+{
+    return 1;
 }
 
 uint32_t store_level(const struct store *store)

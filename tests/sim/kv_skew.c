@@ -41,6 +41,13 @@ int kv_skew_play(struct task *task, struct kv *kv, struct kv_txn *txn, struct kv
     for (uint32_t row = 0; row < SKEW_ROWS; row++)
         me->saw[row] = SKEW_UNREAD;
     kv_txn_declare(txn, !n_writes && declares, prng_chance(prng, 0.3));
+    if (skew->starts_early && prng_chance(prng, 0.5)) {
+        struct kv_read read;
+        code = kv_stmt_begin(task, txn, NULL, 0, NULL, &read, err);
+        if (!code)
+            code = task_sleep(task, prng_below(prng, PAUSE_NS * (prng_chance(prng, 0.3) ? 30 : 1)),
+                              err);
+    }
     for (uint32_t i = 0; i < (whole ? 1 : 3) && !code; i++)
         code = read_rows(task, kv, txn, skew, whole ? NULL : &keys[i], me, err);
     if (!code)

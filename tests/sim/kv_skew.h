@@ -15,6 +15,7 @@ enum { SKEW_ROWS = 6, SKEW_TXNS = 4000, SKEW_UNREAD = -1 };
 struct kv_skew {
     /* The table has rows 0 to SKEW_ROWS - 1, whose values are initially 0. */
     struct kv_rows_table table;
+    bool starts_early; /* Some transactions acquire their snapshot long before they read. */
     uint32_t n;
     struct skew_txn {
         bool committed;

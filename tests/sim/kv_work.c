@@ -278,6 +278,10 @@ static void look_up(struct client *c, int64_t id)
     struct kv_work *w = c->w;
     if (w->ops[id].state != OP_COMMITTED)
         return;
+    if (w->world.lazy) {
+        kv_work_check_lazy_snapshot(c, w->ops[id].commit_ts);
+        return;
+    }
     struct kv_txn *txn = begin(c, KV_READ_COMMITTED);
     struct kv_rows rows = {0};
     struct kv_read read;
@@ -761,7 +765,7 @@ static void do_one(struct client *c)
     uint32_t dice = (uint32_t)draw(c, 100), sum = 0;
     if (c->w->world.seed % 7 == 3 && chance(c, 0.1))
         (void)kv_two_phase(c->task, c->kv, NULL, &c->w->locks.schema, c->prng, &c->err);
-    else if (c->w->world.seed % 7 == 0 && chance(c, 0.9))
+    else if (c->w->world.seed % (c->w->world.lazy ? 3 : 7) == 0 && chance(c, 0.9))
         do_skew(c);
     else if (c->w->world.seed % 13 == 2 && chance(c, 0.7))
         do_key_check(c);
@@ -866,6 +870,7 @@ struct kv_work *kv_work_create(const struct kv_work_world *world)
     if (!w)
         abort();
     w->world = *world;
+    w->skew.starts_early = world->lazy;
     if (world->followers &&
         optimization_configure("follower_reads=eager,read_leases=eager,read_lease_reads=1", NULL))
         abort();

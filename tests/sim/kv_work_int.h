@@ -94,6 +94,8 @@ typedef uint8_t kv_work_finish_fn(struct client *c, struct kv_txn *txn, int code
                                   const char *where);
 /* Runs one transaction with buffered, combined or postponed writes (kv_work_combined.c). */
 void kv_work_combined(struct client *c, kv_work_finish_fn *finish);
+/* Checks that a new snapshot, whose statement names no table, covers an acknowledged commit. */
+void kv_work_check_lazy_snapshot(struct client *c, hlc_time commit_ts);
 /* Runs one transaction that reads from followers, and returns its error code. */
 int kv_work_read_follower(struct client *c);
 

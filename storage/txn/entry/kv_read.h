@@ -15,6 +15,10 @@
 
 #include "storage/kv.h"
 
+/* As the only element of kv_read.opened, this stands for all groups (transactions.md, R12). It
+ * needs KV_LEVEL_SCALE_OUT. */
+enum { KV_EVERY_GROUP = 0 };
+
 /* The ranges ascend. */
 static inline bool kv_read_is_void(const struct kv_seq_range *voided, uint32_t n_void, uint32_t seq)
 {
@@ -31,7 +35,7 @@ static inline bool kv_read_is_void(const struct kv_seq_range *voided, uint32_t n
 static inline bool kv_read_is_opened(const struct kv_read *read, uint32_t group)
 {
     for (uint32_t i = 0; i < read->n_opened; i++)
-        if (read->opened[i] == group)
+        if (read->opened[i] == group || read->opened[i] == KV_EVERY_GROUP)
             return true;
     return false;
 }

@@ -97,6 +97,7 @@ enum txn_op {
     TXN_OP_FIRST_SCAN = 40,
     TXN_OP_BATCH = 45,
     TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
+    TXN_OP_CLOCK = 70,      /* clock_service.h */
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

@@ -46,6 +46,8 @@ enum txn_fault {
 #define TXN_FAULT_UNASKED_GROUPS_CERTAIN TXN_FAULT_BIT(33)
 /* A row that changed between a scan and the lock in the same request counts as unchanged. */
 #define TXN_FAULT_LOCKED_AHEAD_UNCHANGED TXN_FAULT_BIT(34)
+/* A commit is acknowledged before the clock service has passed its timestamp (R14). */
+#define TXN_FAULT_COMMIT_UNCOVERED TXN_FAULT_BIT(35)
 
 /* A combined request goes on after a write has found an existing key. */
 #define TXN_FAULT_BATCH_IGNORES_CONFLICT TXN_FAULT_BIT(37)
@@ -69,6 +71,10 @@ enum txn_fault {
 #define TXN_FAULT_TICKET_UNASKED TXN_FAULT_BIT(46)
 /* A forwarded statement commits although its origin has no ticket for that commit. */
 #define TXN_FAULT_TICKET_UNCONFIRMED TXN_FAULT_BIT(47)
+/* A SERIALIZABLE read ignores the writers that the leader does not track (V11). */
+#define TXN_FAULT_UNTRACKED_WRITERS_IGNORED TXN_FAULT_BIT(48)
+/* A snapshot uses only the clocks of its own node and of its first statement's groups (R12). */
+#define TXN_FAULT_SNAPSHOT_UNBOUNDED TXN_FAULT_BIT(49)
 
 /* Resharding places rows by the hash method of the old tablets. */
 #define TXN_FAULT_COPY_KEEPS_HASH TXN_FAULT_BIT(51)

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/txn/entry/txn_operation.h"
+#include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/route/txn_buffer.h"
 
@@ -118,6 +119,8 @@ void kv_operations_done(struct kv_operation *operations, uint32_t count)
 
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
 {
+    if (txn && txn->serial && txn->serial->is_lazy && kv_serial_enroll_named(task, txn, err))
+        return err->code;
     if (!txn || (!txn->postponed && !txn_buffer_bytes(txn)))
         return 0;
     if (kv_postponed_send(task, txn, err))

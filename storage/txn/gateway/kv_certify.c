@@ -22,6 +22,13 @@ int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, st
         return err->code;
     if (!txn->serial)
         txn->serial = arena_new(&txn->arena, struct kv_serial);
+    kv_serial_reserve(txn, n_groups);
+    txn->options.isolation = KV_SERIALIZABLE;
+    return 0;
+}
+
+void kv_serial_reserve(struct kv_txn *txn, uint32_t n_groups)
+{
     struct kv_serial *serial = txn->serial;
     if (n_groups > serial->n_groups) {
         struct kv_enrollment *groups = arena_array(&txn->arena, struct kv_enrollment, n_groups + 1);
@@ -30,13 +37,11 @@ int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, st
         serial->groups = groups;
         serial->n_groups = n_groups;
     }
-    txn->options.isolation = KV_SERIALIZABLE;
-    return 0;
 }
 
 static void use_group(struct kv_serial *serial, uint32_t group)
 {
-    if (group <= serial->n_groups)
+    if (group <= serial->n_groups && !serial->is_lazy)
         serial->groups[group].used = true;
 }
 
@@ -127,8 +132,13 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
     struct untracked_writers untracked_writers = {.first_unseen = SERIAL_NEVER};
     int code = 0;
     *again = false;
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->serial->n_groups; group++)
+        if (txn->serial->groups[group].is_skipped)
+            untracked_writers.floor = SERIAL_NEVER; /* V12 */
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->serial->n_groups && !code && !*again;
          group++) {
+        if (txn->serial->groups[group].is_skipped)
+            continue;
         uint8_t verdict = txn->serial->groups[group].ticket ? SERIAL_WAIT : SERIAL_DONE;
         while (!code && verdict == SERIAL_WAIT) {
             code = send_serial_request(task, txn, TXN_OP_DEFER, group, true, &result, err);
@@ -142,8 +152,10 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
     }
     kv_txn_waits_for(txn, NULL, 0, NULL, KV_WAIT_FOR_HOLDERS);
     buf_done(&result.body);
-    if (!code && !*again)
+    if (!code && !*again) {
+        txn->safe_snapshot = txn->serial;
         kv_serial_end(task, txn, false, 0);
+    }
     return code;
 }
 

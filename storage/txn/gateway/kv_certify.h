@@ -13,14 +13,17 @@
 struct kv_serial {
     hlc_time stamp, out;
     /* The number of Raft groups when the transaction registered with their leaders. A group created
-     * later refuses the transaction's reads and writes. */
+     * later refuses the transaction's reads and writes, unless `is_lazy` is set. */
     uint32_t n_groups;
+    bool is_lazy; /* Whether the transaction enrolls in a group when it first uses it (V10). */
     struct kv_enrollment {
         /* The time at which this group's leader registered the transaction for conflict tracking,
          * or 0 if it has not. */
         hlc_time ticket;
-        bool used; /* Whether the transaction may hold predicate locks in this group. */
-    } * groups;    /* Indexed by group ID. */
+        bool used;       /* Whether the transaction may hold predicate locks in this group. */
+        bool is_named;   /* Whether the group stores a table of one of the statements so far. */
+        bool is_skipped; /* Whether a DEFERRABLE transaction could not reach the group (V12). */
+    } * groups;          /* Indexed by group ID. */
 };
 
 /* Sets up the transaction's SERIALIZABLE state for `n_groups` Raft groups. Must be called before
@@ -31,6 +34,24 @@ int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups,
  * a remote plan fragment. The Raft groups that store the table or index are then included in the
  * conflict check before the commit. */
 void kv_serial_use(struct kv_txn *txn, const struct kv_schema *schema);
+/* Makes txn->serial->groups large enough for the group IDs up to `n_groups`. */
+void kv_serial_reserve(struct kv_txn *txn, uint32_t n_groups);
+
+/* Returns the enum serial_enroll_flags of the transaction. */
+uint8_t kv_serial_enroll_flags(const struct kv_txn *txn);
+/* Must be called before a request may take predicate locks in these groups, which need not be
+ * distinct. Does nothing unless the transaction is SERIALIZABLE and lazy. A leader refuses the
+ * reads and writes of a transaction that has not enrolled. */
+int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
+                     struct err *err) MUST_CHECK;
+/* Notes the groups of the statement that begins, and enrolls in them if they are few. */
+int kv_serial_enroll_statement(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
+/* Enrolls in all noted groups, for the scans that run on other cores or nodes. */
+int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
+/* Fails with system_error (58000) if the statement that begins uses a group that was skipped when
+ * txn->safe_snapshot was checked. */
+int kv_serial_check_skipped(const struct kv_txn *txn, struct err *err) MUST_CHECK;
+
 /* Waits until the snapshot of a READ ONLY DEFERRABLE transaction is known to be safe or unsafe
  * (transactions.md, V9). Sets *again if the transaction needs a new snapshot. Otherwise the
  * snapshot is safe, and the leaders stop tracking the transaction. */

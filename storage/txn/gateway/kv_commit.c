@@ -8,6 +8,7 @@
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_clock.h"
 
 /* ---- outcome slots --------------------------------------------------------------------------
  * A commit in flight has a slot of its gateway to itself; its outcome stays in the slot until the
@@ -474,6 +475,7 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
     assert(txn->anchor_group == txn->postponed->group && !txn->committing && !txn->serial);
     assert(!txn->guard); /* This commit would not be confirmed (X3). */
     txn->committing = true;
+    kv_clock_expect_commit(txn->core);
     int code = send_writes_and_commit(task, c, &result);
     uint64_t now = env_mono_ns(txn->kv->env), deadline = txn->options.deadline_ns;
     /* If the request was abandoned, these are the reasons to report for an abort. */
@@ -515,6 +517,7 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
         return err->code;
     }
     txn->committing = true;
+    kv_clock_expect_commit(core);
     c.session = txn->guard ? ticket.slot : kv_take_slot(core);
     c.deadline_ns = env_mono_ns(txn->kv->env) + TXN_COMMIT_NS;
     task_mask(task); /* once sent, its fate is waited for */
@@ -536,6 +539,8 @@ int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct
         code = commit(task, txn, &ts, err);
         if (txn->serial && code != ERR_STATEMENT_COMPLETION_UNKNOWN) /* else upkeep ends it (V6) */
             kv_serial_end(task, txn, !code, ts);
+        if (!code && ts)
+            kv_clock_cover_commit(task, txn->core, ts);
         if (txn->temps)
             kv_temp_end(txn, !code);
         kv_txn_free(txn);

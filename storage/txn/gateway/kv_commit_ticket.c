@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "storage/kv_commit_ticket.h"
+#include "storage/txn/gateway/kv_clock.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 static struct kv_core *running_core(struct kv *kv)
@@ -66,6 +67,7 @@ enum kv_ticket_outcome kv_ticket_resolve(struct task *task, struct kv *kv,
     if (answer.verdict != TXN_COMMITTED)
         return KV_TICKET_ABORTED;
     hlc_merge_trusted(kv->hlc, answer.ts);
+    kv_clock_cover_commit(task, kv_core_of(kv, task), answer.ts);
     return KV_TICKET_COMMITTED;
 }
 

@@ -4,11 +4,15 @@
  *     request   transaction number (u64), boot epoch (u32), export number (u32)
  *     response  timestamp (u64), realm (u32), number of groups that the snapshot covers (u32),
  *               or empty if the snapshot does not exist
+ *
+ * From KV_LEVEL_SCALE_OUT on, the number of groups may be EXPORT_EVERY_GROUP.
  */
 #include <assert.h>
 
 #include "storage/kv_export.h"
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/gateway/kv_lazy_snapshot.h"
+
+enum { EXPORT_EVERY_GROUP = 1 << 30 };
 
 struct kv_exported {
     struct kv_exported *older;
@@ -19,15 +23,18 @@ struct kv_exported {
 int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_export *out,
               struct err *err)
 {
-    struct kv_read read = {.read_ts = txn->read_ts, .n_opened = txn->n_opened};
+    struct kv_read read = {
+        .read_ts = txn->read_ts, .n_opened = txn->n_opened, .opened = txn->opened};
     if (txn->options.isolation == KV_READ_COMMITTED && kv_read_all_groups(task, txn, &read, err))
         return err->code;
     assert(read.read_ts && txn->oldest_ts && txn->oldest_ts <= read.read_ts);
     struct kv_exported *e = txn->exported;
     if (!e || e->ts != read.read_ts) {
+        uint32_t n_groups =
+            kv_read_is_opened(&read, KV_EVERY_GROUP) ? EXPORT_EVERY_GROUP : read.n_opened;
         e = arena_new(&txn->arena, struct kv_exported);
         *e = (struct kv_exported){txn->exported, txn->exported ? txn->exported->number + 1 : 1,
-                                  realm, read.n_opened, read.read_ts};
+                                  realm, n_groups, read.read_ts};
         txn->exported = e;
     }
     *out = (struct kv_export){txn->id, e->number};
@@ -78,14 +85,17 @@ void kv_export_register(struct kv *kv)
 
 static void install_snapshot(struct kv_txn *txn, hlc_time ts, uint32_t n_groups)
 {
-    uint32_t *opened = arena_array(&txn->arena, uint32_t, n_groups + 1);
-    for (uint32_t i = 0; i < n_groups; i++)
-        opened[i] = PLACE_SYSTEM_GROUP + i;
+    uint32_t opened[TXN_GROUP_ID_MAX];
+    if (n_groups == EXPORT_EVERY_GROUP) {
+        kv_txn_set_every_group_opened(txn);
+    } else {
+        for (uint32_t i = 0; i < n_groups; i++)
+            opened[i] = PLACE_SYSTEM_GROUP + i;
+        kv_txn_set_opened(txn, opened, n_groups);
+    }
     hlc_merge_trusted(txn->kv->hlc, ts);
     txn->read_ts = ts;
     txn->oldest_ts = txn->oldest_ts && txn->oldest_ts < ts ? txn->oldest_ts : ts;
-    txn->opened = opened;
-    txn->n_opened = (uint16_t)n_groups;
     txn->n_pending = 0;
     /* Only a transaction's first statement may retry with a newer snapshot. Advance the statement
      * count so that no statement replaces the imported snapshot. */
@@ -111,10 +121,11 @@ int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exp
     store_le32(request + 12, exported->number);
     if (rpc_call(task, txn->kv->rpc, &call, &reply, err))
         return err->code;
-    if (reply.msg_len == 16 && load_le32(reply.msg + 12) <= TXN_GROUP_ID_MAX)
+    uint32_t n_groups = reply.msg_len == 16 ? load_le32(reply.msg + 12) : UINT32_MAX;
+    if (n_groups <= TXN_GROUP_ID_MAX || n_groups == EXPORT_EVERY_GROUP)
         *result = load_le32(reply.msg + 8) == realm ? KV_IMPORTED : KV_IMPORT_OTHER_REALM;
     if (*result == KV_IMPORTED)
-        install_snapshot(txn, load_le64(reply.msg), load_le32(reply.msg + 12));
+        install_snapshot(txn, load_le64(reply.msg), n_groups);
     rpc_reply_done(&reply);
     return 0;
 }

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_history.h"
 #include "storage/kv_reshard.h"
 #include "storage/txn/gateway/kv_txn.h"
@@ -22,8 +23,12 @@ void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, uint32_t fi
     uint32_t n = kv_data_group_count(kv);
     assert(n && first >= KV_GROUP_FIRST);
     schema->groups = arena_array(arena, uint32_t, schema->n_shards);
-    for (uint32_t shard = 0; shard < schema->n_shards; shard++)
-        schema->groups[shard] = KV_GROUP_FIRST + (first - KV_GROUP_FIRST + shard) % n;
+    uint32_t next = first - KV_GROUP_FIRST;
+    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
+        for (uint32_t i = 0; i < n && !kv_group_has_quorum(kv, KV_GROUP_FIRST + next % n); i++)
+            next++;
+        schema->groups[shard] = KV_GROUP_FIRST + next++ % n;
+    }
 }
 
 /* ---- copying ---- */

@@ -110,6 +110,14 @@ static void add_stream(struct kv_scan *scan, uint16_t shard, const uint32_t *ord
         scan->n_streams++;
 }
 
+static int enroll_streams(struct task *task, struct kv_scan *scan, struct err *err)
+{
+    uint32_t *groups = arena_array(&scan->arena, uint32_t, scan->n_streams + 1);
+    for (uint32_t i = 0; i < scan->n_streams; i++)
+        groups[i] = scan->streams[i].group;
+    return kv_serial_enroll(task, scan->txn, groups, scan->n_streams, err);
+}
+
 int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const struct kv_read *read,
                  const struct kv_scan_spec *spec, struct kv_scan **out, struct err *err)
 {
@@ -135,6 +143,8 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
         add_stream(scan, spec->shards ? spec->shards[i] : (uint16_t)i, order);
     scan->merges &= scan->n_streams > 1;
     int code = txn && txn->deferred_read == read ? kv_first_scan_prepare(task, scan, err) : 0;
+    if (!code && txn && txn->serial && !kv_is_temp(spec->schema->id))
+        code = enroll_streams(task, scan, err);
     if (code) {
         kv_scan_close(task, scan);
         return code;

@@ -8,6 +8,7 @@
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_lazy_snapshot.h"
 
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 {
@@ -169,6 +170,12 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
 {
     struct txn_call call;
     uint32_t group = part->group;
+    if (txn->serial && op != TXN_OP_GATE && op != TXN_OP_GATE_WAIT && op != TXN_OP_DRAIN) {
+        int enrolled = kv_serial_enroll(task, txn, &group, 1, err);
+        if (enrolled)
+            return enrolled;
+        part = kv_txn_part(txn, group); /* Requests in parallel may have moved the array. */
+    }
     assert(!part->asking && !txn->committing); /* one request a group (L6) */
     kv_txn_call_init(txn, part, op, group, &call);
     txn->used_seq = txn->seq;
@@ -236,7 +243,7 @@ static int open_group(struct task *task, struct opening *o, struct err *err)
     struct buf body = {0};
     bool enrolls = o->names && o->txn->serial;
     if (enrolls) {
-        buf_put_u8(&body, o->txn->only_reads);
+        buf_put_u8(&body, kv_serial_enroll_flags(o->txn));
         buf_put(&body, call.body, call.body_len);
         call.op = TXN_OP_ENROLL;
         call.body = body.data;
@@ -414,7 +421,8 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const 
         if (openings[i].retry)
             kv_txn_fail(txn, openings[i].retry);
     if (!code) {
-        hlc_time ts = n ? txn->read_ts_min : hlc_now(txn->kv->hlc);
+        hlc_time ts = n ? 0 : hlc_now(txn->kv->hlc);
+        ts = ts > txn->read_ts_min ? ts : txn->read_ts_min;
         for (uint32_t i = 0; i < n; i++)
             ts = openings[i].clock > ts ? openings[i].clock : ts;
         assert(ts && ts >= txn->read_ts_min);
@@ -439,7 +447,12 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bo
         return err->code;
     uint32_t groups[max];
     bool all = whole || txn->options.isolation != KV_READ_COMMITTED;
-    uint32_t n = list_groups(txn, all, schemas, n_schemas, groups, max);
+    uint32_t n = list_groups(txn, false, schemas, n_schemas, groups, max);
+    struct kv_snapshot_request request = {schemas, n_schemas, names, max, groups, n};
+    if (kv_lazy_snapshot_is_chosen(txn, &request, all))
+        return kv_lazy_snapshot_acquire(task, txn, &request, err);
+    if (all)
+        n = list_groups(txn, true, schemas, n_schemas, groups, max);
     return kv_txn_open_groups(task, txn, names, groups, n, n == max, err);
 }
 
@@ -559,6 +572,10 @@ static int begin_statement(struct task *task, struct kv_txn *txn, bool whole,
         if (code)
             return code;
     }
+    if (txn->safe_snapshot && kv_serial_check_skipped(txn, err))
+        return err->code;
+    if (txn->serial && txn->serial->is_lazy && kv_serial_enroll_statement(task, txn, err))
+        return err->code;
     for (uint32_t i = 0; txn->serial && i < n_schemas; i++)
         kv_serial_use(txn, schemas[i]);
     txn->seq++;

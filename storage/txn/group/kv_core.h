@@ -26,6 +26,7 @@
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_call.h"
 #include "storage/txn/entry/txn_fault.h"
+#include "storage/txn/group/clock_state.h"
 #include "storage/txn/group/exported_snapshots.h"
 #include "storage/txn/group/temp_storage.h"
 
@@ -44,6 +45,7 @@ enum txn_method {
     TXN_METHOD_SIZES,  /* One-way. Reports table sizes (kv_size.h). */
     /* Requests an exported snapshot from the node that runs the exporting transaction. */
     TXN_METHOD_EXPORT,
+    TXN_METHOD_CLOCK = 210, /* Requests a node's clock (kv_clock.h). */
 };
 
 enum {
@@ -98,6 +100,7 @@ struct kv {
     uint64_t recover_ns;
     bool recover_unasked;
     uint64_t offset_us;
+    uint64_t started_ns; /* The monotonic time at which this struct was created. */
     uint32_t n_cores;
     struct kv_core **cores;
     /* Executes a request for a group that this node leads, on the group's core. It points to
@@ -238,6 +241,8 @@ struct kv_txn {
     bool only_reads, defers; /* READ ONLY and DEFERRABLE, as set by kv_txn_declare. */
     /* The SERIALIZABLE state while the Raft leaders track the transaction's conflicts, or NULL. */
     struct kv_serial *serial;
+    /* The last value of `serial` if a DEFERRABLE transaction has a safe snapshot, or NULL. */
+    const struct kv_serial *safe_snapshot;
     struct kv_txn *next_of_client, **link_of_client;
     struct kv_txn_id id;
     enum kv_retry retry;
@@ -334,6 +339,7 @@ struct kv_core {
     struct mutex id_mutex;
     uint64_t id_next, id_end;
     struct exported_snapshots lent;
+    struct clock_rounds clock;
     /* The oldest read timestamp of the core's transactions, or UINT64_MAX if there is none. */
     _Atomic uint64_t oldest_read;
 };

@@ -84,18 +84,22 @@ struct serial_txn *serial_find(const struct serial_table *table, const struct kv
 }
 
 struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn_id *id,
-                                 bool read_only, hlc_time now)
+                                 bool read_only, hlc_time now, hlc_time snapshot)
 {
     struct serial_txn *txn = serial_find(table, id);
     if (!txn) {
         txn = mem_zalloc(1, sizeof *txn);
-        *txn = (struct serial_txn){.id = *id, .ticket = now};
+        *txn = (struct serial_txn){.id = *id, .ticket = now, .since = earlier(now, snapshot)};
+        txn->safe_snapshot = snapshot < table->safe_snapshot ? table->safe_snapshot : 0;
         hashmap_put(&table->txns, &txn->id, sizeof txn->id, txn);
-        list_push_back(&table->open, &txn->link);
+        struct list_node *before = table->open.head.prev;
+        while (before != &table->open.head && txn_at(&table->open, before)->since > txn->since)
+            before = before->prev;
+        list_insert_before(before->next, &txn->link);
     }
     if (txn->phase == SERIAL_ENROLLED) {
         txn->read_only = read_only;
-        txn->snapshot = SERIAL_NEVER;
+        txn->snapshot = snapshot;
     }
     return txn;
 }
@@ -181,7 +185,7 @@ static enum serial_verdict find_edges(const struct serial_table *table,
                                       const struct serial_txn *txn, struct serial_edges *edges)
 {
     *edges = SERIAL_NO_EDGES;
-    edges->in = table->floor;
+    edges->in = later(table->floor, txn->writes.n ? txn->safe_snapshot : 0);
     enum serial_verdict verdict = check_open_txns(table, txn, edges);
     return verdict == SERIAL_DONE ? check_ended_txns(table, txn, edges) : verdict;
 }
@@ -282,7 +286,7 @@ enum serial_verdict serial_check_snapshot(const struct serial_table *table, hlc_
             return SERIAL_AGAIN;
     list_each(struct serial_txn, other, &table->open, link)
     {
-        if (!other->read_only && other->ticket < snapshot && *n < max)
+        if (!other->read_only && other->since < snapshot && *n < max)
             others[(*n)++] = other->id;
     }
     return *n ? SERIAL_WAIT : SERIAL_DONE;
@@ -327,13 +331,17 @@ static void absorb_next(struct serial_table *table, struct serial_txn *txn)
 static void forget_some(struct serial_table *table)
 {
     const struct serial_txn *oldest = txn_at(&table->open, table->open.head.next);
-    hlc_time seen = oldest ? oldest->ticket : SERIAL_NEVER;
+    hlc_time seen = oldest ? oldest->since : SERIAL_NEVER;
+    if (table->expects_late)
+        seen = earlier(seen, table->horizon);
     while (table->n_ended > 1) {
         struct serial_txn *first = txn_at(&table->ended, table->ended.head.next);
         assert(first);
         bool full = table->ended_bytes > SERIAL_ENDED_BYTES;
         if (first->end <= seen && (full || table->n_ended > SEEN_KEPT)) {
             serial_table_raise(table, first->stamp);
+            if (first->writes.n)
+                table->untracked_ts = later(table->untracked_ts, first->end);
             drop_ended(table, first);
         } else if (full) {
             absorb_next(table, first);
@@ -341,6 +349,12 @@ static void forget_some(struct serial_table *table)
             return;
         }
     }
+}
+
+void serial_table_set_horizon(struct serial_table *table, hlc_time horizon)
+{
+    table->horizon = horizon;
+    forget_some(table);
 }
 
 static void close_txn(struct serial_table *table, struct serial_txn *txn)

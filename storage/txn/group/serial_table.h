@@ -19,7 +19,8 @@
  * Invariants:
  * 1. Forgetting can only cause extra serialization failures (40001). A forgotten transaction either
  *    raises the floor or is merged into a summary record (`vague`).
- * 2. The snapshot of an enrolled transaction is at or above its ticket. `open` is sorted by ticket.
+ * 2. The snapshot of an enrolled transaction is at or above its `since`, by which `open` is sorted.
+ *    No transaction that ended after that time is forgotten while it is enrolled.
  * 3. `ended` is sorted by end timestamp and uses at most SERIAL_ENDED_BYTES.
  *
  * The algorithm follows Cahill, Röhm and Fekete, and Ports and Grittner.
@@ -49,6 +50,10 @@ struct serial_txn {
      * unknown. `end` is then only an upper bound. */
     bool vague;
     hlc_time ticket;
+    /* The ticket, or the snapshot if the transaction enrolled after it had acquired that (V10). */
+    hlc_time since;
+    /* A later snapshot that was found safe before the transaction enrolled, or 0 (V12). */
+    hlc_time safe_snapshot;
     hlc_time snapshot; /* The snapshot timestamp, or SERIAL_NEVER until this leader learns it. */
     hlc_time stamp, first_stamp;
     /* The position of an ended transaction in the serial order. It is the certification timestamp
@@ -75,6 +80,14 @@ struct serial_table {
     /* An upper bound on the certification timestamps of all transactions that this table has
      * forgotten. */
     hlc_time floor;
+    /* An upper bound on the commit timestamps of the writers that the table has forgotten, or that
+     * committed under an earlier leader (V11). */
+    hlc_time untracked_ts;
+    /* Whether transactions may enroll late. Ended transactions are then kept back to `horizon`, the
+     * oldest snapshot that any node may be using. */
+    bool expects_late;
+    hlc_time horizon;
+    hlc_time safe_snapshot; /* The latest snapshot that this table has found safe. */
 };
 
 /* A summary of a transaction's dependencies, as seen by one group or combined over several. */
@@ -104,15 +117,18 @@ void serial_table_clear(struct serial_table *table);
 /* Raises table->floor, the upper bound on the certification timestamps of forgotten transactions,
  * to at least `floor`. */
 void serial_table_raise(struct serial_table *table, hlc_time floor);
+/* Sets table->horizon, and forgets the transactions that are no longer needed. */
+void serial_table_set_horizon(struct serial_table *table, hlc_time horizon);
 
 /* Returns the running SERIALIZABLE transaction with this ID, or NULL if it is not registered in the
  * table or has ended. */
 struct serial_txn *serial_find(const struct serial_table *table, const struct kv_txn_id *id);
 /* Registers a transaction for conflict tracking. `now` becomes its registration time (`ticket`),
  * and must be above the commit timestamp of every transaction so far. A transaction that is already
- * registered keeps its ticket and predicate locks. */
+ * registered keeps its ticket and predicate locks. `snapshot` is the transaction's snapshot if it
+ * already has one, and otherwise SERIAL_NEVER. */
 struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn_id *id,
-                                 bool read_only, hlc_time now);
+                                 bool read_only, hlc_time now, hlc_time snapshot);
 /* Returns true if the conflicts in this group alone would make the transaction fail certification
  * now. This is a cheap early check that may miss such conflicts. */
 bool serial_is_doomed(const struct serial_table *table, const struct serial_txn *txn);

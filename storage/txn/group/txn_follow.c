@@ -16,6 +16,8 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
         return;
     if (outcome_ts && txn->isolation == KV_SERIALIZABLE)
         serial_note_applied(&g->serial, id, outcome_ts);
+    if (txn->incarnation < g->inherited && outcome_ts > g->serial.untracked_ts)
+        g->serial.untracked_ts = outcome_ts;
     if (outcome_ts) {
         replaced_log_add(&g->replaced, txn->replaced, outcome_ts);
         txn->replaced = NULL;
@@ -275,6 +277,9 @@ void txn_group_started(struct txn_group *g, raft_term term)
     g->term = term;
     g->read_floor = group_read_floor(g->group);
     serial_table_raise(&g->serial, g->read_floor > g->newest_ts ? g->read_floor : g->newest_ts);
+    g->serial.untracked_ts = hlc_last(g->kv->hlc);
+    bool is_ahead = hlc_micros(g->newest_ts) > hlc_wall_us(g->kv->hlc) + g->kv->offset_us;
+    g->future_ts = is_ahead ? g->newest_ts : 0;
     g->traces_old = g->traces_mark_ns = 0;
     g->reinserted_ts = hlc_last(g->kv->hlc);
     read_leases_start(g);

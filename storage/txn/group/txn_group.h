@@ -60,6 +60,10 @@ struct txn_group {
     struct wait_queue claim_news;  /* woken when a claim that trailed its request has ended */
     uint64_t inherited;            /* incarnations below it came from the log; 0: all have ended */
     hlc_time read_floor;
+    /* The newest commit at the start of the leadership if it was more than max_clock_offset ahead
+     * of the wall clock, and otherwise 0 (R12). */
+    hlc_time future_ts;
+    struct clock_service clock_service;
     hlc_time young;               /* no storage appeared later, as far as a snapshot could tell */
     hlc_time newest_ts;           /* of what was committed here since the node started */
     struct txn_outcome *outcomes; /* by hash, the later one stays; NULL until there is one */

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/txn/group/clock_service.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_prepared.h"
 #include "storage/txn/leader/txn_serial.h"
@@ -202,6 +203,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return txn_eval_void(task, g, call, result, err);
     case TXN_OP_READ_INDEX:
         return txn_eval_read_index(task, g, call, result, err);
+    case TXN_OP_CLOCK:
+        return txn_eval_clock(g, call, result, err);
     case TXN_OP_LOOK:
         eval_look(g, call, result);
         return 0;

@@ -578,6 +578,17 @@ static int note_reading(struct txn_group *g, const struct kv_read *read,
     return txn_take_predicate_locks(g, &touch, result, err);
 }
 
+/* Raises the limit above the row versions that a snapshot must not pass over although it needs no
+ * ordinary read restarts (R12, V11). */
+static hlc_time include_hidden(const struct txn_group *g, const struct kv_read *read,
+                               hlc_time limit)
+{
+    hlc_time untracked = txn_serial_untracked_limit(g, read);
+    if (g->future_ts > limit && kv_read_is_opened(read, KV_EVERY_GROUP))
+        limit = g->future_ts;
+    return untracked > limit ? untracked : limit;
+}
+
 int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
                   const struct txn_scan_spec *spec, struct txn_scan **out,
                   struct txn_result *result, struct err *err)
@@ -607,7 +618,7 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
         return code;
     code = note_reading(g, read, spec, result, err);
     if (!code)
-        code = wait_out_writers(task, g, read, spec, limit, result, err);
+        code = wait_out_writers(task, g, read, spec, include_hidden(g, read, limit), result, err);
     if (code || result->status != TXN_OK)
         return code;
     if (lsm && !(lsm = group_tablet(g->group, spec->schema->id, spec->shard)))
@@ -616,7 +627,9 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
         return txn_fail_locks_lost(result, err);
     if (read->read_ts < group_gc_threshold(g->group))
         return fail_too_old(err); /* it moved on while somebody was waited for */
-    limit = raise_limit(g, read, limit);
+    if (txn_serial_misses_spilled(g, read, spec->schema->id, spec->shard))
+        return txn_fail_restart(result, err);
+    limit = include_hidden(g, read, raise_limit(g, read, limit));
     code = check_age(g, read, spec->schema, limit, &lsm, result, err);
     if (code)
         return code;

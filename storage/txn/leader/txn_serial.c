@@ -38,7 +38,8 @@ static struct lock_txn *find_inherited(const struct txn_group *g)
 }
 
 /* Waits for the transactions that were prepared under an earlier leader. Their predicate locks were
- * lost, so every new SERIALIZABLE snapshot must see their writes (transactions.md, V7). */
+ * lost, so every new SERIALIZABLE snapshot must see their writes (transactions.md, V7). A lazy
+ * transaction does not wait, because their outcome may depend on a lost group (V11). */
 int txn_serial_admit(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err)
 {
@@ -49,6 +50,8 @@ int txn_serial_admit(struct task *task, struct txn_group *g, const struct txn_ca
            (other = find_inherited(g))) {
         bool ended;
         hlc_time outcome_ts;
+        if (call->body[0] & SERIAL_ENROLL_LAZY)
+            return 0;
         int code = txn_wait_end(task, g, other, call->deadline_ns, &ended, &outcome_ts, err);
         if (code)
             return code;
@@ -63,8 +66,12 @@ int txn_serial_admit(struct task *task, struct txn_group *g, const struct txn_ca
 
 void txn_serial_enroll(struct txn_group *g, const struct txn_call *call, struct txn_result *result)
 {
-    result->incarnation =
-        serial_enroll(&g->serial, &call->txn, call->body[0], result->clock)->ticket;
+    uint8_t flags = call->body[0];
+    hlc_time snapshot = flags & SERIAL_ENROLL_LATE ? call->read_ts : SERIAL_NEVER;
+    const struct serial_txn *txn = serial_enroll(
+        &g->serial, &call->txn, flags & SERIAL_ENROLL_READ_ONLY, result->clock, snapshot);
+    g->serial.expects_late |= (flags & SERIAL_ENROLL_LAZY) != 0;
+    result->incarnation = txn->ticket;
 }
 
 /* ---- predicate locks ---- */
@@ -97,10 +104,32 @@ int txn_serial_note_duplicate(struct txn_group *g, const struct txn_touch *touch
 {
     const struct serial_txn *txn = serial_find(&g->serial, touch->txn);
     if (!txn || version <= txn->snapshot ||
-        !serial_precedes_writer(&g->serial, txn, touch->storage, touch->spans))
+        (version > g->serial.untracked_ts &&
+         !serial_precedes_writer(&g->serial, txn, touch->storage, touch->spans)))
         return txn_take_predicate_locks(g, touch, result, err);
     result->retry = KV_RETRY_TXN;
     return txn_fail_dependencies(err);
+}
+
+hlc_time txn_serial_untracked_limit(const struct txn_group *g, const struct kv_read *read)
+{
+    bool is_ignored = g->kv->faults & TXN_FAULT_UNTRACKED_WRITERS_IGNORED;
+    bool takes_locks =
+        read->isolation == KV_SERIALIZABLE && group_id(g->group) != PLACE_SYSTEM_GROUP;
+    return takes_locks && !is_ignored ? g->serial.untracked_ts : 0;
+}
+
+bool txn_serial_misses_spilled(struct txn_group *g, const struct kv_read *read, storage_id storage,
+                               uint16_t shard)
+{
+    hlc_time limit = txn_serial_untracked_limit(g, read);
+    list_each(struct lock_txn, t, &g->locks.spilled, spill_link)
+    {
+        if (t->settling && t->spill_mask & lock_spill_bit(storage, shard) &&
+            t->outcome_ts > read->read_ts && t->outcome_ts <= limit)
+            return true;
+    }
+    return false;
 }
 
 /* ---- certification and the end of a transaction ---- */
@@ -195,6 +224,8 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
     }
     buf_put_u8(&result->body, (uint8_t)verdict);
     if (verdict == SERIAL_DONE) {
+        if (snapshot > g->serial.safe_snapshot)
+            g->serial.safe_snapshot = snapshot;
         buf_put_le64(&result->body, g->serial.floor);
         buf_put_le64(&result->body, serial_first_unseen(&g->serial, snapshot));
     }

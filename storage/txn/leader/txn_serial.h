@@ -2,7 +2,7 @@
  *
  * The requests have these bodies. Timestamps are u64.
  *
- *     ENROLL   request   read only (u8), then the body of an OPEN request
+ *     ENROLL   request   enum serial_enroll_flags (u8), then the body of an OPEN request
  *              response  as for OPEN; the incarnation field holds the ticket
  *     CERTIFY  request   ticket, snapshot, stamp, read only (u8)
  *              response  enum serial_verdict (u8), then in, out and ahead of serial_edges
@@ -18,6 +18,13 @@
 #define CAIRN_STORAGE_TXN_TXN_SERIAL_H
 
 #include "storage/txn/group/txn_group.h"
+
+/* All flags but the first need KV_LEVEL_SCALE_OUT. */
+enum serial_enroll_flags {
+    SERIAL_ENROLL_READ_ONLY = 1,
+    SERIAL_ENROLL_LAZY = 2, /* The transaction enrolls only in the groups that it uses (V10). */
+    SERIAL_ENROLL_LATE = 4, /* It already has its snapshot, which is the request's read_ts. */
+};
 
 /* An ENROLL request registers a SERIALIZABLE transaction with the leader, and contains an OPEN
  * request, which acquires its snapshot. Call txn_serial_admit before serving the OPEN, and
@@ -52,6 +59,13 @@ int txn_take_predicate_locks(struct txn_group *g, const struct txn_touch *touch,
  */
 int txn_serial_note_duplicate(struct txn_group *g, const struct txn_touch *touch, hlc_time version,
                               struct txn_result *result, struct err *err) MUST_CHECK;
+
+/* Returns the timestamp up to which a SERIALIZABLE read must not pass over newer row versions,
+ * because their writers may be unknown to this leader (V11). Returns 0 for other reads. */
+hlc_time txn_serial_untracked_limit(const struct txn_group *g, const struct kv_read *read);
+/* Returns whether such a version may still be among the spilled rows (B4) of the tablet. */
+bool txn_serial_misses_spilled(struct txn_group *g, const struct kv_read *read, storage_id storage,
+                               uint16_t shard);
 
 /* Reports a dangerous structure of read/write dependencies (transactions.md, V5) as
  * serialization_failure (40001). Returns the code. */

@@ -3,6 +3,7 @@
  * running ones to the node of its own session for deadlock detection. */
 #include <assert.h>
 
+#include "storage/kv_availability.h"
 #include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/recovery/txn_recovery.h"
@@ -24,6 +25,23 @@ static bool is_long_undecided(struct txn_group *g, struct lock_txn *other)
     return now - other->published_ns >= g->kv->recover_ns;
 }
 
+/* Returns the lost group on which the transaction's outcome depends, or 0 (O10). */
+static uint32_t find_lost_group(const struct txn_group *g, const struct lock_txn *other)
+{
+    bool is_lost =
+        other->lost_group && !other->settling && !kv_group_has_quorum(g->kv, other->lost_group);
+    return is_lost ? other->lost_group : 0;
+}
+
+static int fail_in_doubt(uint32_t lost_group, struct err *err)
+{
+    err_set(
+        err, ERR_SYSTEM_ERROR,
+        "the statement depends on a transaction whose outcome is unknown: group %u has no leader",
+        lost_group);
+    return kv_hint_lost_group(lost_group, err);
+}
+
 static int fail_deadline(bool lock_timeout, struct err *err)
 {
     if (lock_timeout)
@@ -40,8 +58,10 @@ static int fail_wait(int code, struct err *err)
 }
 
 /* Starts recovery for blocking transactions whose outcome has been undecided for too long, and
- * reports running blockers to the node of the waiting session for deadlock detection. */
-static void check_blockers(struct txn_group *g, const struct lock_waiter *waiter, hlc_time since)
+ * reports running blockers to the node of the waiting session for deadlock detection. Returns a
+ * lost group on which a blocker depends, or 0. */
+static uint32_t check_blockers(struct txn_group *g, const struct lock_waiter *waiter,
+                               hlc_time since)
 {
     struct lock_txn *blockers[TXN_EDGES_MAX];
     uint32_t n = lock_blockers(&g->locks, waiter, blockers, TXN_EDGES_MAX);
@@ -49,6 +69,9 @@ static void check_blockers(struct txn_group *g, const struct lock_waiter *waiter
     for (uint32_t i = 0; i < n; i++) {
         if (is_long_undecided(g, blockers[i]))
             txn_recover_start(g, blockers[i]);
+        uint32_t lost_group = find_lost_group(g, blockers[i]);
+        if (lost_group)
+            return lost_group;
         if (blockers[i]->phase != LOCK_ACTIVE)
             continue;
         waits_for_running = true;
@@ -58,6 +81,7 @@ static void check_blockers(struct txn_group *g, const struct lock_waiter *waiter
     }
     if (waits_for_running)
         txn_edges_push(g, &waiter->txn->id, since, blockers, n);
+    return 0;
 }
 
 int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -100,8 +124,11 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
             lock_wait_cancel(&g->locks, &waiter);
             return task_cancel_error(task, err);
         }
-        if (env_mono_ns(env) >= tick)
-            check_blockers(g, &waiter, since);
+        uint32_t lost_group = env_mono_ns(env) >= tick ? check_blockers(g, &waiter, since) : 0;
+        if (lost_group) {
+            lock_wait_cancel(&g->locks, &waiter);
+            return fail_in_doubt(lost_group, err);
+        }
     }
     if (waiter.failed == TXN_WAIT_LOST || !txn_group_is_leading(g, term)) {
         txn_result_elsewhere(g, result);
@@ -145,6 +172,11 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
         }
         if (is_long_undecided(g, other))
             txn_recover_start(g, other);
+        uint32_t lost_group = find_lost_group(g, other);
+        if (lost_group) {
+            lock_watch_remove(&watch);
+            return fail_in_doubt(lost_group, err);
+        }
     }
     *ended = txn_group_is_leading(g, term);
     /* The clock has passed the commit timestamp, so a new snapshot sees the commit. */

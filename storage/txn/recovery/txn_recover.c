@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/kv_availability.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -170,11 +171,23 @@ static void finish_recovery(struct task *task, struct recovery *r)
     txn_finish_start(kv_core_of(r->g->kv, task), &decided, decided.all ? a->groups : &r->group);
 }
 
+/* Returns a group without a quorum that a failed recovery needed, or 0. */
+static uint32_t find_lost_group(const struct recovery *r)
+{
+    if (!kv_group_has_quorum(r->g->kv, r->anchor_group))
+        return r->anchor_group;
+    for (uint32_t i = 0; i < r->answer.n_groups; i++)
+        if (!kv_group_has_quorum(r->g->kv, r->answer.groups[i]))
+            return r->answer.groups[i];
+    return 0;
+}
+
 static void run_recovery(struct task *task, void *arg)
 {
     struct recovery *r = arg;
     struct kv *kv = r->g->kv;
     struct err err;
+    uint32_t lost_group = 0;
     err_clear(&err);
     if (!ask_gateway(task, kv, &r->txn)) {
         uint64_t deadline_ns = env_mono_ns(kv->env) + TXN_CALL_NS;
@@ -186,12 +199,15 @@ static void run_recovery(struct task *task, void *arg)
                 LOG_U64("number", r->txn.number), LOG_U64("group", r->group),
                 LOG_TEXT("outcome", r->answer.verdict == TXN_COMMITTED ? "committed" : "aborted"));
             finish_recovery(task, r);
+        } else {
+            lost_group = find_lost_group(r);
         }
     }
     struct lock_txn *txn =
         txn_group_is_leading(r->g, r->term) ? lock_table_txn(&r->g->locks, &r->txn) : NULL;
     if (txn) {
         txn->recovering = false;
+        txn->lost_group = lost_group;
         txn->published_ns = env_mono_ns(kv->env); /* looked at again after a while */
     }
     free(r);

@@ -15,7 +15,9 @@
  */
 #include <assert.h>
 
+#include "storage/kv_availability.h"
 #include "storage/tablet/store_sparse.h"
+#include "storage/txn/group/clock_service.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
@@ -228,8 +230,13 @@ static void tend_records(struct task *task, struct txn_group *g)
             record.status != TXN_COMMITTED || record.stamp >= before || !record.n_groups)
             continue;
         uint32_t groups[record.n_groups];
-        for (uint32_t i = 0; i < record.n_groups; i++)
+        bool is_reachable = true;
+        for (uint32_t i = 0; i < record.n_groups; i++) {
             groups[i] = load_le32(record.groups + 4 * i);
+            is_reachable &= kv_group_has_quorum(g->kv, groups[i]);
+        }
+        if (!is_reachable) /* The requests for a lost group would queue up without limit. */
+            continue;
         txn_finish_start(kv_core_of(g->kv, task),
                          &(struct txn_decided){.txn = id,
                                                .session = record.session,
@@ -260,6 +267,7 @@ static uint32_t list_markers(struct txn_group *g, struct old_marker *out)
     while (n < UPKEEP_BATCH && group_state_next(&it, &item))
         if (txn_marker_decode(item.value, item.value_len, &marker) &&
             marker.outcome == TXN_COMMITTED && marker.stamp < before &&
+            kv_group_has_quorum(g->kv, marker.anchor_group) &&
             txn_key_read(item.key, item.key_len, &out[n].id))
             out[n++].anchor_group = marker.anchor_group;
     return n;
@@ -511,6 +519,10 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
     if (turn % 2 == 0)
         kv_sizes_tell(g, task_core(task));
     replaced_log_expire(&g->replaced, group_gc_threshold(g->group));
+    if (group_id(g->group) == PLACE_SYSTEM_GROUP)
+        clock_service_maintain(g);
+    if (g->serial.expects_late)
+        serial_table_set_horizon(&g->serial, choose_threshold(g->kv));
     tend_prepared(g);
     tend_locks(task, g, term);
     tend_parked(task, g, term);
@@ -535,6 +547,8 @@ static void run_upkeep(struct task *task, void *arg)
     for (uint32_t turn = 1; !atomic_load(&kv->stopping); turn++) {
         for (uint32_t i = 0; i < UPKEEP_NS / (100 * TXN_MS) && !atomic_load(&kv->stopping); i++)
             (void)!task_sleep(task, 100 * TXN_MS, &err);
+        if (clock_service_is_used(kv))
+            core->clock.required_until_ns = env_mono_ns(kv->env) + READ_REPORT_NS;
         hlc_time stale = read_index_maintain(core), oldest = oldest_of_core(core);
         atomic_store(&core->oldest_read, stale < oldest ? stale : oldest);
         if (core->index == 0 && turn % 2 == 0)

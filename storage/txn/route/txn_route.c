@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/group/txn_group.h"
@@ -107,7 +108,8 @@ static int fail_no_leader(const struct txn_call *call, uint64_t now_ns, uint8_t 
     if (status == TXN_BUSY)
         return err_set(err, ERR_SYSTEM_ERROR, "group %u was too busy to accept the request in time",
                        call->group);
-    return err_set(err, ERR_SYSTEM_ERROR, "group %u has no leader", call->group);
+    err_set(err, ERR_SYSTEM_ERROR, "group %u has no leader", call->group);
+    return kv_hint_lost_group(call->group, err);
 }
 
 /* Megabytes are sent to who can take them now: a leader that is busy or gone is waited for without

@@ -16,7 +16,7 @@ static bool pauses_writers(struct kv *kv, hlc_time ticket, bool is_forced)
     static struct txn_group group;
     group = (struct txn_group){.kv = kv};
     serial_table_init(&group.serial);
-    serial_enroll(&group.serial, &(struct kv_txn_id){0}, true, ticket);
+    serial_enroll(&group.serial, &(struct kv_txn_id){0}, true, ticket, SERIAL_NEVER);
     rt_check(!kv_machine_ops.lull(&group, true, is_forced));
     serial_table_clear(&group.serial);
     return group.lull;

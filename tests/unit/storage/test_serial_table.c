@@ -83,7 +83,7 @@ struct world {
 static struct serial_txn *begin(struct world *w, uint64_t read, uint64_t written)
 {
     struct kv_txn_id id = {.number = ++w->clock};
-    struct serial_txn *txn = serial_enroll(&w->table, &id, false, w->clock);
+    struct serial_txn *txn = serial_enroll(&w->table, &id, false, w->clock, SERIAL_NEVER);
     txn->snapshot = w->clock;
     mark(&txn->reads, TABLE, read);
     mark(&txn->writes, TABLE, written);
@@ -135,6 +135,49 @@ static void test_one_dependency_is_harmless(void **state)
     serial_table_clear(&w.table);
 }
 
+static struct serial_txn *enroll_late(struct world *w, hlc_time snapshot)
+{
+    struct kv_txn_id id = {.number = ++w->clock};
+    return serial_enroll(&w->table, &id, false, w->clock, snapshot);
+}
+
+static void test_late_enrollment_finds_ended_writers(void **state)
+{
+    struct world w = {0};
+    serial_table_init(&w.table);
+    w.table.expects_late = true;
+    hlc_time snapshot = ++w.clock;
+    serial_table_set_horizon(&w.table, snapshot);
+    assert_true(commit(&w, begin(&w, 2, 1)));
+    for (uint64_t i = 10; i < 200; i++)
+        assert_true(commit(&w, begin(&w, i, i)));
+    struct serial_txn *newer = begin(&w, 300, 300), *late = enroll_late(&w, snapshot);
+    serial_table_set_horizon(&w.table, w.clock);
+    assert_int_equal(w.table.untracked_ts, 0);
+    mark(&late->reads, TABLE, 1);
+    mark(&late->writes, TABLE, 2);
+    assert_false(commit(&w, late));
+    assert_true(w.table.untracked_ts > snapshot);
+    assert_true(commit(&w, newer));
+    serial_table_clear(&w.table);
+}
+
+static void test_late_writer_follows_a_safe_snapshot(void **state)
+{
+    for (int has_reader = 0; has_reader < 2; has_reader++) {
+        struct world w = {0};
+        serial_table_init(&w.table);
+        hlc_time snapshot = ++w.clock;
+        assert_true(commit(&w, begin(&w, 1, 1)));
+        w.table.safe_snapshot = has_reader ? ++w.clock : 0;
+        struct serial_txn *late = enroll_late(&w, snapshot);
+        mark(&late->reads, TABLE, 1);
+        mark(&late->writes, TABLE, 2);
+        assert_int_equal(commit(&w, late), !has_reader);
+        serial_table_clear(&w.table);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +185,8 @@ int main(void)
         cmocka_unit_test(test_full_set_loses_nothing),
         cmocka_unit_test(test_skew_outlasts_a_full_table),
         cmocka_unit_test(test_one_dependency_is_harmless),
+        cmocka_unit_test(test_late_enrollment_finds_ended_writers),
+        cmocka_unit_test(test_late_writer_follows_a_safe_snapshot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

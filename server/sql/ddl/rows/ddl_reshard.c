@@ -24,6 +24,7 @@
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
 #include "storage/kv_schema.h"
@@ -191,26 +192,41 @@ uint16_t ddl_family_tablets_due(struct sql_node *node, const struct catalog_view
 
 /* Returns the Raft group for the first tablet of a new table. It is the group of the other small
  * tables in the same database, so that a transaction on them commits with one Raft entry. A
- * database's first table goes to the group in which the fewest tables start. */
+ * database's first table goes to the group in which the fewest tables start. Groups without a
+ * leader are avoided. */
 static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
 {
     uint32_t n = kv_data_group_count(d->s->node->kv), best = 0;
     uint32_t related = 0; /* The first group of a table of the database that has several tablets. */
     uint32_t *tables = arena_array(d->arena, uint32_t, n);
+    const uint32_t lost = UINT32_MAX; /* In `tables`, this marks a group that has no leader. */
     const struct cat_object *other;
     for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
         const struct cat_relation *r = other->relation;
         if (!r || r->system || !r->schema || kv_is_temp(r->storage))
             continue;
-        if (other->db_oid == table->db_oid && r->schema->n_shards == 1)
-            return r->schema->groups[0];
-        if (other->db_oid == table->db_oid && (!related || ddl_tablets_requested(r)))
-            related = r->schema->groups[0];
-        tables[(r->schema->groups[0] - KV_GROUP_FIRST) % n]++;
+        uint32_t group = r->schema->groups[0], *count = &tables[(group - KV_GROUP_FIRST) % n];
+        if (*count == lost)
+            continue;
+        ++*count;
+        if (other->db_oid != table->db_oid)
+            continue;
+        if (!kv_group_is_available(d->task, d->s->node->kv, group))
+            *count = lost;
+        else if (r->schema->n_shards == 1)
+            return group;
+        else if (!related || ddl_tablets_requested(r))
+            related = group;
     }
-    for (uint32_t i = 1; i < n; i++)
-        best = tables[i] < tables[best] ? i : best;
-    return related ? related : KV_GROUP_FIRST + best;
+    while (!related) {
+        for (uint32_t i = 0; i < n; i++)
+            best = tables[i] < tables[best] ? i : best;
+        if (tables[best] == lost ||
+            kv_group_is_available(d->task, d->s->node->kv, KV_GROUP_FIRST + best))
+            return KV_GROUP_FIRST + best;
+        tables[best] = lost;
+    }
+    return related;
 }
 
 /* Returns the first of the consecutive groups for a table that is spread over only some groups.

@@ -1,0 +1,122 @@
+/* kv_lazy_snapshot.c: chooses the groups that a snapshot asks in addition to kv_clock.h. */
+#include "storage/txn/gateway/kv_lazy_snapshot.h"
+
+#include <assert.h>
+
+#include "base/config/optimization.h"
+#include "storage/kv_availability.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_clock.h"
+
+static bool has_many_groups(const struct kv_snapshot_request *request)
+{
+    return request->n_groups > OPTIMIZATION(statement_groups_asked);
+}
+
+bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapshot_request *request,
+                                bool is_for_every_table)
+{
+    if (store_level(txn->kv->store) < KV_LEVEL_SCALE_OUT)
+        return false;
+    if (!is_for_every_table)
+        return has_many_groups(request);
+    if (request->group_count >= OPTIMIZATION(lazy_snapshot_groups) ||
+        (txn->serial && txn->serial->is_lazy))
+        return true;
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= request->group_count; group++)
+        if (!kv_group_has_leader(txn->kv, group))
+            return true;
+    return false;
+}
+
+void kv_txn_set_every_group_opened(struct kv_txn *txn)
+{
+    kv_txn_set_opened(txn, &(const uint32_t){KV_EVERY_GROUP}, 1);
+    txn->n_pending = 0;
+}
+
+static void add_group(struct kv_snapshot_request *request, uint32_t group)
+{
+    for (uint32_t i = 0; i < request->n_groups; i++)
+        if (request->groups[i] == group)
+            return;
+    assert(request->n_groups < request->group_count);
+    request->groups[request->n_groups++] = group;
+}
+
+/* A table lock is in every group of its table (S5), so any one of them can check it. Transactions
+ * choose different groups, to spread the load. */
+static void add_one_group_of(const struct kv_txn *txn, struct kv_snapshot_request *request,
+                             const struct kv_schema *schema)
+{
+    for (uint32_t i = 0; i < schema->n_shards; i++) {
+        uint32_t shard = (uint32_t)((txn->id.number + i) % schema->n_shards);
+        uint32_t group = kv_group_of(txn->kv, schema, shard);
+        if (kv_group_has_quorum(txn->kv, group)) {
+            add_group(request, group);
+            return;
+        }
+    }
+}
+
+/* Replaces the request's many groups with a few. The groups in which the transaction holds locks
+ * are among them, because their clocks are above the commits that these locks waited for, which may
+ * not have been acknowledged yet. They also report lost locks (L3). */
+static void choose_few_groups(const struct kv_txn *txn, struct kv_snapshot_request *request)
+{
+    request->n_groups = 0;
+    for (uint32_t i = 0; i < txn->n_parts; i++) {
+        const struct kv_part *part = &txn->parts[i];
+        if ((part->incarnation || part->gate) && part->group <= request->group_count)
+            add_group(request, part->group);
+    }
+    for (uint32_t i = 0; request->begins_statement && i < request->n_schemas; i++) {
+        const struct kv_schema *schema = request->schemas[i];
+        if (!kv_is_temp(schema->id) && (!i || schema->home != request->schemas[i - 1]->home))
+            add_one_group_of(txn, request, schema);
+    }
+}
+
+/* Adds the groups in which a SERIALIZABLE transaction must enroll with this snapshot: those that
+ * know an earlier snapshot of it, and for a DEFERRABLE one all that can be reached (V12). */
+static void add_enrolling_groups(struct task *task, const struct kv_txn *txn,
+                                 struct kv_snapshot_request *request)
+{
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= request->group_count; group++)
+        if (txn->defers ? kv_group_is_available(task, txn->kv, group)
+                        : txn->serial->groups[group].ticket != 0)
+            add_group(request, group);
+    for (uint32_t group = PLACE_SYSTEM_GROUP; txn->defers && group <= request->group_count; group++)
+        txn->serial->groups[group].is_skipped = true;
+    for (uint32_t i = 0; i < request->n_groups; i++)
+        txn->serial->groups[request->groups[i]].is_skipped = false;
+}
+
+int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
+                             struct kv_snapshot_request *request, struct err *err)
+{
+    bool enrolls = request->begins_statement && txn->serial;
+    if (has_many_groups(request) && !(enrolls && txn->defers))
+        choose_few_groups(txn, request);
+    if (enrolls) {
+        txn->serial->is_lazy = true;
+        add_enrolling_groups(task, txn, request);
+    }
+    struct kv_clock_request clock = kv_clock_request_start(txn->core);
+    hlc_time earlier_ts = txn->read_ts, bound = 0;
+    int code = kv_txn_open_groups(task, txn, request->begins_statement, request->groups,
+                                  request->n_groups, true, err);
+    if (code)
+        return code;
+    if (request->n_groups < request->group_count &&
+        !(txn->kv->faults & TXN_FAULT_SNAPSHOT_UNBOUNDED))
+        code = kv_clock_request_wait(task, txn, &clock, &bound, err);
+    if (code) {
+        txn->read_ts = earlier_ts; /* A transaction must not continue with half a snapshot. */
+        return code;
+    }
+    txn->read_ts = bound > txn->read_ts ? bound : txn->read_ts;
+    kv_txn_set_every_group_opened(txn);
+    return 0;
+}
