@@ -8,15 +8,16 @@ other() { echo "$(node_url "$1" | sed 's#/cairn$##')/other"; }
 sql "$(node_url 1)" -c 'CREATE TABLE t (k int PRIMARY KEY)' -c 'INSERT INTO t VALUES (1)' \
     -c 'CREATE FUNCTION f() RETURNS bigint STABLE LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT count(*) FROM t); END $$' \
     -c 'CREATE DATABASE other' || exit 1
-sql "$(other 1)" -c 'CREATE TABLE lost (k int PRIMARY KEY)' || exit 1
+sql "$(other 1)" -c 'CREATE TABLE lost (k int PRIMARY KEY)' -c 'CREATE TABLE lost2 (k int PRIMARY KEY)' || exit 1
 kill_node 4
 kill_node 5
 eventually sql "$(node_url 2)" -c 'UPDATE t SET k = k'
 
 # A statement gives up on a group after ten seconds, so these run beside the other checks.
+# They use different tables, so that neither waits for the other's lock.
 sql "$(other 3)" -c 'SELECT * FROM lost' >"$DIR/select" 2>&1 &
 select_pid=$!
-sql "$(other 3)" -c 'DROP TABLE lost' >"$DIR/drop" 2>&1 &
+sql "$(other 3)" -c 'DROP TABLE lost2' >"$DIR/drop" 2>&1 &
 drop_pid=$!
 
 n=1
