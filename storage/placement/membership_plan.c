@@ -209,7 +209,30 @@ static bool revoke_vote(struct store_identity *id, struct node_set nodes, struct
            set_node_state(id, nodes, SPARE, out);
 }
 
-/* Changes the state of at most one node, with the goal that exactly the nodes with replicas vote.
+/* Takes every node that does not vote, and is not about to, one step further in or out of the
+ * cluster. No majority changes, so these steps can share a record (membership.md, M2). */
+static bool update_spare_nodes(struct store_identity *id, const struct cluster_observation *sight,
+                               struct admin_result *out)
+{
+    const struct store_roster *r = &id->roster;
+    struct node_set going = is_settled(id, sight)
+                                ? node_set_minus(r->leaving, store_identity_holding(id))
+                                : NODE_SET_EMPTY;
+    const struct node_set next[] = {
+        [INACTIVE] = node_set_intersect(going, r->spare),
+        [SPARE] = node_set_minus(node_set_intersect(sight->in_place, r->aside), r->leaving),
+        [GONE] = node_set_intersect(going, r->aside)};
+    bool changed = false;
+    for (enum node_state to = INACTIVE; to <= GONE; to++) {
+        for (uint32_t node = 0; (node = node_set_next(next[to], node));) {
+            append_text(out, "%s", changed ? "; " : "");
+            changed = set_node_state(id, node_set_of(node), to, out);
+        }
+    }
+    return changed;
+}
+
+/* Changes the vote of at most one node, with the goal that exactly the nodes with replicas vote.
  * The nodes then have a quorum whenever the Raft groups do. zone_wanted_voters has the exception.
  *
  * An unresponsive node stops voting before its replacement starts, and a live node stops
@@ -229,8 +252,12 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
         return is_settled(id, sight) &&
                revoke_vote(id, node_set_minus(needless, sight->alive), out);
     if (set_node_state(id, node_set_minus(node_set_intersect(sight->in_place, wanted), counted),
-                       VOTING, out) ||
-        set_node_state(id,
+                       VOTING, out))
+        return true;
+    if (id->level >= STORE_REUSE_LEVEL)
+        return update_spare_nodes(id, sight, out) ||
+               (is_settled(id, sight) && revoke_vote(id, needless, out));
+    if (set_node_state(id,
                        node_set_minus(node_set_intersect(sight->in_place, r->aside), r->leaving),
                        SPARE, out))
         return true;

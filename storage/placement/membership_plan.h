@@ -16,7 +16,7 @@
  * then moves toward that state, one step per call.
  *
  * Invariants (membership.md):
- * 1. Each record changes the state of at most one node, and only after the previous record has
+ * 1. Each record changes the vote of at most one node, and only after the previous record has
  *    propagated.
  * 2. A replica is given up only in exchange for one on a live node. The number of replicas
  *    falls only after a command, and only live nodes keep theirs.
@@ -114,7 +114,7 @@ int membership_apply_command(struct store_identity *id, const struct cluster_obs
                              const struct admin_command *order, struct admin_result *out,
                              struct err *err) MUST_CHECK;
 /* Applies the next automatic step to the membership record in `id`, if one is due. A step reassigns
- * replicas, changes the state of one node or opens new groups for tablets. */
+ * replicas, changes the state of nodes or opens new groups for tablets. */
 void membership_next_step(struct store_identity *id, const struct cluster_observation *sight,
                           struct admin_result *out);
 /* Applies a BALANCE_ADD or BALANCE_COPY step to the membership record in `id`. The step must have

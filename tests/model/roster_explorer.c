@@ -8,6 +8,7 @@
  * able to conclude that the second's lease has expired. The second must know every group in which
  * the first may place a tablet.
  */
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -44,7 +45,7 @@ static const char *const violations[] = {
 
 /* The membership changes of each scenario. A step is a letter and a node number. The node becomes
  * known (k), active without a vote (s), voting (c), inactive (a) or removed (g). "b0" creates a
- * group, and "o0" lets it accept tablets. */
+ * group, and "o0" lets it accept tablets. A capital letter shares the record of the last step. */
 static const struct script {
     struct world world;
     int founders;
@@ -60,6 +61,9 @@ static const struct script {
      3,
      "k4a3c4g3"},
     {{"group", "a fourth node gets a new group", false, true, 717903}, 3, "k4s4b0o0"},
+    {{"spares", "two nodes without a vote change in the same records", false, true, 375809},
+     2,
+     "k3K4s3S4a3g3A4"},
 };
 
 struct membership {
@@ -109,13 +113,15 @@ static void read_script(const struct script *script, struct model *m)
     m->memberships[m->n_memberships++] = r;
     for (const char *at = script->steps; *at; at += 2) {
         unsigned node = 1u << (at[1] - '0') >> 1;
-        r.has_group |= *at == 'b';
-        r.is_open |= *at == 'o';
-        r.known = (r.known & ~node) | (*at != 'g' ? node : 0);
-        r.serving = (r.serving & ~node) | (*at == 's' || *at == 'c' ? node : 0);
-        r.counted = (r.counted & ~node) | (*at == 'c' ? node : 0);
-        r.waits = *at != 'k';
-        m->n_memberships -= at != script->steps && is_merged(m->on, at[-2], *at);
+        char step = (char)tolower(*at);
+        r.has_group |= step == 'b';
+        r.is_open |= step == 'o';
+        r.known = (r.known & ~node) | (step != 'g' ? node : 0);
+        r.serving = (r.serving & ~node) | (step == 's' || step == 'c' ? node : 0);
+        r.counted = (r.counted & ~node) | (step == 'c' ? node : 0);
+        r.waits = step != 'k';
+        m->n_memberships -=
+            step != *at || (at != script->steps && is_merged(m->on, (char)tolower(at[-2]), step));
         m->memberships[m->n_memberships++] = r;
     }
 }

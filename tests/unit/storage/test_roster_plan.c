@@ -67,7 +67,9 @@ static bool step(void)
         node_set_union(node_set_union(node_set_toggle(id.roster.aside, before.roster.aside),
                                       node_set_toggle(counted, was)),
                        went);
-    assert_true(node_set_count(moved) <= sight.has_propagated);
+    bool may_share = id.level >= STORE_REUSE_LEVEL && node_set_equal(counted, was);
+    assert_true(node_set_count(moved) <= sight.has_propagated ||
+                (may_share && sight.has_propagated));
     assert_true(
         node_set_is_subset(went, node_set_intersect(before.roster.leaving, before.roster.aside)));
     assert_true(node_set_is_subset(was, counted) || node_set_is_majority(sight.alive, counted));
@@ -246,6 +248,23 @@ static void test_numbers_are_reused(void **state)
     }
 }
 
+static void test_spares_share_records(void **state)
+{
+    struct node_set all = node_set_upto(NODE_SET_MAX);
+    found(5);
+    id.level = STORE_REUSE_LEVEL;
+    run_until_stable(all, NODE_SET_EMPTY);
+    for (uint64_t round = 1; round <= 2; round++) { /* The second round replaces the nodes. */
+        for (uint32_t machine = 100; machine < 120; machine++)
+            assert_int_equal(order(ADMIN_JOIN, machine, round), 0);
+        uint32_t version = id.roster.version;
+        run_until_stable(all, NODE_SET_EMPTY);
+        assert_int_equal(id.roster.version - version, round);
+        assert_int_equal(node_set_count(id.roster.spare), 20);
+    }
+    assert_int_equal(node_set_count(id.roster.gone), 20);
+}
+
 static void test_finalize(void **state)
 {
     found(3);
@@ -276,6 +295,7 @@ int main(void)
         cmocka_unit_test(test_disks_lost_in_turn),
         cmocka_unit_test(test_numbers_run_out),
         cmocka_unit_test(test_numbers_are_reused),
+        cmocka_unit_test(test_spares_share_records),
         cmocka_unit_test(test_finalize),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
