@@ -23,6 +23,11 @@ static uint64_t first_txid(uint64_t tick, bool is_wide)
     return is_wide ? tick / 2 * NODE_SET_MAX : tick * NODE_MASK_MAX;
 }
 
+uint64_t session_txid_make(uint64_t tick, uint32_t node, bool is_wide)
+{
+    return first_txid(tick, is_wide) + node - 1;
+}
+
 int64_t session_txid(struct session *s)
 {
     struct sql_node *node = s->node;
@@ -34,7 +39,7 @@ int64_t session_txid(struct session *s)
         tick = now > last ? now : last + 1;
         tick += is_wide ? tick % 2 : 0;
     } while (!atomic_compare_exchange_weak(&node->last_txid_tick, &last, tick));
-    s->txn.txid = first_txid(tick, is_wide) + kv_self(node->kv) - 1;
+    s->txn.txid = session_txid_make(tick, kv_self(node->kv), is_wide);
     txid_table_begin(node->txids, s->txn.txid);
     return (int64_t)s->txn.txid;
 }

@@ -32,6 +32,8 @@ int session_txid_status(struct task *task, struct session *s, uint64_t txid, con
 /* Creates the node's table of transaction outcomes and registers the RPC handler through which
  * other nodes query it. Call it before rpc_listen. */
 void session_txids_open(struct sql_node *node);
+/* Returns the ID that a node assigns at a tick. The wide form needs an even tick. */
+uint64_t session_txid_make(uint64_t tick, uint32_t node, bool is_wide);
 /* Call it when the node starts to serve. The outcomes of all earlier IDs are unknown. */
 void session_txids_start(struct sql_node *node);
 void session_txids_close(struct sql_node *node);

@@ -136,10 +136,34 @@ static void test_banks(void **state)
     }
 }
 
+static void test_banks_in_buckets(void **state)
+{
+    enum { EACH = 20 };
+    uint64_t seen[ROW_ID_BANKS * EACH], start_us = wall_us;
+    uint32_t n = 0;
+    for (uint32_t node = 1; node <= 64 * ROW_ID_BANKS; node += 64) {
+        struct hlc clock;
+        wall_us = start_us;
+        hlc_init(&clock, &env, 250000);
+        struct row_id_buckets *buckets = row_id_buckets_create(&clock);
+        wall_us += 1000000;
+        for (int i = 0; i < EACH; i++, n++) {
+            seen[n] = row_id_next_in_bucket(buckets, &clock, 7, 3, 1, node, ROW_ID_BANKS);
+            uint32_t bucket = (uint32_t)(seen[n] >> KEY_ROW_ID_BUCKET_SHIFT) % KEY_BUCKETS;
+            assert_true(seen[n] && key_bucket_shard(bucket, 3) == key_bucket_shard(7, 3));
+            for (uint32_t k = 0; k < n; k++)
+                assert_true(seen[k] != seen[n]);
+        }
+        free(buckets);
+        hlc_done(&clock);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_banks),
+        cmocka_unit_test(test_banks_in_buckets),
         cmocka_unit_test(test_clock_set_back),
         cmocka_unit_test(test_nodes_and_lives_differ),
         cmocka_unit_test(test_above_the_first_version),
