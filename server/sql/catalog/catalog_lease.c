@@ -1,6 +1,7 @@
 #include "server/sql/catalog/catalog_lease.h"
 
 #include "server/sql/catalog/node_catalog.h"
+#include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
 
 #define MS UINT64_C(1000000)
@@ -250,29 +251,47 @@ int catalog_lease_call(struct task *task, struct sql_node *node, const struct ca
     }
 }
 
+struct announcement {
+    struct sql_node *node;
+    uint16_t method;
+    const struct buf *msg;
+    struct err failure; /* The first one. */
+};
+
+/* A failure does not cancel the other calls. The nodes that are up must get the message, because
+ * their pending locks are about to expire, and a statement that waited for one would then be
+ * planned with the old catalog. */
+static int tell_node(struct task *task, void *arg, uint32_t to, struct err *err)
+{
+    struct announcement *a = arg;
+    struct catalog_call call = {.to = to, .method = a->method, .msg = a->msg};
+    struct err failure;
+    bool answered, granted;
+    if (catalog_lease_call(task, a->node, &call, &answered, &granted, &failure) && !a->failure.code)
+        a->failure = failure;
+    return 0;
+}
+
 int catalog_lease_tell_all(struct task *task, struct sql_node *node, uint16_t method,
                            const struct buf *msg, struct err *err)
 {
-    struct catalog_call call = {.method = method, .msg = msg};
+    struct announcement a = {.node = node, .method = method, .msg = msg};
     struct node_set told = node_set_of(kv_self(node->kv));
-    bool answered, granted;
     int rc = 0;
     while (node->store && !rc) {
         bool knows_all = store_has_quorum(node->store); /* membership.md, M6 */
-        call.to = node_set_next(node_set_minus(store_nodes(node->store), told), 0);
-        node_set_add(&told, call.to);
-        if (call.to)
-            rc = catalog_lease_call(task, node, &call, &answered, &granted, err);
+        struct node_set left = node_set_minus(store_nodes(node->store), told);
+        told = node_set_union(told, left);
+        if (!node_set_is_empty(left))
+            rc = node_fan_out(task, "catalog_tell", left, tell_node, &a, err);
         else if (knows_all)
             break;
         else
             rc = wait_for_quorum(task, node, err);
+        if (!rc && a.failure.code) {
+            *err = a.failure;
+            rc = err->code;
+        }
     }
-    /* One that is down must not keep the news from those who are up: their marks are about to go,
-     * and who waited behind them would be planned by the old catalog. */
-    struct err ignored;
-    for (call.to = 0;
-         rc && (call.to = node_set_next(node_set_minus(store_nodes(node->store), told), call.to));)
-        (void)call_directly(task, node, &call, CALL_NS, &granted, &ignored);
     return rc;
 }

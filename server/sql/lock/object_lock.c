@@ -23,6 +23,7 @@
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/lock/object_mark.h"
+#include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
 
 enum { METHOD_MARK = 164, METHOD_CONFIRM = 165, METHOD_RENEW = 166, METHOD_FORGET = 167 };
@@ -191,13 +192,16 @@ void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner)
     object_marks_drop(&node->locks->marks, owner, 0, 0);
 }
 
-/* Returns the next node after `after` in the current cluster membership. A node that has joined
- * since a lock request was sent to all nodes is included, and fails the CONFIRM step because it has
- * no record of the request. */
+/* Returns the current members of the cluster. A node that has joined since a lock request was sent
+ * to all nodes is included, and fails the CONFIRM step because it has no record of the request. */
+static struct node_set all_nodes(const struct sql_node *node)
+{
+    return !node->store || !node->rpc ? node_set_of(kv_self(node->kv)) : store_nodes(node->store);
+}
+
 static uint32_t next_node(const struct sql_node *node, uint32_t after)
 {
-    bool alone = !node->store || !node->rpc;
-    return node_set_next(alone ? node_set_of(kv_self(node->kv)) : store_nodes(node->store), after);
+    return node_set_next(all_nodes(node), after);
 }
 
 static void send_to_other_nodes(struct task *task, struct sql_node *node, uint16_t method,
@@ -236,10 +240,9 @@ void object_locks_renew_loop(struct task *task, struct sql_node *node)
 /* ---- acquiring a strong lock ---- */
 
 struct asked {
-    /* `clear` means that no transaction on the node uses the object in a conflicting mode. `gone`
-     * means that the node's lease on its cached catalog has expired, so its transactions cannot
+    /* True if the node's lease on its cached catalog has expired, so that its transactions cannot
      * commit. */
-    bool clear, gone;
+    bool gone;
     uint64_t number;
 };
 
@@ -254,20 +257,41 @@ struct lock_request {
      * lock requests are queued ahead of this one. */
     struct buf users, before;
     bool soft; /* True if none of the requests ahead has been granted its lock yet. */
+    /* The lowest-numbered node that has answered in this round of MARK messages, and the requests
+     * that are ahead there. Nodes may have received two requests in different orders, so that
+     * node's queue decides. */
+    uint32_t first;
+    struct buf queue;
+    bool clear;     /* True if no node has reported a user in this round. */
+    bool confirmed; /* True if no node has refused a CONFIRM message. */
     struct asked nodes[NODE_SET_MAX + 1];
 };
 
+/* Calls `fn` for all nodes in parallel, and then for those that have joined in the meantime. */
+static int ask_all(struct lock_request *a, fan_out_fn *fn, struct err *err)
+{
+    for (struct node_set asked = NODE_SET_EMPTY;;) {
+        struct node_set left = node_set_minus(all_nodes(a->s->node), asked);
+        if (node_set_is_empty(left))
+            return 0;
+        int rc = node_fan_out(a->task, "object_lock", left, fn, a, err);
+        if (rc)
+            return rc;
+        asked = node_set_union(asked, left);
+    }
+}
+
 /* Sends a request to one node, or handles it directly for this node. Sets *answered to false if
  * that node's catalog lease has expired, which means that its transactions can no longer commit. */
-static int ask(struct lock_request *a, uint32_t to, uint16_t method, const struct buf *msg,
-               struct buf *answer, bool *answered, struct err *err)
+static int ask(struct task *task, struct lock_request *a, uint32_t to, uint16_t method,
+               const struct buf *msg, struct buf *answer, bool *answered, struct err *err)
 {
     struct sql_node *node = a->s->node;
     *answered = true;
     if (to == kv_self(node->kv)) {
         struct rpc_in in = {.method = method, .msg = msg->data, .msg_len = msg->len};
         struct rpc_out out = {0};
-        int rc = serve(a->task, node, &in, &out, err);
+        int rc = serve(task, node, &in, &out, err);
         buf_put(answer, out.msg.data, out.msg.len);
         buf_done(&out.msg);
         return rc;
@@ -275,7 +299,7 @@ static int ask(struct lock_request *a, uint32_t to, uint16_t method, const struc
     bool yes;
     struct catalog_call call = {
         .to = to, .method = method, .msg = msg, .locks = true, .answer = answer};
-    return catalog_lease_call(a->task, node, &call, answered, &yes, err);
+    return catalog_lease_call(task, node, &call, answered, &yes, err);
 }
 
 /* Reads the requests that are queued ahead of this one from a MARK reply. As in PostgreSQL's lock
@@ -295,33 +319,32 @@ static void take_queue(struct lock_request *a, struct buf_reader *in)
     }
 }
 
-/* Returns true if `to` is the lowest-numbered node that still answers. Nodes may have received two
- * requests in different orders, so that node's queue decides. */
-static bool is_first(const struct lock_request *a, uint32_t to)
+static int mark_node(struct task *task, void *arg, uint32_t to, struct err *err)
 {
-    for (uint32_t node = 0; (node = next_node(a->s->node, node)) && node < to;)
-        if (!a->nodes[node].gone)
-            return false;
-    return true;
-}
-
-static int mark_node(struct lock_request *a, uint32_t to, struct err *err)
-{
+    struct lock_request *a = arg;
     struct buf msg = {0}, answer = {0};
     struct asked *n = &a->nodes[to];
     bool answered;
+    /* Ask again even if no transaction on that node used the object last time, because a waiter
+     * there may have been granted its lock since. */
+    if (n->gone)
+        return 0;
     put_mark(&msg, &a->id, a->oid, a->mode);
-    int rc = ask(a, to, METHOD_MARK, &msg, &answer, &answered, err);
+    int rc = ask(task, a, to, METHOD_MARK, &msg, &answer, &answered, err);
     struct buf_reader in = buf_reader_of(answer.data, answer.len);
     if (!rc) {
         uint8_t said = answered ? buf_take_u8(&in) : 1;
         n->gone = !answered;
-        n->clear = said;
         n->number = answered ? buf_take_le64(&in) : 0;
-        if (!n->clear && !in.bad)
+        a->clear &= said != 0;
+        if (!said && !in.bad)
             buf_put(&a->users, in.at, buf_reader_left(&in));
-        if (said == 2 && is_first(a, to))
-            take_queue(a, &in);
+        if (answered && (!a->first || to < a->first)) {
+            a->first = to;
+            buf_reset(&a->queue);
+            if (said == 2)
+                buf_put(&a->queue, in.at, buf_reader_left(&in));
+        }
     }
     buf_done(&msg);
     buf_done(&answer);
@@ -346,19 +369,16 @@ static enum kv_wait_kind hope_for_users(const struct lock_request *a, const stru
 static int wait_for_users(struct lock_request *a, struct object_wait *wait, struct err *err)
 {
     for (;;) {
-        bool clear = true;
         buf_reset(&a->users);
         buf_reset(&a->before);
-        a->soft = true;
-        for (uint32_t to = 0; (to = next_node(a->s->node, to));) {
-            const struct asked *n = &a->nodes[to];
-            /* Ask again even if no transaction on that node used the object last time, because a
-             * waiter there may have been granted its lock since. */
-            int rc = n->gone ? 0 : mark_node(a, to, err);
-            if (rc)
-                return rc;
-            clear &= n->clear;
-        }
+        a->soft = a->clear = true;
+        a->first = 0;
+        int rc = ask_all(a, mark_node, err);
+        if (rc)
+            return rc;
+        struct buf_reader queue = buf_reader_of(a->queue.data, a->first ? a->queue.len : 0);
+        take_queue(a, &queue);
+        bool clear = a->clear;
         if (clear && !a->before.len)
             return 0;
         if (a->nowait)
@@ -372,27 +392,32 @@ static int wait_for_users(struct lock_request *a, struct object_wait *wait, stru
         wait->hope = !clear    ? hope_for_users(a, ids, n)
                      : a->soft ? KV_WAIT_IN_QUEUE
                                : KV_WAIT_FOR_HOLDERS;
-        int rc = object_wait_more(a->task, a->s, wait, ids, n, err);
+        rc = object_wait_more(a->task, a->s, wait, ids, n, err);
         if (rc)
             return rc;
         a->passes |= wait->passes;
     }
 }
 
-static int confirm(struct lock_request *a, bool *confirmed, struct err *err)
+static int confirm_node(struct task *task, void *arg, uint32_t to, struct err *err)
 {
-    int rc = 0;
-    *confirmed = true;
-    for (uint32_t to = 0; !rc && *confirmed && (to = next_node(a->s->node, to));) {
-        struct buf msg = {0}, answer = {0};
-        bool answered;
-        put_mark(&msg, &a->id, a->oid, a->mode);
-        buf_put_le64(&msg, a->nodes[to].number);
-        rc = ask(a, to, METHOD_CONFIRM, &msg, &answer, &answered, err);
-        *confirmed = !rc && (!answered || (answer.len && answer.data[0]));
-        buf_done(&msg);
-        buf_done(&answer);
-    }
+    struct lock_request *a = arg;
+    struct buf msg = {0}, answer = {0};
+    bool answered;
+    put_mark(&msg, &a->id, a->oid, a->mode);
+    buf_put_le64(&msg, a->nodes[to].number);
+    int rc = ask(task, a, to, METHOD_CONFIRM, &msg, &answer, &answered, err);
+    a->confirmed &= !rc && (!answered || (answer.len && answer.data[0]));
+    buf_done(&msg);
+    buf_done(&answer);
+    return rc;
+}
+
+static int confirm(struct lock_request *a, fan_out_fn *fn, bool *confirmed, struct err *err)
+{
+    a->confirmed = true;
+    int rc = ask_all(a, fn, err);
+    *confirmed = !rc && a->confirmed;
     return rc;
 }
 
@@ -421,7 +446,7 @@ static int lock_once(struct lock_request *a, const struct kv_schema *table, bool
                                    err);
     *confirmed = true;
     if (!rc && marks)
-        rc = confirm(a, confirmed, err);
+        rc = confirm(a, confirm_node, confirmed, err);
     if (!rc && !*confirmed) {
         rc = kv_rollback_to(a->task, txn, seq, err);
         if (!rc)
@@ -478,6 +503,7 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
     object_awaits(s, 0, 0);
     buf_done(&a.users);
     buf_done(&a.before);
+    buf_done(&a.queue);
     if (!rc) {
         l->held[at].waits = false;
         l->held[at].storage = storage;
@@ -487,30 +513,32 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
     return rc;
 }
 
+static int confirm_held_node(struct task *task, void *arg, uint32_t to, struct err *err)
+{
+    struct lock_request *a = arg;
+    const struct object_locks *l = a->s->txn.locks;
+    struct buf msg = {0}, answer = {0};
+    bool answered = false;
+    for (const struct object_hold *h = l->held; h < l->held + l->n; h++) {
+        if (!h->marks)
+            continue;
+        put_mark(&msg, &l->id, h->oid, h->mode);
+        buf_put_le64(&msg, to < h->n_marks ? h->marks[to] : 0);
+    }
+    int rc = msg.len ? ask(task, a, to, METHOD_CONFIRM, &msg, &answer, &answered, err) : 0;
+    a->confirmed &= !answered || (answer.len && !memchr(answer.data, 0, answer.len));
+    buf_done(&msg);
+    buf_done(&answer);
+    return rc;
+}
+
 /* Confirms that all nodes still record this transaction's strong locks on objects that have no
  * replicated table lock. Only these in-memory records protect such objects, and they may have
  * expired while this node was cut off from the cluster. */
 static int confirm_held(struct task *task, struct session *s, bool *confirmed, struct err *err)
 {
-    const struct object_locks *l = s->txn.locks;
     struct lock_request a = {.task = task, .s = s};
-    int rc = 0;
-    for (uint32_t to = 0; !rc && *confirmed && (to = next_node(s->node, to));) {
-        struct buf msg = {0}, answer = {0};
-        bool answered = false;
-        for (const struct object_hold *h = l->held; h < l->held + l->n; h++) {
-            if (!h->marks)
-                continue;
-            put_mark(&msg, &l->id, h->oid, h->mode);
-            buf_put_le64(&msg, to < h->n_marks ? h->marks[to] : 0);
-        }
-        if (msg.len)
-            rc = ask(&a, to, METHOD_CONFIRM, &msg, &answer, &answered, err);
-        *confirmed = !answered || (answer.len && !memchr(answer.data, 0, answer.len));
-        buf_done(&msg);
-        buf_done(&answer);
-    }
-    return rc;
+    return confirm(&a, confirm_held_node, confirmed, err);
 }
 
 int object_locks_check(struct task *task, struct session *s, struct err *err)

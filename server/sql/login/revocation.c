@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/sql/login/login.h"
+#include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
 
 /* The request is empty, and the reply is a serial number in decimal. */
@@ -34,23 +35,39 @@ void revocation_serve(struct rpc *rpc, struct sql_node *node)
     rpc_handle(rpc, METHOD_SERIAL, "certificate_serial", serve_serial, node);
 }
 
-/* Asks every node for its certificate. A node that answers is added to *cut if its certificate is
- * in `serials`, and to *left otherwise. */
-static void ask_nodes(struct task *task, struct sql_node *node, const char *serials,
-                      struct node_set *cut, struct node_set *left)
+struct survey {
+    struct sql_node *node;
+    const char *serials;
+    struct node_set cut, left;
+};
+
+/* Asks a node for its certificate. A node that answers is added to `cut` if its certificate is in
+ * `serials`, and to `left` otherwise. */
+static int ask_node(struct task *task, void *arg, uint32_t to, struct err *err)
 {
-    struct rpc_call call = {.method = METHOD_SERIAL, .cls = RPC_STATEMENT, .timeout_ns = ANSWER_NS};
-    while ((call.to = node_set_next(store_nodes(node->store), call.to))) {
-        char serial[CERT_SERIAL_BYTES] = "";
-        struct rpc_reply reply;
-        struct err silent;
-        if (rpc_call(task, node->rpc, &call, &reply, &silent))
-            continue;
-        if (reply.payload_len && reply.payload_len < sizeof serial)
-            memcpy(serial, reply.payload, reply.payload_len);
-        rpc_reply_done(&reply);
-        node_set_add(cert_serials_have(serials, serial) ? cut : left, call.to);
-    }
+    struct survey *survey = arg;
+    struct rpc_call call = {
+        .to = to, .method = METHOD_SERIAL, .cls = RPC_STATEMENT, .timeout_ns = ANSWER_NS};
+    char serial[CERT_SERIAL_BYTES] = "";
+    struct rpc_reply reply;
+    struct err silent;
+    if (rpc_call(task, survey->node->rpc, &call, &reply, &silent))
+        return 0;
+    if (reply.payload_len && reply.payload_len < sizeof serial)
+        memcpy(serial, reply.payload, reply.payload_len);
+    rpc_reply_done(&reply);
+    node_set_add(cert_serials_have(survey->serials, serial) ? &survey->cut : &survey->left, to);
+    return 0;
+}
+
+static int ask_nodes(struct task *task, struct sql_node *node, const char *serials,
+                     struct node_set *cut, struct node_set *left, struct err *err)
+{
+    struct survey survey = {node, serials, *cut, *left};
+    int rc = node_fan_out(task, "certificates", store_nodes(node->store), ask_node, &survey, err);
+    *cut = survey.cut;
+    *left = survey.left;
+    return rc;
 }
 
 /* Returns true if the nodes in `left` form a quorum of the cluster and of every group that has a
@@ -70,7 +87,8 @@ static int check_nodes(struct task *task, struct sql_node *node, const char *ser
                        struct err *err)
 {
     struct node_set cut = NODE_SET_EMPTY, left = NODE_SET_EMPTY;
-    ask_nodes(task, node, serials, &cut, &left);
+    if (ask_nodes(task, node, serials, &cut, &left, err))
+        return err->code;
     if (task_check(task, err))
         return err->code;
     if (keeps_quorum(node->store, cut, left))
