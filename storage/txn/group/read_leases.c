@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/tablet/node_fan_out.h"
 
 enum {
     METHOD_REVOKE = 205, /* The request is a group (u32) and a table (u64). */
@@ -175,28 +176,49 @@ static bool send_revocation(struct task *task, struct txn_group *g, uint64_t tab
     return true;
 }
 
+struct revocation {
+    struct txn_group *g;
+    uint64_t table;
+    bool must_wait; /* True if a lease could not be revoked. */
+};
+
+static int revoke_at_node(struct task *task, void *arg, uint32_t node, struct err *err)
+{
+    struct revocation *r = arg;
+    struct leased_table *table = intmap_get(&r->g->leased_tables, r->table);
+    uint64_t now_us = clock_us(r->g), until_us = table ? table->held_until_us[node] : 0;
+    if (now_us >= until_us)
+        return 0;
+    if (!send_revocation(task, r->g, r->table, node, until_us - now_us)) {
+        r->must_wait = true;
+        return 0;
+    }
+    /* If the caller's transaction has ended meanwhile, the node may have a new lease. */
+    table = intmap_get(&r->g->leased_tables, r->table);
+    if (table && table->held_until_us[node] == until_us)
+        table->held_until_us[node] = 0;
+    return 0;
+}
+
 int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id, struct err *err)
 {
     raft_term term = g->term;
-    while (txn_group_is_leading(g, term)) {
-        struct leased_table *table = intmap_get(&g->leased_tables, id);
+    int code = 0;
+    while (!code && txn_group_is_leading(g, term)) {
+        const struct leased_table *table = intmap_get(&g->leased_tables, id);
         uint64_t now_us = clock_us(g);
         if (!table || !may_be_held(table, now_us))
             break;
-        node_id node = find_holder(table, now_us);
-        uint64_t until_us = table->held_until_us[node];
-        if (!node || !send_revocation(task, g, id, node, until_us - now_us)) {
-            int code = task_sleep(task, (uint64_t)RETRY_US * 1000, err);
-            if (code)
-                return code;
-            continue;
-        }
-        /* If the caller's transaction has ended meanwhile, the node may have a new lease. */
-        table = intmap_get(&g->leased_tables, id);
-        if (table && table->held_until_us[node] == until_us)
-            table->held_until_us[node] = 0;
+        struct node_set holders = NODE_SET_EMPTY;
+        for (node_id node = 1; node <= TXN_NODES_MAX; node++)
+            if (now_us < table->held_until_us[node])
+                node_set_add(&holders, node);
+        struct revocation r = {g, id, node_set_is_empty(holders)};
+        code = node_fan_out(task, "revoke_lease", holders, revoke_at_node, &r, err);
+        if (!code && r.must_wait)
+            code = task_sleep(task, (uint64_t)RETRY_US * 1000, err);
     }
-    return 0;
+    return code;
 }
 
 /* Records the transaction's writes, and returns a written table that may be leased, or 0. */
