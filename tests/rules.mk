@@ -25,7 +25,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The model checkers and benchmark programs are standalone. They link no library of the server.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-PROTOCOLS := clock follower txn snapshot schema roster reuse copy serial park keys lease sequence buffer forward
+PROTOCOLS := clock follower txn snapshot schema roster reuse lock_order copy serial park keys lease sequence buffer forward
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
@@ -101,7 +101,7 @@ $(B)/tests/fuzz/fuzz_sql: $(B)/obj/tests/fuzz/fuzz_sql.o $(B)/lib/libparser.a $(
 #   build/tests/sim/kv_sim --seeds 1..500, or --bugs
 OBJ_kv_work := $(patsubst %,$(B)/obj/tests/sim/kv_%.o,work work_combined work_end work_follower work_keys work_lazy skew two_phase)
 OBJ_kv_sim := $(OBJ_kv_work) $(patsubst %.c,$(B)/obj/%.o,$(filter-out %/kv_replica.c,$(sort $(wildcard tests/sim/kv_sim*.c storage/txn/*.c storage/txn/*/*.c))) tests/support/kv_rows.c storage/kv_schema.c storage/tablet/place.c \
-	storage/tablet/node_set.c storage/tablet/state_map.c)
+	storage/tablet/node_fan_out.c storage/tablet/node_set.c storage/tablet/state_map.c)
 $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/kv_*.c)): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(B)/tests/sim/kv_sim: $(OBJ_kv_sim) $(B)/lib/libbase.a
 	@mkdir -p $(@D)

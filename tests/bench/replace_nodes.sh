@@ -2,7 +2,7 @@
 # replace_nodes.sh BUILD_DIR [COUNT [SPARES]] replaces at least COUNT (300) nodes while a client writes,
 # and then checks every acknowledged write. The cluster has five voting nodes and SPARES (7, at most
 # 10) others. Each round kills the oldest voting node and all spare nodes, starts empty stores at
-# their addresses, and waits until the old nodes have left. It takes about eight seconds, because
+# their addresses, and waits until the old nodes have left. It takes about ten seconds, because
 # each change of the membership waits for the leases of the previous one.
 # With OPTIMIZATIONS=unused_node_numbers=100, numbers above 64 are used and numbers are reused.
 . "$(dirname "$0")/../cluster/common.sh"

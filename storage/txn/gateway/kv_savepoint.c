@@ -3,9 +3,11 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/runtime/fan_out.h"
 #include "base/runtime/log.h"
 #include "storage/kv_savepoint.h"
 #include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/route/txn_buffer.h"
 
@@ -155,14 +157,44 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     return removed;
 }
 
+struct unlocking {
+    struct kv_txn *txn;
+    const uint32_t *groups; /* NULL stands for all groups of the transaction. */
+    uint32_t savepoint;
+    uint32_t n_removed; /* The number of groups for which unlock_part returned true. */
+};
+
+static int unlock_one(struct task *task, void *arg, uint32_t index, struct err *err)
+{
+    struct unlocking *u = arg;
+    struct kv_part *part =
+        u->groups ? kv_txn_part(u->txn, u->groups[index]) : &u->txn->parts[index];
+    if (unlock_part(task, u->txn, part, u->savepoint))
+        u->n_removed++;
+    return 0;
+}
+
+/* Returns true if unlock_part does so for all `n` groups. */
+static bool unlock_all(struct task *task, struct unlocking *u, uint32_t n)
+{
+    struct err canceled; /* The caller notices a cancellation itself. */
+    (void)!fan_out(task, "unlock", n, unlock_one, u, &canceled);
+    return u->n_removed == n;
+}
+
+void kv_groups_unlock(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
+                      uint32_t since)
+{
+    (void)unlock_all(task, &(struct unlocking){txn, groups, since, 0}, n);
+}
+
 void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
 {
     assert(savepoint && !txn->committing);
-    bool removed = true;
     kv_gates_forget(txn, savepoint);
     kv_held_rows_clear(txn);
-    for (uint32_t i = 0; i < txn->n_parts && txn->used_seq >= savepoint; i++)
-        removed &= unlock_part(task, txn, &txn->parts[i], savepoint);
+    bool removed = txn->used_seq < savepoint ||
+                   unlock_all(task, &(struct unlocking){txn, NULL, savepoint, 0}, txn->n_parts);
     /* If no leader holds a write in the rolled-back range of sequence numbers, stop sending that
      * range with requests. Open reads began before the savepoint, so they do not include the range.
      */

@@ -5,8 +5,9 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/runtime/fan_out.h"
 #include "storage/kv_table_lock.h"
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/gateway/kv_groups.h"
 
 static int compare_groups(const void *a, const void *b)
 {
@@ -111,6 +112,110 @@ static int check_weak_lock(struct task *task, struct kv_txn *txn, uint32_t group
     return code;
 }
 
+/* The table locks that one call requests. */
+struct lock_plan {
+    struct kv_txn *txn;
+    const uint32_t *groups; /* In ascending order. */
+    uint32_t n_groups;
+    /* The IDs of the tables as varints. This is one list for all groups, or with `by_group` an
+     * array of lists that is indexed by group ID. */
+    const struct buf *tables;
+    bool by_group;
+    uint8_t mode, wait;
+    uint32_t next;      /* The index of the first group that is not locked. */
+    uint32_t refused;   /* The lowest index at which a parallel request has failed, or n_groups. */
+    struct err failure; /* The first error other than a lock conflict. */
+};
+
+/* Locks the plan's tables in one group. Leaders of earlier releases lock only one table per
+ * request, so the remaining tables are then sent one by one. */
+static int lock_tables_in_group(struct task *task, const struct lock_plan *p, uint32_t index,
+                                uint8_t wait, struct err *err)
+{
+    uint32_t group = p->groups[index];
+    const struct buf *tables = &p->tables[p->by_group ? group : 0];
+    struct buf_reader in = buf_reader_of(tables->data, tables->len);
+    struct buf what = {0}, more = {0};
+    int code = 0;
+    for (bool first = true; !code && buf_reader_left(&in) && (first || more.len); first = false) {
+        buf_reset(&what);
+        buf_put_varint(&what, buf_take_varint(&in));
+        buf_put_u8(&what, p->mode);
+        buf_put_u8(&what, wait);
+        if (first)
+            buf_put(&more, in.at, buf_reader_left(&in));
+        code = lock_table_in_group(task, p->txn, group, &what, first ? &more : NULL, err);
+    }
+    buf_done(&what);
+    buf_done(&more);
+    return code;
+}
+
+/* A failure must not cancel the other requests, because the transaction has to learn the number of
+ * every lock that is granted. */
+static int try_group(struct task *task, void *arg, uint32_t offset, struct err *err)
+{
+    struct lock_plan *p = arg;
+    uint32_t index = p->next + offset;
+    struct err failure;
+    int code = lock_tables_in_group(task, p, index, KV_NOWAIT, &failure);
+    if (code && index < p->refused)
+        p->refused = index;
+    if (code && (code != ERR_LOCK_NOT_AVAILABLE || p->wait != KV_WAIT) && !p->failure.code)
+        p->failure = failure;
+    return 0;
+}
+
+/* Requests all remaining locks in parallel, without waiting for a conflicting one. If a group
+ * refuses, the locks in the groups above it are released again. */
+static int try_remaining_groups(struct task *task, struct lock_plan *p, struct err *err)
+{
+    uint32_t since = ++p->txn->seq;
+    p->refused = p->n_groups;
+    int code = fan_out(task, "table_lock", p->n_groups - p->next, try_group, p, err);
+    if (code)
+        return code;
+    if (p->failure.code) {
+        *err = p->failure;
+        return err->code;
+    }
+    p->next = p->refused;
+    if (p->next + 1 < p->n_groups) {
+        kv_groups_unlock(task, p->txn, &p->groups[p->next + 1], p->n_groups - p->next - 1, since);
+        p->txn->seq++;
+    }
+    return 0;
+}
+
+/* Takes strong locks. The transaction waits in a group only while it holds none of these locks in a
+ * higher group, so two such calls cannot deadlock (transactions.md, S5). The number of parallel
+ * attempts is limited, because each can write two log entries in every group. */
+static int lock_groups(struct task *task, struct lock_plan *p, struct err *err)
+{
+    enum { PARALLEL_ATTEMPTS = 3 };
+    int code = 0;
+    for (uint32_t attempt = 0; !code && p->next < p->n_groups; attempt++) {
+        code = lock_tables_in_group(task, p, p->next++, p->wait, err);
+        if (!code && p->n_groups - p->next > 1 && attempt < PARALLEL_ATTEMPTS &&
+            OPTIMIZATION(parallel_fan_out))
+            code = try_remaining_groups(task, p, err);
+    }
+    return code;
+}
+
+struct weak_check {
+    struct kv_txn *txn;
+    const uint32_t *groups;
+    const struct buf *body;
+    uint8_t wait;
+};
+
+static int check_group(struct task *task, void *arg, uint32_t index, struct err *err)
+{
+    const struct weak_check *c = arg;
+    return check_weak_lock(task, c->txn, c->groups[index], c->body, c->wait, err);
+}
+
 int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                           uint8_t mode, uint8_t wait, struct err *err)
 {
@@ -124,15 +229,21 @@ int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv
     int code = strong ? kv_table_locks_check_version(txn->kv, err) : 0;
     uint32_t n = list_groups(txn, schema, groups);
     buf_put_varint(&body, schema->home);
-    buf_put_u8(&body, mode);
-    if (strong)
-        buf_put_u8(&body, wait);
-    /* Anything that the leader records during the wait belongs to this new sequence number. */
-    else
+    if (strong && !code) {
+        struct lock_plan plan = {.txn = txn,
+                                 .groups = groups,
+                                 .n_groups = n,
+                                 .tables = &body,
+                                 .mode = mode,
+                                 .wait = wait};
+        code = lock_groups(task, &plan, err);
+    } else if (!strong) {
+        struct weak_check check = {txn, groups, &body, wait};
+        buf_put_u8(&body, mode);
+        /* Anything that the leader records during the wait belongs to this new sequence number. */
         txn->seq++;
-    for (uint32_t i = 0; i < n && !code; i++)
-        code = strong ? lock_table_in_group(task, txn, groups[i], &body, NULL, err)
-                      : check_weak_lock(task, txn, groups[i], &body, wait, err);
+        code = fan_out(task, "table_lock", n, check_group, &check, err);
+    }
     buf_done(&body);
     if (code || !strong)
         return code;
@@ -142,29 +253,6 @@ int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv
         assert(kv_txn_part(txn, groups[i])->gate);
     remember_table_lock(txn, schema->home, mode);
     return 0;
-}
-
-/* Locks several tables in one group. `tables` is a list of table IDs encoded as varints. Leaders of
- * earlier releases lock only one table per request, so the remaining tables are then sent one by
- * one. */
-static int lock_tables_in_group(struct task *task, struct kv_txn *txn, uint32_t group,
-                                const struct buf *tables, uint8_t mode, struct err *err)
-{
-    struct buf_reader in = buf_reader_of(tables->data, tables->len);
-    struct buf what = {0}, more = {0};
-    int code = 0;
-    for (bool first = true; !code && buf_reader_left(&in) && (first || more.len); first = false) {
-        buf_reset(&what);
-        buf_put_varint(&what, buf_take_varint(&in));
-        buf_put_u8(&what, mode);
-        buf_put_u8(&what, KV_WAIT);
-        if (first)
-            buf_put(&more, in.at, buf_reader_left(&in));
-        code = lock_table_in_group(task, txn, group, &what, first ? &more : NULL, err);
-    }
-    buf_done(&what);
-    buf_done(&more);
-    return code;
 }
 
 int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
@@ -184,11 +272,19 @@ int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
         while (n--)
             buf_put_varint(&tables[groups[n]], schemas[i]->home);
     }
-    for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++) {
-        if (!code)
-            code = lock_tables_in_group(task, txn, group, &tables[group], mode, err);
-        buf_done(&tables[group]);
-    }
+    struct lock_plan plan = {.txn = txn,
+                             .groups = groups,
+                             .tables = tables,
+                             .by_group = true,
+                             .mode = mode,
+                             .wait = KV_WAIT};
+    for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++)
+        if (tables[group].len)
+            groups[plan.n_groups++] = group;
+    if (!code)
+        code = lock_groups(task, &plan, err);
+    for (uint32_t i = 0; i < plan.n_groups; i++)
+        buf_done(&tables[groups[i]]);
     free(tables);
     for (uint32_t i = 0; i < n_schemas && !code; i++)
         if (needs_table_lock(txn, schemas[i], mode))
@@ -211,19 +307,14 @@ int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_s
                         struct err *err)
 {
     uint32_t groups[schema->n_shards];
-    struct txn_result result = {0};
     struct buf body = {0};
-    int code = 0;
     uint32_t n = kv_is_temp(schema->id) ? 0 : list_groups(txn, schema, groups);
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
     buf_put_varint(&body, schema->home);
     buf_put_le32(&body, schema->version);
-    for (uint32_t i = 0; i < n && !code; i++)
-        code = kv_txn_request(task, txn, kv_txn_part(txn, groups[i]), TXN_OP_DRAIN, 0, &body, NULL,
-                              &result, err);
+    int code = kv_groups_request(task, txn, groups, n, TXN_OP_DRAIN, &body, err);
     buf_done(&body);
-    buf_done(&result.body);
     return code;
 }
 

@@ -8,6 +8,7 @@
 #include "storage/kv_unflushed.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
@@ -517,7 +518,7 @@ static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op, boo
                           const struct kv_schema *schema, struct err *err)
 {
     struct buf body = {0};
-    struct txn_result result = {0};
+    uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
     int code = check_writable(txn, err);
     txn->retry = KV_RETRY_NONE;
     buf_put_u8(&body, op);
@@ -531,12 +532,12 @@ static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op, boo
             told = kv_group_of(txn->kv, schema, i) == group;
         if (told)
             continue;
-        struct kv_part *part = kv_txn_part(txn, group);
-        part->rows = true;
-        code = kv_txn_request(task, txn, part, TXN_OP_CHANGE, 0, &body, NULL, &result, err);
+        kv_txn_part(txn, group)->rows = true;
+        groups[n++] = group;
     }
+    if (!code)
+        code = kv_groups_request(task, txn, groups, n, TXN_OP_CHANGE, &body, err);
     buf_done(&body);
-    buf_done(&result.body);
     return code;
 }
 

@@ -1,0 +1,23 @@
+#!/bin/sh
+# ddl_round_trips.sh BUILD_DIR [NODES] prints the sequential round trips of DDL on a table with a
+# tablet in every data group. Compare them with those under OPTIMIZATIONS=parallel_fan_out=off.
+. "$(dirname "$0")/../cluster/common.sh"
+nodes=${2:-3}
+SETTINGS='rebalance_delay = 0' NODES=$nodes start_cluster "$1"
+url=$(node_url 1)
+
+count_groups() { status tablet ls t --plain | cut -f 4 | sort -u | wc -l; }
+has_enough_groups() {
+    sql "$url" -c 'DROP TABLE IF EXISTS t' -c 'CREATE TABLE t (id int PRIMARY KEY) WITH (tablets = 24)' &&
+        [ "$(count_groups)" -ge "$nodes" ]
+}
+trips() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_sql_round_trips/ { n += $2 } END { print n }'; }
+
+eventually has_enough_groups
+echo "$nodes nodes, $(count_groups) data groups"
+for statement in 'ALTER TABLE t ADD COLUMN n int' 'BEGIN; LOCK TABLE t; COMMIT' 'TRUNCATE t' 'DROP TABLE t'; do
+    sleep 0.3
+    before=$(trips)
+    sql "$url" -c "$statement" || exit 1
+    echo "$(($(trips) - before)) $statement"
+done
