@@ -404,6 +404,13 @@ static void hear(struct task *task, void *arg)
     atomic_store(&peer->promised_us, store_now_us(store) + SUPPORT_US);
     pong.revocations = atomic_load(&peer->revocations); /* After the promise, never before it. */
     send_heartbeat(store, h->from, &pong);
+    if (store_sparse_pings_back(store, h->from)) {
+        struct heartbeat ping = pong;
+        ping.kind = PING;
+        ping.sent_us = store_now_us(store);
+        ping.sent_wall_us = ping.wall_us;
+        send_heartbeat(store, h->from, &ping);
+    }
 }
 
 int store_on_heartbeat(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,

@@ -135,6 +135,17 @@ struct node_set store_sparse_turn(struct store *store, uint64_t now_us, bool is_
     return due;
 }
 
+bool store_sparse_pings_back(struct store *store, uint32_t node)
+{
+    struct node_set monitors = store_monitors(store);
+    if (!store_is_sparse(store) || node > store->node || !node_set_has(monitors, node) ||
+        !node_set_has(monitors, store->node))
+        return false;
+    /* Of two monitors, the lower one sets the pace. The other waits one more turn for it. */
+    store->peers[node].ping_turn = store->live_turns + STORE_SPARSE_TURNS + 1;
+    return true;
+}
+
 static bool is_suspect(const struct store *store, uint32_t node)
 {
     struct node_set monitors = store_monitors(store);

@@ -33,6 +33,8 @@ void store_sparse_publish(struct store *store);
 struct node_set store_sparse_turn(struct store *store, uint64_t now_us, bool is_late);
 /* Takes note of the suspects that a heartbeat of node `from` has named. */
 void store_sparse_hear(struct store *store, uint32_t from, struct node_set suspects);
+/* Returns whether to send the next ping to `node` now, in one write with the answer to its ping. */
+bool store_sparse_pings_back(struct store *store, uint32_t node);
 /* Returns for how much longer than STORE_SUPPORT_MS `node` counts as alive, now that it has
  * answered the ping that was sent at `sent_us`. */
 uint64_t store_sparse_extension_us(const struct store *store, uint32_t node, uint64_t sent_us);
