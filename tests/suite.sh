@@ -130,6 +130,9 @@ list_simulations() {
     simulation cluster_lists cluster --seeds 1..4 --lists
     simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager
     simulation cluster_round_trips cluster --round-trips
+    simulation cluster_scale cluster --scale 12,24
+    simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \
+        --optimizations sparse_heartbeat_nodes=eager
     simulation cluster_forwarding cluster --seeds 1..3 --forwarding
     simulation cluster_forwarding_calm cluster --seeds 1..2 --forwarding --calm
     simulation cluster_sequence cluster --seeds 1..4 --sequence

@@ -41,6 +41,11 @@ static __thread struct stack_thread here = {
 /* How many mappings the process holds: the kernel's limit is for the process too. */
 static _Atomic size_t stack_count;
 
+void stack_omit_guards(void)
+{
+    here.has_no_guards = true;
+}
+
 /* Never inlined: a compiler may otherwise keep the thread-local's address over a switch. */
 __attribute__((noinline)) struct stack_thread *stack_thread(void)
 {
@@ -59,13 +64,14 @@ static size_t page_bytes(void)
 static struct stack *map_stack(size_t bytes)
 {
     size_t guard = page_bytes();
-    if (atomic_fetch_add_explicit(&stack_count, 1, memory_order_relaxed) >= STACK_COUNT_MAX)
+    if (atomic_fetch_add_explicit(&stack_count, 1, memory_order_relaxed) >= STACK_COUNT_MAX &&
+        !here.has_no_guards)
         goto out;
     char *base = mmap(NULL, bytes + guard, PROT_READ | PROT_WRITE,
                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
     if (base == MAP_FAILED)
         goto out;
-    if (mprotect(base, guard, PROT_NONE) != 0) {
+    if (!here.has_no_guards && mprotect(base, guard, PROT_NONE) != 0) {
         munmap(base, bytes + guard);
         goto out;
     }

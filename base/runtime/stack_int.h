@@ -67,10 +67,15 @@ struct stack_thread {
     struct task *unasked; /* compute_tick found it time to look; the next check does */
     struct stack_pool segments;
     struct stack_pool stacks;
+    bool has_no_guards; /* See stack_omit_guards. */
 };
 
 struct stack_thread *stack_thread(void);
 
+/* From now on, this thread's stacks have no guard page and their number has no limit. The kernel
+ * then merges their mappings. This is only for a simulation of so many nodes that one process needs
+ * more stacks than the kernel allows mappings. */
+void stack_omit_guards(void);
 /* NULL when the kernel refuses another mapping or the process has STACK_COUNT_MAX. */
 struct stack *stack_take(struct stack_pool *pool, size_t bytes);
 void stack_give(struct stack_pool *pool, struct stack *stack);

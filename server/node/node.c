@@ -313,7 +313,8 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
                                          .join = node->config.recover ? NULL : node->config.join,
                                          .rpc_address = node->config.rpc,
                                          .sql_address = node->config.sql,
-                                         .http_address = node->config.http};
+                                         .http_address = node->config.http,
+                                         .n_data_groups = node->config.data_groups};
     rc = placement_create(&placement, &node->placement, err);
     node->sql.rpc = node->rpc;
     node->sql.placement = node->placement;

@@ -45,6 +45,7 @@ struct node_config {
     const char *settings;                           /* file of "name = value" lines; NULL = none */
     uint64_t memtable_bytes_max, block_cache_bytes, log_segment_bytes; /* 0 = default */
     uint64_t spill_bytes; /* struct kv_node_config; the simulator's alone */
+    uint32_t data_groups; /* Of a new cluster, or 0 for the default. Only the simulator sets it. */
     struct encryption_config store_key;
     bool accept_loss; /* store_config */
     const char *recover; /* the node does not serve, but does this and ends: quorum_recovery.h */

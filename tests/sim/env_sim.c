@@ -503,6 +503,7 @@ struct sim *sim_create(const struct sim_config *config)
     heap_init(&sim->events);
     prng_init(&sim->prng, config->seed);
     prng_init(&sim->driver_prng, config->seed ^ 0x5bd1e995);
+    sim->links = must_zalloc(config->node_count * sizeof *sim->links);
     sim->nodes = must_zalloc(config->node_count * sizeof *sim->nodes);
     for (uint32_t i = 0; i < config->node_count; i++)
         init_node(sim, i);
@@ -676,6 +677,7 @@ void sim_destroy(struct sim *sim)
     for (struct heap_node *node; (node = heap_min(&sim->events));)
         sim_event_cancel(sim, container_of(node, struct sim_event, node));
     heap_done(&sim->events);
+    free(sim->links);
     free(sim->nodes);
     free(sim);
 }

@@ -52,7 +52,7 @@
 #define SIM_MS UINT64_C(1000000)
 #define SIM_SECOND UINT64_C(1000000000)
 
-enum { SIM_NODES_MAX = 64 };
+enum { SIM_NODES_MAX = 321 };
 
 struct sim;
 

@@ -86,7 +86,7 @@ struct sim {
     struct prng prng;        /* the world's */
     struct prng driver_prng; /* the driver's */
     struct sim_node *nodes;
-    struct sim_link links[SIM_NODES_MAX][SIM_NODES_MAX];
+    struct sim_link (*links)[SIM_NODES_MAX]; /* One row for each node. */
     uint64_t delay_min, delay_max;
     double reset_chance;
     bool in_turn;

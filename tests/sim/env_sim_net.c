@@ -89,6 +89,7 @@ void sim_net_block(struct sim *sim, uint32_t from, uint32_t to, bool blocked)
 
 void sim_net_partition(struct sim *sim, uint64_t side)
 {
+    assert(sim->config.node_count <= 64);
     for (uint32_t a = 0; a < sim->config.node_count; a++)
         for (uint32_t b = 0; b < sim->config.node_count; b++)
             sim->links[a][b].blocked = ((side >> a) & 1) != ((side >> b) & 1);

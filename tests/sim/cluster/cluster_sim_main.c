@@ -20,6 +20,8 @@
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
  *       --round-trips              measures typical transactions, and fails above their limits
+ *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
+ *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
@@ -37,6 +39,7 @@
 
 #include "base/config/optimization.h"
 #include "tests/sim/cluster/cluster_change.h"
+#include "tests/sim/cluster/cluster_scale.h"
 
 enum { SEED_CPU_SECONDS_MAX = 300 };
 
@@ -98,7 +101,7 @@ static int usage(void)
                     "[--sequence] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
-                    "[--verbose]\n");
+                    "[--scale N,...] [--high-numbers N] [--verbose]\n");
     return 2;
 }
 
@@ -156,6 +159,7 @@ struct orders {
     unsigned long long from, to;
     double patience;
     bool twice;
+    const char *scale, *high_numbers;
     struct cluster_config config;
 };
 
@@ -175,6 +179,10 @@ static bool take_value(struct orders *o, const char *name, const char *value)
     }
     if (!strcmp(name, "--seconds"))
         o->patience = atof(value);
+    else if (!strcmp(name, "--scale"))
+        o->scale = value;
+    else if (!strcmp(name, "--high-numbers"))
+        o->high_numbers = value;
     else if (!strcmp(name, "--ms"))
         o->config.work_ms = (uint32_t)atoi(value);
     else if (!strcmp(name, "--fault"))
@@ -228,6 +236,9 @@ int main(int argc, char **argv)
             return usage();
         i++;
     }
+    config->seed = o.from;
+    if (o.scale || o.high_numbers)
+        return scale_main(config, o.scale ? o.scale : o.high_numbers, !o.scale);
     double start = seconds();
     for (config->seed = o.from; config->seed <= o.to && seconds() - start < o.patience;
          config->seed++) {
