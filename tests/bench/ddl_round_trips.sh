@@ -11,13 +11,20 @@ has_enough_groups() {
     sql "$url" -c 'DROP TABLE IF EXISTS t' -c 'CREATE TABLE t (id int PRIMARY KEY) WITH (tablets = 24)' &&
         [ "$(count_groups)" -ge "$nodes" ]
 }
-trips() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_sql_round_trips/ { n += $2 } END { print n }'; }
+trips() { curl -s "http://$(node_http "$1")/metrics" | awk '/^cairn_sql_round_trips/ { n += $2 } END { print n }'; }
 
 eventually has_enough_groups
 echo "$nodes nodes, $(count_groups) data groups"
-for statement in 'ALTER TABLE t ADD COLUMN n int' 'BEGIN; LOCK TABLE t; COMMIT' 'TRUNCATE t' 'DROP TABLE t'; do
-    sleep 0.3
-    before=$(trips)
-    sql "$url" -c "$statement" || exit 1
-    echo "$(($(trips) - before)) $statement"
+# Each column is one node. The leader of the system group saves the round trips to the catalog. The
+# first run of a statement only lets the node find the leaders.
+for statement in 'ALTER TABLE t ALTER id SET DEFAULT 1' 'BEGIN; LOCK TABLE t; COMMIT' 'TRUNCATE t'; do
+    for node in 1 2 3; do
+        for _ in 1 2; do
+            sleep 0.2
+            before=$(trips $node)
+            sql "$(node_url $node)" -c "$statement" || exit 1
+        done
+        printf '%4d' $(($(trips $node) - before))
+    done
+    echo "  $statement"
 done
