@@ -135,4 +135,15 @@ check 'no key is inserted twice' '22 210' "$(sql "$URLS" -c 'INSERT INTO shop TA
 check 'rows and index entries are replaced' '201|20502' "$(sql "$URLS" -c "UPDATE visit SET number = number + 1, town = town || '!'" \
     -c 'SELECT count(*), sum(number) FROM visit')"
 check 'its indexes match' 0 "$("$BUILD/cairnctl" check --url "$(node_http 1)" >/dev/null 2>&1; echo $?)"
+stop_cluster
+
+# This format 7 store belongs to the second holder of node number 1.
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/format7.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'rows of format 7' '201|20301' "$(sql "$URLS" -c "INSERT INTO moved VALUES (201, 'new')" -c 'SELECT count(*), sum(id) FROM moved')"
+check 'its index' 150 "$(sql "$URLS" -c "SELECT id FROM moved WHERE name = 'row 150'")"
+check 'its reused number' 1 "$(sql "$URLS" -c 'SELECT pg_backend_pid() / 10000000')"
+check 'its membership' 'node 4 has left the cluster' "$(sql "$URLS" -c "SELECT cairn_node_replace(4) ->> 'text'")"
 end_rounds
