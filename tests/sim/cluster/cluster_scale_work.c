@@ -167,6 +167,8 @@ static void measure_transactions(struct scale_client *s, int level, int shape)
 {
     struct scale_world *w = s->w;
     uint64_t sum = 0;
+    /* The first request to a quiescent group is repeated, because its leader has no lease. */
+    must(s, "SELECT count(*) FROM accounts");
     run_transactions(s, level, shape, PAIRS);
     memset(w->sent_by_method, 0, sizeof w->sent_by_method);
     w->appends = 0;
