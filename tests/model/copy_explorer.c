@@ -1,9 +1,14 @@
 /* copy_explorer.c: the model checker for copying a table to new tablets during writes
- * (resharding.md, T1 to T5).
+ * (resharding.md, T1 to T9).
  *
  * The model has one key, three writers that put or delete it in sequence, and a copier that runs up
  * to three rounds and a final one. When the copy replaces the table, both must have the same value.
  * Table locks and commits are atomic here, because schema_explorer and txn_explorer check them.
+ *
+ * In the scenario "versions", the copy keeps every version with its commit timestamp, and must
+ * agree with the table at every snapshot that may still be in use. A change of leader means that an
+ * entry is sent again, so a duplicate may arrive at any time. The target's leader also compacts the
+ * copy, and drops it if the copier's lock is gone.
  */
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +17,20 @@
 
 enum { WRITERS = 3, ROUNDS = 3, DELETED = 0, FIRST_VALUE = WRITERS + 1 };
 
-enum rule { NOTED, AWAITED, DELETES, RISING, KEPT, LAST_ROUND, RULES };
+enum rule {
+    NOTED,
+    AWAITED,
+    DELETES,
+    RISING,
+    KEPT,
+    LAST_ROUND,
+    HISTORY,
+    WHOLE,
+    NUMBERED,
+    AGE,
+    LOCK,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
     {"noted", "T2", "nothing commits at or below the timestamp of a round that has looked"},
     {"awaited", "T2", "a round waits for what is prepared at or below its timestamp"},
@@ -20,12 +38,26 @@ static const struct rule_words rules[RULES] = {
     {"rising", "T3", "each round writes above the one before"},
     {"kept", "T4", "no version is collected that a round has yet to see"},
     {"last-round", "T5", "the last round takes its timestamp behind the closed gate"},
+    {"history", "T6", "the first round copies all versions above the collection threshold"},
+    {"whole", "T7", "the versions of a key in one round are one log entry"},
+    {"numbered", "T7", "an entry of an earlier round is refused"},
+    {"age", "T8", "the copy refuses snapshots whose versions it lacks"},
+    {"lock", "T9", "the commit verifies the replicated lock on the copy"},
 };
 
-enum violation { NONE, DIFFERS, STUCK };
-static const char *const violations[] = {"none", "the copy says other than the table", "stuck"};
+enum violation { NONE, DIFFERS, REFUSED, STUCK };
+static const char *const violations[] = {"none", "the copy says other than the table",
+                                         "a live snapshot is refused", "stuck"};
 
-static const struct world world = {"copy", "three writers beside four rounds", true, true, 32460};
+static const struct world worlds[] = {
+    {"copy", "three writers beside four rounds", true, true, 32460},
+    {"versions", "old snapshots, duplicates, compaction and a lost lock", true, true, 283982},
+};
+
+struct model {
+    bool on[RULES];
+    bool keeps_versions;
+};
 
 enum writer { IDLE, LOCKED, PREPARED };
 enum copier { BETWEEN, READING, SWAPPED };
@@ -38,6 +70,14 @@ struct state {
     uint8_t copier, rounds, known, round_ts;
     bool gate, is_last;
     uint8_t copy_value, copy_stamp;
+    /* The remaining fields belong to the scenario "versions". A set of versions has a bit for each
+     * index of `ts`, from which nothing is removed there. */
+    uint8_t threshold;     /* The garbage collection threshold, which no live snapshot is below. */
+    uint8_t copied;        /* The versions in the copy. */
+    uint8_t unsent;        /* The versions that the current round has yet to write. */
+    uint8_t complete_from; /* The copy refuses older snapshots. */
+    uint8_t duplicate, duplicate_round, applied_round;
+    bool is_lock_lost, is_truncated;
 };
 
 static void take(struct taker *taker, const struct state *next, const char *what)
@@ -50,10 +90,10 @@ static uint8_t newest_value(const struct state *s)
     return s->n_versions ? s->value[s->n_versions - 1] : DELETED;
 }
 
-static void move_writer(const struct state *s, struct taker *taker)
+static void move_writer(const struct state *s, int writers, struct taker *taker)
 {
     struct state next = *s;
-    if (s->writer == IDLE && !s->gate && s->n_writers < WRITERS) {
+    if (s->writer == IDLE && !s->gate && s->n_writers < writers) {
         next.writer = LOCKED;
         next.n_writers++;
         take(taker, &next, "a writer locks the row");
@@ -105,7 +145,7 @@ static void read_round(const bool *on, const struct state *s, struct taker *take
     take(taker, &next, "the round reads and writes");
 }
 
-static void move_copier(const bool *on, const struct state *s, struct taker *taker)
+static void move_copier(const bool *on, const struct state *s, int rounds, struct taker *taker)
 {
     struct state next = *s;
     if (s->gate && (s->is_last || !on[LAST_ROUND])) {
@@ -120,7 +160,7 @@ static void move_copier(const bool *on, const struct state *s, struct taker *tak
     }
     /* The copy round's timestamp may be ahead of this Raft group's clock, because it can come from
      * another group. */
-    for (int ahead = 0; ahead < 2 && (s->gate || s->rounds < ROUNDS); ahead++) {
+    for (int ahead = 0; ahead < 2 && (s->gate || s->rounds < rounds); ahead++) {
         next = *s;
         next.copier = READING;
         next.rounds++;
@@ -130,17 +170,151 @@ static void move_copier(const bool *on, const struct state *s, struct taker *tak
     }
 }
 
+/* ---- a copy that keeps versions ---- */
+
+enum { VERSIONS_WRITERS = 2, VERSIONS_ROUNDS = 2, ALL_VERSIONS = 0xff };
+
+/* Returns the index of the newest of `versions` at or below `ts`, or -1. */
+static int version_at(const struct state *s, uint8_t versions, uint8_t ts)
+{
+    int at = s->n_versions - 1;
+    while (at >= 0 && (!(versions >> at & 1) || s->ts[at] > ts))
+        at--;
+    return at;
+}
+
+static uint8_t value_at(const struct state *s, uint8_t versions, uint8_t ts)
+{
+    int at = version_at(s, versions, ts);
+    return at < 0 ? DELETED : s->value[at];
+}
+
+static void read_versions(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    if (s->writer == PREPARED && s->writer_ts <= s->round_ts)
+        return;
+    uint8_t floor = s->known ? s->known : on[HISTORY] ? s->threshold : s->round_ts;
+    int base = s->known ? -1 : version_at(s, ALL_VERSIONS, floor);
+    for (int i = 0; i < s->n_versions; i++)
+        if ((s->ts[i] > floor && s->ts[i] <= s->round_ts) || (i == base && s->value[i] != DELETED))
+            next.unsent |= (uint8_t)(1 << i);
+    if (!s->known)
+        next.complete_from = floor;
+    next.clock = s->clock > s->round_ts ? s->clock : s->round_ts;
+    next.known = s->round_ts;
+    next.copier = BETWEEN;
+    take(taker, &next, "the round reads");
+    int newest = version_at(s, next.unsent, s->round_ts);
+    if (newest < 0 || next.unsent == 1 << newest)
+        return;
+    next.unsent = (uint8_t)(1 << newest);
+    next.is_truncated = true;
+    if (on[AGE])
+        next.complete_from = s->ts[newest];
+    take(taker, &next, "the round reads more versions than an entry holds");
+}
+
+static void send_versions(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    uint8_t entry = on[WHOLE] ? s->unsent : (uint8_t)(1 << version_at(s, s->unsent, UINT8_MAX));
+    next.unsent &= (uint8_t)~entry;
+    next.copied |= entry;
+    next.applied_round = s->rounds;
+    take(taker, &next, "an entry is applied");
+    next.duplicate = entry;
+    next.duplicate_round = s->rounds;
+    take(taker, &next, "an entry is applied, and sent again to a new leader");
+}
+
+static void move_target(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    if (s->duplicate) {
+        if (!on[NUMBERED] || s->duplicate_round >= s->applied_round)
+            next.copied |= s->duplicate;
+        next.duplicate = next.duplicate_round = 0;
+        take(taker, &next, "the duplicate arrives");
+    }
+    next = *s;
+    int at = version_at(s, s->copied, s->threshold);
+    if (at >= 0)
+        next.copied &= (uint8_t)(ALL_VERSIONS << (at + (s->value[at] == DELETED)));
+    if (next.copied != s->copied)
+        take(taker, &next, "the copy is compacted");
+    next = *s;
+    /* The copier's own snapshots hold the threshold back only as far as T4 demands. */
+    if (s->threshold < (s->copier == READING && !s->known ? s->round_ts
+                        : s->rounds                       ? s->known
+                                                          : s->clock)) {
+        next.threshold++;
+        take(taker, &next, "the collection threshold rises");
+    }
+    if (s->is_lock_lost)
+        return;
+    next = *s;
+    next.is_lock_lost = true;
+    next.copied = 0;
+    take(taker, &next, "the lock is lost, and the copy is dropped and later forgotten");
+}
+
+static void swap_versions(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    next.copier = SWAPPED;
+    if (s->is_lock_lost && on[LOCK]) {
+        take(taker, &next, "the commit fails");
+        return;
+    }
+    if (s->complete_from > s->threshold && !s->is_truncated)
+        next.violation = REFUSED;
+    for (uint8_t ts = s->threshold; ts <= s->clock; ts++)
+        if (ts >= s->complete_from && value_at(s, s->copied, ts) != value_at(s, ALL_VERSIONS, ts))
+            next.violation = DIFFERS;
+    take(taker, &next, "the copy takes the table's place");
+}
+
+static void move_versions(const bool *on, const struct state *s, struct taker *taker)
+{
+    move_writer(s, VERSIONS_WRITERS, taker);
+    move_target(on, s, taker);
+    if (s->copier == READING)
+        read_versions(on, s, taker);
+    else if (s->unsent)
+        send_versions(on, s, taker);
+    else if (s->is_last)
+        swap_versions(on, s, taker);
+    else
+        move_copier(on, s, VERSIONS_ROUNDS, taker);
+}
+
+/* ---- both scenarios ---- */
+
 static void make_moves(const void *model, const void *from, struct taker *taker)
 {
+    const struct model *m = model;
     const struct state *s = from;
     if (s->copier == SWAPPED)
         return;
-    move_writer(s, taker);
-    collect(model, s, taker);
+    if (m->keeps_versions) {
+        move_versions(m->on, s, taker);
+        return;
+    }
+    move_writer(s, WRITERS, taker);
+    collect(m->on, s, taker);
     if (s->copier == READING)
-        read_round(model, s, taker);
+        read_round(m->on, s, taker);
     else
-        move_copier(model, s, taker);
+        move_copier(m->on, s, ROUNDS, taker);
+}
+
+static const void *make_model(int i, const bool *on)
+{
+    static struct model model;
+    memcpy(model.on, on, sizeof model.on);
+    model.keeps_versions = i == 1;
+    return &model;
 }
 
 static void start(const void *model, void *state)
@@ -157,24 +331,28 @@ static bool is_at_rest(const void *model, const void *state)
 
 static struct world world_at(int i)
 {
-    return world;
+    return worlds[i];
 }
 
 static const struct planted planted[] = {
-    {"copy", {"noted"}, DIFFERS},   {"copy", {"awaited"}, DIFFERS},
-    {"copy", {"deletes"}, DIFFERS}, {"copy", {"rising"}, DIFFERS},
-    {"copy", {"kept"}, DIFFERS},    {"copy", {"last-round"}, DIFFERS},
+    {"copy", {"noted"}, DIFFERS},        {"copy", {"awaited"}, DIFFERS},
+    {"copy", {"deletes"}, DIFFERS},      {"copy", {"rising"}, DIFFERS},
+    {"copy", {"kept"}, DIFFERS},         {"copy", {"last-round"}, DIFFERS},
+    {"versions", {"history"}, REFUSED},  {"versions", {"whole"}, DIFFERS},
+    {"versions", {"numbered"}, DIFFERS}, {"versions", {"age"}, DIFFERS},
+    {"versions", {"lock"}, DIFFERS},
 };
 
 const struct protocol protocol = {
     .program = "copy_explorer",
     .rules = rules,
     .n_rules = RULES,
-    .n_worlds = &(const int){1},
+    .n_worlds = &(const int){COUNT(worlds)},
     .n_planted = COUNT(planted),
     .violations = violations,
     .stuck = STUCK,
     .planted = planted,
     .world = world_at,
+    .make_model = make_model,
     .machine = MACHINE(struct state, start, make_moves, is_at_rest),
 };
