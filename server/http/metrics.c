@@ -7,6 +7,7 @@
 #include "server/sql/login/login.h"
 #include "server/sql/status/trouble.h"
 #include "storage/lsm/lsm.h"
+#include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"
 
@@ -119,6 +120,14 @@ static void put_store(struct task *task, const struct sql_node *node, struct buf
                 scrub.bytes);
     put_counter(out, "scrubbed_damaged_files", "Corrupt table files found by the weekly check",
                 scrub.damaged);
+    put_counter(out, "replica_sent_bytes", "Bytes of table files sent to move or repair replicas",
+                snapshot_counted(node->store, SNAPSHOT_SENT));
+    put_counter(out, "replica_received_bytes",
+                "Bytes of table files received to move or repair replicas",
+                snapshot_counted(node->store, SNAPSHOT_RECEIVED));
+    put_counter(out, "replica_reused_bytes",
+                "Bytes of table files that a resumed transfer did not have to receive again",
+                snapshot_counted(node->store, SNAPSHOT_REUSED));
     put_gauge(out, "quorum", "Whether this node is in contact with a majority of the nodes",
               store_has_quorum(node->store));
     struct arena arena;

@@ -1,8 +1,11 @@
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_kept.h"
 
 enum { PATH_BYTES = 600 };
 
@@ -171,6 +174,93 @@ void lsm_files_discard(struct task *task, struct lsm_node *node, const struct ma
         manifest_file_path(node->manifest, files[i].number, path, sizeof path);
         (void)!fs_unlink(task, path, &result, &err);
     }
+}
+
+/* ---- kept files (lsm_kept.h) ---- */
+
+static void name_kept(struct lsm_node *node, struct lsm_kept_name name, char path[PATH_BYTES])
+{
+    snprintf(path, PATH_BYTES, "%s/sst/%" PRIu32 "-%016" PRIx64 LSM_KEPT_SUFFIX,
+             manifest_dir(node->manifest), name.group, name.uid);
+}
+
+int lsm_kept_list(struct task *task, struct lsm_node *node, struct lsm_kept_name **out, size_t *n,
+                  struct err *err)
+{
+    char dir[PATH_BYTES];
+    struct fs_entry *entries = NULL;
+    enum fs_result result;
+    size_t count = 0;
+    snprintf(dir, sizeof dir, "%s/sst", manifest_dir(node->manifest));
+    int code = fs_list(task, dir, &result, &entries, &count, err);
+    if (code)
+        return code;
+    *out = mem_zalloc(count + 1, sizeof **out);
+    *n = 0;
+    for (size_t i = 0; i < count; i++) {
+        char *end;
+        struct lsm_kept_name name = {.group = (uint32_t)strtoul(entries[i].name, &end, 10)};
+        if (*end == '-')
+            name.uid = strtoull(end + 1, &end, 16);
+        if (name.group && name.uid && strcmp(end, LSM_KEPT_SUFFIX) == 0)
+            (*out)[(*n)++] = name;
+    }
+    free(entries);
+    return 0;
+}
+
+int lsm_kept_add(struct task *task, struct lsm_node *node, uint32_t group,
+                 const struct manifest_file *file, struct err *err)
+{
+    char path[PATH_BYTES], kept[PATH_BYTES];
+    manifest_file_path(node->manifest, file->number, path, sizeof path);
+    name_kept(node, (struct lsm_kept_name){group, file->uid}, kept);
+    return fs_rename(task, path, kept, err);
+}
+
+int lsm_kept_verify(struct task *task, struct lsm_node *node, struct lsm_kept_name name,
+                    uint64_t size_bytes, struct arena *arena, struct manifest_file *out,
+                    struct err *err)
+{
+    struct lsm_incoming in = {
+        .node = node, .number = manifest_file_number(node->manifest), .size = size_bytes};
+    enum fs_result result;
+    name_kept(node, name, in.path);
+    int code = file_open(task, in.path, FILE_READ, &result, &in.file, err);
+    if (code)
+        return code;
+    if (result != FS_OK)
+        return err_set(err, ERR_DATA_CORRUPTED, "file \"%s\" has disappeared", in.path);
+    code = verify_incoming(task, &in, arena, out, err);
+    file_close(task, in.file);
+    if (!code && out->uid != name.uid)
+        code = err_set(err, ERR_DATA_CORRUPTED, "file \"%s\" has the wrong contents", in.path);
+    return code;
+}
+
+int lsm_kept_take(struct task *task, struct lsm_node *node, uint32_t group,
+                  const struct manifest_file *file, struct err *err)
+{
+    char path[PATH_BYTES], kept[PATH_BYTES];
+    manifest_file_path(node->manifest, file->number, path, sizeof path);
+    name_kept(node, (struct lsm_kept_name){group, file->uid}, kept);
+    return fs_rename(task, kept, path, err);
+}
+
+int lsm_kept_sync(struct task *task, struct lsm_node *node, struct err *err)
+{
+    char dir[PATH_BYTES];
+    snprintf(dir, sizeof dir, "%s/sst", manifest_dir(node->manifest));
+    return fs_sync_dir(task, dir, err);
+}
+
+int lsm_kept_remove(struct task *task, struct lsm_node *node, struct lsm_kept_name name,
+                    struct err *err)
+{
+    char kept[PATH_BYTES];
+    enum fs_result result;
+    name_kept(node, name, kept);
+    return fs_unlink(task, kept, &result, err);
 }
 
 /* ---- joining a tablet ---- */

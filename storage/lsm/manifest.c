@@ -8,6 +8,7 @@
 #include "base/crypto/encrypted_file.h"
 #include "base/mem.h"
 #include "base/runtime/core.h"
+#include "storage/lsm/lsm_kept.h"
 #include "storage/lsm/lsm_temp.h"
 #include "storage/lsm/manifest_int.h"
 
@@ -839,7 +840,7 @@ static int remove_orphans(struct task *task, struct manifest *m, bool sst, struc
         bool known = parse_name(entries[i].name, sst ? ".sst" : ".ckp", &number);
         if (known && number >= m->state.next_number)
             m->state.next_number = number + 1;
-        if (known && is_named(m, number, sst))
+        if (known ? is_named(m, number, sst) : sst && strstr(entries[i].name, LSM_KEPT_SUFFIX))
             continue;
         snprintf(path, sizeof path, "%s/%s", dir, entries[i].name);
         code = fs_unlink(task, path, &result, err);

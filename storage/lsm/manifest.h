@@ -15,7 +15,7 @@
  * Invariants
  *  1. A file named by a durable edit is durable (its writer synced it and the directory first).
  *  2. A file is deleted only after the edit that drops its last reference is durable and no reader
- *     pins it. What no edit names is deleted when the manifest opens.
+ *     pins it. What no edit names is deleted when the manifest opens, except for lsm_kept.h.
  *  3. Reference counts are computed from the edits, never stored: after an adoption two tablets
  *     name one file.
  *  4. File numbers are never reused; manifest_file_number may skip some after a crash.

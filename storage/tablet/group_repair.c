@@ -132,7 +132,7 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
     if (rc)
         return rc;
     struct tablets_in in;
-    tablets_in_init(&in, store->lsm, &store->stopping);
+    tablets_in_init(&in, store);
     tablets_in_expect(&in, 1);
     rc = open_copy(task, group, id, index, node, &stream, err);
     if (!rc)

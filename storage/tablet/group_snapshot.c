@@ -3,22 +3,61 @@
  * One stream on the bulk connection. It begins with a fresh checkpoint of the sender, followed by
  * the files of every tablet as they are then (they may be ahead of the checkpoint; replay leaves
  * that alone, as after a crash). The receiver writes the files beside its own, and only when all of
- * it is there and verified asks raft whether it still wants it. A stream that breaks starts from
- * zero, and waits longer each time when a file of the sender could not be read or the receiver had
- * no room (group_space.c).
+ * it is there and verified asks raft whether it still wants it. After a stream has broken, the
+ * sender waits longer each time when one of its files could not be read or the receiver had no room
+ * (group_space.c).
  *
- *     opening   u8 version = 1 | u32 group | u32 tablets | sized raft SNAPSHOT message (raft_msg.h)
+ *     offer     u8 version = 1 | u32 group | u32 tablets | sized raft SNAPSHOT message (raft_msg.h)
  *               u64 bytes of all files (older programs neither send nor read it)
  *     elements  tablet_stream.h
+ *
+ * Below cluster version 11, the offer opens the stream, and a broken transfer starts from zero.
+ * From that version on, it resumes (snapshot_inbox.h), and the elements follow this exchange:
+ *
+ *     opening   u8 version = 2 | u32 group | u64 term
+ *     receiver  u8 0; payload: the raft message of an earlier leader's running transfer, if any
+ *     sender    u8 0; payload: its own raft message for that transfer, which ends the stream; or
+ *               the offer; payload: the file list
+ *     receiver  u8 0; payload: the answer to the file list
  */
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/tablet_stream.h"
 
-enum { SNAPSHOT_VERSION = 1, SNAPSHOT_WAIT_MS = 1000, SNAPSHOT_WAIT_MS_MAX = 64000 };
+enum { NO_OFFER = 0, SNAPSHOT_VERSION = 1, RESUMABLE_VERSION = 2 }; /* A message's first byte. */
+enum { SNAPSHOT_WAIT_MS = 1000, SNAPSHOT_WAIT_MS_MAX = 64000 };
 enum { NO_ROOM_WAIT_MS_MAX = 8000 }; /* A refusal is cheap, and room may come at any moment. */
+
+static int refuse(struct err *err)
+{
+    return err_set(err, ERR_DATA_CORRUPTED, "malformed snapshot");
+}
+
+static int send_payload(struct task *task, struct rpc_stream *stream, const struct buf *payload,
+                        struct err *err)
+{
+    return rpc_stream_send(task, stream, &(uint8_t){NO_OFFER}, 1, payload->data, payload->len, err);
+}
+
+static int receive_element(struct task *task, struct rpc_stream *stream, struct rpc_in *got,
+                           struct err *err)
+{
+    enum rpc_recv_result result;
+    int rc = rpc_stream_recv(task, stream, &result, got, err);
+    return !rc && (result != RPC_GOT || !got->msg_len) ? refuse(err) : rc;
+}
+
+static int decode_message(const uint8_t *bytes, size_t len, struct raft_message *out,
+                          struct err *err)
+{
+    size_t used;
+    int rc = raft_message_decode(bytes, len, out, &used, err);
+    return !rc && out->kind != RAFT_MSG_SNAPSHOT ? refuse(err) : rc;
+}
 
 /* ---- sending ---- */
 
@@ -30,6 +69,7 @@ struct sending {
     struct sent_tablet *tablets;
     size_t n_tablets;
     struct rpc_stream *stream;
+    struct buf kept; /* The receiver's answer to the file list. */
 };
 
 /* No wait: tablets and flushed indexes of one moment. */
@@ -53,27 +93,61 @@ static uint64_t count_bytes(const struct sending *s)
     return bytes;
 }
 
-/* The opening: names the group and carries what raft there will be asked. */
-static int open_stream(struct task *task, struct sending *s, struct err *err)
+/* Encodes what raft at the receiver will be asked. */
+static int encode_message(const struct sending *s, struct buf *out, struct err *err)
 {
     struct raft_message message;
     if (!raft_snapshot_message(s->group->raft, s->request.to, &s->meta, &message))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "this node is no longer the leader");
+    raft_message_encode(&message, buf_extend(out, raft_message_encoded_size(&message)));
+    return 0;
+}
+
+static int open_stream(struct task *task, struct sending *s, const struct buf *msg, struct err *err)
+{
+    struct rpc_call call = {.to = s->request.to_node,
+                            .method = STORE_METHOD_SNAPSHOT,
+                            .cls = RPC_BULK,
+                            .msg = msg->data,
+                            .msg_len = msg->len};
+    return rpc_stream_open(task, s->group->store->rpc, &call, &s->stream, err);
+}
+
+/* Sends the offer on an open stream, and learns which files the receiver has kept. */
+static int offer_files(struct task *task, struct sending *s, const struct buf *offer,
+                       struct err *err)
+{
+    struct buf list = {0};
+    struct rpc_in got;
+    size_t n_files = 0;
+    for (size_t i = 0; i < s->n_tablets; i++)
+        n_files += tablet_list_files(&s->tablets[i], &list);
+    int rc = rpc_stream_send(task, s->stream, offer->data, offer->len, list.data, list.len, err);
+    buf_done(&list);
+    if (!rc)
+        rc = receive_element(task, s->stream, &got, err);
+    if (rc || got.payload_len != n_files)
+        return rc ? rc : refuse(err);
+    buf_put(&s->kept, got.payload, got.payload_len);
+    for (size_t i = 0, at = 0; i < s->n_tablets && s->kept.len; i++, at += n_files) {
+        s->tablets[i].is_kept = s->kept.data + at;
+        (void)lsm_snapshot_files(s->tablets[i].files, &n_files);
+    }
+    return 0;
+}
+
+static int send_offer(struct task *task, struct sending *s, struct err *err)
+{
     struct buf msg = {0}, raft = {0};
-    size_t size = raft_message_encoded_size(&message);
-    raft_message_encode(&message, buf_extend(&raft, size));
+    int rc = encode_message(s, &raft, err);
     buf_put_u8(&msg, SNAPSHOT_VERSION);
     buf_put_le32(&msg, s->group->id);
     buf_put_le32(&msg, (uint32_t)s->n_tablets);
     buf_put_sized(&msg, raft.data, raft.len);
     buf_put_le64(&msg, count_bytes(s));
-    struct rpc_call call = {.to = s->request.to_node,
-                            .method = STORE_METHOD_SNAPSHOT,
-                            .cls = RPC_BULK,
-                            .msg = msg.data,
-                            .msg_len = msg.len};
-    int rc = rpc_stream_open(task, s->group->store->rpc, &call, &s->stream, err);
+    if (!rc)
+        rc = s->stream ? offer_files(task, s, &msg, err) : open_stream(task, s, &msg, err);
     buf_done(&msg);
     buf_done(&raft);
     return rc;
@@ -88,11 +162,47 @@ static void note_sent(struct group *group, raft_replica_id to, raft_index index)
     *at = (struct group_sent){to, index};
 }
 
-static int send_all(struct task *task, struct sending *s, struct err *err)
+/* Adopts the transfer that an earlier leader is still sending, if this leader has applied the
+ * snapshot's last entry and its log continues from there (resharding.md, P6). */
+static int try_adoption(struct task *task, struct sending *s, const struct rpc_in *running,
+                        bool *is_adopted, struct err *err)
 {
-    /* Raft asks again and again while the follower is away: no checkpoint for each of that. */
-    if (!store_node_alive(s->group->store, s->request.to_node))
-        return err_set(err, ERR_CONNECTION_DOES_NOT_EXIST, "node %u is down", s->request.to_node);
+    struct raft_message theirs = {0};
+    struct buf own = {0};
+    int rc = decode_message(running->payload, running->payload_len, &theirs, err);
+    *is_adopted = !rc && theirs.index <= s->group->complete &&
+                  raft_term_at(s->group->raft, theirs.index) == theirs.log_term;
+    if (*is_adopted) {
+        s->meta = (struct raft_snapshot_meta){theirs.index, theirs.log_term, *theirs.conf};
+        note_sent(s->group, s->request.to, s->meta.index);
+        rc = encode_message(s, &own, err);
+    }
+    if (*is_adopted && !rc)
+        rc = send_payload(task, s->stream, &own, err);
+    raft_message_clear(&theirs);
+    buf_done(&own);
+    return rc;
+}
+
+/* This precedes the checkpoint, which would shorten the log that an adoption needs. */
+static int open_resumable(struct task *task, struct sending *s, bool *is_adopted, struct err *err)
+{
+    struct buf msg = {0};
+    struct rpc_in got;
+    buf_put_u8(&msg, RESUMABLE_VERSION);
+    buf_put_le32(&msg, s->group->id);
+    buf_put_le64(&msg, s->group->term);
+    int rc = open_stream(task, s, &msg, err);
+    buf_done(&msg);
+    if (!rc)
+        rc = receive_element(task, s->stream, &got, err);
+    if (!rc && s->group->stopped)
+        rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    return rc || !got.payload_len ? rc : try_adoption(task, s, &got, is_adopted, err);
+}
+
+static int send_checkpoint(struct task *task, struct sending *s, struct err *err)
+{
     struct group_checkpoint_head head; /* the group has gone on while that was written */
     int rc = group_checkpoint(task, s->group, &s->state, err);
     if (!rc)
@@ -102,15 +212,27 @@ static int send_all(struct task *task, struct sending *s, struct err *err)
     s->meta = (struct raft_snapshot_meta){head.index, head.term, head.conf};
     note_sent(s->group, s->request.to, s->meta.index);
     pin_tablets(s);
-    rc = open_stream(task, s, err);
+    rc = send_offer(task, s, err);
     if (!rc)
         rc = tablet_send_state(task, s->stream, &s->state, err);
     for (size_t i = 0; i < s->n_tablets && !rc && !s->group->stopped; i++)
         rc = tablet_send(task, s->stream, &s->tablets[i], s->group->store, err);
     if (!rc && s->group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    if (!rc)
-        rc = tablet_send_end(task, s->stream, err);
+    return rc ? rc : tablet_send_end(task, s->stream, err);
+}
+
+static int send_all(struct task *task, struct sending *s, struct err *err)
+{
+    struct store *store = s->group->store;
+    bool is_adopted = false;
+    /* Raft asks again and again while the follower is away: no checkpoint for each of that. */
+    if (!store_node_alive(store, s->request.to_node))
+        return err_set(err, ERR_CONNECTION_DOES_NOT_EXIST, "node %u is down", s->request.to_node);
+    bool is_resumable = store_level(store) >= KV_LEVEL_SCALE_OUT;
+    int rc = is_resumable ? open_resumable(task, s, &is_adopted, err) : 0;
+    if (!rc && !is_adopted)
+        rc = send_checkpoint(task, s, err);
     if (!rc)
         rc = rpc_stream_finish(task, s->stream, err);
     enum rpc_recv_result result = RPC_GOT;
@@ -165,6 +287,7 @@ static void run_sending(struct task *task, void *arg)
     report_sent(s, rc, &err);
     free(s->tablets);
     buf_done(&s->state);
+    buf_done(&s->kept);
     free(s);
     group_spawned_end(group);
 }
@@ -190,19 +313,14 @@ struct receiving {
     int rc;
 };
 
-static int refuse(struct err *err)
-{
-    return err_set(err, ERR_DATA_CORRUPTED, "malformed snapshot");
-}
-
-static int read_opening(const struct store *store, struct receiving *r, const struct rpc_in *in,
-                        struct err *err)
+static int read_offer(const struct store *store, struct receiving *r, const struct rpc_in *in,
+                      struct err *err)
 {
     struct buf_reader msg = buf_reader_of(in->msg, in->msg_len);
     uint8_t version = buf_take_u8(&msg);
     uint32_t id = buf_take_le32(&msg);
     uint32_t n_tablets = buf_take_le32(&msg);
-    size_t raft_len, used;
+    size_t raft_len;
     const uint8_t *raft = buf_take_sized(&msg, &raft_len);
     r->bytes = buf_reader_left(&msg) ? buf_take_le64(&msg) : 0;
     if (msg.bad || version != SNAPSHOT_VERSION || n_tablets > 1u << 20)
@@ -210,10 +328,85 @@ static int read_opening(const struct store *store, struct receiving *r, const st
     r->route = store_find(store, id);
     if (!r->route)
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
-    int rc = raft_message_decode(raft, raft_len, &r->message, &used, err);
-    if (!rc && r->message.kind != RAFT_MSG_SNAPSHOT)
-        rc = refuse(err);
     tablets_in_expect(&r->in, n_tablets);
+    return decode_message(raft, raft_len, &r->message, err);
+}
+
+/* Without room, the files that other transfers have left behind go first. */
+static int make_room(struct task *task, struct store *store, const struct receiving *r,
+                     struct err *err)
+{
+    int rc = group_make_room(task, store, r->route, &r->message, r->bytes, err);
+    if (rc == ERR_DISK_FULL)
+        snapshot_inbox_sweep(task, store->inbox, true);
+    return rc;
+}
+
+static int accept_files(struct task *task, struct receiving *r, struct rpc_stream *stream,
+                        const struct rpc_in *offer, struct err *err)
+{
+    struct store *store = r->in.store;
+    struct buf answer = {0};
+    uint64_t kept_bytes = 0;
+    int rc = read_offer(store, r, offer, err);
+    if (rc)
+        return rc;
+    r->in.group = r->route->config.group_id;
+    rc = snapshot_claim_acquire(task, store->inbox, r->in.group, &r->message, &r->in.claim, err);
+    if (!rc)
+        rc = tablets_in_resume(task, &r->in, buf_reader_of(offer->payload, offer->payload_len),
+                               &answer, &kept_bytes, err);
+    r->bytes -= kept_bytes < r->bytes ? kept_bytes : r->bytes;
+    if (!rc)
+        rc = make_room(task, store, r, err);
+    if (!rc)
+        rc = send_payload(task, stream, &answer, err);
+    buf_done(&answer);
+    return rc;
+}
+
+/* Serves the exchange that follows an opening of RESUMABLE_VERSION. If the sender adopts another
+ * transfer, this returns when that has ended, and r->route stays NULL. */
+static int negotiate(struct task *task, struct receiving *r, const struct rpc_in *in,
+                     struct rpc_stream *stream, struct err *err)
+{
+    struct store *store = r->in.store;
+    struct buf_reader msg = buf_reader_of(in->msg + 1, in->msg_len - 1);
+    uint32_t id = buf_take_le32(&msg);
+    raft_term term = buf_take_le64(&msg);
+    struct buf running = {0};
+    struct rpc_in got;
+    if (msg.bad)
+        return refuse(err);
+    if (!store_find(store, id))
+        return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
+    snapshot_inbox_get_running(store->inbox, id, term, &running);
+    int rc = send_payload(task, stream, &running, err);
+    buf_done(&running);
+    if (!rc)
+        rc = receive_element(task, stream, &got, err);
+    if (rc || got.msg[0] != NO_OFFER)
+        return rc ? rc : accept_files(task, r, stream, &got, err);
+    rc = decode_message(got.payload, got.payload_len, &r->message, err);
+    return rc ? rc : snapshot_inbox_adopt(task, store->inbox, id, &r->message, err);
+}
+
+/* Raft ignores the message of a deposed leader, so it gets that of the leader that has adopted the
+ * transfer. `install` checks that it describes the received checkpoint. */
+static int follow_adoption(struct receiving *r, struct err *err)
+{
+    struct buf adoption = {0};
+    struct raft_message message = {0};
+    if (r->in.claim)
+        snapshot_claim_get_adoption(r->in.claim, &adoption);
+    int rc = adoption.len ? decode_message(adoption.data, adoption.len, &message, err) : 0;
+    if (!rc && adoption.len) {
+        raft_message_clear(&r->message);
+        r->message = message;
+    } else {
+        raft_message_clear(&message);
+    }
+    buf_done(&adoption);
     return rc;
 }
 
@@ -352,6 +545,22 @@ static void run_install(struct task *task, void *arg)
     group_spawned_end(group);
 }
 
+static int receive_and_install(struct task *task, struct receiving *r, struct rpc_stream *stream,
+                               struct err *err)
+{
+    struct store *store = r->in.store;
+    atomic_fetch_add(&store->incoming_bytes, r->bytes);
+    int rc = tablets_in_receive(task, &r->in, stream, err);
+    atomic_fetch_sub(&store->incoming_bytes, r->bytes);
+    if (!rc)
+        rc = follow_adoption(r, err);
+    if (rc)
+        return rc;
+    core_call(task, task_core(task)->runtime->cores[r->route->core], TASK_BACKGROUND, run_install,
+              r);
+    return r->rc;
+}
+
 int group_on_snapshot(struct task *task, void *ctx, const struct rpc_in *in,
                       struct rpc_stream *stream, struct err *err)
 {
@@ -360,23 +569,19 @@ int group_on_snapshot(struct task *task, void *ctx, const struct rpc_in *in,
     struct store *store = atomic_load(&port->store);
     if (!store)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
-    tablets_in_init(&r.in, store->lsm, &store->stopping);
-    int rc = read_opening(store, &r, in, err);
-    if (!rc)
-        rc = group_make_room(task, store, r.route, &r.message, r.bytes, err);
-    if (!rc) {
-        atomic_fetch_add(&store->incoming_bytes, r.bytes);
-        rc = tablets_in_receive(task, &r.in, stream, err);
-        atomic_fetch_sub(&store->incoming_bytes, r.bytes);
-    }
+    tablets_in_init(&r.in, store);
+    bool is_resumable = in->msg_len && in->msg[0] == RESUMABLE_VERSION;
+    int rc = is_resumable ? negotiate(task, &r, in, stream, err) : read_offer(store, &r, in, err);
+    if (!rc && !is_resumable)
+        rc = make_room(task, store, &r, err);
+    if (!rc && r.route)
+        rc = receive_and_install(task, &r, stream, err);
     if (rc == ERR_DISK_FULL)
         atomic_store(&store->wants_room, true);
-    if (!rc) {
-        core_call(task, task_core(task)->runtime->cores[r.route->core], TASK_BACKGROUND,
-                  run_install, &r);
-        rc = r.rc;
-    }
+    struct snapshot_claim *claim = r.in.claim;
     tablets_in_done(task, &r.in, r.taken);
+    if (claim)
+        snapshot_claim_release(task, claim, r.taken && !rc, rc && rc != ERR_DISK_FULL);
     raft_message_clear(&r.message);
     return rc;
 }

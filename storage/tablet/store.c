@@ -10,6 +10,7 @@
 #include "storage/tablet/group_digest.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/place.h"
+#include "storage/tablet/snapshot_inbox.h"
 
 enum { PINS_MAX = 32, TURN_NS = 1000000 };
 enum { QUIET_TURNS = 2, QUIET_SHARE = 4096 }; /* of log_bytes_max, in a turn of upkeep */
@@ -105,6 +106,7 @@ static struct store *create_store(struct env *env, struct store_dir *dir,
     memcpy(store->cluster_id, dir->identity.cluster_id, sizeof store->cluster_id);
     wait_queue_init(&store->roster_news);
     mutex_init(&store->adopting);
+    store->inbox = snapshot_inbox_create(store);
     store->boot_us = store_now_us(store);
     if (!store->config.max_clock_offset_us)
         store->config.max_clock_offset_us = STORE_CLOCK_OFFSET_US;
@@ -212,6 +214,7 @@ static void run_upkeep(struct task *task, void *arg)
     struct err err;
     while (!task_sleep(task, STORE_UPKEEP_MS * UINT64_C(1000000), &err)) {
         mend_tablets(task, store);
+        snapshot_inbox_sweep(task, store->inbox, store_disk_is_full(store));
         shrink_quiet_log(store, &watch);
         shrink_log_for_room(store, &watch);
         struct wal_pin pins[PINS_MAX];
@@ -357,6 +360,7 @@ void store_close(struct task *task, struct store *store)
         core_call(task, store->cores[i].core, TASK_CONSENSUS, settle_core, &store->cores[i]);
         store_core_done(&store->cores[i]);
     }
+    snapshot_inbox_destroy(store->inbox);
     hlc_done(&store->hlc);
     store_dir_close(task, store->dir);
     buf_done(&store->roster_bytes);

@@ -86,6 +86,7 @@ enum store_bug {
     STORE_BUG_MEND_SHORT = 128,  /* a tablet is mended with all files of the copy but one */
     STORE_BUG_FINALIZE_UNASKED = 256, /* a node that is down is taken for upgraded */
     STORE_BUG_ADOPTS_UNFLUSHED = 512, /* a tablet adopts only what happens to be in files */
+    STORE_BUG_KEPT_FILE_OMITTED = 1024, /* a resumed snapshot is installed without a kept file */
 };
 uint32_t store_bugs(const struct store *store);
 

@@ -160,6 +160,8 @@ struct store {
     _Atomic uint64_t cut_off_ms;      /* without one; in turns, so a pause here adds nothing */
     _Atomic uint64_t copy_rate;       /* bytes a second */
     _Atomic mono_ns copies_sent_at;   /* at that rate, all that was given to streams so far */
+    _Atomic mono_ns copies_received_at; /* The same for what the streams have delivered. */
+    struct snapshot_inbox *inbox;
     _Atomic bool stopping;
     _Atomic bool failed;
     _Atomic bool disk_full;

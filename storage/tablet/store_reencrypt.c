@@ -8,6 +8,7 @@
 #include "base/crypto/keyring.h"
 #include "storage/lsm/lsm_reencrypt.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/snapshot_inbox.h"
 
 enum { PATH_BYTES = 600, POLL_INTERVAL_NS = 500000000, REPAIR_POLLS_MAX = 60 };
 
@@ -90,6 +91,7 @@ int store_reencrypt(struct task *task, struct store *store, uint32_t key_number,
         return err->code;
     for (uint32_t failures = 0;; err_clear(&r.failure)) {
         struct store_file_keys keys;
+        snapshot_inbox_sweep(task, store->inbox, true); /* Kept files are not re-encrypted. */
         store_visit_tablets(task, store, reencrypt_tablet, &r);
         lsm_reencrypt_finish(task, store->lsm);
         if (r.failure.code &&

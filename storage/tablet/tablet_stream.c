@@ -3,12 +3,16 @@
 
 #include <stdlib.h>
 
+#include "base/hashmap.h"
 #include "base/mem.h"
 #include "storage/kv_schema.h"
+#include "storage/lsm/lsm_kept.h"
+#include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/store_int.h"
 
 enum { PIECE_BYTES = 256 << 10, SLEEP_NS_MAX = 100000000 };
-enum { PART_STATE = 1, PART_TABLET, PART_FILE, PART_DATA, PART_CLOSE, PART_END };
+enum { PART_STATE = 1, PART_TABLET, PART_FILE, PART_DATA, PART_CLOSE, PART_END, PART_KEPT };
+enum { LISTED_FILE_BYTES = 16 };
 
 /* ---- sending ---- */
 
@@ -25,6 +29,17 @@ void tablet_unpin(struct sent_tablet *tablet)
 {
     lsm_snapshot_release(tablet->files);
     buf_done(&tablet->schema);
+}
+
+size_t tablet_list_files(const struct sent_tablet *tablet, struct buf *list)
+{
+    size_t n_files;
+    const struct manifest_file *files = lsm_snapshot_files(tablet->files, &n_files);
+    for (size_t i = 0; i < n_files; i++) {
+        buf_put_le64(list, files[i].uid);
+        buf_put_le64(list, files[i].size_bytes);
+    }
+    return n_files;
 }
 
 static int send_part(struct task *task, struct rpc_stream *stream, uint8_t kind,
@@ -51,15 +66,16 @@ int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct
     return rc;
 }
 
-/* Enforces the copy rate limit, which all streams of the store share. Reserves the next time slot
- * for sending `bytes` bytes, and sleeps until that slot begins. */
-static int throttle(struct task *task, struct store *store, size_t bytes, struct err *err)
+/* Enforces the copy rate limit, which all streams of the store in one direction share through
+ * `booked_until`. Reserves the next time slot for `bytes` bytes, and sleeps until it begins. */
+static int throttle(struct task *task, struct store *store, _Atomic mono_ns *booked_until,
+                    size_t bytes, struct err *err)
 {
     uint64_t rate = atomic_load(&store->copy_rate);
-    mono_ns now = env_mono_ns(task->env), booked = atomic_load(&store->copies_sent_at), start;
+    mono_ns now = env_mono_ns(task->env), booked = atomic_load(booked_until), start;
     do
         start = rate && booked > now ? booked : now;
-    while (rate && !atomic_compare_exchange_weak(&store->copies_sent_at, &booked,
+    while (rate && !atomic_compare_exchange_weak(booked_until, &booked,
                                                  start + bytes * UINT64_C(1000000000) / rate));
     while (!atomic_load(&store->stopping)) {
         now = env_mono_ns(task->env);
@@ -71,26 +87,35 @@ static int throttle(struct task *task, struct store *store, size_t bytes, struct
     return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
 }
 
+static int send_file_head(struct task *task, struct rpc_stream *stream, uint8_t kind,
+                          const struct manifest_file *file, struct err *err)
+{
+    struct buf msg = {0};
+    buf_put_le64(&msg, file->run);
+    if (file->stamped)
+        buf_put_le64(&msg, file->max_ts);
+    int rc = send_part(task, stream, kind, &msg, NULL, 0, err);
+    buf_done(&msg);
+    return rc;
+}
+
 static int send_file(struct task *task, struct rpc_stream *stream, struct store *store,
                      struct lsm_snapshot *files, const struct manifest_file *file, struct err *err)
 {
     int rc = lsm_file_verify(task, files, file->number, err);
     if (rc)
         return rc;
-    struct buf msg = {0};
-    buf_put_le64(&msg, file->run);
-    if (file->stamped)
-        buf_put_le64(&msg, file->max_ts);
-    rc = send_part(task, stream, PART_FILE, &msg, NULL, 0, err);
-    buf_done(&msg);
+    rc = send_file_head(task, stream, PART_FILE, file, err);
     uint8_t *piece = mem_alloc(PIECE_BYTES);
     size_t got = 1;
     for (uint64_t at = 0; !rc && got; at += got) {
         rc = lsm_file_read(task, files, file->number, at, piece, PIECE_BYTES, &got, err);
         if (!rc)
-            rc = throttle(task, store, got, err);
+            rc = throttle(task, store, &store->copies_sent_at, got, err);
         if (!rc && got)
             rc = send_part(task, stream, PART_DATA, NULL, piece, got, err);
+        if (!rc)
+            snapshot_count(store, SNAPSHOT_SENT, got);
     }
     free(piece);
     return rc ? rc : send_part(task, stream, PART_CLOSE, NULL, NULL, 0, err);
@@ -110,7 +135,9 @@ int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_
     int rc = send_part(task, stream, PART_TABLET, &msg, NULL, 0, err);
     buf_done(&msg);
     for (size_t i = 0; i < n_files && !rc; i++)
-        rc = send_file(task, stream, store, tablet->files, &files[i], err);
+        rc = tablet->is_kept && tablet->is_kept[i]
+                 ? send_file_head(task, stream, PART_KEPT, &files[i], err)
+                 : send_file(task, stream, store, tablet->files, &files[i], err);
     return rc;
 }
 
@@ -126,9 +153,9 @@ static int fail_malformed(struct err *err)
     return err_set(err, ERR_DATA_CORRUPTED, "malformed snapshot");
 }
 
-void tablets_in_init(struct tablets_in *in, struct lsm_node *node, const _Atomic bool *stopping)
+void tablets_in_init(struct tablets_in *in, struct store *store)
 {
-    *in = (struct tablets_in){.node = node, .stopping = stopping};
+    *in = (struct tablets_in){.store = store};
     arena_init(&in->arena, NULL);
 }
 
@@ -136,6 +163,53 @@ void tablets_in_expect(struct tablets_in *in, uint32_t n_tablets)
 {
     in->cap_tablets = n_tablets;
     in->tablets = arena_array(&in->arena, struct received_tablet, n_tablets + 1);
+}
+
+/* Marks the listed files that the group has kept, and deletes its other kept files. */
+static int find_kept(struct task *task, struct tablets_in *in, const struct intmap *by_uid,
+                     struct err *err)
+{
+    struct lsm_kept_name *names = NULL;
+    size_t n = 0;
+    int rc = lsm_kept_list(task, in->store->lsm, &names, &n, err);
+    for (size_t i = 0; i < n && !rc; i++) {
+        if (names[i].group != in->group)
+            continue;
+        struct listed_file *listed = intmap_get(by_uid, names[i].uid);
+        if (listed)
+            listed->was_kept = true;
+        else
+            rc = lsm_kept_remove(task, in->store->lsm, names[i], err);
+    }
+    free(names);
+    return rc;
+}
+
+int tablets_in_resume(struct task *task, struct tablets_in *in, struct buf_reader list,
+                      struct buf *answer, uint64_t *kept_bytes, struct err *err)
+{
+    if (buf_reader_left(&list) % LISTED_FILE_BYTES)
+        return fail_malformed(err);
+    struct intmap by_uid;
+    intmap_init(&by_uid);
+    in->n_listed = buf_reader_left(&list) / LISTED_FILE_BYTES;
+    in->listed = arena_array(&in->arena, struct listed_file, in->n_listed + 1);
+    for (struct listed_file *f = in->listed; f < in->listed + in->n_listed; f++) {
+        task_tick(task, 1);
+        f->uid = buf_take_le64(&list);
+        f->size_bytes = buf_take_le64(&list);
+        f->is_repeated = !f->uid || intmap_get(&by_uid, f->uid);
+        if (!f->is_repeated)
+            intmap_put(&by_uid, f->uid, f);
+    }
+    int rc = in->claim ? find_kept(task, in, &by_uid, err) : 0;
+    intmap_done(&by_uid);
+    *kept_bytes = 0;
+    for (size_t i = 0; i < in->n_listed; i++) {
+        buf_put_u8(answer, in->listed[i].was_kept);
+        *kept_bytes += in->listed[i].was_kept ? in->listed[i].size_bytes : 0;
+    }
+    return rc;
 }
 
 static int read_tablet(struct tablets_in *in, struct buf_reader *msg, struct err *err)
@@ -163,10 +237,25 @@ static int read_tablet(struct tablets_in *in, struct buf_reader *msg, struct err
     return 0;
 }
 
-static int close_file(struct task *task, struct tablets_in *in, struct err *err)
+/* Returns the tablet that the next file belongs to, or NULL if no further file is expected. */
+static struct received_tablet *find_open_tablet(const struct tablets_in *in)
 {
     struct received_tablet *tablet = in->n_tablets ? &in->tablets[in->n_tablets - 1] : NULL;
-    if (!in->incoming || !tablet || tablet->n_files == tablet->cap_files)
+    bool is_listed = !in->listed || in->n_arrived < in->n_listed;
+    return tablet && tablet->n_files < tablet->cap_files && is_listed ? tablet : NULL;
+}
+
+static void set_run(struct manifest_file *file, uint64_t run, hlc_time stamp)
+{
+    file->run = run;
+    if (stamp)
+        manifest_file_stamp(file, stamp);
+}
+
+static int close_file(struct task *task, struct tablets_in *in, struct err *err)
+{
+    struct received_tablet *tablet = find_open_tablet(in);
+    if (!in->incoming || !tablet)
         return fail_malformed(err);
     struct lsm_incoming *incoming = in->incoming;
     in->incoming = NULL;
@@ -174,37 +263,107 @@ static int close_file(struct task *task, struct tablets_in *in, struct err *err)
     int rc = lsm_incoming_finish(task, incoming, &in->arena, file, err);
     if (rc)
         return rc;
-    file->run = in->run;
-    if (in->stamp)
-        manifest_file_stamp(file, in->stamp);
+    set_run(file, in->run, in->stamp);
     tablet->n_files++;
+    if (!in->listed)
+        return 0;
+    struct listed_file *listed = &in->listed[in->n_arrived++];
+    if (listed->was_kept || listed->uid != file->uid || listed->size_bytes != file->size_bytes)
+        return fail_malformed(err);
+    listed->file = file;
+    return in->claim && !listed->is_repeated
+               ? lsm_kept_add(task, in->store->lsm, in->group, file, err)
+               : 0;
+}
+
+/* The file is verified only after the last element, so that an attempt which breaks early does not
+ * spend its time on that. Until then it has a number that no file has. */
+static int note_kept_file(struct tablets_in *in, struct err *err)
+{
+    struct received_tablet *tablet = find_open_tablet(in);
+    if (!tablet || !in->listed || !in->listed[in->n_arrived].was_kept)
+        return fail_malformed(err);
+    struct manifest_file *file = &tablet->files[tablet->n_files++];
+    file->number = manifest_file_number(lsm_node_manifest(in->store->lsm));
+    set_run(file, in->run, in->stamp);
+    in->listed[in->n_arrived++].file = file;
     return 0;
+}
+
+/* A corrupt kept file is deleted, so the next attempt sends it. */
+static int verify_kept_file(struct task *task, struct tablets_in *in,
+                            const struct listed_file *listed, struct err *err)
+{
+    struct lsm_kept_name name = {in->group, listed->uid};
+    struct manifest_file *file = listed->file;
+    uint64_t run = file->run;
+    hlc_time stamp = file->stamped ? file->max_ts : 0;
+    struct err unremoved; /* The next attempt would try again. */
+    int rc = lsm_kept_verify(task, in->store->lsm, name, listed->size_bytes, &in->arena, file, err);
+    if (lsm_is_unreadable(rc) || rc == ERR_CONFIG_FILE_ERROR)
+        (void)!lsm_kept_remove(task, in->store->lsm, name, &unremoved);
+    set_run(file, run, stamp);
+    return rc ? rc : snapshot_claim_renew(in->claim, err);
+}
+
+/* Turns the kept files into ordinary ones, which a manifest edit may name. */
+static int take_kept_files(struct task *task, struct tablets_in *in, struct err *err)
+{
+    const struct listed_file *end = in->listed + in->n_listed;
+    uint64_t reused_bytes = 0;
+    int rc = 0;
+    for (const struct listed_file *f = in->listed; f < end && !rc; f++) {
+        rc = f->was_kept ? verify_kept_file(task, in, f, err) : 0;
+        reused_bytes += f->was_kept ? f->size_bytes : 0;
+    }
+    for (const struct listed_file *f = in->listed; f < end && !rc; f++)
+        rc = f->is_repeated ? 0 : lsm_kept_take(task, in->store->lsm, in->group, f->file, err);
+    if (!rc)
+        rc = lsm_kept_sync(task, in->store->lsm, err);
+    if (!rc)
+        snapshot_count(in->store, SNAPSHOT_REUSED, reused_bytes);
+    if (!rc && reused_bytes && store_has_bug(in->store, STORE_BUG_KEPT_FILE_OMITTED))
+        in->tablets[0].n_files = 0;
+    return rc;
+}
+
+static int write_piece(struct task *task, struct tablets_in *in, const struct rpc_in *part,
+                       struct err *err)
+{
+    struct store *store = in->store;
+    if (!in->incoming)
+        return fail_malformed(err);
+    snapshot_count(store, SNAPSHOT_RECEIVED, part->payload_len);
+    int rc = throttle(task, store, &store->copies_received_at, part->payload_len, err);
+    return rc ? rc : lsm_incoming_write(task, in->incoming, part->payload, part->payload_len, err);
 }
 
 static int read_part(struct task *task, struct tablets_in *in, const struct rpc_in *part,
                      struct err *err)
 {
     struct buf_reader msg = buf_reader_of(part->msg, part->msg_len);
-    switch (buf_take_u8(&msg)) {
+    uint8_t kind = buf_take_u8(&msg);
+    switch (kind) {
     case PART_STATE:
         buf_put(&in->state, part->payload, part->payload_len);
         return 0;
     case PART_TABLET:
         return in->incoming ? fail_malformed(err) : read_tablet(in, &msg, err);
     case PART_FILE:
+    case PART_KEPT:
         in->run = buf_take_le64(&msg);
         in->stamp = buf_reader_left(&msg) ? buf_take_le64(&msg) : 0;
         if (in->incoming || msg.bad)
             return fail_malformed(err);
-        return lsm_incoming_open(task, in->node, &in->incoming, err);
+        return kind == PART_KEPT ? note_kept_file(in, err)
+                                 : lsm_incoming_open(task, in->store->lsm, &in->incoming, err);
     case PART_DATA:
-        if (!in->incoming)
-            return fail_malformed(err);
-        return lsm_incoming_write(task, in->incoming, part->payload, part->payload_len, err);
+        return write_piece(task, in, part, err);
     case PART_CLOSE:
         return close_file(task, in, err);
     case PART_END:
-        in->ended = !in->incoming && in->n_tablets == in->cap_tablets;
+        in->ended =
+            !in->incoming && in->n_tablets == in->cap_tablets && in->n_arrived == in->n_listed;
         return in->ended ? 0 : fail_malformed(err);
     default:
         return fail_malformed(err);
@@ -223,10 +382,12 @@ int tablets_in_receive(struct task *task, struct tablets_in *in, struct rpc_stre
             rc = fail_malformed(err);
         if (!rc)
             rc = read_part(task, in, &part, err);
-        if (!rc && atomic_load(in->stopping))
+        if (!rc && in->claim)
+            rc = snapshot_claim_renew(in->claim, err);
+        if (!rc && atomic_load(&in->store->stopping))
             rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
     }
-    return rc;
+    return rc || !in->claim ? rc : take_kept_files(task, in, err);
 }
 
 void tablets_in_done(struct task *task, struct tablets_in *in, bool taken)
@@ -234,7 +395,7 @@ void tablets_in_done(struct task *task, struct tablets_in *in, bool taken)
     if (in->incoming)
         lsm_incoming_abort(task, in->incoming);
     for (uint32_t i = 0; i < in->n_tablets && !taken; i++)
-        lsm_files_discard(task, in->node, in->tablets[i].files, in->tablets[i].n_files);
+        lsm_files_discard(task, in->store->lsm, in->tablets[i].files, in->tablets[i].n_files);
     buf_done(&in->state);
     arena_done(&in->arena);
 }

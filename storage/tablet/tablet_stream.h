@@ -5,11 +5,16 @@
  *       STATE  -                     payload: a piece of the checkpoint (Raft snapshots only)
  *       TABLET u64 storage | u16 shard | u64 flushed | u32 files | sized schema (kv_schema_encode)
  *       FILE   u64 run [| u64 stamp] starts a file of the last TABLET
+ *       KEPT   u64 run [| u64 stamp] stands for a whole file that the receiver has kept
  *       DATA   -                     payload: the next bytes of the file
  *       CLOSE  -                     ends the file
  *       END    -                     ends the stream
  *
  * `stamp` is the commit timestamp of an ingested file (lsm_ingest.h) and needs cluster version 9.
+ * KEPT needs cluster version 11, and follows this exchange before the stream's first element:
+ *
+ *     file list    for each file of the stream, in order: u64 uid | u64 size
+ *     its answer   for each file: u8, which is 1 if the receiver has kept the file
  *
  * The sender reads each file completely and verifies its checksums before sending it, so corruption
  * does not propagate. The receiver verifies the file again after writing it to disk.
@@ -23,6 +28,7 @@
 #include "base/rpc/rpc.h"
 #include "storage/lsm/lsm.h"
 
+struct snapshot_claim;
 struct store;
 
 struct sent_tablet {
@@ -30,12 +36,15 @@ struct sent_tablet {
     uint64_t flushed;
     struct buf schema;
     struct lsm_snapshot *files;
+    const uint8_t *is_kept; /* The receiver's answer for these files, or NULL. */
 };
 
 /* Pins the tablet's current files for sending. All log entries up to the index `flushed` must
  * already be in these files. Does not yield. Release the files with tablet_unpin. */
 void tablet_pin(struct lsm *lsm, uint64_t flushed, struct sent_tablet *out);
 void tablet_unpin(struct sent_tablet *tablet);
+/* Appends the tablet's files to a file list, and returns their number. */
+size_t tablet_list_files(const struct sent_tablet *tablet, struct buf *list);
 /* Sends the encoded checkpoint of a Raft snapshot as STATE elements. */
 int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct buf *state,
                       struct err *err) MUST_CHECK;
@@ -54,9 +63,21 @@ struct received_tablet {
     uint32_t n_files, cap_files;
 };
 
+/* An item of the file list. */
+struct listed_file {
+    uint64_t uid, size_bytes;
+    bool is_repeated;           /* An earlier item is the same file, so this one is never kept. */
+    bool was_kept;              /* An earlier transfer has delivered it. */
+    struct manifest_file *file; /* Its place among the received files, once it has arrived. */
+};
+
 struct tablets_in {
-    struct lsm_node *node;
-    const _Atomic bool *stopping;
+    struct store *store;
+    /* These are set if the transfer is resumable. `claim` may be NULL even then. */
+    struct snapshot_claim *claim;
+    uint32_t group;
+    struct listed_file *listed;
+    size_t n_listed, n_arrived;
     struct arena arena;
     struct buf state;
     struct received_tablet *tablets;
@@ -69,14 +90,19 @@ struct tablets_in {
     bool ended;
 };
 
-void tablets_in_init(struct tablets_in *in, struct lsm_node *node, const _Atomic bool *stopping);
+void tablets_in_init(struct tablets_in *in, struct store *store);
 /* Sets the number of tablets that the stream must contain. */
 void tablets_in_expect(struct tablets_in *in, uint32_t n_tablets);
+/* Makes the transfer resumable, after in->claim and in->group have been set. Deletes the group's
+ * kept files that are not in the file list, appends the answer to it, and sets *kept_bytes to the
+ * size of the remaining ones. */
+int tablets_in_resume(struct task *task, struct tablets_in *in, struct buf_reader list,
+                      struct buf *answer, uint64_t *kept_bytes, struct err *err) MUST_CHECK;
 /* Receives stream elements up to END. On success, all received files are durable and verified. */
 int tablets_in_receive(struct task *task, struct tablets_in *in, struct rpc_stream *stream,
                        struct err *err) MUST_CHECK;
 /* Frees the receiver. Pass taken = true if tablets now own the received files. Otherwise the files
- * are deleted. */
+ * are deleted, except for those that are still kept files. */
 void tablets_in_done(struct task *task, struct tablets_in *in, bool taken);
 
 #endif

@@ -165,11 +165,17 @@ static const struct {
     const char *name;
     void (*run)(struct world *world);
     uint64_t log_pending_bytes_max;
+    bool resumes; /* It needs one group, and the cluster version at which transfers resume. */
 } scenes[] = {
-    {"stuck log", stall_log, 0},
-    {"clock off", skew_clock, 0},
-    {"busy log", crowd_log, 4096},
-    {"no power", lose_power, 0},
+    {"stuck log", stall_log, 0, false},
+    {"clock off", skew_clock, 0, false},
+    {"busy log", crowd_log, 4096, false},
+    {"no power", lose_power, 0, false},
+    {"transfer reset", resume_after_reset, 0, true},
+    {"receiver restarts", resume_after_restart, 0, true},
+    {"kept file corrupt", resume_with_corrupt_file, 0, true},
+    {"sender deposed", resume_under_new_leader, 0, true},
+    {"transfer abandoned", resume_never, 0, true},
 };
 
 const char *store_scene_name(uint32_t scene)
@@ -177,14 +183,25 @@ const char *store_scene_name(uint32_t scene)
     return scene < sizeof scenes / sizeof *scenes ? scenes[scene].name : NULL;
 }
 
-void store_scene_run(uint32_t scene, uint64_t seed, bool verbose, struct store_sim_result *result)
+void store_scene_run(uint32_t scene, uint64_t seed, uint32_t bugs, bool verbose,
+                     struct store_sim_result *result)
 {
     struct world *world = world_create(seed, verbose, result);
     world->n_nodes = 3;
     world->bootstrap = false;
     world->no_transfers = true;
     world->settings.log_pending_bytes_max = scenes[scene].log_pending_bytes_max;
+    world->bugs = bugs;
+    if (scenes[scene].resumes) {
+        world->n_groups = 1;
+        world->level = RPC_LEVEL;
+    }
     world_start(world);
+    if (scenes[scene].resumes) { /* With a short log, a follower soon needs a snapshot. */
+        world->settings.log_segment_bytes = 256 << 10;
+        world->settings.log_bytes_max = 512 << 10;
+        world->settings.log_retain_bytes = 8 << 10;
+    }
     sim_net_delay(world->sim, 50 * SIM_US, 300 * SIM_US);
     sim_run_for(world->sim, 2 * SIM_SECOND);
     scenes[scene].run(world);

@@ -148,7 +148,7 @@ static void run_client(struct task *task, void *arg)
     struct err err;
     while (goes_on(client)) {
         struct group *group = store_group(node->store, client->group);
-        if (!group || !group_is_leader(group)) {
+        if (!group || !group_is_leader(group) || node->world->is_idle) {
             if (task_sleep(task, (1 + prng_below(&client->prng, 30)) * SIM_MS, &err))
                 break;
             continue;
@@ -205,6 +205,7 @@ static void set_identity(struct store_identity *id, void *arg)
     id->n_nodes = node->world->n_nodes;
     id->n_data_groups = node->world->n_groups - 1;
     id->complete = true;
+    id->level = node->world->level;
     for (uint32_t i = 0; i < id->n_nodes; i++)
         id->nodes[i].id = i + 1;
 }

@@ -83,7 +83,8 @@ void world_note_loaded(struct store_machine_watch *watch, const struct group *gr
     raft_index index = group_applied(group);
     world->result->snapshots += again;
     world->result->checkpoints += !again && index > 0;
-    if (again && world->phase == WORLD_LOAD && prng_chance(sim_prng(world->sim), 0.3)) {
+    if (again && world->phase == WORLD_LOAD && !world->is_idle &&
+        prng_chance(sim_prng(world->sim), 0.3)) {
         world->result->resets_cut++;
         world_crash_now(world, node->i);
     }

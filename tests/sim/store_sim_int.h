@@ -63,6 +63,8 @@ struct world {
     uint64_t crashed_at;
     uint32_t injured; /* the node a scene is about */
     bool no_transfers; /* clients do not move leaderships */
+    bool is_idle;      /* Clients pause, and nodes do not crash after a snapshot. */
+    uint32_t level;    /* The cluster version, unless the nodes form their cluster themselves. */
     bool flipped;
     bool bootstrap; /* the nodes form their cluster themselves */
     bool formed;
@@ -90,6 +92,13 @@ void world_note_loaded(struct store_machine_watch *watch, const struct group *gr
 void world_verify_node(struct task *task, struct world_node *node);
 /* All up replicas of every group at one index? */
 bool world_has_converged(struct sim *sim, void *arg);
+
+/* The scenes of store_resume.c. */
+void resume_after_reset(struct world *world);
+void resume_after_restart(struct world *world);
+void resume_with_corrupt_file(struct world *world);
+void resume_under_new_leader(struct world *world);
+void resume_never(struct world *world);
 
 /* store_sim_nemesis.c */
 void world_injure(struct world *world);

@@ -33,7 +33,7 @@ static void run_apart(int scene, uint64_t seed, uint32_t bug, bool verbose,
     if (pid == 0) {
         close(fds[0]);
         if (scene >= 0)
-            store_scene_run((uint32_t)scene, seed, verbose, result);
+            store_scene_run((uint32_t)scene, seed, bug, verbose, result);
         else
             store_sim_run(seed, bug, verbose, result);
         if (write(fds[1], result, sizeof *result) != sizeof *result)
@@ -74,13 +74,13 @@ static void add_up(struct store_sim_result *sum, const struct store_sim_result *
     sum->versions_checked += one->versions_checked;
 }
 
-static int run_scenes(uint64_t seeds, bool verbose)
+static int run_scenes(uint64_t seeds, uint32_t bug, bool verbose)
 {
     int passed = 0, failed = 0;
     for (uint32_t scene = 0; store_scene_name(scene); scene++) {
         for (uint64_t seed = 1; seed <= seeds; seed++) {
             struct store_sim_result one;
-            run_apart(scene, seed, 0, verbose, &one);
+            run_apart(scene, seed, bug, verbose, &one);
             one.ok ? passed++ : failed++;
             if (!one.ok)
                 printf("%s, seed %llu: %s\n", store_scene_name(scene), (unsigned long long)seed,
@@ -88,7 +88,7 @@ static int run_scenes(uint64_t seeds, bool verbose)
         }
     }
     printf("%d passed, %d failed\n", passed, failed);
-    return failed != 0;
+    return bug != 0 ? failed == 0 : failed != 0;
 }
 
 static int run_seeds(uint64_t from, uint64_t to, uint32_t bug, bool verbose)
@@ -199,6 +199,6 @@ int main(int argc, char **argv)
     if (failover)
         return measure_failover(failover, false) | measure_failover(failover, true);
     if (scenes)
-        return run_scenes(scenes, verbose);
+        return run_scenes(scenes, bug, verbose);
     return hunt ? hunt_all(hunt) : run_seeds(from, to, bug, verbose);
 }
