@@ -4,7 +4,11 @@
  * One transaction copies the rows in rounds, into a physical table that it has created. The first
  * round copies the rows as of its timestamp. Each later round copies what was committed since the
  * previous round. A round takes no locks and ignores table locks. To complete the copy, the caller
- * locks the table and runs one more round.
+ * locks the table, runs one more round, and calls kv_copy_finish.
+ *
+ * From KV_LEVEL_SCALE_OUT on, the copy keeps the row versions that snapshots may need, with their
+ * commit timestamps. It has no state in the memory of any leader before kv_copy_finish, so it
+ * survives changes of leader. Below that level, it copies only the newest versions.
  *
  * Invariants:
  * 1. After a round at timestamp ts, `to` has exactly the rows that `from` had at ts.
@@ -38,8 +42,17 @@ struct kv_copy {
     void *arg;
     /* The timestamp up to which rows have been copied, or 0 before the first copy round. */
     hlc_time known;
+    /* The oldest snapshot for which the target has all versions, and what the target is to older
+     * ones (an enum txn_made). Both start as 0. */
+    hlc_time complete_from;
+    uint8_t made;
 };
 
+/* Acts as kv_storage_create for the target of a copy. A table comes before its indexes. */
+int kv_copy_create_target(struct task *task, struct kv_txn *txn, struct kv_schema *schema,
+                          struct arena *arena, struct err *err) MUST_CHECK;
+/* Returns whether `txn` has created the table as a copy that keeps row versions. */
+bool kv_copy_has_versions(const struct kv_txn *txn, storage_id storage);
 /* Returns false if `txn` may have written to the table of `from`. A copy would miss those
  * uncommitted writes. */
 bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from);
@@ -48,9 +61,16 @@ bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from)
  *
  * Fails with snapshot_too_old (72000) if the versions since the last round were garbage collected,
  * with object_not_in_prerequisite_state (55000) if `from` has no tablets, and with
- * serialization_failure (40001) if a leader changed.
+ * serialization_failure (40001) if the target was lost.
  */
 int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, hlc_time ts,
                   struct err *err) MUST_CHECK;
+/* Follows the last round. The commit of `txn` then creates the target. */
+int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *copy,
+                   struct err *err) MUST_CHECK;
+/* Sets *is_lost if `txn` has only row locks in the system group, and they were lost in a change of
+ * leader. The transaction then forgets them, and the caller must acquire all of them again. */
+int kv_copy_forget_lost_locks(struct task *task, struct kv_txn *txn, bool *is_lost,
+                              struct err *err) MUST_CHECK;
 
 #endif

@@ -122,6 +122,7 @@ list_simulations() {
     simulation kv_stack kv_stack --seeds 1..10
     simulation cluster cluster --seeds 1..20
     simulation cluster_everything cluster --seeds 1..10 --everything
+    simulation cluster_resharding cluster --seeds 1..2 --changes tablets
     simulation cluster_big cluster --seeds 1..3 --big --everything
     simulation cluster_stop_fetching cluster --seeds 852..852 --everything --ms 3000
     simulation cluster_slow_disk cluster --seeds 1..2 --slow-disk --calm --ms 200

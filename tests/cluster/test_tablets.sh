@@ -51,6 +51,28 @@ exec 3>&-
 wait $alter
 check 'what others did meanwhile' "0 6 $items" "$? $(tablets_of item) $(digest item)"
 
+# Resharding survives the loss of every leader that is not on its own node. An open transaction keeps
+# it from finishing meanwhile. Its node does not lead the table's first tablet.
+own=$(($(leader_of item) % 3 + 1)) G=$(node_url $own)
+sql "$G" <"$DIR/user" >"$DIR/user.out" &
+exec 3>"$DIR/user"
+echo "BEGIN; LOCK item IN ACCESS SHARE MODE; SELECT 'locked';" >&3
+eventually grep -q locked "$DIR/user.out"
+sql "$G" -c 'ALTER TABLE item SET (tablets = 5)' 3>&- &
+alter=$!
+eventually sql "$G" -c "SELECT 1 / count(*) FROM pg_locks WHERE relation = 'item'::regclass AND mode = 'AccessExclusiveLock'"
+for n in $((own % 3 + 1)) $(((own + 1) % 3 + 1)); do
+    kill_node $n
+    eventually sql "$G" -c "UPDATE item SET born = born WHERE id < 30"
+    start_node $n 3>&-
+    wait_healthy || exit 1
+done
+echo 'COMMIT;' >&3
+exec 3>&-
+wait $alter
+check 'under new leaders' "0 5 $items" "$? $(tablets_of item) $(digest item)"
+sql "$A" -c 'ALTER TABLE item SET (tablets = 6)'
+
 make_tables
 WRITERS=4 start_load
 for change in 'spread SET (tablets = 1)' 'tally SET (tablets = 2)' 'spread SET (tablets = 8)'; do

@@ -77,12 +77,14 @@ if [ "${2:-all}" = all ]; then
         txn $bug 500
     done
     hunt "stores: all four of store_sim" "$B/store_sim" --hunt 300
+    hunt "stores: kept-file-omitted" "$B/store_sim" --scenes 1 --bug 1024
     cluster locks-unchecked 256 5
     cluster ticket-unasked $((1 << 46)) 3 --forwarding
     cluster ticket-unconfirmed $((1 << 47)) 5 --forwarding
     cluster lists-stamps-unawaited 2097152 4 --lists
     cluster lists-lease-unrevoked $((1 << 56)) 4 "--lists --optimizations eager --ms 2000"
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
+    cluster copy-newest-only $((1 << 50)) 5 "--changes tablets"
     cluster copy-keeps-hash $((1 << 51)) 30 "--changes colocate"
     cluster shed-early 0 20 "--members --store-bug 64"
     cluster mend-short 0 60 "--damage --store-bug 128"

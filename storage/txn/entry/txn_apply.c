@@ -5,6 +5,7 @@
 #include "base/arena.h"
 #include "storage/tablet/place.h"
 #include "storage/txn/entry/kv_read.h"
+#include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_spill.h"
@@ -649,7 +650,7 @@ static void apply_bulk(struct applying *a)
     size_t len;
     if (!a->c->n_items || !txn_item_take(&in, &item))
         return;
-    struct txn_bulk old, now = {a->c->txn, a->c->epoch, a->c->stamp};
+    struct txn_bulk old, now = {a->c->txn, a->c->epoch, a->c->stamp, a->c->flags & TXN_VERSIONS};
     uint32_t key_len = txn_key_storage(key, 'B', item.storage);
     bool known =
         group_state_get(a->group, key, key_len, &value, &len) && txn_bulk_decode(value, len, &old);
@@ -666,7 +667,10 @@ static void apply_bulk(struct applying *a)
     struct buf bytes = {0};
     txn_bulk_put(&bytes, &now);
     put_state(a, key, key_len, &bytes);
-    apply_items(a, a->c, 2 * (hlc_time)a->c->epoch);
+    if (now.has_versions)
+        txn_copy_apply(a->apply, a->c, a->answer);
+    else
+        apply_items(a, a->c, 2 * (hlc_time)a->c->epoch);
     a->answer->verdict = TXN_DONE;
 }
 
@@ -896,8 +900,9 @@ static bool is_expired(char letter, const struct group_state_item *item, hlc_tim
     case 'B':
         return txn_bulk_decode(item->value, item->value_len, &bulk) &&
                bulk.filling == TXN_BULK_DROPPED && bulk.stamp < before;
+    case 'V':
     case 'Y':
-        return item->value_len == 9 && load_le64(item->value) < before;
+        return item->value_len >= 9 && load_le64(item->value) < before;
     case 'F':
         return txn_forbid_decode(item->value, item->value_len, &forbid) && forbid.stamp < before;
     default:
@@ -985,6 +990,7 @@ void txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_comm
         expire_letter(&a, 'S', command->stamp);
         expire_letter(&a, 'B', command->stamp);
         expire_letter(&a, 'Y', command->ts);
+        expire_letter(&a, 'V', command->ts);
         answer->verdict = TXN_DONE;
         break;
     }

@@ -50,6 +50,9 @@
  *     PARK, ADOPT, PARKED           txn_prepared.h
  *     COUNTER  txn_counter_call.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
+ *     COPY_READ   as HISTORY, but a range without `known` begins at the garbage collection
+ *              threshold. The flags of the page are followed by the oldest snapshot that its
+ *              versions serve (u64), and by what the table is to older ones (u8 enum txn_made)
  *
  * A body of hundreds of kilobytes may travel as the payload of its message instead.
  *
@@ -98,6 +101,8 @@ enum txn_op {
     TXN_OP_BATCH = 45,
     TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
     TXN_OP_CLOCK = 70,      /* clock_service.h */
+    TXN_OP_COPY_READ = 77,
+    TXN_OP_COPY_CONFLICTS = 78, /* txn_copy_conflicts.h */
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

@@ -241,6 +241,8 @@ void txn_bulk_put(struct buf *out, const struct txn_bulk *bulk)
     put_txn(out, &bulk->txn);
     buf_put_le32(out, bulk->filling);
     buf_put_le64(out, bulk->stamp);
+    if (bulk->has_versions)
+        buf_put_u8(out, 1);
 }
 
 bool txn_bulk_decode(const uint8_t *bytes, size_t size, struct txn_bulk *out)
@@ -249,6 +251,7 @@ bool txn_bulk_decode(const uint8_t *bytes, size_t size, struct txn_bulk *out)
     take_txn(&in, &out->txn);
     out->filling = buf_take_le32(&in);
     out->stamp = buf_take_le64(&in);
+    out->has_versions = buf_reader_left(&in) && buf_take_u8(&in);
     return !in.bad;
 }
 

@@ -31,6 +31,7 @@
  *     'K' locks kept over a change of leader: the bytes of their KEEP entry
  *     'L' + table: read leases may exist (no value)
  *     'Y' + storage: since when it is there (u64) and how it came (u8 enum txn_made)
+ *     'V' + storage: the table from which resharding copied it (txn_copy.h)
  *
  * Table locks (gates) are kept locks with TXN_GATES. All that a transaction has in a group lie in
  * its one 'K' value, each item with the sequence number (u32) it was closed under. An entry
@@ -88,7 +89,8 @@ enum txn_flag {
     TXN_FREES = 8,        /* COMMIT, PREPARE: storages go with it; a full disk takes it if small */
     TXN_GATES = 16,       /* KEEP: table locks; COMMIT, PREPARE: they are named */
     TXN_ANNEXES = 32,     /* SPILL: it may fill some; the last SETTLE: some are adopted. Level 9 */
-    TXN_FLAGS_KNOWN = 63, /* an entry with others is a later version's */
+    TXN_VERSIONS = 64,    /* BULK: the rows have commit timestamps (txn_copy.h). Level 11 */
+    TXN_FLAGS_KNOWN = 127, /* an entry with others is a later version's */
 };
 
 enum txn_verdict {
@@ -209,6 +211,7 @@ struct txn_bulk {
     struct kv_txn_id txn;
     uint32_t filling; /* TXN_BULK_DROPPED: the tablets are gone and may not come again */
     hlc_time stamp;
+    bool has_versions; /* The rows have commit timestamps instead. It is stored only if true. */
 };
 #define TXN_BULK_DROPPED UINT32_MAX
 void txn_bulk_put(struct buf *out, const struct txn_bulk *bulk);

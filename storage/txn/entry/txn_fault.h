@@ -76,6 +76,8 @@ enum txn_fault {
 /* A snapshot uses only the clocks of its own node and of its first statement's groups (R12). */
 #define TXN_FAULT_SNAPSHOT_UNBOUNDED TXN_FAULT_BIT(49)
 
+/* Resharding copies only the newest version of a row, but serves older snapshots. */
+#define TXN_FAULT_COPY_NEWEST_ONLY TXN_FAULT_BIT(50)
 /* Resharding places rows by the hash method of the old tablets. */
 #define TXN_FAULT_COPY_KEEPS_HASH TXN_FAULT_BIT(51)
 

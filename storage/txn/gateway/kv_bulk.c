@@ -101,7 +101,7 @@ bool kv_bulk_built_index_since(const struct kv_txn *txn, uint32_t read_seq)
     /* The list has the newest storage first. */
     for (const struct kv_private *p = txn->privates; p && p->created_seq >= read_seq; p = p->next) {
         const struct kv_private *table = kv_txn_private(txn, p->schema->home);
-        if (!table || table->created_seq < read_seq)
+        if (!table || table->created_seq < read_seq || (table->has_versions && !p->has_versions))
             return true;
     }
     return kv_temp_built_index_since(txn, read_seq);

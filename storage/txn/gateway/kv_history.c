@@ -12,6 +12,13 @@ int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schem
                     uint16_t shard, const struct history_range *range, struct buf *page,
                     struct err *err)
 {
+    return kv_history_request(task, txn, TXN_OP_HISTORY, schema, shard, range, page, err);
+}
+
+int kv_history_request(struct task *task, struct kv_txn *txn, uint8_t op,
+                       const struct kv_schema *schema, uint16_t shard,
+                       const struct history_range *range, struct buf *page, struct err *err)
+{
     struct buf body = {0};
     struct txn_result result = {.body = *page};
     struct txn_call call;
@@ -20,7 +27,7 @@ int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schem
     history_range_put(&body, range);
     for (uint32_t i = 0; i < schema->n_columns; i++)
         buf_put_le32(&body, schema->columns[i].id);
-    kv_txn_call_init(txn, NULL, TXN_OP_HISTORY, kv_group_of(txn->kv, schema, shard), &call);
+    kv_txn_call_init(txn, NULL, op, kv_group_of(txn->kv, schema, shard), &call);
     call.body = body.data;
     call.body_len = body.len;
     int code = txn_send(task, txn->kv, &call, true, &result, err);

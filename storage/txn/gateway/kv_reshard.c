@@ -6,8 +6,10 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_availability.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/kv_history.h"
 #include "storage/kv_reshard.h"
+#include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 static_assert((int)KV_GROUP_FIRST == (int)PLACE_DATA_GROUP_FIRST, "one numbering of groups");
@@ -33,57 +35,145 @@ void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, uint32_t fi
 
 /* ---- copying ---- */
 
+enum {
+    /* The versions of a key that one round copies must fit into one log entry (T7). Older versions
+     * beyond this size are left out, and the snapshots that need them fail. */
+    KEY_VERSIONS_BYTES_MAX = 64 << 20,
+    /* Workers are added only while they have at most this many buffers together. */
+    BUFFERS_MAX = 128,
+};
+
+/* One round of the copy of one physical table. Its workers are fibers on the caller's core. */
 struct round {
-    struct task *task;
     struct kv_txn *txn;
-    const struct kv_copy *copy;
+    struct kv_copy *copy;
     struct kv_private *target;
     struct kv_schema sharding; /* That of the target, which may hash other key parts (H5). */
+    hlc_time ts;
+    uint32_t next; /* The next shard of the source that no worker has taken. */
+    struct task_group workers;
+};
+
+/* A worker copies one shard of the source at a time. Different shards have different keys. */
+struct worker {
+    struct task *task;
+    struct round *round;
     /* The rows buffered for each target group, indexed by group ID minus KV_GROUP_FIRST. */
     struct kv_bulk *bulks;
     uint32_t n_bulks;
     struct buf page, after; /* `after` is the key of the last row version that was read. */
     struct history_range range;
+    /* The size of that key's versions so far, and the timestamp of the oldest that was copied. */
+    size_t key_bytes;
+    hlc_time key_oldest_ts;
 };
 
-static int send_rows(struct round *r, struct kv_bulk *bulk, struct err *err)
+/* Has the entry applied in the group. It is sent again until its outcome is known (T7). */
+static int send_entry(struct task *task, struct kv_txn *txn, uint32_t group,
+                      const struct buf *entry, struct err *err)
 {
-    return kv_bulk_send(r->task, r->txn, TXN_OP_COPY, r->target, bulk, NULL, err);
+    struct txn_result result = {0};
+    struct txn_answer answer;
+    struct txn_call call = {.op = TXN_OP_PROPOSE,
+                            .group = group,
+                            .txn = txn->id,
+                            .body = entry->data,
+                            .body_len = entry->len};
+    int code;
+    do
+        code = txn_send(task, txn->kv, &call, true, &result, err);
+    while (!code && result.status == TXN_UNSURE && !(code = task_check(task, err)));
+    if (!code && (result.status != TXN_OK ||
+                  !txn_answer_decode(result.body.data, result.body.len, &answer) ||
+                  answer.verdict != TXN_DONE)) {
+        kv_txn_fail(txn, KV_RETRY_TXN);
+        code = err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "could not serialize access: group %u discarded the new tablets", group);
+    }
+    buf_done(&result.body);
+    return code;
 }
 
-static int buffer_row(struct round *r, const struct history_version *v, struct err *err)
+static int send_rows(struct worker *w, struct kv_bulk *bulk, struct err *err)
 {
+    const struct round *r = w->round;
+    if (!r->target->has_versions)
+        return kv_bulk_send(w->task, r->txn, TXN_OP_COPY, r->target, bulk, NULL, err);
+    txn_command_set_items(&bulk->body, 1 + bulk->n);
+    int code = send_entry(w->task, r->txn, bulk->group, &bulk->body, err);
+    bulk->n = 0;
+    buf_reset(&bulk->body);
+    return code;
+}
+
+/* A full buffer is sent only before a new key, so that the versions of a key stay together. */
+static int buffer_version(struct worker *w, const struct history_version *v, bool is_new_key,
+                          struct err *err)
+{
+    const struct round *r = w->round;
     uint32_t shard = kv_schema_shard_of(&r->sharding, v->key, (uint32_t)v->key_len);
     uint32_t group = r->copy->to->groups[shard];
-    assert(group - KV_GROUP_FIRST < r->n_bulks && (v->kind == HISTORY_PUT) == (v->row_len != 0));
-    struct kv_bulk *bulk = &r->bulks[group - KV_GROUP_FIRST];
+    assert(group - KV_GROUP_FIRST < w->n_bulks && (v->kind == HISTORY_PUT) == (v->row_len != 0));
+    struct kv_bulk *bulk = &w->bulks[group - KV_GROUP_FIRST];
     bulk->group = group;
-    bulk->body.task = r->task;
+    bulk->body.task = w->task;
+    if (is_new_key && bulk->body.len >= (size_t)OPTIMIZATION(reshard_entry_bytes) &&
+        send_rows(w, bulk, err))
+        return err->code;
+    if (!r->target->has_versions) {
+        buf_put_varint(&bulk->body, shard);
+        buf_put_sized(&bulk->body, v->key, v->key_len);
+        buf_put_sized(&bulk->body, v->row, v->row_len);
+    } else if (v->row_len || !(r->txn->kv->faults & TXN_FAULT_COPY_KEEPS_DELETED)) {
+        if (!bulk->n)
+            txn_copy_begin(&bulk->body, &r->txn->id, r->target->filling, r->target->schema);
+        txn_copy_put_version(&bulk->body, r->target->id, (uint16_t)shard, v);
+    } else {
+        return 0;
+    }
     bulk->n++;
-    buf_put_varint(&bulk->body, shard);
-    buf_put_sized(&bulk->body, v->key, v->key_len);
-    buf_put_sized(&bulk->body, v->row, v->row_len);
-    return bulk->body.len >= (size_t)OPTIMIZATION(reshard_entry_bytes) ? send_rows(r, bulk, err)
-                                                                       : 0;
+    return 0;
 }
 
-/* Copies the newest version of each key in a page. Versions arrive newest first, and older versions
- * of a key may continue on the next page. */
-static int copy_page(struct round *r, struct buf_reader in, struct err *err)
+static void raise_age(struct kv_copy *copy, hlc_time complete_from, uint8_t made)
 {
+    if (complete_from <= copy->complete_from)
+        return;
+    copy->complete_from = complete_from;
+    copy->made = made;
+}
+
+/* Returns whether to copy a version of the current key other than its newest one. */
+static bool keeps_older_version(struct worker *w)
+{
+    const struct round *r = w->round;
+    if (!r->target->has_versions || r->txn->kv->faults & TXN_FAULT_COPY_NEWEST_ONLY)
+        return false;
+    if (w->key_bytes > KEY_VERSIONS_BYTES_MAX)
+        raise_age(r->copy, w->key_oldest_ts, TXN_MADE_REWRITTEN);
+    return w->key_bytes <= KEY_VERSIONS_BYTES_MAX;
+}
+
+/* Versions arrive newest first, and older versions of a key may continue on the next page. */
+static int copy_page(struct worker *w, struct buf_reader in, struct err *err)
+{
+    enum { ITEM_BYTES = 24 }; /* A version takes about this much besides its key and row. */
     struct history_version v;
     int code = 0;
     while (!code && history_take(&in, &v)) {
-        task_tick(r->task, 1 + TASK_BYTES(v.row_len));
-        r->range.after_ts = v.ts;
-        if (key_compare(v.key, v.key_len, r->after.data, r->after.len) == 0)
+        task_tick(w->task, 1 + TASK_BYTES(v.row_len));
+        w->range.after_ts = v.ts;
+        bool is_new_key = key_compare(v.key, v.key_len, w->after.data, w->after.len) != 0;
+        w->key_bytes = (is_new_key ? 0 : w->key_bytes) + ITEM_BYTES + v.key_len + v.row_len;
+        if (!is_new_key && !keeps_older_version(w))
             continue;
-        buf_reset(&r->after);
-        buf_put(&r->after, v.key, v.key_len);
-        code = buffer_row(r, &v, err);
+        buf_reset(&w->after);
+        buf_put(&w->after, v.key, v.key_len);
+        w->key_oldest_ts = v.ts;
+        code = buffer_version(w, &v, is_new_key, err);
     }
-    r->range.after = r->after.data;
-    r->range.after_len = r->after.len;
+    w->range.after = w->after.data;
+    w->range.after_len = w->after.len;
     if (!code && in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "a page of row versions is malformed");
     return code;
@@ -103,28 +193,87 @@ static int check_flags(const struct round *r, uint8_t flags, struct err *err)
     return err_hint(err, "REINDEX the table first.");
 }
 
-static int copy_shard(struct round *r, uint16_t shard, hlc_time ts, struct err *err)
+static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
 {
-    const struct kv_copy *copy = r->copy;
+    const struct round *r = w->round;
+    struct kv_copy *copy = r->copy;
+    uint8_t op = r->target->has_versions ? TXN_OP_COPY_READ : TXN_OP_HISTORY;
     uint8_t flags = 0;
     int code = 0;
-    buf_reset(&r->after);
-    r->range = (struct history_range){
-        .known = copy->known, .floor = copy->known ? copy->known : ts, .ts = ts};
+    buf_reset(&w->after);
+    w->range = (struct history_range){
+        .known = copy->known, .floor = copy->known ? copy->known : r->ts, .ts = r->ts};
     while (!code && !(flags & HISTORY_LAST)) {
-        if (kv_history_read(r->task, r->txn, copy->from, shard, &r->range, &r->page, err))
+        if (kv_history_request(w->task, r->txn, op, copy->from, shard, &w->range, &w->page, err))
             return err->code;
-        struct buf_reader in = buf_reader_of(r->page.data, r->page.len);
+        struct buf_reader in = buf_reader_of(w->page.data, w->page.len);
         flags = buf_take_u8(&in);
         code = check_flags(r, flags, err);
+        if (!code && op == TXN_OP_COPY_READ) {
+            hlc_time complete_from = buf_take_le64(&in);
+            raise_age(copy, complete_from, buf_take_u8(&in));
+        }
         if (!code)
-            code = copy_page(r, in, err);
+            code = copy_page(w, in, err);
         if (!code)
-            code = task_check(r->task, err);
+            code = task_check(w->task, err);
         if (!code && copy->pace)
-            code = copy->pace(r->task, copy->arg, err);
+            code = copy->pace(w->task, copy->arg, err);
     }
     return code;
+}
+
+static int copy_shards(struct task *task, struct round *r, struct err *err)
+{
+    struct worker w = {.task = task, .round = r, .n_bulks = kv_data_group_count(r->txn->kv)};
+    int code = 0;
+    w.bulks = mem_zalloc(w.n_bulks, sizeof *w.bulks);
+    while (!code && r->next < r->copy->from->n_shards)
+        code = copy_shard(&w, (uint16_t)r->next++, err);
+    for (uint32_t i = 0; i < w.n_bulks; i++) {
+        if (!code && w.bulks[i].n)
+            code = send_rows(&w, &w.bulks[i], err);
+        buf_done(&w.bulks[i].body);
+    }
+    free(w.bulks);
+    buf_done(&w.page);
+    buf_done(&w.after);
+    return code;
+}
+
+static void run_worker(struct task *task, void *arg)
+{
+    struct round *r = arg;
+    struct err err;
+    err_clear(&err);
+    if (copy_shards(task, r, &err))
+        task_group_fail(&r->workers, &err);
+}
+
+/* Stores the distinct groups of the table as little-endian u32 values, and returns their number. */
+static uint32_t list_groups(const struct kv_schema *schema, struct buf *out)
+{
+    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
+        size_t at = 0;
+        while (at < out->len && load_le32(out->data + at) != schema->groups[shard])
+            at += sizeof(uint32_t);
+        if (at == out->len)
+            buf_put_le32(out, schema->groups[shard]);
+    }
+    return (uint32_t)(out->len / sizeof(uint32_t));
+}
+
+/* A throttled copy has one worker. So does one that cannot cancel a request without aborting. */
+static uint32_t count_workers(const struct round *r)
+{
+    uint32_t n_groups = kv_data_group_count(r->txn->kv);
+    uint32_t n_buffers = r->copy->to->n_shards < n_groups ? r->copy->to->n_shards : n_groups;
+    uint32_t n = (uint32_t)OPTIMIZATION(reshard_parallel_tablets);
+    if (r->copy->pace || !r->target->has_versions)
+        return 1;
+    while (n > 1 && (n > r->copy->from->n_shards || n * n_buffers > BUFFERS_MAX))
+        n--;
+    return n;
 }
 
 bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from)
@@ -132,39 +281,119 @@ bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from)
     return !(txn->written & kv_txn_table_bit(from)) && !kv_txn_private(txn, from->id);
 }
 
+int kv_copy_create_target(struct task *task, struct kv_txn *txn, struct kv_schema *schema,
+                          struct arena *arena, struct err *err)
+{
+    bool has_versions = schema->home == schema->id
+                            ? store_level(txn->kv->store) >= KV_LEVEL_SCALE_OUT
+                            : kv_copy_has_versions(txn, schema->home);
+    if (!has_versions)
+        return kv_storage_create(task, txn, schema, true, arena, err);
+    /* The replicated lock keeps every leader from dropping the tablets as abandoned, and the commit
+     * fails if it was lost (T9). An index is covered by the lock on its table. */
+    assert(schema->groups);
+    if (kv_table_lock_acquire(task, txn, schema, KV_ACCESS_EXCLUSIVE, KV_WAIT, err))
+        return err->code;
+    kv_txn_add_private(txn, schema)->has_versions = true;
+    return 0;
+}
+
+bool kv_copy_has_versions(const struct kv_txn *txn, storage_id storage)
+{
+    const struct kv_private *p = kv_txn_private(txn, storage);
+    return p && p->has_versions;
+}
+
 int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, hlc_time ts,
                   struct err *err)
 {
-    struct round r = {.task = task,
-                      .txn = txn,
+    struct round r = {.txn = txn,
                       .copy = copy,
                       .target = kv_txn_private(txn, copy->to->id),
                       .sharding = *copy->to,
-                      .n_bulks = kv_data_group_count(txn->kv)};
-    int code = 0;
+                      .ts = ts > copy->known ? ts : copy->known};
     assert(r.target && !r.target->filling == !copy->known);
     assert(kv_copy_is_possible(txn, copy->from));
     if (txn->kv->faults & TXN_FAULT_COPY_KEEPS_HASH && copy->to->n_hash_parts)
         r.sharding.hash_method = copy->from->hash_method;
     txn->retry = KV_RETRY_NONE;
-    ts = ts > copy->known ? ts : copy->known;
-    r.bulks = mem_zalloc(r.n_bulks, sizeof *r.bulks);
     /* Each copy round writes its rows under a new sequence number of the transaction
-     * (resharding.md, T3). */
+     * (resharding.md, T3 and T7). */
     r.target->bulk_seq = r.target->filling = txn->used_seq = ++txn->seq;
     /* Forbid bulk loads into the target, because their rows would sort below this round's
      * tombstones and be hidden. */
     r.target->plain_rows = true;
-    for (uint16_t shard = 0; shard < copy->from->n_shards && !code; shard++)
-        code = copy_shard(&r, shard, ts, err);
-    for (uint32_t i = 0; i < r.n_bulks; i++) {
-        if (!code && r.bulks[i].n)
-            code = send_rows(&r, &r.bulks[i], err);
-        buf_done(&r.bulks[i].body);
-    }
-    free(r.bulks);
-    buf_done(&r.page);
-    buf_done(&r.after);
-    copy->known = ts;
+    uint32_t n = count_workers(&r);
+    task_group_init(&r.workers, task_core(task));
+    for (uint32_t i = 0; n > 1 && i < n; i++)
+        task_group_spawn(&r.workers, task->cls, "kv_copy", run_worker, &r);
+    int code = n > 1 ? task_group_wait(task, &r.workers, err) : copy_shards(task, &r, err);
+    copy->known = r.ts;
     return code;
+}
+
+/* ---- finishing ---- */
+
+struct ending {
+    struct kv_txn *txn;
+    struct buf entry, groups;
+    size_t next; /* The offset in `groups` of the next group that no fiber has taken. */
+    struct task_group senders;
+};
+
+static void run_sender(struct task *task, void *arg)
+{
+    struct ending *e = arg;
+    struct err err;
+    uint32_t group = load_le32(e->groups.data + e->next);
+    e->next += sizeof group;
+    err_clear(&err);
+    if (send_entry(task, e->txn, group, &e->entry, &err))
+        task_group_fail(&e->senders, &err);
+}
+
+int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *copy,
+                   struct err *err)
+{
+    const struct kv_private *target = kv_txn_private(txn, copy->to->id);
+    assert(target && copy->known);
+    if (!target->has_versions)
+        return 0;
+    struct ending e = {.txn = txn};
+    struct buf sources = {0};
+    struct txn_copy_origin origin = {.until = copy->known, .source = copy->from->id};
+    origin.n_groups = list_groups(copy->from, &sources);
+    origin.groups = sources.data;
+    txn_copy_begin(&e.entry, &txn->id, target->filling, target->schema);
+    txn_copy_put_end(&e.entry, target->id, copy->complete_from, copy->made, &origin);
+    txn_command_set_items(&e.entry, 2);
+    task_group_init(&e.senders, task_core(task));
+    for (uint32_t n = list_groups(copy->to, &e.groups); n; n--)
+        task_group_spawn(&e.senders, task->cls, "kv_copy_end", run_sender, &e);
+    int code = task_group_wait(task, &e.senders, err);
+    buf_done(&sources);
+    buf_done(&e.entry);
+    buf_done(&e.groups);
+    return code ? code : kv_storage_announce(task, txn, target->schema, true, err);
+}
+
+int kv_copy_forget_lost_locks(struct task *task, struct kv_txn *txn, bool *is_lost, struct err *err)
+{
+    struct kv_part *part = txn->parts;
+    while (part < txn->parts + txn->n_parts && part->group != PLACE_SYSTEM_GROUP)
+        part++;
+    *is_lost = false;
+    if (part == txn->parts + txn->n_parts || !part->incarnation || part->rows || part->gated)
+        return 0;
+    struct txn_result result = {0};
+    struct txn_call call;
+    kv_txn_call_init(txn, part, TXN_OP_OPEN, PLACE_SYSTEM_GROUP, &call);
+    int code = txn_send(task, txn->kv, &call, true, &result, err);
+    buf_done(&result.body);
+    if (code != ERR_SERIALIZATION_FAILURE || result.retry != KV_RETRY_TXN)
+        return code;
+    err_clear(err);
+    part->incarnation = part->lock_epoch = 0;
+    *is_lost = true;
+    return 0;
 }

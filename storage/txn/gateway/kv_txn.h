@@ -46,6 +46,16 @@ int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *re
 void kv_export_register(struct kv *kv);
 /* The storage, if this transaction made it. */
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);
+/* The two halves of kv_storage_create. The first tells the leaders, which keep that in memory. */
+int kv_storage_announce(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                        bool rewritten, struct err *err) MUST_CHECK;
+struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema *schema);
+/* kv_history_read with the operation TXN_OP_HISTORY or TXN_OP_COPY_READ. */
+struct history_range;
+int kv_history_request(struct task *task, struct kv_txn *txn, uint8_t op,
+                       const struct kv_schema *schema, uint16_t shard,
+                       const struct history_range *range, struct buf *page,
+                       struct err *err) MUST_CHECK;
 /* Table locks closed with a sequence number >= since are no longer counted on. */
 void kv_gates_forget(struct kv_txn *txn, uint32_t since);
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode); /* or more */

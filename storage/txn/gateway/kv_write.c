@@ -548,9 +548,20 @@ int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *s
     for (uint32_t shard = 0; shard < schema->n_shards; shard++)
         groups[shard] = kv_group_of(txn->kv, schema, shard);
     schema->groups = groups;
-    int code = change_storage(task, txn, LOCK_OP_CREATE, rewritten, schema, err);
-    if (code)
-        return code;
+    int code = kv_storage_announce(task, txn, schema, rewritten, err);
+    if (!code)
+        (void)kv_txn_add_private(txn, schema);
+    return code;
+}
+
+int kv_storage_announce(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                        bool rewritten, struct err *err)
+{
+    return change_storage(task, txn, LOCK_OP_CREATE, rewritten, schema, err);
+}
+
+struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema *schema)
+{
     assert(!kv_txn_private(txn, schema->id)); /* ids are given out once */
     struct kv_private *p = arena_new(&txn->arena, struct kv_private);
     p->id = schema->id;
@@ -559,7 +570,7 @@ int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *s
     p->next = txn->privates;
     txn->privates = p;
     intmap_put(&txn->privates_by_id, p->id, p);
-    return 0;
+    return p;
 }
 
 /* Programs of level 1 forget the new columns of a storage that its own transaction has filled. */

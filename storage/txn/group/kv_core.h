@@ -198,6 +198,7 @@ struct kv_private {
     uint32_t filling;
     /* Whether the table also has ordinary writes, which go through the lock table. */
     bool plain_rows;
+    bool has_versions; /* Whether resharding fills it with row versions (kv_reshard.h). */
     const struct kv_schema *schema;
 };
 

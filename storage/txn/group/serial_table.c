@@ -186,6 +186,8 @@ static enum serial_verdict find_edges(const struct serial_table *table,
 {
     *edges = SERIAL_NO_EDGES;
     edges->in = later(table->floor, txn->writes.n ? txn->safe_snapshot : 0);
+    if (txn->n_copies)
+        serial_edges_add(edges, &txn->copy_edges);
     enum serial_verdict verdict = check_open_txns(table, txn, edges);
     return verdict == SERIAL_DONE ? check_ended_txns(table, txn, edges) : verdict;
 }
@@ -243,6 +245,39 @@ bool serial_precedes_writer(const struct serial_table *table, const struct seria
         if (wrote_unseen(other, txn, storage, key))
             return true;
     }
+    return false;
+}
+
+bool serial_find_missed_writers(const struct serial_table *table, storage_id storage,
+                                hlc_time snapshot, struct serial_edges *edges)
+{
+    const struct kv_span all = {0};
+    list_each(struct serial_txn, other, &table->open, link)
+    {
+        if (other->phase == SERIAL_STAMPED && span_set_has(&other->writes, storage, &all))
+            return false;
+    }
+    for (const struct serial_txn *other = last_ended(table); other && other->end > snapshot;
+         other = ended_before(table, other))
+        if (span_set_has(&other->writes, storage, &all))
+            serial_edges_add(edges, &(struct serial_edges){0, other->first_stamp, other->out});
+    return true;
+}
+
+void serial_add_copy_edges(struct serial_txn *txn, storage_id storage,
+                           const struct serial_edges *edges)
+{
+    if (!txn->n_copies)
+        txn->copy_edges = SERIAL_NO_EDGES;
+    serial_edges_add(&txn->copy_edges, edges);
+    txn->copies[txn->n_copies++ % SERIAL_COPIES] = storage;
+}
+
+bool serial_has_copy_edges(const struct serial_txn *txn, storage_id storage)
+{
+    for (uint32_t i = 0; i < SERIAL_COPIES; i++)
+        if (txn->copies[i] == storage)
+            return true;
     return false;
 }
 

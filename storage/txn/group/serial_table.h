@@ -37,6 +37,21 @@ enum { SERIAL_ENDED_BYTES = 8 << 20 };
 
 enum serial_phase { SERIAL_ENROLLED, SERIAL_STAMPED, SERIAL_ENDED };
 
+/* A summary of a transaction's dependencies, as seen by one group or combined over several. */
+struct serial_edges {
+    /* The latest position in the serial order (`place`) among the transactions that must be
+     * serialized before this one. */
+    hlc_time in;
+    /* The smallest certification timestamp among the transactions to which this one has a
+     * rw-conflict out. */
+    hlc_time out;
+    /* The smallest `out` value among the transactions to which this one has a rw-conflict out. */
+    hlc_time ahead;
+};
+#define SERIAL_NO_EDGES ((struct serial_edges){0, SERIAL_NEVER, SERIAL_NEVER})
+
+enum { SERIAL_COPIES = 4 };
+
 struct serial_txn {
     struct kv_txn_id id;
     uint8_t phase; /* An enum serial_phase. */
@@ -67,6 +82,11 @@ struct serial_txn {
      * callers of this module use the field. */
     uint64_t asked_ns;
     struct span_set reads, writes;
+    /* The conflicts with the writers of the former tablets of resharded tables, if `n_copies` is
+     * not 0. `copies` is a ring of the last tables that they include. */
+    struct serial_edges copy_edges;
+    storage_id copies[SERIAL_COPIES];
+    uint32_t n_copies;
     struct list_node link;
 };
 
@@ -89,19 +109,6 @@ struct serial_table {
     hlc_time horizon;
     hlc_time safe_snapshot; /* The latest snapshot that this table has found safe. */
 };
-
-/* A summary of a transaction's dependencies, as seen by one group or combined over several. */
-struct serial_edges {
-    /* The latest position in the serial order (`place`) among the transactions that must be
-     * serialized before this one. */
-    hlc_time in;
-    /* The smallest certification timestamp among the transactions to which this one has a
-     * rw-conflict out. */
-    hlc_time out;
-    /* The smallest `out` value among the transactions to which this one has a rw-conflict out. */
-    hlc_time ahead;
-};
-#define SERIAL_NO_EDGES ((struct serial_edges){0, SERIAL_NEVER, SERIAL_NEVER})
 
 enum serial_verdict {
     SERIAL_DONE,
@@ -136,6 +143,15 @@ bool serial_is_doomed(const struct serial_table *table, const struct serial_txn 
  * after the snapshot of `txn`. */
 bool serial_precedes_writer(const struct serial_table *table, const struct serial_txn *txn,
                             storage_id storage, const struct kv_span *key);
+/* Adds the conflicts of a reader of all of `storage` with the writers that `snapshot` does not see.
+ * No running transaction may write to it any more. Returns false if a writer has yet to end. */
+bool serial_find_missed_writers(const struct serial_table *table, storage_id storage,
+                                hlc_time snapshot, struct serial_edges *edges);
+/* Adds conflicts that arose before the table `storage` was resharded (resharding.md, T10). */
+void serial_add_copy_edges(struct serial_txn *txn, storage_id storage,
+                           const struct serial_edges *edges);
+/* Returns whether they were added recently, so that they need not be determined again. */
+bool serial_has_copy_edges(const struct serial_txn *txn, storage_id storage);
 /* Records that the transaction's commit was applied at timestamp `end`. The Raft log reveals a
  * commit before the session's node reports it, and serial_is_doomed and serial_precedes_writer use
  * this early information. */

@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "storage/txn/group/clock_service.h"
 #include "storage/txn/leader/txn_combined.h"
+#include "storage/txn/leader/txn_copy_conflicts.h"
 #include "storage/txn/leader/txn_prepared.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
@@ -31,9 +32,12 @@ static int eval_propose(struct task *task, struct txn_group *g, const struct txn
         return err_set(err, ERR_PROTOCOL_VIOLATION, "transaction command is malformed");
     if (parsed.kind == TXN_FINISH)
         note_dropping(g, &parsed);
+    bool has_rows = parsed.kind == TXN_BULK;
+    command.task = has_rows ? task : NULL;
     buf_put(&command, call->body, call->body_len);
     txn_command_set_stamp(&command, hlc_now(g->kv->hlc));
-    int code = txn_group_propose(task, g, &command, &result->status, &answer, err);
+    int code = has_rows ? txn_propose_patiently(task, g, &command, &result->status, &answer, err)
+                        : txn_group_propose(task, g, &command, &result->status, &answer, err);
     buf_done(&command);
     if (result->status == TXN_OK)
         txn_answer_put(&result->body, &answer);
@@ -105,7 +109,7 @@ static int eval_enroll(struct task *task, struct txn_group *g, const struct txn_
     return 0;
 }
 
-static void eval_look(struct txn_group *g, const struct txn_call *call, struct txn_result *result)
+static int eval_look(struct txn_group *g, const struct txn_call *call, struct txn_result *result)
 {
     struct txn_answer answer = {.verdict = TXN_NONE};
     struct txn_record record;
@@ -120,6 +124,7 @@ static void eval_look(struct txn_group *g, const struct txn_call *call, struct t
         txn_state_outcome(g->group, &call->txn, call->session, &answer);
     }
     txn_answer_put(&result->body, &answer);
+    return 0;
 }
 
 /* Asked to (a body), it tells whether the locks stood until now: 1, or 0. */
@@ -139,11 +144,12 @@ static int eval_abort(struct task *task, struct txn_group *g, const struct txn_c
     return 0;
 }
 
-static void eval_cancel(struct txn_group *g, const struct txn_call *call)
+static int eval_cancel(struct txn_group *g, const struct txn_call *call)
 {
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     if (txn)
         lock_waits_fail(&g->locks, txn, ERR_DEADLOCK_DETECTED);
+    return 0;
 }
 
 /* A request its gateway gave up on goes on here while its entry is on its way, with rows of the
@@ -176,6 +182,12 @@ static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
     return g->lull && locks && !lock_table_txn(&g->locks, &call->txn);
 }
 
+static int eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_result *result)
+{
+    txn_eval_kept(g, call, result);
+    return 0;
+}
+
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,
                          struct txn_result *result, struct err *err)
 {
@@ -206,13 +218,11 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_CLOCK:
         return txn_eval_clock(g, call, result, err);
     case TXN_OP_LOOK:
-        eval_look(g, call, result);
-        return 0;
+        return eval_look(g, call, result);
     case TXN_OP_ABORT:
         return eval_abort(task, g, call, result, err);
     case TXN_OP_CANCEL:
-        eval_cancel(g, call);
-        return 0;
+        return eval_cancel(g, call);
     case TXN_OP_UNLOCK:
         return txn_eval_unlock(task, g, call, result, err);
     case TXN_OP_GATE:
@@ -224,10 +234,12 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_KEEP:
         return txn_eval_keep(task, g, call, result, err);
     case TXN_OP_KEPT:
-        txn_eval_kept(g, call, result);
-        return 0;
+        return eval_kept(g, call, result);
     case TXN_OP_HISTORY:
+    case TXN_OP_COPY_READ:
         return txn_eval_history(task, g, call, result, err);
+    case TXN_OP_COPY_CONFLICTS:
+        return txn_eval_copy_conflicts(task, g, call, result, err);
     case TXN_OP_COUNTER:
         return txn_eval_counter(task, g, call, result, err);
     case TXN_OP_ENROLL:

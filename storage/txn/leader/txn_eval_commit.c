@@ -1,6 +1,7 @@
 /* The leader's part of a commit: checks, the choice of the timestamp, the entry. */
 #include <assert.h>
 
+#include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -72,7 +73,9 @@ static uint8_t how_made(const struct committing *c, uint64_t storage,
     bool made = value && (value->op == LOCK_OP_CREATE ||
                           (value->op == LOCK_OP_ALTER &&
                            kv_schema_encoded_home(value->data, value->len) != storage));
-    if (!made || kv_table_locks_check_version(c->g->kv, &err))
+    /* A copy with row versions has recorded its own age (resharding.md, T8). */
+    if (!made || kv_table_locks_check_version(c->g->kv, &err) ||
+        txn_copy_is_filling(c->g->group, storage))
         return TXN_MADE_UNNOTED;
     return value->rewritten ? TXN_MADE_REWRITTEN : TXN_MADE;
 }

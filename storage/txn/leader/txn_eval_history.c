@@ -48,6 +48,16 @@ static bool has_columns(const struct kv_schema *schema, struct buf_reader ids)
     return true;
 }
 
+/* Appends the oldest snapshot that the versions above `floor` serve. If the table itself is younger
+ * than that, its copy inherits its age (resharding.md, T8). */
+static void put_age(const struct txn_group *g, uint64_t storage, hlc_time floor, struct buf *out)
+{
+    uint8_t made = TXN_MADE_REWRITTEN;
+    hlc_time young = txn_state_young(g->group, storage, &made);
+    buf_put_le64(out, young > floor ? young : floor);
+    buf_put_u8(out, young >= floor ? made : TXN_MADE_REWRITTEN);
+}
+
 int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err)
 {
@@ -68,6 +78,9 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     }
     const struct kv_schema *schema = group_tablet_schema(g->group, id.storage, id.shard);
     uint8_t flags = has_columns(schema, in) ? 0 : HISTORY_NARROWED;
+    bool is_copy = call->op == TXN_OP_COPY_READ;
+    if (is_copy && !range.known)
+        range.floor = group_gc_threshold(g->group);
     if (range.floor < group_gc_threshold(g->group)) {
         range.floor = range.ts;
         flags |= HISTORY_COLLECTED;
@@ -75,6 +88,8 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
     bool last = false;
     buf_put_u8(&result->body, 0);
+    if (is_copy)
+        put_age(g, id.storage, range.known ? 0 : range.floor, &result->body);
     result->body.task = task;
     code = lsm_history_read(task, snapshot, &range, HISTORY_PAGE_BYTES, &result->body, &last, err);
     result->body.task = NULL;

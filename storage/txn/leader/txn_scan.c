@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/txn_spill_tablet.h"
+#include "storage/txn/leader/txn_copy_conflicts.h"
 #include "storage/txn/leader/txn_follower_check.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
@@ -496,7 +497,8 @@ static hlc_time find_bulk_ts(const struct txn_group *g, const struct kv_read *re
     size_t len;
     struct txn_bulk bulk;
     if (!group_state_get(g->group, key, txn_key_storage(key, 'B', storage), &value, &len) ||
-        !txn_bulk_decode(value, len, &bulk) || !kv_txn_id_equal(&bulk.txn, &read->txn))
+        !txn_bulk_decode(value, len, &bulk) || !kv_txn_id_equal(&bulk.txn, &read->txn) ||
+        bulk.has_versions)
         return 0;
     return 2 * (hlc_time)read->read_seq - 1;
 }
@@ -617,6 +619,8 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     if (code || result->status != TXN_OK)
         return code;
     code = note_reading(g, read, spec, result, err);
+    if (!code)
+        code = txn_copy_add_conflicts(task, g, read, spec->schema->id, result, err);
     if (!code)
         code = wait_out_writers(task, g, read, spec, include_hidden(g, read, limit), result, err);
     if (code || result->status != TXN_OK)

@@ -565,6 +565,10 @@ static enum change_kind choose_kind(struct client *cl)
 
 void change_work(struct client *cl)
 {
+    if (cl->w->changes == 1u << CHANGE_TABLETS && client_chance(cl, 0.3)) {
+        reshard_work(cl);
+        return;
+    }
     if (client_chance(cl, 0.85)) {
         use_tables(cl);
         return;
@@ -625,6 +629,8 @@ void change_prepare(struct task *task, struct cluster_work *w, struct sql_client
     work_insist(task, w, c, "CREATE OR REPLACE VIEW mark AS SELECT 0 AS i", "42P07");
     w->changed->marks[0] = (struct change_tick){.fate = FATE_DONE};
     w->changed->n_marks = 1;
+    if (w->changes == 1u << CHANGE_TABLETS)
+        reshard_prepare(task, w, c);
     snprintf(text, sizeof text, "INSERT INTO keepers SELECT generate_series(0, %d)",
              CHANGE_KEEPERS - 1);
     work_insist(task, w, c, text, "23505");

@@ -16,6 +16,7 @@
 #include "server/sql/session/row_id.h"
 #include "server/sql/session/run_as_owner.h"
 #include "server/sql/session/session_role.h"
+#include "storage/kv_reshard.h"
 
 /* Supplies full table rows to the backfill plan, either from a scan or from a single batch. */
 struct row_source {
@@ -196,7 +197,8 @@ int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct c
     /* The index is built from the latest rows, so it is newer than this transaction's own snapshot.
      * The transaction must stop reading through secondary indexes (transactions.md, S18). */
     if (d->s->txn.isolation != KV_READ_COMMITTED && committed &&
-        committed->relation->storage == table->relation->storage)
+        (committed->relation->storage == table->relation->storage ||
+         kv_copy_has_versions(d->txn, table->relation->storage)))
         d->s->txn.tables_only = true;
     return fill_from(d, table->relation, &(struct fill_request){.table = table, .index = index},
                      err);

@@ -371,11 +371,30 @@ static int pace_background_work(struct task *task, void *arg, struct err *err)
     return rc;
 }
 
+/* Locks the table's catalog row again if the leader of the system group has changed, provided that
+ * the transaction can have no other lock there. ddl_put notices if the row changed meanwhile. */
+static int renew_catalog_lock(struct resharding *p, struct err *err)
+{
+    struct ddl *d = p->d;
+    struct ddl_txn *own = ddl_txn_need(d->s);
+    bool is_alone = d->s->txn.block == TXN_NONE && !d->s->txn.pipelined && !d->s->routine_depth;
+    bool is_lost;
+    if (!is_alone || own->n_own != 1 || own->own[0].oid != p->table->oid)
+        return 0;
+    int rc = kv_copy_forget_lost_locks(d->task, d->txn, &is_lost, err);
+    if (rc || !is_lost)
+        return rc;
+    own->n_own = 0;
+    return ddl_own(d, p->table->oid, err);
+}
+
 static int copy_round(struct resharding *p, struct err *err)
 {
     struct ddl *d = p->d;
     struct kv_read read;
-    int rc = kv_read_latest(d->task, d->txn, &p->copies[0].from, 1, &read, err);
+    int rc = renew_catalog_lock(p, err);
+    if (!rc)
+        rc = kv_read_latest(d->task, d->txn, &p->copies[0].from, 1, &read, err);
     for (uint32_t i = 0; i < p->n_copies && !rc; i++)
         rc = kv_copy_round(d->task, d->txn, &p->copies[i], read.read_ts, err);
     p->rested_at = 0;
@@ -425,11 +444,17 @@ static int copy_all(struct resharding *p, struct err *err)
     for (uint32_t tries = 0; !rc && !p->is_locked; tries++) {
         rc = is_own && tries == BACKGROUND_TRIES ? fail_table_needed(p, err) : catch_up(p, err);
         if (!rc)
+            rc = renew_catalog_lock(p, err);
+        if (!rc)
             rc = try_lock(p, patience_ms, err);
         if (!is_own || patience_ms < BACKGROUND_LOCK_TIMEOUT_MS)
             patience_ms *= 2;
     }
-    return rc ? rc : copy_round(p, err);
+    if (!rc)
+        rc = copy_round(p, err);
+    for (uint32_t i = 0; i < p->n_copies && !rc; i++)
+        rc = kv_copy_finish(p->d->task, p->d->txn, &p->copies[i], err);
+    return rc;
 }
 
 static void add_copy(struct resharding *p, const struct kv_schema *from, const struct kv_schema *to)
@@ -449,7 +474,7 @@ static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_obj
                            .table = old,
                            .copies = arena_array(d->arena, struct kv_copy, from->n_indexes + 1),
                            .rested_at = env_mono_ns(d->task->env)};
-    if (ddl_create_storages(d, new, true, err))
+    if (ddl_create_copy_targets(d, new, err))
         return err->code;
     ddl_keep_stamps(from, new->relation);
     add_copy(&p, from->schema, to->schema);

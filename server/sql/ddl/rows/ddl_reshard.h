@@ -54,5 +54,7 @@ void ddl_place_with_family(struct ddl *d, struct cat_object *table);
  * table keeps the groups of `placed`, unless it has none. */
 void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
                        const struct kv_schema *placed, struct kv_schema *schema);
+/* Acts as ddl_create_storages for physical tables that kv_copy_round will fill (ddl_rows.c). */
+int ddl_create_copy_targets(struct ddl *d, struct cat_object *table, struct err *err) MUST_CHECK;
 
 #endif

@@ -30,8 +30,11 @@ static int create_temp_storage(struct ddl *d, struct cat_object *table,
     return kv_temp_create(d->txn, s->temp.storages, *schema, err);
 }
 
+/* How a new physical table gets its first rows. */
+enum filling { FILLED_ANEW, FILLED_BY_REWRITE, FILLED_BY_RESHARDING };
+
 static int create_storage(struct ddl *d, struct cat_object *table, const struct cat_index *index,
-                          storage_id home, uint16_t n_shards, bool rewritten, storage_id *id,
+                          storage_id home, uint16_t n_shards, enum filling how, storage_id *id,
                           struct kv_schema **schema, struct err *err)
 {
     ddl_stamp_keys(d, index ? index : phys_primary(table->relation));
@@ -44,23 +47,32 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
     *schema =
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
     ddl_assign_groups(d, table, placed, *schema);
-    return kv_storage_create(d->task, d->txn, *schema, rewritten, table->arena, err);
+    if (how == FILLED_BY_RESHARDING)
+        return kv_copy_create_target(d->task, d->txn, *schema, table->arena, err);
+    return kv_storage_create(d->task, d->txn, *schema, how == FILLED_BY_REWRITE, table->arena, err);
+}
+
+static int create_index_storage(struct ddl *d, struct cat_object *table, struct cat_index *index,
+                                enum filling how, struct err *err)
+{
+    struct cat_relation *r = table->relation;
+    return create_storage(d, table, index, r->storage, ddl_shards(r),
+                          how == FILLED_BY_REWRITE ? FILLED_ANEW : how, &index->storage,
+                          &index->schema, err);
 }
 
 int ddl_create_index_storage(struct ddl *d, struct cat_object *table, struct cat_index *index,
                              struct err *err)
 {
-    struct cat_relation *r = table->relation;
-    return create_storage(d, table, index, r->storage, ddl_shards(r), false, &index->storage,
-                          &index->schema, err);
+    return create_index_storage(d, table, index, FILLED_ANEW, err);
 }
 
 static int create_table_storage(struct ddl *d, struct cat_object *table, uint16_t n_shards,
-                                bool rewritten, struct err *err)
+                                enum filling how, struct err *err)
 {
     struct cat_relation *r = table->relation;
-    int rc = create_storage(d, table, phys_primary(r), 0, n_shards, rewritten, &r->storage,
-                            &r->schema, err);
+    int rc = create_storage(d, table, phys_primary(r), 0, n_shards, how, &r->storage, &r->schema,
+                            err);
     if (rc)
         return rc;
     if (phys_primary(r)) {
@@ -79,17 +91,28 @@ static int64_t option_number(const struct cat_relation *r, const char *name)
     return 0;
 }
 
-int ddl_create_storages(struct ddl *d, struct cat_object *table, bool rewritten, struct err *err)
+static int create_storages(struct ddl *d, struct cat_object *table, enum filling how,
+                           struct err *err)
 {
     struct cat_relation *r = table->relation;
     if (r->distribution_column &&
         kv_level_known(d->task, d->s->node->kv, KV_LEVEL_ROUND_TRIPS, "co-locate tables", err))
         return err->code;
     int64_t tablets = r->schema ? r->schema->n_shards : option_number(r, "tablets");
-    int rc = create_table_storage(d, table, (uint16_t)(tablets > 0 ? tablets : 1), rewritten, err);
+    int rc = create_table_storage(d, table, (uint16_t)(tablets > 0 ? tablets : 1), how, err);
     for (uint32_t i = phys_primary(r) ? 1 : 0; i < r->n_indexes && !rc; i++)
-        rc = ddl_create_index_storage(d, table, &r->indexes[i], err);
+        rc = create_index_storage(d, table, &r->indexes[i], how, err);
     return rc;
+}
+
+int ddl_create_storages(struct ddl *d, struct cat_object *table, bool rewritten, struct err *err)
+{
+    return create_storages(d, table, rewritten ? FILLED_BY_REWRITE : FILLED_ANEW, err);
+}
+
+int ddl_create_copy_targets(struct ddl *d, struct cat_object *table, struct err *err)
+{
+    return create_storages(d, table, FILLED_BY_RESHARDING, err);
 }
 
 int ddl_drop_storages(struct ddl *d, const struct cat_object *table, struct err *err)
