@@ -485,6 +485,12 @@ static void step_campaign(struct raft *r, struct raft_effects *out)
         raft_campaign_pre(r, out);
 }
 
+static void step_commit_all(struct raft *r, struct raft_effects *out)
+{
+    if (raft_is_obsolete(r))
+        raft_set_commit(r, out, r->log.last);
+}
+
 static void dispatch(struct raft *r, const struct raft_event *event, struct raft_effects *out)
 {
     switch (event->kind) {
@@ -505,6 +511,7 @@ static void dispatch(struct raft *r, const struct raft_event *event, struct raft
     case RAFT_EV_SUPPORT: raft_on_support(r, out, event); break;
     case RAFT_EV_UNREACHABLE: step_unreachable(r, event->peer); break;
     case RAFT_EV_WAKE: step_wake(r, out); break;
+    case RAFT_EV_COMMIT_ALL: step_commit_all(r, out); break;
     default: assert(!"unknown event");
     }
 }
@@ -525,6 +532,8 @@ void raft_step(struct raft *r, const struct raft_event *event, struct raft_effec
     r->patience_us = event->patience_us;
     if (event->log_alive_us > r->log_alive_us)
         r->log_alive_us = event->log_alive_us;
+    if (event->term_min > r->hs.term)
+        raft_become_follower(r, out, event->term_min, 0);
     dispatch(r, event, out);
     raft_persist_finish(r, out);
     if (role != r->role || term != r->hs.term || leader != r->leader)

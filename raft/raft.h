@@ -44,6 +44,8 @@
  * 11. Patience only delays. A follower campaigns and votes that much later after its support has
  *     ended, and a leader resigns that much later. The lease does not grow, so the driver may pass
  *     any value with any event.
+ * 12. A replica campaigns only if the last entry of its log has the epoch of its term. The driver
+ *     raises the epoch to give up a group's history, and lets one replica continue in the new one.
  *
  * Memory: the core holds a reference on each cached log entry; effects hold one on each entry in
  * them, until reset. A struct raft and its effects belong to one core.
@@ -60,6 +62,7 @@
 #include "raft/raft_msg.h"
 
 #define RAFT_NEVER UINT64_MAX
+#define RAFT_EPOCH_SHIFT 32 /* The bits of a term above these are its epoch (invariant 12). */
 
 enum raft_role { RAFT_FOLLOWER, RAFT_PRECANDIDATE, RAFT_CANDIDATE, RAFT_LEADER };
 
@@ -145,6 +148,7 @@ enum raft_event_kind {
     RAFT_EV_SUPPORT,         /* liveness of a node pair changed */
     RAFT_EV_UNREACHABLE,     /* sending to `peer` failed */
     RAFT_EV_WAKE,            /* somebody needs this group: end quiescence */
+    RAFT_EV_COMMIT_ALL,      /* Commits the whole log of a past epoch, for a recovery. */
 };
 
 struct raft_event {
@@ -156,6 +160,7 @@ struct raft_event {
     uint64_t last_read;    /* HLC: no read served here lies above; 0 = successors are not told */
     uint64_t patience_us;  /* Added to the timeouts that end a leadership (invariant 11). */
     uint64_t log_alive_us; /* when the log's writer last got on; 0 = as before */
+    raft_term term_min;    /* A lower term is raised to this one before the event is handled. */
 
     raft_replica_id peer;
     raft_index index;  /* APPLIED, COMPACT, INSTALLED, SNAPSHOT_STATUS */

@@ -58,11 +58,16 @@ void raft_become_follower(struct raft *r, struct raft_effects *out, raft_term te
     r->leader = leader;
 }
 
+bool raft_is_obsolete(const struct raft *r)
+{
+    return raft_log_last_term(&r->log) >> RAFT_EPOCH_SHIFT < r->hs.term >> RAFT_EPOCH_SHIFT;
+}
+
 bool raft_can_campaign(const struct raft *r)
 {
     if (r->hs.quarantine != RAFT_HEALTHY && !has_bug(r, RAFT_BUG_QUARANTINED_VOTES))
         return false;
-    return !r->installing && !raft_is_stalled(r) &&
+    return !r->installing && !raft_is_stalled(r) && !raft_is_obsolete(r) &&
            raft_conf_is_voter(&r->conf, r->config.replica_id);
 }
 

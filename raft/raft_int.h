@@ -233,6 +233,8 @@ void *raft_grow(void *items, size_t *cap, size_t count, size_t item_bytes);
 /* raft_election.c */
 void raft_become_follower(struct raft *r, struct raft_effects *out, raft_term term,
                           raft_replica_id leader);
+/* Returns whether the log is of an earlier epoch than the term (raft.h, invariant 12). */
+bool raft_is_obsolete(const struct raft *r);
 bool raft_can_campaign(const struct raft *r);
 void raft_campaign_pre(struct raft *r, struct raft_effects *out);
 void raft_campaign(struct raft *r, struct raft_effects *out, bool transfer);

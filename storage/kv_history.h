@@ -24,5 +24,17 @@ void kv_history_keep(struct kv_txn *txn, hlc_time floor);
 int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                     uint16_t shard, const struct history_range *range, struct buf *page,
                     struct err *err) MUST_CHECK;
+/* Acts as kv_history_read, but does not wait for a transaction whose outcome depends on one of the
+ * groups in `unavailable` (a u32 each). The page then has the flag HISTORY_IN_DOUBT. A list that is
+ * not empty needs KV_LEVEL_SCALE_OUT. */
+int kv_history_read_without(struct task *task, struct kv_txn *txn, const struct buf *unavailable,
+                            const struct kv_schema *schema, uint16_t shard,
+                            const struct history_range *range, struct buf *page,
+                            struct err *err) MUST_CHECK;
+/* Sets *now to a timestamp above every acknowledged commit in the groups that answer, and appends
+ * the other data groups to `unavailable` (a u32 each). A group counts as unavailable only while a
+ * node is down, and after it has had time for an election. */
+int kv_history_now(struct task *task, struct kv_txn *txn, hlc_time *now, struct buf *unavailable,
+                   struct err *err) MUST_CHECK;
 
 #endif

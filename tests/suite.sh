@@ -73,7 +73,7 @@ list_cluster_scripts() {
         # These mount file systems, create namespaces, or may link the programs again.
         full_disk | install | machines | status) script alone "$name" ;;
         # These expect that no leader changes unless the script causes it.
-        colocation | follower_reads | leader_check | leaders | lost_group | members | pause | rolling_restart | stall | tablets | zones)
+        colocation | follower_reads | group_recovery | leader_check | leaders | lost_group | members | pause | rolling_restart | stall | tablets | zones)
             script alone "$name"
             ;;
         # These depend on how soon a statement starts to wait, or on how fast it runs.
@@ -130,6 +130,7 @@ list_simulations() {
     simulation cluster_duplicates cluster --seeds 1..2 --duplicates --calm --ms 2000
     simulation cluster_lists cluster --seeds 1..4 --lists
     simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager
+    simulation cluster_recovery cluster --seeds 1..12 --recovery
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_scale cluster --scale 12,24
     simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \

@@ -12,6 +12,9 @@
  *                                                     u64 ts of the node's start
  *     OPEN     u64 floor (0: ts), u64 ts (0: now)  -> u64 ts, u64 from, table x n
  *     READ     u64 storage, u16 shard, range       -> page
+ *     OPEN_AVAILABLE   as OPEN, u8 partial         -> u64 ts, u64 from, unavailable groups (sized;
+ *                                                     u32 each), their tables (sized; table x n),
+ *                                                     table x n
  *
  *     OBJECTS  versions of BACKUP_OBJECTS          -> nothing
  *     PLAN     schema, table, new schema, new name (sized; all empty: the whole cluster)
@@ -26,6 +29,9 @@
  * OPEN protects the row versions above `floor` from garbage collection until the next OPEN. In its
  * response, `from` is the latest time in [floor, ts] at which a table or a column was dropped. The
  * dropped data cannot be read for earlier times.
+ *
+ * OPEN_AVAILABLE (BACKUP_PARTIAL_LEVEL) succeeds even if data groups are unavailable. With
+ * `partial`, READ does not wait for the transactions that depend on these groups.
  */
 #ifndef CAIRN_BASE_ENCODING_BACKUP_WIRE_H
 #define CAIRN_BASE_ENCODING_BACKUP_WIRE_H
@@ -40,10 +46,12 @@ enum backup_request {
     BACKUP_ASK_ROWS,
     BACKUP_ASK_INDEX,
     BACKUP_ASK_COMMIT,
+    BACKUP_ASK_OPEN_AVAILABLE,
 };
 
 enum {
-    BACKUP_OBJECTS = 1, /* The ID of the physical table that holds the catalog's objects. */
+    BACKUP_OBJECTS = 1,        /* The ID of the physical table that holds the catalog's objects. */
+    BACKUP_PARTIAL_LEVEL = 11, /* The cluster version from which backups can be partial. */
     /* The maximum size of a backup request or block, which allows for a page of row versions plus
      * the longest row. */
     BACKUP_BYTES_MAX = 260 * 1024 * 1024,

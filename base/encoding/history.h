@@ -64,6 +64,8 @@ enum history_flag {
     HISTORY_COLLECTED = 2,
     HISTORY_NARROWED = 4, /* A column was dropped after `ts`, and the rows may lack it. */
     HISTORY_DROPPED = 8,  /* The tablet has been dropped. */
+    /* The page may lack rows of a transaction whose outcome depends on an unavailable group. */
+    HISTORY_IN_DOUBT = 16,
 };
 
 #endif

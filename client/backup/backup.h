@@ -18,6 +18,8 @@ struct backup_job {
     struct backup_chain chain; /* The backup's chain of files, already opened. */
     struct backup_link link;   /* The connection to the cluster, if the subcommand needs one. */
     bool json, dry_run;
+    /* Whether the tables of unavailable groups may be left out, or be restored empty. */
+    bool allows_partial;
     uint32_t pace_percent;
     uint64_t every_us, lock_wait_us;
     hlc_time as_of; /* The point in time to restore, or 0 for the latest. */

@@ -10,6 +10,7 @@
  * History does not reveal writes that the cluster has lost through --recover, --accept-loss or
  * stores restored from a snapshot. Such a loss always involves a restart of every node, so history
  * is trusted only if it comes through a node that has been running since the last file.
+ * The recovery of a single group instead makes its leader report that the history was collected.
  */
 #include <stdio.h>
 
@@ -17,6 +18,7 @@
 #include "client/backup/backup.h"
 #include "client/backup/backup_env.h"
 #include "client/backup/backup_merge.h"
+#include "client/backup/backup_partial.h"
 #include "client/backup/backup_text.h"
 
 enum { ROUNDS_MAX = 20, PAUSE_US = 200000, REST_US_MAX = 500000, PATIENCE_US = 60000000 };
@@ -32,7 +34,9 @@ struct round {
     hlc_time floor; /* The round reads all row versions newer than this timestamp. */
     struct backup_file file;
     struct backup_writer writer;
-    struct buf tables; /* The list of tables from the OPEN response. */
+    struct buf tables;     /* The list of tables from the OPEN response. */
+    struct buf missing;    /* The tables of unavailable groups. file.missing points into it. */
+    bool tolerates_groups; /* Whether the round was opened with OPEN_AVAILABLE. */
     uint32_t n_tables;
     /* The name of a table whose data was lost to DDL or a node restart before it was read, or "".
      */
@@ -61,9 +65,13 @@ static void note_lost(struct round *r, const struct shard *s)
 
 static int ask_open(struct round *r, struct err *err)
 {
-    struct buf *request = backup_link_request(&r->job->link, BACKUP_ASK_OPEN);
+    struct buf *request = backup_link_request(
+        &r->job->link, r->tolerates_groups ? BACKUP_ASK_OPEN_AVAILABLE : BACKUP_ASK_OPEN);
     buf_put_le64(request, r->floor);
     buf_put_le64(request, r->file.ts);
+    /* A file that has begun as a complete one must stay complete after a change of node. */
+    if (r->tolerates_groups)
+        buf_put_u8(request, r->file.ts ? r->file.is_partial : r->job->allows_partial);
     if (backup_link_ask(&r->job->link, err))
         return err->code;
     /* Read the cluster version again after OPEN. An upgrade may have been finalized since the
@@ -193,6 +201,7 @@ static int copy_pages(struct round *r, struct shard *s, struct err *err)
         flags = buf_take_u8(&in);
         if (flags & HISTORY_COLLECTED)
             s->range.floor = r->file.from = r->file.ts;
+        r->writer.run.is_in_doubt |= (flags & HISTORY_IN_DOUBT) != 0;
         if (flags & (HISTORY_NARROWED | HISTORY_DROPPED))
             note_lost(r, s);
         if (take_page(r, s, flags, &in, err))
@@ -211,9 +220,17 @@ static int copy_table(struct round *r, const struct backup_table *table, struct 
 {
     const struct backup_file *last = backup_chain_last(&r->job->chain);
     int rc = 0;
+    bool is_missing = backup_lacks_table(&r->file, table->storage);
     for (uint16_t i = 0; i < table->n_shards && !rc; i++) {
         struct shard s = {.table = table, .number = i, .range = {0, r->floor, r->file.ts}};
+        if (is_missing) { /* A cut run makes the next file copy all rows again. */
+            backup_writer_begin_run(&r->writer, table->storage, i);
+            rc = backup_writer_end_run(&r->writer, BACKUP_CUT, err);
+            continue;
+        }
         s.had = backup_chain_run(&r->job->chain, last, table->storage, i);
+        if (s.had && s.had->is_in_doubt)
+            s.had = NULL;
         s.range.known = s.had ? last->ts : 0;
         rc = copy_pages(r, &s, err);
         backup_merge_close(s.merge);
@@ -223,6 +240,31 @@ static int copy_table(struct round *r, const struct backup_table *table, struct 
 }
 
 /* ---- a round ---- */
+
+/* Reads the unavailable groups and their tables from the response to OPEN_AVAILABLE. */
+static int take_unavailable(struct round *r, struct buf_reader *in, struct err *err)
+{
+    size_t groups_len = 0, tables_len = 0;
+    const uint8_t *groups = buf_take_sized(in, &groups_len);
+    const uint8_t *tables = buf_take_sized(in, &tables_len);
+    if (in->bad || groups_len % 4 || (tables_len && !groups_len))
+        return backup_link_fail_answer(err);
+    buf_put(&r->missing, tables, tables_len);
+    r->file.missing = buf_reader_of(r->missing.data, r->missing.len);
+    r->file.is_partial = r->job->allows_partial && groups_len;
+    if (!tables_len || r->job->allows_partial)
+        return 0;
+    struct buf text = {0};
+    for (size_t at = 0; at < groups_len && at < 40; at += 4)
+        buf_printf(&text, "%s%u", at ? ", " : "", load_le32(groups + at));
+    buf_printf(&text, "%s %s unavailable, with the tables ", groups_len > 40 ? " and others" : "",
+               groups_len > 4 ? "are" : "is");
+    backup_name_missing(&r->file, &text);
+    err_set(err, ERR_SYSTEM_ERROR, "group%s %s", groups_len > 4 ? "s" : "", buf_text(&text));
+    buf_done(&text);
+    return err_hint(err,
+                    "See \"cairnctl status\". To back up the other tables, add --allow-partial.");
+}
 
 static int open_round(struct round *r, struct err *err)
 {
@@ -239,18 +281,25 @@ static int open_round(struct round *r, struct err *err)
         return err_hint(err, "Use a separate directory for each cluster. A restored cluster counts "
                              "as a new cluster.");
     }
+    /* An archive waits for unavailable groups instead. */
+    r->tolerates_groups = !r->is_archive && link->level >= BACKUP_PARTIAL_LEVEL;
+    if (r->job->allows_partial && !r->tolerates_groups)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "a backup cannot be partial until the upgrade is finalized");
     if (request_with_retries(r, NULL, err))
         return err->code;
     struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
     r->file.ts = buf_take_le64(&in);
     r->file.from = buf_take_le64(&in);
+    if (r->tolerates_groups && take_unavailable(r, &in, err))
+        return err->code;
     r->file.level = link->level;
     snprintf(r->file.cluster, sizeof r->file.cluster, "%s", link->cluster);
     if (!r->floor || link->boot_ts > r->floor)
         r->floor = r->file.from = r->file.ts;
     buf_put(&r->tables, in.at, buf_reader_left(&in));
     while (backup_table_take(&in, &table))
-        r->n_tables += *table.name != 0;
+        r->n_tables += *table.name && !backup_lacks_table(&r->file, table.storage);
     if (in.bad)
         return backup_link_fail_answer(err);
     if (last && r->file.ts <= last->ts)
@@ -301,7 +350,7 @@ static void report(const struct round *r, size_t first)
     }
     if (job->json)
         printf("{\"as_of\":\"%s\",\"from\":\"%s\",\"incremental\":%s,\"tables\":%u,\"rows\":%llu,"
-               "\"bytes\":%llu,\"dry_run\":%s}\n",
+               "\"bytes\":%llu,\"dry_run\":%s",
                backup_text_timestamp(r->file.ts).s, backup_text_timestamp(r->file.from).s,
                first ? "true" : "false", r->n_tables, rows, bytes, job->dry_run ? "true" : "false");
     else if (job->dry_run)
@@ -309,9 +358,13 @@ static void report(const struct round *r, size_t first)
                first ? "the changes" : "all rows", r->n_tables, r->file.cluster,
                job->chain.store->place);
     else
-        printf("whole as of %s: %u tables, %llu %srows, %s written\n",
+        printf("%s as of %s: %u tables, %llu %srows, %s written\n",
+               backup_lacks_tables(&r->file) ? "PARTIAL" : "whole",
                backup_text_timestamp(r->file.ts).s, r->n_tables, rows, first ? "changed " : "",
                backup_text_size(bytes).s);
+    backup_print_missing(&r->file, "not backed up:", job->json);
+    if (job->json)
+        printf("}\n");
     fflush(stdout);
 }
 
@@ -328,6 +381,7 @@ static int run_rounds(struct round *r, struct err *err)
                            "the backup failed %d times because a table or column was dropped "
                            "before it was read, most recently in %s",
                            n, r->lost);
+        buf_done(&r->missing);
         *r = (struct round){.job = r->job, .is_archive = r->is_archive, .floor = r->file.ts};
     }
 }
@@ -339,6 +393,7 @@ int backup_create(struct backup_job *job, struct err *err)
     int rc = run_rounds(&r, err);
     if (!rc)
         report(&r, first);
+    buf_done(&r.missing);
     return rc;
 }
 

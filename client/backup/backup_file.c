@@ -9,13 +9,15 @@
 
 enum {
     FORMAT = 1,
+    FORMAT_PARTIAL = 2,
+    KIND_IN_DOUBT = 128,
     MAGIC_BYTES = 8,
     HEAD_BYTES = 12,
     TAIL_BYTES = 8 + BACKUP_SUM_BYTES,
     ENTRY_BYTES = 8 + BACKUP_SUM_BYTES,
     INDEX_BYTES_MAX = 1 << 30,
 };
-static const uint8_t head[HEAD_BYTES] = {'C', 'A', 'I', 'R', 'N', 'B', 'A', 'K', FORMAT};
+static const uint8_t magic[MAGIC_BYTES] = {'C', 'A', 'I', 'R', 'N', 'B', 'A', 'K'};
 
 static int fail_damaged(const char *path, const char *what, uint64_t at, struct err *err)
 {
@@ -50,6 +52,8 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
     run->storage = buf_take_le64(in);
     run->shard = buf_take_le16(in);
     run->kind = buf_take_u8(in);
+    run->is_in_doubt = run->file->is_partial && run->kind & KIND_IN_DOUBT;
+    run->kind -= run->is_in_doubt ? KIND_IN_DOUBT : 0;
     run->n_versions = buf_take_le64(in);
     run->n_blocks = buf_take_le32(in);
     run->blocks = buf_take(in, (size_t)run->n_blocks * ENTRY_BYTES);
@@ -73,6 +77,9 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
     out->ts = buf_take_le64(&in);
     out->from = buf_take_le64(&in);
     out->level = buf_take_le32(&in);
+    size_t missing_len = 0;
+    const uint8_t *missing = out->is_partial ? buf_take_sized(&in, &missing_len) : NULL;
+    out->missing = buf_reader_of(missing, missing ? missing_len : 0);
     if (!names || in.bad || !out->ts || out->from > out->ts)
         return 0;
     memcpy(out->cluster, names, BACKUP_CLUSTER_BYTES);
@@ -87,7 +94,7 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
     return offset;
 }
 
-static int check_head(const struct backup_file *f, struct buf *bytes, struct err *err)
+static int check_head(struct backup_file *f, struct buf *bytes, struct err *err)
 {
     if (f->size_bytes < HEAD_BYTES + TAIL_BYTES)
         return fail_damaged(f->path, "end", f->size_bytes, err);
@@ -96,9 +103,10 @@ static int check_head(const struct backup_file *f, struct buf *bytes, struct err
     if (memcmp(bytes->data, AEAD_MAGIC, MAGIC_BYTES) == 0)
         return err_set(err, ERR_CONFIG_FILE_ERROR, "%s is encrypted: specify its key with --key",
                        f->path);
-    if (memcmp(bytes->data, head, MAGIC_BYTES) != 0)
+    if (memcmp(bytes->data, magic, MAGIC_BYTES) != 0)
         return fail_damaged(f->path, "head", 0, err);
-    if (load_le32(bytes->data + MAGIC_BYTES) != FORMAT)
+    f->is_partial = load_le32(bytes->data + MAGIC_BYTES) == FORMAT_PARTIAL;
+    if (!f->is_partial && load_le32(bytes->data + MAGIC_BYTES) != FORMAT)
         return err_set(
             err, ERR_FEATURE_NOT_SUPPORTED,
             "%s has format version %u instead of %d: it requires a newer cairnctl or is corrupt",
@@ -208,6 +216,9 @@ static uint64_t find_end(const struct backup_writer *w)
 static int append_stored(struct backup_writer *w, struct err *err)
 {
     struct backup_store *store = w->file->store;
+    uint8_t head[HEAD_BYTES];
+    memcpy(head, magic, MAGIC_BYTES);
+    store_le32(head + MAGIC_BYTES, w->file->is_partial ? FORMAT_PARTIAL : FORMAT);
     if (!w->file->size_bytes && store->ops->append(store, head, HEAD_BYTES, err))
         return err->code;
     w->file->size_bytes = find_end(w) + w->stored.len;
@@ -251,11 +262,11 @@ int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind, st
         return err->code;
     w->run.kind = kind;
     w->run.blocks = w->blocks.data;
-    if (kind == BACKUP_CHANGES && !w->run.n_versions)
+    if (kind == BACKUP_CHANGES && !w->run.n_versions && !w->run.is_in_doubt)
         return 0;
     buf_put_le64(&w->runs, w->run.storage);
     buf_put_le16(&w->runs, w->run.shard);
-    buf_put_u8(&w->runs, kind);
+    buf_put_u8(&w->runs, (uint8_t)(kind + (w->run.is_in_doubt ? KIND_IN_DOUBT : 0)));
     buf_put_le64(&w->runs, w->run.n_versions);
     buf_put_le32(&w->runs, w->run.n_blocks);
     buf_put(&w->runs, w->blocks.data, w->blocks.len);
@@ -272,6 +283,8 @@ int backup_writer_finish(struct backup_writer *w, struct err *err)
     buf_put_le64(index, f->ts);
     buf_put_le64(index, f->from);
     buf_put_le32(index, f->level);
+    if (f->is_partial)
+        buf_put_sized(index, f->missing.at, buf_reader_left(&f->missing));
     buf_put(index, w->runs.data, w->runs.len);
     buf_put_le64(index, index->len);
     SHA256(index->data, index->len, f->sum);

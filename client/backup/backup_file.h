@@ -1,7 +1,7 @@
 /* backup_file.h: one file of a backup, which holds the changes to the cluster's tablets since the
  * previous file.
  *
- *      0  "CAIRNBAK"      8  u32 format (1)
+ *      0  "CAIRNBAK"      8  u32 format (1, or 2 if the file is partial)
  *     12  block x n       zstd frames of versions (base/encoding/history.h), in index order
  *         index
  *    -40  u64 size of the index     -32  the file's checksum: SHA-256 of the index and its size
@@ -10,6 +10,10 @@
  *            64  u64 ts     72  u64 from   80  u32 level (base/rpc/rpc.h)     84  run x n
  *     run     0  u64 storage    8  u16 shard    10  u8 enum backup_run_kind    11  u64 versions
  *            19  u32 n         23  (u32 stored bytes, u32 bytes, SHA-256 of the stored bytes) x n
+ *
+ * A partial file was written while Raft groups were unavailable. In its index, the runs are
+ * preceded by the tables that it lacks (sized; each as in base/encoding/backup_wire.h), whose runs
+ * are all cut. The kind of a run has 128 added if the run is in doubt.
  *
  * Integers are little endian. `storage` is the ID of a physical table, and `level` is the cluster
  * version. The file does not refer to Raft groups or nodes. A row is identified by (storage, shard,
@@ -46,6 +50,9 @@ struct backup_run {
     uint64_t storage;
     uint16_t shard;
     uint8_t kind;
+    /* The run may lack rows of transactions that were undecided. They can still commit at earlier
+     * timestamps, so no later run may build on it. */
+    bool is_in_doubt;
     uint32_t n_blocks;
     uint64_t offset, n_versions;
     const uint8_t *blocks;   /* The run's block entries, encoded as in the file's index. */
@@ -62,6 +69,8 @@ struct backup_file {
     uint8_t sum[BACKUP_SUM_BYTES], sum_before[BACKUP_SUM_BYTES];
     hlc_time ts, from;
     uint32_t level;
+    bool is_partial;
+    struct buf_reader missing; /* The tables that a partial file lacks (backup_partial.h). */
     uint64_t size_bytes, n_versions;
     struct backup_run *runs;
 };
@@ -69,8 +78,9 @@ struct backup_file {
 /* Reads and verifies the header and the index of file `number`. */
 int backup_file_load(struct backup_store *store, uint64_t number, struct arena *arena,
                      struct backup_file *out, struct err *err) MUST_CHECK;
-/* Decodes a file's index into *out, whose runs then point into `index`. Returns the file offset at
- * which the blocks end, or 0 if the index is malformed. */
+/* Decodes a file's index into *out, whose runs then point into `index`. The caller sets
+ * out->is_partial. Returns the file offset at which the blocks end, or 0 if the index is malformed.
+ */
 uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,
                              struct backup_file *out);
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "client/backup/backup.h"
+#include "client/backup/backup_partial.h"
 #include "client/backup/backup_text.h"
 
 static unsigned long long count_bytes(const struct backup_chain *c)
@@ -16,6 +17,7 @@ static unsigned long long count_bytes(const struct backup_chain *c)
 /* A contiguous range of restorable points in time, with totals for the files that cover it. */
 struct restorable_range {
     hlc_time from, to;
+    const struct backup_file *last; /* A file that lacks tables has a range of its own. */
     unsigned long long files, rows, bytes;
 };
 
@@ -23,8 +25,11 @@ static bool next_restorable_range(const struct backup_chain *c, size_t *at,
                                   struct restorable_range *s)
 {
     *s = (struct restorable_range){0};
-    for (; *at < c->n_files && (!s->from || c->files[*at]->from == s->to); ++*at) {
+    for (; *at < c->n_files; ++*at) {
         const struct backup_file *f = c->files[*at];
+        if (s->from && (f->from != s->to || backup_lacks_tables(f) || backup_lacks_tables(s->last)))
+            break;
+        s->last = f;
         s->from = s->from ? s->from : f->from;
         s->to = f->ts;
         s->files++;
@@ -47,13 +52,16 @@ int backup_list(struct backup_job *job, struct err *err)
                "files", "rows", "size");
     for (size_t at = 0, n = 0; next_restorable_range(c, &at, &s); n++) {
         if (job->json)
-            printf("%s{\"from\":\"%s\",\"to\":\"%s\",\"files\":%llu,\"rows\":%llu,\"bytes\":%llu}",
+            printf("%s{\"from\":\"%s\",\"to\":\"%s\",\"files\":%llu,\"rows\":%llu,\"bytes\":%llu",
                    n ? "," : "", backup_text_timestamp(s.from).s, backup_text_timestamp(s.to).s,
                    s.files, s.rows, s.bytes);
         else
             printf("%-29s  %-29s  %6llu  %12llu  %9s\n", backup_text_timestamp(s.from).s,
                    s.to > s.from ? backup_text_timestamp(s.to).s : "", s.files, s.rows,
                    backup_text_size(s.bytes).s);
+        backup_print_missing(s.last, "  PARTIAL, without the tables", job->json);
+        if (job->json)
+            printf("}");
     }
     if (job->json)
         printf("]}\n");
@@ -80,22 +88,27 @@ int backup_verify(struct backup_job *job, struct err *err)
 {
     const struct backup_chain *c = &job->chain;
     uint64_t shown_us = 0;
-    hlc_time good = 0;
+    const struct backup_file *latest = NULL;
     *err = c->broken;
     for (size_t i = 0; i < c->n_files && !verify_file(c->files[i], &shown_us, err); i++)
-        good = c->files[i]->from ? c->files[i]->ts : good;
+        latest = c->files[i]->from ? c->files[i] : latest;
+    hlc_time good = latest ? latest->ts : 0;
     backup_progress_clear();
     if (err->code && good)
         return err_detail(err, "The backup is intact up to %s.", backup_text_timestamp(good).s);
     if (err->code)
         return err->code;
-    if (!good)
+    if (!latest)
         return err_set(err, ERR_SERIALIZATION_FAILURE, "the first backup was not finished");
     if (job->json)
-        printf("{\"as_of\":\"%s\",\"files\":%zu,\"bytes\":%llu}\n", backup_text_timestamp(good).s,
+        printf("{\"as_of\":\"%s\",\"files\":%zu,\"bytes\":%llu", backup_text_timestamp(good).s,
                c->n_files, count_bytes(c));
     else
-        printf("whole up to %s: every byte of %zu files is as it was written, %s\n",
-               backup_text_timestamp(good).s, c->n_files, backup_text_size(count_bytes(c)).s);
+        printf("%s up to %s: every byte of %zu files is as it was written, %s\n",
+               backup_lacks_tables(latest) ? "PARTIAL" : "whole", backup_text_timestamp(good).s,
+               c->n_files, backup_text_size(count_bytes(c)).s);
+    backup_print_missing(latest, "the latest point in time lacks the tables", job->json);
+    if (job->json)
+        printf("}\n");
     return 0;
 }

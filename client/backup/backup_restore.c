@@ -8,6 +8,7 @@
 
 #include "client/backup/backup.h"
 #include "client/backup/backup_merge.h"
+#include "client/backup/backup_partial.h"
 #include "client/backup/backup_text.h"
 
 enum { REQUEST_BYTES = 1024 * 1024 };
@@ -82,11 +83,37 @@ static int send_shard(struct restoring *r, const struct backup_table *table, uin
 static int send_table(struct restoring *r, const struct backup_table *table, struct err *err)
 {
     int rc = 0;
-    r->n_tables += *table->name != 0;
-    for (uint16_t shard = 0; shard < table->n_shards && !rc; shard++)
+    bool is_missing = backup_lacks_table(r->file, table->storage);
+    r->n_tables += *table->name && !is_missing;
+    for (uint16_t shard = 0; shard < table->n_shards && !is_missing && !rc; shard++)
         rc = send_shard(r, table, shard, err);
     buf_put_le64(backup_link_request(&r->job->link, BACKUP_ASK_INDEX), table->storage);
     return rc || r->job->dry_run ? rc : backup_link_ask(&r->job->link, err);
+}
+
+/* Fails if the backup lacks a table in `plan`, unless the whole cluster may be restored in part. */
+static int check_complete(const struct restoring *r, struct buf_reader plan, struct err *err)
+{
+    const struct backup_job *job = r->job;
+    const struct backup_file *earlier = NULL;
+    struct backup_table table;
+    bool lacks = false;
+    while (!lacks && backup_table_take(&plan, &table))
+        lacks = backup_lacks_table(r->file, table.storage);
+    if (!lacks || job->allows_partial)
+        return 0;
+    for (size_t i = 0; job->chain.files[i] != r->file; i++)
+        if (job->chain.files[i]->from && !backup_lacks_tables(job->chain.files[i]))
+            earlier = job->chain.files[i];
+    struct buf names = {0};
+    backup_name_missing(r->file, &names);
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "the backup as of %s is partial: it lacks the tables %s",
+            backup_text_timestamp(r->moment).s, buf_text(&names));
+    buf_done(&names);
+    return err_hint(err, "The last complete point in time for --as-of is: %s.%s",
+                    earlier ? backup_text_timestamp(earlier->ts).s : "none",
+                    *job->table.table ? "" : " With --allow-partial, these tables are left empty.");
 }
 
 static int send_all(struct restoring *r, struct err *err)
@@ -105,7 +132,9 @@ static int send_all(struct restoring *r, struct err *err)
     struct buf_reader in = buf_reader_of(plan.data, plan.len);
     job->link.answer = (struct buf){0};
     backup_link_request(&job->link, BACKUP_ASK_BEGIN);
-    int rc = job->dry_run ? 0 : backup_link_ask(&job->link, err);
+    int rc = check_complete(r, in, err);
+    if (!rc && !job->dry_run)
+        rc = backup_link_ask(&job->link, err);
     while (!rc && backup_table_take(&in, &table))
         rc = send_table(r, &table, err);
     buf_done(&plan);
@@ -141,13 +170,17 @@ int backup_restore(struct backup_job *job, struct err *err)
     const char *done = job->dry_run ? "would restore" : "restored";
     struct backup_text moment = backup_text_timestamp(r.moment);
     if (job->json)
-        printf("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s}\n", moment.s,
-               r.n_tables, r.n_rows, job->dry_run ? "true" : "false");
+        printf("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s", moment.s, r.n_tables,
+               r.n_rows, job->dry_run ? "true" : "false");
     else if (*job->as.table)
         printf("%s %s.%s as of %s: %llu rows, keys and indexes; no defaults, checks or foreign "
                "keys\n",
                done, job->as.schema, job->as.table, moment.s, r.n_rows);
     else
         printf("%s as of %s: %u tables, %llu rows\n", done, moment.s, r.n_tables, r.n_rows);
+    if (!*job->as.table)
+        backup_print_missing(r.file, "left empty:", job->json);
+    if (job->json)
+        printf("}\n");
     return 0;
 }

@@ -15,7 +15,9 @@ struct ctl_command {
     bool has_node, is_read_only;
     uint32_t node; /* The numeric argument, which for most commands is a node. */
     bool dry_run, wait, json;
-    uint64_t until_ms; /* The deadline for `wait`, in the time of ctl_clock_ms. */
+    const char *confirm; /* For `group recover`, the ID of the plan to carry out, or NULL. */
+    bool empty;          /* For `group recover`, whether groups may be created empty. */
+    uint64_t until_ms;   /* The deadline for `wait`, in the time of ctl_clock_ms. */
 };
 
 uint64_t ctl_clock_ms(void);

@@ -39,6 +39,9 @@ static const char usage[] =
     "                                http://127.0.0.1:7480. The role is $PGUSER, or else cairn.\n"
     "  --database NAME               The database for the connection and for --table.\n"
     "                                Default: $PGDATABASE, or else cairn\n"
+    "  --allow-partial               With create, leave out the tables of unavailable Raft "
+    "groups.\n"
+    "                                With restore, leave the tables empty that the backup lacks.\n"
     "  --key KEY                     The backup's encryption key: file:PATH or command:LINE.\n"
     "  --endpoint URL                The object store's address. Default: $AWS_ENDPOINT_URL\n"
     "  --region NAME                 Its region. Default: $AWS_REGION, or else us-east-1.\n"
@@ -89,6 +92,7 @@ enum option {
     TIMEOUT,
     JSON,
     DRY_RUN,
+    ALLOW_PARTIAL,
     WAIT,
     HELP,
     H,
@@ -112,6 +116,7 @@ static const struct {
     [WAIT] = {"--wait", ANY},
     [JSON] = {"--json", ANY},
     [DRY_RUN] = {"--dry-run", ANY},
+    [ALLOW_PARTIAL] = {"--allow-partial", CREATE | RESTORE},
     [HELP] = {"--help", ANY},
     [H] = {"-h", ANY},
     [ADDRESSING] = {"--addressing", ANY},
@@ -209,6 +214,9 @@ static int read_values(const char *const *values, const struct verb *verb, struc
     if (values[TIMEOUT] && !(values[WAIT] && read_number(values[TIMEOUT], 0, 1e9, &timeout)))
         return complain("--timeout requires --wait and must be a number of seconds:",
                         values[TIMEOUT]);
+    if (values[ALLOW_PARTIAL] && values[TABLE])
+        return complain("--table cannot be combined with", "--allow-partial");
+    job->allows_partial = values[ALLOW_PARTIAL];
     job->lock_wait_us = (uint64_t)(timeout * 1e6);
     job->pace_percent = (uint32_t)pace;
     job->every_us = (uint64_t)(every * 1e6);

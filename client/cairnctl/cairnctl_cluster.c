@@ -142,6 +142,13 @@ void cluster_take(struct ctl_cluster *c, const char *status)
         node->sessions++;
     for (const char *g = json_next(groups, NULL); g; g = json_next(groups, g))
         take_group(c, node, g);
+    const char *leaderless = json_member(status, "leaderless");
+    for (const char *g = json_next(leaderless, NULL); g; g = json_next(leaderless, g)) {
+        struct ctl_group *group = group_at(c, (uint32_t)json_number(g, "id"));
+        group->tables = json_member(g, "tables");
+        if (!group->n_replicas)
+            learn_replicas(group, g);
+    }
 }
 
 void cluster_take_starting(struct ctl_cluster *c, uint32_t id, const char *status)

@@ -59,6 +59,7 @@ struct ctl_group {
     uint32_t coming;     /* a node that gets a replica; 0 = none */
     uint64_t known_at;   /* what he had committed whose word on the replicas counts */
     const char *tablets; /* JSON array, of the one whose word counts most */
+    const char *tables;  /* A JSON array with its tables if it has no leader, or NULL. */
     bool told_by_leader;
     enum ctl_state state;
     char note[120];

@@ -18,6 +18,7 @@
 #include "client/cairnctl/cairnctl_cost.h"
 #include "client/cairnctl/cairnctl_json.h"
 #include "client/cairnctl/cairnctl_output.h"
+#include "client/cairnctl/cairnctl_recover.h"
 #include "client/cairnctl/cairnctl_security.h"
 #include "client/cairnctl/cairnctl_survival.h"
 #include "client/cairnsql/cairnsql_print.h"
@@ -32,6 +33,9 @@ static const char usage[] =
     "  cairnctl node decommission N   Move the replicas of node N elsewhere, and remove it.\n"
     "  cairnctl node replace N        Rebuild the replicas of the dead node N, and remove it.\n"
     "  cairnctl node recommission N   Cancel a drain, decommission or replacement of node N.\n"
+    "  cairnctl group recover [N]     Show how to recover groups that lost their majority.\n"
+    "      --confirm ID               Carry out the plan with this ID. Writes may be lost.\n"
+    "      --empty                    Create a group without rows if no replica survives.\n"
     "  cairnctl rebalance status      Show each node's share of the replicas and leaders.\n"
     "  cairnctl rebalance plan        Also list the moves that would balance the cluster.\n"
     "  cairnctl replication set N     Keep N replicas of all data. N is 3 (the default) or 5.\n"
@@ -82,8 +86,8 @@ static const char usage[] =
 
 struct options {
     const char *url, *table;
-    bool plain, json, dry_run, wait;
-    const char *timeout;
+    bool plain, json, dry_run, wait, empty;
+    const char *timeout, *confirm;
     uint64_t until_ms;      /* of --wait */
     struct ctl_command order; /* of `node` and `upgrade` */
 };
@@ -576,6 +580,7 @@ static int run_status(const struct ctl_cluster *c, const char *first, const stru
         cluster_survival(c, &survival);
         printf("%s\ncluster %s, version %s\n\n", c->summary, c->id, c->version);
         print_troubles(c);
+        ctl_print_lost_groups(c);
         print_nodes(c, o);
         if (survival.has_zones)
             print_zones(c, o);
@@ -677,6 +682,12 @@ static int read_options(int argc, char **argv, struct options *o, const char *wo
             flag_store("cairnctl", "--timeout", &o->timeout, i + 1 < argc ? argv[++i] : "");
         else if (strncmp(argv[i], "--timeout=", 10) == 0)
             flag_store("cairnctl", "--timeout", &o->timeout, argv[i] + 10);
+        else if (strcmp(argv[i], "--empty") == 0)
+            o->empty = true;
+        else if (strcmp(argv[i], "--confirm") == 0)
+            flag_store("cairnctl", "--confirm", &o->confirm, i + 1 < argc ? argv[++i] : "");
+        else if (strncmp(argv[i], "--confirm=", 10) == 0)
+            flag_store("cairnctl", "--confirm", &o->confirm, argv[i] + 10);
         else if (argv[i][0] == '-')
             return complain(strcmp(argv[i], "--url") ? "unknown option"
                                                      : "an address is missing after",
@@ -779,6 +790,8 @@ static int run(const struct options *o, bool tablets)
         rc = ctl_cost_model(&l.cluster, &o->order);
     else if (o->order.verb && strcmp(o->order.noun, "index") == 0)
         rc = ctl_index_advise(&l.cluster, &o->order);
+    else if (o->order.verb && strcmp(o->order.noun, "group") == 0)
+        rc = ctl_group_recover(&l.cluster, &o->order);
     else if (o->order.verb)
         rc = ctl_command_run(&l.cluster, &o->order);
     else if (!tablets)
@@ -801,6 +814,7 @@ static const struct ctl_command orders[] = {
     {"index", "advise", .is_read_only = true},     {"index", "try"},
     {"encryption", "status", .is_read_only = true}, {"encryption", "rotate"},
     {"encryption", "rewrite"},                      {"replication", "set", .has_node = true},
+    {"group", "recover"},
 };
 
 static int run_order(struct options *o, const char *const words[3])
@@ -821,6 +835,14 @@ static int run_order(struct options *o, const char *const words[3])
         snprintf(verbs + strlen(verbs), sizeof verbs - strlen(verbs), " must follow");
         return complain(verbs, words[0]);
     }
+    if (strcmp(words[0], "group") == 0 && number) {
+        if (strlen(number) > 9 || number[strspn(number, "0123456789")] || !atoi(number))
+            return complain("a group number, as shown by cairnctl status, is expected, not",
+                            number);
+        o->order.has_node = true;
+    }
+    o->order.confirm = o->confirm;
+    o->order.empty = o->empty;
     if (!o->order.has_node && number)
         return complain("unexpected extra argument", number);
     if (o->order.has_node &&
@@ -862,6 +884,10 @@ int main(int argc, char **argv)
         fputs(usage, stderr);
         return CTL_WRONG_ARGUMENTS;
     }
+    if ((o.confirm || o.empty) && strcmp(words[0], "group") != 0)
+        return complain("this command does not accept", o.empty ? "--empty" : "--confirm");
+    if (o.confirm && (o.dry_run || !*o.confirm))
+        return complain("the ID of a plan, and no --dry-run, must be given with", "--confirm");
     if (n_words == 1 && strcmp(words[0], "status") == 0)
         return run(&o, false);
     if (n_words >= 2 && strcmp(words[0], "tablet") == 0 && strcmp(words[1], "ls") == 0) {

@@ -26,6 +26,7 @@
 #include "server/sql/statement/auto_reshard.h"
 #include "server/sql/statement/forward.h"
 #include "server/sql/statement/temp_sweep.h"
+#include "server/sql/status/group_tables.h"
 #include "server/sql/status/trouble.h"
 #include "storage/kv_counter.h"
 #include "storage/placement/controller.h"
@@ -320,6 +321,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     node->sql.placement = node->placement;
     if (!rc) {
         node->sql.placement_controller = controller_create(node->rpc, node->placement, node->dir);
+        controller_set_repair(node->sql.placement_controller, group_tables_repair, &node->sql);
         node_apply_settings(node);
         rc = ddl_node_init(&node->sql, err);
     }

@@ -7,6 +7,7 @@
  *     response  u32 node | u8 changed | u8 done | sized text | [u64 expected sequence number]
  *               payload for JOIN: the membership record that includes the node (store_dir.h)
  *               payload for EXPLAIN: JSON
+ *               payload for RECOVER and RECOVER_EMPTY: recovery_plan.h
  *
  * Older releases neither send nor read the fields in brackets. The decoders fail with
  * protocol_violation (08P01) on malformed input.

@@ -12,6 +12,7 @@
 #include "storage/placement/balancer.h"
 #include "storage/placement/node_stats.h"
 #include "storage/placement/placement.h"
+#include "storage/placement/replica_survey.h"
 
 enum {
     STEP_INTERVAL_MS = 100,
@@ -37,6 +38,8 @@ struct placement_controller {
     _Atomic uint64_t patience_ms;
     struct task *fiber, *balancing;
     struct balancer *balancer;
+    controller_repair_fn *repair;
+    void *repair_arg;
     char zone[STORE_ZONE_MAX]; /* The zone with which this node was started, or empty. */
     /* How long each node has been unresponsive. It is counted in iterations of the controller's
      * loop, so that a pause of this process does not make other nodes look dead. */
@@ -93,6 +96,11 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
     sight->has_propagated = s->spread_at && now - s->spread_at >= PROPAGATION_MS * MS;
 }
 
+static bool is_recovery(uint8_t verb)
+{
+    return verb == ADMIN_RECOVER || verb == ADMIN_RECOVER_EMPTY;
+}
+
 /* Fails if a node in `alive` runs a release that is too old for the command. A node that is down
  * cannot be checked. It is rejected later if it returns with such a release. */
 static int check_versions(struct placement_controller *s, struct node_set alive, uint8_t verb,
@@ -102,10 +110,12 @@ static int check_versions(struct placement_controller *s, struct node_set alive,
     bool finalizes = verb == ADMIN_FINALIZE;
     bool sets = verb == ADMIN_SET_ZONE || verb == ADMIN_SET_REPLICATION;
     uint32_t needed = finalizes               ? rpc_own_level(s->rpc)
+                      : is_recovery(verb)     ? RECOVERY_LEVEL
                       : sets                  ? STORE_ZONE_LEVEL
                       : verb == ADMIN_EXPLAIN ? STORE_SPREAD_LEVEL
                                               : STORE_ROSTER_LEVEL;
     const char *what = finalizes               ? "the upgrade cannot be finalized"
+                       : is_recovery(verb)     ? "a group cannot be recovered"
                        : sets                  ? "zones and the replication factor cannot be set"
                        : verb == ADMIN_EXPLAIN ? "rebalancing is disabled"
                                                : "nodes cannot join, drain or leave";
@@ -198,6 +208,74 @@ static void run_controller(struct task *task, void *arg)
     }
 }
 
+/* ---- recovering lost groups ---- */
+
+static int recover_groups(struct task *task, struct placement_controller *s, struct store *store,
+                          const struct admin_command *order, struct admin_result *out,
+                          struct buf *report, struct err *err)
+{
+    struct cluster_observation sight;
+    struct replica_survey *survey = mem_zalloc(1, sizeof *survey);
+    struct store_identity *next = mem_alloc(sizeof *next);
+    /* If another record is committed during the survey, this one is rejected (M1). */
+    *next = s->dir->identity;
+    observe_nodes(s, store, &sight);
+    int rc = check_versions(s, sight.alive, order->verb, err);
+    if (!rc)
+        rc = replica_survey_run(task, store, s->rpc, survey, err);
+    if (!rc)
+        rc = recovery_plan_apply(next, &sight, survey, order, out, report, err);
+    if (!rc && out->changed && !order->dry_run)
+        rc = propose(task, store, next, out->text, err);
+    free(next);
+    free(survey);
+    return rc;
+}
+
+static bool is_recovering(const struct placement_controller *s)
+{
+    const struct store_identity *id = &s->dir->identity;
+    return recovery_record_is_busy(&id->roster.recovery, 1 + id->n_data_groups);
+}
+
+/* Repairs the groups whose survivors have started, and lets them get more replicas again. */
+static int finish_recoveries(struct task *task, struct placement_controller *s, struct store *store,
+                             struct err *err)
+{
+    struct cluster_observation sight;
+    struct store_identity *next = mem_alloc(sizeof *next);
+    bool has_finished = false;
+    *next = s->dir->identity;
+    observe_nodes(s, store, &sight);
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + next->n_data_groups; group++) {
+        /* A survivor that lacks the record might still lead in the old epoch. */
+        if (next->roster.recovery.phases[group] != RECOVERY_STARTING ||
+            !node_set_is_subset(next->roster.holders[group - 1], sight.current))
+            continue;
+        if (s->repair(task, s->repair_arg, group, err)) {
+            log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(err));
+            continue;
+        }
+        next->roster.recovery.phases[group] = RECOVERY_NONE;
+        has_finished = true;
+    }
+    next->roster.version++;
+    int rc = has_finished ? propose(task, store, next, "lost groups have been recovered", err) : 0;
+    free(next);
+    return rc;
+}
+
+static int on_replica_survey(struct task *task, void *ctx, const struct rpc_in *in,
+                             struct rpc_out *out, struct err *err)
+{
+    struct placement_controller *s = ctx;
+    struct store *store = atomic_load(&s->store);
+    if (!store || !in->from || !out)
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
+    replica_survey_serve(task, store, &out->msg);
+    return 0;
+}
+
 /* ---- rebalancing ---- */
 
 static int rebalance_once(struct task *task, struct placement_controller *s, struct store *store,
@@ -216,6 +294,9 @@ static int rebalance_once(struct task *task, struct placement_controller *s, str
             balancer_request_transfer(task, s->balancer, &batch->steps[i]);
         return 0;
     }
+    /* No replica may move to an unaware node, or away from a survivor (membership.md, M17, M18). */
+    if (is_recovering(s) || !node_set_is_empty(s->dir->identity.roster.recovery.unaware))
+        return 0;
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
     balancer_change_record(s->balancer, next, &outcome);
@@ -251,7 +332,8 @@ static void run_balancing(struct task *task, void *arg)
             log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
         if (!store_leads_roster(store))
             balancer_forget(s->balancer);
-        else if (rebalance_once(task, s, store, &err))
+        else if ((is_recovering(s) && finish_recoveries(task, s, store, &err)) ||
+                 rebalance_once(task, s, store, &err))
             log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
     }
 }
@@ -313,7 +395,9 @@ static void execute_command(struct task *task, void *arg)
         admin_result_put(&o->out->msg, &outcome);
         return;
     }
-    if (!o->rc)
+    if (!o->rc && is_recovery(o->order.verb))
+        o->rc = recover_groups(task, s, store, &o->order, &outcome, &o->out->payload, o->err);
+    else if (!o->rc)
         o->rc = decide(task, s, store, &o->order, &outcome, o->err);
     if (o->rc)
         return;
@@ -442,6 +526,13 @@ int controller_explain(struct task *task, struct placement_controller *placement
     return send_command(task, placement_controller, &order, out, members, err);
 }
 
+int controller_recover(struct task *task, struct placement_controller *placement_controller,
+                       const struct admin_command *order, struct admin_result *out,
+                       struct buf *report, struct err *err)
+{
+    return send_command(task, placement_controller, order, out, report, err);
+}
+
 /* ---- lifecycle and settings ---- */
 
 struct placement_controller *controller_create(struct rpc *rpc, struct placement *placement,
@@ -454,7 +545,15 @@ struct placement_controller *controller_create(struct rpc *rpc, struct placement
     s->balancer = balancer_create(rpc, dir);
     rpc_handle(rpc, STORE_METHOD_ORDER, "order", on_command, s);
     rpc_handle(rpc, STORE_METHOD_SURVEY, "survey", on_node_stats, s);
+    rpc_handle(rpc, STORE_METHOD_REPLICAS, "replicas", on_replica_survey, s);
     return s;
+}
+
+void controller_set_repair(struct placement_controller *placement_controller,
+                           controller_repair_fn *repair, void *arg)
+{
+    placement_controller->repair = repair;
+    placement_controller->repair_arg = arg;
 }
 
 void controller_start(struct task *task, struct placement_controller *placement_controller,

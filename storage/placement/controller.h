@@ -12,8 +12,8 @@
  * takes effect. When nothing is more urgent, the controller rebalances (balancer.h). It writes each
  * decision and its reason to the server log as the event "roster".
  *
- * The functions must be called on core 0, except for controller_send_command, controller_explain
- * and the setters.
+ * The functions must be called on core 0, except for controller_send_command, controller_explain,
+ * controller_recover and the setters.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_CONTROLLER_H
 #define CAIRN_STORAGE_PLACEMENT_CONTROLLER_H
@@ -31,6 +31,12 @@ struct store;
  * Until controller_start, commands fail with cannot_connect_now (57P03). */
 struct placement_controller *controller_create(struct rpc *rpc, struct placement *placement,
                                                const struct store_dir *dir);
+/* The last step of a group's recovery. It waits for the group, and gives it the tablets that the
+ * catalog expects. After a failure it is called again. */
+typedef int controller_repair_fn(struct task *task, void *arg, uint32_t group, struct err *err);
+/* Must be called before controller_start. */
+void controller_set_repair(struct placement_controller *placement_controller,
+                           controller_repair_fn *repair, void *arg);
 /* Starts the controller. If `zone` is not NULL, it also has that recorded as this node's zone. */
 void controller_start(struct task *task, struct placement_controller *placement_controller,
                       struct store *store, const char *zone);
@@ -75,6 +81,11 @@ int controller_send_command(struct task *task, struct placement_controller *plac
 int controller_explain(struct task *task, struct placement_controller *placement_controller,
                        bool plans, struct admin_result *out, struct buf *members,
                        struct err *err) MUST_CHECK;
+/* Acts as controller_send_command for ADMIN_RECOVER and ADMIN_RECOVER_EMPTY, and appends the report
+ * of recovery_plan_apply to `report`. */
+int controller_recover(struct task *task, struct placement_controller *placement_controller,
+                       const struct admin_command *order, struct admin_result *out,
+                       struct buf *report, struct err *err) MUST_CHECK;
 /* Stops the controller's fibers. Must be called before store_leave. */
 void controller_stop(struct task *task, struct placement_controller *placement_controller);
 /* Frees the controller, which may be NULL. Must be called after rpc_stop. */

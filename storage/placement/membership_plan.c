@@ -9,6 +9,8 @@
 
 #include "base/mem.h"
 #include "storage/placement/node_number.h"
+#include "storage/placement/quorum_check.h"
+#include "storage/placement/recovery_plan.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/zone_map.h"
 
@@ -22,9 +24,7 @@ __attribute__((format(printf, 2, 3))) static void append_text(struct admin_resul
     va_end(args);
 }
 
-/* Fills in the initial membership record. Version 0 is never stored, because it can be derived from
- * the number of nodes. */
-static void init_first_record(struct store_identity *id)
+void membership_init_record(struct store_identity *id)
 {
     if (id->roster.version)
         return;
@@ -104,8 +104,9 @@ static uint32_t choose_among(const struct replica_choice *c, struct node_set hol
 static struct node_set find_takers(const struct store_identity *id,
                                    const struct cluster_observation *sight, struct node_set holders)
 {
-    return node_set_minus(
-        node_set_minus(node_set_intersect(find_staying(id), sight->alive), sight->full), holders);
+    struct node_set unfit = node_set_union(sight->full, id->roster.recovery.unaware);
+    return node_set_minus(node_set_intersect(find_staying(id), sight->alive),
+                          node_set_union(unfit, holders));
 }
 
 /* Reduces a group to the wanted number of replicas, all of which are complete and on live nodes
@@ -167,6 +168,8 @@ static void reassign_replicas(struct store_identity *id, const struct cluster_ob
     for (uint32_t group = 1; group <= 1 + id->n_data_groups; group++) {
         struct replica_choice c = {id, sight, &zones, membership_wanted_replicas(id, group)};
         struct node_set *holders = &id->roster.holders[group - 1];
+        if (id->roster.recovery.phases[group] != RECOVERY_NONE)
+            continue;
         if ((node_set_count(*holders) > c.wanted && drop_replicas(&c, group, holders, out)) ||
             add_replicas(&c, group, holders, out))
             out->changed = true;
@@ -284,7 +287,7 @@ void membership_rebalance(struct store_identity *id, const struct balance_step *
     struct store_roster *r = &id->roster;
     struct node_set ends = node_set_with(node_set_of(step->from), step->to);
     assert(id->level >= STORE_SPREAD_LEVEL);
-    init_first_record(id);
+    membership_init_record(id);
     if (step->kind == BALANCE_ADD) {
         assert(step->group == id->n_data_groups + 2);
         assert(node_set_count(step->holders) == PLACE_REPLICAS);
@@ -309,8 +312,10 @@ void membership_next_step(struct store_identity *id, const struct cluster_observ
     assert(!node_set_overlaps(sight->dead, node_set_union(sight->alive, id->roster.gone)) &&
            node_set_is_subset(sight->in_place, sight->alive));
     *out = (struct admin_result){0};
-    init_first_record(id);
+    membership_init_record(id);
     reassign_replicas(id, sight, out);
+    if (!out->changed)
+        out->changed = recovery_plan_next_step(id, sight, out);
     if (!out->changed && sight->has_propagated && id->roster.version)
         out->changed = update_voting_nodes(id, sight, out) || open_groups(id, sight, out);
     id->roster.version += out->changed;
@@ -383,22 +388,10 @@ static int drain(struct store_identity *id, const struct cluster_observation *si
                  struct admin_result *out, struct err *err)
 {
     uint32_t node = out->node;
-    struct node_set rest = node_set_without(sight->alive, node);
     if (!node_set_has(sight->alive, node))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is down", node);
-    for (uint32_t other = 0; (other = node_set_next(rest, other));)
-        if (id->nodes[other - 1].drained_epoch == sight->epochs[other])
-            node_set_remove(&rest, other);
-    bool is_dispensable = node_set_is_majority(rest, store_identity_counted(id));
-    for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        is_dispensable &= node_set_is_majority(rest, id->roster.holders[i]);
-    if (!is_dispensable) {
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "the cluster would lose its quorum without node %u", node);
-        return err_hint(
-            err,
-            "Restart the nodes that are down, recommission those that are drained, or add nodes.");
-    }
+    if (quorum_check_drain(id, sight, node, err))
+        return err->code;
     out->changed = id->nodes[node - 1].drained_epoch != sight->epochs[node];
     id->nodes[node - 1].drained_epoch = sight->epochs[node];
     out->done = !out->changed && !node_set_has(sight->leading, node) && is_settled(id, sight);
@@ -485,8 +478,12 @@ static int mark_leaving(struct store_identity *id, const struct cluster_observat
     }
     int rc =
         out->changed && verb == ADMIN_DECOMMISSION ? reduce_replication(id, out->node, err) : 0;
+    if (!rc && out->changed && node_set_has(sight->alive, out->node))
+        rc = quorum_check_decommission(id, sight, out->node, err);
     node_set_add(&id->roster.leaving, out->node);
     describe_leaving(id, sight, out);
+    if (quorum_needs_zone_of(id, out->node))
+        append_text(out, "; without it, the cluster will not survive the loss of a zone");
     return rc;
 }
 
@@ -620,7 +617,7 @@ int membership_apply_command(struct store_identity *id, const struct cluster_obs
 {
     int rc = 0;
     *out = (struct admin_result){.node = order->node.id};
-    init_first_record(id);
+    membership_init_record(id);
     if (order->verb == ADMIN_JOIN)
         rc = admit(id, sight, order, out, err);
     else if (order->verb == ADMIN_EXPLAIN)

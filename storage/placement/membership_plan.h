@@ -70,6 +70,10 @@ enum admin_command_kind {
     ADMIN_SET_ZONE,
     /* Sets the number of replicas of each data group, which is given in place of a node ID. */
     ADMIN_SET_REPLICATION,
+    /* Recovers lost groups (recovery_plan.h). In place of a node ID, it has a group ID, or 0 for
+     * all groups. In place of a nonce, it has the ID of the plan. */
+    ADMIN_RECOVER,
+    ADMIN_RECOVER_EMPTY, /* The same, and a group without any replica is created empty. */
     ADMIN_COMMANDS_END
 };
 
@@ -99,6 +103,9 @@ struct admin_result {
     uint64_t expected_sequence;
 };
 
+/* Fills in the initial membership record. Version 0 is never stored, because it can be derived from
+ * the number of nodes. */
+void membership_init_record(struct store_identity *id);
 /* Returns how many replicas the group should have. The system group gets five from five nodes on,
  * unless only three of them can be placed so that they survive the loss of a zone. */
 uint32_t membership_wanted_replicas(const struct store_identity *id, uint32_t group);

@@ -16,6 +16,7 @@ void group_step(struct group *group, struct raft_event *event)
         return;
     event->now_us = store_now_us(group->store);
     event->log_alive_us = atomic_load_explicit(&group->store->log_alive_us, memory_order_relaxed);
+    event->term_min = atomic_load(&group->route->term_min);
     event->patience_us = group->role == RAFT_LEADER
                              ? store_patience_any_us(group->store)
                              : store_patience_us(group->store, group->leader_node);
@@ -34,6 +35,9 @@ void group_receive(struct group *group, struct raft_message *message)
 {
     struct raft_event event = {.kind = RAFT_EV_MESSAGE, .message = message};
     group_step(group, &event);
+    if (message->term == group->term &&
+        (message->kind == RAFT_MSG_APPEND || message->kind == RAFT_MSG_APPEND_RESP))
+        group->contact_us = event.now_us;
 }
 
 void group_wake_up(struct group *group)
@@ -376,7 +380,8 @@ uint32_t group_leader_node(const struct group *group)
 
 bool group_lease_ok(struct group *group)
 {
-    if (!group_is_leader(group) || hlc_is_fenced(&group->store->hlc))
+    if (!group_is_leader(group) || hlc_is_fenced(&group->store->hlc) ||
+        group->term < atomic_load(&group->route->term_min))
         return false;
     bool ok = raft_lease_ok(group->raft, store_now_us(group->store));
     /* A group gone quiet let its lease run out: a round from now it has one again. A group of one

@@ -94,6 +94,7 @@ struct group {
     uint8_t role;      /* as of the last step */
     raft_term term;
     uint32_t leader_node;
+    uint64_t contact_us;       /* When a leader or a follower was last heard, or 0. */
     raft_term started_term;    /* leader_started was called for it; 0 = not leading */
     struct wait_queue changed; /* role, leader, applied index after a barrier */
     struct group_waiter *reads;
@@ -272,6 +273,11 @@ uint32_t group_roster(const struct group *group, const uint8_t **bytes, size_t *
 static inline bool group_is_settled(const struct group *group)
 {
     return !group->checkpointing && !group->installing && !group->applying;
+}
+/* Returns whether the replica's data is of an earlier recovery epoch than the group. */
+static inline bool group_is_obsolete(const struct group *group)
+{
+    return group->complete_term < atomic_load(&group->route->term_min);
 }
 /* Every proposal that can have no other end than this one. */
 void group_proposals_fail(struct group *group, enum group_outcome outcome);

@@ -117,6 +117,9 @@ void group_shed(struct task *task, struct group *group, struct node_set holders)
     assert(!node_set_has(holders, store->node));
     if (is_needed(group) || store_disk_is_full(store))
         return;
+    /* An old replica is the last resort until the recovered group has all its replicas again. */
+    if (group_is_obsolete(group) && node_set_count(holders) < PLACE_REPLICAS)
+        return;
     /* This node is not in the configuration, so the replica runs no election timer and sends no
      * messages. */
     group_conf_make(store, holders, &conf);

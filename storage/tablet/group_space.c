@@ -60,6 +60,37 @@ static void discard_if_enough(struct task *task, void *arg)
         call->is_discarded = group_discard(task, group);
 }
 
+/* Deletes the replica's data if the snapshot in `offer` is of a later epoch, because no part of it
+ * may be mixed with the snapshot. Returns false if that is necessary but not possible now. */
+static bool discard_if_obsolete(struct task *task, struct group *group,
+                                const struct raft_message *offer)
+{
+    if (!group->applied ||
+        offer->log_term >> RAFT_EPOCH_SHIFT <= group->complete_term >> RAFT_EPOCH_SHIFT)
+        return true;
+    /* An offer from a past epoch must not destroy the survivor of the current one. */
+    return offer->term >= group->term && offer->term >= atomic_load(&group->route->term_min) &&
+           !group->stopped && !atomic_load(&group->store->stopping) && group_discard(task, group);
+}
+
+static void discard_old_epoch(struct task *task, void *arg)
+{
+    struct discard_call *call = arg;
+    call->is_discarded = discard_if_obsolete(task, call->group, call->offer);
+}
+
+static int clear_old_epoch(struct task *task, struct store *store,
+                           const struct store_route_entry *route, const struct raft_message *offer,
+                           struct err *err)
+{
+    struct discard_call call = {.group = route->group, .offer = offer};
+    core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, discard_old_epoch, &call);
+    if (call.is_discarded)
+        return 0;
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   "the replica from before the recovery could not be deleted yet");
+}
+
 /* Asks the WAL to shrink until `needed` bytes are free in addition to the space reserved for
  * incoming snapshots, and waits at most SHRINK_WAIT_MS. Stores the remaining shortfall in *missing.
  */
@@ -90,6 +121,8 @@ int group_make_room(struct task *task, struct store *store, const struct store_r
      * flushing. The margin is smaller for a small snapshot. */
     uint64_t needed = bytes + (bytes / 8 < STORE_LOG_BYTES ? bytes / 8 : STORE_LOG_BYTES);
     struct discard_call call = {.group = route->group, .offer = offer};
+    if (offer->log_term >> RAFT_EPOCH_SHIFT && clear_old_epoch(task, store, route, offer, err))
+        return err->code;
     int code = bytes ? find_missing(task, store, needed, &call.missing_bytes, err) : 0;
     if (!code && call.missing_bytes && !atomic_load(&store->incoming_bytes)) {
         core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, discard_if_enough,

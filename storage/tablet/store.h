@@ -55,6 +55,7 @@ enum {
     STORE_METHOD_SURVEY = 7,    /* placement/; STORE_SPREAD_LEVEL */
     STORE_METHOD_TABLETS = 8,   /* group_space.c; older programs refuse it, which is harmless */
     STORE_METHOD_DIGEST = 9,    /* group_digest.h; older programs refuse it, which is harmless */
+    STORE_METHOD_REPLICAS = 11, /* placement/replica_survey.h; RECOVERY_LEVEL */
     STORE_METHOD_ABOVE = 16,    /* the first of storage/txn */
 };
 
@@ -87,6 +88,7 @@ enum store_bug {
     STORE_BUG_FINALIZE_UNASKED = 256, /* a node that is down is taken for upgraded */
     STORE_BUG_ADOPTS_UNFLUSHED = 512, /* a tablet adopts only what happens to be in files */
     STORE_BUG_KEPT_FILE_OMITTED = 1024, /* a resumed snapshot is installed without a kept file */
+    STORE_BUG_RECOVERY_DROPS_TAIL = 1 << 15, /* A survivor keeps only what it has applied. */
 };
 uint32_t store_bugs(const struct store *store);
 

@@ -106,6 +106,7 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
         if (identity->level >= STORE_REUSE_LEVEL)
             put_generation(out, &identity->nodes[i]);
     }
+    recovery_record_put(out, &identity->roster.recovery, 1 + identity->n_data_groups);
     const uint8_t *body = out->data + at + IDENTITY_HEAD;
     uint32_t crc = crc32c(0, body, out->len - at - IDENTITY_HEAD);
     store_le32(out->data + at + CRC_AT, crc);
@@ -202,6 +203,9 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
         if (id->nodes[i].id != i + 1)
             return false;
     }
+    if (has_roster && id->level >= RECOVERY_LEVEL &&
+        !recovery_record_take(in, &id->roster.recovery, 1 + id->n_data_groups))
+        return false;
     return !in->bad && buf_reader_left(in) == 0;
 }
 

@@ -20,6 +20,7 @@
  *                   with a roster: u64 nonce, u32 drained epoch; from level 10 on: sized zone;
  *                   from level 11 on: varint generation, first group, joined and removed version
  *         From level 11 on, each set of nodes is written by node_set_put instead of as a u64.
+ *         If a group has been recovered, the section in recovery_record.h follows.
  *
  * The nodes and who holds which group are the roster (membership.md). As long as it is the one the
  * cluster was formed with, version 0, none is written. The file has the lowest format that can say
@@ -49,6 +50,7 @@
 #include "base/runtime/sync.h"
 #include "storage/tablet/node_set.h"
 #include "storage/tablet/place.h"
+#include "storage/tablet/recovery_record.h"
 
 struct env;
 struct file;
@@ -94,6 +96,7 @@ struct store_roster {
     uint32_t n_closed; /* the last of these: they take no tablets yet */
     struct node_set born[PLACE_DATA_GROUPS_MAX]; /* the first voters of each added group */
     uint8_t replication_factor; /* The replicas of each data group, or 0 for PLACE_REPLICAS. */
+    struct recovery_record recovery;
 };
 
 struct store_identity {

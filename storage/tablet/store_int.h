@@ -99,6 +99,7 @@ struct store_route_entry {
     bool is_new; /* has come in this boot: no log was ever written for it here */
     uint32_t core;
     _Atomic uint32_t leader_hint;
+    _Atomic raft_term term_min; /* The first term of the group's recovery epoch. */
     /* The requests that this node has sent to the group since they were last reported. */
     _Atomic uint64_t requests_sent;
     /* Core 0: the membership version under which the replica last needed no change, or 0. */
@@ -123,6 +124,8 @@ struct store {
     struct shared_node_set known, serving, counted, leaving;
     struct shared_node_set
         nonvoting;                 /* Nodes that hold replicas but should not vote (zone_map.h). */
+    struct shared_node_set unaware; /* See struct recovery_record. */
+    _Atomic bool has_recovered_group;
     struct buf roster_bytes;       /* core 0: for who has an older one */
     struct buf roster_heard;       /* core 0: a newer one, for the keeper */
     struct wait_queue roster_news; /* which waits here */

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/rpc/rpc_generation.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_sparse.h"
 #include "storage/tablet/zone_map.h"
 
@@ -40,6 +41,7 @@ void store_roster_publish(struct store *store)
                    node_set_minus(store_identity_holding(id), zone_wanted_voters(id)));
     node_set_store(&store->leaving, roster->leaving);
     store_sparse_publish(store);
+    store_recovery_publish(store);
     atomic_store(&store->level, store_identity_level(id));
     atomic_store(&store->roster_version, roster->version);
     buf_reset(&store->roster_bytes);
@@ -241,6 +243,7 @@ struct reconfigure_call {
     /* If the replica has moved off this node, the nodes that now hold complete replicas. Otherwise
      * empty. */
     struct node_set moved_to;
+    uint32_t epoch_to_start;
     bool is_leader, has_data; /* The state in which the replica was found. */
 };
 
@@ -249,6 +252,7 @@ static void reconfigure_group(struct task *task, void *arg)
     struct reconfigure_call *s = arg;
     s->is_leader = group_is_leader(s->group);
     s->has_data = s->group->applied != 0;
+    group_follow_recovery(task, s->group, s->epoch_to_start);
     group_steer(s->group);
     if (!node_set_is_empty(s->moved_to))
         group_shed(task, s->group, s->moved_to);
@@ -285,10 +289,11 @@ static void keep_group(struct task *task, struct store *store, struct store_rout
         (turn + route->config.group_id) % IDLE_TURNS)
         return;
     struct node_set holders = node_set_load(&route->holders);
-    struct reconfigure_call s = {route->group, find_successors(store, holders)};
+    struct reconfigure_call s = {route->group, find_successors(store, holders),
+                                 store_epoch_to_start(store, route->config.group_id)};
     core_call(task, store->runtime->cores[route->core], TASK_TXN, reconfigure_group, &s);
     bool is_idle = !s.is_leader && (!s.has_data || node_set_has(holders, store->node));
-    route->idle_at_version = is_idle ? version : 0;
+    route->idle_at_version = is_idle && !s.epoch_to_start ? version : 0;
 }
 
 static int follow_membership(struct task *task, struct store *store, uint32_t turn, struct err *err)

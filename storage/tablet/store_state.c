@@ -1,5 +1,6 @@
 /* store_state.c: accessors for the state of a store that may be called from any core, and the
  * handling of fatal store errors. */
+#include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_int.h"
 #include "storage/tablet/store_lsm.h"
 #include "storage/tablet/store_requests.h"
@@ -122,6 +123,21 @@ static bool is_here(const struct store *store, const struct store_route_entry *e
     return node_set_has(node_set_load(&entry->holders), store->node) || atomic_load(&entry->leads);
 }
 
+bool store_is_fenced(const struct store *store, uint32_t group_id, uint32_t node)
+{
+    if (!store_has_recovered_group(store))
+        return false;
+    const struct store_route_entry *route = store_find(store, group_id);
+    return route && atomic_load(&route->term_min) &&
+           node_set_has(node_set_load(&store->unaware), node) &&
+           !node_set_has(node_set_load(&route->holders), node);
+}
+
+bool store_has_recovered_group(const struct store *store)
+{
+    return atomic_load(&store->has_recovered_group);
+}
+
 bool store_route(const struct store *store, uint32_t group_id, struct store_route *route)
 {
     struct store_route_entry *entry = store_find(store, group_id);
@@ -129,6 +145,8 @@ bool store_route(const struct store *store, uint32_t group_id, struct store_rout
         return false;
     route->n_replicas = store_route_list(entry, node_set_load(&entry->holders), route->nodes);
     route->leader_node = atomic_load_explicit(&entry->leader_hint, memory_order_relaxed);
+    if (store_is_fenced(store, group_id, route->leader_node))
+        route->leader_node = 0;
     return true;
 }
 

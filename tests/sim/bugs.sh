@@ -87,6 +87,7 @@ if [ "${2:-all}" = all ]; then
     cluster copy-newest-only $((1 << 50)) 5 "--changes tablets"
     cluster copy-keeps-hash $((1 << 51)) 30 "--changes colocate"
     cluster shed-early 0 20 "--members --store-bug 64"
+    cluster recovery-drops-tail 0 12 "--recovery --store-bug 32768"
     cluster mend-short 0 60 "--damage --store-bug 128"
     cluster adopts-unflushed 0 30 "--big --store-bug 512"
     cluster adopts-outdated 33554432 10 "--big --changes all"

@@ -10,6 +10,7 @@
 #include "server/sql/session/audit.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_history.h"
+#include "storage/kv_recovery.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 
@@ -23,6 +24,9 @@ struct call {
      * request. */
     struct kv_txn *keeper;
     hlc_time ts; /* The timestamp of the last OPEN request. */
+    /* The groups that the last OPEN request found unavailable, as a u32 each. After that request,
+     * it is empty unless the backup is partial. */
+    struct buf unavailable;
     struct backup_view view;
     struct ddl_restore *restore; /* The restore in progress, or NULL before the PLAN request. */
     bool has_begun, has_ended;
@@ -45,22 +49,46 @@ static void put_table(struct buf *out, const struct kv_schema *schema, const cha
     buf_put_sized(out, name, strlen(name));
 }
 
+static bool uses_any(struct kv *kv, const struct kv_schema *schema, const struct buf *groups)
+{
+    for (size_t at = 0; at < groups->len; at += 4)
+        if (kv_schema_uses_group(kv, schema, load_le32(groups->data + at)))
+            return true;
+    return false;
+}
+
+/* Appends the user tables, or those with rows in `groups` if that is not NULL. The newest come
+ * first, because those are the most likely to be dropped during the backup. */
+static void put_user_tables(struct call *c, const struct buf *groups, struct buf *out)
+{
+    for (size_t i = c->view.tables.entry_count; i-- > 0; task_tick(c->task, 10)) {
+        const struct cat_object *table = c->view.tables.entries[i].value;
+        char name[200];
+        if (ddl_restore_is_temporary(&c->view.objects, table) ||
+            (groups && !uses_any(c->s->node->kv, table->relation->schema, groups)))
+            continue;
+        snprintf(name, sizeof name, "%s.%s.%s", backup_view_name(&c->view, table->db_oid),
+                 backup_view_name(&c->view, table->namespace_oid), table->name);
+        put_table(out, table->relation->schema, name);
+    }
+}
+
 /* Appends the list of physical tables to the answer. The catalog's counter and sequence tables come
- * first. Its name table is left out, because it is derived from the objects. User tables follow,
- * newest first, because those are the most likely to be dropped during the backup. */
+ * first. Its name table is left out, because it is derived from the objects. */
 static void put_tables(struct call *c)
 {
     put_table(&c->answer, catalog_storage_schema(CATALOG_COUNTER), "");
     put_table(&c->answer, catalog_storage_schema(CATALOG_SEQUENCE), "");
-    for (size_t i = c->view.tables.entry_count; i-- > 0; task_tick(c->task, 10)) {
-        const struct cat_object *table = c->view.tables.entries[i].value;
-        char name[200];
-        if (ddl_restore_is_temporary(&c->view.objects, table))
-            continue;
-        snprintf(name, sizeof name, "%s.%s.%s", backup_view_name(&c->view, table->db_oid),
-                 backup_view_name(&c->view, table->namespace_oid), table->name);
-        put_table(&c->answer, table->relation->schema, name);
-    }
+    put_user_tables(c, NULL, &c->answer);
+}
+
+static void put_unavailable(struct call *c)
+{
+    struct buf tables = {0};
+    put_user_tables(c, &c->unavailable, &tables);
+    buf_put_sized(&c->answer, c->unavailable.data, c->unavailable.len);
+    buf_put_sized(&c->answer, tables.data, tables.len);
+    buf_done(&tables);
 }
 
 static int serve_hello(struct call *c)
@@ -89,11 +117,14 @@ static int find_now(struct call *c, hlc_time *now, struct err *err)
     return rc;
 }
 
-static int serve_open(struct call *c, struct buf_reader *in, struct err *err)
+static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
 {
     struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
     hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in), now = 0, from = 0;
-    if (in->bad || c->restore)
+    bool needs_all = request == BACKUP_ASK_OPEN;
+    bool is_partial = !needs_all && buf_take_u8(in);
+    if (in->bad || c->restore ||
+        (!needs_all && store_level(c->s->node->store) < BACKUP_PARTIAL_LEVEL))
         return refuse_request(err);
     if (!c->keeper)
         c->keeper = kv_txn_begin(c->s->node->kv, &options);
@@ -101,7 +132,9 @@ static int serve_open(struct call *c, struct buf_reader *in, struct err *err)
     /* The backup then holds the exact value of a sequence that is not in use, not its ceiling. */
     if (!ts)
         kv_counters_write_back(c->task, c->s->node->kv);
-    if (find_now(c, &now, err))
+    buf_reset(&c->unavailable);
+    if (needs_all ? find_now(c, &now, err)
+                  : kv_history_now(c->task, c->keeper, &now, &c->unavailable, err))
         return err->code;
     c->ts = ts ? ts : now;
     floor = floor ? floor : c->ts;
@@ -110,10 +143,14 @@ static int serve_open(struct call *c, struct buf_reader *in, struct err *err)
                        "the cluster's clock is earlier than the latest time in the backup");
     kv_history_keep(c->keeper, floor);
     backup_view_clear(c->task, &c->view);
-    if (backup_view_read(c->task, &c->view, c->keeper, floor, c->ts, &from, err))
+    if (backup_view_read(c->task, &c->view, c->keeper, &c->unavailable, floor, c->ts, &from, err))
         return err->code;
     buf_put_le64(&c->answer, c->ts);
     buf_put_le64(&c->answer, from);
+    if (!needs_all)
+        put_unavailable(c);
+    if (!is_partial)
+        buf_reset(&c->unavailable);
     put_table(&c->answer, catalog_storage_schema(CATALOG_OBJECT), "");
     put_tables(c);
     return 0;
@@ -131,7 +168,8 @@ static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
     if (!history_range_take(in, &range) || range.ts != c->ts || !schema ||
         shard >= schema->n_shards)
         return refuse_request(err);
-    return kv_history_read(c->task, c->keeper, schema, shard, &range, &c->answer, err);
+    return kv_history_read_without(c->task, c->keeper, &c->unavailable, schema, shard, &range,
+                                   &c->answer, err);
 }
 
 /* ---- restoring ---- */
@@ -195,7 +233,8 @@ static int serve(struct call *c, struct err *err)
     case BACKUP_ASK_HELLO:
         return serve_hello(c);
     case BACKUP_ASK_OPEN:
-        return serve_open(c, &in, err);
+    case BACKUP_ASK_OPEN_AVAILABLE:
+        return serve_open(c, request, &in, err);
     case BACKUP_ASK_READ:
         return serve_read(c, &in, err);
     case BACKUP_ASK_OBJECTS:
@@ -268,6 +307,7 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     backup_view_clear(task, &c.view);
     buf_done(&c.request);
     buf_done(&c.answer);
+    buf_done(&c.unavailable);
     snprintf(u->tag, sizeof u->tag, "CALL");
     return rc;
 }

@@ -169,7 +169,8 @@ static hlc_time find_last_loss(const struct reading *r, hlc_time floor)
 }
 
 int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn *txn,
-                     hlc_time floor, hlc_time ts, hlc_time *from, struct err *err)
+                     const struct buf *unavailable, hlc_time floor, hlc_time ts, hlc_time *from,
+                     struct err *err)
 {
     const struct kv_schema *schema = catalog_storage_schema(CATALOG_OBJECT);
     struct reading r = {0};
@@ -181,7 +182,7 @@ int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn 
     while (!rc && !(flags & HISTORY_LAST)) {
         struct history_range range = {0, floor, ts, r.ts, r.key.data, r.key.len};
         struct history_version v;
-        rc = kv_history_read(task, txn, schema, 0, &range, &page, err);
+        rc = kv_history_read_without(task, txn, unavailable, schema, 0, &range, &page, err);
         struct buf_reader in = buf_reader_of(page.data, page.len);
         flags |= buf_take_u8(&in);
         while (!rc && history_take(&in, &v))

@@ -27,9 +27,10 @@ int backup_view_add(struct task *task, struct backup_view *view, struct buf_read
                     struct err *err) MUST_CHECK;
 /* Reads the catalog objects as of `ts`. Sets *from to the last time at which a table or column was
  * dropped, or to `floor` if that is later. If the history has been garbage-collected, *from is
- * `ts`. */
+ * `ts`. `unavailable` is passed to kv_history_read_without. */
 int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn *txn,
-                     hlc_time floor, hlc_time ts, hlc_time *from, struct err *err) MUST_CHECK;
+                     const struct buf *unavailable, hlc_time floor, hlc_time ts, hlc_time *from,
+                     struct err *err) MUST_CHECK;
 
 /* Returns the name of the object with this OID, or "" if there is none. */
 const char *backup_view_name(const struct backup_view *view, uint32_t oid);

@@ -2,11 +2,13 @@
  * membership (membership.md) and version (versioning.md), manage encryption keys, and report a
  * node's status. A command takes effect immediately, even if the calling transaction rolls back. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/sql/host/host_int.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/status/encryption.h"
+#include "server/sql/status/group_tables.h"
 #include "server/sql/status/status.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store.h"
@@ -101,6 +103,58 @@ static int explain_balance(struct task *task, struct host_answer *a, bool plans,
     }
     answer_outcome(a, &outcome, &json);
     return 0;
+}
+
+/* ---- lost groups ---- */
+
+/* Appends the report of recovery_plan_apply as JSON members, with the tables of each group. */
+static void put_recovery_plan(struct task *task, struct sql_node *node, const struct buf *report,
+                              struct buf *json)
+{
+    struct buf_reader in = buf_reader_of(report->data, report->len);
+    unsigned long long plan = buf_take_le64(&in);
+    if (plan)
+        buf_printf(json, "\"plan\":\"%016llx\",", plan);
+    buf_put_text(json, "\"groups\":[");
+    for (uint32_t i = 0; !in.bad && buf_reader_left(&in); i++) {
+        size_t len;
+        uint32_t group = buf_take_le32(&in);
+        const uint8_t *members = buf_take_sized(&in, &len);
+        if (!members)
+            break;
+        buf_printf(json, "%s{\"id\":%u,%.*s,\"tables\":", i ? "," : "", group, (int)len, members);
+        group_tables_put(task, node, group, json);
+        buf_put_u8(json, '}');
+    }
+    buf_put_text(json, "],");
+}
+
+static int recover_groups(struct task *task, struct host_answer *a, struct err *err)
+{
+    struct session *s = a->host->session;
+    const struct cat_object *role = catalog_view_object(a->view, s->role_oid);
+    const char *confirm = arg_text(a, 1);
+    struct admin_command order = {.verb = a->args[2].u.b ? ADMIN_RECOVER_EMPTY : ADMIN_RECOVER,
+                                  .dry_run = !*confirm,
+                                  .node.id = (uint32_t)a->args[0].u.i32,
+                                  .node.nonce = strtoull(confirm, NULL, 16)};
+    struct admin_result outcome;
+    struct buf report = {0}, json = {0};
+    if (!role || !role->role || !role->role->superuser)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to recover a group");
+    if (*confirm && (strlen(confirm) != 16 || strspn(confirm, "0123456789abcdef") != 16))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "the ID of a recovery plan has 16 hexadecimal digits");
+    audit_admin_command(a, "RECOVER GROUP", order.dry_run);
+    int rc =
+        controller_recover(task, s->node->placement_controller, &order, &outcome, &report, err);
+    if (!rc) {
+        buf_put_text(&json, "{");
+        put_recovery_plan(task, s->node, &report, &json);
+        answer_outcome(a, &outcome, &json);
+    }
+    buf_done(&report);
+    return rc;
 }
 
 /* ---- upgrades ---- */
@@ -220,6 +274,8 @@ int host_nodes_call(struct task *task, struct host_answer *a, enum host_func fun
     case HOST_REPLICATION_SET:
     case HOST_REPLICATION_SET_DRY:
         return set_replication(task, a, err);
+    case HOST_GROUP_RECOVER:
+        return recover_groups(task, a, err);
     case HOST_ENCRYPTION_STATUS:
         return run_encryption_command(task, a, ENCRYPTION_STATUS, err);
     case HOST_ENCRYPTION_ROTATE:

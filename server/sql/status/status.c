@@ -6,6 +6,7 @@
 #include "raft/raft.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/status/group_tables.h"
 #include "server/sql/status/trouble.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/store.h"
@@ -169,10 +170,41 @@ static void put_group(const struct store_group_status *g, const struct owners *o
     buf_put_text(out, "]}");
 }
 
+/* Lists the data groups that seem to have no leader, with their tables. This includes groups of
+ * which no live node has a replica. `local` has this node's replicas in the order of their IDs. */
+static void put_leaderless(struct task *task, struct sql_node *node,
+                           const struct store_group_status *local, size_t n_local, struct buf *out)
+{
+    const struct store *store = node->store;
+    const char *separator = "";
+    size_t at = 0;
+    buf_put_text(out, ",\"leaderless\":[");
+    for (uint32_t id = PLACE_DATA_GROUP_FIRST; id <= store_group_count(store); id++) {
+        struct node_set holders = store_group_holders(store, id);
+        uint32_t n_alive = 0;
+        for (uint32_t holder = 0; (holder = node_set_next(holders, holder));)
+            n_alive += store_node_alive(store, holder);
+        while (at < n_local && local[at].group_id < id)
+            at++;
+        bool is_local = at < n_local && local[at].group_id == id;
+        if (2 * n_alive > node_set_count(holders) &&
+            (!is_local || store_node_alive(store, local[at].leader_node)))
+            continue;
+        buf_printf(out, "%s{\"id\":%u,\"replicas\":[", separator, id);
+        for (uint32_t holder = 0, i = 0; (holder = node_set_next(holders, holder)); i++)
+            buf_printf(out, "%s%u", i ? "," : "", holder);
+        buf_put_text(out, "],\"tables\":");
+        group_tables_put(task, node, id, out);
+        buf_put_u8(out, '}');
+        separator = ",";
+    }
+    buf_put_u8(out, ']');
+}
+
 static void put_groups(struct task *task, struct sql_node *node, struct arena *arena,
                        struct buf *out)
 {
-    struct store_group_status *groups;
+    struct store_group_status *groups = NULL;
     size_t n;
     struct err err;
     buf_put_text(out, ",\"groups\":[");
@@ -186,6 +218,7 @@ static void put_groups(struct task *task, struct sql_node *node, struct arena *a
         put_group(&groups[i], &owners, i == 0, out);
     catalog_unref(catalog);
     buf_put_u8(out, ']');
+    put_leaderless(task, node, groups, n, out);
 }
 
 static void put_sessions(struct task *task, struct sql_node *node, struct arena *arena,

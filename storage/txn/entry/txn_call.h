@@ -50,6 +50,7 @@
  *     PARK, ADOPT, PARKED           txn_prepared.h
  *     COUNTER  txn_counter_call.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
+ *     HISTORY_WITHOUT   unavailable groups (sized; u32 each), then as HISTORY. Level 11
  *     COPY_READ   as HISTORY, but a range without `known` begins at the garbage collection
  *              threshold. The flags of the page are followed by the oldest snapshot that its
  *              versions serve (u64), and by what the table is to older ones (u8 enum txn_made)
@@ -101,6 +102,7 @@ enum txn_op {
     TXN_OP_BATCH = 45,
     TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
     TXN_OP_CLOCK = 70,      /* clock_service.h */
+    TXN_OP_HISTORY_WITHOUT = 75,
     TXN_OP_COPY_READ = 77,
     TXN_OP_COPY_CONFLICTS = 78, /* txn_copy_conflicts.h */
 };

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "storage/tablet/group_recovery.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
@@ -115,7 +116,9 @@ void txn_group_apply(struct txn_group *g, struct group_apply *apply,
     }
     assert(command->index > g->applied);
     g->applied = c.index = command->index;
-    c.led = g->leading;
+    /* The leader asserts that entries agree with what all groups have logged. That need not hold
+     * once a recovered group has lost the end of its log. */
+    c.led = g->leading && !store_has_recovered_group(group_store(g->group));
     if (c.kind == TXN_COMMIT || c.kind == TXN_PREPARE)
         hlc_merge_trusted(g->kv->hlc, c.ts);
     txn_apply(apply, g->kv->faults, &c, command->bytes, command->size_bytes, &answer, follow_finish,

@@ -2,26 +2,96 @@
  * storage/kv_history.h. */
 #include "storage/lsm/lsm_history.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/route/txn_route.h"
+
+#define RECHECK_NS (300 * TXN_MS)
+
+/* The transactions that a request does not wait for, because they cannot be resolved. */
+struct doubts {
+    struct buf_reader unavailable; /* The groups that the backup leaves out, as a u32 each. */
+    struct buf txns;               /* An array of struct kv_txn_id. */
+};
+
+static bool is_unavailable(const struct doubts *doubts, uint32_t group)
+{
+    for (struct buf_reader in = doubts->unavailable; buf_reader_left(&in) >= 4;)
+        if (buf_take_le32(&in) == group)
+            return true;
+    return false;
+}
+
+static bool is_passed_over(const struct doubts *doubts, const struct kv_txn_id *id)
+{
+    for (size_t at = 0; at < doubts->txns.len; at += sizeof *id)
+        if (kv_txn_id_equal((const struct kv_txn_id *)(doubts->txns.data + at), id))
+            return true;
+    return false;
+}
+
+/* Returns whether the transaction is prepared, and an unavailable group is needed to decide it. */
+static bool is_in_doubt(struct task *task, struct txn_group *g, const struct doubts *doubts,
+                        const struct kv_txn_id *id)
+{
+    struct txn_command prepared;
+    if (!txn_state_prepared(g->group, id, &prepared))
+        return false;
+    if (is_unavailable(doubts, prepared.anchor_group))
+        return true;
+    struct txn_call look = {.op = TXN_OP_LOOK, .group = prepared.anchor_group, .txn = *id};
+    struct txn_result result = {0};
+    struct txn_answer record;
+    struct err ignored; /* The caller waits for the transaction, and then asks again. */
+    bool is_staging = !txn_send(task, g->kv, &look, true, &result, &ignored) &&
+                      result.status == TXN_OK &&
+                      txn_answer_decode(result.body.data, result.body.len, &record) &&
+                      record.verdict == TXN_STAGING;
+    buf_done(&result.body);
+    for (uint32_t i = 0; is_staging && i < record.n_groups; i++)
+        if (is_unavailable(doubts, record.groups[i]))
+            return true;
+    return false;
+}
+
+/* Passes over the transaction if it is in doubt, and otherwise waits for it for a short time. */
+static int wait_unless_in_doubt(struct task *task, struct txn_group *g, struct doubts *doubts,
+                                struct kv_txn_id id, struct err *err)
+{
+    bool ended;
+    hlc_time outcome_ts;
+    struct err timeout;
+    if (is_in_doubt(task, g, doubts, &id)) {
+        buf_put(&doubts->txns, &id, sizeof id);
+        return 0;
+    }
+    struct lock_txn *txn = lock_table_txn(&g->locks, &id);
+    uint64_t until = env_mono_ns(g->kv->env) + RECHECK_NS;
+    if (txn)
+        (void)!txn_wait_end(task, g, txn, until, &ended, &outcome_ts, &timeout);
+    return task_check(task, err);
+}
 
 /* Returns a transaction that may still change a tablet at or below `ts`, or NULL if there is none.
  * Such a transaction may add committed rows, move its spilled rows into the tablet
  * (transactions.md, B4), or create the tablet. */
-static struct lock_txn *find_unfinished(const struct txn_group *g, hlc_time ts)
+static struct lock_txn *find_unfinished(const struct txn_group *g, hlc_time ts,
+                                        const struct doubts *doubts)
 {
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
         struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (txn && txn->phase != LOCK_ACTIVE &&
-            (txn->settling ? txn->outcome_ts : txn->prep_ts) <= ts)
+            (txn->settling ? txn->outcome_ts : txn->prep_ts) <= ts &&
+            !is_passed_over(doubts, &txn->id))
             return txn;
     }
     return NULL;
 }
 
 /* Closes the timestamp `ts` for the tablet. If result->status is TXN_OK afterwards, the tablet
- * contains every version at or below `ts` that it will ever have. */
+ * contains every version at or below `ts` that it will ever have, apart from those of the
+ * transactions in doubts->txns. */
 static int close_timestamp(struct task *task, struct txn_group *g, const struct txn_call *call,
-                           struct tablet_id id, hlc_time ts, struct txn_result *result,
-                           struct err *err)
+                           struct tablet_id id, hlc_time ts, struct doubts *doubts,
+                           struct txn_result *result, struct err *err)
 {
     struct kv_read read = {.txn = call->txn, .read_ts = ts, .deadline_ns = call->deadline_ns};
     for (;;) {
@@ -31,10 +101,12 @@ static int close_timestamp(struct task *task, struct txn_group *g, const struct 
         if (code || result->status != TXN_OK)
             return code;
         txn_group_note_read(g, id.storage, id.shard, &(struct kv_span){0}, ts, &call->txn);
-        struct lock_txn *other = find_unfinished(g, ts);
+        struct lock_txn *other = find_unfinished(g, ts, doubts);
         if (!other || g->kv->faults & TXN_FAULT_HISTORY_UNWAITED)
             return 0;
-        code = txn_wait_end(task, g, other, call->deadline_ns, &ended, &outcome_ts, err);
+        code = buf_reader_left(&doubts->unavailable)
+                   ? wait_unless_in_doubt(task, g, doubts, other->id, err)
+                   : txn_wait_end(task, g, other, call->deadline_ns, &ended, &outcome_ts, err);
         if (code)
             return code;
     }
@@ -64,11 +136,16 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     struct history_range range;
     struct tablet_id id;
+    size_t len = 0;
+    const uint8_t *groups = call->op == TXN_OP_HISTORY_WITHOUT ? buf_take_sized(&in, &len) : NULL;
+    struct doubts doubts = {.unavailable = buf_reader_of(groups, groups ? len : 0)};
     id.storage = buf_take_le64(&in);
     id.shard = buf_take_le16(&in);
     if (!history_range_take(&in, &range))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request for row versions is malformed");
-    int code = close_timestamp(task, g, call, id, range.ts, result, err);
+    int code = close_timestamp(task, g, call, id, range.ts, &doubts, result, err);
+    uint8_t flags = doubts.txns.len ? HISTORY_IN_DOUBT : 0;
+    buf_done(&doubts.txns);
     if (code || result->status != TXN_OK)
         return code;
     struct lsm *lsm = group_tablet(g->group, id.storage, id.shard);
@@ -77,7 +154,7 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
         return 0;
     }
     const struct kv_schema *schema = group_tablet_schema(g->group, id.storage, id.shard);
-    uint8_t flags = has_columns(schema, in) ? 0 : HISTORY_NARROWED;
+    flags |= has_columns(schema, in) ? 0 : HISTORY_NARROWED;
     bool is_copy = call->op == TXN_OP_COPY_READ;
     if (is_copy && !range.known)
         range.floor = group_gc_threshold(g->group);

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_commit_ticket.h"
+#include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/route/txn_buffer.h"
@@ -93,7 +94,7 @@ static node_id choose_node(struct kv *kv, uint32_t group, uint32_t attempt, node
     struct store_route route;
     if (!store_route(kv->store, group, &route))
         return 0;
-    if (hint)
+    if (hint && !store_is_fenced(kv->store, group, hint))
         return hint;
     if (route.leader_node)
         return route.leader_node;
@@ -186,7 +187,7 @@ static bool may_wait(uint8_t op)
     return op == TXN_OP_WRITE || op == TXN_OP_LOCK || op == TXN_OP_CHANGE || op == TXN_OP_SCAN ||
            op == TXN_OP_GATE || op == TXN_OP_GATE_WAIT || op == TXN_OP_DRAIN ||
            op == TXN_OP_HISTORY || op == TXN_OP_CERTIFY || op == TXN_OP_FIRST_SCAN ||
-           op == TXN_OP_BATCH || op == TXN_OP_COPY_READ;
+           op == TXN_OP_BATCH || op == TXN_OP_COPY_READ || op == TXN_OP_HISTORY_WITHOUT;
 }
 
 /* Learns from an answer that settled nothing; returns whom to ask next, 0 = look again after a

@@ -54,7 +54,7 @@ static void note_ready(void *arg)
     struct settings *set = &m->node->sql.defaults->s;
     m->ready = true;
     set->leader_follows_workload = leaders_follow_workload(config);
-    if (config->round_trips || config->forwarding)
+    if (config->round_trips || config->forwarding || config->recovery)
         set->rebalance_delay = -1;
     if (config->members) {
         set->node_dead_timeout = 1500;
@@ -188,6 +188,11 @@ void world_crash(struct world *w, uint32_t i, uint64_t down_ns)
     else
         sim_node_crash(w->sim, i);
     sim_after(w->sim, down_ns, boot_event, &w->machines[i]);
+}
+
+void world_start(struct world *w, uint32_t i)
+{
+    sim_after(w->sim, 0, boot_event, &w->machines[i]);
 }
 
 void world_stop(struct world *w, uint32_t i, uint64_t down_ns)
@@ -572,6 +577,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     w->result = result;
     w->work = work;
     w->n = config->members ? CLUSTER_NODES + (uint32_t)(config->seed % 3) : CLUSTER_NODES;
+    w->n = config->recovery ? CLUSTER_NODES_MAX : w->n;
     w->evens_out = config->members && config->seed % 4;
     /* An Execute is forwarded only if its Sync has arrived with it, and these checks assert where
      * each statement runs. */
@@ -582,6 +588,10 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
+    if (config->recovery) {
+        recovery_scene_run(w);
+        return;
+    }
     if (config->round_trips || config->forwarding) {
         (config->forwarding ? forward_scene_run : round_trips_run)(w);
         return;

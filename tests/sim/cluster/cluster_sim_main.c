@@ -23,6 +23,7 @@
  *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
  *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
+ *       --recovery                 a group loses its majority and is recovered
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
  *       --store-bug BITS           one of store.h
@@ -62,7 +63,7 @@ static void run_apart(const struct cluster_config *config, struct cluster_result
         close(fds[0]);
         /* A loop that never yields stops simulated time, and would never end. */
         setrlimit(RLIMIT_CPU, &(struct rlimit){SEED_CPU_SECONDS_MAX, SEED_CPU_SECONDS_MAX + 1});
-        if (config->backup && !config->verbose) /* what cairnctl says */
+        if ((config->backup || config->recovery) && !config->verbose) /* what cairnctl says */
             stdout = stderr = fopen("/dev/null", "w");
         cluster_sim_run(config, result);
         _exit(write(fds[1], result, sizeof *result) == sizeof *result ? 0 : 3);
@@ -101,7 +102,7 @@ static int usage(void)
                     "[--sequence] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
-                    "[--scale N,...] [--high-numbers N] [--verbose]\n");
+                    "[--scale N,...] [--high-numbers N] [--recovery] [--verbose]\n");
     return 2;
 }
 
@@ -207,7 +208,7 @@ static bool take_flag(struct orders *o, const char *name)
                  {"--damage", &c->damage},       {"--versions", &c->versions},
                  {"--backup", &c->backup},       {"--verbose", &c->verbose},
                  {"--starved", &c->starved},     {"--duplicates", &c->duplicates},
-                 {"--lists", &c->lists}};
+                 {"--lists", &c->lists},         {"--recovery", &c->recovery}};
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (!strcmp(name, flags[i].name))
             return *flags[i].is_set = true;

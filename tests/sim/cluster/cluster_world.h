@@ -47,6 +47,8 @@ void world_say(struct world *w, const char *fmt, ...) __attribute__((format(prin
 void world_starve(struct world *w);
 /* Crashes machine i if it is up, and restarts it after down_ns. */
 void world_crash(struct world *w, uint32_t i, uint64_t down_ns);
+/* Starts machine i if it is down. */
+void world_start(struct world *w, uint32_t i);
 /* Shuts machine i down cleanly if it is up, and restarts it after down_ns. */
 void world_stop(struct world *w, uint32_t i, uint64_t down_ns);
 /* Returns the number of nodes if all of them agree that every group has three replicas, and
@@ -55,6 +57,8 @@ uint32_t world_count_settled(const struct world *w);
 
 /* Measures the round trips of typical transactions, instead of running the workload. */
 void round_trips_run(struct world *w);
+/* Loses and recovers a Raft group, instead of running the workload. */
+void recovery_scene_run(struct world *w);
 
 /* Returns the machine that leads the group, or NULL. */
 struct machine *leaders_find(struct world *w, uint32_t group);

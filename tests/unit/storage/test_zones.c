@@ -26,6 +26,8 @@ static void observe(void)
                                          .in_place = node_set_minus(known, dead),
                                          .dead = node_set_intersect(known, dead),
                                          .has_propagated = true};
+    for (uint32_t node = 1; node <= id.n_nodes; node++)
+        sight.epochs[node] = 1;
 }
 
 static int command(uint8_t verb, uint32_t node, const char *zone)
@@ -221,12 +223,53 @@ static void test_refusals(void **state)
     assert_int_equal(membership_wanted_replicas(&id, PLACE_SYSTEM_GROUP), 3);
 }
 
+static void test_drain_keeps_quorum(void **state)
+{
+    form("abcde");
+    assert_int_equal(command(ADMIN_SET_REPLICATION, 5, ""), 0);
+    settle();
+    dead = node_set_of(1);
+    assert_int_equal(command(ADMIN_DRAIN, 2, ""), 0);
+    assert_int_equal(command(ADMIN_DRAIN, 3, ""), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    dead = NODE_SET_EMPTY;
+    assert_int_equal(command(ADMIN_DRAIN, 3, ""), 0);
+    assert_int_equal(command(ADMIN_DRAIN, 4, ""), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+}
+
+static void test_decommission_keeps_quorum(void **state)
+{
+    /* The data groups are on the nodes 2 3 4, 3 4 5 and 4 5 1. */
+    form("abcde");
+    dead = node_set_with(node_set_of(4), 5);
+    assert_int_equal(command(ADMIN_DECOMMISSION, 3, ""), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    dead = node_set_of(4);
+    assert_int_equal(command(ADMIN_DECOMMISSION, 1, ""), 0);
+    assert_int_equal(command(ADMIN_DRAIN, 1, ""), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+
+    /* Nodes 3 and 4 are down, and node 5 could replace only one of the two that would leave. */
+    form("abcde");
+    assert_int_equal(command(ADMIN_DECOMMISSION, 1, ""), 0);
+    for (uint32_t i = 0; i <= id.n_data_groups; i++)
+        id.roster.holders[i] = node_set_upto(3);
+    dead = node_set_with(node_set_of(3), 4);
+    assert_int_equal(command(ADMIN_DECOMMISSION, 2, ""), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+
+    form("aabc");
+    assert_int_equal(command(ADMIN_DECOMMISSION, 4, ""), 0);
+    assert_non_null(strstr(outcome.text, "will not survive the loss of a zone"));
+    form("aabc");
+    assert_int_equal(command(ADMIN_DECOMMISSION, 1, ""), 0);
+    assert_null(strstr(outcome.text, "zone"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_drawn_layouts),  cmocka_unit_test(test_system_group),
         cmocka_unit_test(test_preferred_zone), cmocka_unit_test(test_reduction_waits_for_a_zone),
         cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_drain_keeps_quorum),
+        cmocka_unit_test(test_decommission_keeps_quorum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
