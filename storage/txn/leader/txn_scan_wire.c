@@ -268,7 +268,7 @@ int txn_scan_serve_request(struct task *task, struct txn_group *g,
     struct txn_scan *scan = NULL;
     struct buf batches = {.task = task}, key = {0};
     uint32_t span = 0, n_batches = 0;
-    bool done = false;
+    bool done = false, was_leading = g->leading;
     buf_reset(&result->body);
     int code = txn_scan_open(task, g, &request->read, &request->spec, &scan, result, err);
     if (!code && result->status == TXN_OK) {
@@ -289,7 +289,8 @@ int txn_scan_serve_request(struct task *task, struct txn_group *g,
         txn_scan_close(scan);
     if (code)
         result->status = TXN_FAILED;
-    result->clock = hlc_last(g->kv->hlc);
+    /* The sender takes a clock as a sign that the group has a leader, and keeps trying. */
+    result->clock = was_leading || result->status != TXN_ELSEWHERE ? hlc_last(g->kv->hlc) : 0;
     buf_done(&batches);
     buf_done(&key);
     return code;
