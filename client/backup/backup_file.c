@@ -91,6 +91,8 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
             return 0;
         out->n_versions += (*link)->n_versions;
     }
+    for (const struct backup_run *run = out->runs; run; run = run->next)
+        out->has_doubts |= run->is_in_doubt;
     return offset;
 }
 
@@ -261,6 +263,7 @@ int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind, st
     if (w->block.len && write_block(w, err))
         return err->code;
     w->run.kind = kind;
+    w->file->has_doubts |= w->run.is_in_doubt;
     w->run.blocks = w->blocks.data;
     if (kind == BACKUP_CHANGES && !w->run.n_versions && !w->run.is_in_doubt)
         return 0;

@@ -70,6 +70,7 @@ struct backup_file {
     hlc_time ts, from;
     uint32_t level;
     bool is_partial;
+    bool has_doubts;           /* Whether any of its runs is in doubt. */
     struct buf_reader missing; /* The tables that a partial file lacks (backup_partial.h). */
     uint64_t size_bytes, n_versions;
     struct backup_run *runs;

@@ -27,7 +27,7 @@ static bool next_restorable_range(const struct backup_chain *c, size_t *at,
     *s = (struct restorable_range){0};
     for (; *at < c->n_files; ++*at) {
         const struct backup_file *f = c->files[*at];
-        if (s->from && (f->from != s->to || backup_lacks_tables(f) || backup_lacks_tables(s->last)))
+        if (s->from && (f->from != s->to || !backup_is_whole(f) || !backup_is_whole(s->last)))
             break;
         s->last = f;
         s->from = s->from ? s->from : f->from;
@@ -105,7 +105,7 @@ int backup_verify(struct backup_job *job, struct err *err)
                c->n_files, count_bytes(c));
     else
         printf("%s up to %s: every byte of %zu files is as it was written, %s\n",
-               backup_lacks_tables(latest) ? "PARTIAL" : "whole", backup_text_timestamp(good).s,
+               backup_is_whole(latest) ? "whole" : "PARTIAL", backup_text_timestamp(good).s,
                c->n_files, backup_text_size(count_bytes(c)).s);
     backup_print_missing(latest, "the latest point in time lacks the tables", job->json);
     if (job->json)

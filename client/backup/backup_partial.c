@@ -13,6 +13,11 @@ bool backup_lacks_tables(const struct backup_file *f)
     return buf_reader_left(&f->missing) > 0;
 }
 
+bool backup_is_whole(const struct backup_file *f)
+{
+    return !backup_lacks_tables(f) && !f->has_doubts;
+}
+
 bool backup_lacks_table(const struct backup_file *f, uint64_t storage)
 {
     struct backup_table table;
@@ -37,7 +42,7 @@ void backup_print_missing(const struct backup_file *f, const char *intro, bool j
 {
     struct backup_table table;
     unsigned count = 0;
-    if (!backup_lacks_tables(f))
+    if (backup_is_whole(f))
         return;
     printf("%s", json ? ",\"missing_tables\":[" : intro);
     for (struct buf_reader in = f->missing; backup_table_take(&in, &table); count++) {
@@ -47,5 +52,7 @@ void backup_print_missing(const struct backup_file *f, const char *intro, bool j
         else
             printf(" %s", table.name);
     }
+    if (!count && !json)
+        printf(" (none, but the writes of undecided transactions may be missing)");
     printf("%s", json ? "]" : "\n");
 }

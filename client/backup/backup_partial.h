@@ -6,6 +6,8 @@
 #include "client/backup/backup_file.h"
 
 bool backup_lacks_tables(const struct backup_file *f);
+/* Returns whether the file lacks neither tables nor the writes of undecided transactions. */
+bool backup_is_whole(const struct backup_file *f);
 bool backup_lacks_table(const struct backup_file *f, uint64_t storage);
 /* Appends the names of the first few missing tables, for an error message. */
 void backup_name_missing(const struct backup_file *f, struct buf *out);

@@ -100,16 +100,19 @@ static int check_complete(const struct restoring *r, struct buf_reader plan, str
     bool lacks = false;
     while (!lacks && backup_table_take(&plan, &table))
         lacks = backup_lacks_table(r->file, table.storage);
-    if (!lacks || job->allows_partial)
+    bool has_doubts = r->file->has_doubts && !*job->table.table;
+    if (!(lacks || has_doubts) || job->allows_partial)
         return 0;
     for (size_t i = 0; job->chain.files[i] != r->file; i++)
-        if (job->chain.files[i]->from && !backup_lacks_tables(job->chain.files[i]))
+        if (job->chain.files[i]->from && backup_is_whole(job->chain.files[i]))
             earlier = job->chain.files[i];
     struct buf names = {0};
     backup_name_missing(r->file, &names);
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "the backup as of %s is partial: it lacks the tables %s",
-            backup_text_timestamp(r->moment).s, buf_text(&names));
+            "the backup as of %s is partial: it lacks %s%s",
+            backup_text_timestamp(r->moment).s,
+            lacks ? "the tables " : "the writes of undecided transactions",
+            lacks ? buf_text(&names) : "");
     buf_done(&names);
     return err_hint(err, "The last complete point in time for --as-of is: %s.%s",
                     earlier ? backup_text_timestamp(earlier->ts).s : "none",

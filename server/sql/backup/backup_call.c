@@ -143,7 +143,9 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
                        "the cluster's clock is earlier than the latest time in the backup");
     kv_history_keep(c->keeper, floor);
     backup_view_clear(c->task, &c->view);
-    if (backup_view_read(c->task, &c->view, c->keeper, &c->unavailable, floor, c->ts, &from, err))
+    /* The view must wait for the same schema changes as the READ of the objects will. */
+    const struct buf *passed_over = is_partial ? &c->unavailable : &(struct buf){0};
+    if (backup_view_read(c->task, &c->view, c->keeper, passed_over, floor, c->ts, &from, err))
         return err->code;
     buf_put_le64(&c->answer, c->ts);
     buf_put_le64(&c->answer, from);
