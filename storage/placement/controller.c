@@ -225,8 +225,10 @@ static int recover_groups(struct task *task, struct placement_controller *s, str
         rc = replica_survey_run(task, store, s->rpc, survey, err);
     if (!rc)
         rc = recovery_plan_apply(next, &sight, survey, order, out, report, err);
-    if (!rc && out->changed && !order->dry_run)
+    if (!rc && out->changed && !order->dry_run) {
+        s->ordered_version = next->roster.version;
         rc = propose(task, store, next, out->text, err);
+    }
     free(next);
     free(survey);
     return rc;

@@ -23,11 +23,10 @@ void replica_survey_add(struct replica_survey *survey, uint32_t group, uint32_t 
                         const struct replica_state *state)
 {
     struct group_survey *g = &survey->groups[group];
-    if (!state->last_index) {
-        if (state->is_quarantined)
-            node_set_add(&g->emptied, node);
+    if (state->is_quarantined)
+        node_set_add(&g->emptied, node);
+    if (!state->last_index)
         return;
-    }
     /* Ties go to the lowest node, so that the plan does not depend on the order of the answers. */
     if (!g->best_node || is_more_advanced(state, &g->best) ||
         (!is_more_advanced(&g->best, state) && node < g->best_node)) {

@@ -13,7 +13,7 @@
 struct group_survey {
     uint32_t best_node; /* The node with the most advanced replica, or 0 if none has any data. */
     struct replica_state best;
-    struct node_set emptied; /* The nodes that have deleted their replica, and so cannot vote. */
+    struct node_set emptied; /* The nodes whose replica is quarantined, and so cannot vote. */
 };
 
 struct replica_survey {
