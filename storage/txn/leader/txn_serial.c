@@ -1,6 +1,7 @@
 /* txn_serial.c: serves the requests of SERIALIZABLE transactions at a group's leader. */
 #include "storage/txn/leader/txn_serial.h"
 
+#include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/leader/txn_leader.h"
 
 int txn_fail_dependencies(struct err *err)
@@ -103,8 +104,12 @@ int txn_serial_note_duplicate(struct txn_group *g, const struct txn_touch *touch
                               struct txn_result *result, struct err *err)
 {
     const struct serial_txn *txn = serial_find(&g->serial, touch->txn);
+    /* The writer of a copied version has its predicate locks on the old tablets (T10). */
+    struct txn_copy_origin origin;
+    bool is_copied =
+        txn_copy_find_origin(g->group, touch->storage, &origin) && version <= origin.until;
     if (!txn || version <= txn->snapshot ||
-        (version > g->serial.untracked_ts &&
+        (version > g->serial.untracked_ts && !is_copied &&
          !serial_precedes_writer(&g->serial, txn, touch->storage, touch->spans)))
         return txn_take_predicate_locks(g, touch, result, err);
     result->retry = KV_RETRY_TXN;
