@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "storage/tablet/group_recovery.h"
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_command.h"
@@ -728,6 +729,19 @@ uint32_t store_roster_version(const struct store *store)
 uint32_t store_level(const struct store *store)
 {
     return RPC_LEVEL;
+}
+
+/* This simulator never recovers a group. cluster_sim --recovery does. */
+bool store_has_recovered_group(const struct store *store)
+{
+    (void)store;
+    return false;
+}
+
+bool store_is_fenced(const struct store *store, uint32_t group_id, uint32_t node)
+{
+    (void)store, (void)group_id, (void)node;
+    return false;
 }
 
 int store_level_raise_alone(struct task *task, struct store *store, struct err *err)
