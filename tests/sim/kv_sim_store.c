@@ -9,8 +9,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "storage/tablet/group_recovery.h"
 #include "storage/tablet/group_follower.h"
+#include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_command.h"
 #include "tests/sim/kv_sim_int.h"

@@ -204,7 +204,8 @@ static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
     w->range = (struct history_range){
         .known = copy->known, .floor = copy->known ? copy->known : r->ts, .ts = r->ts};
     while (!code && !(flags & HISTORY_LAST)) {
-        if (kv_history_request(w->task, r->txn, op, NULL, copy->from, shard, &w->range, &w->page, err))
+        if (kv_history_request(w->task, r->txn, op, NULL, copy->from, shard, &w->range, &w->page,
+                               err))
             return err->code;
         struct buf_reader in = buf_reader_of(w->page.data, w->page.len);
         flags = buf_take_u8(&in);

@@ -188,6 +188,13 @@ static int eval_kept(struct txn_group *g, const struct txn_call *call, struct tx
     return 0;
 }
 
+static int eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err)
+{
+    return call->flags & TXN_CALL_KEY_LISTS ? txn_eval_key_lists(task, g, call, result, err)
+                                            : txn_eval_lock(task, g, call, result, err);
+}
+
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,
                          struct txn_result *result, struct err *err)
 {
@@ -197,8 +204,7 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_WRITE:
         return txn_eval_write(task, g, call, result, err);
     case TXN_OP_LOCK:
-        return call->flags & TXN_CALL_KEY_LISTS ? txn_eval_key_lists(task, g, call, result, err)
-                                                : txn_eval_lock(task, g, call, result, err);
+        return eval_lock(task, g, call, result, err);
     case TXN_OP_BATCH:
         return txn_eval_combined(task, g, call, result, err);
     case TXN_OP_CHANGE:
