@@ -359,9 +359,8 @@ static void report(const struct round *r, size_t first)
                job->chain.store->place);
     else
         printf("%s as of %s: %u tables, %llu %srows, %s written\n",
-               backup_is_whole(&r->file) ? "whole" : "PARTIAL",
-               backup_text_timestamp(r->file.ts).s, r->n_tables, rows, first ? "changed " : "",
-               backup_text_size(bytes).s);
+               backup_is_whole(&r->file) ? "whole" : "PARTIAL", backup_text_timestamp(r->file.ts).s,
+               r->n_tables, rows, first ? "changed " : "", backup_text_size(bytes).s);
     backup_print_missing(&r->file, "not backed up:", job->json);
     if (job->json)
         printf("}\n");

@@ -109,8 +109,7 @@ static int check_complete(const struct restoring *r, struct buf_reader plan, str
     struct buf names = {0};
     backup_name_missing(r->file, &names);
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "the backup as of %s is partial: it lacks %s%s",
-            backup_text_timestamp(r->moment).s,
+            "the backup as of %s is partial: it lacks %s%s", backup_text_timestamp(r->moment).s,
             lacks ? "the tables " : "the writes of undecided transactions",
             lacks ? buf_text(&names) : "");
     buf_done(&names);

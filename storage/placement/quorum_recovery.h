@@ -16,7 +16,7 @@
 
 struct survivor {
     struct store *store;
-    struct store_dir *dir; /* The directory of `store`. */
+    struct store_dir *dir;     /* The directory of `store`. */
     struct node_set answering; /* The other nodes of the cluster that are still reachable. */
     /* The argument of --recover: "plan" for a dry run, or the cluster ID to confirm. */
     const char *word;

@@ -21,7 +21,8 @@ BUILD=$(realpath "$1")
 FORM=${2:-long}
 DIR=$(mktemp -d)
 ALL='1 2 3 4 5 6 7 8 9'
-TPCC=$(dirname "$0")/tpcc WAREHOUSES=3 ITEMS=200 CUSTOMERS=12
+TPCC=$(dirname "$0")/tpcc
+export WAREHOUSES=3 ITEMS=200 CUSTOMERS=12
 . "$TPCC/lib.sh"
 orders=0 payments=0 unknown=0
 

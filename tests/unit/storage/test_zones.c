@@ -265,8 +265,10 @@ static void test_decommission_keeps_quorum(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_drawn_layouts),  cmocka_unit_test(test_system_group),
-        cmocka_unit_test(test_preferred_zone), cmocka_unit_test(test_reduction_waits_for_a_zone),
+        cmocka_unit_test(test_drawn_layouts),
+        cmocka_unit_test(test_system_group),
+        cmocka_unit_test(test_preferred_zone),
+        cmocka_unit_test(test_reduction_waits_for_a_zone),
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_drain_keeps_quorum),
         cmocka_unit_test(test_decommission_keeps_quorum),
