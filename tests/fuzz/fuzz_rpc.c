@@ -32,8 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_header(data, size);
     if (rpc_hello_load(data, size, &hello)) {
         rpc_hello_store(&out, &hello);
-        /* A program of level 1 leaves out what it is. */
-        size_t said = out.len <= size ? out.len : out.len - 12;
+        /* Programs below level 11 omit the generation, and those of level 1 also their version. */
+        size_t said = out.len <= size ? out.len : out.len - 4 <= size ? out.len - 4 : out.len - 16;
         assert(said <= size && memcmp(out.data, data, said) == 0);
         buf_reset(&out);
     }
