@@ -22,6 +22,12 @@ if [ -n "${SCENE_DIR:-}" ]; then
 fi
 start_cluster "$1"
 for scene in tests/cluster/scenes/${SCENE:-*}.iso; do
+    # These scenes kill node 3 during a transaction, which would fail if that node were its leader.
+    case $scene in *_behind_restart.iso)
+        eventually status node drain 3 --wait
+        eventually status node recommission 3
+        ;;
+    esac
     SCENE_DIR=$DIR SCENE_BUILD=$1 "$1/tests/sql/iso" --nodes "$0" --url "$URLS" "$scene" >"$DIR/said"
     round_is "$(basename "$scene"): $(cat "$DIR/said")" $?
     wait_healthy || exit 1
