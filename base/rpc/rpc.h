@@ -73,8 +73,9 @@ struct rpc_version {
  * and prepared transactions, files that are compressed or sealed; 9: large objects, objects of
  * text search and statistics, revoked certificates, a leader's last read in its hand-over, files
  * of big transactions that are adopted; 10: combined transaction requests, co-located tables, and
- * reads on followers; 11: node numbers above 64 and their reuse, recovery of a single group, and
- * snapshots that open groups on first use */
+ * reads on followers; 11: node numbers above 64 and their generations, recovery of a single group,
+ * partial backups, snapshots that open groups on first use, sparse heartbeats, resumed transfers,
+ * and resharding that keeps row versions */
 enum { RPC_LEVEL = 11 };
 
 struct rpc_config {
