@@ -155,7 +155,8 @@ stop_node() {
     pid=$(node_pid "$1")
     kill -TERM "$pid"
     # Wait until the process is gone or a zombie. `cairnd demo` reaps its children only at exit.
-    while grep -q '^State:[[:space:]]*[^ZX[:space:]]' "/proc/$pid/status" 2>/dev/null; do
+    # The ports stay open until the last thread has ended, which need not be the main thread.
+    while cat "/proc/$pid"/task/*/status 2>/dev/null | grep -q '^State:[[:space:]]*[^ZX[:space:]]'; do
         sleep 0.05
     done
 }
