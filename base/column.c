@@ -207,7 +207,9 @@ void vec_flatten(struct vec *v, const uint16_t *sel, uint32_t n_sel, struct aren
 {
     if (v->form == VEC_FLAT)
         return;
-    void *data = arena_zalloc(arena, (size_t)phys_width[v->kind] * (v->n ? v->n : 1));
+    size_t bytes = (size_t)phys_width[v->kind] * (v->n ? v->n : 1);
+    bool writes_all = v->n && !sel && !v->valid;
+    void *data = writes_all ? arena_alloc(arena, bytes) : arena_zalloc(arena, bytes);
     if (v->form == VEC_ENCODED) {
         v->codec->decode(v, sel, n_sel, data, arena);
     } else {

@@ -13,3 +13,7 @@ $(B)/cairnd $(B)/cairnctl $(B)/cairnsql: $(VERSION_OBJ)
 $(B)/gen/version.c: $(shell grep -qsF '$(filter-out unknown,$(COMMIT))"' $(B)/gen/version.c || echo commit-changed)
 	@mkdir -p $(@D)
 	@printf '#include "base/version.h"\nconst char *version_commit(void) { return "%s"; }\n' '$(COMMIT)' >$@
+
+# Many vector kernels are plain loops for the compiler's vectorizer.
+SIMD_OBJ := $(foreach set,sse2 avx2 avx512 neon,$(B)/obj/base/simd/simd_$(set).o)
+$(SIMD_OBJ): CFLAGS_ALL += $(if $(VARIANT),,-O2 -ftree-vectorize)

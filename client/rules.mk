@@ -45,7 +45,9 @@ $(B)/tests/cluster/bucket: $(B)/obj/tests/cluster/bucket.o $(B)/lib/libbase.a
 test-programs: $(B)/tests/cluster/bucket
 
 # The administrator's tool: base/, and the SQL shell's way of printing tables.
-CAIRNCTL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnctl/*.c)))
+CAIRNCTL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnctl/*.c client/migrate/*.c \
+	client/files/*.c client/parquet/*.c)))
+FILE_LIBS := -lsqlite3 -lsnappy -larchive -lz
 $(CAIRNCTL_OBJ): CFLAGS_ALL += -I/usr/include/postgresql
 $(CAIRNCTL_OBJ): | $(GEN_HDR_base)
 $(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql/cairnsql_print.o \
@@ -53,8 +55,15 @@ $(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql/cairnsql_p
 		$(B)/obj/client/cairnsql/cairnsql_markup.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(LIBS_SYS)
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(FILE_LIBS) $(LIBS_SYS)
 all: $(B)/cairnctl
+FILE_FUZZERS := tests/fuzz/fuzz_import tests/fuzz/fuzz_parquet
+$(FILE_FUZZERS:%=$(B)/obj/%.o): CFLAGS_ALL += -DFUZZ_STANDALONE
+$(FILE_FUZZERS:%=$(B)/%): $(B)/%: $(B)/obj/%.o $(BACKUP_OBJ) \
+		$(filter $(B)/obj/client/files/% $(B)/obj/client/parquet/%,$(CAIRNCTL_OBJ)) $(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(FILE_LIBS) $(LIBS_SYS)
 $(B)/tests/unit/client/test_cairnctl_cluster: $(B)/obj/tests/unit/client/test_cairnctl_cluster.o \
 		$(B)/obj/client/cairnctl/cairnctl_survival.o $(B)/obj/client/cairnctl/cairnctl_node_name.o \
 		$(B)/obj/client/cairnctl/cairnctl_cluster.o $(B)/obj/client/cairnctl/cairnctl_json.o

@@ -85,16 +85,12 @@ static int copy_rows(const struct batch *from, uint32_t first, uint32_t count,
                      struct mem_account *account, struct batch **out, struct err *err)
 {
     struct batch *to = batch_create(from->n_cols, account);
-    uint32_t indexes[BATCH_ROWS];
     uint16_t rows[BATCH_ROWS];
     for (uint32_t i = 0; i < count; i++)
-        indexes[i] = rows[i] = (uint16_t)batch_row(from, first + i);
+        rows[i] = (uint16_t)batch_row(from, first + i);
     to->n_rows = count;
-    for (uint32_t c = 0; c < from->n_cols; c++) {
-        struct vec flat = from->cols[c];
-        vec_flatten(&flat, rows, count, to->arena);
-        vec_gather(&to->cols[c], &flat, indexes, count, true, to->arena);
-    }
+    for (uint32_t c = 0; c < from->n_cols; c++)
+        vec_copy_rows(&to->cols[c], &from->cols[c], rows, count, to->arena);
     if (compute_check(0, err)) {
         batch_destroy(to);
         return err->code;
@@ -193,6 +189,21 @@ int batch_store_add(struct task *task, struct batch_store *store, struct batch *
 }
 
 /* ---- reading ---- */
+
+size_t batch_store_shared_count(const struct batch_store *store)
+{
+    return store && !store->spills ? store->piece_count : 0;
+}
+
+struct batch *batch_store_share(const struct batch_store *store, size_t index,
+                                struct mem_account *account)
+{
+    const struct batch *stored = store->pieces[index].batch;
+    struct batch *view = batch_create(stored->n_cols, account);
+    view->n_rows = stored->n_rows;
+    memcpy(view->cols, stored->cols, stored->n_cols * sizeof *view->cols);
+    return view;
+}
 
 void batch_reader_done(struct batch_reader *reader)
 {

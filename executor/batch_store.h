@@ -42,6 +42,13 @@ MUST_CHECK int batch_store_read(struct task *task, struct batch_store *store,
                                 struct batch_reader *reader, uint64_t row, uint64_t rows_max,
                                 struct batch **out, struct err *err);
 
+/* Other cores may read a store that is wholly in memory and no longer grows. The first function
+ * returns its number of batches, or 0 if it is NULL or uses a file. The second returns a new batch
+ * whose values are those in the store and must not be changed. */
+size_t batch_store_shared_count(const struct batch_store *store);
+struct batch *batch_store_share(const struct batch_store *store, size_t index,
+                                struct mem_account *account);
+
 /* Return the number of rows in the store and its size in bytes, which includes both memory and the
  * file. Both functions return 0 if `store` is NULL. */
 uint64_t batch_store_rows(const struct batch_store *store);

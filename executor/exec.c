@@ -116,7 +116,7 @@ int op_new(struct exec *x, const struct plan_op *plan, size_t bytes, const struc
     op->x = x;
     op->pure = true;
     uint32_t n_children = plan->n_children;
-    if (x->env.lane_of) /* a lane has only what streams */
+    if (x->env.lane_of && plan->kind != PLAN_OP_APPEND) /* a lane has only what streams */
         n_children = n_children && plan != x->fed;
     for (uint32_t i = 0; i < n_children; i++) {
         int rc = op_create(x, plan->children[i], &op->child[i], err);
@@ -191,6 +191,47 @@ static struct batch *take_rows(struct op *op, struct batch *b, uint32_t rows_max
     return first;
 }
 
+enum { RELEASE_DEPTH_MAX = 64 };
+
+static void release_tree(struct op *op, uint32_t depth)
+{
+    switch (op->plan->kind) {
+    case PLAN_OP_HASH_JOIN:
+    case PLAN_OP_NESTED_JOIN:
+    case PLAN_OP_LOOKUP_JOIN:
+    case PLAN_OP_AGGREGATE:
+    case PLAN_OP_DISTINCT:
+    case PLAN_OP_SORT:
+    case PLAN_OP_SETOP:
+    case PLAN_OP_WINDOW:
+    case PLAN_OP_FILTER:
+    case PLAN_OP_PROJECT:
+    case PLAN_OP_APPEND:
+    case PLAN_OP_LIMIT:
+        break;
+    default: /* It may write, serve other readers, or keep rows for its next run. */
+        return;
+    }
+    parallel_close(op);
+    if (op->vt->rewind)
+        op->vt->rewind(op);
+    op->ended = true;
+    /* An input has not ended if a LIMIT stopped it, or if parallel workers ran it. */
+    for (int i = 0; i < 2 && depth < RELEASE_DEPTH_MAX; i++)
+        if (op->child[i] && !op->child[i]->ended)
+            release_tree(op->child[i], depth + 1);
+}
+
+/* Frees the rows and tables of an operator that has ended, and of the inputs that only it reads.
+ * They would otherwise make the statement's later operators spill or fail. */
+static void release_ended(struct op *op)
+{
+    const struct exec_env *env = &op->x->env;
+    if (env->account && !env->lane_of &&
+        env->account->used_bytes >= (uint64_t)OPTIMIZATION(release_operators_bytes))
+        release_tree(op, 0);
+}
+
 struct pull_args {
     struct op *op;
     uint32_t rows_max;
@@ -229,8 +270,10 @@ static int pull_here(void *arg)
             return rc;
         }
         if (!b) {
-            if (!op->failed)
+            if (!op->failed) {
                 op->ended = true;
+                release_ended(op);
+            }
             continue;
         }
         if (batch_count(b) == 0) {
@@ -260,6 +303,8 @@ static void note_build(struct op *op, uint64_t now, uint64_t cpu)
     const struct op *passing = op->child[0];
     uint16_t kind = op->plan->kind;
     if (!cost_is_breaker(kind, 0) && !cost_is_breaker(kind, 1))
+        return;
+    if (op->actual.build_ns && !op->actual.loops) /* parallel.c has timed the build. */
         return;
     if (!cost_is_breaker(kind, 0) && passing && passing->started) {
         now = passing->began_ns;
@@ -505,7 +550,7 @@ void exec_stop(struct exec *x)
     x->is_stopped = true;
     struct task *task = x->env.task;
     bool computes = compute_open(task); /* much may have to be freed */
-    op_close(x->root); /* a scan that was stopped counts its rows now */
+    op_close(x->root);                  /* a scan that was stopped counts its rows now */
     if (x->recorded && x->root && x->root->actual.executed)
         cost_log_add(x->env.log, &x->plan->plan, exec_actuals(x),
                      (int64_t)(env_wall_us(x->env.task->env) - ACTUAL_EPOCH_US));

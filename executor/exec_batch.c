@@ -47,18 +47,12 @@ struct batch *batch_for(struct exec *x, uint32_t n_cols)
 struct batch *batch_slice(struct exec *x, const struct batch *b, uint32_t from, uint32_t n)
 {
     struct batch *out = batch_for(x, b->n_cols);
-    uint32_t *idx = arena_alloc(out->arena, (n + 1) * sizeof *idx);
-    uint16_t *rows = arena_alloc(out->arena, (n + 1) * sizeof *rows);
-    for (uint32_t i = 0; i < n; i++) {
-        idx[i] = batch_row(b, from + i);
-        rows[i] = (uint16_t)idx[i];
-    }
+    uint16_t *all = b->sel ? NULL : arena_alloc(out->arena, n * sizeof *all);
+    for (uint32_t i = 0; all && i < n; i++)
+        all[i] = (uint16_t)(from + i);
     out->n_rows = n;
-    for (uint32_t c = 0; c < b->n_cols; c++) {
-        struct vec flat = b->cols[c];
-        vec_flatten(&flat, rows, n, out->arena);
-        vec_gather(&out->cols[c], &flat, idx, n, true, out->arena);
-    }
+    for (uint32_t c = 0; c < b->n_cols; c++)
+        vec_copy_rows(&out->cols[c], &b->cols[c], b->sel ? b->sel + from : all, n, out->arena);
     return out;
 }
 

@@ -132,6 +132,8 @@ struct exec {
     bool timing;   /* asked for, or recorded */
     struct expr_env expr_env;
     const struct plan_op *fed; /* a lane: the operator that has no children here */
+    /* The share of a distributed fragment that this execution runs, or NULL. */
+    const struct fragment_instance *instance;
 };
 
 struct exec_plan {

@@ -56,10 +56,12 @@ static bool begins_with_scan(const struct plan *plan, plan_off at, uint32_t dept
     case PLAN_OP_WINDOW:
     case PLAN_OP_LOCK_ROWS:
         break;
+    case PLAN_OP_EXCHANGE:
+        *is_one_scan = false;
+        return !((const struct plan_exchange *)op)->inputs.n;
     case PLAN_OP_VALUES:
     case PLAN_OP_KEY_SCAN:
     case PLAN_OP_EITHER:
-    case PLAN_OP_EXCHANGE:
     case PLAN_OP_HASH_JOIN:
     case PLAN_OP_NESTED_JOIN:
     case PLAN_OP_LOOKUP_JOIN:

@@ -3,8 +3,10 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "base/simd/simd.h"
 #include "executor/exec_int.h"
 #include "executor/rows/key_table.h"
 #include "types/type/type.h"
@@ -57,11 +59,16 @@ static bool find_bounds(struct key_filter *filter, const struct vec *keys)
 {
     size_t width = phys_width[keys->kind];
     int64_t min = INT64_MAX, max = INT64_MIN;
-    for (uint32_t row = 0; row < keys->n; row++) {
+    for (uint32_t row = 0; !keys->valid && row < keys->n; row += BATCH_ROWS) {
+        uint32_t n = keys->n - row < BATCH_ROWS ? keys->n - row : BATCH_ROWS;
+        simd_integers(width)->extend_bounds((const char *)keys->data + row * width, n, &min, &max);
+        compute_tick(1 + n / 128);
+    }
+    for (uint32_t row = 0; keys->valid && row < keys->n; row++) {
         int64_t key = value_at(keys->data, row, width);
         if (row % 4096 == 4095)
             compute_tick(100);
-        if (keys->valid && !bit_get(keys->valid, row))
+        if (!bit_get(keys->valid, row))
             continue;
         min = key < min ? key : min;
         max = key > max ? key : max;
@@ -71,18 +78,27 @@ static bool find_bounds(struct key_filter *filter, const struct vec *keys)
     return min <= max;
 }
 
-static void set_bits(struct key_filter *filter, const struct vec *keys)
+INLINED void add_keys(struct key_filter filter, struct vec keys, size_t width)
 {
-    size_t width = phys_width[keys->kind];
-    for (uint32_t row = 0; row < keys->n; row++) {
+    for (uint32_t row = 0; row < keys.n; row++) {
         uint32_t bits;
         if (row % 4096 == 4095)
             compute_tick(200);
-        if (keys->valid && !bit_get(keys->valid, row))
+        if (keys.valid && !bit_get(keys.valid, row))
             continue;
-        uint32_t at = find_word(filter, value_at(keys->data, row, width), filter->exact, &bits);
-        filter->words[at].bits |= bits;
+        uint32_t at = find_word(&filter, value_at(keys.data, row, width), filter.exact, &bits);
+        filter.words[at].bits |= bits;
     }
+}
+
+static void set_bits(struct key_filter *filter, const struct vec *keys)
+{
+    if (keys->kind == PHYS_INT16)
+        add_keys(*filter, *keys, 2);
+    else if (keys->kind == PHYS_INT32)
+        add_keys(*filter, *keys, 4);
+    else
+        add_keys(*filter, *keys, 8);
     for (uint32_t at = 0; filter->exact && at < filter->n_words; at++) {
         if (at % 8192 == 8191)
             compute_tick(100);
@@ -158,6 +174,43 @@ INLINED uint32_t select_by_width(const struct key_filter *filter, const struct v
     return select_rows(*filter, v->data, b->sel, n, out, exact, 8);
 }
 
+/* Returns true if find_positions can be used for `n` rows. The position after the bitmap must fit
+ * into the keys' width. */
+static bool has_positions(const struct key_filter *filter, uint32_t n)
+{
+    uint32_t words_max = (filter->kind == PHYS_INT16 ? UINT16_MAX : UINT32_MAX) / 32;
+    return filter->exact && filter->n_words <= words_max && n >= OPTIMIZATION(dense_kernel_rows) &&
+           n <= BATCH_ROWS;
+}
+
+/* Computes the keys' positions in an exact bitmap. A key outside the filter's bounds gets a
+ * position whose bit is not set. */
+static void find_positions(const struct key_filter *filter, const void *keys, const uint16_t *sel,
+                           uint32_t n, uint32_t *positions)
+{
+    size_t width = phys_width[filter->kind];
+    int64_t selected[BATCH_ROWS];
+    if (sel)
+        values_select(selected, keys, width, sel, n);
+    simd_integers(width)->subtract_base(sel ? selected : keys, n, filter->min, filter->n_words * 32,
+                                        positions);
+}
+
+static uint32_t select_by_positions(const struct key_filter *filter, const struct vec *v,
+                                    const struct batch *b, uint16_t *out)
+{
+    const uint16_t *sel = b->sel;
+    uint32_t n = batch_count(b), positions[BATCH_ROWS];
+    uint64_t mask[BATCH_WORDS];
+    find_positions(filter, v->data, sel, n, positions);
+    simd()->mask_members(positions, n, (const uint32_t *)filter->words,
+                         sizeof *filter->words / sizeof(uint32_t), mask);
+    uint32_t kept = (uint32_t)simd()->select_marked(mask, n, out);
+    for (uint32_t i = 0; sel && i < kept; i++)
+        out[i] = sel[out[i]];
+    return kept;
+}
+
 /* A row with a null key may pass the filter. The join discards that row later. */
 void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t column)
 {
@@ -167,14 +220,27 @@ void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t
     uint16_t *sel = arena_alloc(b->arena, batch_count(b) * sizeof *sel);
     vec_flatten(v, b->sel, b->n_sel, b->arena);
     compute_tick(1 + batch_count(b) / 64);
-    b->n_sel = filter->exact ? select_by_width(filter, v, b, sel, true)
-                             : select_by_width(filter, v, b, sel, false);
+    uint32_t kept = has_positions(filter, batch_count(b)) ? select_by_positions(filter, v, b, sel)
+                    : filter->exact                       ? select_by_width(filter, v, b, sel, true)
+                                    : select_by_width(filter, v, b, sel, false);
+    if (kept == batch_count(b))
+        return;
+    b->n_sel = kept;
     b->sel = sel;
 }
 
 INLINED void rank_rows(struct key_filter filter, const void *data, const uint16_t *sel, uint32_t n,
                        uint32_t *ranks, size_t width)
 {
+    /* Without gaps between the keys, a key's rank is its distance from the first. */
+    if ((uint64_t)filter.max - (uint64_t)filter.min < filter.n_keys) {
+        for (uint32_t i = 0; i < n; i++) {
+            uint64_t key = (uint64_t)value_at(data, sel ? sel[i] : i, width);
+            uint64_t offset = key - (uint64_t)filter.min;
+            ranks[i] = (uint32_t)offset | -(uint32_t)(offset >= filter.n_keys);
+        }
+        return;
+    }
     for (uint32_t i = 0; i < n; i++) {
         uint32_t bit, at = find_word(&filter, value_at(data, sel ? sel[i] : i, width), true, &bit);
         struct key_word word = filter.words[at];
@@ -195,9 +261,9 @@ void key_filter_rank(const struct key_filter *filter, const struct vec *keys, ui
         rank_rows(*filter, data, sel, n, ranks, 8);
     else /* A vector of only nulls can have any kind. */
         memset(ranks, 0xff, n * sizeof *ranks);
-    for (uint32_t i = 0; keys->valid && i < n; i++)
-        if (!bit_get(keys->valid, first + (sel ? sel[i] : i)))
-            ranks[i] = KEY_NONE;
+    const uint64_t *valid = keys->valid;
+    for (uint32_t i = 0; valid && i < n; i++) /* KEY_NONE has all bits set. */
+        ranks[i] |= (uint32_t)bit_get(valid, first + (sel ? sel[i] : i)) - 1;
     compute_tick(1 + n / 32);
 }
 
@@ -260,11 +326,39 @@ static struct op *trace_column(struct op *op, uint32_t *column)
     }
 }
 
+/* An exchange whose fragment runs on other nodes takes filters in place of its scans. */
+static bool takes_filters(struct op *op)
+{
+    return op->plan->kind == PLAN_OP_SCAN ||
+           (op->plan->kind == PLAN_OP_EXCHANGE && !op->vt->in_place(op));
+}
+
 struct op *key_filter_target(struct op *op, uint32_t *column)
 {
     /* Stop at an operator that calls functions with side effects (`in_turn`), because those calls
      * must also run for the rows that the filter would remove. */
-    while (op && !op->in_turn && op->plan->kind != PLAN_OP_SCAN)
+    while (op && !op->in_turn && !takes_filters(op))
         op = trace_column(op, column);
     return op && !op->in_turn ? op : NULL;
+}
+
+static void visit_branches(struct op *op, uint32_t column, uint32_t depth,
+                           key_filter_visit_fn *visit, void *ctx)
+{
+    enum { DEPTH_MAX = 64 };
+    while (op && !op->in_turn && !takes_filters(op)) {
+        if (op->plan->kind == PLAN_OP_APPEND && depth < DEPTH_MAX) {
+            visit_branches(op->child[1], column, depth + 1, visit, ctx);
+            op = op->child[0];
+        } else {
+            op = trace_column(op, &column);
+        }
+    }
+    if (op && !op->in_turn)
+        visit(ctx, op, column);
+}
+
+void key_filter_visit_targets(struct op *op, uint32_t column, key_filter_visit_fn *visit, void *ctx)
+{
+    visit_branches(op, column, 0, visit, ctx);
 }

@@ -27,6 +27,15 @@ enum {
     PART_ROWS = 32 * 1024,
     PARTS_A_WORKER_MIN = 8,
     PARTS_MAX = 1 << 14,
+    /* A worker passes all branches for each morsel. Larger APPENDs are divided into pipelines. */
+    SCANS_MAX = 32,
+};
+
+/* A pipeline has one branch for each scan. A branch starts at the top or at the second child of an
+ * APPEND, and follows the first children from there. */
+struct pipeline {
+    uint32_t count;
+    struct op *starts[SCANS_MAX], *scans[SCANS_MAX];
 };
 
 struct exec_worker {
@@ -34,12 +43,16 @@ struct exec_worker {
     uint32_t index;
     struct core *core;
     struct exec *x;
-    struct op *scan, *twin;
+    struct pipeline pipeline;
+    struct op *twin;
+    parallel_change_fn *change; /* The requested change of `changed`, or NULL. */
+    struct op *changed;
     struct mem_account account;
     uint64_t charged_bytes; /* The worker's memory that is currently charged to the statement. */
     uint64_t kept_bytes;    /* The size of the gathered rows that the consumer has not taken yet. */
     uint64_t kept_rows;     /* The total number of rows that this worker has gathered. */
     uint64_t grant_bytes;
+    uint64_t round_cpu_ns;
     uint32_t part;
     bool in_part;
     struct err err; /* The worker's error. Its code is 0 if there is none. */
@@ -55,7 +68,9 @@ struct part {
 };
 
 struct lanes {
-    struct op *top, *scan;
+    struct op *top;
+    struct pipeline pipeline;
+    uint32_t part_ends[SCANS_MAX]; /* For each scan, the number after that of its last morsel. */
     uint32_t n, n_parts;
     struct exec_worker **lanes;
     struct part *parts;
@@ -82,7 +97,12 @@ static bool begin_part(struct exec_worker *lane)
     if (lane->part >= all->n_parts)
         return false;
     all->parts[lane->part].lane = lane;
-    lane->scan->vt->set_part(lane->scan, lane->part);
+    for (uint32_t i = 0, first = 0; i < lane->pipeline.count; first = all->part_ends[i++]) {
+        struct op *scan = lane->pipeline.scans[i];
+        scan->ended = lane->part < first || lane->part >= all->part_ends[i];
+        if (!scan->ended)
+            scan->vt->set_part(scan, lane->part - first);
+    }
     return lane->in_part = true;
 }
 
@@ -124,6 +144,8 @@ static void run_lane(struct task *task, void *arg)
     struct lanes *all = lane->all;
     uint64_t before = lane->account.used_bytes;
     bool computes = compute_open(task), enough = false;
+    struct cpu_clock clock = {0};
+    cpu_clock_read(&clock, task, env_mono_ns(task->env));
     exec_set_task(lane->x, task);
     while (!lane->err.code && lane->kept_bytes < lane->grant_bytes &&
            (lane->in_part || begin_part(lane))) {
@@ -138,6 +160,7 @@ static void run_lane(struct task *task, void *arg)
         if (atomic_load_explicit(&all->pause, memory_order_relaxed))
             break;
     }
+    lane->round_cpu_ns = cpu_clock_read(&clock, task, env_mono_ns(task->env));
     compute_close(task, computes);
 }
 
@@ -181,11 +204,34 @@ uint64_t parallel_bytes(const struct lanes *lanes)
 
 /* ---- rounds ---- */
 
+void parallel_request_change(const struct op *op, parallel_change_fn *change)
+{
+    struct lanes *all = op->x->env.lane_of->lanes;
+    for (uint32_t i = 0; i < all->n; i++) {
+        if (all->lanes[i]->x != op->x)
+            continue;
+        all->lanes[i]->change = change;
+        all->lanes[i]->changed = op_original(op);
+    }
+    atomic_store(&all->pause, true);
+}
+
+static int make_changes(struct lanes *all, struct err *err)
+{
+    for (uint32_t i = 0; i < all->n; i++) {
+        struct exec_worker *lane = all->lanes[i];
+        if (lane->change && lane->change(lane->changed, err))
+            return err->code;
+        lane->change = NULL;
+    }
+    return 0;
+}
+
 static int run_round(struct lanes *all, struct err *err)
 {
     struct exec *x = all->top->x;
     struct task_group group;
-    if (admit_check(x->env.task, 0, err))
+    if (admit_check(x->env.task, 0, err) || make_changes(all, err))
         return err->code;
     if (mem_is_over(x->env.account))
         return exec_no_memory(x, "a query", err);
@@ -203,6 +249,8 @@ static int run_round(struct lanes *all, struct err *err)
     for (uint32_t i = 0; i < all->n; i++) {
         exec_set_task(all->lanes[i]->x, x->env.task);
         charge_statement(all->lanes[i]);
+        /* The workers' CPU time counts for the operators that have waited for them. */
+        x->cpu.ns += all->lanes[i]->round_cpu_ns;
     }
     return rc;
 }
@@ -328,6 +376,9 @@ static struct op *find_source(struct op *op)
         return ((const struct plan_filter *)op->plan)->once ? NULL : op->child[0];
     case PLAN_OP_PROJECT:
         return op->child[0];
+    /* The joins of the second branch are built early, which must have no side effects. */
+    case PLAN_OP_APPEND:
+        return op->in_turn ? NULL : op->child[0];
     /* Workers read outside the transaction, but SERIALIZABLE must track every read. */
     case PLAN_OP_LOOKUP_JOIN:
         return op->x->read.isolation == KV_SERIALIZABLE ? NULL : op->child[0];
@@ -348,19 +399,61 @@ static bool is_join(const struct op *op)
     return op->vt->build != NULL;
 }
 
-/* Returns the scan at the bottom of the pipeline, or NULL if the pipeline cannot run in parallel or
- * is too cheap to benefit. */
-static struct op *find_scan(struct op *top)
+/* Adds the branches below `start` in the order of their rows. `*room` is the number of further
+ * branches that fit. Returns false if the operators cannot run in a worker. */
+static bool add_branches(struct pipeline *pipeline, struct op *start, uint32_t *room)
 {
+    struct op *later[SCANS_MAX], *op = start;
+    uint32_t later_count = 0;
+    for (; op && !op->failed && !op->vt->cut; op = find_source(op)) {
+        if (op->plan->kind != PLAN_OP_APPEND)
+            continue;
+        if (!*room)
+            return false;
+        --*room;
+        later[later_count++] = op->child[1];
+    }
+    if (!op || op->failed || op->stays)
+        return false;
+    pipeline->starts[pipeline->count] = start;
+    pipeline->scans[pipeline->count++] = op;
+    while (later_count)
+        if (!add_branches(pipeline, later[--later_count], room))
+            return false;
+    return true;
+}
+
+static bool find_pipeline(struct op *top, struct pipeline *pipeline)
+{
+    uint32_t room = SCANS_MAX - 1;
+    pipeline->count = 0;
+    return add_branches(pipeline, top, &room);
+}
+
+static bool is_worth_workers(const struct pipeline *pipeline)
+{
+    const struct op *top = pipeline->starts[0];
     double cost = (double)top->plan->cost_est;
-    struct op *op = top;
-    for (; op && op->plan->kind != PLAN_OP_SCAN; op = find_source(op))
-        if (is_join(op))
-            cost -= (double)op->child[1]->plan->cost_est;
-    return op && !op->stays &&
-                   OPTIMIZATION_CHOOSES(parallel_scan, cost >= top->x->env.lanes.cost_min)
-               ? op
-               : NULL;
+    for (uint32_t i = 0; i < pipeline->count; i++)
+        for (struct op *op = pipeline->starts[i]; op; op = find_source(op))
+            if (is_join(op))
+                cost -= (double)op->child[1]->plan->cost_est;
+    return OPTIMIZATION_CHOOSES(parallel_scan, cost >= top->x->env.lanes.cost_min);
+}
+
+/* The join's own calls of op_next will not include its build, so that is timed here. */
+static int build_join(struct op *op, bool *shared, struct err *err)
+{
+    struct exec *x = op->x;
+    const struct task *task = x->env.task;
+    if (!x->timing)
+        return op->vt->build(op, shared, err);
+    uint64_t start = env_mono_ns(task->env), start_cpu = cpu_clock_read(&x->cpu, task, start);
+    int rc = op->vt->build(op, shared, err);
+    uint64_t end = env_mono_ns(task->env);
+    op->actual.build_ns += end - start;
+    op->actual.build_cpu_ns += cpu_clock_read(&x->cpu, task, end) - start_cpu;
+    return rc;
 }
 
 /* Builds the pipeline's joins from the top down, as a serial execution does, so that each join's
@@ -372,7 +465,7 @@ static int build_joins(struct op *top, bool *shared, struct err *err)
     *shared = true;
     for (struct op *op = top; op && !rc && *shared; op = find_source(op))
         if (is_join(op))
-            rc = op->vt->build(op, shared, err);
+            rc = build_join(op, shared, err);
     return rc;
 }
 
@@ -410,9 +503,9 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     /* The worker's batches may be passed to expressions of the main execution, so the worker must
      * also know if those call functions with side effects. */
     lane->x->has_impure |= x->has_impure;
-    for (struct op *op = lane->x->root; op; op = find_source(op))
-        lane->scan = op;
-    return bug_if(lane->scan->plan != all->scan->plan, err) ? err->code : 0;
+    bool is_same = find_pipeline(lane->x->root, &lane->pipeline) &&
+                   lane->pipeline.count == all->pipeline.count;
+    return bug_if(!is_same, err) ? err->code : 0;
 }
 
 /* Copies the statement's type environment for the workers. As in a fragment on another node, time
@@ -427,29 +520,62 @@ static void copy_types(struct lanes *all, const struct type_env *types)
     all->types.names = &all->names;
 }
 
-static int open_workers(struct op *top, struct op *scan, struct err *err)
+/* Builds a branch's joins and splits its scan. Sets *n_parts to 0 if it cannot run in workers. */
+static int prepare_branch(struct op *start, struct op *scan, uint32_t *n_parts, struct err *err)
 {
-    uint32_t n = count_workers(top->x), n_parts;
+    bool shared;
+    *n_parts = 0;
+    int rc = build_joins(start, &shared, err);
+    uint32_t n = count_workers(start->x);
+    if (rc || !shared || n < 2)
+        return rc;
     double by_rows = (double)scan->plan->work.scanned / PART_ROWS;
     uint32_t wanted = by_rows < PARTS_MAX ? (uint32_t)by_rows : PARTS_MAX;
-    if (n < 2)
+    return scan->vt->cut(scan, wanted > n * PARTS_A_WORKER_MIN ? wanted : n * PARTS_A_WORKER_MIN,
+                         n_parts, err);
+}
+
+/* Returns the number of morsels, or 0 if the pipeline cannot run in workers. The error of a branch
+ * is raised when serial execution reaches the branch. */
+static uint32_t prepare_branches(const struct pipeline *pipeline, uint32_t *part_ends)
+{
+    uint32_t total = 0, count;
+    for (uint32_t i = 0; i < pipeline->count; i++) {
+        struct err err = {0};
+        if (prepare_branch(pipeline->starts[i], pipeline->scans[i], &count, &err)) {
+            op_fail_later(pipeline->starts[i], &err);
+            return 0;
+        }
+        if (!count)
+            return 0;
+        part_ends[i] = total += count;
+    }
+    return total;
+}
+
+static int open_workers(struct op *top, const struct pipeline *pipeline, struct err *err)
+{
+    uint32_t part_ends[SCANS_MAX] = {0}, n_parts = prepare_branches(pipeline, part_ends);
+    uint32_t n = count_workers(top->x);
+    int rc = 0;
+    if (top->failed) {
+        top->failed = false;
+        *err = *top->stop;
+        return err->code;
+    }
+    if (n < 2 || n_parts < 2)
         return 0;
-    int rc = scan->vt->cut(scan, wanted > n * PARTS_A_WORKER_MIN ? wanted : n * PARTS_A_WORKER_MIN,
-                           &n_parts, err);
-    if (rc || n_parts < 2)
-        return rc;
     /* The workers run on other cores, where their scans cannot carry buffered writes. */
     if (kv_flush_writes(top->x->env.task, top->x->env.txn, err))
         return err->code;
     struct lanes *all = top->lanes = mem_zalloc(1, sizeof *all);
     all->top = top;
-    all->scan = scan;
+    all->pipeline = *pipeline;
+    memcpy(all->part_ends, part_ends, sizeof part_ends);
     all->n_parts = n_parts;
     all->parts = mem_zalloc(n_parts, sizeof *all->parts);
     all->lanes = mem_zalloc(n, sizeof(struct exec_worker *));
     copy_types(all, top->x->expr_env.env);
-    /* Do not record timings for the cost model, which describes serial execution. */
-    top->x->recorded = false;
     for (uint32_t i = 0; !rc && i < n && i < n_parts; i++)
         rc = open_lane(all, i, err);
     return rc;
@@ -472,19 +598,21 @@ static void drain_sources(struct op *op)
 int parallel_try(struct op *op, struct err *err)
 {
     struct exec *x = op->x;
-    bool shared = false, tried = op->lanes_tried;
+    bool tried = op->lanes_tried;
     op->lanes_tried = true;
-    if (tried ||
+    if (tried || op->ended ||
         !OPTIMIZATION_CHOOSES(parallel_scan, (double)op->plan->cost_est >= x->env.lanes.cost_min) ||
         count_workers(x) < 2 || x->sees_writes)
         return 0;
-    struct op *scan = find_scan(op);
-    if (!scan) {
+    struct pipeline pipeline;
+    if (!find_pipeline(op, &pipeline) || !is_worth_workers(&pipeline)) {
         drain_sources(op);
         return 0;
     }
-    int rc = build_joins(op, &shared, err);
-    return rc || !shared ? rc : open_workers(op, scan, err);
+    int rc = open_workers(op, &pipeline, err);
+    if (!rc && !op->lanes && pipeline.count > 1) /* Single branches may still run in parallel. */
+        drain_sources(op);
+    return rc;
 }
 
 static void add_actuals(const struct lanes *all, const struct exec_worker *lane)
@@ -548,8 +676,11 @@ void parallel_close(struct op *op)
         batch_list_clear(&all->parts[i].rows);
     for (uint32_t i = 0; i < all->n; i++)
         close_lane(all, all->lanes[i]);
-    all->scan->vt->rewind(all->scan);
-    all->scan->actual.lanes = all->n;
+    for (uint32_t i = 0; i < all->pipeline.count; i++) {
+        struct op *scan = all->pipeline.scans[i];
+        scan->vt->rewind(scan);
+        scan->actual.lanes = all->n;
+    }
     free(all->parts);
     free(all->lanes);
     free(all);

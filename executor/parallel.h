@@ -7,6 +7,9 @@
  * worker (a "lane"), which is a separate execution of the same operators. A worker reads the shared
  * hash tables and takes the next morsel whenever it finishes one.
  *
+ * The scan may also be that of a WITH query whose rows are in memory. A pipeline that passes
+ * through APPEND has a scan for each branch, and the morsels are numbered branch by branch.
+ *
  *     statement  -- build -- split -+. . . . . . +-- takes rows --+. . . . . +-- takes rows -->
  *     worker 0                      | 0  2  3  6 |                | 6  8     |
  *     worker 1                      | 1   4  5 7 |                | 7  9  10 |
@@ -46,6 +49,12 @@ MUST_CHECK int parallel_try(struct op *op, struct err *err);
 MUST_CHECK int parallel_next(struct op *op, struct batch **out, struct err *err);
 /* Closes the operator's parallel workers. Does nothing if it has none. */
 void parallel_close(struct op *op);
+
+/* Lets an operator in a worker have the statement change what the workers share. All workers pause
+ * after their current batch. Before the next round, `change` is called for the statement's own
+ * instance of the operator. A worker's later request replaces its earlier one. */
+typedef int parallel_change_fn(struct op *original, struct err *err);
+void parallel_request_change(const struct op *op, parallel_change_fn *change);
 
 uint32_t parallel_worker_count(const struct lanes *lanes);
 uint64_t parallel_bytes(const struct lanes *lanes);

@@ -1,11 +1,10 @@
 /* remote.c: fragments over rpc streams: one stream a fragment instance.
  *
- *   start  := plan hash (8) has_plan (1) [plan length (4) plan] fragment (4)
- *             n_shards (4) shards (2 each)
- *             n_params (4) params (row.h's columns, length-prefixed)
- *             kv_read length (4) kv_read lanes at most (4) least cost for them (4)
- *             [request to acquire the snapshot (storage/kv_deferred_snapshot.h)]
- *   answer := ['T' that snapshot] ('B' batch | 'P' plan unknown, send it)*, 'S' statistics
+ *     request  := plan hash (8), sized plan or nothing, start message (fragment_codec.h),
+ *                 [request to acquire the snapshot (storage/kv_deferred_snapshot.h)]
+ *     then, for each broadcast that the fragment reads: batch*, an empty message
+ *     response := 'P' (the plan is unknown)
+ *               | ['T' snapshot], ('B' batch)*, 'S' statistics, ['H' core (4), shuffle ID (8)]
  */
 #include "executor/remote.h"
 
@@ -13,21 +12,20 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
-#include "base/encoding/row.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/compute.h"
-#include "executor/exec_int.h"
+#include "executor/fragment_codec.h"
 #include "executor/rows/batch_codec.h"
+#include "executor/shuffle.h"
 #include "storage/kv_deferred_snapshot.h"
 
 enum {
     METHOD_FRAGMENT = 128,
     PLANS_MAX = 256,
     KNOWN_MAX = 4096,
-    STATS_VALUES = 15,
-    STATS_BYTES = 4 + 8 * STATS_VALUES
+    TICKET_BYTES = 12,
 };
 
 /* Each core's own: a plan and its count are touched by one core alone. */
@@ -43,6 +41,11 @@ struct exec_remote {
     struct rpc *rpc;
     struct kv *kv;
     struct type_env types;
+    struct spill_space *spill;
+    struct remote_hooks hooks;
+    struct shuffle_service *shuffles;
+    _Atomic bool is_serving;
+    _Atomic uint16_t node_count;
     uint32_t n_cores;
     struct remote_core cores[];
 };
@@ -51,8 +54,9 @@ struct remote_stream {
     struct exec_remote *remote;
     struct rpc_stream *stream;
     struct exec *x;
-    uint32_t fragment;
-    struct remote_place place;
+    const struct fragment_instance *instance;
+    node_id node;
+    struct shuffle_ticket ticket;
     bool ended, with_plan;
     uint64_t bytes, noted;
 };
@@ -66,27 +70,32 @@ static bool same_build(struct exec_remote *r, node_id node)
 
 /* ---- gateway ---- */
 
-uint32_t remote_places(struct exec_remote *r, struct kv *kv, const struct kv_schema *schema,
-                       struct remote_place *places)
+bool remote_lay_out(const struct exec *x, const struct plan_exchange *exchange,
+                    struct fragment_layout *layout)
 {
-    node_id nodes[1024];
-    uint32_t n = 0;
-    if (schema->n_shards > 1024)
-        return 0;
-    kv_place(kv, schema, nodes);
-    for (uint16_t s = 0; s < schema->n_shards; s++) {
-        if (nodes[s] == 0 || !same_build(r, nodes[s]))
-            return 0;
+    const struct kv_schema *schema = x->plan->schemas[fragment_of(x->plan, exchange)->place];
+    node_id nodes[FRAGMENT_SHARDS_MAX];
+    if (!x->env.remote || schema->n_shards > FRAGMENT_SHARDS_MAX)
+        return false;
+    if ((double)exchange->op.cost_est >= (double)OPTIMIZATION(replica_fragment_cost))
+        x->env.remote->hooks.place_readers(x->env.kv, schema, &x->read, nodes);
+    else
+        kv_place(x->env.kv, schema, nodes);
+    layout->instance_count = 0;
+    layout->shard_count = schema->n_shards;
+    for (uint32_t s = 0; s < layout->shard_count; s++) {
+        if (nodes[s] == 0 || !same_build(x->env.remote, nodes[s]))
+            return false;
         uint32_t at = 0;
-        while (at < n && places[at].node != nodes[s])
+        while (at < layout->instance_count && layout->nodes[at] != nodes[s])
             at++;
-        if (at == REMOTE_NODES_MAX)
-            return 0;
-        if (at == n)
-            places[n++] = (struct remote_place){.node = nodes[s]};
-        places[at].shards[places[at].n_shards++] = s;
+        if (at == FRAGMENT_NODES_MAX)
+            return false;
+        if (at == layout->instance_count)
+            layout->nodes[layout->instance_count++] = nodes[s];
+        layout->owners[s] = (uint8_t)at;
     }
-    return n;
+    return true;
 }
 
 static struct remote_core *core_of(struct exec_remote *r, struct task *task)
@@ -103,33 +112,11 @@ static void encode_start(struct remote_stream *s, struct buf *out)
 {
     struct exec *x = s->x;
     const struct plan *plan = &x->plan->plan;
-    struct buf part;
-    buf_init(&part);
     buf_put_le64(out, plan->hash);
-    buf_put_u8(out, s->with_plan);
-    if (s->with_plan) {
-        buf_put_le32(out, plan->size);
-        buf_put(out, plan->data, plan->size);
-    }
-    buf_put_le32(out, s->fragment);
-    buf_put_le32(out, s->place.n_shards);
-    for (uint32_t i = 0; i < s->place.n_shards; i++)
-        buf_put_le16(out, s->place.shards[i]);
-    row_begin(&part);
-    for (uint32_t i = 0; i < x->env.n_params; i++)
-        row_append(&part, i, &x->env.params[i]);
-    buf_put_le32(out, x->env.n_params);
-    buf_put_le32(out, (uint32_t)part.len);
-    buf_put(out, part.data, part.len);
-    buf_reset(&part);
-    kv_read_encode(&x->read, &part);
-    buf_put_le32(out, (uint32_t)part.len);
-    buf_put(out, part.data, part.len);
-    buf_put_le32(out, x->env.lanes.count_max);
-    buf_put_le32(out, x->env.lanes.cost_min);
+    buf_put_sized(out, plan->data, s->with_plan ? plan->size : 0);
+    fragment_start_encode(x, s->instance, out);
     if (x->env.txn)
         (void)kv_snapshot_delegate(x->env.txn, &x->read, out);
-    buf_done(&part);
 }
 
 static int open_stream(struct task *task, struct remote_stream *s, struct err *err)
@@ -137,7 +124,7 @@ static int open_stream(struct task *task, struct remote_stream *s, struct err *e
     struct buf msg;
     buf_init(&msg);
     encode_start(s, &msg);
-    struct rpc_call call = {.to = s->place.node,
+    struct rpc_call call = {.to = s->node,
                             .method = METHOD_FRAGMENT,
                             .cls = RPC_STATEMENT,
                             .msg = msg.data,
@@ -148,67 +135,58 @@ static int open_stream(struct task *task, struct remote_stream *s, struct err *e
     return rc;
 }
 
-int remote_start(struct task *task, struct exec_remote *r, struct exec *x, uint32_t fragment,
-                 const struct remote_place *place, struct remote_stream **out, struct err *err)
+static int send_broadcast(struct task *task, struct remote_stream *s, struct batch_store *rows,
+                          struct err *err)
 {
+    struct batch_reader reader = {0};
+    struct buf bytes = {0};
+    uint64_t row = 0;
+    int rc;
+    do {
+        rc = fragment_encode_rows(task, rows, &reader, &row, &bytes, err);
+        if (!rc)
+            rc = rpc_stream_send(task, s->stream, "B", 1, bytes.data, bytes.len, err);
+        s->bytes += bytes.len;
+    } while (!rc && bytes.len);
+    buf_done(&bytes);
+    batch_reader_done(&reader);
+    return rc;
+}
+
+int remote_start(struct exec *x, const struct fragment_instance *instance,
+                 struct remote_stream **out, struct err *err)
+{
+    struct task *task = x->env.task;
+    struct exec_remote *r = x->env.remote;
+    const struct plan_exchange *exchange = instance->exchange;
     struct remote_stream *s = mem_zalloc(1, sizeof *s);
     struct intmap *known = &core_of(r, task)->known;
-    *s = (struct remote_stream){.remote = r, .x = x, .fragment = fragment, .place = *place};
-    s->with_plan = !intmap_get(known, known_key(x->plan->plan.hash, place->node));
+    *s = (struct remote_stream){.remote = r, .x = x, .instance = instance};
+    s->node = instance->layout->nodes[instance->index];
+    /* Broadcasts follow at once, so the peer must not ask for the plan instead of reading them. */
+    s->with_plan = exchange->inputs.n || !intmap_get(known, known_key(x->plan->plan.hash, s->node));
     int rc = open_stream(task, s, err);
+    for (uint32_t i = 0; !rc && i < exchange->inputs.n; i++) {
+        uint32_t producer = fragment_input_plan(x->plan, exchange, i)->fragment;
+        struct batch_store *rows = fragment_find_input(instance->inputs, producer)->rows;
+        rc = rows ? send_broadcast(task, s, rows, err) : 0;
+    }
     if (rc) {
-        free(s);
+        remote_stop(task, s, &(struct plan_actual){0});
         return rc;
     }
     if (known->count >= KNOWN_MAX)
         intmap_clear(known); /* they are sent once more */
-    intmap_put(known, known_key(x->plan->plan.hash, place->node), r);
+    intmap_put(known, known_key(x->plan->plan.hash, s->node), r);
     *out = s;
     return 0;
-}
-
-/* The counters of an operator that travel, in their order on the wire. */
-static void list_counters(struct plan_actual *a, uint64_t *out[STATS_VALUES])
-{
-    uint64_t *const all[STATS_VALUES] = {&a->rows,            &a->time_ns,        &a->blocks_read,
-                                         &a->blocks_pruned,   &a->values_decoded, &a->tablets,
-                                         &a->memory_bytes,    &a->scanned,        &a->cpu_ns,
-                                         &a->build_ns,        &a->build_cpu_ns,   &a->batches,
-                                         &a->columns_decoded, &a->asked,          &a->key_filtered};
-    memcpy(out, all, sizeof all);
-}
-
-/* Actuals of the fragment's operators on that node, added up over nodes. */
-static void take_stats(struct remote_stream *s, const struct rpc_in *in)
-{
-    struct exec *x = s->x;
-    if (!x->remote_actuals)
-        x->remote_actuals = op_alloc(x, sizeof *x->remote_actuals * (x->n_ops + 1));
-    const uint8_t *p = in->payload, *end = in->payload + in->payload_len;
-    /* Older releases do not send the blocks read from disk, which then read as 0. */
-    struct buf_reader from_disk = buf_reader_of(in->msg + 1, in->msg_len - 1);
-    for (; (size_t)(end - p) >= STATS_BYTES; p += STATS_BYTES) {
-        uint32_t id = load_le32(p);
-        uint64_t *counters[STATS_VALUES];
-        if (id >= x->n_ops)
-            return;
-        struct plan_actual *a = &x->remote_actuals[id];
-        uint64_t columns = a->columns_decoded;
-        list_counters(a, counters);
-        for (int v = 0; v < STATS_VALUES; v++)
-            *counters[v] += load_le64(p + 4 + 8 * v);
-        /* Not a sum: every node decodes the same columns. */
-        a->columns_decoded -= columns;
-        a->columns_decoded = columns > a->columns_decoded ? columns : a->columns_decoded;
-        a->blocks_from_disk += buf_take_le64(&from_disk);
-        a->executed = true;
-        a->loops++;
-    }
 }
 
 /* What travelled since the last look. */
 static void note_bytes(struct remote_stream *s, struct plan_actual *actual)
 {
+    if (!actual || s->node == kv_self(s->remote->kv))
+        return;
     actual->network_bytes += s->bytes - s->noted;
     s->noted = s->bytes;
 }
@@ -233,7 +211,15 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
         case 'B':
             return batch_decode(in.payload, in.payload_len, s->x->env.account, out, err);
         case 'S':
-            take_stats(s, &in);
+            if (OPTIMIZATION(fragment_retry) && !s->instance->reader)
+                return err_set(err, ERR_CONNECTION_FAILURE, "a retry of a fragment was forced");
+            fragment_actuals_add(s->x, buf_reader_of(in.payload, in.payload_len));
+            break;
+        case 'H':
+            if (in.payload_len == TICKET_BYTES)
+                s->ticket = (struct shuffle_ticket){s->node, load_le32(in.payload),
+                                                    load_le64(in.payload + 4)};
+            s->ended = true;
             break;
         case 'T':
             rc = kv_snapshot_adopt(s->x->env.txn, buf_reader_of(in.payload, in.payload_len), err);
@@ -243,7 +229,7 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
         case 'P':
             if (s->with_plan)
                 return err_set(err, ERR_INTERNAL_ERROR, "node %u rejected a query plan",
-                               s->place.node);
+                               s->node);
             rpc_stream_close(task, s->stream);
             s->stream = NULL;
             s->with_plan = true;
@@ -254,7 +240,7 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
         default:
             return err_set(err, ERR_PROTOCOL_VIOLATION,
                            "node %u sent an unrecognized response to a plan fragment",
-                           s->place.node);
+                           s->node);
         }
     }
     return 0;
@@ -269,72 +255,32 @@ void remote_stop(struct task *task, struct remote_stream *s, struct plan_actual 
     free(s);
 }
 
-const struct remote_place *remote_place_of(const struct remote_stream *s)
+int remote_await_ticket(struct task *task, struct remote_stream *s, struct shuffle_ticket *ticket,
+                        struct err *err)
 {
-    return &s->place;
+    struct batch *unexpected;
+    if (remote_next(task, s, &unexpected, NULL, err))
+        return err->code;
+    batch_destroy(unexpected);
+    if (!s->ticket.node)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "node %u did not complete a shuffle", s->node);
+    *ticket = s->ticket;
+    return 0;
 }
 
 /* ---- the other side ---- */
 
 struct start {
     uint64_t hash;
-    uint32_t fragment, n_shards, n_params;
-    uint16_t *shards;
-    struct datum *params;
-    struct kv_read read;
-    struct exec_lanes lanes;
     const uint8_t *plan;
     uint32_t plan_len;
-    struct buf_reader snapshot_request; /* Empty unless the fragment acquires the snapshot. */
+    struct fragment_start fragment;
+    struct buf_reader rest; /* The part of the request that has not been decoded. */
+    struct mem_account account;
+    struct arena arena;
+    struct shuffle_output *output; /* The rows of a shuffle's producer. */
+    struct shuffle_ticket ticket;
 };
-
-/* The parameters, by number; those absent are null. False when the row is malformed. */
-static bool decode_params(const uint8_t *bytes, size_t len, struct arena *arena, struct start *s)
-{
-    struct row_reader row;
-    uint32_t id;
-    struct datum d;
-    int got;
-    if (s->n_params > len || !row_reader_init(&row, bytes, (uint32_t)len))
-        return false;
-    s->params = arena_array(arena, struct datum, s->n_params + 1);
-    while ((got = row_next(&row, &id, &d)) > 0) {
-        if (id >= s->n_params)
-            return false;
-        s->params[id] = datum_copy(&d, arena);
-    }
-    return got == 0;
-}
-
-static int decode_start(const struct rpc_in *in, struct arena *arena, struct start *s,
-                        struct err *err)
-{
-    struct buf_reader r = buf_reader_of(in->msg, in->msg_len);
-    memset(s, 0, sizeof *s);
-    s->hash = buf_take_le64(&r);
-    if (buf_take_u8(&r)) {
-        s->plan_len = buf_take_le32(&r);
-        s->plan = buf_take(&r, s->plan_len);
-    }
-    s->fragment = buf_take_le32(&r);
-    s->n_shards = buf_take_le32(&r);
-    const uint8_t *shards = buf_take(&r, (size_t)s->n_shards * 2);
-    s->n_params = buf_take_le32(&r);
-    uint32_t len = buf_take_le32(&r);
-    const uint8_t *params = buf_take(&r, len);
-    uint32_t read_len = buf_take_le32(&r);
-    const uint8_t *read = buf_take(&r, read_len);
-    s->lanes.count_max = buf_take_le32(&r);
-    s->lanes.cost_min = buf_take_le32(&r);
-    s->snapshot_request = r;
-    if (r.bad || !decode_params(params, len, arena, s))
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed fragment start from node %u",
-                       in->from);
-    s->shards = arena_array(arena, uint16_t, s->n_shards + 1);
-    for (uint32_t i = 0; i < s->n_shards; i++)
-        s->shards[i] = load_le16(shards + 2 * i);
-    return kv_read_decode(read, read_len, arena, &s->read, err);
-}
 
 static void forget_plans(struct remote_core *c)
 {
@@ -349,7 +295,7 @@ static int find_plan(struct task *task, struct remote_core *c, const struct star
                      struct exec_plan **out, struct err *err)
 {
     *out = intmap_get(&c->plans, s->hash);
-    if (*out || !s->plan)
+    if (*out || !s->plan_len)
         return 0;
     struct arena arena;
     arena_init(&arena, NULL);
@@ -381,22 +327,10 @@ static int find_plan(struct task *task, struct remote_core *c, const struct star
 
 static int send_stats(struct task *task, struct exec *x, struct rpc_stream *stream, struct err *err)
 {
-    const struct plan_actual *all = exec_actuals(x);
-    struct buf out = {0}, head = {0};
-    buf_put_u8(&head, 'S');
-    for (uint32_t i = 0; i < x->n_ops; i++) {
-        if (!x->ops[i])
-            continue;
-        struct plan_actual one = all[i];
-        uint64_t *counters[STATS_VALUES];
-        list_counters(&one, counters);
-        buf_put_le64(&head, one.blocks_from_disk);
-        buf_put_le32(&out, i);
-        for (int v = 0; v < STATS_VALUES; v++)
-            buf_put_le64(&out, *counters[v]);
-    }
-    int rc = rpc_stream_send(task, stream, head.data, head.len, out.data, out.len, err);
-    buf_done(&head);
+    struct buf out = {0};
+    exec_stop(x);
+    fragment_actuals_encode(x, &out);
+    int rc = rpc_stream_send(task, stream, "S", 1, out.data, out.len, err);
     buf_done(&out);
     return rc;
 }
@@ -415,58 +349,137 @@ static int send_batch(struct task *task, struct rpc_stream *stream, struct batch
     return rc;
 }
 
-static int run_fragment(struct task *task, struct exec_remote *r, struct exec_plan *plan,
-                        const struct start *s, struct rpc_stream *stream, struct err *err)
+static int send_rows(struct task *task, struct exec *x, struct rpc_stream *stream, struct err *err)
 {
-    struct mem_account account = {.parent = &core_of(r, task)->account};
-    struct exec_env env = {.task = task,
-                           .kv = r->kv,
-                           .read = &s->read,
-                           .types = &r->types,
-                           .params = s->params,
-                           .n_params = s->n_params,
-                           .account = &account,
-                           .timing = true,
-                           .log = core_of(r, task)->log,
-                           .lanes = s->lanes,
-                           .fragment = s->fragment,
-                           .shards = s->shards,
-                           .n_shards = (uint16_t)s->n_shards};
-    struct exec *x;
-    int rc = exec_open(plan, &env, &x, err);
-    if (rc)
-        return rc;
-    struct buf bytes;
-    buf_init(&bytes);
-    for (;;) {
+    struct buf bytes = {0};
+    int rc = 0;
+    while (!rc) {
         struct batch *b;
-        rc = exec_next(x, BATCH_ROWS, &b, err);
+        rc = fragment_next(x, &b, err);
         if (rc || !b)
             break;
         rc = send_batch(task, stream, b, &bytes, err);
         batch_destroy(b);
-        if (rc)
-            break;
     }
     buf_done(&bytes);
+    return rc;
+}
+
+static int run_fragment(struct task *task, struct exec_remote *r, struct exec_plan *plan,
+                        struct start *s, struct rpc_stream *stream, struct err *err)
+{
+    const struct fragment_start *f = &s->fragment;
+    struct exec_env env = {.task = task,
+                           .kv = r->kv,
+                           .read = &f->read,
+                           .types = &f->types,
+                           .params = f->params,
+                           .n_params = f->param_count,
+                           .account = &s->account,
+                           .spill = r->spill,
+                           .timing = true,
+                           .log = core_of(r, task)->log,
+                           .lanes = f->lanes};
+    struct exec *x;
+    int rc = fragment_open(plan, env, &f->instance, &s->arena, &x, err);
+    if (rc)
+        return rc;
+    rc = f->instance.reader ? shuffle_produce(r->shuffles, x, &s->output, &s->ticket, err)
+                            : send_rows(task, x, stream, err);
     if (rc == 0)
         rc = send_stats(task, x, stream, err);
     exec_close(x);
     return rc;
 }
 
+static int receive_broadcast(struct task *task, struct start *s, struct batch_store *rows,
+                             struct rpc_stream *stream, struct err *err)
+{
+    for (;;) {
+        enum rpc_recv_result result;
+        struct rpc_in in;
+        struct batch *b;
+        if (rpc_stream_recv(task, stream, &result, &in, err))
+            return err->code;
+        if (result == RPC_END)
+            return err_set(err, ERR_PROTOCOL_VIOLATION, "a broadcast ended before its last row");
+        if (!in.payload_len)
+            return 0;
+        if (batch_decode(in.payload, in.payload_len, &s->account, &b, err))
+            return err->code;
+        int rc = batch_store_add(task, rows, b, err);
+        batch_destroy(b);
+        if (rc)
+            return rc;
+    }
+}
+
+static int receive_broadcasts(struct task *task, struct exec_remote *r, struct exec_plan *plan,
+                              struct start *s, struct rpc_stream *stream, struct err *err)
+{
+    const struct fragment_instance *instance = &s->fragment.instance;
+    for (uint32_t i = 0; i < instance->exchange->inputs.n; i++) {
+        const struct plan_exchange *exchange = fragment_input_plan(plan, instance->exchange, i);
+        if (exchange->exchange != PLAN_EXCHANGE_BROADCAST)
+            continue;
+        struct fragment_input *input = fragment_find_input(instance->inputs, exchange->fragment);
+        input->rows = batch_store_create(&s->account, r->spill);
+        if (receive_broadcast(task, s, input->rows, stream, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* Sends the ticket for a shuffle's rows, and waits until the gateway closes the stream or dies. */
+static int hold_output(struct task *task, const struct start *s, struct rpc_stream *stream,
+                       struct err *err)
+{
+    uint8_t ticket[TICKET_BYTES];
+    enum rpc_recv_result result;
+    struct rpc_in in;
+    store_le32(ticket, s->ticket.core);
+    store_le64(ticket + 4, s->ticket.id);
+    int rc = rpc_stream_send(task, stream, "H", 1, ticket, sizeof ticket, err);
+    return rc ? rc : rpc_stream_recv(task, stream, &result, &in, err);
+}
+
 /* Acquires the statement's snapshot if the gateway has asked for that, and sends it back before any
  * rows. */
 static int acquire_snapshot(struct task *task, struct exec_remote *r, struct start *s,
-                            struct arena *arena, struct rpc_stream *stream, struct err *err)
+                            struct rpc_stream *stream, struct err *err)
 {
     struct buf answer = {0};
-    if (!buf_reader_left(&s->snapshot_request))
+    if (!buf_reader_left(&s->rest))
         return 0;
-    int rc = kv_snapshot_serve(task, r->kv, s->snapshot_request, &s->read, arena, &answer, err);
+    int rc = kv_snapshot_serve(task, r->kv, s->rest, &s->fragment.read, &s->arena, &answer, err);
     if (rc == 0)
         rc = rpc_stream_send(task, stream, "T", 1, answer.data, answer.len, err);
     buf_done(&answer);
+    return rc;
+}
+
+static int serve_instance(struct task *task, struct exec_remote *r, struct exec_plan *plan,
+                          struct start *s, struct rpc_stream *stream, struct err *err)
+{
+    s->account.parent = &core_of(r, task)->account;
+    s->fragment.types = r->types;
+    s->fragment.instance.remote = r;
+    s->fragment.instance.add_filter = r->hooks.add_filter;
+    arena_init(&s->arena, &s->account);
+    int rc = fragment_start_decode(&s->rest, plan, &s->arena, &s->fragment, err);
+    s->account.limit_bytes = s->fragment.memory_limit_bytes;
+    if (!rc)
+        rc = receive_broadcasts(task, r, plan, s, stream, err);
+    if (!rc)
+        rc = acquire_snapshot(task, r, s, stream, err);
+    if (!rc)
+        rc = run_fragment(task, r, plan, s, stream, err);
+    fragment_drop_inputs(task, s->fragment.instance.inputs);
+    arena_done(&s->arena);
+    if (!rc && s->output)
+        rc = hold_output(task, s, stream, err);
+    if (s->output)
+        shuffle_withdraw(task, r->shuffles, s->output);
     return rc;
 }
 
@@ -474,38 +487,43 @@ static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
                           struct rpc_stream *stream, struct err *err)
 {
     struct exec_remote *r = ctx;
-    struct arena arena;
-    struct start s;
+    struct start s = {.rest = buf_reader_of(in->msg, in->msg_len)};
     struct exec_plan *plan = NULL;
-    arena_init(&arena, NULL);
-    int rc = same_build(r, in->from)
-                 ? decode_start(in, &arena, &s, err)
-                 : err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                           "this node runs a different version of Cairn than the session's node: "
-                           "connect to a node with the newer version, or upgrade all nodes");
-    if (rc == 0)
-        rc = find_plan(task, core_of(r, task), &s, &plan, err);
-    if (rc == 0 && !plan) {
-        rc = rpc_stream_send(task, stream, "P", 1, NULL, 0, err);
-    } else if (rc == 0) {
-        exec_plan_ref(plan);
-        rc = acquire_snapshot(task, r, &s, &arena, stream, err);
-        if (rc == 0)
-            rc = run_fragment(task, r, plan, &s, stream, err);
-        exec_plan_unref(plan);
-    }
-    arena_done(&arena);
+    size_t plan_len = 0;
+    if (!atomic_load(&r->is_serving))
+        return err_set(err, ERR_CONNECTION_FAILURE, "the node is starting up");
+    if (!same_build(r, in->from))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "this node runs a different version of Cairn than the session's node: "
+                       "connect to a node with the newer version, or upgrade all nodes");
+    s.hash = buf_take_le64(&s.rest);
+    s.plan = buf_take_sized(&s.rest, &plan_len);
+    s.plan_len = (uint32_t)plan_len;
+    if (s.rest.bad)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed fragment start from node %u",
+                       in->from);
+    if (find_plan(task, core_of(r, task), &s, &plan, err))
+        return err->code;
+    if (!plan)
+        return rpc_stream_send(task, stream, "P", 1, NULL, 0, err);
+    exec_plan_ref(plan);
+    int rc = serve_instance(task, r, plan, &s, stream, err);
+    exec_plan_unref(plan);
     return rc;
 }
 
 struct exec_remote *exec_remote_create(struct rpc *rpc, struct kv *kv, uint32_t n_cores,
-                                       const struct type_env *types, struct mem_pool *memory)
+                                       const struct type_env *types, struct mem_pool *memory,
+                                       struct spill_space *spill, struct remote_hooks hooks)
 {
     struct exec_remote *r = mem_zalloc(1, sizeof *r + n_cores * sizeof *r->cores);
     r->rpc = rpc;
     r->kv = kv;
     r->n_cores = n_cores;
     r->types = *types;
+    r->spill = spill;
+    r->hooks = hooks;
+    r->shuffles = shuffle_service_create(rpc, n_cores);
     for (uint32_t i = 0; i < n_cores; i++) {
         intmap_init(&r->cores[i].plans);
         intmap_init(&r->cores[i].known);
@@ -521,6 +539,34 @@ const struct cost_log *exec_remote_log(struct exec_remote *r, struct task *task)
     return core_of(r, task)->log;
 }
 
+void exec_remote_serve(struct exec_remote *r)
+{
+    atomic_store(&r->is_serving, true);
+}
+
+void exec_remote_set_node_count(struct exec_remote *r, uint32_t count)
+{
+    atomic_store(&r->node_count, (uint16_t)count);
+}
+
+uint16_t exec_remote_node_count(const struct exec_remote *r)
+{
+    return r ? atomic_load(&r->node_count) : 0;
+}
+
+uint64_t exec_remote_memory(const struct exec_remote *r)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < r->n_cores; i++)
+        bytes += r->cores[i].account.used_bytes;
+    return bytes;
+}
+
+struct shuffle_service *remote_shuffles(struct exec_remote *r)
+{
+    return r->shuffles;
+}
+
 void exec_remote_destroy(struct exec_remote *r)
 {
     if (!r)
@@ -531,5 +577,6 @@ void exec_remote_destroy(struct exec_remote *r)
         intmap_done(&r->cores[i].known);
         cost_log_destroy(r->cores[i].log);
     }
+    shuffle_service_destroy(r->shuffles);
     free(r);
 }

@@ -1,9 +1,7 @@
-/* remote.h: fragments on other nodes: starting them, and the rows they send back.
+/* remote.h: runs instances of plan fragments (fragment.h) on other nodes.
  *
- * Gateway. remote_start sends {plan hash, parameters, kv_read, statement context, shards} (and the
- * plan itself when the peer does not have it yet); the peer runs the fragment (exec_open with
- * env.fragment) and streams batches with credits; its final message carries its operators' actuals
- * or its error. Rows are encoded by batch_codec.h.
+ * The gateway opens one stream for each instance, and sends the plan if the peer does not have it
+ * yet. The peer returns its rows under flow control, and then its statistics or its error.
  *
  * Invariants
  * 1. A fragment away from the gateway only reads; it has no transaction, only the kv_read it was
@@ -17,34 +15,54 @@
 #include "executor/exec.h"
 
 struct rpc;
-enum { REMOTE_NODES_MAX = 64 };
-
-struct remote_place {
-    node_id node;
-    uint16_t n_shards;
-    uint16_t shards[1024];
-};
+struct fragment_instance;
+struct fragment_layout;
+struct plan_exchange;
+struct shuffle_ticket;
 struct remote_stream;
+
+/* Functions from the parts of the server that this folder does not depend on. */
+struct remote_hooks {
+    /* Chooses the node that reads each shard of a long scan (storage/kv_readers.h). */
+    void (*place_readers)(struct kv *kv, const struct kv_schema *schema, const struct kv_read *read,
+                          node_id *nodes);
+    /* Gives a runtime filter to a scan (op/exchange.h). */
+    void (*add_filter)(void *filter, struct op *scan, uint32_t column);
+};
 
 /* The node's transport for fragments; registers its handler with rpc. types: what the fragments it
  * runs for other nodes know of names; memory: the pool that they are charged to. Destroyed when
  * every core is quiet. */
 struct exec_remote *exec_remote_create(struct rpc *rpc, struct kv *kv, uint32_t n_cores,
-                                       const struct type_env *types, struct mem_pool *memory);
+                                       const struct type_env *types, struct mem_pool *memory,
+                                       struct spill_space *spill, struct remote_hooks hooks);
+/* Starts to accept fragments. Until the store is open, their gateways must run them instead. */
+void exec_remote_serve(struct exec_remote *r);
 void exec_remote_destroy(struct exec_remote *r);
 /* Pipelines of the fragments run on the task's core for other nodes. */
 const struct cost_log *exec_remote_log(struct exec_remote *r, struct task *task);
 
-/* Nodes that lead shards of the storage now, with their shards; 0 when some leader is unknown or
- * runs another build (read through kv instead). */
-uint32_t remote_places(struct exec_remote *r, struct kv *kv, const struct kv_schema *schema,
-                       struct remote_place *places);
-int remote_start(struct task *task, struct exec_remote *r, struct exec *x, uint32_t fragment,
-                 const struct remote_place *place, struct remote_stream **out,
-                 struct err *err) MUST_CHECK;
+/* The size of the cluster, by which the planner prices distributed plans. Any core may call these.
+ * The count is 0 if `r` is NULL. */
+void exec_remote_set_node_count(struct exec_remote *r, uint32_t count);
+uint16_t exec_remote_node_count(const struct exec_remote *r);
+/* Returns the memory that fragments hold on this node. No other core may be running. */
+uint64_t exec_remote_memory(const struct exec_remote *r);
+struct shuffle_service *remote_shuffles(struct exec_remote *r);
+
+/* Assigns each shard of a fragment's table to the node that leads it now, or for long work to any
+ * of its replicas. Returns false if such a node is unknown or runs another build. */
+bool remote_lay_out(const struct exec *x, const struct plan_exchange *exchange,
+                    struct fragment_layout *layout);
+/* Starts an instance on its node and sends it its broadcasts. It must outlive the stream. */
+int remote_start(struct exec *x, const struct fragment_instance *instance,
+                 struct remote_stream **out, struct err *err) MUST_CHECK;
+/* Returns the instance's next batch, or NULL after the last one. */
 int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
                 struct plan_actual *actual, struct err *err) MUST_CHECK;
+/* Waits until the producer of a shuffle has all its rows. It keeps them until remote_stop. */
+int remote_await_ticket(struct task *task, struct remote_stream *s, struct shuffle_ticket *ticket,
+                        struct err *err) MUST_CHECK;
 void remote_stop(struct task *task, struct remote_stream *s, struct plan_actual *actual);
-const struct remote_place *remote_place_of(const struct remote_stream *s);
 
 #endif

@@ -11,7 +11,7 @@
 #include "executor/exec_int.h"
 #include "executor/rows/batch_codec.h"
 
-enum { BLOCK = 64 * 1024 };
+enum { BLOCK = 64 * 1024, SHARE_BYTES_MIN = 1024 * 1024 };
 
 struct spill {
     struct exec *x;
@@ -21,6 +21,8 @@ struct spill {
     size_t taken;        /* reading: bytes of buf given out */
     uint64_t size, read; /* of the file; read: how far it is in buf or gone */
     bool reading;
+    struct buf cache; /* The part of the file that spill_read_at read last. */
+    uint64_t cache_offset;
 };
 
 int spill_space_open(struct task *task, struct spill_space *space, const char *dir, struct err *err)
@@ -50,7 +52,11 @@ bool spill_wanted(const struct exec *x, uint64_t own_bytes, uint64_t more_bytes)
         return false;
     if (own_bytes >= (uint64_t)OPTIMIZATION(operator_memory_bytes))
         return true;
-    if (!a || !a->limit_bytes || own_bytes + more_bytes <= a->limit_bytes / 16)
+    if (!a || !a->limit_bytes)
+        return false;
+    uint64_t free_bytes = a->used_bytes < a->limit_bytes ? a->limit_bytes - a->used_bytes : 0;
+    uint64_t share = free_bytes / 8 > SHARE_BYTES_MIN ? free_bytes / 8 : SHARE_BYTES_MIN;
+    if (own_bytes + more_bytes <= (share < a->limit_bytes / 16 ? share : a->limit_bytes / 16))
         return false;
     return a->used_bytes + more_bytes > a->limit_bytes / 2 ||
            admit_should_spill(x->env.task, more_bytes);
@@ -133,6 +139,42 @@ int spill_next(struct spill *s, struct batch **out, struct err *err)
     return rc;
 }
 
+uint64_t spill_offset(const struct spill *s)
+{
+    return s->size + s->buf.len;
+}
+
+/* Makes the cache hold a range of the file. It reads ahead if the range closely follows the last.
+ */
+static int cache_range(struct spill *s, uint64_t start, uint64_t end, struct err *err)
+{
+    uint64_t cached_end = s->cache_offset + s->cache.len;
+    if (start >= s->cache_offset && end <= cached_end)
+        return 0;
+    if (start >= s->cache_offset && start < cached_end + BLOCK / 2)
+        end = end + BLOCK < s->size ? end + BLOCK : s->size;
+    size_t count = (size_t)(end - start), got = 0;
+    buf_reset(&s->cache);
+    s->cache_offset = start;
+    int rc =
+        file_pread(s->x->env.task, s->file, buf_extend(&s->cache, count), count, start, &got, err);
+    s->cache.len = rc ? 0 : got;
+    if (rc == 0 && got < count)
+        return err_set(err, ERR_IO_ERROR, "unexpected end of temporary file \"%s\"", s->path);
+    return rc;
+}
+
+int spill_read_at(struct spill *s, uint64_t start, uint64_t end, struct batch **out,
+                  struct err *err)
+{
+    if (bug_if(s->reading || start + 4 > end || end > spill_offset(s), err) ||
+        (start < s->size && cache_range(s, start, end, err)))
+        return err->code;
+    const uint8_t *record = start < s->size ? s->cache.data + (start - s->cache_offset)
+                                            : s->buf.data + (start - s->size);
+    return batch_decode(record + 4, (size_t)(end - start - 4), s->x->env.account, out, err);
+}
+
 uint64_t spill_bytes(const struct spill *s)
 {
     return s->size;
@@ -151,6 +193,7 @@ void spill_destroy(struct spill *s)
             err_clear(&ignored);
     }
     buf_done(&s->buf);
+    buf_done(&s->cache);
     free(s);
 }
 

@@ -7,7 +7,8 @@
  *
  * An operator asks spill_wanted with the bytes it holds itself: true once the statement's account
  * is half full, or admission control has no more room for it, and the operator has a fair part of
- * the account, so that small operators of a large statement do not write a file a batch.
+ * the account, so that small operators of a large statement do not write a file a batch. That
+ * part is a sixteenth, and shrinks with the free memory so that many operators fit together.
  *
  * Operators that work key by key put off the rows they have no room for: spill_parts is a file for
  * each value of some bits of the keys' hash, read one after the other when the input is through. A
@@ -46,6 +47,12 @@ struct spill *spill_create(struct exec *x);
 int spill_put(struct spill *s, struct batch *b, struct err *err) MUST_CHECK;
 /* The first call ends the writing. *out = NULL at the end; batches are the caller's. */
 int spill_next(struct spill *s, struct batch **out, struct err *err) MUST_CHECK;
+/* Returns the offset at which spill_put will store the next batch. */
+uint64_t spill_offset(const struct spill *s);
+/* Reads the batch that was stored from offset `start` to `end`, any number of times and between
+ * writes. A spill is read either in this way or with spill_next. */
+int spill_read_at(struct spill *s, uint64_t start, uint64_t end, struct batch **out,
+                  struct err *err) MUST_CHECK;
 uint64_t spill_bytes(const struct spill *s);
 void spill_destroy(struct spill *s); /* removes its file; NULL is fine */
 

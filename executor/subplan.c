@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
+#include "executor/in_set.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
 
@@ -459,41 +460,17 @@ static const uint64_t *hash_args(const struct exec_subplan *s, const struct vec 
 
 /* ---- x IN (subquery), evaluated with a hash set ---- */
 
-struct in_set {
-    struct row_table whole, with_nulls;
-    struct arena arena;
-};
-
-void in_set_close(struct in_set *set)
-{
-    if (!set)
-        return;
-    row_table_done(&set->whole);
-    row_table_done(&set->with_nulls);
-    arena_done(&set->arena);
-}
-
-/* Returns the canonical keys of the batch's live rows and sets *hashes to their hashes. Both are
- * allocated in the batch's arena. */
-static struct vec *hash_rows(struct exec *x, const struct exec_subplan *s, struct batch *b,
-                             uint64_t **hashes)
+/* Returns the canonical keys of the batch's live rows, as a dense view in the batch's arena. */
+static struct batch canonical_keys(struct exec *x, const struct exec_subplan *s, struct batch *b)
 {
     const struct plan_col *in = plan_at(&x->plan->plan, s->root->plan->cols, struct plan_col);
-    uint32_t n = s->plan->outer.n;
-    struct vec *keys = arena_array(b->arena, struct vec, n);
-    for (uint32_t k = 0; k < n; k++)
-        keys_canon(x, b, &k, &in[k].type_oid, 1, &keys[k], b->arena);
-    *hashes = arena_array(b->arena, uint64_t, batch_count(b) + 1);
-    keys_hash(keys, n, batch_count(b), *hashes);
+    struct batch keys = {.n_rows = batch_count(b), .n_cols = s->plan->outer.n, .arena = b->arena};
+    keys.cols = arena_array(b->arena, struct vec, keys.n_cols);
+    for (uint32_t k = 0; k < keys.n_cols; k++) {
+        keys_canon(x, b, &k, &in[k].type_oid, 1, &keys.cols[k], b->arena);
+        keys.cols[k].n = keys.n_rows;
+    }
     return keys;
-}
-
-static bool has_null(const struct vec *keys, uint32_t n_keys, uint32_t row)
-{
-    for (uint32_t k = 0; k < n_keys; k++)
-        if (vec_is_null(&keys[k], row))
-            return true;
-    return false;
 }
 
 static int fill_set(struct exec *x, struct exec_subplan *s, struct err *err)
@@ -501,42 +478,20 @@ static int fill_set(struct exec *x, struct exec_subplan *s, struct err *err)
     uint32_t n_keys = s->plan->outer.n;
     if (bug_if(n_keys > s->root->plan->n_cols, err))
         return err->code;
-    struct in_set *set = op_alloc(x, sizeof *set);
-    arena_init(&set->arena, x->env.account);
-    row_table_init(&set->whole, n_keys, &set->arena);
-    row_table_init(&set->with_nulls, n_keys, &set->arena);
-    s->set = set;
+    s->set = in_set_create(x);
     op_rewind(s->root);
     for (;;) {
         struct batch *b;
-        int rc = op_next(s->root, BATCH_ROWS, &b, err);
-        if (rc || !b)
-            return rc;
-        uint64_t *hashes;
-        bool added;
-        const struct vec *keys = hash_rows(x, s, b, &hashes);
-        for (uint32_t i = 0; i < batch_count(b); i++)
-            row_table_find(has_null(keys, n_keys, i) ? &set->with_nulls : &set->whole, keys, i,
-                           hashes[i], true, &added);
+        if (op_next(s->root, BATCH_ROWS, &b, err))
+            return err->code;
+        if (!b)
+            return in_set_finish(s->set, &s->root->actual.spilled_bytes, err);
+        struct batch keys = canonical_keys(x, s, b);
+        int rc = in_set_add(s->set, &keys, err);
         batch_destroy(b);
+        if (rc)
+            return rc;
     }
-}
-
-/* Returns true if the table has an entry that equals the row in every column in which neither is
- * null. Such an entry makes the result of IN null rather than false. */
-static bool may_match(const struct row_table *t, const struct vec *keys, uint32_t row)
-{
-    for (size_t e = 0; e < t->n && !compute_over(1); e++) {
-        bool differs = false;
-        for (uint32_t k = 0; k < t->n_keys && !differs; k++) {
-            const struct datum *there = &t->keys[e * t->n_keys + k];
-            struct datum here = vec_datum(&keys[k], row);
-            differs = !here.null && !there->null && datum_compare(&here, there) != 0;
-        }
-        if (!differs)
-            return true;
-    }
-    return false;
 }
 
 /* Evaluates `x IN (subquery)` for `n` rows, building the hash set on first use. If the subquery
@@ -551,26 +506,23 @@ static int eval_in_set(struct exec *x, struct exec_subplan *s, struct vec *args,
         s->set = NULL;
         return rc;
     }
-    struct in_set *set = s->set;
     /* A constant argument may be longer than the other arguments. */
     struct batch rows = {.n_rows = sel ? args->n : n,
-                         .n_cols = set->whole.n_keys,
+                         .n_cols = s->plan->outer.n,
                          .cols = args,
                          .sel = sel,
                          .arena = arena};
     rows.n_sel = sel ? n : 0;
-    uint64_t *hashes;
-    const struct vec *keys = hash_rows(x, s, &rows, &hashes);
+    struct batch keys = canonical_keys(x, s, &rows);
+    uint8_t *results = arena_alloc(arena, n + 1);
+    if (in_set_test(s->set, &keys, results, err))
+        return err->code;
     for (uint32_t i = 0; i < n; i++) {
-        struct datum d = {.kind = PHYS_BOOL, .dec_scale = -1};
-        bool null = has_null(keys, rows.n_cols, i), added;
-        d.u.b =
-            !null && row_table_find(&set->whole, keys, i, hashes[i], false, &added) != UINT32_MAX;
-        d.null = !d.u.b && (may_match(&set->with_nulls, keys, i) ||
-                            (null && may_match(&set->whole, keys, i)));
-        vec_put(out, sel ? sel[i] : i, &d, arena);
+        ((bool *)out->data)[batch_row(&rows, i)] = results[i] == IN_TRUE;
+        if (results[i] == IN_NULL)
+            vec_set_null(out, batch_row(&rows, i), arena);
     }
-    return compute_check(1, err);
+    return 0;
 }
 
 int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct vec *args,

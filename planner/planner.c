@@ -14,7 +14,9 @@
 #include "planner/cost/choice.h"
 #include "planner/opt/index_advisor.h"
 #include "planner/opt/join_removal.h"
+#include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/opt.h"
+#include "planner/opt/shared_cte.h"
 #include "planner/rule_plan.h"
 
 static int check_params(struct binder *b, struct err *err)
@@ -35,6 +37,15 @@ static void alloc_used(struct planner *p)
         p->used[i] = arena_array(p->arena, uint64_t, p->b->rels[i]->n_columns / 64 + 1);
 }
 
+/* Finds the columns that the statement reads, and removes what it does not need. */
+static void prune(struct planner *p, struct query *q)
+{
+    do {
+        alloc_used(p);
+        mark_used(p, q);
+    } while (drop_unused_columns(p) || remove_useless_left_joins(p));
+}
+
 struct plan_args {
     struct binder *b;
     struct query *q;
@@ -50,8 +61,10 @@ static int plan_here(void *arg)
     struct query *q = a->q;
     struct err *err = a->err;
     struct planner p = {.b = b, .opt = b->opt, .arena = a->arena};
-    if (p.opt->judge)
+    if (p.opt->judge) {
         p.opt->judge->choice = (struct cost_choice){0};
+        p.opt->judge->taken = (struct plan_guide){0};
+    }
     int rc = bind_access_check_all(b, err);
     if (rc == 0)
         rc = bind_check_rels(b, err);
@@ -62,12 +75,13 @@ static int plan_here(void *arg)
     if (rc)
         return rc;
     p.statement_traits = query_traits(b, q);
-    alloc_used(&p);
-    mark_used(&p, q);
-    while (drop_unused_columns(&p) || remove_useless_left_joins(&p)) {
-        alloc_used(&p);
-        mark_used(&p, q);
+    prune(&p, q);
+    while (p.shared_ctes) {
+        if (reduce_shared_cte(&p, q, err))
+            return err->code;
+        prune(&p, q);
     }
+    learned_begin(&p);
     if (p.opt->advice)
         advice_assume(&p);
     struct pnode *root;

@@ -110,8 +110,7 @@ uint32_t kv_schema_shard_of(const struct kv_schema *schema, const uint8_t *key, 
     uint32_t len = kv_schema_prefix_len(schema, schema->n_hash_parts, key, key_len, &ok);
     if (ok && schema->hash_method != KEY_HASH_PREFIX)
         return key_bucket_shard(bucket_of(schema, key, len), schema->n_shards);
-    uint64_t h = hash_bytes(key, ok ? len : key_len, 0);
-    return (uint32_t)((uint128)h * schema->n_shards >> 64);
+    return key_prefix_shard(key, ok ? len : key_len, schema->n_shards);
 }
 
 /* The bytes are at or below the smallest key greater than all that start with prefix. */

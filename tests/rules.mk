@@ -25,7 +25,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The model checkers and benchmark programs are standalone. They link no library of the server.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-PROTOCOLS := retention clock follower txn snapshot schema roster recovery reuse lock_order copy serial park keys lease sequence buffer forward
+PROTOCOLS := retention clock follower txn snapshot schema roster recovery reuse lock_order copy serial park keys lease sequence buffer forward fragment
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
@@ -293,7 +293,7 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 
 # Fuzzers for client input, which an in-process node handles, for notifications from other nodes,
 # and for cost models.
-FUZZ_SERVER := http metric_history normalize statistics login pgwire notes cost_model
+FUZZ_SERVER := plan_memory http metric_history normalize statistics login pgwire notes cost_model fragment
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \
@@ -301,6 +301,13 @@ $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(call libs_of,server) -Wl,--end-group -lcmocka $(LIBS_SYS)
+
+# The fuzzer for PostgreSQL's stream of changes.
+$(B)/obj/tests/fuzz/fuzz_pgoutput.o: CFLAGS_ALL += -DFUZZ_STANDALONE
+$(B)/tests/fuzz/fuzz_pgoutput: $(B)/obj/tests/fuzz/fuzz_pgoutput.o $(B)/obj/client/migrate/pgoutput.o $(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
 # Every fuzzer, with the sanitizers: make fuzz [FUZZ_RUNS=200000].
 FUZZERS := $(patsubst tests/fuzz/%.c,$(B)/tests/fuzz/%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))

@@ -7,6 +7,7 @@
 #define CAIRN_BASE_ENCODING_KEY_BUCKET_H
 
 #include "base/encoding/key.h"
+#include "base/hash.h"
 
 /* How the leading key parts of a physical table (kv_schema.n_hash_parts) determine the shard. The
  * values are stored. All but KEY_HASH_PREFIX need cluster version 10. */
@@ -33,6 +34,12 @@ uint32_t key_bucket_of_row_id(const struct key_part *part, const uint8_t *bytes,
 static inline uint32_t key_bucket_shard(uint32_t bucket, uint32_t n_shards)
 {
     return bucket * n_shards >> KEY_BUCKET_BITS;
+}
+
+/* Returns the shard for KEY_HASH_PREFIX. Each shard has a contiguous range of hash values. */
+static inline uint32_t key_prefix_shard(const uint8_t *prefix, size_t len, uint32_t n_shards)
+{
+    return (uint32_t)((uint128)hash_bytes(prefix, len, 0) * n_shards >> 64);
 }
 
 #endif

@@ -158,7 +158,7 @@ void rpc_stop(struct task *task, struct rpc *rpc)
 
 /* ---- peers ---- */
 
-enum peer_op { PEER_SET, PEER_REMOVE, PEER_DOWN, PEER_UP, PEER_SILENT };
+enum peer_op { PEER_SET, PEER_REMOVE, PEER_DOWN, PEER_UP, PEER_SILENT, PEER_PROBE };
 
 struct peer_msg {
     struct core_msg msg;
@@ -204,8 +204,23 @@ static void break_accepted(struct rpc_core *rc, node_id id)
     }
 }
 
+/* Sends a credit for a stream that does not exist. A live peer ignores it. */
+static void probe_streams(struct rpc_core *rc, node_id id)
+{
+    list_each_safe(struct rpc_conn, conn, &rc->conns, link)
+    {
+        struct rpc_header h = {.kind = RPC_STREAM_CREDIT, .cls = conn->cls, .msg_len = 1};
+        if (conn->remote == id && conn->state == RPC_UP && conn->streams.count)
+            rpc_conn_send(conn, &h, "", NULL);
+    }
+}
+
 static void apply_peer(struct rpc_core *rc, const struct peer_msg *m)
 {
+    if (m->op == PEER_PROBE) {
+        probe_streams(rc, m->id);
+        return;
+    }
     if (m->op == PEER_SET) {
         set_peer(rc, m);
         return;
@@ -273,6 +288,12 @@ void rpc_peer_down(struct rpc *rpc, node_id id, bool down)
 void rpc_peer_silent(struct rpc *rpc, node_id id)
 {
     struct peer_msg m = {.rpc = rpc, .op = PEER_SILENT, .id = id};
+    tell_cores(rpc, &m);
+}
+
+void rpc_peer_probe(struct rpc *rpc, node_id id)
+{
+    struct peer_msg m = {.rpc = rpc, .op = PEER_PROBE, .id = id};
     tell_cores(rpc, &m);
 }
 

@@ -739,6 +739,8 @@ static void run_accepted(struct task *task, void *arg)
     own_hello(conn->rc->rpc, conn, &mine);
     mark_up(conn);
     send_hello(conn, RPC_HELLO_OK, &mine, NULL);
+    if (conn->cls == RPC_LIVENESS && conn->remote)
+        rpc_peer_probe(conn->rc->rpc, conn->remote);
     serve_frames(task, conn, &err);
     end_conn_fiber(task, conn, &err);
 }

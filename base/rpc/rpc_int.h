@@ -293,4 +293,8 @@ struct rpc_header rpc_call_header(const struct rpc_call *call, enum rpc_kind kin
 void rpc_in_fill(struct rpc_in *in, const struct rpc_header *header, const uint8_t *body,
                  node_id from, struct core *core);
 
+/* Writes to each connection with a node that has open streams. If the node has lost power and
+ * restarted, it resets those connections, and the streams end instead of waiting forever. */
+void rpc_peer_probe(struct rpc *rpc, node_id id);
+
 #endif

@@ -61,6 +61,16 @@ bool ctl_subcommand_connects(const struct ctl_subcommand *command)
     return ctl_subcommand_accepts(command, "--url") && !ctl_subcommand_is_in(command, "profile");
 }
 
+/* As the second word of a command, this stands for a connection URI, which is an operand. */
+static const char uri_word[] = "postgresql://...";
+
+static bool matches_word(const char *word, const char *given)
+{
+    if (strcmp(word, uri_word) == 0)
+        return strncmp(given, "postgresql://", 13) == 0 || strncmp(given, "postgres://", 11) == 0;
+    return strcmp(word, given) == 0;
+}
+
 const struct ctl_subcommand *ctl_subcommand_find(const char *const words[2])
 {
     /* "backup restore" is a synonym of "restore". */
@@ -69,7 +79,7 @@ const struct ctl_subcommand *ctl_subcommand_find(const char *const words[2])
     for (const struct ctl_subcommand *command = ctl_subcommands; command->words; command++) {
         const char *space = strchr(command->words, ' ');
         if (ctl_subcommand_is_in(command, words[is_synonym]) &&
-            (!space || (words[1] && strcmp(space + 1, words[1]) == 0)))
+            (!space || (words[1] && matches_word(space + 1, words[1]))))
             return command;
     }
     return NULL;
@@ -109,7 +119,8 @@ enum ctl_exit ctl_arguments_read(int argc, char **argv, int operands_min, int op
     ctl_arguments_words(argc, argv, words);
     *out = (struct ctl_arguments){.command = ctl_subcommand_find(words)};
     assert(out->command && operands_max <= CTL_OPERANDS_MAX);
-    int words_left = strchr(out->command->words, ' ') ? 2 : 1;
+    const char *space = strchr(out->command->words, ' ');
+    int words_left = space && strcmp(space + 1, uri_word) != 0 ? 2 : 1;
     for (int i = 1; i < argc; i += ctl_argument_span(argc, argv, i)) {
         if (is_option(argv[i])) {
             if (read_option(out, argv[i], i + 1 < argc ? argv[i + 1] : NULL))
@@ -117,6 +128,8 @@ enum ctl_exit ctl_arguments_read(int argc, char **argv, int operands_min, int op
         } else if (words_left) {
             words_left--;
         } else if (out->operand_count == operands_max || !*argv[i]) {
+            if (strstr(argv[i], "://") && (strchr(argv[i], '@') || strstr(argv[i], "password=")))
+                return ctl_arguments_refuse(out, "unexpected argument: a URL with a login");
             return ctl_arguments_refuse(out, "unexpected argument \"%s\"", argv[i]);
         } else {
             out->operands[out->operand_count++] = argv[i];

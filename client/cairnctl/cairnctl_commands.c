@@ -7,7 +7,9 @@
 #include "client/cairnctl/cairnctl_backup_run.h"
 #include "client/cairnctl/cairnctl_bundle.h"
 #include "client/cairnctl/cairnctl_check.h"
+#include "client/cairnctl/cairnctl_files.h"
 #include "client/cairnctl/cairnctl_help.h"
+#include "client/cairnctl/cairnctl_migrate.h"
 #include "client/cairnctl/cairnctl_profile.h"
 #include "client/cairnctl/cairnctl_schedule.h"
 #include "client/cairnctl/cairnctl_security.h"
@@ -145,8 +147,11 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "--url --json --dry-run", NODE_HELP, ctl_cluster_main},
     {"cost-model rollback", "NODE", "Return a node to its previous cost model.",
      "--url --json --dry-run", NODE_HELP, ctl_cluster_main},
-    {"index advise", "< FILE", "Suggest indexes for the statements in FILE.", "--url --json",
-     "Example\n"
+    {"index advise", "< FILE", "Suggest indexes for the recorded workload, or for FILE.",
+     "--url --json",
+     "Without a file or pipe, it reads pg_stat_statements and weighs the cost to writes.\n\n"
+     "Examples\n"
+     "  PGDATABASE=shop cairnctl index advise\n"
      "  PGDATABASE=shop cairnctl index advise < queries.sql\n",
      ctl_cluster_main},
     {"index try", "< FILE", "Build each suggested index temporarily, and measure it.",
@@ -200,6 +205,42 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "Example: get back rows that were deleted by mistake at 14:31:08\n"
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as before\n",
      ctl_backup_main},
+    {"import postgresql://...", "", "Move a running PostgreSQL database in.",
+     "--url --database --dry-run --once --cutover --abandon --jobs --no-owner --skip-unsupported "
+     "--on-switch --max-pause",
+     "The command reports what is incompatible, copies the schema and the rows into an empty\n"
+     "database, compares checksums, and follows the source's changes until you stop it.\n"
+     "Run it again to resume. The source keeps its log until --cutover or --abandon.\n"
+     "Its password belongs in ~/.pgpass or the URL, because PGPASSWORD is for Cairn.\n"
+     "\n"
+     "Examples\n"
+     "  cairnctl import postgresql://postgres@old/shop --database shop --dry-run\n"
+     "  cairnctl import postgresql://postgres@old/shop --database shop\n"
+     "  cairnctl import postgresql://postgres@old/shop --database shop --cutover\n",
+     ctl_migrate_main},
+    {"import", "FILE", "Load a CSV, TSV, JSON Lines, SQLite or Parquet file.",
+     "--url --database --into --from --types --primary-key --scan-all --ignore-extra-columns "
+     "--rejects --format --encoding --delimiter --header --skip-lines --null --keep-spaces "
+     "--decimal --date-order --dry-run --json --quiet",
+     "The command creates the table, or matches the columns of an existing one by name. It\n"
+     "prints how it reads the file, and stops if that is ambiguous. FILE may be compressed,\n"
+     "and - is standard input. If a row is bad, nothing is loaded and the exit status is 5.\n"
+     "With --rejects, the other rows are loaded and the exit status is 3. To move a running\n"
+     "database, see \"cairnctl help import postgresql://\".\n"
+     "\n"
+     "Examples\n"
+     "  cairnctl import orders.csv --primary-key id\n"
+     "  cairnctl import march.csv.gz --into orders --date-order dmy --rejects bad.csv\n",
+     ctl_import_file_main},
+    {"export", "[TABLE] FILE", "Write a table or a query as CSV, JSON Lines or Parquet.",
+     "--url --database --query --format --delimiter --spreadsheet --overwrite --quiet",
+     "The extension chooses the format: .csv, .tsv, .jsonl or .parquet. A further .gz, .zst,\n"
+     ".xz, .bz2 or .lz4 compresses the file. A FILE of - is standard output.\n"
+     "\n"
+     "Examples\n"
+     "  cairnctl export orders orders.parquet\n"
+     "  cairnctl export --query 'SELECT * FROM orders LIMIT 100' some.csv --spreadsheet\n",
+     ctl_export_main},
     {"user ls", "", "List the roles that can log in.", "--url --plain --json",
      "The kind is admin for a superuser, monitor for a member of pg_monitor, and otherwise\n"
      "user.\n",
@@ -314,6 +355,14 @@ const struct ctl_option ctl_options[] = {
     {"--part-size", "MB",
      "Upload all parts with this size, 5 to 5120. A file can have 10,000 parts. Default: 8 MB, and "
      "larger ones beyond 40 GB"},
+    {"--once", NULL, "Exit after catching up and comparing checksums."},
+    {"--cutover", NULL, "Make the source read-only, end its sessions, and finish."},
+    {"--abandon", NULL, "Remove the import's slot and publication from the source."},
+    {"--jobs", "N", "How many connections work at once. Default: 4"},
+    {"--no-owner", NULL, "Do not copy owners and privileges."},
+    {"--skip-unsupported", NULL, "Leave out what the report lists as unsupported."},
+    {"--on-switch", "COMMAND", "A shell command that points the application at Cairn."},
+    {"--max-pause", "SECONDS", "Reopen the source if the cutover takes longer. Default: 2"},
     {"--admin", NULL, "Create a superuser, without a database."},
     {"--monitor", NULL,
      "Create a member of pg_monitor, without a database. It can read the status and the metrics."},
@@ -329,6 +378,26 @@ const struct ctl_option ctl_options[] = {
     {"--ca", "FILE", "The cluster's CA certificate."},
     {"--client-cert", "FILE", "A certificate to log in with."},
     {"--client-key", "FILE", "The private key of that certificate."},
+    {"--into", "TABLE", "The table, written as in SQL. Default: the file's name"},
+    {"--from", "TABLE", "Load only this table or view of a SQLite database."},
+    {"--types", "COLUMN=TYPE,...", "The types of some columns of the new table."},
+    {"--primary-key", "COLUMN,...", "The primary key of the new table."},
+    {"--scan-all", NULL, "Examine the whole file before loading it, not only the first 4 MB."},
+    {"--ignore-extra-columns", NULL, "Leave out the columns that the table lacks."},
+    {"--rejects", "FILE", "Write bad rows with their line numbers to this new CSV file."},
+    {"--format", "NAME", "The file's format: csv, tsv, jsonl, parquet or, to import, sqlite."},
+    {"--encoding", "NAME", "The encoding of a file that is not Unicode, such as windows-1252."},
+    {"--delimiter", "CHARACTER", "The character between fields, or the word tab."},
+    {"--header", "LINE|none", "The number of the line with the column names."},
+    {"--skip-lines", "LIST|none", "Leave out these lines, such as 2,40-42."},
+    {"--null", "TEXT", "Read this text as NULL, like an empty field."},
+    {"--keep-spaces", NULL, "Keep the spaces around unquoted text."},
+    {"--decimal", "point|comma", "The decimal mark of numbers."},
+    {"--date-order", "dmy|mdy|ymd", "The order of day, month and year in dates like 01/02/03."},
+    {"--query", "SQL", "Export the result of this query instead of a table."},
+    {"--spreadsheet", NULL,
+     "Add a byte-order mark, and an apostrophe before text that looks like a formula."},
+    {"--overwrite", NULL, "Replace the file if it exists."},
     {"--all", NULL, "Explain every command."},
     {"--list", NULL,
      "Print each command's name, operands, summary and options, separated by tabs."},

@@ -1,111 +1,120 @@
-/* exchange.c: EXCHANGE: rows of a fragment that runs where its data is led.
+/* exchange.c: gathers the rows of a fragment that runs on the nodes that lead its table.
  *
- * Without a transport (env.remote NULL), or when every shard is led here, the fragment's tree runs
- * in place. Otherwise remote.h starts one instance a node, over the shards that node leads now, and
- * this operator merges or concatenates what they send.
+ * If this node leads every shard, or some leader cannot run fragments, the fragment's operators run
+ * in place. Otherwise each leading node runs one instance (fragment.h), and this operator merges or
+ * concatenates their rows. The gateway's own instance runs in the statement's fiber.
  *
- * A node that goes takes its instance along: it is run again here, reading from whoever leads the
- * shards now. A chain over a scan gives the same rows in the same order, so those already taken are
- * left out, and a cursor reads on. Groups of a partial aggregation come as memory allows: once some
- * were taken, the statement has to begin again.
+ * The work of a lost node is repeated here (distributed-queries.md, D1 to D4).
  */
-#include <stdlib.h>
-#include <string.h>
+#include "executor/op/exchange.h"
 
-#include "base/mem.h"
-#include "executor/exec_int.h"
+#include "base/config/optimization.h"
+#include "executor/fragment_codec.h"
+#include "executor/fragment_inputs.h"
+#include "executor/op/exchange_input.h"
+#include "executor/op/scan.h"
 #include "executor/remote.h"
+#include "planner/plan/plan_fragment.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
 
+/* One instance of the fragment. */
 struct source {
-    struct op *local;             /* in place */
-    struct remote_stream *remote; /* else: on another node */
-    struct exec *again;           /* else: here, instead of a node that is gone */
-    uint16_t *shards;             /* of `again` */
-    uint64_t taken, skip;         /* rows from the node; those of them still to come again */
-    struct batch *held;           /* merge: the batch in hand */
+    struct fragment_instance instance;
+    struct remote_stream *remote; /* NULL if the instance runs on this node. */
+    struct exec *here;
+    uint64_t taken; /* The number of rows received from the other node. */
+    uint64_t skip;  /* How many of them a second run has yet to repeat. */
+    /* If not NULL, the instance has ended, and these are its rows and the error after them. */
+    struct batch_store *rows;
+    struct err *error;
+    struct batch_reader reader;
+    uint64_t row;
+    struct batch *held; /* The current batch of a merge. */
     uint32_t at;
     bool done;
-    struct buf key; /* of the row in hand */
+    bool is_counted; /* The statistics of `here` have been added to the statement's. */
+    struct buf key;  /* The sort key of the current row. */
 };
 
 struct exchange_op {
     struct op op;
     const struct plan_exchange *plan;
-    struct op *local;        /* the fragment's tree in place: built once, then rewound */
-    uint32_t n_sources, cap; /* sources in use, and room for */
+    struct op *local;   /* The fragment's operators in place. They are built once. */
+    struct arena arena; /* The memory of one run. */
+    struct fragment_inputs inputs;
+    struct fragment_filter filters[FRAGMENT_FILTERS_MAX];
+    uint32_t filter_count;
+    uint32_t n_sources; /* It is 0 if the fragment runs in place. */
     struct source *sources;
     uint32_t current;
     bool opened;
 };
-
-static const struct plan_fragment *fragment_of(const struct exchange_op *e)
-{
-    const struct exec_plan *p = e->op.x->plan;
-    return plan_at(&p->plan, plan_list_get(&p->plan, p->head->fragments, e->plan->fragment),
-                   struct plan_fragment);
-}
-
-/* ---- nodes that go ---- */
 
 static bool is_gone(int code)
 {
     return code == ERR_CONNECTION_FAILURE || code == ERR_CONNECTION_DOES_NOT_EXIST;
 }
 
-static bool repeats_order(const struct exchange_op *e)
+/* Tells the transaction about another node's error, which may call for a retry of the statement. */
+static int note_error(struct exchange_op *e, int rc, const struct err *err)
 {
-    const struct plan_op *root =
-        plan_at(&e->op.x->plan->plan, fragment_of(e)->root, struct plan_op);
-    return root->kind != PLAN_OP_AGGREGATE;
-}
-
-/* To a client the class of connection errors means its own. */
-static int fail_lost(struct exchange_op *e, struct err *err)
-{
-    struct err why = *err;
-    if (e->op.x->env.txn)
+    if (rc && !is_gone(rc) && e->op.x->env.txn)
         kv_txn_note_error(e->op.x->env.txn, err);
-    err_set(err, ERR_SERIALIZATION_FAILURE, "could not continue reading: %s", why.message);
-    return err_hint(err, "The transaction might succeed if retried.");
+    return rc;
 }
 
-/* err: how the node was lost. */
-static int run_again_here(struct exchange_op *e, struct source *s, const struct remote_place *place,
-                          struct err *err)
+/* ---- instances on this node ---- */
+
+static int open_here(struct exchange_op *e, struct source *s, struct err *err)
 {
     struct exec *x = e->op.x;
-    if (s->taken && !repeats_order(e))
-        return fail_lost(e, err);
     if (x->env.txn && kv_snapshot_acquire(x->env.task, x->env.txn, err))
         return err->code;
-    s->shards = mem_alloc(place->n_shards * sizeof *s->shards);
-    memcpy(s->shards, place->shards, place->n_shards * sizeof *s->shards);
-    s->skip = s->taken;
     struct exec_env env = {.task = x->env.task,
                            .kv = x->env.kv,
                            .txn = x->env.txn,
                            .read = &x->read,
+                           .types = x->expr_env.env,
                            .params = x->env.params,
                            .n_params = x->env.n_params,
                            .account = x->env.account,
-                           .fragment = e->plan->fragment,
-                           .shards = s->shards,
-                           .n_shards = place->n_shards};
-    return exec_open(x->plan, &env, &s->again, err);
+                           .spill = x->env.spill,
+                           .timing = x->timing,
+                           .log = x->env.log,
+                           .lanes = x->sees_writes ? (struct exec_lanes){0} : x->env.lanes};
+    int rc = fragment_open(x->plan, env, &s->instance, &e->arena, &s->here, err);
+    if (!rc)
+        s->here->has_impure |= x->has_impure;
+    return rc;
 }
 
-static int next_again(struct exchange_op *e, struct source *s, struct batch **out, struct err *err)
+static void count_here(struct exchange_op *e, struct source *s)
 {
-    exec_set_task(s->again, e->op.x->env.task);
-    int rc = exec_next(s->again, BATCH_ROWS, out, err);
+    struct buf actuals = {0};
+    if (s->is_counted)
+        return;
+    s->is_counted = true;
+    fragment_actuals_encode(s->here, &actuals);
+    fragment_actuals_add(e->op.x, buf_reader_of(actuals.data, actuals.len));
+    buf_done(&actuals);
+}
+
+static int next_here(struct exchange_op *e, struct source *s, struct batch **out, struct err *err)
+{
+    int rc = s->here ? 0 : open_here(e, s, err);
+    if (rc)
+        return rc;
+    exec_set_task(s->here, e->op.x->env.task);
+    rc = fragment_next(s->here, out, err);
     while (!rc && *out && s->skip >= batch_count(*out)) {
         s->skip -= batch_count(*out);
         batch_destroy(*out);
-        rc = exec_next(s->again, BATCH_ROWS, out, err);
+        rc = fragment_next(s->here, out, err);
     }
+    if (!rc && !*out)
+        count_here(e, s);
     if (rc || !*out || !s->skip)
         return rc;
     struct batch *all = *out;
@@ -116,52 +125,194 @@ static int next_again(struct exchange_op *e, struct source *s, struct batch **ou
     return 0;
 }
 
-static int next_remote(struct exchange_op *e, struct source *s, struct batch **out, struct err *err)
+/* ---- reading one instance ---- */
+
+static void stop_instance(struct exchange_op *e, struct source *s)
 {
-    int rc = remote_next(e->op.x->env.task, s->remote, out, &e->op.actual, err);
-    if (is_gone(rc)) {
-        rc = run_again_here(e, s, remote_place_of(s->remote), err);
+    if (s->remote)
         remote_stop(e->op.x->env.task, s->remote, &e->op.actual);
-        s->remote = NULL;
-        return rc ? rc : next_again(e, s, out, err);
+    if (s->here) {
+        exec_set_task(s->here, e->op.x->env.task);
+        exec_stop(s->here);
+        count_here(e, s);
+        exec_close(s->here);
     }
-    if (rc && e->op.x->env.txn)
-        kv_txn_note_error(e->op.x->env.txn, err);
+    s->remote = NULL;
+    s->here = NULL;
+}
+
+static void drop_rows(struct exchange_op *e, struct source *s)
+{
+    batch_reader_done(&s->reader);
+    batch_store_destroy(e->op.x->env.task, s->rows);
+    s->rows = NULL;
+}
+
+static int next_of_instance(struct exchange_op *e, struct source *s, struct batch **out,
+                            struct err *err)
+{
+    if (!s->remote)
+        return next_here(e, s, out, err);
+    int rc = remote_next(e->op.x->env.task, s->remote, out, &e->op.actual, err);
     if (!rc && *out)
         s->taken += batch_count(*out);
+    return note_error(e, rc, err);
+}
+
+/* Reads an instance to its end without returning any of its rows. An error in the data is kept, so
+ * that it follows the rows before it. */
+static int collect(struct exchange_op *e, struct source *s, struct err *err)
+{
+    const struct exec_env *env = &e->op.x->env;
+    int rc = 0;
+    s->rows = batch_store_create(env->account, env->spill);
+    while (!rc) {
+        struct batch *b = NULL;
+        rc = next_of_instance(e, s, &b, err);
+        if (rc || !b)
+            break;
+        rc = batch_store_add(env->task, s->rows, b, err);
+        batch_destroy(b);
+    }
+    stop_instance(e, s);
+    if (!fragment_may_defer_error(rc))
+        return rc;
+    s->error = arena_memdup(&e->arena, err, sizeof *err);
+    err_clear(err);
+    return 0;
+}
+
+static int next_collected(struct exchange_op *e, struct source *s, struct batch **out,
+                          struct err *err)
+{
+    if (s->row == batch_store_rows(s->rows)) {
+        drop_rows(e, s);
+        if (s->error)
+            *err = *s->error;
+        return s->error ? err->code : 0;
+    }
+    int rc = batch_store_read(e->op.x->env.task, s->rows, &s->reader, s->row, BATCH_ROWS, out, err);
+    if (!rc)
+        s->row += batch_count(*out);
     return rc;
 }
 
-/* ---- sources ---- */
-
-static struct source *add_source(struct exchange_op *e)
+static int pull_source(struct exchange_op *e, struct source *s, struct batch **out, struct err *err)
 {
-    struct source *s = &e->sources[e->n_sources++];
-    *s = (struct source){0};
-    buf_init(&s->key);
-    return s;
+    bool is_remote = s->remote != NULL;
+    *out = NULL;
+    int rc = is_remote && !e->plan->repeats_order ? collect(e, s, err) : 0;
+    if (!rc)
+        rc = s->rows ? next_collected(e, s, out, err) : next_of_instance(e, s, out, err);
+    if (is_remote && is_gone(rc)) {
+        err_clear(err);
+        stop_instance(e, s);
+        drop_rows(e, s);
+        s->skip = e->plan->repeats_order ? s->taken : 0;
+        rc = next_here(e, s, out, err);
+    }
+    s->done = !rc && !*out;
+    return rc;
 }
 
-/* Where the fragment would run now, and room for as many sources; 0: all of it here. */
-static uint32_t find_places(struct exchange_op *e, struct remote_place *places)
+/* ---- starting the instances ---- */
+
+static void end_sources(struct exchange_op *e)
+{
+    for (uint32_t i = 0; i < e->n_sources; i++) {
+        struct source *s = &e->sources[i];
+        batch_destroy(s->held);
+        buf_done(&s->key);
+        drop_rows(e, s);
+        stop_instance(e, s);
+    }
+    e->n_sources = 0;
+}
+
+/* Adds a source for each instance, or a single source for all shards if `layout` is NULL. This
+ * node's instance comes first, because it runs only while its rows are being read. */
+static void add_sources(struct exchange_op *e, const struct fragment_layout *layout)
+{
+    uint32_t first = 0;
+    e->n_sources = layout ? layout->instance_count : 1;
+    e->sources = arena_array(&e->arena, struct source, e->n_sources);
+    while (layout && first < e->n_sources && layout->nodes[first] != kv_self(e->op.x->env.kv))
+        first++;
+    for (uint32_t i = 0; i < e->n_sources; i++)
+        e->sources[i].instance = (struct fragment_instance){.exchange = e->plan,
+                                                            .layout = layout,
+                                                            .index = (first + i) % e->n_sources,
+                                                            .inputs = e->inputs.list,
+                                                            .filters = e->filters,
+                                                            .filter_count = e->filter_count,
+                                                            .add_filter = exchange_filter_scan,
+                                                            .remote = e->op.x->env.remote};
+}
+
+/* An instance whose node cannot be reached runs here. */
+static int start_instances(struct exchange_op *e, const struct fragment_layout *layout,
+                           struct err *err)
+{
+    add_sources(e, layout);
+    for (struct source *s = e->sources; s < e->sources + e->n_sources; s++) {
+        if (layout->nodes[s->instance.index] == kv_self(e->op.x->env.kv))
+            continue;
+        int rc = note_error(e, remote_start(e->op.x, &s->instance, &s->remote, err), err);
+        if (is_gone(rc))
+            err_clear(err);
+        else if (rc)
+            return rc;
+    }
+    return 0;
+}
+
+/* A lost node takes its part of every reader's input with it, so no row is returned until all
+ * instances have ended (D3). A producer may also fail on a row that no reader would have asked for,
+ * as in a join whose other side is empty. A run without shuffles shows if that error counts. */
+static int run_with_shuffles(struct exchange_op *e, const struct fragment_layout *layout,
+                             struct err *err)
+{
+    int rc = note_error(e, fragment_inputs_shuffle(&e->inputs, e->plan, layout, err), err);
+    if (!rc)
+        rc = start_instances(e, layout, err);
+    for (uint32_t i = 0; !rc && i < e->n_sources; i++)
+        rc = collect(e, &e->sources[i], err);
+    fragment_inputs_end_shuffles(&e->inputs);
+    if (!is_gone(rc) && !fragment_may_defer_error(rc))
+        return rc;
+    err_clear(err);
+    end_sources(e);
+    add_sources(e, NULL);
+    return 0;
+}
+
+/* Returns whether other nodes take part in the fragment now. SERIALIZABLE must see the lookups of a
+ * join in the transaction. */
+static bool lay_out(struct exchange_op *e, struct fragment_layout *layout)
 {
     struct exec *x = e->op.x;
-    const struct kv_schema *schema = x->plan->schemas[fragment_of(e)->place];
-    uint32_t n = x->env.remote ? remote_places(x->env.remote, x->env.kv, schema, places) : 0;
-    if (!e->cap || n > e->cap) {
-        e->cap = n ? n : 1;
-        e->sources = op_alloc(x, sizeof *e->sources * e->cap);
-    }
-    return n == 1 && places[0].node == kv_self(x->env.kv) ? 0 : n;
+    return !(e->plan->has_joins && x->read.isolation == KV_SERIALIZABLE) &&
+           remote_lay_out(x, e->plan, layout) &&
+           (layout->instance_count > 1 || layout->nodes[0] != kv_self(x->env.kv));
+}
+
+/* An execution builds each operator once. A fragment with inputs therefore keeps to its first
+ * choice, which has built the operators of its broadcasts. */
+static bool runs_in_place(struct exchange_op *e)
+{
+    struct fragment_layout layout;
+    if (e->plan->inputs.n && (e->local || e->inputs.sources))
+        return e->local != NULL;
+    return !lay_out(e, &layout);
 }
 
 static int open_in_place(struct exchange_op *e, struct err *err)
 {
     struct op *local = e->local;
-    int rc = local ? 0 : op_create(e->op.x, fragment_of(e)->root, &local, err);
+    int rc = local ? 0 : op_create(e->op.x, fragment_of(e->op.x->plan, e->plan)->root, &local, err);
     if (rc)
         return rc;
-    add_source(e)->local = e->local = local;
+    e->local = local;
     e->opened = true;
     return 0;
 }
@@ -170,53 +321,33 @@ static int open_in_place(struct exchange_op *e, struct err *err)
 static struct op *find_in_place(struct op *op)
 {
     struct exchange_op *e = (struct exchange_op *)op;
-    struct remote_place places[REMOTE_NODES_MAX];
     struct err err;
-    if (!e->opened && (find_places(e, places) || open_in_place(e, &err)))
+    if (!e->opened && (!runs_in_place(e) || open_in_place(e, &err)))
         return NULL;
-    return e->sources[0].local;
+    return e->n_sources ? NULL : e->local;
 }
 
 static int open_sources(struct exchange_op *e, struct err *err)
 {
     struct exec *x = e->op.x;
-    struct remote_place places[REMOTE_NODES_MAX];
-    uint32_t n = find_places(e, places);
-    if (!n)
+    if (runs_in_place(e))
         return open_in_place(e, err);
-    if (kv_flush_writes(x->env.task, x->env.txn, err))
+    if (fragment_inputs_broadcast(&e->inputs, e->plan, err) ||
+        kv_flush_writes(x->env.task, x->env.txn, err))
         return err->code;
+    e->opened = true;
+    struct fragment_layout *layout = arena_new(&e->arena, struct fragment_layout);
+    if (e->inputs.is_too_large || !lay_out(e, layout)) {
+        add_sources(e, NULL);
+        return 0;
+    }
     /* A single fragment can acquire a deferred snapshot, because its response is read next. */
-    if (x->env.txn && (n > 1 || !kv_snapshot_delegate(x->env.txn, &x->read, NULL)) &&
+    bool is_single = layout->instance_count == 1 && !e->plan->inputs.n;
+    if (x->env.txn && !(is_single && kv_snapshot_delegate(x->env.txn, &x->read, NULL)) &&
         kv_snapshot_acquire(x->env.task, x->env.txn, err))
         return err->code;
-    for (uint32_t i = 0; i < n; i++) {
-        struct source *s = add_source(e);
-        int rc = remote_start(x->env.task, x->env.remote, x, e->plan->fragment, &places[i],
-                              &s->remote, err);
-        if (is_gone(rc))
-            rc = run_again_here(e, s, &places[i], err);
-        else if (rc && x->env.txn)
-            kv_txn_note_error(x->env.txn, err);
-        if (rc)
-            return rc;
-    }
-    e->opened = true;
-    return 0;
-}
-
-static int pull_source(struct exchange_op *e, struct source *s, uint32_t rows_max,
-                       struct batch **out, struct err *err)
-{
-    *out = NULL;
-    if (s->done)
-        return 0;
-    int rc = s->local    ? op_next(s->local, rows_max, out, err)
-             : s->remote ? next_remote(e, s, out, err)
-                         : next_again(e, s, out, err);
-    if (rc == 0 && !*out)
-        s->done = true;
-    return rc;
+    return e->inputs.has_shuffles ? run_with_shuffles(e, layout, err)
+                                  : start_instances(e, layout, err);
 }
 
 /* ---- merging sorted sources ---- */
@@ -239,7 +370,7 @@ static int refill(struct exchange_op *e, struct source *s, struct err *err)
         batch_destroy(s->held);
         s->held = NULL;
         s->at = 0;
-        int rc = pull_source(e, s, BATCH_ROWS, &s->held, err);
+        int rc = pull_source(e, s, &s->held, err);
         if (rc)
             return rc;
         if (s->held)
@@ -315,11 +446,12 @@ static int next_exchange(struct op *op, uint32_t rows_max, struct batch **out, s
         if (rc)
             return rc;
     }
+    if (!e->n_sources)
+        return op_next(e->local, rows_max, out, err);
     if (e->plan->merge.n && e->n_sources > 1)
         return next_merged(e, rows_max, out, err);
     while (e->current < e->n_sources) {
-        int rc = pull_source(e, &e->sources[e->current],
-                             e->sources[e->current].local ? rows_max : BATCH_ROWS, out, err);
+        int rc = pull_source(e, &e->sources[e->current], out, err);
         if (rc || *out)
             return rc;
         e->current++;
@@ -327,29 +459,15 @@ static int next_exchange(struct op *op, uint32_t rows_max, struct batch **out, s
     return 0;
 }
 
-static void end_sources(struct exchange_op *e)
-{
-    for (uint32_t i = 0; i < e->n_sources; i++) {
-        struct source *s = &e->sources[i];
-        batch_destroy(s->held);
-        buf_done(&s->key);
-        if (s->remote)
-            remote_stop(e->op.x->env.task, s->remote, &e->op.actual);
-        if (s->again) {
-            exec_set_task(s->again, e->op.x->env.task);
-            exec_close(s->again);
-        }
-        free(s->shards);
-    }
-    e->n_sources = 0;
-    e->opened = false;
-    e->current = 0;
-}
-
 static void rewind_exchange(struct op *op)
 {
     struct exchange_op *e = (struct exchange_op *)op;
     end_sources(e);
+    fragment_inputs_rewind(&e->inputs);
+    arena_reset(&e->arena);
+    e->opened = false;
+    e->current = 0;
+    e->filter_count = 0;
     if (e->local)
         op_rewind(e->local);
 }
@@ -358,7 +476,45 @@ static void close_exchange(struct op *op)
 {
     struct exchange_op *e = (struct exchange_op *)op;
     end_sources(e);
+    fragment_inputs_done(&e->inputs);
+    arena_done(&e->arena);
     op_close(e->local);
+}
+
+/* ---- scans and runtime filters ---- */
+
+void exchange_add_filter(struct op *op, uint32_t column, const struct key_filter *filter)
+{
+    if (((const struct plan_exchange *)op->plan)->exchange != PLAN_EXCHANGE_GATHER)
+        return; /* The rows of a broadcast or a shuffle have been produced already. */
+    struct exchange_op *e = (struct exchange_op *)op;
+    if (e->opened || e->filter_count == FRAGMENT_FILTERS_MAX ||
+        op->plan->work.scanned < OPTIMIZATION(join_filter_rows))
+        return;
+    e->filters[e->filter_count++] = (struct fragment_filter){
+        column,
+        fragment_filter_fit(filter, (uint64_t)OPTIMIZATION(fragment_filter_bytes), &e->arena)};
+}
+
+void exchange_filter_scan(void *filter, struct op *scan, uint32_t column)
+{
+    scan_add_filter(scan, column, filter);
+}
+
+/* The scan's table has a multiple of the shards of the table that places the fragment. Shards are
+ * equal ranges of hash values, so each shard of that table corresponds to consecutive ones here. */
+void exchange_restrict_scan(struct exec *x, const struct plan_scan *plan, struct kv_scan_spec *spec)
+{
+    if (plan->reads_all_shards)
+        return;
+    const struct plan_exchange *exchange = plan_exchange_of(&x->plan->plan, x->env.fragment);
+    uint32_t factor =
+        spec->schema->n_shards / x->plan->schemas[fragment_of(x->plan, exchange)->place]->n_shards;
+    uint16_t *shards = op_alloc(x, spec->schema->n_shards * sizeof *shards);
+    spec->n_shards = (uint16_t)(x->env.n_shards * factor);
+    for (uint32_t i = 0; i < spec->n_shards; i++)
+        shards[i] = (uint16_t)(x->env.shards[i / factor] * factor + i % factor);
+    spec->shards = shards;
 }
 
 static const struct op_vtable exchange_vtable = {next_exchange, rewind_exchange, close_exchange,
@@ -367,11 +523,14 @@ static const struct op_vtable exchange_vtable = {next_exchange, rewind_exchange,
 int op_plan_exchange(struct exec *x, const struct plan_exchange *plan, struct op **out,
                      struct err *err)
 {
-    if (plan->exchange != 0)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "exchange kind %u is not supported",
-                       plan->exchange);
+    if (plan->exchange != PLAN_EXCHANGE_GATHER)
+        return exchange_input_create(x, plan, out, err);
     int rc = op_new(x, &plan->op, sizeof(struct exchange_op), &exchange_vtable, out, err);
-    if (rc == 0)
-        ((struct exchange_op *)*out)->plan = plan;
-    return rc;
+    if (rc)
+        return rc;
+    struct exchange_op *e = (struct exchange_op *)*out;
+    e->plan = plan;
+    e->inputs = (struct fragment_inputs){.gather = &e->op, .arena = &e->arena};
+    arena_init(&e->arena, x->env.account);
+    return 0;
 }

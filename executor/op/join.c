@@ -20,6 +20,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "base/simd/simd.h"
 #include "executor/exec_int.h"
 #include "executor/op/join_table.h"
 #include "executor/op/scan.h"
@@ -214,15 +215,22 @@ static int fill_table(struct join_op *j, struct err *err)
     }
 }
 
+static void add_filter(void *filter, struct op *scan, uint32_t column)
+{
+    scan_add_filter(scan, column, filter);
+}
+
 static void pass_on_filters(struct join_op *j)
 {
-    for (uint32_t k = 0; k < j->n_keys; k++) {
-        uint32_t column = j->cols[LEFT][k];
-        struct op *scan =
-            j->table->filters[k].kind ? key_filter_target(j->op.child[LEFT], &column) : NULL;
-        if (scan)
-            scan_add_filter(scan, column, &j->table->filters[k]);
-    }
+    for (uint32_t k = 0; k < j->n_keys; k++)
+        if (j->table->filters[k].kind)
+            key_filter_visit_targets(j->op.child[LEFT], j->cols[LEFT][k], add_filter,
+                                     &j->table->filters[k]);
+}
+
+static void add_scanned_rows(void *total, struct op *scan, uint32_t column)
+{
+    *(double *)total += (double)scan->plan->work.scanned;
 }
 
 /* The plan's rows are those that the filters leave; they are asked of all that a scan reads. */
@@ -230,10 +238,9 @@ static double estimate_rows_probed(const struct join_op *j)
 {
     double rows = (double)j->op.child[LEFT]->plan->rows_est;
     for (uint32_t k = 0; k < j->n_keys && drops_left(j); k++) {
-        uint32_t column = j->cols[LEFT][k];
-        const struct op *scan = key_filter_target(j->op.child[LEFT], &column);
-        if (scan && (double)scan->plan->work.scanned > rows)
-            rows = (double)scan->plan->work.scanned;
+        double scanned = 0;
+        key_filter_visit_targets(j->op.child[LEFT], j->cols[LEFT][k], add_scanned_rows, &scanned);
+        rows = scanned > rows ? scanned : rows;
     }
     return rows;
 }
@@ -277,15 +284,16 @@ static void drop_lonely(struct join_op *j)
 {
     struct batch *b = j->left;
     uint32_t live = batch_count(b), n = 0, *cursors = j->cursors;
+    if (!simd_integers(sizeof *cursors)->contains(cursors, live, (int32_t)NO_ROW))
+        return;
+    const struct batch all = *b;
     uint16_t *sel = arena_alloc(b->arena, live * sizeof *sel);
     for (uint32_t i = 0; i < live; i++) {
         uint32_t cursor = cursors[i];
-        sel[n] = (uint16_t)batch_row(b, i);
+        sel[n] = (uint16_t)batch_row(&all, i);
         cursors[n] = cursor;
         n += cursor != NO_ROW;
     }
-    if (n == live)
-        return;
     b->sel = sel;
     b->n_sel = n;
 }
@@ -564,6 +572,15 @@ static int extend_left(struct join_op *j, struct batch **out, struct err *err)
     return j->residual.exec ? program_filter(j->op.x, &j->residual, b, BATCH_ROWS, &seen, err) : 0;
 }
 
+/* An inner join in which each left row has exactly one partner needs no list of pairs. If few rows
+ * of the left batch remain, they are moved together, so that the batch can be extended. */
+static void compact_left(struct join_op *j)
+{
+    if (j->type == PLAN_JOIN_INNER && !j->table->next && !j->at && !is_numbered(j) &&
+        OPTIMIZATION_CHOOSES(sparse_batch_compaction, batch_count(j->left) < j->left->n_rows / 2))
+        batch_close_gaps(j->left);
+}
+
 /* A step through the left batch's candidates. */
 static int match_left(struct join_op *j, uint32_t rows_max, struct batch **out, struct err *err)
 {
@@ -572,6 +589,7 @@ static int match_left(struct join_op *j, uint32_t rows_max, struct batch **out, 
         match_by_keys(j);
         return 0;
     }
+    compact_left(j);
     if (may_extend(j, rows_max))
         return extend_left(j, out, err);
     struct pairs *p = start_pairs(j);
@@ -839,6 +857,7 @@ static void open_table(struct join_op *j)
         types[k] = j->declared[LEFT][j->cols[LEFT][k]].type_oid;
     j->table = op_alloc(x, sizeof *j->table);
     join_table_init(j->table, j->n_cols[RIGHT], j->cols[RIGHT], types, j->n_keys, &x->arena);
+    j->table->exec = x;
     j->op.child[RIGHT]->drained = true;
     j->op.child[LEFT]->drained = gives_right(j);
 }

@@ -1,10 +1,15 @@
 /* join_table.h: the build side of a join, which stores the rows and finds them by key.
  *
- *     key -> entry -> heads[entry] -> row -> next[row] -> row ...     in insertion order
+ *     key -> first row -> next[row] -> row ...     in insertion order
  *
- * If the join has one integer key with dense values, a key's entry is its rank in a bitmap
- * (key_filter.h). Other keys use a hash table (key_table.h). A join without keys has a single chain
- * of all rows.
+ * If the join has one integer key with dense values, the first row is heads[rank], where `rank` is
+ * the key's rank in a bitmap (key_filter.h). Other keys are encoded (key_table.h) and hashed to a
+ * bucket, which chains the first rows of its keys. A join without keys has a single chain of all
+ * rows.
+ *
+ * A large table is linked on all cores in two passes. The first divides the rows among the cores
+ * and computes their ranks or hashes. The second divides the heads or buckets, so no two cores
+ * write the same link, and the chains are the same for any number of cores.
  *
  * After join_table_link, only the match flags (`marks`) and the links that skip matched rows
  * change. Both are atomic, so cores may share the table.
@@ -18,20 +23,35 @@
 #include "executor/rows/key_table.h"
 #include "executor/rows/row_store.h"
 
+struct exec;
+
+struct join_bucket {
+    uint32_t first; /* The first row of one key, or KEY_NONE. */
+    /* Each key clears two bits, chosen by its hash, so most absent keys need no comparison. */
+    uint32_t unused_tags;
+};
+
 struct join_table {
     struct key_codec codec;
     const uint32_t *cols; /* The column numbers of the keys. */
     struct row_store rows;
-    struct key_table keys;
+    struct exec *exec; /* If it is set, the table may be linked on this execution's cores. */
     struct key_filter *filters; /* One runtime filter for each key column. */
-    bool ranks; /* True if a key's entry is its rank in filters[0], so that `keys` is unused. */
-    uint32_t *heads;
+    bool ranks;                 /* True if keys are found by their rank in filters[0]. */
+    uint32_t *heads;            /* The first row for each rank, or NULL if that is the rank. */
+    struct join_bucket *buckets;
+    uint32_t bucket_mask;
+    uint32_t *collisions; /* For the first row of a key, that of the next key in its bucket. */
+    uint64_t *words;      /* The encoded key of each row. */
+    /* For each worker, the strings in `words` that are not those of the stored rows. */
+    struct arena *key_bytes;
+    uint32_t worker_count;
     /* For each row, the next row with the same key. NULL if all keys are unique. */
     _Atomic uint32_t *next;
     /* For each row, whether it has been matched. NULL unless the join needs it. */
     _Atomic uint8_t *marks;
     bool has_null_key;
-    uint64_t charged_bytes; /* The memory charged for `heads`, `next` and `marks`. */
+    uint64_t charged_bytes; /* The memory charged apart from `rows` and `filters`. */
 };
 
 void join_table_init(struct join_table *table, uint32_t n_cols, const uint32_t *key_cols,

@@ -2,36 +2,23 @@
  * come back with the ordinal of the span they belong to and are put beside their outer rows, in the
  * outer rows' order.
  *
- * When ten times the expected rows have come, and looking them up has cost about what reading the
- * whole storage would, a join by the full key does that once and hashes it. */
+ * When far more rows have come than expected, and looking them up has cost about what reading the
+ * whole table would, the join reads it once and continues as a hash join (lookup_hash.h). */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/config/optimization.h"
-#include "base/hash.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
 #include "executor/key_ranges.h"
+#include "executor/op/lookup_hash.h"
+#include "executor/parallel.h"
 #include "executor/rows/row_store.h"
 #include "types/type/type.h"
 
-enum {
-    SURPRISE = 10,
-    ROWS_A_LOOKUP = 10, /* that a scan reads in its time */
-    WHOLE_ROWS_MAX = 1 << 20,
-    WHOLE_BYTES_MAX = 32 << 20,
-    JOINED_BYTES_MAX = 256 << 10,
-};
-
-/* All rows are in `found`, each with its key last. */
-struct whole {
-    bool is_tried;
-    uint32_t mask;
-    uint32_t *slots; /* answers by their keys' hashes; NULL: rows are looked up */
-    struct arena arena;
-};
+enum { JOINED_BYTES_MAX = 256 << 10 };
 
 struct lookup_op {
     struct op op;
@@ -51,8 +38,10 @@ struct lookup_op {
     bool *matched;
     uint32_t at, cursor;
     bool row_started, left_done;
-    uint64_t taken, asked; /* outer rows and keys, since it was started */
-    struct whole whole;
+    uint64_t taken;                  /* outer rows, since it was started */
+    struct lookup_hash own_hash;     /* Unused in a parallel worker. */
+    struct lookup_hash *hash;        /* That of the statement's own operator. */
+    const struct join_table *hashed; /* If set, the answers to this outer batch are its rows. */
 };
 
 struct want {
@@ -66,12 +55,9 @@ static int compare_wants(const void *a, const void *b, void *ctx)
     return key_compare(x->key, x->len, y->key, y->len);
 }
 
-/* Key bytes of every outer row; null keys match nothing. */
-static int make_keys(struct lookup_op *l, struct want *wants, uint32_t *n_wants, struct err *err)
+static int evaluate_keys(struct lookup_op *l, struct vec *values, struct err *err)
 {
     uint32_t live = batch_count(l->left);
-    struct vec *values = arena_array(&l->arena, struct vec, l->n_keys + 1);
-    struct buf key;
     int rc = 0;
     for (uint32_t k = 0; rc == 0 && k < l->n_keys; k++) {
         uint32_t n_ok;
@@ -80,6 +66,16 @@ static int make_keys(struct lookup_op *l, struct want *wants, uint32_t *n_wants,
         if (rc == 0)
             vec_flatten(&values[k], l->left->sel, l->left->n_sel, l->left->arena);
     }
+    return rc;
+}
+
+/* Key bytes of every outer row; null keys match nothing. */
+static int make_keys(struct lookup_op *l, const struct vec *values, struct want *wants,
+                     uint32_t *n_wants, struct err *err)
+{
+    uint32_t live = batch_count(l->left);
+    struct buf key;
+    int rc = 0;
     buf_init(&key);
     for (uint32_t i = 0; rc == 0 && i < live; i++) {
         bool null = false;
@@ -257,97 +253,69 @@ static void chain_answers(struct lookup_op *l, uint32_t n_spans)
     }
 }
 
-/* ---- the whole storage instead ---- */
+/* ---- the whole table instead ---- */
 
-static bool is_whole_cheaper(const struct lookup_op *l)
+static int switch_if_due(struct op *op, struct err *err)
 {
-    uint64_t rows, bytes;
-    if (l->whole.is_tried || l->n_keys != l->plan->key.n || l->plan->table_key.n ||
-        !OPTIMIZATION_CHOOSES(lookup_join_switch,
-                              l->asked >= BATCH_ROWS &&
-                                  (double)l->asked >=
-                                      SURPRISE * (double)l->op.child[0]->plan->rows_est))
-        return false;
-    kv_size_est(l->op.x->env.kv, l->schema, &rows, &bytes);
-    return rows && rows < l->asked * ROWS_A_LOOKUP && rows < WHOLE_ROWS_MAX &&
-           bytes < WHOLE_BYTES_MAX && mem_has_room(l->op.x->env.account, 16 * bytes + 256 * rows);
+    struct lookup_op *l = (struct lookup_op *)op;
+    return lookup_hash_is_due(l->hash) ? lookup_hash_build(l->hash, err) : 0;
 }
 
-static const struct bytes_view *key_of(const struct lookup_op *l, uint32_t answer)
+static int probe_by_integers(struct lookup_op *l, struct vec *values, struct err *err)
 {
-    const struct batch *b = l->found.batches[l->batch_of[answer]];
-    return (const struct bytes_view *)b->cols[b->n_cols - 1].data + l->row_of[answer];
+    struct batch keys = *l->left;
+    keys.cols = values;
+    keys.n_cols = l->n_keys;
+    l->first = arena_alloc(&l->arena, batch_count(&keys) * sizeof *l->first);
+    for (uint32_t i = 0; i < batch_count(&keys); i++)
+        l->ordinal[i] = (int32_t)i;
+    return lookup_hash_find(l->hash, &keys, l->first, err);
 }
 
-/* The key's slot, or the free one where it would be. */
-static uint32_t *find_slot(const struct lookup_op *l, const uint8_t *key, uint32_t len)
+static int probe_by_bytes(struct lookup_op *l, const struct want *wants, uint32_t n,
+                          struct err *err)
 {
-    for (uint32_t at = (uint32_t)hash_bytes(key, len, 0);; at++) {
-        uint32_t *slot = &l->whole.slots[at & l->whole.mask];
-        const struct bytes_view *there = *slot == UINT32_MAX ? NULL : key_of(l, *slot);
-        if (!there || (there->len == len && memcmp(view_data(there), key, len) == 0))
-            return slot;
+    struct vec bytes;
+    struct batch keys = {.n_rows = n, .n_cols = 1, .cols = &bytes, .arena = &l->arena};
+    vec_alloc(&bytes, PHYS_BYTES, n, &l->arena);
+    l->first = arena_alloc(&l->arena, n * sizeof *l->first);
+    for (uint32_t i = 0; i < n; i++) {
+        l->ordinal[wants[i].row] = (int32_t)i;
+        ((struct bytes_view *)bytes.data)[i] = view_of(wants[i].key, wants[i].len);
     }
-}
-
-static uint32_t *fill_with_none(struct arena *arena, size_t n)
-{
-    return memset(arena_alloc(arena, n * sizeof(uint32_t)), 0xff, n * sizeof(uint32_t));
-}
-
-/* Without the memory for it, rows go on being looked up. */
-static int read_whole(struct lookup_op *l, struct err *err)
-{
-    struct whole *w = &l->whole;
-    struct kv_scan_spec spec = make_request(l, l->schema, l->plan->columns, true);
-    spec.with_span = false;
-    w->is_tried = true;
-    int rc = collect_answers(l, &spec, &l->found, err);
-    size_t rows = l->found.rows, n_slots = 2;
-    if (rc || rows > WHOLE_ROWS_MAX || !mem_has_room(l->op.x->env.account, 32 * rows)) {
-        batch_list_clear(&l->found);
-        return rc == ERR_OUT_OF_MEMORY ? 0 : rc;
-    }
-    while (n_slots < 2 * rows)
-        n_slots *= 2;
-    w->mask = (uint32_t)n_slots - 1;
-    w->slots = fill_with_none(&w->arena, n_slots);
-    l->next = fill_with_none(&w->arena, rows + 1);
-    l->batch_of = fill_with_none(&w->arena, rows + 1);
-    l->row_of = fill_with_none(&w->arena, rows + 1);
-    for (uint32_t b = 0, answer = 0; b < l->found.n; b++) {
-        compute_tick(1 + l->found.batches[b]->n_rows / 4);
-        for (uint32_t i = 0; i < l->found.batches[b]->n_rows; i++, answer++) {
-            l->batch_of[answer] = b;
-            l->row_of[answer] = i;
-            *find_slot(l, view_data(key_of(l, answer)), key_of(l, answer)->len) = answer;
-        }
-    }
-    l->op.actual.memory_bytes = w->arena.total_bytes;
-    return 0;
+    return lookup_hash_find(l->hash, &keys, l->first, err);
 }
 
 /* ---- outer rows ---- */
 
-static int answer_wants(struct lookup_op *l, struct want *wants, uint32_t n, struct err *err)
+static int answer_left(struct lookup_op *l, struct err *err)
 {
-    l->asked += n;
-    int rc = is_whole_cheaper(l) ? read_whole(l, err) : 0;
-    if (l->whole.slots) {
-        l->first = arena_array(&l->arena, uint32_t, n + 1);
-        for (uint32_t i = 0; i < n; i++) {
-            l->ordinal[wants[i].row] = (int32_t)i;
-            l->first[i] = *find_slot(l, wants[i].key, wants[i].len);
-        }
-        return 0;
-    }
-    uint32_t n_spans = 0;
-    struct kv_span *spans = rc ? NULL : make_spans(l, wants, n, &n_spans);
-    if (rc == 0 && n_spans)
-        rc = find_rows(l, spans, n_spans, err);
-    if (rc == 0)
-        chain_answers(l, n_spans);
-    return rc;
+    uint32_t live = batch_count(l->left), n_wants = 0, n_spans = 0;
+    struct vec *values = arena_array(&l->arena, struct vec, l->n_keys + 1);
+    bool is_worker = l->op.x->env.lane_of != NULL;
+    if (evaluate_keys(l, values, err) || (!is_worker && switch_if_due(&l->op, err)))
+        return err->code;
+    l->hashed = l->hash->table;
+    if (l->hashed && l->hash->has_integer_keys)
+        return probe_by_integers(l, values, err);
+    struct want *wants = arena_array(&l->arena, struct want, live + 1);
+    if (make_keys(l, values, wants, &n_wants, err))
+        return err->code;
+    if (l->hashed)
+        return probe_by_bytes(l, wants, n_wants, err);
+    struct kv_span *spans = make_spans(l, wants, n_wants, &n_spans);
+    if (n_spans && find_rows(l, spans, n_spans, err))
+        return err->code;
+    chain_answers(l, n_spans);
+    atomic_fetch_add_explicit(&l->hash->key_count, n_wants, memory_order_relaxed);
+    if (is_worker && lookup_hash_is_due(l->hash))
+        parallel_request_change(&l->op, switch_if_due);
+    return 0;
+}
+
+static uint32_t next_answer(const struct lookup_op *l, uint32_t answer)
+{
+    return l->hashed ? join_table_next(l->hashed, answer) : l->next[answer];
 }
 
 /* A request may wait for another core or node: where all rows are wanted anyway, short batches go
@@ -384,8 +352,7 @@ static uint32_t count_wanted(const struct lookup_op *l, uint32_t rows_max)
 
 static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
 {
-    if (!l->whole.slots)
-        batch_list_clear(&l->found);
+    batch_list_clear(&l->found);
     arena_reset(&l->arena);
     int rc = op_next(l->op.child[0], count_wanted(l, rows_max), &l->left, err);
     if (rc)
@@ -395,16 +362,13 @@ static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
         return 0;
     }
     lengthen_left(l);
-    uint32_t live = batch_count(l->left), n_wants = 0;
+    uint32_t live = batch_count(l->left);
     l->taken += live;
-    struct want *wants = arena_array(&l->arena, struct want, live + 1);
     l->ordinal = arena_array(&l->arena, int32_t, live + 1);
     l->matched = arena_array(&l->arena, bool, live + 1);
     for (uint32_t c = 0; c < l->n_left; c++)
         vec_flatten(&l->left->cols[c], l->left->sel, l->left->n_sel, l->left->arena);
-    rc = make_keys(l, wants, &n_wants, err);
-    if (rc == 0)
-        rc = answer_wants(l, wants, n_wants, err);
+    rc = answer_left(l, err);
     l->at = 0;
     l->row_started = false;
     return rc;
@@ -445,6 +409,10 @@ static struct batch *make_pairs(struct lookup_op *l, const uint32_t *left, const
         vec_gather(&b->cols[c], &l->left->cols[c], idx, n, true, b->arena);
     for (uint32_t c = 0; c < l->n_right; c++) {
         struct vec *out = &b->cols[l->n_left + c];
+        if (l->hashed && l->hashed->rows.n) {
+            vec_gather(out, &l->hashed->rows.cols[c].values, right, n, true, b->arena);
+            continue;
+        }
         const struct vec *model = l->found.n ? &l->found.batches[0]->cols[c] : NULL;
         enum phys_kind kind = model ? (enum phys_kind)model->kind : PHYS_BYTES;
         int16_t dec_scale = model ? model->dec_scale : -1;
@@ -499,7 +467,7 @@ static int emit_pairs(struct lookup_op *l, uint32_t max, struct batch **out, str
             l->cursor = l->ordinal[l->at] < 0 ? UINT32_MAX : l->first[l->ordinal[l->at]];
             l->row_started = true;
         }
-        for (; l->cursor != UINT32_MAX && n < max; l->cursor = l->next[l->cursor]) {
+        for (; l->cursor != UINT32_MAX && n < max; l->cursor = next_answer(l, l->cursor)) {
             left[n] = l->at;
             right[n++] = l->cursor;
         }
@@ -578,10 +546,8 @@ static void rewind_lookup(struct op *op)
     batch_destroy(l->left);
     l->left = NULL;
     l->left_done = false;
-    l->taken = l->asked = 0;
-    arena_reset(&l->whole.arena);
-    l->whole.slots = NULL;
-    l->whole.is_tried = false;
+    l->taken = 0;
+    lookup_hash_reset(&l->own_hash);
     batch_list_clear(&l->found);
     arena_reset(&l->arena);
 }
@@ -590,7 +556,6 @@ static void close_lookup(struct op *op)
 {
     rewind_lookup(op);
     arena_done(&((struct lookup_op *)op)->arena);
-    arena_done(&((struct lookup_op *)op)->whole.arena);
 }
 
 static const struct op_vtable lookup_vtable = {next_lookup, rewind_lookup, close_lookup};
@@ -611,7 +576,9 @@ int op_plan_lookup_join(struct exec *x, const struct plan_lookup_join *plan, str
     l->keys = op_alloc(x, sizeof *l->keys * (l->n_keys + 1));
     l->parts = op_alloc(x, sizeof *l->parts * (plan->key.n + 1));
     arena_init(&l->arena, x->env.account);
-    arena_init(&l->whole.arena, x->env.account);
+    struct lookup_op *original = (struct lookup_op *)op_original(&l->op);
+    l->own_hash.join = &l->op;
+    l->hash = original ? original->hash : &l->own_hash;
     for (uint32_t k = 0; k < plan->key.n; k++)
         l->parts[k] = plan_at(bytes, plan_list_get(bytes, plan->key, k), struct plan_key_part);
     for (uint32_t k = 0; rc == 0 && k < l->n_keys; k++) {

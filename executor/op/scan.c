@@ -5,11 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/column_dictionary.h"
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
+#include "executor/op/exchange.h"
+#include "executor/op/topn_threshold.h"
 #include "storage/kv_lock_ahead.h"
+#include "storage/kv_scan_narrow.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
 
@@ -21,7 +25,9 @@ struct span_programs {
 };
 
 enum {
-    KEY_FILTERS_MAX = 4,
+    KEY_FILTERS_MAX = 8,
+    /* A batch is compacted if fewer than one in this many of its rows are live. */
+    SPARSE_SHARE = 8,
 };
 
 struct scan_filter {
@@ -50,6 +56,10 @@ struct scan_op {
     uint32_t part;
     uint8_t lock_mode, lock_wait; /* As passed to scan_expect_locks. */
     bool locks_many;
+    /* Set by scan_expect_top_rows. Only the threshold of a parallel worker has a heap. */
+    struct topn_threshold top;
+    struct plan_sort_key top_key;
+    struct datum top_bound;
 };
 
 /* One span as offsets into scan->bytes, made pointers when all are known. */
@@ -316,11 +326,25 @@ int scan_make_spec(struct op *op, struct kv_scan_spec *out, bool *is_empty, stru
     return rc;
 }
 
+/* Opens a worker's next part. The top-N bound lets the storage layer skip blocks, unless the
+ * filter could fail for one of their rows. */
+static int open_part(struct scan_op *s, struct err *err)
+{
+    struct task *task = s->op.x->env.task;
+    if (!s->op.pure || !topn_threshold_bound(&s->top, &s->top_bound))
+        return kv_scan_part_open(task, s->cut, s->part, &s->scan, err);
+    struct kv_test test = {.column_id = s->spec.column_ids[s->top_key.column],
+                           .op = s->top_key.desc ? KV_GE : KV_LE,
+                           .n_values = 1,
+                           .values = &s->top_bound};
+    return kv_scan_part_open_narrowed(task, s->cut, s->part, &test, &s->scan, err);
+}
+
 static int open_scan(struct scan_op *s, struct err *err)
 {
     struct exec *x = s->op.x;
     if (x->env.lane_of)
-        return kv_scan_part_open(x->env.task, s->cut, s->part, &s->scan, err);
+        return open_part(s, err);
     arena_reset(&s->arena);
     buf_reset(&s->bytes);
     s->empty = false;
@@ -352,6 +376,27 @@ void scan_expect_locks(struct op *op, const struct kv_schema *schema, uint8_t mo
     s->locks_many = takes_all;
 }
 
+void scan_expect_top_rows(struct op *op, const struct topn_threshold *threshold)
+{
+    struct op *source = op;
+    if (!threshold->heap || !OPTIMIZATION(top_n_in_scan))
+        return;
+    while (source && source->plan->kind != PLAN_OP_SCAN) {
+        if (source->plan->kind == PLAN_OP_PROJECT && source->pure)
+            source = source->child[0];
+        else
+            source = source->vt->in_place ? source->vt->in_place(source) : NULL;
+    }
+    struct scan_op *s = (struct scan_op *)source;
+    uint32_t column = threshold->key->column;
+    if (!s || key_filter_target(op, &column) != source || column >= s->spec.n_columns)
+        return;
+    s->top_key = *threshold->key;
+    s->top_key.column = (uint16_t)column;
+    s->top.keep = threshold->keep;
+    s->top.is_only_key = threshold->is_only_key;
+}
+
 static int cut_scan(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err)
 {
     struct scan_op *s = (struct scan_op *)op;
@@ -369,6 +414,10 @@ static void set_part(struct op *op, uint32_t part)
 
 void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *filter)
 {
+    if (op->plan->kind == PLAN_OP_EXCHANGE) {
+        exchange_add_filter(op, column, filter);
+        return;
+    }
     struct scan_op *s = (struct scan_op *)op;
     const struct kv_schema *schema = s->spec.schema;
     if (s->scan || s->plan->locks || s->n_filters == KEY_FILTERS_MAX ||
@@ -488,7 +537,18 @@ static int next_scan(struct op *op, uint32_t rows_max, struct batch **out, struc
         op->actual.asked += batch_count(s->held);
         s->held = batch_charged(op->x, s->held);
     }
-    return filter_held(s, op->pure ? BATCH_ROWS : rows_max, out, err);
+    int rc = filter_held(s, op->pure ? BATCH_ROWS : rows_max, out, err);
+    if (!rc && s->top.heap && batch_count(*out)) {
+        uint32_t before = batch_count(*out);
+        topn_threshold_apply(&s->top, *out);
+        op->actual.key_filtered += before - batch_count(*out);
+    }
+    for (uint32_t c = 0; !rc && c < (*out)->n_cols; c++)
+        vec_decode_dictionary(&(*out)->cols[c], batch_count(*out), (*out)->arena);
+    if (!rc && OPTIMIZATION_CHOOSES(sparse_batch_compaction,
+                                    batch_count(*out) < (*out)->n_rows / SPARSE_SHARE))
+        batch_close_gaps(*out);
+    return rc;
 }
 
 static void rewind_scan(struct op *op)
@@ -497,7 +557,7 @@ static void rewind_scan(struct op *op)
     batch_destroy(s->held);
     s->held = NULL;
     if (!op->x->env.lane_of)
-        s->n_filters = 0;
+        s->n_filters = s->top.keep = 0;
     close_scan(s);
 }
 
@@ -558,6 +618,9 @@ static int open_programs(struct scan_op *s, struct err *err)
 static int follow_original(struct scan_op *s, const struct scan_op *original, struct err *err)
 {
     s->cut = original->cut;
+    s->top_key = original->top_key;
+    topn_threshold_init(&s->top, &s->top_key, original->top.keep, &s->arena);
+    s->top.is_only_key = original->top.is_only_key;
     s->n_filters = original->n_filters;
     memcpy(s->filters, original->filters, sizeof s->filters);
     return program_open(s->op.x, s->plan->filter, &s->filter, err);
@@ -586,8 +649,8 @@ int op_plan_scan(struct exec *x, const struct plan_scan *plan, struct op **out, 
         .reverse = plan->reverse,
         .lock = plan->locks ? plan->lock : KV_LOCK_NONE,
         .wait = plan->wait,
-        .shards = x->env.shards,
-        .n_shards = x->env.n_shards,
     };
+    if (x->env.shards)
+        exchange_restrict_scan(x, plan, &s->spec);
     return 0;
 }

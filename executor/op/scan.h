@@ -10,6 +10,13 @@
  * before the first row is requested. The scan stops using the filter at the next rewind. */
 void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *filter);
 
+struct topn_threshold;
+
+/* Announces that only the rows of `op` that pass a top-N sort's threshold matter. If `op` is a
+ * SCAN, possibly below projections that cannot fail, each of its parallel workers applies such a
+ * threshold itself. Call this before the first row is requested. It holds until a rewind. */
+void scan_expect_top_rows(struct op *op, const struct topn_threshold *threshold);
+
 /* Announces that the caller will lock every row that `op` returns. If
  * `op` is a SCAN whose conditions are all evaluated by the storage layer, possibly below
  * projections, that SCAN may then lock the rows while it reads them (storage/kv_lock_ahead.h).

@@ -3,12 +3,20 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
 #include "executor/batch_store.h"
 #include "executor/exec_int.h"
 #include "executor/rows/key_table.h"
+#include "executor/spill.h"
 
-/* ---- INTERSECT, EXCEPT ---- */
+/* ---- INTERSECT, EXCEPT ----
+ *
+ * The right input is counted in a hash table, and the left input streams past it. When memory runs
+ * short, the table takes no more keys. The rows of other keys, from both inputs, are then
+ * partitioned by their hash, and each pair of partitions is processed afterward in the same way. */
+
+enum { LEFT, RIGHT };
 
 struct setop_op {
     struct op op;
@@ -16,111 +24,146 @@ struct setop_op {
     uint32_t *cols;
     struct key_codec codec;
     struct key_table table;
-    uint64_t *counts; /* right rows not yet used up */
-    bool *given;      /* without ALL: already output */
+    /* For each key, the right rows that are not used up. EXCEPT counts its own results too. */
+    uint64_t *counts;
     uint32_t cap;
-    bool built;
+    bool is_built, is_full;
+    struct spill_parts parts[2];
 };
 
-/* The entries of the batch's live rows, in its arena. */
-static int find_entries(struct setop_op *s, struct batch *b, bool add, uint32_t **entries,
+static int next_input(struct setop_op *s, uint32_t side, uint32_t rows_max, struct batch **out,
+                      struct err *err)
+{
+    const struct spill_part *part = &s->parts[side].now;
+    *out = NULL;
+    if (!part->level)
+        return op_next(s->op.child[side], op_want(s->op.child[side], rows_max), out, err);
+    if (compute_check(BATCH_ROWS / 16, err))
+        return err->code;
+    return part->file ? spill_next(part->file, out, err) : 0;
+}
+
+static int add_keys(struct setop_op *s, struct batch *b, uint32_t *entries, struct err *err)
+{
+    uint32_t known = s->table.n;
+    if (key_table_add_batch(&s->table, b, s->cols, entries, err))
+        return err->code;
+    if (s->table.n > s->cap) {
+        mem_charge_always(s->op.x->env.account, (s->table.cap - s->cap) * sizeof *s->counts);
+        s->cap = s->table.cap;
+        s->counts = grow_array(s->counts, known * sizeof *s->counts, s->cap * sizeof *s->counts);
+    }
+    for (; known < s->table.n; known++)
+        s->counts[known] = 0;
+    uint64_t bytes = key_table_bytes(&s->table) + s->cap * sizeof *s->counts;
+    if (bytes > s->op.actual.memory_bytes)
+        s->op.actual.memory_bytes = bytes;
+    s->is_full = s->parts[LEFT].now.level < SPILL_LEVEL_MAX &&
+                 spill_wanted(s->op.x, bytes, s->table.n + BATCH_ROWS > s->cap ? bytes : 0);
+    return 0;
+}
+
+/* Finds the entries of the live rows. If the table is full, rows without one are spilled. */
+static int find_entries(struct setop_op *s, uint32_t side, struct batch *b, uint32_t *entries,
                         struct err *err)
 {
     struct key_rows keys;
-    *entries = arena_alloc(b->arena, batch_count(b) * sizeof **entries);
-    if (add)
-        return key_table_add_batch(&s->table, b, s->cols, *entries, err);
-    int rc = key_rows_of(&s->codec, b, s->cols, &keys, err);
-    if (!rc)
-        key_table_find(&s->table, &keys, *entries);
-    return rc;
-}
-
-static void make_room(struct setop_op *s, uint32_t entry)
-{
-    if (entry < s->cap)
-        return;
-    uint32_t cap = s->cap ? s->cap * 2 : 256;
-    s->counts = mem_resize(s->counts, cap * sizeof *s->counts);
-    s->given = mem_resize(s->given, cap * sizeof *s->given);
-    memset(s->counts + s->cap, 0, (cap - s->cap) * sizeof *s->counts);
-    memset(s->given + s->cap, 0, (cap - s->cap) * sizeof *s->given);
-    s->cap = cap;
+    if (!s->is_full && (side == RIGHT || s->kind == PLAN_EXCEPT))
+        return add_keys(s, b, entries, err);
+    if (key_rows_of(&s->codec, b, s->cols, &keys, err))
+        return err->code;
+    key_table_find(&s->table, &keys, entries);
+    if (!s->is_full)
+        return 0;
+    uint16_t *rows = arena_alloc(b->arena, batch_count(b) * sizeof *rows);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < batch_count(b); i++)
+        if (entries[i] == KEY_NONE)
+            rows[count++] = (uint16_t)i;
+    return count ? spill_parts_put(&s->parts[side], s->op.x, b, keys.hashes, rows, count, err) : 0;
 }
 
 static int build_right(struct setop_op *s, struct err *err)
 {
     for (;;) {
         struct batch *b;
-        int rc = op_next(s->op.child[1], BATCH_ROWS, &b, err);
+        int rc = next_input(s, RIGHT, BATCH_ROWS, &b, err);
         if (rc || !b)
             return rc;
-        uint32_t *entries;
-        rc = find_entries(s, b, true, &entries, err);
-        for (uint32_t i = 0; !rc && i < batch_count(b); i++) {
-            make_room(s, entries[i]);
-            s->counts[entries[i]]++;
-        }
+        uint32_t *entries = arena_alloc(b->arena, batch_count(b) * sizeof *entries);
+        rc = find_entries(s, RIGHT, b, entries, err);
+        for (uint32_t i = 0; !rc && i < batch_count(b); i++)
+            if (entries[i] != KEY_NONE)
+                s->counts[entries[i]]++;
         batch_destroy(b);
         if (rc)
             return rc;
     }
 }
 
-static bool gives_row(struct setop_op *s, uint32_t e)
+static bool gives_row(struct setop_op *s, uint32_t entry)
 {
-    bool except = s->kind == PLAN_EXCEPT || s->kind == PLAN_EXCEPT_ALL;
-    bool all = s->kind == PLAN_EXCEPT_ALL || s->kind == PLAN_INTERSECT_ALL;
-    if (e == KEY_NONE)
-        return except;
-    make_room(s, e);
-    if (all) {
-        bool right = s->counts[e] > 0;
-        if (right)
-            s->counts[e]--;
-        return right != except;
-    }
-    if (s->given[e] || (s->counts[e] > 0) == except)
-        return false;
-    s->given[e] = true;
-    return true;
+    bool is_except = s->kind == PLAN_EXCEPT || s->kind == PLAN_EXCEPT_ALL;
+    if (entry == KEY_NONE)
+        return is_except && !s->is_full;
+    bool has_match = s->counts[entry] > 0;
+    if (s->kind == PLAN_EXCEPT_ALL || s->kind == PLAN_INTERSECT_ALL)
+        s->counts[entry] -= has_match;
+    else
+        s->counts[entry] = is_except;
+    return has_match != is_except;
+}
+
+static void clear_keys(struct setop_op *s)
+{
+    key_table_clear(&s->table);
+    mem_release(s->op.x->env.account, s->cap * sizeof *s->counts);
+    free(s->counts);
+    s->counts = NULL;
+    s->cap = 0;
+    s->is_built = s->is_full = false;
+}
+
+/* Moves on to the next pair of partitions that has left rows. Returns false if there is none. */
+static bool next_partitions(struct setop_op *s)
+{
+    for (uint32_t side = LEFT; side <= RIGHT; side++)
+        s->op.actual.spilled_bytes += spill_parts_end(&s->parts[side], s->is_full);
+    clear_keys(s);
+    while (spill_parts_next(&s->parts[LEFT]) && spill_parts_next(&s->parts[RIGHT]))
+        if (s->parts[LEFT].now.file)
+            return true;
+    return false;
 }
 
 static int next_setop(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct setop_op *s = (struct setop_op *)op;
-    if (!s->built) {
-        int rc = build_right(s, err);
-        if (rc)
-            return rc;
-        s->built = true;
-    }
-    struct batch *b;
-    int rc = op_next(op->child[0], op_want(op->child[0], rows_max), &b, err);
-    if (rc || !b)
-        return rc;
-    uint32_t *entries, n = 0;
+    do {
+        if ((!s->is_built && build_right(s, err)) || next_input(s, LEFT, rows_max, out, err))
+            return err->code;
+        s->is_built = true;
+    } while (!*out && next_partitions(s));
+    struct batch *b = *out;
+    if (!b)
+        return 0;
+    uint32_t *entries = arena_alloc(b->arena, batch_count(b) * sizeof *entries), n = 0;
     uint16_t *sel = arena_array(b->arena, uint16_t, batch_count(b) + 1);
-    rc = find_entries(s, b, s->kind == PLAN_EXCEPT, &entries, err);
+    int rc = find_entries(s, LEFT, b, entries, err);
     for (uint32_t i = 0; !rc && i < batch_count(b); i++)
         if (gives_row(s, entries[i]))
             sel[n++] = (uint16_t)batch_row(b, i);
     b->sel = sel;
     b->n_sel = n;
-    *out = b;
     return rc;
 }
 
 static void clear_setop(struct op *op)
 {
     struct setop_op *s = (struct setop_op *)op;
-    key_table_clear(&s->table);
-    free(s->counts);
-    free(s->given);
-    s->counts = NULL;
-    s->given = NULL;
-    s->cap = 0;
-    s->built = false;
+    clear_keys(s);
+    spill_parts_drop(&s->parts[LEFT]);
+    spill_parts_drop(&s->parts[RIGHT]);
 }
 
 static const struct op_vtable setop_vtable = {next_setop, clear_setop, clear_setop};
@@ -214,12 +257,83 @@ struct cte_op {
     uint32_t at;  /* The next batch of a working table. */
     uint64_t row; /* The next row of the store. */
     struct batch_reader reader;
+    uint32_t part_count;      /* The number of morsels into which the store was split. */
+    size_t part_at, part_end; /* In a parallel worker, the batches that are left of its morsel. */
 };
+
+/* Returns true if nobody can tell that a WITH query is computed ahead of its readers. A recursive
+ * query may be endless, and one that writes has an order among the statement's writes. */
+static bool may_compute_ahead(const struct exec *x, const struct spool *s)
+{
+    for (uint32_t id = 0; id < x->n_ops; id++) {
+        const struct op *op = x->ops[id];
+        if (op && (op->plan->kind == PLAN_OP_RECURSIVE ||
+                   (op->plan->kind == PLAN_OP_WITH && ((const struct with_op *)op)->writes)))
+            return false;
+    }
+    return !s->source->in_turn;
+}
+
+/* Appends the query's next batch to the store, or sets s->done. */
+static int extend_spool(struct exec *x, struct spool *s, uint32_t rows_max, struct err *err)
+{
+    struct batch *b;
+    int rc = op_next(s->source, s->source->pure ? BATCH_ROWS : rows_max, &b, err);
+    s->done = !rc && !b;
+    if (rc || !b)
+        return rc;
+    if (!s->store)
+        s->store = batch_store_create(x->env.account, x->env.spill);
+    rc = batch_store_add(x->env.task, s->store, b, err);
+    batch_destroy(b);
+    return rc;
+}
+
+/* Computes the whole query, so that parallel workers can share its rows. After an error, the scan
+ * runs serially and raises it behind the rows that precede it. */
+static int cut_cte(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err)
+{
+    struct cte_op *c = (struct cte_op *)op;
+    struct spool *s = exec_spool(op->x, c->slot);
+    *n_parts = 0;
+    if (s->feed || s->working || !s->source || (!s->done && !may_compute_ahead(op->x, s)))
+        return 0;
+    s->source->drained |= !s->store;
+    while (!s->done) {
+        struct err later = {0};
+        if (extend_spool(op->x, s, BATCH_ROWS, &later)) {
+            op_fail_later(s->source, &later);
+            return 0;
+        }
+    }
+    size_t batches = batch_store_shared_count(s->store);
+    *n_parts = c->part_count = batches < n_wanted ? (uint32_t)batches : n_wanted;
+    return 0;
+}
+
+static const struct batch_store *shared_store(const struct cte_op *c)
+{
+    return op_original(&c->op)->x->spools[c->slot]->store;
+}
+
+static void set_cte_part(struct op *op, uint32_t part)
+{
+    struct cte_op *c = (struct cte_op *)op;
+    size_t batches = batch_store_shared_count(shared_store(c));
+    uint32_t part_count = ((const struct cte_op *)op_original(op))->part_count;
+    c->part_at = batches * part / part_count;
+    c->part_end = batches * (part + 1) / part_count;
+}
 
 static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct cte_op *c = (struct cte_op *)op;
     struct spool *s = exec_spool(op->x, c->slot);
+    if (op->x->env.lane_of) {
+        if (c->part_at < c->part_end)
+            *out = batch_store_share(shared_store(c), c->part_at++, op->x->env.account);
+        return 0;
+    }
     if (s->feed)
         return batch_queue_pop(op->x, s->feed, out, err);
     if (s->working) {
@@ -231,20 +345,8 @@ static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct
     while (c->row == batch_store_rows(s->store)) {
         if (s->done || !s->source)
             return 0;
-        struct batch *b;
-        int rc = op_next(s->source, s->source->pure ? BATCH_ROWS : rows_max, &b, err);
-        if (rc)
-            return rc;
-        if (!b) {
-            s->done = true;
-            return 0;
-        }
-        if (!s->store)
-            s->store = batch_store_create(env->account, env->spill);
-        rc = batch_store_add(env->task, s->store, b, err);
-        batch_destroy(b);
-        if (rc)
-            return rc;
+        if (extend_spool(op->x, s, rows_max, err))
+            return err->code;
     }
     if (batch_store_read(env->task, s->store, &c->reader, c->row, BATCH_ROWS, out, err))
         return err->code;
@@ -260,7 +362,8 @@ static void rewind_cte(struct op *op)
     batch_reader_done(&c->reader);
 }
 
-static const struct op_vtable cte_vtable = {next_cte, rewind_cte, rewind_cte};
+static const struct op_vtable cte_vtable = {next_cte, rewind_cte, rewind_cte, .cut = cut_cte,
+                                            .set_part = set_cte_part};
 
 int op_plan_cte_scan(struct exec *x, const struct plan_cte_scan *plan, struct op **out,
                      struct err *err)

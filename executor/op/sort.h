@@ -1,11 +1,14 @@
-/* sort.h: what a consumer may tell a SORT. */
+/* sort.h: what a window tells the SORT below it. */
 #ifndef CAIRN_EXECUTOR_OP_SORT_H
 #define CAIRN_EXECUTOR_OP_SORT_H
 
-struct op;
+#include "executor/exec_int.h"
 
-/* Before its first row: the order of peers shows in values (sort_peers.h). Any other operator stays
- * as it is. */
-void sort_feeds_window(struct op *op);
+/* Tells a SORT, before its first row, that `window` reads it. The order of peers then shows in
+ * values (sort_peers.h), and rows beyond window->rank_max may be dropped. Any other operator stays
+ * as it is. Fails if the program of rank_max cannot be opened. */
+MUST_CHECK int sort_feeds_window(struct op *op, const struct plan_window *window, struct err *err);
+/* Returns the sorter of a SORT that has sorted all its rows in memory. Otherwise returns NULL. */
+struct sorter *sort_rows_in_memory(struct op *op);
 
 #endif

@@ -8,7 +8,7 @@
  * skips any partition that is already sorted. Peers therefore keep their input order if there are
  * fewer than seven rows or the input is sorted. Otherwise the partitioning determines their order.
  *
- * Inputs with more than SORT_PEERS_MAX rows use the faster stable sort in executor/rows/key_sort.h.
+ * Inputs with more than SORT_PEERS_MAX rows use the faster stable sort in executor/sorter.h.
  */
 #ifndef CAIRN_EXECUTOR_OP_SORT_PEERS_H
 #define CAIRN_EXECUTOR_OP_SORT_PEERS_H

@@ -18,6 +18,7 @@ struct topn_threshold {
     /* The physical kind of the ranked values. Batches of another kind or scale pass unfiltered. */
     uint8_t kind;
     int16_t dec_scale;
+    bool is_only_key; /* A row that ties with N earlier rows can be discarded too. */
 };
 
 /* Initializes a threshold that retains the first `keep` rows. If `keep` is 0, no row is discarded.
@@ -26,5 +27,19 @@ void topn_threshold_init(struct topn_threshold *bar, const struct plan_sort_key 
                          struct arena *arena);
 /* Narrows the selection of `b` to the rows that may be among the first N. */
 void topn_threshold_apply(struct topn_threshold *bar, struct batch *b);
+/* Returns true and the N-th best value so far if the key is stored as an integer, and if every row
+ * that can still be among the first N has that value or a better one, and not a null. */
+bool topn_threshold_bound(const struct topn_threshold *bar, struct datum *out);
+
+/* Creates a threshold for each partition of a window, within a share of the account's free memory.
+ * `keys` has the partition keys and then at least one ordering key. Returns NULL if `keep` is too
+ * large for thresholds. */
+struct topn_partitions *topn_partitions_create(const struct plan_sort_key *keys,
+                                               uint32_t partition_key_count, uint64_t keep,
+                                               struct mem_account *account);
+void topn_partitions_destroy(struct topn_partitions *partitions); /* Does nothing for NULL. */
+/* Narrows the selection of `b` to the rows whose rank() in their partition may be at most N. */
+MUST_CHECK int topn_partitions_apply(struct topn_partitions *partitions, struct batch *b,
+                                     struct err *err);
 
 #endif

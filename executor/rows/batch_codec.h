@@ -1,9 +1,10 @@
 /* batch_codec.h: batches as bytes, between nodes.
  *
  *   batch  := n_rows (varint) n_cols (varint) column*
- *   column := kind (1) flags (1: 1 = const, 2 = has nulls) dec_scale (2, LE) [null bitmap] values
- *   values := fixed kinds: raw little-endian values | BYTES: length (varint) and bytes each; one
- * value when const
+ *   column := kind (1) flags (1) dec_scale (2, LE) [null bitmap] values
+ *   flags  := 1: one value for all rows | 2: has nulls | 4: packed
+ *   values := raw little-endian values | for BYTES, a length (varint) and the bytes of each value
+ *           | if packed, the minimum (8), a width (1) and each value's distance from the minimum
  *
  * Only live rows travel. A decoder trusts nothing: malformed bytes are an error, and sizes are
  * bounded by the input.

@@ -7,11 +7,12 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/rows/vector.h"
+#include "types/type/numeric/numeric_small.h"
 #include "types/type/type.h"
 
 #define INLINED static inline __attribute__((always_inline))
 
-enum { FETCH_AHEAD = 16, SLOTS_MIN = 16 };
+enum { PREFETCH_KEYS = 256, STRINGS_AHEAD = 8, SLOTS_MIN = 16 };
 
 /* ---- the codec ---- */
 
@@ -57,8 +58,15 @@ void key_codec_init(struct key_codec *codec, const uint32_t *types, uint32_t n_k
         for (uint32_t k = 0; k < n_keys; k++)
             if (phys_width[places[k].kind] == width)
                 take_bits(codec, &bits_used, width * 8, &places[k].word, &places[k].shift);
-    for (uint32_t k = 0; nulls_equal && k < n_keys; k++)
-        take_bits(codec, &bits_used, 1, &places[k].null_word, &places[k].null_shift);
+    for (uint32_t k = 0; nulls_equal && k < n_keys; k++) {
+        if (places[k].kind == PHYS_BYTES) {
+            /* A null string is an empty view with a nonzero byte after its length. */
+            places[k].null_word = places[k].word;
+            places[k].null_shift = 32;
+        } else {
+            take_bits(codec, &bits_used, 1, &places[k].null_word, &places[k].null_shift);
+        }
+    }
     if (!codec->n_words)
         codec->n_words = 1;
 }
@@ -70,6 +78,42 @@ struct key_values {
     const uint16_t *at;
 };
 
+/* Returns a numeric in the num form with its smallest scale. Unlike type_canon's form, this one
+ * does not sort, but it needs no conversion to decimal digits. */
+static struct bytes_view reduce_numeric(const struct vec *v, uint32_t row, struct arena *arena)
+{
+    if (v->kind == PHYS_INT64 && v->dec_scale >= 0) {
+        int64_t value = ((const int64_t *)v->data)[row];
+        int32_t scale = v->dec_scale;
+        for (; scale && value % 10 == 0; scale--)
+            value /= 10;
+        if (value != NUMERIC_DEC64_NAN)
+            return numeric_small_num(value, scale, arena);
+    }
+    struct datum value = vec_datum(v, row);
+    struct numeric number;
+    numeric_open(&value, arena, &number);
+    if (number.kind == NUMERIC_FINITE && number.scale)
+        numeric_trunc(&number, numeric_min_scale(&number), arena, &number);
+    compute_tick(1);
+    return numeric_close_num(&number, arena).u.bytes;
+}
+
+static void make_canonical(uint32_t type, struct vec *flat, const uint16_t *sel, uint32_t n,
+                           struct arena *arena, struct vec *out)
+{
+    if (type != TYPE_NUMERIC) {
+        type_canon(type, -1, flat, sel, n, arena, out);
+        return;
+    }
+    vec_alloc(out, PHYS_BYTES, flat->n, arena);
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t row = sel ? sel[i] : i;
+        if (!vec_is_null(flat, row))
+            ((struct bytes_view *)out->data)[row] = reduce_numeric(flat, row, arena);
+    }
+}
+
 static struct key_values find_values(uint32_t type, struct batch *b, struct vec *v)
 {
     uint32_t n = batch_count(b);
@@ -80,14 +124,14 @@ static struct key_values find_values(uint32_t type, struct batch *b, struct vec 
         for (uint32_t i = 0; codes && i < n; i++)
             codes[i] = v->codes[b->sel[i]];
         entries.dec_scale = v->dec_scale;
-        type_canon(type, -1, &entries, NULL, entries.n, b->arena, &out.values);
+        make_canonical(type, &entries, NULL, entries.n, b->arena, &out.values);
         out.at = codes ? codes : v->codes;
         return out;
     }
     vec_flatten(v, b->sel, b->n_sel, b->arena);
     struct vec rows = *v;
     rows.n = b->n_rows;
-    type_canon(type, -1, &rows, b->sel, n, b->arena, &out.values);
+    make_canonical(type, &rows, b->sel, n, b->arena, &out.values);
     return out;
 }
 
@@ -185,7 +229,7 @@ static struct bytes_view view_at(const uint64_t *words)
     return view;
 }
 
-static uint64_t hash_key(const struct key_codec *codec, const uint64_t *words)
+INLINED uint64_t hash_key(const struct key_codec *codec, const uint64_t *words)
 {
     uint64_t hash = 0;
     uint32_t w = 0;
@@ -254,7 +298,7 @@ uint64_t key_table_bytes(const struct key_table *table)
     return table->charged_bytes + table->bytes.total_bytes;
 }
 
-static uint64_t hash_entry(const struct key_table *table, uint32_t entry)
+uint64_t key_table_hash(const struct key_table *table, uint32_t entry)
 {
     const struct key_codec *codec = table->codec;
     const uint64_t *words = table->words + entry * entry_words(codec);
@@ -268,7 +312,7 @@ static void fill_slots(struct key_table *table)
     for (uint32_t first = 0; first < table->n; first += STEP) {
         uint32_t n = table->n - first < STEP ? table->n - first : STEP;
         for (uint32_t i = 0; i < n; i++) {
-            hashes[i] = (uint32_t)hash_entry(table, first + i);
+            hashes[i] = (uint32_t)key_table_hash(table, first + i);
             __builtin_prefetch(&slots[hashes[i] & mask], 1);
         }
         for (uint32_t i = 0; i < n; i++) {
@@ -301,7 +345,7 @@ void key_table_reserve(struct key_table *table, uint32_t n)
     fill_slots(table);
 }
 
-static bool are_keys_equal(const struct key_codec *codec, const uint64_t *a, const uint64_t *b)
+INLINED bool are_keys_equal(const struct key_codec *codec, const uint64_t *a, const uint64_t *b)
 {
     for (uint32_t w = 2 * codec->n_views; w < codec->n_words; w++)
         if (a[w] != b[w])
@@ -338,19 +382,48 @@ INLINED uint32_t find_key(const struct key_table *table, const uint64_t *key, ui
     return KEY_NONE;
 }
 
-static void keep_key(const struct key_codec *codec, uint64_t *to, const uint64_t *key,
-                     uint64_t hash, struct arena *bytes)
+/* Stores a new entry. Its long strings are copied unless `bytes` is NULL. */
+INLINED void keep_key(const struct key_codec *codec, uint64_t *to, const uint64_t *key,
+                      uint64_t hash, struct arena *bytes)
 {
-    memcpy(to, key, codec->n_words * sizeof *key);
-    for (uint32_t w = 0; w < 2 * codec->n_views; w += 2) {
-        struct datum d = {.kind = PHYS_BYTES, .u.bytes = view_at(key + w)};
-        if (d.u.bytes.len <= VIEW_INLINE)
+    for (uint32_t w = 0; w < codec->n_words; w++)
+        to[w] = key[w];
+    for (uint32_t w = 0; bytes && w < 2 * codec->n_views; w += 2) {
+        struct bytes_view view = view_at(key + w);
+        if (view.len <= VIEW_INLINE)
             continue;
-        d = compute_copy_datum(&d, bytes);
-        memcpy(to + w, &d.u.bytes, sizeof d.u.bytes);
+        uint8_t *copy = arena_alloc(bytes, view.len);
+        compute_copy(copy, view.ptr, view.len);
+        to[w + 1] = (uintptr_t)copy;
     }
     if (codec->n_views)
         to[codec->n_words] = hash;
+}
+
+/* Returns the entry in the first slot of a hash if its hash bits agree, and otherwise entry 0. */
+INLINED const uint64_t *guess_entry(const struct key_table *table, uint32_t hash, size_t stride)
+{
+    uint32_t number = table->slots[hash & table->mask] ^ (hash & ~table->mask);
+    uint32_t entry = (number - 1) & -(uint32_t)(number - 1 < table->n);
+    return table->words + entry * stride;
+}
+
+/* Prefetches the slots, the entries and the first strings that a lookup of the keys will read.
+ * These short loops keep many cache misses in flight, which the branches of a lookup prevent. */
+INLINED void prefetch_keys(const struct key_table *table, const uint64_t *hashes, uint32_t count)
+{
+    size_t stride = entry_words(table->codec);
+    for (uint32_t i = 0; i < count; i++)
+        __builtin_prefetch(&table->slots[hashes[i] & table->mask], 0, 2);
+    for (uint32_t i = 0; i < count; i++)
+        __builtin_prefetch(guess_entry(table, (uint32_t)hashes[i], stride), 0, 2);
+    for (uint32_t i = 0; table->codec->n_views && i < count; i++) {
+        struct bytes_view view = view_at(guess_entry(table, (uint32_t)hashes[i], stride));
+        if (view.len > VIEW_INLINE) {
+            __builtin_prefetch(view.ptr, 0, 2);
+            __builtin_prefetch(view.ptr + view.len - 1, 0, 2);
+        }
+    }
 }
 
 /* Looks up all keys in `rows`. If `bytes` is not NULL, absent keys are added and their long strings
@@ -362,10 +435,11 @@ INLINED uint32_t look_up(struct key_table table, const struct key_rows *rows, ui
     const uint64_t *key = rows->words, *hashes = rows->hashes;
     const bool *null = rows->null;
     size_t stride = width ? width : table.codec->n_words;
+    bool is_large = table.n && table.cap > OPTIMIZATION(key_table_prefetch_keys);
     for (uint32_t i = 0, n = rows->n; i < n; i++, key += stride) {
         uint32_t at = 0;
-        if (i + FETCH_AHEAD < n)
-            __builtin_prefetch(&table.slots[hashes[i + FETCH_AHEAD] & table.mask]);
+        if (i % PREFETCH_KEYS == 0 && is_large)
+            prefetch_keys(&table, hashes + i, n - i < PREFETCH_KEYS ? n - i : PREFETCH_KEYS);
         if (null && null[i]) {
             entries[i] = KEY_NONE;
             continue;
@@ -377,7 +451,7 @@ INLINED uint32_t look_up(struct key_table table, const struct key_rows *rows, ui
             memcpy(table.words + table.n * width, key, width * sizeof *key);
         else
             keep_key(table.codec, table.words + table.n * entry_words(table.codec), key, hashes[i],
-                     bytes);
+                     table.borrows_strings ? NULL : bytes);
         entries[i] = table.n++;
         table.slots[at] = ((uint32_t)hashes[i] & ~table.mask) | table.n;
     }
@@ -409,16 +483,141 @@ void key_table_add(struct key_table *table, const struct key_rows *rows, uint32_
     table->n = look_up_any(table, rows, entries, &table->bytes);
 }
 
+/* ---- reading keys ---- */
+
+INLINED void read_values(char *to, const char *from, size_t stride, const uint32_t *entries,
+                         uint32_t count, size_t width)
+{
+    for (size_t i = 0; i < count; i++)
+        memcpy(to + i * width, from + entries[i] * stride, width);
+}
+
+static void read_nulls(const struct key_table *table, const struct key_place *place,
+                       const uint32_t *entries, struct arena *arena, struct vec *out)
+{
+    const uint64_t *words = table->words + place->null_word;
+    size_t stride = entry_words(table->codec);
+    uint64_t bit = UINT64_C(1) << place->null_shift;
+    uint64_t mask = place->kind == PHYS_BYTES ? UINT64_MAX : bit;
+    for (uint32_t i = 0, count = out->n; i < count; i++) {
+        if ((words[entries[i] * stride] & mask) != bit)
+            continue;
+        vec_set_null(out, i, arena);
+        if (place->kind == PHYS_BYTES)
+            ((struct bytes_view *)out->data)[i] = (struct bytes_view){0};
+    }
+}
+
+static void copy_strings(struct bytes_view *views, uint32_t count, struct arena *arena)
+{
+    enum { SHORT_BYTES = 256 };
+    size_t total_bytes = 0;
+    for (uint32_t i = 0; i < count; i++)
+        total_bytes += views[i].len > VIEW_INLINE ? views[i].len : 0;
+    uint8_t *to = arena_alloc(arena, total_bytes);
+    for (uint32_t i = 0; total_bytes && i < count; i++) {
+        if (i + STRINGS_AHEAD < count && views[i + STRINGS_AHEAD].len > VIEW_INLINE)
+            __builtin_prefetch(views[i + STRINGS_AHEAD].ptr);
+        if (views[i].len <= VIEW_INLINE)
+            continue;
+        if (views[i].len > SHORT_BYTES) {
+            compute_copy(to, views[i].ptr, views[i].len);
+            compute_tick(COMPUTE_BYTES(views[i].len));
+        } else {
+            memcpy(to, views[i].ptr, views[i].len);
+        }
+        views[i].ptr = to;
+        to += views[i].len;
+    }
+}
+
+void key_table_read(const struct key_table *table, uint32_t column, const uint32_t *entries,
+                    uint32_t count, bool copy, struct arena *arena, struct vec *out)
+{
+    const struct key_place *place = &table->codec->places[column];
+    const char *from = (const char *)(table->words + place->word) + place->shift / 8;
+    size_t width = phys_width[place->kind], stride = entry_words(table->codec) * sizeof(uint64_t);
+    *out = (struct vec){.kind = place->kind, .dec_scale = -1, .n = count};
+    out->data = arena_alloc(arena, count * width);
+    if (width == 1)
+        read_values(out->data, from, stride, entries, count, 1);
+    else if (width == 2)
+        read_values(out->data, from, stride, entries, count, 2);
+    else if (width == 4)
+        read_values(out->data, from, stride, entries, count, 4);
+    else if (width == 8)
+        read_values(out->data, from, stride, entries, count, 8);
+    else
+        read_values(out->data, from, stride, entries, count, 16);
+    if (table->codec->nulls_equal)
+        read_nulls(table, place, entries, arena, out);
+    if (copy && place->kind == PHYS_BYTES)
+        copy_strings(out->data, count, arena);
+    compute_tick(1 + count / 16);
+}
+
 /* ---- batches ---- */
+
+/* Strings count as different here unless they are inline or at the same address. */
+INLINED bool differs_from_previous(const uint64_t *key, size_t width)
+{
+    const uint64_t *previous = key - width;
+    uint64_t difference = 0;
+    for (size_t w = 0; w < width; w++)
+        difference |= key[w] ^ previous[w];
+    return difference != 0;
+}
+
+/* Returns true if many of the first rows repeat the key of the row before them. */
+static bool has_runs(const struct key_table *table, const struct key_rows *rows)
+{
+    enum { SAMPLE_ROWS = 48 };
+    size_t width = table->codec->n_words;
+    uint32_t count = rows->n < SAMPLE_ROWS ? rows->n : SAMPLE_ROWS, repeats = 0;
+    if (rows->null || rows->n < OPTIMIZATION(dictionary_hash_rows))
+        return false;
+    for (uint32_t i = 1; i < count; i++)
+        repeats += !differs_from_previous(rows->words + i * width, width);
+    return repeats > count / 4;
+}
+
+/* Keeps one key of each run of equal keys, and sets runs[i] to the number of row i's run. */
+INLINED void merge_runs(struct key_rows *rows, uint32_t *runs, struct arena *arena, size_t width)
+{
+    const uint64_t *from = rows->words;
+    uint64_t *to = arena_alloc(arena, rows->n * width * sizeof *to);
+    uint32_t run = 0;
+    for (uint32_t i = 0, n = rows->n; i < n; i++, from += width) {
+        run += i && differs_from_previous(from, width);
+        for (size_t w = 0; w < width; w++)
+            to[run * width + w] = from[w];
+        runs[i] = run;
+    }
+    rows->words = to;
+    rows->n = run + 1;
+}
 
 static int add_rows(struct key_table *table, struct batch *b, const uint32_t *cols,
                     uint32_t *entries, struct err *err)
 {
     struct key_rows rows;
-    int rc = key_rows_of(table->codec, b, cols, &rows, err);
-    if (!rc)
-        key_table_add(table, &rows, entries);
-    return rc;
+    uint32_t *found = entries;
+    if (key_rows_encode(table->codec, b, cols, &rows, err))
+        return err->code;
+    if (has_runs(table, &rows)) {
+        if (table->codec->n_words == 1)
+            merge_runs(&rows, entries, b->arena, 1);
+        else if (table->codec->n_words == 2)
+            merge_runs(&rows, entries, b->arena, 2);
+        else
+            merge_runs(&rows, entries, b->arena, table->codec->n_words);
+        found = arena_alloc(b->arena, rows.n * sizeof *found);
+    }
+    key_rows_hash(table->codec, &rows, b->arena);
+    key_table_add(table, &rows, found);
+    for (uint32_t i = 0, n = batch_count(b); found != entries && i < n; i++)
+        entries[i] = found[entries[i]];
+    return 0;
 }
 
 /* Returns the number of possible combinations of the key columns' dictionary codes. Returns 0 if a
@@ -465,11 +664,15 @@ int key_table_add_batch(struct key_table *table, struct batch *b, const uint32_t
     uint16_t *rank = arena_array(b->arena, uint16_t, count);
     uint16_t *firsts = arena_alloc(b->arena, count * sizeof *firsts);
     uint32_t *found = arena_alloc(b->arena, count * sizeof *found);
-    for (uint32_t i = 0; i < n; i++) {
-        if (rank[combined[i]])
+    /* With many codes, a branch on whether one is new could not be predicted. */
+    bool has_few_codes = count < n / 8;
+    for (uint32_t i = 0; i < n && n_firsts < count; i++) {
+        uint32_t known = rank[combined[i]], is_new = known == 0;
+        if (has_few_codes && known)
             continue;
-        firsts[n_firsts++] = (uint16_t)batch_row(b, i);
-        rank[combined[i]] = (uint16_t)n_firsts;
+        firsts[n_firsts] = (uint16_t)batch_row(b, i);
+        n_firsts += is_new;
+        rank[combined[i]] = (uint16_t)(known | (n_firsts & -is_new));
     }
     struct batch view = batch_view(b, firsts, n_firsts);
     int rc = add_rows(table, &view, cols, found, err);

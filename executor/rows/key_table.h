@@ -14,7 +14,7 @@
  * The table processes a batch at a time. It computes all hashes first and then probes the slots
  * with prefetching. A slot has 32 bits, which hold the entry's number and as many bits of its hash
  * as fit. If all key columns are dictionary-encoded, each combination of codes is looked up only
- * once.
+ * once, and so is a run of equal keys.
  *
  * Invariants:
  * 1. Entries are numbered from 0 in the order in which their keys first appeared.
@@ -78,6 +78,8 @@ struct key_table {
     uint64_t *words;
     struct arena bytes; /* Holds copies of the strings that are too long to be inline. */
     uint64_t charged_bytes;
+    /* Long strings are not copied, because they outlive the table. Clearing the table resets it. */
+    bool borrows_strings;
 };
 
 /* Initializes an empty table. No memory is allocated until the first key is added. */
@@ -105,5 +107,12 @@ MUST_CHECK int key_table_add_batch(struct key_table *table, struct batch *b, con
  * whose keys were new. */
 MUST_CHECK int key_table_keep_new(struct key_table *table, struct batch *b, const uint32_t *cols,
                                   struct err *err);
+
+/* Returns the hash of an entry's key. */
+uint64_t key_table_hash(const struct key_table *table, uint32_t entry);
+/* Makes a flat vector with the canonical values that `count` entries have in one key column. Long
+ * strings point into the table unless `copy` is true. */
+void key_table_read(const struct key_table *table, uint32_t column, const uint32_t *entries,
+                    uint32_t count, bool copy, struct arena *arena, struct vec *out);
 
 #endif

@@ -133,13 +133,16 @@ static void copy_values(struct row_store *store, const struct vec *to, struct by
 {
     enum { LARGE_BYTES = 4096 };
     const struct bytes_view *last = NULL;
+    for (uint32_t i = 0; to->valid && i < n; i++)
+        if (!bit_get(to->valid, store->n + i))
+            views[i] = (struct bytes_view){0};
+    if (views_copy_short(views, n, &store->bytes))
+        return;
     for (uint32_t i = 0; i < n; i++) {
         struct datum d = {.kind = PHYS_BYTES, .u.bytes = views[i]};
-        if (to->valid && !bit_get(to->valid, store->n + i)) {
-            views[i] = (struct bytes_view){0};
-        } else if (views[i].len > LARGE_BYTES && last && compute_over(0)) {
+        if (views[i].len > LARGE_BYTES && last && compute_over(0)) {
             views[i] = *last;
-        } else if (views[i].len > VIEW_INLINE) {
+        } else if (views[i].len > VIEW_SHORT_BYTES) {
             views[i] = compute_copy_datum(&d, &store->bytes).u.bytes;
             last = &views[i];
         }

@@ -19,7 +19,22 @@ static struct bytes_view copy_view(const struct bytes_view *v, struct arena *are
 
 INLINED void select_width(char *to, const char *from, const uint16_t *sel, uint32_t n, size_t width)
 {
-    for (size_t i = 0; i < n; i++)
+    enum { RUN = 16 };
+    size_t i = 0;
+    for (; i + RUN <= n; i += RUN) {
+        bool is_run = sel[i + RUN - 1] - sel[i] == RUN - 1;
+        for (size_t k = 0; is_run && k < RUN; k += 4)
+            is_run &= load_le64((const uint8_t *)(sel + i + k)) ==
+                      (sel[i] + k) * 0x0001000100010001u + 0x0003000200010000u;
+        if (is_run) {
+            memcpy(to + i * width, from + sel[i] * width, RUN * width);
+            continue;
+        }
+#pragma GCC unroll 16
+        for (size_t k = 0; k < RUN; k++)
+            memcpy(to + (i + k) * width, from + sel[i + k] * width, width);
+    }
+    for (; i < n; i++)
         memcpy(to + i * width, from + sel[i] * width, width);
 }
 
@@ -27,6 +42,8 @@ void values_select(void *to, const void *from, size_t width, const uint16_t *sel
 {
     if (!sel)
         memcpy(to, from, n * width);
+    else if (width == 2)
+        select_width(to, from, sel, n, 2);
     else if (width == 4)
         select_width(to, from, sel, n, 4);
     else if (width == 8)
@@ -40,6 +57,7 @@ void values_select(void *to, const void *from, size_t width, const uint16_t *sel
 /* False: it met UINT32_MAX, and gave up. */
 INLINED bool gather_width(char *to, const char *from, const uint32_t *idx, uint32_t n, size_t width)
 {
+#pragma GCC unroll 4
     for (size_t i = 0; i < n; i++) {
         if (idx[i] == UINT32_MAX)
             return false;
@@ -55,14 +73,81 @@ INLINED void gather_any(struct vec *dst, const struct vec *src, const uint32_t *
     const char *from = src->data;
     if (!src->valid && gather_width(to, from, idx, dst->n, width))
         return;
-    for (uint32_t i = 0, n = dst->n; i < n; i++) {
-        if (idx[i] != UINT32_MAX && (!src->valid || bit_get(src->valid, idx[i]))) {
-            memcpy(to + i * width, from + idx[i] * width, width);
-            continue;
+    static const char zeros[sizeof(struct bytes_view)];
+    const uint64_t *valid = src->valid;
+    for (size_t first = 0, n = dst->n; first < n; first += 64) {
+        uint64_t nulls = 0;
+        for (size_t i = first, end = first + 64 < n ? first + 64 : n; i < end; i++) {
+            bool is_null = idx[i] == UINT32_MAX || (valid && !bit_get(valid, idx[i]));
+            memcpy(to + i * width, is_null ? zeros : from + idx[i] * width, width);
+            nulls |= (uint64_t)is_null << i % 64;
         }
-        memset(to + i * width, 0, width);
-        vec_set_null(dst, i, arena);
+        if (nulls) {
+            vec_need_valid(dst, arena);
+            dst->valid[first / 64] = ~nulls;
+        }
     }
+}
+
+static bool is_short_copy(const struct bytes_view *view)
+{
+    return view->len > VIEW_INLINE && view->len <= VIEW_SHORT_BYTES;
+}
+
+/* Strings from a dictionary or from the build side of a join repeat with the same address. A small
+ * cache of addresses finds most repetitions, which then share one copy. */
+static bool copy_short_batch(struct bytes_view *views, size_t n, struct arena *arena)
+{
+    enum { CACHE_BITS = 8 };
+    uint16_t recent[1 << CACHE_BITS] = {0}, originals[BATCH_ROWS];
+    size_t bytes = 0;
+    bool are_short = true;
+    for (size_t i = 0; i < n; i++) {
+        are_short &= views[i].len <= VIEW_SHORT_BYTES;
+        originals[i] = (uint16_t)i;
+        if (!is_short_copy(&views[i]))
+            continue;
+        /* The slot depends on the text, so that memory use is the same in every run. */
+        const uint8_t *text = views[i].ptr;
+        uint64_t ends = load_le64(text) + 31 * load_le64(text + views[i].len - 8);
+        uint16_t *slot = &recent[ends * 0x9e3779b97f4a7c15u >> (64 - CACHE_BITS)];
+        bool is_repeated = *slot < i && memcmp(&views[*slot], &views[i], sizeof *views) == 0;
+        originals[i] = *slot = is_repeated ? *slot : (uint16_t)i;
+        bytes += is_repeated ? 0 : views[i].len;
+    }
+    if (!bytes)
+        return are_short;
+    uint8_t *to = arena_alloc(arena, bytes);
+    for (size_t i = 0; i < n; i++) {
+        if (originals[i] != i) {
+            views[i].ptr = views[originals[i]].ptr;
+        } else if (is_short_copy(&views[i])) {
+            /* With memcpy and a bounded length, gcc would inline a slow string instruction. */
+            views[i].ptr = memmove(to, views[i].ptr, views[i].len);
+            to += views[i].len;
+        }
+    }
+    compute_tick(COMPUTE_BYTES(bytes));
+    return are_short;
+}
+
+bool views_copy_short(struct bytes_view *views, uint32_t n, struct arena *arena)
+{
+    bool are_short = true;
+    for (size_t first = 0; first < n; first += BATCH_ROWS)
+        are_short &=
+            copy_short_batch(views + first, n - first < BATCH_ROWS ? n - first : BATCH_ROWS, arena);
+    return are_short;
+}
+
+/* The views of null rows must be empty. */
+static void copy_strings(struct bytes_view *views, uint32_t n, struct arena *arena)
+{
+    if (views_copy_short(views, n, arena))
+        return;
+    for (uint32_t i = 0; i < n; i++)
+        if (views[i].len > VIEW_SHORT_BYTES) /* op_next lets no batch out after a cancellation. */
+            views[i] = compute_over(0) ? (struct bytes_view){0} : copy_view(&views[i], arena);
 }
 
 void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uint32_t n, bool copy,
@@ -71,7 +156,9 @@ void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uin
     size_t width = phys_width[src->kind];
     *dst = (struct vec){.kind = src->kind, .form = VEC_FLAT, .dec_scale = src->dec_scale, .n = n};
     dst->data = arena_alloc(arena, width * n);
-    if (width == 4)
+    if (width == 2)
+        gather_any(dst, src, idx, 2, arena);
+    else if (width == 4)
         gather_any(dst, src, idx, 4, arena);
     else if (width == 8)
         gather_any(dst, src, idx, 8, arena);
@@ -80,15 +167,77 @@ void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uin
     else
         gather_any(dst, src, idx, width, arena);
     compute_tick(1 + n / 32);
-    if (src->kind != PHYS_BYTES || !copy)
-        return;
-    struct bytes_view *views = dst->data;
+    if (src->kind == PHYS_BYTES && copy)
+        copy_strings(dst->data, n, arena);
+}
+
+/* Copies the values of rows that are not null, from a FLAT, CONST or DICT vector. */
+static void copy_by_index(struct vec *dst, const struct vec *src, const uint16_t *rows, uint32_t n,
+                          struct arena *arena, struct arena *scratch)
+{
+    const struct vec from = *src;
+    struct vec values = {.kind = from.kind, .dec_scale = from.dec_scale};
+    values.data = from.form == VEC_DICT ? from.dict->data : from.data;
+    uint32_t few[16], *indexes = n <= 16 ? few : arena_alloc(scratch, n * sizeof *indexes);
     for (uint32_t i = 0; i < n; i++) {
-        if (views[i].len <= VIEW_INLINE || (dst->valid && !bit_get(dst->valid, i)))
-            continue;
-        views[i] = compute_over(0) ? (struct bytes_view){0} /* op_next lets no such batch out */
-                                   : copy_view(&views[i], arena);
+        uint32_t row = from.form == VEC_CONST ? 0 : rows[i];
+        uint32_t index = from.form == VEC_DICT ? from.codes[row] : row;
+        indexes[i] = from.valid && !bit_get(from.valid, row) ? UINT32_MAX : index;
     }
+    vec_gather(dst, &values, indexes, n, false, arena);
+}
+
+static void select_rows(struct vec *dst, const struct vec *src, const uint16_t *rows, uint32_t n,
+                        struct arena *arena)
+{
+    struct vec from = *src;
+    struct arena scratch;
+    arena_init(&scratch, NULL);
+    if (from.form == VEC_ENCODED) { /* Unlike vec_flatten, this does not clear the other rows. */
+        from.form = VEC_FLAT;
+        from.data = arena_alloc(&scratch, (size_t)from.n * phys_width[from.kind]);
+        src->codec->decode(src, rows, n, from.data, arena);
+    }
+    if (from.form == VEC_FLAT && !from.valid) {
+        *dst = (struct vec){.kind = from.kind, .dec_scale = from.dec_scale, .n = n};
+        dst->data = arena_alloc(arena, (size_t)n * phys_width[from.kind]);
+        values_select(dst->data, from.data, phys_width[from.kind], rows, n);
+        compute_tick(1 + n / 32);
+    } else {
+        copy_by_index(dst, &from, rows, n, arena, &scratch);
+    }
+    arena_done(&scratch);
+}
+
+void vec_copy_rows(struct vec *dst, const struct vec *src, const uint16_t *rows, uint32_t n,
+                   struct arena *arena)
+{
+    select_rows(dst, src, rows, n, arena);
+    if (dst->kind == PHYS_BYTES)
+        copy_strings(dst->data, n, arena);
+}
+
+void batch_close_gaps(struct batch *b)
+{
+    uint32_t n = b->n_sel;
+    if (!b->sel || !n)
+        return;
+    struct vec *cols = arena_memdup(b->arena, b->cols, b->n_cols * sizeof *cols);
+    for (uint32_t c = 0; c < b->n_cols; c++) {
+        struct vec *v = &cols[c];
+        v->n = n;
+        if (v->form == VEC_DICT && !v->valid && v->dict->n <= n) {
+            uint16_t *codes = arena_alloc(b->arena, n * sizeof *codes);
+            values_select(codes, v->codes, sizeof *codes, b->sel, n);
+            v->codes = codes;
+        } else if (v->form != VEC_CONST) {
+            select_rows(v, &b->cols[c], b->sel, n, b->arena);
+        }
+    }
+    b->cols = cols;
+    b->n_rows = n;
+    b->sel = NULL;
+    b->n_sel = 0;
 }
 
 struct batch batch_view(const struct batch *b, const uint16_t *sel, uint32_t n_sel)

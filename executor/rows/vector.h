@@ -10,11 +10,22 @@
  * index of UINT32_MAX produces a null. If `copy` is true, long strings are copied into `arena`. */
 void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uint32_t n, bool copy,
                 struct arena *arena);
+/* Makes `dst` a flat copy of the `n` ascending `rows` of a vector of any form, including its long
+ * strings. Nothing but the copy is allocated in `arena`. */
+void vec_copy_rows(struct vec *dst, const struct vec *src, const uint16_t *rows, uint32_t n,
+                   struct arena *arena);
+/* Copies the strings of up to VIEW_SHORT_BYTES bytes into one allocation, and makes their views
+ * point there. Returns false if there are longer strings, which the caller must copy. */
+enum { VIEW_SHORT_BYTES = 256 };
+bool views_copy_short(struct bytes_view *views, uint32_t n, struct arena *arena);
 /* Copies `n` values of `width` bytes so that to[i] = from[sel[i]], or from[i] if `sel` is NULL. */
 void values_select(void *to, const void *from, size_t width, const uint16_t *sel, uint32_t n);
 /* Returns a view of the rows `sel` of `b`. The view shares the batch's memory but has its own
  * vector headers, so flattening the view's vectors does not change those of `b`. */
 struct batch batch_view(const struct batch *b, const uint16_t *sel, uint32_t n_sel);
+/* Moves the live rows together and removes the selection, so that vectors made for the batch later
+ * are short. Decodes all columns, but copies no strings. Does nothing if no row is live. */
+void batch_close_gaps(struct batch *b);
 /* Truncates the batch by dropping row `n` and all later rows. */
 void batch_cut(struct batch *b, uint32_t n);
 /* Hashes a string. A long string is hashed in pieces, and the function yields between them. The

@@ -765,6 +765,24 @@ static int bind_expand_array(struct binder *b, struct scope *s, const struct ast
     return 0;
 }
 
+struct call_numbering {
+    struct binder *b;
+    uint32_t base;
+};
+
+/* The rewritten form of an ordered-set aggregate repeats its argument. Copies of one volatile call
+ * get the same number, so that the call is evaluated once for each row. */
+static bool number_by_position(const struct expr *e, void *arg, bool *stop)
+{
+    const struct call_numbering *numbering = arg;
+    if (e->op != EXPR_FUNC || e->index || !e->position || func_info(e->func)->volatility != 'v')
+        return true;
+    ((struct expr *)e)->index = numbering->base + (uint32_t)e->position;
+    if (e->index > numbering->b->n_calls)
+        numbering->b->n_calls = e->index;
+    return true;
+}
+
 static int bind_ordered(struct binder *b, struct scope *s, const struct ast_func_call *call,
                         const struct ast_node *argument, struct expr **out, struct err *err)
 {
@@ -777,7 +795,11 @@ static int bind_ordered(struct binder *b, struct scope *s, const struct ast_func
     s->has_agg = had_agg;
     if (rc == 0)
         rc = ordered_tree(b, call, (*out)->type, share, &tree, err);
-    return rc ? rc : bind_expr(b, s, tree, out, err);
+    if (rc == 0)
+        rc = bind_expr(b, s, tree, out, err);
+    if (rc == 0)
+        expr_walk(*out, number_by_position, &(struct call_numbering){b, b->n_calls});
+    return rc;
 }
 
 /* f(VARIADIC array) where f takes any types: the elements are its arguments, known only when it

@@ -1,8 +1,9 @@
 /* bind_ordered_set.c: binds ordered-set and hypothetical-set aggregates (WITHIN GROUP).
  *
- * percentile_cont, percentile_disc and mode are rewritten as expressions over a sorted array_agg,
- * which is shared between calls with the same input. rank, dense_rank, percent_rank and cume_dist
- * compute the position of a hypothetical row, and are rewritten as filtered counts.
+ * percentile_cont, percentile_disc and mode are rewritten as expressions over cairn_sorted_value
+ * (agg_sorted_value.h). Percentiles whose fractions are not constant, or very many, index a sorted
+ * array_agg instead. rank, dense_rank, percent_rank and cume_dist compute the position of a
+ * hypothetical row, and are rewritten as filtered counts.
  */
 #include <math.h>
 #include <stdio.h>
@@ -11,7 +12,18 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
+#include "types/func/aggregate/agg_sorted_value.h"
 #include "types/type/array.h"
+
+/* Each fraction adds columns to the aggregation, so a longer list uses the array. */
+enum { SORTED_VALUE_FRACTIONS_MAX = 128 };
+
+/* The SQL texts for the values of a group. */
+struct sorted_values {
+    const char *array; /* The sorted array of the non-null values. */
+    const char *value; /* One row's value, or NULL if the array must be used. */
+    const char *direction;
+};
 
 enum ordered {
     ORDERED_CONT,
@@ -70,14 +82,37 @@ static void put_percentile(enum ordered which, const char *values, const char *f
         put_disc(values, fraction, sql);
 }
 
+static void put_sorted_value(const struct sorted_values *values, enum sorted_value_method method,
+                             const char *fraction, struct buf *sql)
+{
+    buf_printf(sql, "pg_catalog.cairn_sorted_value(%s, %d, '%s' ORDER BY %s%s)", values->value,
+               (int)method, fraction, values->value, values->direction);
+}
+
+/* Appends the same interpolation as put_cont, without an array. */
+static void put_interpolation(const struct sorted_values *values, const char *fraction,
+                              struct buf *sql)
+{
+    struct buf place = {0}, lower = {0};
+    buf_printf(&place, "(%s::pg_catalog.float8 * (pg_catalog.count(%s) - 1))", fraction,
+               values->value);
+    put_sorted_value(values, SORTED_VALUE_LOWER, fraction, &lower);
+    const char *p = buf_text(&place), *low = buf_text(&lower);
+    buf_printf(sql, "CASE WHEN pg_catalog.floor(%s) = %s THEN %s ELSE %s + (", p, p, low, low);
+    put_sorted_value(values, SORTED_VALUE_UPPER, fraction, sql);
+    buf_printf(sql, " - %s) * (%s - pg_catalog.floor(%s)) END", low, p, p);
+    buf_done(&place);
+    buf_done(&lower);
+}
+
 /* Appends the SQL for a percentile with a constant fraction. Fails if the fraction is not between 0
  * and 1. */
-static int put_constant(enum ordered which, const char *values, const struct datum *fraction,
-                        struct buf *sql, struct err *err)
+static int put_constant(enum ordered which, const struct sorted_values *values,
+                        const struct datum *fraction, struct buf *sql, struct err *err)
 {
     char text[40];
     if (fraction->null) {
-        buf_printf(sql, "%s[NULL::int4]", values);
+        buf_printf(sql, "%s[NULL::int4]", values->array);
         return 0;
     }
     if (!(fraction->u.f64 >= 0 && fraction->u.f64 <= 1))
@@ -86,7 +121,12 @@ static int put_constant(enum ordered which, const char *values, const struct dat
                                               : "percentile value %g is not between 0 and 1",
                        fraction->u.f64);
     snprintf(text, sizeof text, "%.17g", fraction->u.f64);
-    put_percentile(which, values, text, sql);
+    if (!values->value)
+        put_percentile(which, values->array, text, sql);
+    else if (which == ORDERED_CONT)
+        put_interpolation(values, text, sql);
+    else
+        put_sorted_value(values, SORTED_VALUE_DISCRETE, text, sql);
     return 0;
 }
 
@@ -101,22 +141,24 @@ static uint32_t count_beginnings(const struct array *a, uint32_t at)
 
 /* Appends the SQL for a constant array of fractions. The result has one percentile for each
  * fraction, in an array of the same shape, and is null if the group has no values. */
-static int put_constants(enum ordered which, const char *values, const struct datum *fractions,
-                         struct buf *sql, struct err *err)
+static int put_constants(enum ordered which, struct sorted_values values,
+                         const struct datum *fractions, struct buf *sql, struct err *err)
 {
     struct array a;
     struct datum fraction;
     int rc = 0;
     if (fractions->null || !array_open(&fractions->u.bytes, &a) || a.n == 0) {
-        buf_printf(sql, fractions->null ? "%s[NULL::int4:1]" : "%s[2:1]", values);
+        buf_printf(sql, fractions->null ? "%s[NULL::int4:1]" : "%s[2:1]", values.array);
         return 0;
     }
-    buf_printf(sql, "CASE WHEN %s IS NOT NULL THEN ", values);
+    buf_printf(sql, "CASE WHEN pg_catalog.count(%s) > 0 THEN ", values.value);
+    if (a.n > SORTED_VALUE_FRACTIONS_MAX)
+        values.value = NULL;
     for (uint32_t i = 0; rc == 0 && array_next(&a, &fraction); i++) {
         buf_put_text(sql, i ? ", " : "");
         for (uint32_t k = count_beginnings(&a, i); k > 0; k--)
             buf_put_text(sql, "ARRAY[");
-        rc = put_constant(which, values, &fraction, sql, err);
+        rc = put_constant(which, &values, &fraction, sql, err);
         for (uint32_t k = count_beginnings(&a, i + 1); k > 0; k--)
             buf_put_text(sql, "]");
     }
@@ -149,7 +191,7 @@ static int put_computed(struct binder *b, enum ordered which, const char *values
     return 0;
 }
 
-static int put_fractions(struct binder *b, enum ordered which, const char *values,
+static int put_fractions(struct binder *b, enum ordered which, const struct sorted_values *values,
                          const struct ast_node *node, struct expr *fraction, struct buf *sql,
                          struct err *err)
 {
@@ -166,16 +208,16 @@ static int put_fractions(struct binder *b, enum ordered which, const char *value
     if (rc)
         return rc;
     if (fraction->op != EXPR_CONST)
-        return put_computed(b, which, values, node, fraction, sql, err);
-    return many ? put_constants(which, values, &fraction->value, sql, err)
+        return put_computed(b, which, values->array, node, fraction, sql, err);
+    return many ? put_constants(which, *values, &fraction->value, sql, err)
                 : put_constant(which, values, &fraction->value, sql, err);
 }
 
-/* Appends the SQL for the sorted array of the group's non-null values. In the SQL, $1 is the value
+/* Makes the SQL texts for the group's values. In the SQL, $1 is the value
  * and $3 is the FILTER condition. percentile_cont accepts only numbers and intervals, because it
  * must interpolate. */
-static int put_values(struct binder *b, const struct ast_func_call *call, enum ordered which,
-                      uint32_t type, struct buf *sql, struct err *err)
+static int describe_values(struct binder *b, const struct ast_func_call *call, enum ordered which,
+                           uint32_t type, struct sorted_values *out, struct err *err)
 {
     const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[0]);
     const char *cast = "";
@@ -189,9 +231,14 @@ static int put_values(struct binder *b, const struct ast_func_call *call, enum o
         }
         cast = "::pg_catalog.float8";
     }
-    buf_printf(
-        sql, "(pg_catalog.array_agg(($1)%s ORDER BY ($1)%s%s) FILTER (WHERE %s($1) IS NOT NULL))",
-        cast, cast, by->dir == AST_SORT_DESC ? " DESC" : "", call->filter ? "($3) AND " : "");
+    out->direction = by->dir == AST_SORT_DESC ? " DESC" : "";
+    out->array = arena_printf(
+        b->arena,
+        "(pg_catalog.array_agg(($1)%s ORDER BY ($1)%s%s) FILTER (WHERE %s($1) IS NOT NULL))", cast,
+        cast, out->direction, call->filter ? "($3) AND " : "");
+    /* Calls with a FILTER clause could not share their sort, so the filter makes the value null. */
+    out->value =
+        arena_printf(b->arena, call->filter ? "CASE WHEN $3 THEN ($1)%s END" : "($1)%s", cast);
     return 0;
 }
 
@@ -307,17 +354,14 @@ int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t ty
     enum ordered which = find_name(call);
     if (which >= ORDERED_RANK)
         return hypothetical_tree(b, call, which, out, err);
-    struct buf values = {0}, sql = {0};
-    int rc = put_values(b, call, which, type, &values, err);
+    struct sorted_values values = {0};
+    struct buf sql = {0};
+    int rc = describe_values(b, call, which, type, &values, err);
     if (rc == 0 && which == ORDERED_MODE)
-        buf_printf(&sql,
-                   "(SELECT v FROM pg_catalog.unnest(%s) WITH ORDINALITY AS u (v, n) GROUP BY v "
-                   "ORDER BY pg_catalog.count(*) DESC, pg_catalog.min(n) LIMIT 1)",
-                   buf_text(&values));
+        put_sorted_value(&values, SORTED_VALUE_MODE, "0", &sql);
     else if (rc == 0)
-        rc = put_fractions(b, which, buf_text(&values), call->args->items[0], fraction, &sql, err);
+        rc = put_fractions(b, which, &values, call->args->items[0], fraction, &sql, err);
     const char *text = rc ? NULL : arena_strdup(b->arena, buf_text(&sql));
-    buf_done(&values);
     buf_done(&sql);
     if (rc == 0)
         rc = parse_expression(text, strlen(text), b->arena, out, err);

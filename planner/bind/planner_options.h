@@ -51,6 +51,7 @@ struct planner_options {
     bool unnest;          /* The unnest_subqueries setting, which enables decorrelation. */
     /* True if the cluster has other nodes, so that the planner must add EXCHANGE operators. */
     bool remote;
+    uint16_t node_count; /* The size of that cluster. */
     /* True if session_replication_role is "replica", which determines the rules that fire. */
     bool is_replica;
     bool tables_only; /* Forbids secondary indexes, because they may be newer than the snapshot. */

@@ -115,16 +115,16 @@ static bool ran_here(const struct cost_shape *shape, uint32_t pipeline,
     return ran;
 }
 
-/* The time of subplans is in their callers' pipelines, but their work is not; the work of other
- * cores' lanes is, but not their time. No formula knows of temporary files, or of what
- * KEPT decides. */
+/* The time of subplans is in their callers' pipelines, but their work is not. No formula knows of
+ * temporary files, or of what KEPT decides. */
 static bool is_accounted(const struct plan *plan, const struct cost_shape *shape, uint32_t pipeline,
                          const struct plan_actual *actual)
 {
     for (uint32_t i = 0; i < shape->n_order; i++) {
-        const struct plan_actual *a = &actual[shape->order[i]];
-        if (a->spilled_bytes || shape->nodes[shape->order[i]].op->kind == PLAN_OP_KEPT ||
-            (shape->nodes[shape->order[i]].op->pipeline == pipeline && a->lanes > 1))
+        const struct cost_node *n = &shape->nodes[shape->order[i]];
+        bool spills =
+            actual[n->op->id].spilled_bytes || (n->parent >= 0 && actual[n->parent].spilled_bytes);
+        if (n->op->kind == PLAN_OP_KEPT || (n->op->pipeline == pipeline && spills))
             return false;
     }
     return plan_head(plan)->subplans.n == 0;

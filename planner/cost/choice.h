@@ -1,24 +1,16 @@
-/* choice.h: records when the trained cost model overrules the analytic one, and whether that paid
- * off.
+/* choice.h: how the planner's caller influences the choice of a plan, and learns what was chosen.
  *
  * The planner requests the trained model from a struct cost_judge only if a statement's joins are
- * expected to take at least CHOICE_LEAST_US. If the model prefers another plan, the two plans enter
- * a plan trial (struct dispute). A trial is identified by a hash of the plans' operators, their
- * tables and the order of magnitude of the cost, but not of constants. Plan memory decides a trial
- * by running the two plans alternately. It pins the analytic plan unless the learned plan was about
- * as fast or faster.
- *
- * Invariants:
- * 1. A statement has at most one trial.
- * 2. A plan_memory has a fixed size. A trial may evict another one, which then starts over.
- * 3. This module reads no clock and takes no lock. The owner of the plan_memory does both.
+ * expected to take at least CHOICE_LEAST_US. The model overrules the analytic one for at most one
+ * group of joins in a statement. Plan memory (plan_memory.h) then checks whether that paid off.
  */
 #ifndef CAIRN_PLANNER_COST_CHOICE_H
 #define CAIRN_PLANNER_COST_CHOICE_H
 
 #include "planner/cost/model.h"
+#include "planner/cost/plan_guide.h"
 
-enum { CHOICE_LEAST_US = 1000, TRIAL_RUNS = 3, TRIALS_MAX = 1024 };
+enum { CHOICE_LEAST_US = 1000 };
 
 enum choice_reason {
     CHOICE_NONE,         /* No plans were compared. */
@@ -33,7 +25,7 @@ enum choice_reason {
 /* Describes how the plan for the most expensive group of joins in a statement was chosen. */
 struct cost_choice {
     uint8_t reason;   /* enum choice_reason */
-    uint64_t dispute; /* The ID of the plan trial, or 0 if there is none. */
+    uint64_t dispute; /* A hash of both plans if the two models disagree, and otherwise 0. */
     uint32_t n_plans;
     double rows, rows_bound;
     /* The predicted times in microseconds, according to the model that compared the plans. */
@@ -51,36 +43,15 @@ struct cost_judge {
     /* Returns the trained model, or NULL if there is none. The result stays valid until planning
      * ends. */
     const struct cost_model *(*model)(struct cost_judge *j);
-    bool (*wants_learned)(struct cost_judge *j, uint64_t dispute);
+    const struct plan_guide *guide; /* The steps that the plan should have, or NULL. */
     /* Row count hints (opt/node/row_hints.h), or NULL if all row counts are estimated. */
     const struct row_hints *given;
-    struct cost_choice choice; /* The planner stores its decision here. */
+    /* Learned row counts and costs (learn/plan_learning.h), or NULL if none are used or taught. */
+    struct plan_learning *learning;
+    /* The planner sets the remaining fields. */
+    struct cost_choice choice;
+    struct plan_guide taken;
+    bool is_point_query; /* The plan's only step reads one row of a unique index. */
 };
-
-enum trial_state { TRIAL_OPEN, TRIAL_KEPT, TRIAL_PINNED };
-
-struct dispute {
-    uint64_t name;
-    uint8_t state;
-    /* The number of runs so far of the analytic plan ([0]) and of the learned plan ([1]). */
-    uint8_t runs[2];
-    float us[2][TRIAL_RUNS];
-};
-
-struct plan_memory {
-    uint32_t n_kept, n_pinned;
-    struct dispute trials[TRIALS_MAX];
-};
-
-/* Returns whether the next execution in the given trial should use the learned plan. */
-bool plan_memory_wants_learned(const struct plan_memory *m, uint64_t dispute);
-/* Records that one execution of the learned or analytic plan took `us` microseconds. Returns the
- * trial if this execution decided it, and otherwise NULL. */
-const struct dispute *plan_memory_note(struct plan_memory *m, uint64_t dispute, bool learned,
-                                       double us);
-/* Returns the median run time of the learned or the analytic plan in a decided trial. */
-double trial_us(const struct dispute *d, bool learned);
-/* Returns whether the trained model has lost so many trials that it should be discarded. */
-bool plan_memory_rejects_model(const struct plan_memory *m);
 
 #endif

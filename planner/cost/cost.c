@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "base/column.h"
+#include "planner/cost/scales.h"
 
 enum {
     KEY_ROW_BYTES = 16, /* hash, links and slot of a row in a hash table */
@@ -26,13 +27,15 @@ const struct cost_constant cost_constants[COST_COUNT] = {
 /* One side of an operator's work. */
 struct bill {
     const struct plan_machine *machine;
+    const struct cost_scales *scales; /* may be NULL */
     struct cost_time *time;
     float *amounts; /* may be NULL */
 };
 
 static void charge(struct bill *b, enum cost_item item, double amount)
 {
-    b->time->cpu += amount * cost_constant_on(b->machine, item);
+    double scale = b->scales ? (double)b->scales->of[item] : 1;
+    b->time->cpu += amount * scale * cost_constant_on(b->machine, item);
     if (b->amounts)
         b->amounts[item] += (float)amount;
 }
@@ -343,8 +346,15 @@ static void fill_bills(uint16_t kind, const struct plan_work *w, const struct co
 void cost_op(const struct plan_machine *machine, uint16_t kind, const struct plan_work *work,
              const struct cost_rows *rows, struct cost_time *run, struct cost_time *build)
 {
-    fill_bills(kind, work, rows, &(struct bill){.machine = machine, .time = run},
-               &(struct bill){.machine = machine, .time = build});
+    cost_op_scaled(machine, NULL, kind, work, rows, run, build);
+}
+
+void cost_op_scaled(const struct plan_machine *machine, const struct cost_scales *scales,
+                    uint16_t kind, const struct plan_work *work, const struct cost_rows *rows,
+                    struct cost_time *run, struct cost_time *build)
+{
+    fill_bills(kind, work, rows, &(struct bill){.machine = machine, .scales = scales, .time = run},
+               &(struct bill){.machine = machine, .scales = scales, .time = build});
 }
 
 void cost_op_amounts(uint16_t kind, const struct plan_work *work, const struct cost_rows *rows,

@@ -248,7 +248,9 @@ static void add_time(const struct cost_node *n, const struct plan_actual *a, str
                      struct cost_time *out)
 {
     double cpu = t.cpu > 0 ? t.cpu / 1e3 : 0, wait = t.wall / 1e3 - cpu;
-    out->cpu += cpu;
+    /* The time of parallel workers appears at the top of their pipeline, so an operator
+     * below can have a negative share. Only the sum is meaningful. */
+    out->cpu += t.cpu / 1e3;
     if (wait <= 0)
         return;
     bool storage = n->op->kind == PLAN_OP_SCAN || n->op->kind == PLAN_OP_LOOKUP_JOIN;
@@ -280,6 +282,7 @@ bool cost_measured(const struct cost_shape *s, uint32_t pipeline, const struct p
         add_spent(&build, a->time_ns, a->cpu_ns, -1);
         add_time(breaker, &actual[breaker->op->id], build, out);
     }
+    out->cpu = fmax(out->cpu, 0);
     return ran;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/opt.h"
 
 enum { DEPTH_MAX = 200 };
@@ -167,5 +168,6 @@ static struct pnode *narrow(struct planner *p, struct pnode *before, const struc
 
 struct pnode *narrow_plan(struct planner *p, struct pnode *root)
 {
+    guided_search_record(p, root); /* Each plan and subplan comes here straight from the search. */
     return root->cost < OPTIMIZATION(column_pruning_cost) ? root : narrow(p, root, NULL, 0);
 }

@@ -3,7 +3,8 @@
  * Join keys are compared using the statistics of the whole tables. The most common values are
  * matched with each other, and the remaining values are assumed to be uniformly distributed.
  * Conditions on other columns are assumed to be independent of the keys, so the selectivity of an
- * equality is the same wherever it appears in a plan.
+ * equality is the same wherever it appears in a plan. The exception is a key of which only a narrow
+ * range is referenced.
  */
 #include <math.h>
 
@@ -44,6 +45,17 @@ static double columns_share(const struct column_facts *a, const struct column_fa
     return fmax(share + fmax(left_x, 0) * fmax(left_y, 0) / others, 1 / (a->rows * b->rows));
 }
 
+/* If `referring` covers only a part of the range of `key`, assumes that the `rows` rows which the
+ * query selects lie in that part as far as possible, because queries ask for data that exists. */
+static void narrow_key(struct column_facts *key, const struct column_facts *referring, double rows)
+{
+    double share = referenced_share(key, referring);
+    if (key->rel->object == referring->rel->object && key->stats.attnum == referring->stats.attnum)
+        share = referring->distinct / key->distinct; /* A subquery has restricted the column. */
+    if (share < 1)
+        key->distinct *= fmin(fmax(share, rows / key->rows), 1);
+}
+
 /* Returns the selectivity of the equality on join key `k`. If only one side has statistics, the
  * values of the other side are assumed to be a subset of its values. */
 static double key_share(struct planner *p, const struct join_size *j, uint32_t k)
@@ -51,8 +63,15 @@ static double key_share(struct planner *p, const struct join_size *j, uint32_t k
     struct column_facts l, r;
     bool knows_l = column_facts_of(p, j->left_keys[k], &l);
     bool knows_r = column_facts_of(p, j->right_keys[k], &r);
-    if (knows_l && knows_r)
+    if (knows_l)
+        l.distinct = fmax(derived_distinct(p, j->left_keys[k], &l), 1);
+    if (knows_r)
+        r.distinct = fmax(derived_distinct(p, j->right_keys[k], &r), 1);
+    if (knows_l && knows_r) {
+        narrow_key(&l, &r, j->left);
+        narrow_key(&r, &l, j->right);
         return columns_share(&l, &r);
+    }
     if (knows_l || knows_r)
         return 1 / (knows_l ? l.distinct : r.distinct);
     double in_catalog =
@@ -75,6 +94,26 @@ static double key_table_rows(struct planner *p, struct expr *const *keys, uint32
     return first.rows;
 }
 
+/* Returns whether `keys`, which are columns of one table, include all columns of a unique index. */
+static bool has_unique_key(struct planner *p, struct expr *const *keys, uint32_t n)
+{
+    struct column_facts f;
+    if (!column_facts_of(p, keys[0], &f))
+        return false;
+    const struct cat_relation *r = f.rel->object->relation;
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        bool covers = (x->primary || x->unique) && !x->predicate;
+        for (uint32_t i = 0; covers && i < x->n_keys; i++) {
+            covers = false;
+            for (uint32_t k = 0; k < n && !covers; k++)
+                covers = column_facts_of(p, keys[k], &f) && f.stats.attnum == x->keys[i].attnum;
+        }
+        if (covers)
+            return true;
+    }
+    return false;
+}
+
 double keys_share(struct planner *p, const struct join_size *j)
 {
     double share = 1, least = 1;
@@ -89,6 +128,10 @@ double keys_share(struct planner *p, const struct join_size *j)
     double l = key_table_rows(p, j->left_keys, j->n_keys);
     double r = key_table_rows(p, j->right_keys, j->n_keys);
     double values = l > 0 && r > 0 ? fmin(l, r) : fmax(fmax(l, r), fmin(j->left, j->right));
+    if (fmax(l, r) <= 0) /* Subqueries are usually joined by their grouping keys. */
+        values = fmax(j->left, j->right);
+    if (fmax(l, r) > values && has_unique_key(p, l > r ? j->left_keys : j->right_keys, j->n_keys))
+        values = fmax(l, r);
     return fmin(least, fmax(share, 1 / fmax(values, 1)));
 }
 

@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "planner/opt/limit_pushdown.h"
+#include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/partitioned.h"
 
@@ -43,6 +45,9 @@ static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, u
     out->again = rel->object->relation->system ? rel : NULL;
     out->risk = rc ? 0 : price_marks(p, rows_covered(out->node));
     out->leads = !rc && p->limit && out->node->n_order;
+    p->known[rel->number].terms = terms;
+    p->known[rel->number].n_terms = n_terms;
+    p->known[rel->number].rows_kept = rc ? 0 : out->node->rows;
     out->terms = terms;
     out->n_terms = n_terms;
     return rc;
@@ -57,6 +62,8 @@ static int plan_subquery(struct planner *p, const struct rel *rel, struct unit *
         rc = settle_params(p, rel->query, err);
     if (rc == 0)
         rc = plan_query(p, rel->query, false, out, err);
+    if (rc == 0)
+        limit_ranks(p, rel, u->terms, u->n_terms, *out);
     u->params = rel->query->params;
     u->n_params = rel->query->n_params;
     return rc;
@@ -181,7 +188,7 @@ static void collect(struct planner *p, struct group *g, struct join_node *j,
 {
     if (!j)
         return;
-    if (!j->is_leaf && j->type == PLAN_JOIN_INNER) {
+    if (!j->is_leaf && j->type == PLAN_JOIN_INNER && j != p->planned.join) {
         collect(p, g, j->left, units, n, cap);
         collect(p, g, j->right, units, n, cap);
         if (j->on)
@@ -254,6 +261,21 @@ static bool find_correlated(const struct expr *e, void *found, bool *stop)
     if (e->op == EXPR_SUBQUERY && (expr_traits(e) & EXPR_HAS_COLUMN))
         *stop = *(bool *)found = true;
     return true;
+}
+
+/* Returns whether `term` should wait for the joins that only drop rows. It should if it has a
+ * subquery, unless it only compares a column with the value of one that runs once. */
+static bool is_asked_late(const struct expr *term)
+{
+    uint32_t traits = expr_traits(term);
+    if (!(traits & EXPR_HAS_SUBQUERY))
+        return false;
+    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
+        oper_strategy(term->oper) == STRATEGY_NONE || (traits & EXPR_HAS_VOLATILE))
+        return true;
+    int side = term->args[1]->op == EXPR_COLUMN;
+    return term->args[side]->op != EXPR_COLUMN ||
+           (expr_traits(term->args[!side]) & EXPR_HAS_COLUMN);
 }
 
 /* Takes the terms that run a subquery for each row out of the WHERE of a subquery that was pulled
@@ -378,7 +400,7 @@ static int plan_outer(struct planner *p, struct join_node *j, struct expr **term
                 **above = arena_array(p->arena, struct expr *, n_terms + 1);
     uint32_t n_down = 0, n_above = 0;
     for (uint32_t i = 0; i < n_terms; i++) {
-        bool late = drops && (expr_traits(terms[i]) & EXPR_HAS_SUBQUERY);
+        bool late = drops && is_asked_late(terms[i]);
         if (keeps_left && !late && reads_only(terms[i], &left_rels))
             down[n_down++] = terms[i];
         else
@@ -395,6 +417,8 @@ static int plan_outer(struct planner *p, struct join_node *j, struct expr **term
         filter_unit(p, out, above, n_above);
     if (rc == 0 && n_above && j->type == PLAN_JOIN_LEFT)
         count_padded(p, &l, r, ask, out->node);
+    if (rc == 0)
+        learned_correct_outer_join(p, out->node, j, terms, n_terms);
     return rc;
 }
 
@@ -413,7 +437,7 @@ static int plan_top(struct planner *p, struct join_node *from, struct expr **ter
     for (uint32_t i = 0; i < n; i++)
         drops |= is_movable(p, nodes[i]);
     for (uint32_t i = 0; i < n_terms; i++) {
-        if (drops && (expr_traits(terms[i]) & EXPR_HAS_SUBQUERY))
+        if (drops && is_asked_late(terms[i]))
             late[n_late++] = terms[i];
         else
             add_term(p, &g, terms[i]);
@@ -429,7 +453,7 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
                      struct unit *out, struct err *err)
 {
     if (from == p->planned.join) {
-        out->node = p->planned.rows;
+        out->node = node_filter(p, p->planned.rows, terms, n_terms);
         relset_add_join(&out->rels, from);
         return 0;
     }
@@ -438,6 +462,8 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
         int rc = p->subqueries && rel->kind == REL_SUBQUERY
                      ? plan_once(p, rel, terms, n_terms, out, err)
                      : plan_leaf(p, rel, terms, n_terms, order, n_order, out, err);
+        if (!rc)
+            learned_correct_relation(p, out->node, rel, terms, n_terms);
         return rc ? rc : take_given_rows(p, rel, out, err);
     }
     if (from->type != PLAN_JOIN_INNER && !is_movable(p, from))

@@ -10,6 +10,7 @@
 #include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/node/cost_inputs.h"
+#include "planner/opt/node/learned_rows.h"
 
 enum { DEPTH_MAX = 12 };
 
@@ -36,6 +37,7 @@ static int trace_column(const struct pnode *n, int32_t *column)
 {
     switch (n->kind) {
     case PLAN_OP_FILTER:
+    case PLAN_OP_APPEND: /* The second child supplies the column too. */
         return 0;
     case PLAN_OP_PROJECT:
         *column = node_find(n->child[0], n->defs[*column]);
@@ -61,14 +63,15 @@ static bool reaches_scan(const struct pnode *n, int32_t column)
             return false;
         n = n->child[child];
     }
-    return column >= 0 && n->scanned >= OPTIMIZATION(join_filter_estimate_rows) && !n->lock &&
-           !(n->work.flags & PLAN_WORK_REMOTE);
+    return column >= 0 && n->scanned >= OPTIMIZATION(join_filter_estimate_rows) && !n->lock;
 }
 
 static struct pnode *reduce_row_estimates(struct planner *p, const struct pnode *before,
                                           int32_t column, double share)
 {
     struct pnode *n = arena_memdup(p->arena, before, sizeof *n);
+    if (n->kind == PLAN_OP_APPEND && reaches_scan(n->child[1], column))
+        n->child[1] = reduce_row_estimates(p, n->child[1], column, share);
     if (n->kind != PLAN_OP_SCAN) {
         int child = trace_column(n, &column);
         n->child[child] = reduce_row_estimates(p, n->child[child], column, share);
@@ -96,6 +99,9 @@ struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struc
                                 .right_keys = size->right_keys + k,
                                 .n_keys = 1};
         double share = fmax(join_rows(p, &one, PLAN_JOIN_SEMI), rows_joined) / probe->rows;
+        /* A learned size of the join also tells how many rows pass the filter on its only key. */
+        if (size->n_keys == 1 && learned_state(p) && learned_state(p)->is_corrected)
+            share = rows_joined / probe->rows;
         if (share < least) {
             least = share;
             best = column;

@@ -37,6 +37,10 @@ struct edge {
     /* The equivalence class of the keys, or NULL if the condition is evaluated as written. */
     struct key_class *keys_in;
     double share;
+    /* If a set includes the semi-joins in this bitmap too, its rows are multiplied by `correction`.
+     */
+    uint64_t semi_joins;
+    double correction;
 };
 
 struct join_graph {
@@ -155,6 +159,40 @@ static double selectivity_from_selected_keys(struct planner *p, const struct gro
     return share;
 }
 
+/* The edge `e` reaches only `reached` rows of the input `unit`. Like its other conditions, the
+ * semi-joins of that input are assumed to select among these rows. */
+static void correct_semi_joins(const struct group *g, const struct join_graph *graph,
+                               struct edge *e, uint32_t unit, double reached)
+{
+    double kept = 1;
+    for (uint32_t i = 0; i < g->n_units; i++) {
+        const struct unit *u = &g->units[i];
+        if (u->tests && u->tests->type == PLAN_JOIN_SEMI &&
+            relset_subset(&u->needs, &g->units[unit].rels)) {
+            e->semi_joins |= u->members;
+            kept *= graph->rows[i];
+        }
+    }
+    e->correction = fmax(fmin(1 / kept, graph->rows[unit] / reached), 1);
+}
+
+/* Records it if the equality `e` reaches only a part of the key range of one of its tables. */
+static void note_referenced_range(struct planner *p, const struct group *g,
+                                  const struct join_graph *graph, struct edge *e)
+{
+    struct column_facts f[2];
+    if (!column_facts_of(p, e->keys[0], &f[0]) || !column_facts_of(p, e->keys[1], &f[1]))
+        return;
+    for (int side = 0; side < 2; side++) {
+        double share = referenced_share(&f[side], &f[!side]);
+        if (share >= 1)
+            continue;
+        p->known[f[side].rel->number].referenced = share;
+        correct_semi_joins(g, graph, e, side ? last_of(e->units) : first_of(e->units),
+                           share * f[side].rows);
+    }
+}
+
 /* Sets the selectivity of the equality edge `e`. All equalities between the same two join inputs
  * are estimated as one multi-column key, so a later edge gets only the factor that it adds to the
  * earlier ones. */
@@ -177,6 +215,7 @@ static void set_edge_selectivity(struct planner *p, const struct group *g, struc
         right[size.n_keys++] = other->keys[1];
         before *= other->share;
     }
+    note_referenced_range(p, g, graph, e);
     double picked = size.n_keys == 1 ? selectivity_from_selected_keys(p, g, e) : 0;
     e->share = before > 0 ? fmin((picked > 0 ? picked : keys_share(p, &size)) / before, 1) : 1;
 }
@@ -317,18 +356,27 @@ static double class_share(const struct join_graph *graph, const struct key_class
     return share;
 }
 
-double graph_rows(const struct join_graph *graph, uint64_t set)
+double graph_log_rows(const struct join_graph *graph, uint64_t set)
 {
     /* Sum logarithms, because the product of the row counts of 60 tables could overflow. */
     double ln = 0;
     compute_tick(graph->n_edges / 8 + 1);
     for (uint64_t rest = set; rest; rest &= rest - 1)
         ln += log(graph->rows[first_of(rest)]);
-    for (const struct edge *e = graph->edges; e < graph->edges + graph->n_edges; e++)
+    for (const struct edge *e = graph->edges; e < graph->edges + graph->n_edges; e++) {
         if (!e->keys_in && !(e->units & ~set))
             ln += log(e->share);
+        if (e->semi_joins && !((e->units | e->semi_joins) & ~set))
+            ln += log(e->correction);
+    }
     for (uint32_t i = 0; i < graph->n_classes; i++)
         ln += log(class_share(graph, graph->classes[i], graph->classes[i]->units & set));
+    return ln;
+}
+
+double graph_rows(const struct join_graph *graph, uint64_t set)
+{
+    double ln = graph_log_rows(graph, set);
     return ln > 0 ? exp(fmin(ln, 60)) : 1;
 }
 

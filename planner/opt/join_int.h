@@ -6,6 +6,7 @@
  *     join.c          splits FROM into groups
  *     join_graph.c    the join graph of a group, and row estimates for sets of units
  *     join_order.c    the search for the join order
+ *     join_terms.c    the hash keys and other conditions of a join
  *     join_method.c   the methods for joining two units
  *     join_filter.c   the effect of a hash join's key filter on its probe side
  *     join_rerank.c   reranks the best few plans with the trained cost model
@@ -85,20 +86,39 @@ struct group {
     /* The relations that each term reads. Set before the join order search starts. */
     struct relset *reads;
     struct join_graph *graph; /* NULL if the join order is fixed. */
+    struct join_learned *learned; /* The corrections for `graph` (join_learned.h), or NULL. */
 };
 
-/* ---- join_method.c ---- */
+/* ---- join_terms.c ---- */
 
+struct join_terms {
+    struct expr **hash_left, **hash_right;
+    uint32_t n_hash;
+    struct expr **rest;
+    uint32_t n_rest;
+    /* The estimated number of rows that the join returns, which is the same for all methods. */
+    double rows;
+};
+
+/* Divides `terms` into the hash keys of a join between `left` and `right`, and the rest. */
+void classify_terms(struct planner *p, struct expr **terms, uint32_t n, const struct relset *left,
+                    const struct relset *right, struct join_terms *out);
+/* Returns the estimated row count of a join of the given type between `l` and `r`. */
+double unit_rows(struct planner *p, const struct unit *l, const struct unit *r,
+                 const struct join_terms *t, uint8_t type);
 /* Returns whether `e` reads no relations other than those in `of`. */
 bool reads_only(const struct expr *e, const struct relset *of);
-/* Returns whether the join input `u` reads columns of other inputs. */
-bool is_lateral(const struct unit *u);
 /* Returns whether `term` is an equality with one side from `left` and the other from `right`. If
  * so, sets *l and *r to the two sides, coerced to a common type. */
 bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left,
                  const struct relset *right, struct expr **l, struct expr **r);
 /* Returns the fraction of the rows of `left` that a semi-join or anti-join with `right` keeps. */
 double semi_join_selectivity(struct planner *p, const struct unit *left, const struct unit *right);
+
+/* ---- join_method.c ---- */
+
+/* Returns whether the join input `u` reads columns of other inputs. */
+bool is_lateral(const struct unit *u);
 /* Returns the fraction of the work of plan `n` that a LIMIT saves. It is at most p->unread, the
  * fraction of the query's rows that the LIMIT leaves unread. */
 double share_unread(const struct planner *p, const struct pnode *n);
@@ -118,6 +138,8 @@ struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struc
 
 struct join_graph *graph_build(struct planner *p, const struct group *g);
 double graph_rows(const struct join_graph *graph, uint64_t set);
+/* Returns the logarithm of the rows, which is negative if less than one row is expected. */
+double graph_log_rows(const struct join_graph *graph, uint64_t set);
 uint64_t graph_neighbors(const struct join_graph *graph, uint64_t set);
 /* Sets *out to the conditions that join the inputs `l` and `r`, and returns their number. Most
  * pairs of inputs have none, and nothing is allocated for them. */

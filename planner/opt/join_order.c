@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
-#include "planner/opt/join_int.h"
+#include "planner/opt/join_learned.h"
 
 /* PAIRS_MAX is the number of pairs of subplans that one join order search may examine. A join with
  * more than TERMS_CHEAP conditions counts as several pairs. A chain of ten tables needs 165 pairs,
@@ -40,9 +40,12 @@ static int join_pair(struct planner *p, const struct group *g, const struct unit
     struct join_request how = r->tests ? *r->tests : (struct join_request){.type = PLAN_JOIN_INNER};
     if (!r->tests)
         how.n_terms = terms_between(p, g, l, r, &how.terms);
-    how.rows = ask.rows > 0 || !g->graph ? ask.rows : graph_rows(g->graph, l->members | r->members);
+    how.rows = ask.rows > 0 || !g->graph ? ask.rows : join_learned_rows(g, l->members | r->members);
     how.other = ask.other;
-    return join_units(p, l, r, &how, out, err);
+    int rc = join_units(p, l, r, &how, out, err);
+    if (!rc)
+        join_learned_mark(g, out);
+    return rc;
 }
 
 /* ---- dynamic programming ---- */
@@ -117,7 +120,7 @@ static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct r
             least_score(l, r) >= (rivals ? 2 : 1) * unit_score(best))
             continue;
         struct unit joined = {0};
-        ask.rows = ask.rows > 0 ? ask.rows : graph_rows(s->g->graph, set);
+        ask.rows = ask.rows > 0 ? ask.rows : join_learned_rows(s->g, set);
         int rc = join_pair(p, s->g, l, r, ask, &joined, err);
         if (rc)
             return rc;
@@ -350,6 +353,23 @@ static uint32_t find_source(const struct group *g, uint32_t lateral)
     return 0;
 }
 
+static uint32_t count_cross_products(const struct pnode *n)
+{
+    uint32_t count = 0;
+    for (; n; n = n->child[0])
+        count +=
+            (n->kind == PLAN_OP_NESTED_JOIN && !n->n_terms) + count_cross_products(n->child[1]);
+    return count;
+}
+
+/* Compares two join orders. As in the other searches, an avoidable cross product loses at any cost:
+ * it is cheap only if an input is tiny, and a table that was just filled may still look empty. */
+static bool is_better_order(const struct unit *a, const struct unit *b)
+{
+    uint32_t in_a = count_cross_products(a->node), in_b = count_cross_products(b->node);
+    return in_a != in_b ? in_a < in_b : unit_score(a) < unit_score(b);
+}
+
 static int order_around(struct planner *p, const struct group *g, uint32_t first_lateral,
                         struct unit *out, struct err *err)
 {
@@ -358,14 +378,13 @@ static int order_around(struct planner *p, const struct group *g, uint32_t first
     if (!rc && g->n_units > 2 && OPTIMIZATION(lateral_before_cross_product)) {
         rc = order_by_need(p, g, find_source(g, first_lateral), &other, err);
         if (!rc && other.node &&
-            (OPTIMIZATION_IS_FORCED(lateral_before_cross_product) ||
-             unit_score(&other) < unit_score(out)))
+            (OPTIMIZATION_IS_FORCED(lateral_before_cross_product) || is_better_order(&other, out)))
             *out = other;
     }
     if (rc || first_lateral + 1 == g->n_units)
         return rc;
     rc = order_early(p, g, first_lateral, true, &other, err);
-    if (!rc && unit_score(&other) < unit_score(out))
+    if (!rc && is_better_order(&other, out))
         *out = other;
     return rc;
 }
@@ -382,8 +401,11 @@ int order_group(struct planner *p, struct group *g, struct unit *out, struct err
     for (uint32_t i = 0; i < g->n_units; i++)
         g->units[i].members = (uint64_t)1 << i;
     g->graph = graph_build(p, g);
+    g->learned = join_learned_create(p, g);
     out->node = NULL;
     int rc =
         g->n_units <= DP_MAX && OPTIMIZATION(join_order_search) ? order_by_dp(p, g, out, err) : 0;
+    if (!rc) /* Reranking may have chosen a plan that join_pair did not return. */
+        join_learned_mark(g, out);
     return rc || out->node ? rc : order_greedily(p, g, out, err);
 }

@@ -4,7 +4,9 @@
 
 #include "base/hash.h"
 #include "planner/cost/choice.h"
+#include "planner/learn/cost_fit.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/learned_rows.h"
 
 enum { OPS_MAX = 96, SCORES_APART_MAX = 4 };
 
@@ -17,6 +19,7 @@ enum { OPS_MAX = 96, SCORES_APART_MAX = 4 };
 
 /* An outline of a plan in the form that planner/cost reads, without compiled expressions. */
 struct sketch {
+    const struct cost_scales *scales; /* Those with which the plan was priced, or NULL. */
     struct cost_shape shape;
     struct plan_op ops[OPS_MAX];
     struct cost_node nodes[OPS_MAX];
@@ -61,7 +64,10 @@ static double learned_score(const struct cost_model *m, struct sketch *s, const 
         if (time.cpu < SHARE_LEAST * u->node->cost)
             continue;
         cost_example_of(&s->shape, i, s->rows, &e);
-        correction += cost_model_predict(m, &e, in_range) - time.cpu;
+        double priced = s->scales ? cost_fit_predict(&e, s->scales) : time.cpu;
+        /* The forest contributes only what the trained constants do not explain. */
+        double explained = cost_fit_predict(&e, cost_fit_shipped());
+        correction += priced * (cost_model_predict(m, &e, in_range) / explained - 1);
     }
     return us + correction;
 }
@@ -117,6 +123,7 @@ static uint32_t score_alternatives(struct planner *p, const struct rivals *r, do
         return 0;
     struct sketch *s = arena_alloc(p->arena, sizeof *s);
     s->shape.machine = p->opt->machine;
+    s->scales = learned_scales(p);
     uint32_t best = 0;
     bool in_range;
     double first = learned_score(m, s, r->units, &in_range);
@@ -135,14 +142,14 @@ static uint32_t score_alternatives(struct planner *p, const struct rivals *r, do
     choice->dispute = hash_combine(hash_plan(r->units->node), hash_plan(r->units[best].node));
     choice->dispute =
         hash_combine(choice->dispute, (uint64_t)ilogb(r->units->node->cost)) | 1u << 31;
-    choice->reason =
-        judge->wants_learned(judge, choice->dispute) ? CHOICE_LEARNED : CHOICE_REMEMBERED;
+    choice->reason = CHOICE_LEARNED;
     return best;
 }
 
 bool wants_plan_alternatives(const struct planner *p)
 {
-    return p->opt->judge && !p->opt->judge->choice.dispute && !p->opt->seed && !p->is_cut_short;
+    return p->opt->judge && !p->opt->judge->choice.dispute && !p->opt->seed &&
+           !p->opt->judge->guide && !p->is_cut_short;
 }
 
 void rerank(struct planner *p, const struct rivals *r, struct unit *out)

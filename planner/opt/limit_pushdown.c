@@ -187,6 +187,38 @@ static void limit_numbered(struct limited *l)
     }
 }
 
+/* Returns whether the window only ranks rows, and has a sort by exactly its keys below it. */
+static bool ranks_sorted_rows(const struct pnode *window)
+{
+    const struct pnode *sort = window->child[0];
+    if (sort->kind != PLAN_OP_SORT || sort->own || sort->limit || sort->n_sort != window->n_sort)
+        return false;
+    for (uint32_t i = 0; i < sort->n_sort; i++)
+        if (!expr_equal(sort->sort[i].expr, window->sort[i].expr))
+            return false;
+    for (uint32_t i = 0; i < window->n_calls; i++)
+        if (window->calls[i]->func < FUNC_ROW_NUMBER || window->calls[i]->func > FUNC_DENSE_RANK)
+            return false;
+    return true;
+}
+
+void limit_ranks(struct planner *p, const struct rel *rel, struct expr *const *terms,
+                 uint32_t n_terms, struct pnode *rows)
+{
+    const struct query *q = rel->query;
+    while (rows->kind == PLAN_OP_PROJECT)
+        rows = rows->child[0];
+    if (!OPTIMIZATION(partition_top_n) || rows->kind != PLAN_OP_WINDOW || !rows->n_partition ||
+        rows->n_sort == rows->n_partition || !ranks_sorted_rows(rows) ||
+        (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
+        return;
+    for (uint32_t i = 0; i < n_terms && !rows->limit; i++) {
+        struct expr *last = read_last_number(p, rel, terms[i]);
+        if (last && rows->window == &q->windows[q->targets[terms[i]->args[0]->index].expr->index])
+            rows->limit = last;
+    }
+}
+
 void limit_arms(struct planner *p, struct query *q, const struct expr_order *order)
 {
     struct limited l = {.p = p, .q = q, .order = order, .taken = count_taken(p, q)};

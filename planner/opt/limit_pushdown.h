@@ -28,6 +28,11 @@ uint32_t count_streaming_keys(struct planner *p, const struct query *q, const st
  * the first groups and their ties. The remaining ORDER BY keys then choose among those. */
 struct pnode *limit_groups(struct planner *p, struct query *q, struct pnode *groups,
                            uint32_t n_keys);
+/* If one of the conditions `terms` on the subquery `rel` keeps only the first ranks of each
+ * partition, tells the window in the subquery's plan `rows`. The conditions must still be applied.
+ */
+void limit_ranks(struct planner *p, const struct rel *rel, struct expr *const *terms,
+                 uint32_t n_terms, struct pnode *rows);
 /* Pushes the ORDER BY and LIMIT of the UNION ALL query `q` into its arms. Call it before the arms
  * are planned. */
 void limit_arms(struct planner *p, struct query *q, const struct expr_order *order);

@@ -84,11 +84,14 @@ static int push_term(struct planner *p, struct query *q, uint32_t rel, struct ex
     struct columns columns = {q, rel, true};
     struct expr *inside;
     rc = expr_rewrite(p->arena, term, take_target, &columns, &inside, err);
+    if (!rc && !(expr_traits(inside) & (EXPR_HAS_COLUMN | EXPR_HAS_AGG)))
+        rc = expr_fold(p->arena, inside, p->opt->env, false, &inside, err);
+    if (rc || (inside->op == EXPR_CONST && !inside->value.null && inside->value.u.b))
+        return rc;
     struct expr **place = q->has_agg ? &q->having : &q->where;
     struct expr *both[2] = {*place, inside};
-    if (rc == 0)
-        *place = *place ? expr_and(p->arena, both, 2) : inside;
-    return rc;
+    *place = *place ? expr_and(p->arena, both, 2) : inside;
+    return 0;
 }
 
 /* As in PostgreSQL, a condition that is pushed down keeps rows away from expressions that would

@@ -3,7 +3,11 @@
 #include <string.h>
 
 #include "planner/catalog/index_kind.h"
+#include "planner/opt/eager_aggregation.h"
 #include "planner/opt/limit_pushdown.h"
+#include "planner/opt/node/estimate.h"
+#include "planner/opt/node/learned_rows.h"
+#include "planner/opt/sum_offsets.h"
 #include "planner/opt/window_order.h"
 
 /* ---- collecting sub-expressions ---- */
@@ -84,38 +88,6 @@ static void collect_all(struct query *q, struct collect *c)
 
 /* ---- aggregation ---- */
 
-static bool same_order(const struct expr_agg *a, const struct expr_agg *b)
-{
-    bool same = a->n_order == b->n_order;
-    for (uint32_t k = 0; same && k < a->n_order; k++)
-        same = expr_equal(a->order[k].expr, b->order[k].expr) &&
-               a->order[k].desc == b->order[k].desc &&
-               a->order[k].nulls_first == b->order[k].nulls_first;
-    return same;
-}
-
-/* ORDER BY inside a call: when all that have one agree, the input is sorted, and hashing keeps the
- * order within a group. True: they differ, or a call without one shows the order rows come in; then
- * each call sorts for itself. */
-static bool sort_for_calls(struct planner *p, const struct collect *calls, struct pnode **child)
-{
-    const struct expr_agg *first = NULL;
-    bool plain = false, differ = false;
-    for (uint32_t i = 0; i < calls->n; i++) {
-        const struct expr_agg *a = calls->items[i]->agg;
-        const struct agg_info *info = agg_info(calls->items[i]->func);
-        plain |= info && info->order_matters && !a->n_order;
-        if (!a->n_order)
-            continue;
-        first = first ? first : a;
-        differ |= !same_order(first, a);
-    }
-    if (!first || plain || differ)
-        return first != NULL;
-    *child = node_sort(p, *child, first->order, first->n_order, NULL, NULL);
-    return false;
-}
-
 /* FILTER comes before the arguments: what could fail or be missed there is computed only for rows
  * that pass. The calls by new names; parents go on knowing them by the old ones. */
 static struct expr **guard_calls(struct planner *p, struct expr **calls, uint32_t n,
@@ -176,9 +148,10 @@ static struct pnode *make_aggregate(struct planner *p, struct query *q, struct p
     memcpy(outs + q->n_group, shown, calls->n * sizeof *outs);
     a->outs = outs;
     a->n_outs = q->n_group + calls->n;
-    a->rows = q->n_group ? exprs_distinct(p, q->group, q->n_group, child->rows) : 1;
+    a->rows = q->n_group ? estimate_groups(p, q->group, q->n_group, child->rows) : 1;
     if (q->n_sets > 1)
         a->rows *= q->n_sets;
+    learned_correct_groups(p, a, child);
     node_price(p, a);
     return a;
 }
@@ -294,6 +267,8 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
 {
     struct expr *bitmap = q->n_sets ? grouping_bitmap(p) : NULL;
     int rc = replace_grouping(p, q, bitmap, err);
+    if (!rc)
+        rc = factor_sum_offsets(p, q, err);
     if (rc)
         return rc;
     struct collect calls = {.p = p, .op = EXPR_AGG};
@@ -303,18 +278,19 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
     struct expr **shown = calls.items;
     calls.items = guard_calls(p, shown, calls.n, node);
     uint32_t n_sorted = count_streaming_keys(p, q, *node);
-    bool own_order = n_sorted || sort_for_calls(p, &calls, node);
     struct pnode *a = make_aggregate(p, q, *node, &calls, shown);
     if (n_sorted) {
         a->order = a->sort = sort_keys(p, q);
         a->n_order = a->n_sort = n_sorted;
         a->startup = a->child[0]->startup;
     }
-    a->own_order = own_order;
+    a->own_order = true;
     if (bitmap) {
         a->grouping = bitmap;
         a->outs[a->n_outs++] = bitmap;
     }
+    if (plan_eager_aggregation(p, q, &a, err))
+        return err->code;
     *node = a;
     if (q->having) {
         struct expr **terms = NULL;
@@ -564,6 +540,9 @@ static int plan_set(struct planner *p, struct query *q, struct pnode **out, stru
     for (uint32_t i = 0; i < q->n_arms; i++) {
         struct pnode *arm;
         int rc = plan_query(p, q->arms[i], false, &arm, err);
+        if (!rc && !q->arms[i]->distinct &&
+            (q->set == SET_UNION || q->set == SET_INTERSECT || q->set == SET_EXCEPT))
+            rc = plan_eager_distinct(p, q->arms[i], &arm, err);
         if (rc)
             return rc;
         arm = rename_outs(p, arm, outs, n_outs);
@@ -581,6 +560,8 @@ static int plan_set(struct planner *p, struct query *q, struct pnode **out, stru
         n->n_outs = n_outs;
         n->n_order = 0;
         n->rows = append ? left->rows + arm->rows : left->rows;
+        if (q->set == SET_INTERSECT && arm->rows < n->rows)
+            n->rows = arm->rows;
         node_price(p, n);
         left = n;
     }
@@ -724,7 +705,7 @@ static struct pnode *plan_distinct(struct planner *p, struct query *q, struct pn
                                    const struct expr_order *keys)
 {
     if (!q->n_distinct_on)
-        return make_distinct(p, node, exprs_distinct(p, node->outs, node->n_outs, node->rows));
+        return make_distinct(p, node, estimate_groups(p, node->outs, node->n_outs, node->rows));
     /* DISTINCT ON: first rows per value in the order asked; sort by ORDER BY, then by what of ON it
      * leaves out. */
     struct expr_order *all =
@@ -843,6 +824,8 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
     if (q->distinct) {
         if (early || !q->has_srf)
             node = node_project(p, node, all, q->n_targets);
+        if (plan_eager_distinct(p, q, &node, err))
+            return err->code;
         node = plan_distinct(p, q, node, keys);
     }
     if (q->has_srf && !early)

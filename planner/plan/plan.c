@@ -5,7 +5,7 @@
 #include "base/hash.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
-#include "planner/plan/plan_op.h"
+#include "planner/plan/plan_fragment.h"
 #include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"
 #include "types/expr/expr.h"
@@ -223,6 +223,37 @@ static bool check_aggregate(struct check *c, const struct plan_aggregate *a, uin
     return true;
 }
 
+static bool is_listed_exchange(const struct check *c, const struct plan_exchange *x)
+{
+    return x->fragment < c->head->fragments.n && plan_exchange_of(c->plan, x->fragment) == x;
+}
+
+/* Checks the exchange that reads a fragment. Its inputs have lower numbers, which rules out cycles
+ * and means that they have been checked. */
+static bool check_exchange(const struct check *c, uint32_t number)
+{
+    plan_off at = plan_list_get(c->plan, c->head->fragments, number);
+    const struct plan_child_fragment *f = plan_at(c->plan, at, struct plan_child_fragment);
+    if (!has_range(c, at, sizeof *f) || !has_range(c, f->exchange, sizeof(struct plan_exchange)))
+        return false;
+    const struct plan_exchange *x = plan_exchange_of(c->plan, number);
+    bool has_table = (uint32_t)f->fragment.place < c->head->schemas.n;
+    if (x->fragment != number || x->exchange > PLAN_EXCHANGE_SHUFFLE ||
+        has_table == (x->exchange == PLAN_EXCHANGE_BROADCAST) ||
+        (x->exchange == PLAN_EXCHANGE_SHUFFLE && x->key_column >= x->op.n_cols) ||
+        (x->key_part && !has_range(c, x->key_part, sizeof(struct plan_key_part))) ||
+        !has_sort_keys(c, x->merge, x->op.n_cols) || !has_structs(c, x->inputs, sizeof *x))
+        return false;
+    for (uint32_t i = 0; i < x->inputs.n; i++) {
+        const struct plan_exchange *input =
+            plan_at(c->plan, plan_list_get(c->plan, x->inputs, i), struct plan_exchange);
+        if (input->fragment >= number || !is_listed_exchange(c, input) ||
+            input->exchange == PLAN_EXCHANGE_GATHER)
+            return false;
+    }
+    return true;
+}
+
 /* What an operator refers to beside its children. left, right: their column counts. Fragments never
  * hold the writing operators, and a root's come from this node's own planner: their inner
  * structures are covered by the range checks here. */
@@ -274,10 +305,8 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
         return op->n_children == 2 && op->n_cols <= left && has_columns(c, k->columns, left) &&
                has_programs(c, k->keys) && k->keys.n == k->columns.n && has_program(c, k->filter);
     }
-    case PLAN_OP_EXCHANGE: {
-        const struct plan_exchange *x = (const struct plan_exchange *)op;
-        return x->fragment < c->head->fragments.n && has_sort_keys(c, x->merge, op->n_cols);
-    }
+    case PLAN_OP_EXCHANGE:
+        return is_listed_exchange(c, (const struct plan_exchange *)op);
     default:
         return true;
     }
@@ -357,6 +386,9 @@ int plan_check(const struct plan *plan, struct err *err)
         if (!has_range(&c, b->at, b->len))
             return bad(&c, "a schema is out of bounds");
     }
+    for (uint32_t i = 1; i < c.head->fragments.n; i++)
+        if (!check_exchange(&c, i))
+            return bad(&c, "an exchange has an invalid reference");
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < c.head->fragments.n; i++) {
         const struct plan_fragment *f =

@@ -60,6 +60,8 @@ struct plan_scan {
     bool locks;    /* lock rows of full-key spans as they are read (see lock) */
     uint8_t lock;  /* enum kv_lock_mode */
     uint8_t wait;  /* enum kv_wait */
+    /* Every instance of the scan's fragment reads the whole table, and not only its own shards. */
+    bool reads_all_shards;
     struct plan_list
         columns; /* stable column ids of the storage, one per output column (before with_key) */
     struct plan_list spans; /* offsets of struct plan_span; none = whole storage */
@@ -215,6 +217,9 @@ struct plan_window {
     struct plan_list partition; /* plan_sort_key */
     struct plan_list order;     /* plan_sort_key */
     struct plan_list calls;
+    /* A program that gives an int8, or 0. The consumer discards the rows whose rank() is higher, so
+     * any of them may be left out of the input. */
+    plan_off rank_max;
 };
 
 /* ---- joins ---------------------------------------------------------------------------------- */
@@ -325,13 +330,27 @@ struct plan_recursive {
 
 /* ---- distribution ---------------------------------------------------------------------------- */
 
-/* Rows of a remote fragment. merge keys: each instance's rows are sorted by them and are merged. */
+enum plan_exchange_kind {
+    /* The gateway receives the rows of all instances of the fragment. */
+    PLAN_EXCHANGE_GATHER,
+    /* The fragment runs once, at the gateway, and every reading instance receives all rows. */
+    PLAN_EXCHANGE_BROADCAST,
+    /* Each row goes to the one reading instance that owns the row's key. */
+    PLAN_EXCHANGE_SHUFFLE,
+};
+
+/* Returns the rows of another fragment (docs/internals/distributed-queries.md). */
 struct plan_exchange {
-    struct plan_op op; /* children: none */
+    struct plan_op op; /* It has no children. */
     uint16_t fragment;
-    uint16_t exchange; /* 0 gather; the others (hash, range, broadcast) are reserved for later plans
-                          and refused now */
-    struct plan_list merge;
+    uint16_t exchange;       /* An enum plan_exchange_kind. */
+    struct plan_list merge;  /* The sort keys by which the rows of the instances are merged. */
+    struct plan_list inputs; /* The offsets of the exchanges that the fragment reads. */
+    bool repeats_order;      /* A second run of an instance returns its rows in the same order. */
+    bool has_joins;
+    uint16_t key_column; /* The key of a shuffle. */
+    /* If not 0, the plan_key_part by which the reader's table assigns the key to a shard. */
+    plan_off key_part;
 };
 
 #endif

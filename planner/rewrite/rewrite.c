@@ -10,6 +10,7 @@
 #include "planner/bind/write_view.h"
 #include "planner/opt/node/opt.h"
 #include "planner/rewrite/constant_propagation.h"
+#include "planner/rewrite/decorrelation.h"
 #include "planner/rewrite/outer_join_reorder.h"
 #include "planner/rewrite/single_row_pullup.h"
 
@@ -200,8 +201,12 @@ static void choose_ctes(struct planner *p, struct query *q)
 {
     for (uint32_t i = 0; i < q->n_ctes; i++) {
         struct cte *cte = q->ctes[i];
-        if (cte->n_refs != 1 || (query_traits(p->b, cte->query) & EXPR_HAS_VOLATILE))
-            cte->materialize = true;
+        if (cte->materialize)
+            continue;
+        bool is_volatile = query_traits(p->b, cte->query) & EXPR_HAS_VOLATILE;
+        cte->materialize = cte->n_refs != 1 || is_volatile;
+        if (cte->n_refs > 1 && !is_volatile && cte->slot < 64)
+            p->shared_ctes |= UINT64_C(1) << cte->slot;
     }
 }
 
@@ -792,6 +797,7 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
             reduce_outer(p, q->from, &needed);
         propagate_constants(p, q);
         put_left_joins_last(p, q);
+        rc = decorrelate_aggregates(p, q, err);
     }
     return rc || !q->locks ? rc : check_locked(p, q->from, err);
 }

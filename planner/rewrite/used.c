@@ -1,6 +1,7 @@
 /* used.c: which columns of which relations a statement reads: what scans must fetch. */
+#include "planner/rewrite/used.h"
+
 #include "planner/bind/write_view.h"
-#include "planner/opt/node/opt.h"
 
 struct used_ctx {
     struct planner *p;
@@ -49,8 +50,9 @@ static void mark_condition(struct planner *p, struct expr *e)
         expr_walk(terms[i], visit, &(struct used_ctx){p, relset_of(terms[i]).w[0]});
 }
 
-static void mark_rel(struct planner *p, struct rel *rel)
+static void mark_rel(struct planner *p, struct query *q, struct rel *rel)
 {
+    p->known[rel->number].query = q;
     p->known[rel->number].is_in_from = true;
     for (uint32_t i = 0; i < rel->n_args; i++)
         mark(p, rel->args[i]);
@@ -60,7 +62,7 @@ static void mark_rel(struct planner *p, struct rel *rel)
         mark_used(p, rel->query);
 }
 
-static void note_left_join(struct planner *p, struct query *q, struct join_node *j)
+static void note_left_join(struct planner *p, struct join_node *j)
 {
     const struct join_node *right = j->right;
     while (right && !right->is_leaf && !right->right)
@@ -68,7 +70,6 @@ static void note_left_join(struct planner *p, struct query *q, struct join_node 
     if (!right || !right->is_leaf)
         return;
     p->known[right->rel].left_join = j;
-    p->known[right->rel].query = q;
 }
 
 static void mark_join(struct planner *p, struct query *q, struct join_node *j)
@@ -76,10 +77,10 @@ static void mark_join(struct planner *p, struct query *q, struct join_node *j)
     if (!j)
         return;
     if (!j->is_leaf && j->type == PLAN_JOIN_LEFT)
-        note_left_join(p, q, j);
+        note_left_join(p, j);
     mark_condition(p, j->on);
     if (j->is_leaf)
-        mark_rel(p, p->b->rels[j->rel]);
+        mark_rel(p, q, p->b->rels[j->rel]);
     mark_join(p, q, j->left);
     mark_join(p, q, j->right);
 }
@@ -146,26 +147,35 @@ static bool is_own_key(const struct query *q, uint32_t target)
     for (uint32_t i = 0; i < q->n_sort; i++)
         if (q->sort[i].target == target)
             return true;
-    return q->distinct || q->n_distinct_on || q->set;
+    return q->distinct || q->n_distinct_on || (q->set && (q->set != SET_UNION_ALL || q->n_sort));
+}
+
+bool drop_unused_target(struct planner *p, struct query *q, uint32_t target)
+{
+    uint32_t shows = EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_WINDOW;
+    bool dropped = false;
+    if (target >= q->n_targets || is_own_key(q, target))
+        return false;
+    for (uint32_t i = 0; i < q->n_arms; i++)
+        dropped |= drop_unused_target(p, q->arms[i], target);
+    struct expr **e = &q->targets[target].expr;
+    uint32_t traits = expr_traits(*e);
+    shows |= q->n_group ? 0 : EXPR_HAS_AGG;
+    if (q->set || (traits & shows) || !(traits & (EXPR_HAS_SUBQUERY | EXPR_HAS_COLUMN)))
+        return dropped;
+    *e = expr_const_null(p->arena, (*e)->type, (*e)->typmod);
+    return true;
 }
 
 bool drop_unused_columns(struct planner *p)
 {
-    const uint32_t shows = EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_AGG | EXPR_HAS_WINDOW;
     bool dropped = false;
     for (uint32_t r = 0; r < p->b->n_rels; r++) {
         const struct rel *rel = p->b->rels[r];
         struct query *q = p->known[r].is_in_from && rel->kind == REL_SUBQUERY ? rel->query : NULL;
-        for (uint32_t i = 0; q && i < rel->n_columns && i < q->n_targets; i++) {
-            struct expr **e = &q->targets[i].expr;
-            if ((p->used[r][i / 64] >> (i % 64) & 1) || is_own_key(q, i))
-                continue;
-            uint32_t traits = expr_traits(*e);
-            if ((traits & shows) || !(traits & (EXPR_HAS_SUBQUERY | EXPR_HAS_COLUMN)))
-                continue;
-            *e = expr_const_null(p->arena, (*e)->type, (*e)->typmod);
-            dropped = true;
-        }
+        for (uint32_t i = 0; q && i < rel->n_columns; i++)
+            if (!(p->used[r][i / 64] >> (i % 64) & 1))
+                dropped |= drop_unused_target(p, q, i);
     }
     return dropped;
 }

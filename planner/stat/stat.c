@@ -38,11 +38,23 @@ static double common_total(const struct stat_column *c)
     return total;
 }
 
+static double as_number(uint32_t type, const struct datum *d);
+
+/* A sample of a cyclic integer column can suggest more values than fit between its bounds. */
+static double count_possible(const struct stat_column *c)
+{
+    if (!c->n_bounds || (c->type != TYPE_INT2 && c->type != TYPE_INT4 && c->type != TYPE_DATE &&
+                         c->type != TYPE_INT8))
+        return HUGE_VAL;
+    return as_number(c->type, &c->bounds[c->n_bounds - 1]) - as_number(c->type, c->bounds) + 1 +
+           c->n_common;
+}
+
 double stat_distinct(const struct stat_column *c, double table_rows, double rows)
 {
     double all = !c || c->distinct == 0 ? STAT_DEFAULT_DISTINCT
                  : c->distinct < 0      ? -c->distinct * table_rows
-                                        : c->distinct;
+                                        : fmin(c->distinct, count_possible(c));
     if (all > table_rows)
         all = table_rows;
     if (all < 1 || rows < 1)

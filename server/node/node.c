@@ -8,6 +8,7 @@
 #include "base/metric.h"
 #include "base/rpc/rpc_generation.h"
 #include "base/runtime/stall.h"
+#include "executor/op/exchange.h"
 #include "executor/remote.h"
 #include "server/config/addresses.h"
 #include "server/config/config.h"
@@ -24,6 +25,8 @@
 #include "server/sql/history/history_fetch.h"
 #include "server/sql/history/monitor_history.h"
 #include "server/sql/host/host.h"
+#include "server/sql/learn/learned_sync.h"
+#include "server/sql/learn/learning.h"
 #include "server/sql/monitor/gather.h"
 #include "server/sql/monitor/reset.h"
 #include "server/sql/notify/notify.h"
@@ -40,6 +43,7 @@
 #include "server/sql/status/group_tables.h"
 #include "server/sql/status/trouble.h"
 #include "storage/kv_counter.h"
+#include "storage/kv_readers.h"
 #include "storage/placement/controller.h"
 #include "storage/placement/join_list.h"
 #include "storage/placement/quorum_recovery.h"
@@ -283,7 +287,9 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     struct type_env types;
     host_fragment_types(&node->sql, &types);
     uint32_t cores = node->runtime->core_count;
-    node->fragments = exec_remote_create(node->rpc, node->sql.kv, cores, &types, &node->sql.memory);
+    struct remote_hooks hooks = {kv_place_readers, exchange_filter_scan};
+    node->fragments = exec_remote_create(node->rpc, node->sql.kv, cores, &types, &node->sql.memory,
+                                         &node->sql.spill, hooks);
     struct placement_config placement = {.rpc = node->rpc,
                                          .dir = node->dir,
                                          .log = node->sql.log,
@@ -305,6 +311,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     activity_serve(&node->sql);
     gather_serve(&node->sql);
     history_fetch_serve(&node->sql);
+    learned_sync_serve(&node->sql);
     reset_serve(&node->sql);
     forward_serve(&node->sql);
     first_start_serve(node);
@@ -324,6 +331,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
 /* Alone there is nowhere to send a fragment: plans have none then. */
 static void allow_fragments(struct node *node, struct node_set nodes)
 {
+    exec_remote_set_node_count(node->fragments, node_set_count(nodes));
     if (node_set_count(nodes) > 1)
         node->sql.remote = node->fragments;
 }
@@ -383,9 +391,11 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     node_apply_settings(node);
     rc = kv_node_start(task, node->sql.kv, node->store, err);
     node->kv_started = !rc;
-    if (!rc)
-        controller_start(task, node->sql.placement_controller, node->store, node->config.zone);
-    return rc;
+    if (rc)
+        return rc;
+    exec_remote_serve(node->fragments);
+    controller_start(task, node->sql.placement_controller, node->store, node->config.zone);
+    return 0;
 }
 
 static bool has_left(const struct node *node)
@@ -697,6 +707,7 @@ static void stop_all(struct task *task, struct node *node)
     while (!drain_sessions(task, node, 1000))
         ; /* nothing is left that they could wait for */
     monitor_history_close(task, &node->sql);
+    learning_close(task, &node->sql);
     temp_sweep_stop(task, &node->sql);
     notify_stop(task, &node->sql);
     encryption_close(task, node->encryption);
@@ -792,6 +803,7 @@ static void serve(struct task *task, struct node *node)
         security_tick(task, node, reloads);
         backup_scheduler_tick(task, node->backups);
         calibration_tick(task, &node->sql, &idle);
+        learning_tick(task, &node->sql);
     }
 }
 
@@ -811,6 +823,7 @@ static void delay_shutdown(struct task *task, struct node *node)
 static int serve_clients(struct task *task, struct node *node, struct err *err)
 {
     monitor_history_open(task, &node->sql);
+    learning_open(task, &node->sql);
     atomic_store(&node->sql.accepting, true);
     watch_stalls(node);
     temp_sweep_start(&node->sql);

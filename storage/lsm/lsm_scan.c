@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/simd/simd.h"
 #include "storage/kv_schema.h"
 
 enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */
@@ -36,10 +37,13 @@ static void set_up_columns(struct lsm_scan *scan)
         scan->columns[i] = describe_column(spec->schema, spec->column_ids[i]);
     scan->tests = arena_array(&scan->arena, struct enc_test, spec->n_tests + 1u);
     scan->test_columns = arena_array(&scan->arena, struct scan_column, spec->n_tests + 1u);
+    uint16_t kept = 0;
     for (uint16_t i = 0; i < spec->n_tests; i++) {
-        enc_test_prepare(&scan->tests[i], &spec->tests[i], &scan->arena);
-        scan->test_columns[i] = describe_column(spec->schema, spec->tests[i].column_id);
+        enc_test_prepare(&scan->tests[kept], &spec->tests[i], &scan->arena);
+        if (!kept || !enc_test_merge(&scan->tests[kept - 1], &scan->tests[kept]))
+            scan->test_columns[kept++] = describe_column(spec->schema, spec->tests[i].column_id);
     }
+    scan->spec.n_tests = kept;
 }
 
 static void set_up_sources(struct lsm_scan *scan)
@@ -79,6 +83,22 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
     return 0;
 }
 
+static bool is_interleaved(const struct lsm_scan *scan)
+{
+    enum { SLICES = 16 }; /* Short scans gain nothing from whole blocks. */
+    return scan->interleaved_rows >= SLICES * (uint64_t)OPTIMIZATION(block_slice_rows);
+}
+
+/* A purge leaves one run, which is scanned in whole blocks. If the tablet has no recent writes,
+ * that gain will probably last, so a few scans justify the purge. */
+static uint64_t weigh_interleaved_rows(const struct lsm_scan *scan)
+{
+    enum { QUIET_WEIGHT = 12 };
+    if (!is_interleaved(scan) || scan->spec.with_row || scan->spec.reverse)
+        return 0;
+    return scan->interleaved_rows * (scan->sources[0].mem ? 1 : QUIET_WEIGHT);
+}
+
 void lsm_scan_close(struct lsm_scan *scan)
 {
     if (!scan)
@@ -86,6 +106,7 @@ void lsm_scan_close(struct lsm_scan *scan)
     scan_drop_pins(scan);
     for (size_t i = 0; i < scan->n_sources; i++)
         scan_source_done(&scan->sources[i]);
+    scan->skipped_keys += weigh_interleaved_rows(scan);
     if (scan->skipped_keys)
         atomic_fetch_add(&scan->snapshot->version->skipped_keys, scan->skipped_keys);
     lsm_snapshot_release(scan->snapshot);
@@ -291,16 +312,6 @@ static void mark_visible(struct lsm_scan *scan, const struct sst_block *b, uint3
         live[k / 64] |= (uint64_t)(ts[k] <= scan->spec.ts) << (k % 64);
 }
 
-static uint32_t count_bits(const uint64_t *bits, uint32_t n)
-{
-    uint32_t count = 0;
-    for (uint32_t w = 0; w < n / 64; w++)
-        count += (uint32_t)__builtin_popcountll(bits[w]);
-    if (n % 64)
-        count += (uint32_t)__builtin_popcountll(bits[n / 64] & (((uint64_t)1 << (n % 64)) - 1));
-    return count;
-}
-
 /* Rows of one block, key by key: short stretches, long values under test, backward scans. */
 static int take_keys(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t lo,
                      uint32_t hi, uint32_t rows_max, struct err *err)
@@ -360,7 +371,7 @@ static int take_slice(struct task *task, struct lsm_scan *scan, struct scan_sour
                 live[w] &= tested[w];
         }
     }
-    uint32_t count = count_bits(live, n);
+    uint32_t count = (uint32_t)simd()->count_marked(live, n);
     if (task->core)
         task_tick(task, n * (1u + scan->spec.n_tests) / 256);
     bool few = n < OPTIMIZATION(block_slice_rows) ||
@@ -390,6 +401,7 @@ struct limit {
     uint32_t len;
     bool none;
     bool of_source;
+    bool of_file; /* The other source is a run of files. */
     bool tie; /* another source stands on the same key */
 };
 
@@ -496,8 +508,11 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
         return scan_source_at(task, scan, s, live, err);
     if (scan->span.wants_one)
         return take_keys(task, scan, s, lo, hi, scan->n_pending + 1, err);
-    /* A short block too is tested at once. */
-    bool is_whole = scan->spec.n_tests && hi - lo == s->block->n_rows;
+    /* A short block too is tested at once, and so is one that is read in many short stretches. */
+    bool is_whole = (scan->spec.n_tests && hi - lo == s->block->n_rows) ||
+                    (scan->spec.n_spans <= 1 && is_interleaved(scan));
+    if (limit->of_file && hi - lo < OPTIMIZATION(block_slice_rows) && hi < s->block->n_rows)
+        scan->interleaved_rows += hi - lo;
     if (scan->spec.reverse || scan->spec.with_row ||
         (hi - lo < OPTIMIZATION(block_slice_rows) && !is_whole))
         return take_keys(task, scan, s, lo, hi, rows_max, err);
@@ -560,6 +575,7 @@ static struct scan_source *choose_source(struct lsm_scan *scan, struct limit *li
     if (second && !is_beyond(scan, second->key, second->key_len, limit)) {
         limit->none = false;
         limit->of_source = true;
+        limit->of_file = !second->mem;
         limit->key = second->key;
         limit->len = second->key_len;
         limit->tie = second->is_first;
@@ -641,6 +657,7 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
         }
         if (has_stretch(scan, s, &limit))
             return take_stretch(task, scan, s, &limit, rows_max, account, out, err);
+        scan->interleaved_rows += limit.of_file && !s->mem && !limit.tie;
         code = is_tied_long(scan, &limit) ? scan_pass_hidden(task, scan, err)
                                           : merge_key(task, scan, err);
         if (task->core)

@@ -1,8 +1,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/column_dictionary.h"
 #include "base/encoding/row.h"
 #include "base/mem.h"
+#include "base/simd/simd.h"
 #include "storage/lsm/lsm_scan_int.h"
 
 /* ---- pins ---- */
@@ -101,6 +103,7 @@ static void set_encoded(struct lsm_scan *scan, struct vec *v, const struct enc_c
 {
     struct scan_enc *e = arena_new(arena, struct scan_enc);
     *e = (struct scan_enc){c, scan->counters, column};
+    enc_prefetch(c, first);
     *v = (struct vec){.kind = c->kind,
                       .form = VEC_ENCODED,
                       .dec_scale = c->dec_scale,
@@ -111,24 +114,20 @@ static void set_encoded(struct lsm_scan *scan, struct vec *v, const struct enc_c
     v->valid = enc_validity(c, first, n, arena);
 }
 
-static void set_dict(struct vec *v, const struct enc_chunk *c, uint32_t first, uint32_t n,
-                     struct arena *arena)
+static void decode_dictionary(const struct vec *v, void *entries, uint16_t *codes)
 {
-    struct vec *dict = arena_new(arena, struct vec);
-    vec_alloc(dict, (enum phys_kind)c->kind, c->count, arena);
-    for (uint32_t i = 0; i < c->count; i++) {
-        struct datum d = enc_entry(c, i);
-        ((struct bytes_view *)dict->data)[i] = d.u.bytes;
-    }
-    uint16_t *codes = arena_alloc(arena, (size_t)n * sizeof *codes);
-    enc_decode_codes(c, first, n, codes);
-    *v = (struct vec){.kind = c->kind,
-                      .form = VEC_DICT,
-                      .dec_scale = c->dec_scale,
-                      .n = n,
-                      .dict = dict,
-                      .codes = codes};
-    v->valid = enc_validity(c, first, n, arena);
+    const struct scan_enc *e = v->enc;
+    enc_decode_entries(e->chunk, entries);
+    enc_decode_codes(e->chunk, v->enc_row, v->n, codes);
+}
+
+static void offer_dictionary(struct vec *v, const struct enc_chunk *c, struct arena *arena)
+{
+    struct encoded_dictionary *dictionary = arena_alloc(arena, sizeof *dictionary);
+    *dictionary = (struct encoded_dictionary){
+        .entries = {.kind = PHYS_BYTES, .form = VEC_FLAT, .dec_scale = -1, .n = c->count},
+        .decode = decode_dictionary};
+    v->dict = &dictionary->entries;
 }
 
 /* Values out of line have to be fetched while there is a task to wait with. */
@@ -155,22 +154,6 @@ static int set_fetched(struct task *task, struct lsm_scan *scan, struct vec *v,
     return 0;
 }
 
-static void note_bounds(struct scan_source *s, const struct scan_column *col, struct vec *v,
-                        struct arena *arena)
-{
-    uint32_t nulls = 0;
-    bool has = false;
-    struct datum min, max;
-    if (!s->zones || !sst_zones_get(s->zones, col->id, s->block_at, &nulls, &has, &min, &max) ||
-        !has)
-        return;
-    v->min_max = arena_array(arena, struct datum, 2);
-    v->min_max[0] = datum_copy(&min, arena);
-    v->min_max[1] = datum_copy(&max, arena);
-    v->min_max[0].dec_scale = v->min_max[1].dec_scale = col->dec_scale;
-    v->has_min_max = true;
-}
-
 static int set_slice_column(struct task *task, struct lsm_scan *scan, struct scan_source *s,
                             uint32_t column, uint32_t first, uint32_t n, const uint64_t *live,
                             struct batch *b, struct err *err)
@@ -192,12 +175,10 @@ static int set_slice_column(struct task *task, struct lsm_scan *scan, struct sca
         if (code)
             return code;
         count_decoded(scan->counters, column, n);
-    } else if (c->enc == ENC_DICT && c->kind == PHYS_BYTES && c->count <= n) {
-        set_dict(v, c, first, n, b->arena);
-        note_bounds(s, col, v, b->arena);
     } else {
         set_encoded(scan, v, c, first, n, column, b->arena);
-        note_bounds(s, col, v, b->arena);
+        if (c->enc == ENC_DICT && c->kind == PHYS_BYTES)
+            offer_dictionary(v, c, b->arena);
     }
     v->dec_scale = col->dec_scale;
     return 0;
@@ -231,14 +212,7 @@ static void set_span(struct lsm_scan *scan, struct vec *v, uint32_t n, struct ar
 static void set_selection(struct batch *b, const uint64_t *live, uint32_t n)
 {
     uint16_t *sel = arena_alloc(b->arena, (size_t)n * sizeof *sel);
-    uint32_t count = 0;
-    for (uint32_t w = 0; w < (n + 63) / 64; w++) {
-        uint64_t bits = live[w];
-        if (w == n / 64)
-            bits &= ((uint64_t)1 << (n % 64)) - 1;
-        for (; bits; bits &= bits - 1)
-            sel[count++] = (uint16_t)(w * 64 + (uint32_t)__builtin_ctzll(bits));
-    }
+    uint32_t count = (uint32_t)simd()->select_marked(live, n, sel);
     if (count == n)
         return;
     b->sel = sel;

@@ -92,6 +92,7 @@ struct lsm_scan {
     struct kv_scan_stats stats;
     /* The work spent on deleted keys that a purge would save, in units of one merged key. */
     uint64_t skipped_keys;
+    uint64_t interleaved_rows; /* Rows that were copied because the keys of files alternate. */
     struct sst_reads reads;
     struct scan_counters *counters;
     uint64_t *scratch_mask;

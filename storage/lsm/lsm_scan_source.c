@@ -330,10 +330,26 @@ static void need_mask(struct lsm_scan *scan, struct scan_source *s)
     memset(s->mask, 0xff, words * 8);
 }
 
+/* A block is rarely in the processor's caches. Requesting the chunk headers of all needed columns
+ * at once lets their misses overlap. Column ids are usually consecutive. */
+static inline __attribute__((always_inline)) void
+prefetch_headers(const struct sst_block *block, const struct scan_column *columns, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t place = columns[i].id - block->cols[0].column_id;
+        if (place >= block->n_cols)
+            continue;
+        __builtin_prefetch(&block->cols[place]);
+        __builtin_prefetch(&block->cols[place].packed);
+    }
+}
+
 void scan_source_mask(struct lsm_scan *scan, struct scan_source *s)
 {
     if (s->mask_ready)
         return;
+    prefetch_headers(s->block, scan->test_columns, scan->spec.n_tests);
+    prefetch_headers(s->block, scan->columns, scan->spec.n_columns);
     s->mask_ready = true;
     s->mask_all = true;
     s->has_blob_test = false;

@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/simd/simd.h"
 
-#if defined(__SSE2__)
-#include <emmintrin.h>
-#endif
+_Static_assert((int)BITPACK_GROUP == SIMD_PACKED_VALUES, "a kernel unpacks one group");
 
-typedef uint32_t v4u __attribute__((vector_size(16)));
+/* A chunk is too short for the processor's own prefetching to get ahead of the reader. */
+enum { PREFETCH_BYTES = 1536 };
 
 uint32_t bitpack_width(uint64_t max)
 {
@@ -71,103 +71,12 @@ void bitpack_pack(const uint64_t *values, uint32_t n, uint32_t width, uint8_t *o
     }
 }
 
-/* The p-th vector (values 4p .. 4p+3) of a full group; W is a constant wherever this is
- * inlined. */
-static inline __attribute__((always_inline)) v4u take_vector(const uint8_t *in, uint32_t p,
-                                                             const uint32_t W)
-{
-    uint32_t bit = p * W, word = bit / 32, shift = bit % 32;
-    v4u lo, out;
-    memcpy(&lo, in + word * 16, 16);
-    out = lo >> shift;
-    if (shift + W > 32) {
-        v4u hi;
-        memcpy(&hi, in + (word + 1) * 16, 16);
-        out |= hi << (32 - shift);
-    }
-    return W == 32 ? out : out & (uint32_t)(((uint64_t)1 << W) - 1);
-}
-
-static inline __attribute__((always_inline)) void unpack_width(const uint8_t *in, uint32_t *out,
-                                                               const uint32_t W)
-{
-#pragma GCC unroll 32
-    for (uint32_t p = 0; p < 32; p++) {
-        v4u v = take_vector(in, p, W);
-        memcpy(out + p * 4, &v, 16);
-    }
-}
-
-static inline __attribute__((always_inline)) uint32_t compare_vector(v4u v, v4u lo, v4u span)
-{
-#if defined(__SSE2__)
-    const v4u flip = {0x80000000u, 0x80000000u, 0x80000000u, 0x80000000u};
-    __m128i above = _mm_cmpgt_epi32((__m128i)((v - lo) ^ flip), (__m128i)(span ^ flip));
-    return (uint32_t)_mm_movemask_ps(_mm_castsi128_ps(above)) ^ 0xfu;
-#else
-    v4u off = v - lo;
-    uint32_t m = 0;
-    for (int i = 0; i < 4; i++)
-        m |= (uint32_t)(off[i] <= span[i]) << i;
-    return m;
-#endif
-}
-
-static inline __attribute__((always_inline)) void
-filter_width(const uint8_t *in, uint32_t lo, uint32_t span, uint64_t *mask, const uint32_t W)
-{
-    v4u los = {lo, lo, lo, lo}, spans = {span, span, span, span};
-    uint64_t bits = 0;
-#pragma GCC unroll 32
-    for (uint32_t p = 0; p < 16; p++)
-        bits |= (uint64_t)compare_vector(take_vector(in, p, W), los, spans) << (p * 4);
-    mask[0] = bits;
-    bits = 0;
-#pragma GCC unroll 32
-    for (uint32_t p = 16; p < 32; p++)
-        bits |= (uint64_t)compare_vector(take_vector(in, p, W), los, spans) << ((p - 16) * 4);
-    mask[1] = bits;
-}
-
-#define EACH_WIDTH(X)                                                                              \
-    X(1)                                                                                           \
-    X(2)                                                                                           \
-    X(3) X(4) X(5) X(6) X(7) X(8) X(9) X(10) X(11) X(12) X(13) X(14) X(15) X(16) X(17) X(18) X(19) \
-        X(20) X(21) X(22) X(23) X(24) X(25) X(26) X(27) X(28) X(29) X(30) X(31) X(32)
-
-static void unpack_full(const uint8_t *in, uint32_t width, uint32_t *out)
-{
-    switch (width) {
-#define X(w)                                                                                       \
-    case w:                                                                                        \
-        unpack_width(in, out, w);                                                                  \
-        break;
-        EACH_WIDTH(X)
-#undef X
-    }
-}
-
-/* Many groups a call: the switch on the width is taken once. */
-static void filter_full(const uint8_t *in, uint32_t groups, uint32_t width, uint32_t lo,
-                        uint32_t span, uint64_t *mask)
-{
-    switch (width) {
-#define X(w)                                                                                       \
-    case w:                                                                                        \
-        for (uint32_t g = 0; g < groups; g++)                                                      \
-            filter_width(in + (size_t)g * w * 16, lo, span, mask + g * 2, w);                      \
-        break;
-        EACH_WIDTH(X)
-#undef X
-    }
-}
-
 void bitpack_unpack_group32(const uint8_t *in, uint32_t n, uint32_t width, uint32_t g,
                             uint32_t *out)
 {
     const uint8_t *at = in + (size_t)g * width * 16;
     if (g < n / BITPACK_GROUP) {
-        unpack_full(at, width, out);
+        simd()->unpack(at, width, out);
         return;
     }
     uint32_t count = n % BITPACK_GROUP;
@@ -192,15 +101,26 @@ void bitpack_unpack_group(const uint8_t *in, uint32_t n, uint32_t width, uint32_
         out[k] = narrow[k];
 }
 
-static void filter_one_by_one(const uint8_t *in, uint32_t n, uint32_t width, uint32_t from,
-                              uint64_t lo, uint64_t span, uint64_t *mask)
+void bitpack_unpack_rows(const uint8_t *in, uint32_t n, uint32_t width, uint32_t first,
+                         uint32_t count, uint32_t *out)
 {
-    for (uint32_t i = from; i < n; i += 64) {
-        uint64_t bits = 0;
-        uint32_t count = n - i < 64 ? n - i : 64;
-        for (uint32_t k = 0; k < count; k++)
-            bits |= (uint64_t)(bitpack_get(in, n, width, i + k) - lo <= span) << k;
-        mask[i / 64] = bits;
+    const struct simd_kernels *kernels = simd();
+    size_t size = bitpack_size(n, width);
+    uint32_t partial[BITPACK_GROUP];
+    for (size_t line = 0; !first && line < PREFETCH_BYTES && line < size; line += 64)
+        __builtin_prefetch(in + line);
+    for (uint32_t row = first, end = first + count, step; row < end; row += step, out += step) {
+        uint32_t group = row / BITPACK_GROUP, skip = row % BITPACK_GROUP;
+        step = BITPACK_GROUP - skip < end - row ? BITPACK_GROUP - skip : end - row;
+        if (step == BITPACK_GROUP) {
+            size_t at = (size_t)group * width * 16, ahead = at + PREFETCH_BYTES;
+            for (size_t line = ahead; line < ahead + (size_t)width * 16 && line < size; line += 64)
+                __builtin_prefetch(in + line);
+            kernels->unpack(in + at, width, out);
+        } else {
+            bitpack_unpack_group32(in, n, width, group, partial);
+            memcpy(out, partial + skip, step * sizeof *out);
+        }
     }
 }
 
@@ -232,7 +152,10 @@ void bitpack_filter(const uint8_t *in, uint32_t n, uint32_t width, uint64_t lo, 
     }
     /* lo + span may reach beyond 32 bits: values do not. */
     uint64_t top = span > UINT32_MAX - lo ? UINT32_MAX - lo : span;
-    uint32_t groups = n / BITPACK_GROUP;
-    filter_full(in, groups, width, (uint32_t)lo, (uint32_t)top, mask);
-    filter_one_by_one(in, n, width, groups * BITPACK_GROUP, lo, top, mask);
+    uint32_t values[BITPACK_STEP];
+    for (uint32_t first = 0; first < n; first += BITPACK_STEP) {
+        uint32_t count = bitpack_step(n - first);
+        bitpack_unpack_rows(in, n, width, first, count, values);
+        simd()->mask_range(values, count, (uint32_t)lo, (uint32_t)top, mask + first / 64);
+    }
 }

@@ -1,8 +1,7 @@
 /* bitpack.h: unsigned integers in as few bits as the widest needs.
  *
  * Widths 1..32 bits, and 40, 48, 56, 64 (whole bytes). Values are packed in groups of 128 so that
- * four lanes unpack in parallel; any value can be read alone, and a group can be compared with a
- * range while it is unpacked, without being stored.
+ * four lanes unpack in parallel; any value can be read alone.
  *
  *     width <= 32, full group of 128:  u32 words[width][4]; value i lies in lane i % 4 at bit (i /
  *                                      4) * width
@@ -27,6 +26,14 @@
 #include "base/buf.h"
 
 enum { BITPACK_GROUP = 128, BITPACK_SLACK = 8 };
+
+/* Readers unpack this many values at a time, which stay in the first-level cache. */
+enum { BITPACK_STEP = 8 * BITPACK_GROUP };
+
+static inline uint32_t bitpack_step(uint32_t rows_left)
+{
+    return rows_left < BITPACK_STEP ? rows_left : BITPACK_STEP;
+}
 
 /* The width to use for values up to `max` (0 for max == 0: nothing needs to be stored). */
 uint32_t bitpack_width(uint64_t max);
@@ -57,6 +64,9 @@ void bitpack_unpack_group(const uint8_t *in, uint32_t n, uint32_t width, uint32_
 /* The same for width <= 32. */
 void bitpack_unpack_group32(const uint8_t *in, uint32_t n, uint32_t width, uint32_t g,
                             uint32_t *out);
+/* Unpacks `count` of the `n` values, starting at `first`. The width is at most 32. */
+void bitpack_unpack_rows(const uint8_t *in, uint32_t n, uint32_t width, uint32_t first,
+                         uint32_t count, uint32_t *out);
 /* Bit i of mask ((n + 63) / 64 words) = lo <= value i <= lo + span. */
 void bitpack_filter(const uint8_t *in, uint32_t n, uint32_t width, uint64_t lo, uint64_t span,
                     uint64_t *mask);

@@ -1,6 +1,7 @@
 #include "storage/sst/enc.h"
 
 #include "base/buf.h"
+#include "base/simd/simd.h"
 #include "storage/sst/bitpack.h"
 
 static size_t pad8(size_t n)
@@ -346,62 +347,93 @@ static void widen(uint8_t kind, int128 base, const uint64_t *off, uint32_t count
 
 #define INLINED static inline __attribute__((always_inline))
 
-INLINED void add_base(uint8_t kind, int64_t b, const uint32_t *restrict off, uint32_t count,
-                      void *restrict out)
+/* Builds the view of a string in two registers. Where the heap continues for long enough, no branch
+ * depends on the string's length. */
+INLINED void put_view(const uint8_t *heap, size_t heap_bytes, size_t from, uint32_t len,
+                      struct bytes_view *out)
 {
-    if (kind == PHYS_INT64) {
-        int64_t *to = out;
-        for (uint32_t k = 0; k < count; k++)
-            to[k] = (int64_t)((uint64_t)b + off[k]);
-    } else {
-        int32_t *to = out;
-        uint32_t base = (uint32_t)b;
-        for (uint32_t k = 0; k < count; k++)
-            to[k] = (int32_t)(base + off[k]);
+    static const uint8_t masks[2 * VIEW_INLINE] = {255, 255, 255, 255, 255, 255,
+                                                   255, 255, 255, 255, 255, 255};
+    const uint8_t *text = heap + from;
+    if (__BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__ || from + VIEW_INLINE > heap_bytes) {
+        *out = view_of(text, len);
+        return;
+    }
+    uint64_t is_inline = -(uint64_t)(len <= VIEW_INLINE);
+    const uint8_t *mask = masks + ((VIEW_INLINE - len) & is_inline);
+    uint64_t rest = load_le64(text + 4) & load_le64(mask + 4);
+    store_le64((uint8_t *)out, len | (uint64_t)(load_le32(text) & load_le32(mask)) << 32);
+    store_le64((uint8_t *)out + 8, (rest & is_inline) | ((uintptr_t)text & ~is_inline));
+}
+
+/* String k lies between offsets[k] and offsets[k + 1] of the heap. */
+static void put_views(const struct enc_chunk *c, const uint32_t *offsets, uint32_t n,
+                      struct bytes_view *out)
+{
+    enum { AHEAD = 32 };
+    const uint8_t *heap = c->values;
+    size_t heap_bytes = c->values_bytes;
+    for (size_t k = 0; k < AHEAD && k < n; k++)
+        __builtin_prefetch(heap + offsets[k]);
+    for (size_t k = 0; k < n; k++) {
+        if (k + AHEAD < n)
+            __builtin_prefetch(heap + offsets[k + AHEAD]);
+        put_view(heap, heap_bytes, offsets[k], offsets[k + 1] - offsets[k], &out[k]);
     }
 }
 
-/* The compiler uses vector instructions where it knows the count. */
-static void widen32(uint8_t kind, int64_t b, const uint32_t *restrict off, uint32_t count,
-                    void *restrict out)
+void enc_decode_entries(const struct enc_chunk *c, struct bytes_view *entries)
 {
-    if (count == BITPACK_GROUP)
-        add_base(kind, b, off, BITPACK_GROUP, out);
-    else
-        add_base(kind, b, off, count, out);
+    put_views(c, c->ends, c->count, entries);
 }
 
-/* 4 or 8: its values are that many low bytes of what RLE and DICT store; else 0. */
+/* 2, 4 or 8: its values are that many low bytes of what RLE and DICT store; else 0. */
 static size_t word_width(const struct enc_chunk *c)
 {
-    return phys_width[c->kind] == 4 || phys_width[c->kind] == 8 ? phys_width[c->kind] : 0;
+    return phys_width[c->kind] >= 2 && phys_width[c->kind] <= 8 ? phys_width[c->kind] : 0;
 }
 
-INLINED void put_word(void *data, uint32_t at, uint64_t word, size_t width)
+/* Calls an inlined function with the chunk's word width as a constant last argument. */
+#define WITH_WORD_WIDTH(c, function, ...)                                                          \
+    (word_width(c) == 2   ? function(__VA_ARGS__, 2)                                               \
+     : word_width(c) == 4 ? function(__VA_ARGS__, 4)                                               \
+                          : function(__VA_ARGS__, 8))
+
+INLINED void put_word(void *data, size_t at, uint64_t word, size_t width)
 {
-    if (width == 4)
+    if (width == 2)
+        ((uint16_t *)data)[at] = (uint16_t)word;
+    else if (width == 4)
         ((uint32_t *)data)[at] = (uint32_t)word;
     else
         ((uint64_t *)data)[at] = word;
 }
 
+/* Stores base + the packed value of each row as an integer of `width` bytes. */
+static void decode_packed(const struct enc_chunk *c, uint32_t first, uint32_t n, int64_t base,
+                          size_t width, void *data)
+{
+    uint32_t offsets[BITPACK_STEP];
+    for (uint32_t done = 0; done < n; done += BITPACK_STEP) {
+        uint32_t count = bitpack_step(n - done);
+        bitpack_unpack_rows(c->packed, c->n, c->width, first + done, count, offsets);
+        simd_integers(width)->add_base(offsets, count, base, (char *)data + done * width);
+    }
+}
+
 static void decode_for(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data)
 {
-    uint32_t width = phys_width[c->kind];
-    bool fast = c->width <= 32 && (c->kind == PHYS_INT64 || c->kind == PHYS_INT32);
+    size_t width = phys_width[c->kind];
+    if (c->width <= 32 && word_width(c)) {
+        decode_packed(c, first, n, (int64_t)c->base, width, data);
+        return;
+    }
     uint64_t wide[BITPACK_GROUP];
-    uint32_t narrow[BITPACK_GROUP];
     for (uint32_t done = 0; done < n;) {
-        uint32_t row = first + done, g = row / BITPACK_GROUP, skip = row % BITPACK_GROUP;
+        uint32_t row = first + done, skip = row % BITPACK_GROUP;
         uint32_t count = BITPACK_GROUP - skip < n - done ? BITPACK_GROUP - skip : n - done;
-        void *out = (char *)data + (size_t)done * width;
-        if (fast) {
-            bitpack_unpack_group32(c->packed, c->n, c->width, g, narrow);
-            widen32(c->kind, (int64_t)c->base, narrow + skip, count, out);
-        } else {
-            bitpack_unpack_group(c->packed, c->n, c->width, g, wide);
-            widen(c->kind, c->base, wide + skip, count, out);
-        }
+        bitpack_unpack_group(c->packed, c->n, c->width, row / BITPACK_GROUP, wide);
+        widen(c->kind, c->base, wide + skip, count, (char *)data + done * width);
         done += count;
     }
 }
@@ -410,13 +442,16 @@ static void decode_for(const struct enc_chunk *c, uint32_t first, uint32_t n, vo
 INLINED void decode_word_runs(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data,
                               size_t width)
 {
-    enum { AT_ONCE = 8 };
-    for (uint32_t k = 0, run = find_run(c, first); k < n; run++) {
-        uint64_t word = load_le64(c->values + (size_t)run * 8);
-        uint32_t end = c->ends[run] - first < n ? c->ends[run] - first : n;
-        for (; k < end && k + AT_ONCE <= n; k += AT_ONCE)
-            for (size_t i = 0; i < AT_ONCE; i++)
-                put_word((char *)data + k * width, (uint32_t)i, word, width);
+    size_t at_once = 64 / width;
+    const uint8_t *values = c->values;
+    const uint32_t *ends = c->ends;
+    for (size_t k = 0, run = find_run(c, first); k < n; run++) {
+        uint64_t word = load_le64(values + run * 8);
+        size_t end = ends[run] - first < n ? ends[run] - first : n;
+        for (; k < end && k + at_once <= n; k += at_once)
+#pragma GCC unroll 32
+            for (size_t i = 0; i < at_once; i++)
+                put_word((char *)data + k * width, i, word, width);
         for (; k < end; k++)
             put_word(data, k, word, width);
         k = end;
@@ -426,10 +461,7 @@ INLINED void decode_word_runs(const struct enc_chunk *c, uint32_t first, uint32_
 static void decode_rle(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data)
 {
     if (word_width(c)) {
-        if (word_width(c) == 4)
-            decode_word_runs(c, first, n, data, 4);
-        else
-            decode_word_runs(c, first, n, data, 8);
+        WITH_WORD_WIDTH(c, decode_word_runs, c, first, n, data);
         return;
     }
     uint32_t run = find_run(c, first);
@@ -442,20 +474,7 @@ static void decode_rle(const struct enc_chunk *c, uint32_t first, uint32_t n, vo
 
 void enc_decode_codes(const struct enc_chunk *c, uint32_t first, uint32_t n, uint16_t *codes)
 {
-    uint32_t narrow[BITPACK_GROUP];
-    for (uint32_t done = 0; done < n;) {
-        uint32_t row = first + done, skip = row % BITPACK_GROUP;
-        uint32_t count = BITPACK_GROUP - skip < n - done ? BITPACK_GROUP - skip : n - done;
-        bitpack_unpack_group32(c->packed, c->n, c->width, row / BITPACK_GROUP, narrow);
-        uint16_t *to = codes + done;
-        if (count == BITPACK_GROUP)
-            for (size_t k = 0; k < BITPACK_GROUP; k++)
-                to[k] = (uint16_t)narrow[k];
-        else
-            for (size_t k = 0; k < count; k++)
-                to[k] = (uint16_t)narrow[skip + k];
-        done += count;
-    }
+    decode_packed(c, first, n, 0, sizeof *codes, codes);
 }
 
 INLINED void put_entries(const uint8_t *values, const uint32_t *codes, uint32_t n, void *data,
@@ -466,45 +485,51 @@ INLINED void put_entries(const uint8_t *values, const uint32_t *codes, uint32_t 
         put_word(data, k, load_le64(values + (size_t)codes[k] * 8), width);
 }
 
+INLINED void put_entry_view(const struct enc_chunk *c, size_t code, struct bytes_view *out)
+{
+    put_view(c->values, c->values_bytes, c->ends[code], c->ends[code + 1] - c->ends[code], out);
+}
+
 static void decode_dict(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data)
 {
-    uint32_t codes[BITPACK_GROUP];
-    size_t width = word_width(c);
-    for (uint32_t done = 0; done < n;) {
-        uint32_t row = first + done, skip = row % BITPACK_GROUP;
-        uint32_t count = BITPACK_GROUP - skip < n - done ? BITPACK_GROUP - skip : n - done;
-        bitpack_unpack_group32(c->packed, c->n, c->width, row / BITPACK_GROUP, codes);
-        if (width == 4)
-            put_entries(c->values, codes + skip, count, (uint32_t *)data + done, 4);
-        else if (width == 8)
-            put_entries(c->values, codes + skip, count, (uint64_t *)data + done, 8);
-        for (uint32_t k = 0; !width && k < count; k++) {
-            struct datum d = enc_entry(c, codes[skip + k]);
-            put_datum(data, done + k, &d);
+    uint32_t codes[BITPACK_STEP];
+    for (uint32_t done = 0; done < n; done += BITPACK_STEP) {
+        uint32_t count = bitpack_step(n - done);
+        void *out = (char *)data + (size_t)done * phys_width[c->kind];
+        bitpack_unpack_rows(c->packed, c->n, c->width, first + done, count, codes);
+        if (word_width(c)) {
+            WITH_WORD_WIDTH(c, put_entries, c->values, codes, count, out);
+        } else if (c->kind == PHYS_BYTES) {
+            for (uint32_t k = 0; k < count; k++)
+                put_entry_view(c, codes[k], (struct bytes_view *)out + k);
+        } else {
+            for (uint32_t k = 0; k < count; k++) {
+                struct datum d = enc_entry(c, codes[k]);
+                put_datum(out, k, &d);
+            }
         }
-        done += count;
     }
+}
+
+/* Returns the offset in the heap at which a row of a PLAIN chunk of strings starts. */
+INLINED uint32_t string_start(const struct enc_chunk *c, uint32_t row)
+{
+    return c->width && row ? (uint32_t)bitpack_get(c->packed, c->n, c->width, row - 1)
+                           : row * c->count;
 }
 
 static void decode_plain_bytes(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data)
 {
-    struct bytes_view *out = data;
-    if (c->width == 0) {
-        for (uint32_t k = 0; k < n; k++)
-            out[k] = view_of(c->values + (size_t)(first + k) * c->count, c->count);
-        return;
-    }
-    uint64_t ends[BITPACK_GROUP];
-    uint64_t from = first ? bitpack_get(c->packed, c->n, c->width, first - 1) : 0;
-    for (uint32_t done = 0; done < n;) {
-        uint32_t row = first + done, skip = row % BITPACK_GROUP;
-        uint32_t count = BITPACK_GROUP - skip < n - done ? BITPACK_GROUP - skip : n - done;
-        bitpack_unpack_group(c->packed, c->n, c->width, row / BITPACK_GROUP, ends);
-        for (uint32_t k = 0; k < count; k++) {
-            out[done + k] = view_of(c->values + from, (uint32_t)(ends[skip + k] - from));
-            from = ends[skip + k];
-        }
-        done += count;
+    uint32_t offsets[BITPACK_STEP + 1];
+    for (uint32_t done = 0; done < n; done += BITPACK_STEP) {
+        uint32_t count = bitpack_step(n - done);
+        offsets[0] = string_start(c, first + done);
+        if (c->width)
+            bitpack_unpack_rows(c->packed, c->n, c->width, first + done, count, offsets + 1);
+        else
+            for (uint32_t k = 1; k <= count; k++)
+                offsets[k] = offsets[0] + k * c->count;
+        put_views(c, offsets, count, (struct bytes_view *)data + done);
     }
 }
 
@@ -564,6 +589,21 @@ INLINED void pick_words(struct enc_chunk c, uint32_t first, const uint16_t *sel,
         put_word(data, sel[i], packed_word(&c, first + sel[i]), width);
 }
 
+static void pick_strings(struct enc_chunk c, uint32_t first, const uint16_t *sel, uint32_t n,
+                         struct bytes_view *out)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t row = first + sel[i];
+        if (c.enc == ENC_DICT) {
+            put_entry_view(&c, bitpack_get(c.packed, c.n, c.width, row), &out[sel[i]]);
+        } else {
+            uint32_t from = string_start(&c, row);
+            put_view(c.values, c.values_bytes, from, string_start(&c, row + 1) - from,
+                     &out[sel[i]]);
+        }
+    }
+}
+
 INLINED void gather_words(struct enc_chunk c, const uint32_t *rows, uint32_t n, void *data,
                           size_t width)
 {
@@ -574,10 +614,7 @@ INLINED void gather_words(struct enc_chunk c, const uint32_t *rows, uint32_t n, 
 void enc_gather(const struct enc_chunk *c, const uint32_t *rows, uint32_t n, void *data)
 {
     if (has_packed_words(c)) {
-        if (word_width(c) == 4)
-            gather_words(*c, rows, n, data, 4);
-        else
-            gather_words(*c, rows, n, data, 8);
+        WITH_WORD_WIDTH(c, gather_words, *c, rows, n, data);
         return;
     }
     for (uint32_t i = 0; i < n; i++) {
@@ -622,7 +659,9 @@ static uint32_t seek_row(const struct enc_chunk *c, int64_t value, bool or_equal
                          uint32_t to)
 {
     bool packed = c->enc == ENC_FOR || c->enc == ENC_DICT;
-    while (from < to) {
+    for (uint32_t step = 0; from < to; step++) {
+        for (uint32_t k = 1; packed && step % 3 == 0 && to - from > 32 && k < 8; k++)
+            enc_prefetch(c, from + (to - from) * k / 8);
         uint32_t mid = from + (to - from) / 2;
         struct datum d = packed ? datum_i64((int64_t)packed_word(c, mid)) : enc_get(c, mid);
         bool before = or_equal ? datum_integer(&d) < value : datum_integer(&d) <= value;
@@ -645,6 +684,14 @@ void enc_narrow(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32
     *to = end < near ? end : seek_row(c, value, false, near, *to);
 }
 
+/* Returns how many consecutive rows are decoded in the time that picking one row takes. */
+static uint32_t rows_per_pick(const struct enc_chunk *c)
+{
+    if (!word_width(c) || c->width > 32)
+        return 2;
+    return c->enc == ENC_RLE ? 64 : c->enc == ENC_DICT ? 8 : 24;
+}
+
 void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, uint32_t n,
                 void *data)
 {
@@ -656,16 +703,19 @@ void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, 
     }
     uint32_t last = sel[n - 1];
     /* Dense enough: whole groups are cheaper than picking. */
-    if (n * 4u >= last - sel[0] + 1u) {
+    if ((n - 1) * rows_per_pick(c) > last - sel[0]) {
         decode_range(c, first + sel[0], last - sel[0] + 1u,
                      (char *)data + (size_t)sel[0] * phys_width[c->kind]);
         return;
     }
+    for (uint32_t i = 0; c->packed && i < n; i++)
+        __builtin_prefetch(c->packed + (size_t)(first + sel[i]) * c->width / 8);
     if (has_packed_words(c)) {
-        if (word_width(c) == 4)
-            pick_words(*c, first, sel, n, data, 4);
-        else
-            pick_words(*c, first, sel, n, data, 8);
+        WITH_WORD_WIDTH(c, pick_words, *c, first, sel, n, data);
+        return;
+    }
+    if (c->kind == PHYS_BYTES && c->enc != ENC_CONST) {
+        pick_strings(*c, first, sel, n, data);
         return;
     }
     for (uint32_t i = 0; i < n; i++) {

@@ -105,6 +105,8 @@ void enc_prefetch(const struct enc_chunk *c, uint32_t row);
 /* Narrows rows [*from, *to) to those of this value; to none, where it would be. The chunk is of
  * integers of 64 bits at most, without nulls, and these rows ascend. */
 void enc_narrow(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32_t *to);
+/* Decodes all `count` entries of a DICT chunk of strings. */
+void enc_decode_entries(const struct enc_chunk *c, struct bytes_view *entries);
 /* Codes of a DICT chunk, dense, from `first`. */
 void enc_decode_codes(const struct enc_chunk *c, uint32_t first, uint32_t n, uint16_t *codes);
 /* Bits first.. of `bits` (`have` words) moved down to bit 0 of `out`, for n bits. */

@@ -84,6 +84,21 @@ void enc_test_prepare(struct enc_test *t, const struct kv_test *test, struct are
     }
 }
 
+static bool is_integer_range(const struct enc_test *t)
+{
+    return t->is_integer && t->op != KV_IN;
+}
+
+bool enc_test_merge(struct enc_test *t, const struct enc_test *other)
+{
+    if (t->column_id != other->column_id || !is_integer_range(t) || !is_integer_range(other))
+        return false;
+    t->lo = other->lo > t->lo ? other->lo : t->lo;
+    t->hi = other->hi < t->hi ? other->hi : t->hi;
+    t->never |= other->never || t->lo > t->hi;
+    return true;
+}
+
 /* Position of the value in the sorted list, or of the first greater one. */
 static uint32_t find_value(const struct enc_test *t, const struct datum *value)
 {
@@ -285,6 +300,35 @@ static void filter_for(const struct enc_test *t, const struct enc_chunk *c, uint
     and_words(mask, scratch, c->n);
 }
 
+/* Returns how many entries of the sorted dictionary are less than `bound`, or with `or_equal` not
+ * greater. */
+static uint32_t count_entries_below(const struct enc_chunk *c, int128 bound, bool or_equal)
+{
+    uint32_t low = 0, high = c->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        struct datum entry = enc_entry(c, middle);
+        if (or_equal ? datum_integer(&entry) <= bound : datum_integer(&entry) < bound)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static void filter_dict_range(const struct enc_test *t, const struct enc_chunk *c, uint64_t *mask,
+                              uint64_t *scratch)
+{
+    uint32_t first = count_entries_below(c, t->lo, false);
+    uint32_t end = count_entries_below(c, t->hi, true);
+    if (first >= end) {
+        clear_bits(mask, c->n);
+        return;
+    }
+    bitpack_filter(c->packed, c->n, c->width, first, end - first - 1, scratch);
+    and_words(mask, scratch, c->n);
+}
+
 /* Codes order like values and most tests hold for a range of codes; what does not (IN) is
  * looked up. */
 static void filter_dict(const struct enc_test *t, const struct enc_chunk *c, uint64_t *mask,
@@ -323,13 +367,9 @@ static void filter_dict(const struct enc_test *t, const struct enc_chunk *c, uin
 
 static void clear_range(uint64_t *mask, uint32_t from, uint32_t to)
 {
-    for (uint32_t i = from; i < to;) {
-        if (i % 64 == 0 && to - i >= 64) {
-            mask[i / 64] = 0;
-            i += 64;
-        } else {
-            bit_clear(mask, i++);
-        }
+    for (uint32_t word = from / 64; from < to; word++, from = word * 64) {
+        uint64_t after = to / 64 == word ? UINT64_MAX << to % 64 : 0;
+        mask[word] &= ~(UINT64_MAX << from % 64) | after;
     }
 }
 
@@ -337,10 +377,13 @@ static void filter_rle(const struct enc_test *t, const struct enc_chunk *c, uint
 {
     uint32_t from = 0;
     for (uint32_t r = 0; r < c->count; from = c->ends[r++]) {
-        uint32_t row = from;
-        struct enc_chunk plain = *c; /* the run's value, whatever validity says */
-        plain.null_count = 0;
-        struct datum d = enc_get(&plain, row);
+        if (is_integer_range(t)) {
+            int64_t value = (int64_t)load_le64(c->values + (size_t)r * 8);
+            if (value < t->lo || value > t->hi)
+                clear_range(mask, from, c->ends[r]);
+            continue;
+        }
+        struct datum d = enc_entry(c, r); /* Runs store their values as dictionaries do. */
         if (!enc_test_match(t, &d))
             clear_range(mask, from, c->ends[r]);
     }
@@ -418,7 +461,10 @@ void enc_test_filter(const struct enc_test *t, const struct enc_chunk *c, uint64
         filter_rle(t, c, mask);
         break;
     case ENC_DICT:
-        filter_dict(t, c, mask, scratch);
+        if (is_integer_range(t))
+            filter_dict_range(t, c, mask, scratch);
+        else
+            filter_dict(t, c, mask, scratch);
         break;
     case ENC_PLAIN:
         if (c->kind == PHYS_FLOAT64 && nan_free)

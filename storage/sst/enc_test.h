@@ -24,6 +24,9 @@ struct enc_test {
 };
 
 void enc_test_prepare(struct enc_test *t, const struct kv_test *test, struct arena *arena);
+/* If both tests are integer ranges on one column, narrows `t` to their intersection and returns
+ * true. */
+bool enc_test_merge(struct enc_test *t, const struct enc_test *other);
 /* Null and absent values included. */
 bool enc_test_match(const struct enc_test *t, const struct datum *value);
 

@@ -112,6 +112,10 @@ void sst_block_stamp(struct sst_block *b, hlc_time ts)
 
 const struct enc_chunk *sst_block_column(const struct sst_block *b, uint32_t column_id)
 {
+    /* Column ids are usually consecutive, and each step of a search is a cache miss. */
+    uint32_t guess = b->n_cols ? column_id - b->cols[0].column_id : 0;
+    if (guess < b->n_cols && b->cols[guess].column_id == column_id)
+        return &b->cols[guess];
     uint32_t lo = 0, hi = b->n_cols;
     while (lo < hi) {
         uint32_t mid = (lo + hi) / 2;

@@ -17,6 +17,8 @@
 #include "storage/sst/sst_keys.h"
 
 enum { WRITE_BYTES = 1 << 20, BLOCK_STRETCH = 4 };
+/* A block with fewer rows holds long values, beside which its own cost does not matter. */
+enum { STRETCH_ROWS_MIN = 128 };
 
 struct zone_column {
     uint32_t column_id;
@@ -681,7 +683,7 @@ static bool is_block_full(const struct sst_builder *b)
     size_t rows = b->first_bits.len, bytes = b->config.block_bytes;
     if (rows >= SST_BLOCK_ROWS_MAX || b->block_bytes >= BLOCK_STRETCH * bytes)
         return true;
-    bool may_stretch = b->config.for_scans && rows >= BATCH_ROWS / BLOCK_STRETCH;
+    bool may_stretch = b->config.for_scans && rows >= STRETCH_ROWS_MIN;
     return b->block_bytes >= bytes && (!may_stretch || rows % BATCH_ROWS == 0);
 }
 

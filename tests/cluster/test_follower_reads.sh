@@ -26,6 +26,21 @@ joins_in_one_trip() { printf '%s\n' 'UPDATE line SET item = item;' "EXPLAIN ANAL
 eventually joins_in_one_trip
 check 'a join' 1470 "$(sql "$F" -c "$JOIN")"
 
+# A lookup of many keys waits for read indexes. No row comes from another node, and the last commit is seen.
+sql "$L" -c 'CREATE TABLE large (id int PRIMARY KEY, v text) WITH (tablets = 3)' \
+    -c 'INSERT INTO large SELECT n, md5(n::text) FROM generate_series(1, 40000) n' || exit 1
+received() { curl -s "http://$(node_http $follower)/metrics" | awk '/^cairn_rpc_bytes_received_total/ { n += $2 } END { print n }'; }
+scans_own_replicas() {
+    before=$(received)
+    value=$(sql "$L" -c 'UPDATE large SET v = md5(v) WHERE id = 40000 RETURNING v')
+    sql "$F" -c 'SELECT (SELECT v FROM large WHERE id = n) FROM generate_series(20000, 40000) n' |
+        tail -n 1 | grep -qx "$value" || stale=yes
+    [ $(($(received) - before)) -lt 200000 ]
+}
+stale=no
+eventually scans_own_replicas
+check 'a large lookup is stale' no $stale
+
 is_leased() {
     { repeat 50 "$PRICE" && echo "BEGIN; UPDATE line SET item = item; EXPLAIN ANALYZE $PRICE"; } | takes 0
 }

@@ -6,7 +6,8 @@ export NODES=1 CORES=3 SETTINGS='parallel_setup_cost = 0'
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
-"$1/tests/sql/slt" --tablets 3 --url "$URLS" tests/sql/pg/hashing.slt tests/sql/pg/aggregate.slt tests/sql/pg/join.slt
+"$1/tests/sql/slt" --tablets 3 --url "$URLS" tests/sql/pg/hashing.slt tests/sql/pg/aggregate.slt tests/sql/pg/join.slt \
+    tests/sql/pg/parallel_joins.slt
 round_is "PostgreSQL's answers" $?
 
 ask() { sql -v VERBOSITY=sqlstate -c "$1" "$URLS" 2>&1; }
@@ -33,6 +34,10 @@ check "rows are counted once" 1 "$(ask "explain (analyze, costs off) $sums" | gr
 alike "sums" "$sums"
 alike "many groups" "select id / 3, count(*), sum(n), max(s) from t group by 1 order by 1"
 alike "grouping sets" "select k % 7, s, sum(id) from t group by rollup (1, 2) order by 1, 2"
+alike "partitioned groups" "select count(*), sum(c * g) from (select id * 4 + x g, count(distinct k) c
+                            from t, (values (0), (1), (2), (3)) v (x) group by 1) q"
+alike "the first rows" "select id, s from t where k <> 3 order by n desc nulls last, s, id limit 20;
+                        select id from t order by k limit 90; select id from t order by s desc limit 5"
 alike "floats are added in order" "select sum(f), md5(string_agg(s, ',')), count(distinct s) from t"
 alike "rows come in order" "select id, s || id from t where k % 3 = 0"
 alike "more rows than a round holds" "select md5(string_agg(x, '')) from (select repeat(s, 20) x from t offset 0) r"
@@ -51,6 +56,17 @@ alike "spilling" "set statement_mem_limit = '16MB';
 check "a filter that takes a batch piece by piece" "$(ask "select sum(id) from (select id from t where k + 0 > 900 order by id limit 300) x")" \
     "$(ask "select sum(id) from (select id from t where k + 0 > (select 900) order by id limit 300) x")"
 
+alike "the branches of UNION ALL" "select id + 1 from (select id from t where k < 9 union all select -id from t where k > 990) u"
+shared="with w as materialized (select i from generate_series(1, 20000) i) select sum(i) from w"
+check "all cores for a WITH query" 3 "$(lanes_of "select" "$shared")"
+alike "a hash table that all cores link" "select a, b from generate_series(1, 70000) a
+    join generate_series(1, 70000) b on (a % 30000)::text = (b % 30000)::text and (a + b) % 100 = 0 order by 1, 2"
+surprised="select count(*), sum(b.n) from t a join t b on b.id = a.id where a.k + a.id = a.id + a.k"
+check "workers switch a lookup join and lose no row" "1 rows=60000" "$(ask "explain analyze $surprised" |
+    awk '/Lookup Join/ { rows = $(NF - 1) } /Method: hashed/ { switches++ } END { print switches, rows }')"
+check "a function that can fail skips unused dictionary entries" 58500 \
+    "$(ask "select count(1 / length(s)) from t where id % 40 > 0")"
+
 # The error for id 1000 must be reported first, whichever worker is faster.
 failing="1 / (id - 1000) + case when id > 20000 then id * 2147483647 else 0 end"
 check "the first error, fed" "ERROR:  22012" "$(ask "select sum($failing) from t")"
@@ -60,11 +76,11 @@ check "a timeout" "ERROR:  57014" \
     "$(ask "set statement_timeout = 50; select count(*) from t a, t b where a.n + b.n < a.k - 2000")"
 for others in 0 2; do # A batch of these rows takes 40 MB.
     check "memory, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
-        set max_parallel_workers_per_gather = $others; select count(repeat(s, 1000)) from t")"
+        set max_parallel_workers_per_gather = $others; select count(repeat(s || id, 1000)) from t")"
     check "memory of a filter, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
-        set max_parallel_workers_per_gather = $others; select count(*) from t where repeat(s, 1000) > 'a'")"
+        set max_parallel_workers_per_gather = $others; select count(*) from t where repeat(s || id, 1000) > 'a'")"
     check "memory of a FILTER, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
-        set max_parallel_workers_per_gather = $others; select count(*) filter (where repeat(s, 1000) > 'a') from t")"
+        set max_parallel_workers_per_gather = $others; select count(*) filter (where repeat(s || id, 1000) > 'a') from t")"
 done
 check "memory of rows found by their keys" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
     select count(*) filter (where repeat(s, 50000) > 'a') from t where k = 39 or id = 7")"

@@ -21,7 +21,7 @@
  *
  * --mode names the servers' debug_optimizations. A query with the option `plan` shows the plan or
  * an order that only the plan decides, and is not compared in any mode. The record `skip MODE` ends
- * a file whose data is too large for that mode.
+ * a file whose data is too large for that mode, or skips to the record `resume` if there is one.
  *
  * A query that fails has the line "ERROR SQLSTATE" as its answer; with `message` its text, detail,
  * hint and context follow. Ends with "N passed, N failed": a record counts as one.
@@ -213,7 +213,7 @@ static void run_record(struct runner *r, char **lines, int n)
 {
     struct text sql = {0}, want = {0};
     bool answer = false;
-    if (n == 0 || r->skips)
+    if (n == 0 || (r->skips && strcmp(lines[0], "resume") != 0))
         return;
     for (int i = 1; i < n; i++) {
         if (!answer && strcmp(lines[i], "----") == 0) {
@@ -237,6 +237,10 @@ static void run_record(struct runner *r, char **lines, int n)
         r->skips = r->mode && strstr(r->mode, lines[0] + 5);
         if (r->out)
             fprintf(r->out, "%s\n", lines[0]);
+    } else if (strcmp(lines[0], "resume") == 0) {
+        r->skips = false;
+        if (r->out)
+            fprintf(r->out, "resume\n");
     } else if (strncmp(lines[0], "statement ", 10) == 0) {
         run_statement(r, lines[0] + 10, &sql);
     } else if (strncmp(lines[0], "query", 5) == 0) {

@@ -1,6 +1,6 @@
 /* The in-memory store keeps its rows on one core, so it never splits a scan for parallel workers.
  */
-#include "storage/kv_scan_split.h"
+#include "storage/kv_scan_narrow.h"
 
 int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
                   const struct kv_scan_parts **out, uint32_t *n_parts, struct err *err)
@@ -13,4 +13,10 @@ int kv_scan_part_open(struct task *task, const struct kv_scan_parts *cut, uint32
                       struct kv_scan **out, struct err *err)
 {
     return err_set(err, ERR_INTERNAL_ERROR, "a scan that was not cut has no part %u", part);
+}
+
+int kv_scan_part_open_narrowed(struct task *task, const struct kv_scan_parts *cut, uint32_t part,
+                               const struct kv_test *test, struct kv_scan **out, struct err *err)
+{
+    return kv_scan_part_open(task, cut, part, out, err);
 }

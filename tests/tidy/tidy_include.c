@@ -17,7 +17,7 @@
 
 struct floor {
     const char *name;
-    const char *sees[12]; /* prefixes of include paths */
+    const char *sees[16]; /* prefixes of include paths */
 };
 
 static const struct floor floors[] = {
@@ -29,7 +29,7 @@ static const struct floor floors[] = {
     {"planner", {"base/", "parser/", "types/", "planner/", "storage/kv.h"}},
     {"executor",
      {"base/", "types/", "executor/", "planner/plan", "planner/catalog/", "planner/cost/",
-      "storage/kv.h", "storage/kv_bulk.h", "storage/kv_key_lock.h",
+      "storage/kv.h", "storage/kv_bulk.h", "storage/kv_key_lock.h", "storage/kv_scan_narrow.h",
       "storage/kv_deferred_snapshot.h", "storage/kv_lock_ahead.h", "storage/kv_write_many.h"}},
     {"server",
      {"base/", "types/", "parser/", "raft/", "storage/", "planner/", "executor/", "server/"}},
@@ -114,7 +114,7 @@ static void check_floor(struct tidy *t, const struct source *s, int line, const 
     if (!floor)
         return;
     bool seen = strcmp(floor->name, "tools") == 0 && text_ends(included, ".def");
-    for (int i = 0; i < 12 && floor->sees[i]; i++)
+    for (int i = 0; i < 16 && floor->sees[i]; i++)
         seen = seen || text_starts(included, floor->sees[i]);
     if (!seen) {
         tidy_report(t, s->path, line, "include", "%s does not see %s", floor->name, included);

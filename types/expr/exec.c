@@ -1,5 +1,6 @@
 #include "types/expr/exec_int.h"
 
+#include "base/column_dictionary.h"
 #include "base/runtime/compute.h"
 #include "types/type/numeric/numeric_vec.h"
 #include "types/type/user_type.h"
@@ -174,31 +175,6 @@ static int call_const(struct expr_exec *x, const struct program_instr *in,
     return 0;
 }
 
-/* A total function of one DICT argument runs over the dictionary's entries. */
-static bool call_dict(struct expr_exec *x, const struct program_instr *in,
-                      const struct func_info *f, uint32_t arg, int *rc)
-{
-    struct vec *out = &x->regs[in->out];
-    struct vec codes = x->args[arg];
-    struct vec *entries = arena_new(x->out_arena, struct vec);
-    vec_alloc(entries, exec_kind(in->type), codes.dict->n, x->out_arena);
-    x->args[arg] = *codes.dict;
-    uint32_t failed;
-    *rc = exec_call_func(x, f, in, x->args, x->arg_types, in->n_operands, NULL, codes.dict->n,
-                         entries, &failed);
-    x->args[arg] = codes;
-    if (*rc)
-        return true;
-    if (entries->valid)
-        return false; /* a dictionary holds no nulls: go the long way */
-    *out = codes;
-    out->kind = entries->kind;
-    out->dec_scale = entries->dec_scale;
-    out->dict = entries;
-    out->has_min_max = false;
-    return true;
-}
-
 /* valid[] = rows where no argument is null. True when there may be nulls. */
 static bool merge_validity(struct expr_exec *x, const struct program_instr *in, uint64_t **valid)
 {
@@ -297,19 +273,16 @@ static int run_call(struct expr_exec *x, const struct program_instr *in, uint32_
     }
     if (all_const && f->volatility != 'v')
         return call_const(x, in, f);
-    if (n_dict == 1 && (f->flags & (FUNC_FALLIBLE | FUNC_STRICT)) == FUNC_STRICT &&
-        f->volatility != 'v' && x->args[dict_arg].dict->n <= exec_scope(x)->n) {
-        bool others_const = true;
-        for (uint32_t i = 0; i < in->n_operands; i++)
-            others_const &= i == dict_arg || x->args[i].form == VEC_CONST;
-        int rc = 0;
-        if (others_const && call_dict(x, in, f, dict_arg, &rc))
-            return rc;
-    }
+    int rc = 0;
+    if (n_dict == 1 && exec_call_dictionary(x, in, f, dict_arg, &rc))
+        return rc;
     for (uint32_t i = 0; n_dict && i < in->n_operands; i++)
         if (x->args[i].form == VEC_DICT)
             x->args[i] = flatten_dict(x, &x->args[i]);
-    return call_rows(x, in, f);
+    if (!exec_call_dense(x, in, f))
+        return call_rows(x, in, f);
+    merge_validity(x, in, &x->regs[in->out].valid);
+    return 0;
 }
 
 /* ---- columns and simple tests -------------------------------------------------------------- */
@@ -327,7 +300,11 @@ static int run_load(struct expr_exec *x, const struct program_instr *in)
                 (numeric && (v->kind == PHYS_INT64 || v->kind == PHYS_INT128) && v->dec_scale >= 0);
     if (bug_if(!fits, x->err))
         return x->err->code;
-    if (v->form == VEC_ENCODED && x->depth == 0 && x->in->arena) {
+    if (x->in->arena)
+        vec_decode_dictionary(v, s->n, x->in->arena);
+    /* After a selective condition, decoding the column for the whole batch would be wasted. */
+    bool is_narrowed = x->depth || (s->sel && s->n < batch_count(x->in) / 4);
+    if (v->form == VEC_ENCODED && !is_narrowed && x->in->arena) {
         vec_flatten(v, x->in->sel, x->in->n_sel, x->in->arena);
         *out = *v;
     } else if (v->form == VEC_ENCODED || (v->form == VEC_DICT && numeric)) {
@@ -433,19 +410,18 @@ static bool run_logic_term(struct expr_exec *x, const struct program_instr *in)
     uint8_t *data = acc->data;
     uint8_t deciding = in->sub;
     uint32_t n = 0;
-    if (term.form == VEC_FLAT && !term.valid) {
-        const uint8_t *t = term.data;
-        if (!acc->valid) {
-            for (uint32_t i = 0; i < s->n; i++) {
-                uint32_t row = scope_row(s, i);
-                data[row] = t[row];
-                rows[n] = (uint16_t)row;
-                n += t[row] != deciding;
-            }
-            s->sel = rows;
-            s->n = n;
-            return n != 0;
+    if (term.form == VEC_FLAT && !term.valid && !acc->valid) {
+        const struct exec_scope from = *s;
+        const uint8_t *values = term.data;
+        for (uint32_t i = 0; i < from.n; i++) {
+            uint32_t row = scope_row(&from, i);
+            uint8_t value = data[row] = values[row];
+            rows[n] = (uint16_t)row;
+            n += value != deciding;
         }
+        s->sel = rows;
+        s->n = n;
+        return n != 0;
     }
     for (uint32_t i = 0; i < s->n; i++) {
         uint32_t row = scope_row(s, i);
@@ -484,17 +460,9 @@ static bool run_case_when(struct expr_exec *x, const struct program_instr *in)
     struct exec_scope *then = &x->scopes[x->depth + 1];
     uint16_t *then_rows = exec_own_sel(x, then);
     uint16_t *left_rows = exec_own_sel(x, left);
-    uint32_t n_then = 0, n_left = 0;
-    for (uint32_t i = 0; i < left->n; i++) {
-        uint32_t row = scope_row(left, i);
-        bool take = exec_bool(cond, row) == 1;
-        if (take)
-            then_rows[n_then++] = (uint16_t)row;
-        else
-            left_rows[n_left++] = (uint16_t)row;
-    }
+    uint32_t n_then = exec_split_true(left, cond, then_rows, left_rows);
     left->sel = left_rows;
-    left->n = n_left;
+    left->n -= n_then;
     if (n_then == 0)
         return false;
     then->sel = then_rows;
@@ -524,18 +492,29 @@ static void agree_numeric(struct expr_exec *x, struct vec *out, struct vec *arm)
         numeric_vec_to_num(arm, s->sel, s->n, x->out_arena, arm);
 }
 
+static inline __attribute__((always_inline)) void copy_width(struct exec_scope s, struct vec from,
+                                                             char *dst, size_t width)
+{
+    const char *src = from.form == VEC_DICT ? from.dict->data : from.data;
+    for (uint32_t i = 0; i < s.n; i++) {
+        uint32_t row = scope_row(&s, i);
+        uint32_t at = from.form == VEC_CONST ? 0 : from.form == VEC_DICT ? from.codes[row] : row;
+        if (from.form != VEC_DICT || !from.valid || bit_get(from.valid, row))
+            memcpy(dst + row * width, src + at * width, width);
+    }
+}
+
 static void copy_rows(const struct exec_scope *s, const struct vec *from, struct vec *to)
 {
-    size_t w = phys_width[to->kind];
-    const char *src = from->form == VEC_DICT ? from->dict->data : from->data;
-    char *dst = to->data;
-    for (uint32_t i = 0; i < s->n; i++) {
-        uint32_t row = scope_row(s, i);
-        uint32_t at = from->form == VEC_CONST ? 0 : from->form == VEC_DICT ? from->codes[row] : row;
-        if (from->form == VEC_DICT && from->valid && !bit_get(from->valid, row))
-            continue;
-        memcpy(dst + row * w, src + at * w, w);
-    }
+    size_t width = phys_width[to->kind];
+    if (width == 4)
+        copy_width(*s, *from, to->data, 4);
+    else if (width == 8)
+        copy_width(*s, *from, to->data, 8);
+    else if (width == 16)
+        copy_width(*s, *from, to->data, 16);
+    else
+        copy_width(*s, *from, to->data, width);
 }
 
 static void put_arm(struct expr_exec *x, const struct program_instr *in, struct vec *arm)
@@ -552,6 +531,21 @@ static void put_arm(struct expr_exec *x, const struct program_instr *in, struct 
             exec_set_null(x, in, out, scope_row(s, i));
 }
 
+static void run_case_null(struct expr_exec *x, const struct program_instr *in)
+{
+    const struct exec_scope s = *exec_scope(x);
+    struct vec *out = &x->regs[in->out];
+    if (s.n && !out->valid)
+        out->valid = exec_valid(x, in);
+    for (uint32_t i = 0; i < s.n;) {
+        uint32_t word = scope_row(&s, i) / 64;
+        uint64_t nulls = 0;
+        for (; i < s.n && scope_row(&s, i) / 64 == word; i++)
+            nulls |= UINT64_C(1) << scope_row(&s, i) % 64;
+        out->valid[word] &= ~nulls;
+    }
+}
+
 static int run_case_put(struct expr_exec *x, const struct program_instr *in)
 {
     struct vec arm = *exec_arg(x, in, 0);
@@ -560,22 +554,14 @@ static int run_case_put(struct expr_exec *x, const struct program_instr *in)
     if (bug_if(!fits, x->err))
         return x->err->code;
     if (exec_scope(x)->n) {
-        bool all_null = arm.form == VEC_CONST && vec_is_null(&arm, 0);
-        for (uint32_t i = 0; all_null && i < exec_scope(x)->n; i++)
-            exec_set_null(x, in, out, scope_row(exec_scope(x), i));
-        if (!all_null)
+        if (arm.form == VEC_CONST && vec_is_null(&arm, 0))
+            run_case_null(x, in);
+        else
             put_arm(x, in, &arm);
     }
     if (in->sub)
         x->depth--;
     return 0;
-}
-
-static void run_case_null(struct expr_exec *x, const struct program_instr *in)
-{
-    const struct exec_scope *s = exec_scope(x);
-    for (uint32_t i = 0; i < s->n; i++)
-        exec_set_null(x, in, &x->regs[in->out], scope_row(s, i));
 }
 
 static void run_case_end(struct expr_exec *x, const struct program_instr *in)
@@ -681,29 +667,9 @@ static bool run_filter_term(struct expr_exec *x, const struct program_instr *in)
     const struct vec *v = exec_arg(x, in, 0);
     struct exec_scope *s = exec_scope(x);
     uint16_t *rows = exec_own_sel(x, s);
-    uint32_t n = 0;
-    if (v->form == VEC_FLAT && !v->valid) {
-        const uint8_t *t = v->data;
-        if (!s->sel) {
-            for (uint32_t i = 0; i < s->n; i++) {
-                rows[n] = (uint16_t)i;
-                n += t[i];
-            }
-        } else {
-            for (uint32_t i = 0; i < s->n; i++) {
-                uint16_t row = s->sel[i];
-                rows[n] = row;
-                n += t[row];
-            }
-        }
-    } else {
-        for (uint32_t i = 0; i < s->n; i++) {
-            uint32_t row = scope_row(s, i);
-            rows[n] = (uint16_t)row;
-            n += exec_bool(v, row) == 1;
-        }
-    }
-    s->sel = rows;
+    uint32_t n = exec_select_true(s, v, rows);
+    if (n < s->n)
+        s->sel = rows;
     s->n = n;
     return n != 0;
 }
@@ -881,8 +847,11 @@ static int filter_all(struct task *task, struct expr_exec *x, struct batch *in, 
     base->n = batch_count(in);
     int rc = run_scope(task, x, in, in->arena, err);
     uint32_t n = base->n < rows_max ? base->n : rows_max;
-    for (uint32_t i = 0; i < n; i++)
-        sel[i] = (uint16_t)scope_row(base, i);
+    if (base->sel)
+        memmove(sel, base->sel, n * sizeof *sel);
+    else
+        for (uint32_t i = 0; i < n; i++)
+            sel[i] = (uint16_t)i;
     *n_sel = n;
     if (n == rows_max) {
         if (rc)

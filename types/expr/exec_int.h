@@ -131,6 +131,23 @@ int exec_subscript(struct expr_exec *x, const struct program_instr *in);
 int exec_row(struct expr_exec *x, const struct program_instr *in);
 int exec_record_null(struct expr_exec *x, const struct program_instr *in);
 int exec_field(struct expr_exec *x, const struct program_instr *in);
+/* exec_dense.c */
+/* Computes a strict call on x->args, which are FLAT or CONST, with a vector kernel. Returns false
+ * if the function's own kernel must run instead. The caller sets the result's validity. */
+bool exec_call_dense(struct expr_exec *x, const struct program_instr *in,
+                     const struct func_info *f);
+/* Lists the rows of the scope in which the condition is true, and returns their number. `rows` may
+ * be the scope's own selection. */
+uint32_t exec_select_true(const struct exec_scope *scope, const struct vec *condition,
+                          uint16_t *rows);
+/* Also lists the remaining rows. Only `other_rows` may be the scope's own selection. */
+uint32_t exec_split_true(const struct exec_scope *scope, const struct vec *condition,
+                         uint16_t *true_rows, uint16_t *other_rows);
+/* exec_dictionary.c */
+/* Computes a call whose only argument that is not CONST is the DICT x->args[arg], once for each
+ * entry. Returns false if the call must run for each row instead, and otherwise sets *rc. */
+bool exec_call_dictionary(struct expr_exec *x, const struct program_instr *in,
+                          const struct func_info *f, uint32_t arg, int *rc);
 /* exec_spread.c */
 int exec_spread(struct expr_exec *x, const struct program_instr *in);
 /* exec_set.c */

@@ -149,11 +149,54 @@ static void drop_states(struct automaton *a)
     a->drops++;
 }
 
+static bool has_all_or_no_characters(const struct program *p, uint32_t set, bool all)
+{
+    for (uint32_t symbol = SYMBOL_EDGE + 1; symbol < p->alphabet.n_symbols; symbol++)
+        if (program_in_set(p, set, symbol) != all)
+            return false;
+    return true;
+}
+
+static bool has_item(const struct closure *c, uint32_t pc)
+{
+    for (uint32_t i = 0; i < c->n; i++)
+        if (c->items[i] == pc)
+            return true;
+    return false;
+}
+
+/* Returns true if each item accepts any character or only the end of the text, as in `.*$`. */
+static bool is_indifferent(const struct closure *c)
+{
+    enum { ITEMS_MAX = 4 };
+    const struct program *p = c->run->p;
+    if (c->n > ITEMS_MAX || !OPTIMIZATION(regex_skip_rest))
+        return false;
+    for (uint32_t i = 0; i < c->n; i++) {
+        struct inst inst = p->insts[c->items[i]];
+        if (c->items[i] == c->a->stop)
+            continue;
+        if ((inst.op != INST_SET && inst.op != INST_AHEAD) ||
+            !has_all_or_no_characters(p, inst.arg, inst.op == INST_SET))
+            return false;
+        if (inst.op == INST_AHEAD && inst.next != c->a->stop)
+            return false;
+        /* The loop must lead straight back to these items, without a test of the last character. */
+        struct inst loop = p->insts[inst.next];
+        if (inst.op == INST_SET &&
+            (loop.op != INST_SPLIT || !has_item(c, loop.arg) || !has_item(c, loop.next)))
+            return false;
+    }
+    return true;
+}
+
 /* The state of these items, an old one if there is one. */
 static struct state *intern(const struct closure *c, uint32_t flags)
 {
     struct automaton *a = c->a;
-    uint32_t behind = c->open ? c->behind : 0, n_symbols = c->run->p->alphabet.n_symbols;
+    bool ignores_text = is_indifferent(c);
+    uint32_t behind = c->open && !ignores_text ? c->behind : 0;
+    uint32_t n_symbols = c->run->p->alphabet.n_symbols;
     sort_items(c->items, c->n);
     uint64_t hash = hash_bytes(c->items, c->n * sizeof *c->items, (uint64_t)flags << 32 | behind);
     if (a->slots) {
@@ -173,6 +216,7 @@ static struct state *intern(const struct closure *c, uint32_t flags)
     s->flags = flags;
     s->behind = behind;
     s->open = c->open;
+    s->is_indifferent = ignores_text;
     s->chain = a->slots[hash & a->slot_mask];
     a->slots[hash & a->slot_mask] = s;
     a->n_states++;
@@ -306,6 +350,11 @@ const uint8_t *run_longest(struct run *run, struct automaton *a, const uint8_t *
         const uint8_t *began = at, *pause = stop - at > STRETCH ? at + STRETCH : stop;
         while (at < pause) {
             uint32_t symbol = alphabet_symbol(alphabet, at, run->end, &len);
+            if (s->is_indifferent && s->next[symbol] == s && !(s->flags & STATE_DEAD)) {
+                began += stop - at; /* The skipped text does not count as work. */
+                at = stop;
+                break;
+            }
             s = next_state(run, s, a, symbol, at);
             if (!s)
                 return NULL;

@@ -29,6 +29,7 @@ struct state {
     uint32_t n_items;
     uint32_t behind;      /* the symbol before, if items ask for it, else 0 */
     bool open;            /* there are items that ask for neighbours */
+    bool is_indifferent;  /* Every character leads to the same state. */
     uint32_t *items;      /* instructions, ascending */
     struct state *next[]; /* by symbol; NULL: not known yet */
 };

@@ -603,6 +603,22 @@ struct datum type_canon_datum(uint32_t oid, int32_t typmod, const struct datum *
     return canon_value(oid, st, value, arena);
 }
 
+/* Stores a char(n) value without its padding. A result that is inline takes its bytes from the
+ * first VIEW_INLINE bytes of the value, which exist in either form of a view. */
+static void trim_view(const struct bytes_view *padded, struct bytes_view *out)
+{
+    static const uint8_t masks[2 * VIEW_INLINE] = {255, 255, 255, 255, 255, 255,
+                                                   255, 255, 255, 255, 255, 255};
+    uint32_t len = text_bpchar_len(padded);
+    *out = *padded;
+    out->len = len;
+    if (len > VIEW_INLINE)
+        return;
+    const uint8_t *text = view_data(padded), *mask = masks + VIEW_INLINE - len;
+    store_le32(out->inl, load_le32(text) & load_le32(mask));
+    store_le64(out->inl + 4, load_le64(text + 4) & load_le64(mask + 4));
+}
+
 void type_canon(uint32_t oid, int32_t typmod, struct vec *in, const uint16_t *sel, uint32_t n_sel,
                 struct arena *arena, struct vec *out)
 {
@@ -621,11 +637,15 @@ void type_canon(uint32_t oid, int32_t typmod, struct vec *in, const uint16_t *se
     uint32_t count = in->form == VEC_CONST ? 1 : sel ? n_sel : in->n;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t row = in->form == VEC_CONST ? 0 : sel ? sel[i] : i;
-        struct datum d = vec_datum(in, row);
-        if (d.null) {
+        if (vec_is_null(in, row)) {
             vec_set_null(&v, row, arena);
             continue;
         }
+        if (oid == TYPE_BPCHAR && in->form == VEC_FLAT) {
+            trim_view((const struct bytes_view *)in->data + row, (struct bytes_view *)v.data + row);
+            continue;
+        }
+        struct datum d = vec_datum(in, row);
         struct datum c = canon_value(oid, st, &d, arena);
         memcpy((char *)v.data + (size_t)row * phys_width[v.kind], &c.u, phys_width[v.kind]);
     }

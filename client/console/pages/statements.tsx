@@ -14,6 +14,7 @@ import { Sql } from "../ui/sql_text";
 import { type Column, Listing, numberColumn } from "../ui/table";
 import type { Context } from "./context";
 import { insightTitle } from "./insights";
+import { planChanges } from "./plan_changes";
 
 const REFRESH_MS = 15_000;
 
@@ -120,6 +121,7 @@ export function statementsPage(context: Context): JSX.Element {
           rows.length ? listing.render(rows, () => source.refresh()) : noStatements(),
         )}
       </section>
+      {planChanges(context.signal)}
     </Page>
   );
 }

@@ -13,6 +13,8 @@
 #include "base/config/optimization.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/opt/node/guided_search.h"
+#include "planner/opt/node/learned_rows.h"
 
 enum { SPANS_MAX = 65536, PARTS_MAX = 32 };
 
@@ -505,6 +507,7 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
     /* The index gives keys; the rows themselves are looked up by them. */
     uint32_t n_key = table_key_exprs(p, rel, &values);
     n->rows = n->fetched;
+    learned_correct_index_scan(p, n, s->terms, consumed, s->n_terms);
     node_price(p, n);
     struct pnode *lookup = make_lookup(p, n, rel, phys_primary(rel->object->relation), values,
                                        n_key, true, PLAN_JOIN_INNER);
@@ -638,8 +641,13 @@ static bool offer(struct planner *p, const struct search *s, struct pnode *n, do
         rows_asked *= taken / n->rows;
     cost += rows_asked * choice->row_cost + price_marks(p, rows_covered(n));
     cost *= price_noise(p, (uint64_t)s->rel->number << 32 | choice->n_offered++);
+    /* Storage is columnar, so a whole index saves few bytes. The table's own key order usually
+     * makes the joins and groups above it cheaper. */
+    if (n->index && !n->index->primary && !n->index->predicate && n->n_ids && is_full_scan(n))
+        cost *= 2;
     if (OPTIMIZATION_IS_FORCED(index_scan) && is_full_scan(n))
         cost += FULL_SCAN_PENALTY_US;
+    cost += guided_search_penalty(p, n);
     if (choice->best && cost >= choice->cost)
         return false;
     choice->best = n;
@@ -680,6 +688,8 @@ static struct pnode *try_either(struct planner *p, const struct choice *choice)
     enum { QUERIES_MAX = 4, ENTRIES_MAX = 1 << 20 };
     struct pnode *table = choice->best, *index = choice->unsure;
     uint32_t traits = 0;
+    if (guided_search_penalty(p, index) > 0)
+        return table;
     if (!index || table->kind != PLAN_OP_SCAN || table->n_spans || table->ordered ||
         table->cost < OPTIMIZATION(adaptive_scan_cost))
         return table;

@@ -7,6 +7,7 @@
 #include "planner/bind/bind_index.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
+#include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_index.h"
 
 /* ---- expressions ---- */
@@ -365,6 +366,8 @@ static void describe_scan(struct planner *p, const struct pnode *n, struct buf *
     if (n->n_spans)
         add_index_condition(p, n, details);
     add_tests(p, n, details);
+    if (n->reads_all_shards && p->draft)
+        buf_printf(details, "%sReads: all tablets on each node", details->len ? "\n" : "");
 }
 
 static const char *join_name(uint8_t type)
@@ -441,8 +444,6 @@ static const char *plain_title(const struct pnode *n)
         return "CTE Scan";
     case PLAN_OP_RECURSIVE:
         return "Recursive Union";
-    case PLAN_OP_EXCHANGE:
-        return "Gather";
     case PLAN_OP_LOCK_ROWS:
         return n->locks->merge ? "Merge" : "LockRows";
     case PLAN_OP_SOURCE:
@@ -459,6 +460,22 @@ static const char *function_name(struct planner *p, const struct rel *rel)
     return stored ? call.name : func_info(rel->func)->name;
 }
 
+static void describe_exchange(struct planner *p, const struct pnode *n, struct buf *title,
+                              struct buf *details)
+{
+    static const char *const titles[] = {[PLAN_EXCHANGE_GATHER] = "Gather",
+                                         [PLAN_EXCHANGE_BROADCAST] = "Broadcast",
+                                         [PLAN_EXCHANGE_SHUFFLE] = "Shuffle"};
+    const struct pexchange *x = n->exchange;
+    buf_put_text(title, titles[x->kind]);
+    if (x->table)
+        buf_printf(details, "From: tablets of %s", x->table->rel->object->name);
+    else
+        buf_put_text(details, "From: gateway");
+    if (x->kind == PLAN_EXCHANGE_SHUFFLE)
+        add_line(p, details, "Shuffle Key", n->outs + x->key_column, 1, "");
+}
+
 void describe_node(struct planner *p, const struct pnode *n, struct buf *title, struct buf *details)
 {
     switch (n->kind) {
@@ -470,6 +487,9 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_LOOKUP_JOIN:
     case PLAN_OP_APPLY:
         describe_join(p, n, title, details);
+        return;
+    case PLAN_OP_EXCHANGE:
+        describe_exchange(p, n, title, details);
         return;
     case PLAN_OP_KEY_SCAN:
         describe_key_scan(p, n, title, details);
@@ -503,16 +523,19 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         buf_put_text(title, plain_title(n));
         break;
     }
-    if (n->kind == PLAN_OP_EXCHANGE)
-        return;
     if (n->kind == PLAN_OP_SORT)
         add_order(p, details, "Sort Key", n->sort, n->n_sort);
     if (n->kind == PLAN_OP_LIMIT && n->with_ties)
         add_order(p, details, n->by_runs ? "Values Counted" : "With Ties", n->sort, n->n_sort);
+    if (n->kind == PLAN_OP_WINDOW && n->limit)
+        add_line(p, details, "Ranks Needed", &n->limit, 1, "");
     if (n->kind == PLAN_OP_EITHER)
         buf_printf(details, "Index: up to %u entries", n->entries_max);
     if (n->kind == PLAN_OP_KEPT)
         add_line(p, details, "Key", n->left_keys, n->n_keys, ", ");
+    if (n->agg_mode != PLAN_AGG_COMPLETE)
+        buf_printf(details, "Partial Mode: %s",
+                   n->agg_mode == PLAN_AGG_PARTIAL ? "Partial" : "Finalize");
     if (n->kind == PLAN_OP_AGGREGATE)
         add_line(p, details, "Group Key", n->group, n->n_group, ", ");
     add_line(p, details, "Filter", n->terms, n->n_terms, " AND ");

@@ -7,13 +7,14 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/system_table.h"
 #include "planner/cost/cost.h"
+#include "planner/opt/emit/distribute.h"
+#include "planner/opt/emit/emit_fragment.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/span_array.h"
 #include "planner/opt/emit/subquery_batch.h"
+#include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
 #include "types/expr/leaf.h"
-
-static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err);
 
 /* ---- small parts ---- */
 
@@ -53,12 +54,14 @@ void emit_base(struct planner *p, const struct pnode *n, const plan_off *childre
         }
     }
     op->cols = emit_cols(p, n->outs, n->n_outs);
+    learned_note_operator(p, n, op->id);
     if (p->opt->explain) {
         struct buf title, details;
         buf_init(&title);
         buf_init(&details);
         describe_node(p, n, &title, &details);
         row_hints_describe(p, n, &details);
+        learned_describe(p, n, &details);
         op->title = plan_put_str(&p->pb, buf_text(&title));
         op->details = details.len ? plan_put_str(&p->pb, buf_text(&details)) : 0;
         buf_done(&title);
@@ -226,6 +229,7 @@ static int emit_scan(struct planner *p, struct pnode *n, plan_off *out, struct e
                           .with_key = n->with_key,
                           .lock = n->lock,
                           .wait = n->wait,
+                          .reads_all_shards = n->reads_all_shards,
                           .locks = n->lock != 0};
     emit_base(p, n, NULL, &s.op);
     s.schema = (uint16_t)emit_schema(p, n->schema);
@@ -485,7 +489,7 @@ static int emit_range(const struct pnode *child, const struct window_spec *w,
 static int emit_window(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                        struct err *err)
 {
-    struct plan_window w = {{0}, {0}, {0}, {0}};
+    struct plan_window w = {0};
     uint32_t *items = arena_array(p->arena, uint32_t, n->n_calls + 1);
     emit_base(p, n, kids, &w.op);
     int rc = emit_sort_keys(p, n->child[0], n->sort, n->n_partition, &w.partition, err);
@@ -514,6 +518,8 @@ static int emit_window(struct planner *p, struct pnode *n, const plan_off *kids,
         items[i] = plan_put(&p->pb, &c, sizeof c);
     }
     w.calls = plan_put_list(&p->pb, items, n->n_calls);
+    if (rc == 0)
+        rc = emit_one(p, NULL, n->limit, &w.rank_max, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &w, sizeof w);
     return rc;
@@ -687,108 +693,6 @@ static plan_off emit_without_programs(struct planner *p, struct pnode *n, const 
                                        : plan_put(&p->pb, &a, sizeof a);
 }
 
-/* ---- fragments ---- */
-
-static bool travels(const struct expr *e)
-{
-    return !(expr_traits(e) &
-             (EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_HAS_OUTER | EXPR_WAITS | EXPR_HAS_HOST |
-              EXPR_HAS_VOLATILE | EXPR_HAS_STABLE |
-              EXPR_HAS_SETTING)); /* these depend on the session, which stays at the gateway */
-}
-
-static bool scan_travels(const struct pnode *n)
-{
-    for (uint32_t i = 0; i < n->n_spans; i++) {
-        for (uint32_t k = 0; k < n->spans[i].n_eq; k++) /* older nodes know no span of nulls */
-            if (!n->spans[i].eq[k] || !travels(n->spans[i].eq[k]))
-                return false;
-        if ((n->spans[i].low && !travels(n->spans[i].low)) ||
-            (n->spans[i].high && !travels(n->spans[i].high)))
-            return false;
-    }
-    for (uint32_t i = 0; i < n->n_tests; i++)
-        if (!travels(n->tests[i].value))
-            return false;
-    return n->lock == 0 && !n->limit && !(n->n_spans && n->rows <= 64);
-}
-
-/* The scan below a chain of filters and projections that may run where the data is; NULL = stays at
- * the gateway. */
-static const struct pnode *find_fragment_scan(const struct pnode *n)
-{
-    for (uint32_t i = 0; i < n->n_terms; i++)
-        if (!travels(n->terms[i]))
-            return NULL;
-    if (n->kind == PLAN_OP_SCAN)
-        return scan_travels(n) ? n : NULL;
-    if (n->kind == PLAN_OP_PROJECT)
-        for (uint32_t i = 0; i < n->n_outs; i++)
-            if (!travels(n->defs[i]))
-                return NULL;
-    if (n->kind != PLAN_OP_PROJECT && n->kind != PLAN_OP_FILTER)
-        return NULL;
-    return find_fragment_scan(n->child[0]);
-}
-
-static bool aggregate_splits(const struct pnode *n)
-{
-    if (n->kind != PLAN_OP_AGGREGATE || n->n_sets || n->grouping || n->n_sort)
-        return false;
-    for (uint32_t i = 0; i < n->n_calls; i++) {
-        const struct agg_info *a = agg_info(n->calls[i]->func);
-        if (!a || a->order_matters || n->calls[i]->agg->distinct || n->calls[i]->agg->n_order ||
-            (n->calls[i]->agg->filter && !travels(n->calls[i]->agg->filter)))
-            return false;
-    }
-    return find_fragment_scan(n->child[0]) != NULL;
-}
-
-static int emit_exchange(struct planner *p, struct pnode *n, bool partial, plan_off *out,
-                         struct err *err)
-{
-    const struct pnode *scan = find_fragment_scan(partial ? n->child[0] : n);
-    plan_off root;
-    struct plan_fragment f = {.place = (int32_t)emit_schema(p, scan->schema)};
-    p->in_fragment = true;
-    uint32_t pipeline = p->pipeline;
-    p->pipeline = p->n_pipelines++;
-    int rc;
-    if (partial) {
-        plan_off kids[2] = {0, 0};
-        uint32_t above = p->pipeline;
-        p->pipeline = p->n_pipelines++;
-        rc = emit_node(p, n->child[0], &kids[0], err);
-        p->pipeline = above;
-        if (rc == 0)
-            rc = emit_aggregate_mode(p, n, kids, PLAN_AGG_PARTIAL, &root, err);
-    } else {
-        rc = emit_plain(p, n, &root, err);
-    }
-    p->pipeline = pipeline;
-    p->in_fragment = false;
-    if (rc)
-        return rc;
-    f.root = root;
-    p->fragments =
-        bind_grow(p->b, p->fragments, p->n_fragments, &p->cap_fragments, sizeof *p->fragments);
-    uint32_t number = p->n_fragments++;
-    p->fragments[number] = plan_put(&p->pb, &f, sizeof f);
-    struct plan_exchange x = {.fragment = (uint16_t)number};
-    struct pnode shown = *n;
-    shown.kind = PLAN_OP_EXCHANGE;
-    emit_base(p, &shown, NULL, &x.op);
-    if (partial) {
-        const struct plan_op *op = (const struct plan_op *)(const void *)(p->pb.data + root);
-        x.op.cols = op->cols;
-    }
-    if (!partial && n->n_order)
-        rc = emit_sort_keys(p, n, n->order, n->n_order, &x.merge, err);
-    if (rc == 0)
-        *out = plan_put(&p->pb, &x, sizeof x);
-    return rc;
-}
-
 /* ---- dispatch ---- */
 
 static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, struct err *err)
@@ -838,7 +742,7 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
     case PLAN_OP_DISTINCT:
         return emit_distinct(p, n, kids, out, err);
     case PLAN_OP_AGGREGATE:
-        return emit_aggregate_mode(p, n, kids, PLAN_AGG_COMPLETE, out, err);
+        return emit_aggregate_mode(p, n, kids, n->agg_mode, out, err);
     case PLAN_OP_WINDOW:
         return emit_window(p, n, kids, out, err);
     case PLAN_OP_HASH_JOIN:
@@ -866,34 +770,17 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
     }
 }
 
-/* A gather keeps an order by merging: all of its keys must be among what is sent. Whoever asked for
- * an ordered scan may sit above a node that knows only a part of them. */
-static bool order_is_sent(const struct pnode *n, const struct pnode *scan)
-{
-    if (scan->ordered && n->n_order < scan->n_order)
-        return false;
-    for (uint32_t i = 0; i < n->n_order; i++)
-        if (node_find(n, n->order[i].expr) < 0)
-            return false;
-    return true;
-}
-
 int emit_node(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
-    if (p->opt->remote && !p->in_fragment && OPTIMIZATION(remote_fragments)) {
-        if (aggregate_splits(n)) {
-            plan_off kids[2] = {0, 0};
-            uint32_t before = p->pipeline;
-            p->pipeline = p->n_pipelines++;
-            int rc = emit_exchange(p, n, true, &kids[0], err);
-            p->pipeline = before;
-            return rc ? rc : emit_aggregate_mode(p, n, kids, PLAN_AGG_FINAL, out, err);
-        }
-        const struct pnode *scan = find_fragment_scan(n);
-        if (scan && order_is_sent(n, scan))
-            return emit_exchange(p, n, false, out, err);
-    }
-    return emit_plain(p, n, out, err);
+    struct plan_list merge = {0};
+    if (p->opt->remote && !p->in_fragment && OPTIMIZATION(remote_fragments))
+        n = distribute_scan(p, n);
+    if (n->kind != PLAN_OP_EXCHANGE)
+        return emit_plain(p, n, out, err);
+    if (n->exchange->kind == PLAN_EXCHANGE_GATHER &&
+        emit_sort_keys(p, n, n->order, n->n_order, &merge, err))
+        return err->code;
+    return emit_exchange(p, n, merge, out, err);
 }
 
 /* ---- the whole ---- */
@@ -938,7 +825,7 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
     p->fragments = bind_grow(p->b, p->fragments, 0, &p->cap_fragments, sizeof *p->fragments);
     p->n_fragments = 1;
     struct plan_fragment f = {.place = -1};
-    int rc = emit_node(p, root, &f.root, err);
+    int rc = emit_node(p, distribute_plan(p, root, true), &f.root, err);
     if (rc)
         return rc;
     if (p->n_ops > UINT16_MAX || p->n_pipelines > UINT16_MAX || p->n_schemas > UINT16_MAX)

@@ -5,6 +5,9 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
+#include "planner/opt/emit/distribute.h"
+#include "planner/opt/emit/emit_fragment.h"
+#include "planner/opt/emit/portable.h"
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/hashed_exists.h"
 #include "planner/opt/subquery_minmax.h"
@@ -95,7 +98,11 @@ int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
     bool fragment = p->in_fragment;
     p->pipeline = p->n_pipelines++;
     p->in_fragment |= sub->kind == PLAN_SUB_MANY; /* nothing of it travels */
-    int rc = emit_node(p, narrow_plan(p, root), &sub->root, err);
+    bool is_drained =
+        sub->kind == PLAN_SUB_SCALAR || sub->kind == PLAN_SUB_ARRAY || sub->kind == PLAN_SUB_IN;
+    if (root->kind != PLAN_OP_EXCHANGE)
+        root = distribute_plan(p, narrow_plan(p, root), is_drained);
+    int rc = emit_node(p, root, &sub->root, err);
     p->pipeline = pipeline;
     p->in_fragment = fragment;
     if (rc)
@@ -207,6 +214,8 @@ static int map_here(void *arg)
     if (e->op == EXPR_COLUMN)
         return err_set(a->err, ERR_INTERNAL_ERROR,
                        "planner: column %u.%u is not among its input's columns", e->rel, e->index);
+    if (a->p->draft && a->p->draft->may_have_values && portable_is_gateway_value(a->p, e))
+        return emit_gateway_value(a->p, e, a->out, a->err);
     if (e->n_args == 0 && e->op != EXPR_SUBQUERY) {
         *a->out = e;
         return 0;
@@ -255,6 +264,8 @@ int emit_program(struct planner *p, const struct pnode *left, const struct pnode
         return rc;
     struct expr **mapped = arena_array(p->arena, struct expr *, n + 1);
     for (uint32_t i = 0; i < n; i++) {
+        if (p->draft)
+            p->draft->may_have_values = portable_needs_session(outs[i]);
         rc = map_expr(p, left, right, outs[i], &mapped[i], err);
         if (rc)
             return rc;

@@ -503,6 +503,7 @@ double terms_selectivity(struct planner *p, struct expr *const *terms, uint32_t 
             continue;
         if (!take_range(p, terms, n, i, taken, &one))
             one = term_selectivity(p, terms[i]);
+        one = derived_selectivity(p, terms[i], one);
         share *= one;
         least = one < least ? one : least;
     }

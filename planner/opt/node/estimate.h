@@ -3,6 +3,7 @@
  *
  *     estimate.c           relations, columns, and conditions on one relation
  *     estimate_sample.c    correlated columns, estimated from sampled rows
+ *     estimate_domain.c    the values that are left after conditions and joins
  *     ../estimate_join.c   joins
  *     estimate_keyed.c     joins to the specific rows that a condition selects
  */
@@ -59,6 +60,21 @@ double terms_dependence(struct planner *p, struct expr *const *terms, uint32_t n
  * cannot be estimated. */
 double columns_distinct(struct planner *p, struct expr *const *columns, uint32_t n);
 
+/* ---- estimate_domain.c ---- */
+
+/* Returns the fraction of the values of the unique column `key` that lie within the range of the
+ * column `referring`. Returns 1 if that is most of them, or if it is unknown. */
+double referenced_share(const struct column_facts *key, const struct column_facts *referring);
+/* Returns the column that `e` reads, or NULL if it reads none or several. */
+const struct expr *find_only_column(const struct expr *e);
+/* Corrects `share`, the selectivity of `term` in a whole table, if the term reads the column
+ * through a subquery that has already restricted it. */
+double derived_selectivity(struct planner *p, const struct expr *term, double share);
+/* Corrects the number of distinct values of `column`, which `f` describes, in the same way. */
+double derived_distinct(struct planner *p, const struct expr *column, const struct column_facts *f);
+/* Returns the number of groups that `keys` form among `rows` rows of a planned FROM. */
+double estimate_groups(struct planner *p, struct expr *const *keys, uint32_t n, double rows);
+
 /* ---- estimate_join.c ---- */
 
 /* Returns the fraction of all pairs of rows whose join keys are equal. Other conditions on the
@@ -82,7 +98,8 @@ struct picked {
 };
 /* Returns the selectivity of joining the filtered table `picked` with the column `referring`, which
  * references its key. To account for skew, it evaluates the table's conditions on the rows that the
- * most common values of `referring` point to. Returns 0 if it cannot estimate. */
+ * most common values of `referring` point to. If `referring` covers only a part of the key range,
+ * it uses the bounds of its histogram instead. Returns 0 if it cannot estimate. */
 double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring);
 
 #endif

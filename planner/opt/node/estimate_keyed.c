@@ -1,5 +1,6 @@
 /* estimate_keyed.c: estimates a skewed join by checking which of the referencing table's most
- * common keys pass the conditions on the referenced table. */
+ * common keys pass the conditions on the referenced table. A join to a narrow range of keys is
+ * estimated in the same way from evenly spaced keys. */
 #include <assert.h>
 #include <math.h>
 
@@ -103,6 +104,51 @@ static uint32_t count_heavy(const struct column_facts *f)
     return n;
 }
 
+/* Fetches the rows of `keys`, which are values of `many`. Returns whether the conditions can be
+ * evaluated on them. */
+static bool fetch_rows(struct key_evaluation *t, const struct picked *picked,
+                       const struct stat_keys *keys, const struct column_facts *many)
+{
+    struct planner *p = t->p;
+    if (!keys->n || !may_try(t, picked->terms, picked->n_terms) ||
+        !statistics_are_visible(p->b->view, keys->table, keys->attnum) ||
+        !statistics_are_visible(p->b->view, many->rel->object, many->stats.attnum))
+        return false;
+    t->rows = p->opt->judge->keyed(p->opt->ctx, keys);
+    for (uint32_t i = 0; t->rows && i < picked->n_terms; i++)
+        expr_walk(picked->terms[i], note_column, t);
+    return t->rows != NULL;
+}
+
+/* Estimates a join that reaches only `reached` rows of the table `one`. The bounds of the histogram
+ * of `many` serve as a sample of the joined rows. If too few of them pass the conditions, the query
+ * is assumed to ask for rows that are referenced. */
+static double range_share(struct key_evaluation *t, const struct picked *picked,
+                          const struct column_facts *one, const struct column_facts *many,
+                          double reached)
+{
+    enum { HITS_LEAST = 3 };
+    const struct stat_column *c = &many->stats;
+    struct stat_keys keys = {one->rel->object, one->stats.attnum};
+    double hits = 0, tried = 0;
+    for (uint32_t i = 1; i < c->n_bounds && keys.n < STAT_COMMON_MAX; i++)
+        if (type_compare(c->type, &c->bounds[i - 1], &c->bounds[i]) != 0)
+            keys.keys[keys.n++] = c->bounds[i];
+    if (!fetch_rows(t, picked, &keys, many))
+        return 0;
+    for (; t->key < keys.n; t->key++) {
+        if (!(t->known >> t->key & 1))
+            continue;
+        tried++;
+        hits += passes(t, picked->terms, picked->n_terms);
+    }
+    if (tried < HITS_LEAST)
+        return 0;
+    double met =
+        hits >= HITS_LEAST ? hits / tried : fmin(picked->rows / reached, (hits + 1) / tried);
+    return met * (1 - c->null_frac) / picked->rows;
+}
+
 double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring)
 {
     struct column_facts one, many;
@@ -114,18 +160,17 @@ double picked_share(struct planner *p, const struct picked *picked, const struct
         !column_facts_of(p, referring, &many) || many.stats.type != one.stats.type)
         return 0;
     struct stat_keys keys = {one.rel->object, one.stats.attnum, count_heavy(&many)};
-    if (!keys.n || !may_try(&t, picked->terms, picked->n_terms) ||
-        !statistics_are_visible(p->b->view, one.rel->object, one.stats.attnum) ||
-        !statistics_are_visible(p->b->view, many.rel->object, many.stats.attnum))
-        return 0;
-    for (uint32_t k = 0; k < keys.n; k++)
+    double others = referenced_share(&one, &many) * one.rows, heavy = 0;
+    for (uint32_t k = 0; k < keys.n; k++) {
         keys.keys[k] = many.stats.common[k];
-    t.rows = p->opt->judge->keyed(p->opt->ctx, &keys);
-    if (!t.rows)
+        heavy += (double)many.stats.common_frac[k];
+    }
+    bool is_narrow = others < one.rows;
+    if (is_narrow && heavy < 0.25)
+        return range_share(&t, picked, &one, &many, others);
+    if (!fetch_rows(&t, picked, &keys, &many))
         return 0;
-    for (uint32_t i = 0; i < picked->n_terms; i++)
-        expr_walk(picked->terms[i], note_column, &t);
-    double met = 0, rest = 1 - many.stats.null_frac, others = one.rows, left = picked->rows;
+    double met = 0, rest = 1 - many.stats.null_frac, left = picked->rows;
     for (; t.key < keys.n; t.key++) {
         if (!(t.known >> t.key & 1))
             continue;
@@ -137,5 +182,8 @@ double picked_share(struct planner *p, const struct picked *picked, const struct
         others--;
     }
     met += fmax(rest, 0) * fmin(fmax(left, 0) / fmax(others, 1), 1);
+    /* The sample of a table that is sorted by the column misses the keys between its parts. */
+    if (is_narrow)
+        met = fmax(met, fmin(picked->rows / fmax(others, 1), 1.0 / KEYS_MAX));
     return fmax(met, 1 / many.rows) / picked->rows;
 }

@@ -50,6 +50,9 @@ struct pnode {
     double sifted;    /* SCAN: the share of them that the key filters of joins drop */
     uint32_t n_order; /* the order its rows come in */
     struct expr_order *order;
+    /* The estimate that its row count teaches (learned_rows.h), or NULL. */
+    const struct learned_scope *learned;
+    uint64_t learned_members;
 
     /* filter of SCAN, CATALOG_SCAN, FILTER; residual or condition of joins */
     uint32_t n_terms;
@@ -109,6 +112,11 @@ struct pnode {
     bool distinct;
     bool varies; /* WITH */
 
+    /* Distribution over the nodes (emit/distribute.h) */
+    const struct pexchange *exchange; /* EXCHANGE */
+    uint8_t agg_mode;                 /* AGGREGATE: enum plan_agg_mode */
+    bool reads_all_shards;            /* SCAN: it is not divided among the nodes. */
+
     /* DML */
     struct query *query;
     uint32_t n_carried;
@@ -132,11 +140,16 @@ struct known {
     struct bound_index *indexes;    /* those that were needed so far (index_trees) */
     struct column_use *uses;        /* by column; NULL: all are read to the end */
     struct known_storage *storages; /* those that were priced so far */
+    /* The conditions of a table that has been planned, and the rows that pass them. */
+    struct expr **terms;
+    uint32_t n_terms;
+    double rows_kept;
+    double referenced; /* The fraction of its key range that a join can reach, or 0 for all. */
     /* mark_used's */
     bool is_in_from;
     uint32_t n_reads;            /* places that name a column of it, or more */
     struct join_node *left_join; /* whose right side it is alone; NULL = none */
-    struct query *query;         /* which has that */
+    struct query *query;         /* The query in whose FROM it is. */
 };
 
 /* A part of FROM that has its plan before the rest has (limit_pushdown.c). */
@@ -159,6 +172,8 @@ struct planner {
     double unread_in_order;   /* the same, of rows that come in the LIMIT's order */
     struct unit **subqueries; /* by relation: as the first time made them; NULL: no second comes */
     struct planned_join planned;
+    /* A bit for the slot of each WITH query that is spooled only because it has several readers. */
+    uint64_t shared_ctes;
     /* Terms that were last tried on a column's values: each way to the rows asks again. */
     struct {
         const struct expr *term;
@@ -177,6 +192,7 @@ struct planner {
     bool writes, is_volatile, in_fragment;
     bool uses_session; /* The plan has something that rules out PLAN_PLAIN_INSERT. */
     uint32_t pipeline;
+    struct fragment_draft *draft; /* The fragment that is being written (emit/emit_fragment.c). */
 };
 
 /* rewrite/rewrite.c: pull-up, unnesting, folding, outer-join reduction; in place. */

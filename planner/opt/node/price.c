@@ -6,8 +6,9 @@
 #include <math.h>
 
 #include "base/hash.h"
-#include "planner/cost/cost.h"
+#include "planner/cost/scales.h"
 #include "planner/opt/node/cost_inputs.h"
+#include "planner/opt/node/learned_rows.h"
 
 double price_noise(const struct planner *p, uint64_t way)
 {
@@ -70,7 +71,7 @@ void node_price(struct planner *p, struct pnode *n)
         .sifted = (double)n->work.sifted,
         .asked = (double)n->work.asked,
         .out = n->rows};
-    cost_op(&p->opt->machine, n->kind, &n->work, &rows, &run, &build);
+    cost_op_scaled(&p->opt->machine, learned_scales(p), n->kind, &n->work, &rows, &run, &build);
     n->startup = cost_sum(&build);
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {

@@ -1,5 +1,6 @@
 /* host_stat_views.c: finds the function that makes the rows of a statistics view. */
 #include "server/sql/host/host_stat.h"
+#include "server/sql/learn/view_plan_changes.h"
 #include "server/sql/monitor/view_rows.h"
 
 static const struct {
@@ -12,6 +13,7 @@ static const struct {
     {"pg_stat_statements_info", view_statements_info},
     {"cairn_node_stat_statements", view_statements, VIEW_BY_NODE},
     {"cairn_stat_plans", view_statements, VIEW_BY_PLAN},
+    {"cairn_stat_plan_changes", view_plan_changes},
     {"pg_stat_database", view_databases},
     {"pg_stat_database_conflicts", view_databases},
     {"cairn_node_stat_database", view_databases, VIEW_BY_NODE},

@@ -9,6 +9,8 @@
 #include "base/mem.h"
 #include "base/os/cpu_clock.h"
 #include "base/runtime/env.h"
+#include "planner/cost/plan_memory.h"
+#include "server/sql/learn/learning.h"
 #include "server/sql/run/statistics_keyed.h"
 
 /* The values of the setting cost_model. */
@@ -181,10 +183,8 @@ struct held_model *cost_models_get(struct task *task, struct sql_node *node, enu
 {
     read_files(task, node);
     struct held_model *m = get(node->models, place);
-    lock_take(&node->models->lock);
-    *kept = m ? m->memory.n_kept : 0;
-    *pinned = m ? m->memory.n_pinned : 0;
-    lock_give(&node->models->lock);
+    *kept = m ? m->won_count : 0;
+    *pinned = m ? m->lost_count : 0;
     return m;
 }
 
@@ -284,6 +284,8 @@ static struct held_model *get_for(const struct session *s)
 static const struct cost_model *give_model(struct cost_judge *judge)
 {
     struct session_judge *j = container_of(judge, struct session_judge, judge);
+    if (j->learning.only_observes)
+        return NULL;
     if (!j->stamp) {
         j->stamp = j->session->node->models->stamp;
         j->held = get_for(j->session);
@@ -291,74 +293,48 @@ static const struct cost_model *give_model(struct cost_judge *judge)
     return j->held ? &j->held->model : NULL;
 }
 
-static bool wants_learned(struct cost_judge *judge, uint64_t dispute)
-{
-    struct session_judge *j = container_of(judge, struct session_judge, judge);
-    lock_take(&j->session->node->models->lock);
-    bool wants = plan_memory_wants_learned(&j->held->memory, dispute);
-    lock_give(&j->session->node->models->lock);
-    return wants;
-}
-
 void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
                         struct planner_options *options)
 {
     options->machine = cost_models_machine(task, s->node);
-    *j = (struct session_judge){.judge = {session_keyed_rows, give_model, wants_learned},
-                                .session = s};
+    *j = (struct session_judge){.judge = {session_keyed_rows, give_model}, .session = s};
     options->judge = &j->judge;
     options->seed = (uint32_t)s->settings->s.plan_seed;
+    if (s->settings->s.cost_model != SETTING_ANALYTIC)
+        j->judge.learning = &j->learning;
+    if (s->settings->s.cost_model == SETTING_LOCAL)
+        j->learning.store = learning_store(s->node);
+}
+
+void session_judge_use_formulas(struct session_judge *j)
+{
+    j->learning.only_observes = true;
 }
 
 void session_judge_close(struct session_judge *j, struct cached_plan *plan)
 {
     if (plan) {
         plan->models_stamp = j->stamp;
-        plan->dispute = j->judge.choice.dispute;
-        plan->is_learned = j->judge.choice.reason == CHOICE_LEARNED;
+        plan->learned = learning_keep(&j->learning, exec_plan_bytes(plan->exec), &plan->arena);
     }
     held_model_unref(j->held);
 }
 
 bool cost_models_plan_is_current(const struct sql_node *node, const struct cached_plan *plan)
 {
-    return !plan->models_stamp || plan->models_stamp == node->models->stamp;
+    return (!plan->models_stamp || plan->models_stamp == node->models->stamp) &&
+           learning_plan_is_current(node, plan->learned);
 }
 
-/* Returns the time in microseconds that the plan's root operator took, or 0 if it was not measured.
- */
-static double measure_us(const struct cached_plan *plan, struct exec *x)
+void cost_models_note_trial(struct task *task, struct session *s, bool has_won)
 {
-    const struct plan *bytes = exec_plan_bytes(plan->exec);
-    const struct plan_fragment *f =
-        plan_at(bytes, plan_list_get(bytes, plan_head(bytes)->fragments, 0), struct plan_fragment);
-    return (double)exec_actuals(x)[plan_at(bytes, f->root, struct plan_op)->id].time_ns / 1e3;
-}
-
-void cost_models_note(struct task *task, struct session *s, struct cached_plan *plan,
-                      struct exec *x)
-{
-    struct cost_models *models = s->node->models;
-    struct held_model *m = cost_models_plan_is_current(s->node, plan) ? get_for(s) : NULL;
-    if (!m)
-        return;
-    double us = measure_us(plan, x);
-    lock_take(&models->lock);
-    const struct dispute *ended = plan_memory_note(&m->memory, plan->dispute, plan->is_learned, us);
-    struct dispute d = ended ? *ended : (struct dispute){0};
-    bool condemned = m == models->places[MODEL_LOCAL] && plan_memory_rejects_model(&m->memory);
-    plan->outgrown |= plan_memory_wants_learned(&m->memory, plan->dispute) != plan->is_learned;
-    lock_give(&models->lock);
+    struct held_model *m = get_for(s), *local = get(s->node->models, MODEL_LOCAL);
+    if (m)
+        atomic_fetch_add(has_won ? &m->won_count : &m->lost_count, 1);
+    bool is_rejected = m && m == local && plan_trials_reject_model(m->won_count, m->lost_count);
     held_model_unref(m);
-    if (d.state != TRIAL_PINNED)
-        return;
+    held_model_unref(local);
     struct err err;
-    log_event(s->node->log, LOG_INFO, "plan_pinned", LOG_U64("dispute", d.name),
-              LOG_TEXT("why", "the trained model's plan was slower than the analytic one"),
-              LOG_U64("learned_us", (uint64_t)trial_us(&d, true)),
-              LOG_U64("analytic_us", (uint64_t)trial_us(&d, false)));
-    task_mask(task);
-    if (condemned && cost_models_roll_back(task, s->node, "most of its plans were slower", &err))
+    if (is_rejected && cost_models_roll_back(task, s->node, "most of its plans were slower", &err))
         log_event(s->node->log, LOG_WARN, "cost_model_not_rolled_back", LOG_ERR(&err));
-    task_unmask(task);
 }

@@ -10,13 +10,14 @@
  *
  * Invariants:
  * 1. Any core may call these functions. A model is reference-counted and immutable, except for its
- *    `memory`, which a lock protects.
+ *    counts of trials.
  * 2. The file is written before the current model changes, and by only one caller at a time.
  */
 #ifndef CAIRN_SERVER_SQL_RUN_COST_MODELS_H
 #define CAIRN_SERVER_SQL_RUN_COST_MODELS_H
 
 #include "planner/cost/choice.h"
+#include "planner/learn/plan_learning.h"
 #include "server/sql/run/run.h"
 
 enum model_place { MODEL_SHIPPED, MODEL_LOCAL, MODEL_FORMER, MODEL_CANDIDATE, MODEL_PLACES };
@@ -24,7 +25,7 @@ enum model_place { MODEL_SHIPPED, MODEL_LOCAL, MODEL_FORMER, MODEL_CANDIDATE, MO
 struct held_model {
     _Atomic uint32_t refs;
     struct cost_model model;
-    struct plan_memory memory;
+    _Atomic uint32_t won_count, lost_count;
 };
 struct held_model *held_model_create(void);  /* Returns an empty model with one reference. */
 void held_model_unref(struct held_model *m); /* Drops a reference. `m` may be NULL. */
@@ -60,18 +61,19 @@ struct session_judge {
     struct session *session;
     struct held_model *held; /* The model in use, set when the planner first asks for one. */
     uint64_t stamp;
+    struct plan_learning learning;
 };
 /* Call session_judge_open before session_plan, to let the planner use the node's cost model, and
  * session_judge_close after it. `plan` is the resulting plan, or NULL if there is none. */
 void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
                         struct planner_options *options);
 void session_judge_close(struct session_judge *j, struct cached_plan *plan);
+/* Makes the planner choose as under `cost_model = analytic`. The plan still teaches row counts. */
+void session_judge_use_formulas(struct session_judge *j);
 /* Returns true if the plan is still valid for the node's current cost models and calibration. */
 bool cost_models_plan_is_current(const struct sql_node *node, const struct cached_plan *plan);
-/* Records the running time of a plan that is being compared with a competing plan for the same
- * statement. If the competing plan should run next, marks the cached plan as `outgrown`, so that
- * the statement is planned again. */
-void cost_models_note(struct task *task, struct session *s, struct cached_plan *plan,
-                      struct exec *x);
+/* Counts a decided trial of a plan that the session's model chose. Rolls a local model back if it
+ * loses most of its trials. */
+void cost_models_note_trial(struct task *task, struct session *s, bool has_won);
 
 #endif

@@ -19,7 +19,7 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "planner/catalog/privilege/acl.h"
-#include "server/sql/run/cost_models.h"
+#include "server/sql/run/plan_guard.h"
 #include "server/sql/run/plan_shape.h"
 #include "server/sql/run/plan_sharing.h"
 #include "storage/kv_unflushed.h"
@@ -134,7 +134,8 @@ static void note_sizes(struct task *task, struct session *s, struct cached_plan 
 static bool sizes_hold(struct task *task, struct session *s, struct cached_plan *p)
 {
     mono_ns now = env_mono_ns(task->env);
-    p->outgrown |= !cost_models_plan_is_current(s->node, p) || is_outgrown_by_own_rows(s, p);
+    p->outgrown |= !cost_models_plan_is_current(s->node, p) || is_outgrown_by_own_rows(s, p) ||
+                   !plan_guard_is_current(s->node, p);
     if (p->outgrown || now - p->sized < SIZE_CHECK_NS)
         return !p->outgrown;
     uint32_t n;
@@ -217,11 +218,18 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
     struct plan plan;
     struct session_judge judge;
     session_judge_open(task, s, &judge, &options);
-    rc = session_plan(task, s, pr->node, &options, &arena, &plan, err);
+    struct guarded_planning guard = {.judge = &judge,
+                                     .statement = pr->node,
+                                     .text = pr->is_trusted || !pr->len ? NULL : pr->text,
+                                     .len = pr->len,
+                                     .options = &options,
+                                     .arena = &arena};
+    rc = plan_guard_plan(task, &guard, &plan, err);
     if (!rc)
         rc = plan_load(s, &plan, out, err);
     session_judge_close(&judge, rc ? NULL : *out);
     if (!rc) {
+        plan_guard_keep(&guard, *out);
         (*out)->momentary = momentary;
         (*out)->serializable = options.serializable;
         (*out)->needs_values = pruning && pruning->needs_values;

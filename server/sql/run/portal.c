@@ -7,9 +7,10 @@
 #include "executor/exec_snapshot.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/learn/learning.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/auto_explain.h"
-#include "server/sql/run/cost_models.h"
+#include "server/sql/run/plan_guard.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/run/portal_follower.h"
 #include "server/sql/run/portal_key.h"
@@ -119,8 +120,6 @@ static void close_exec(struct task *task, struct exec **x)
 /* The planner learns from it. */
 static void close_run(struct task *task, struct portal *p)
 {
-    if (p->exec && p->plan->dispute)
-        cost_models_note(task, p->host.session, p->plan, p->exec);
     if (p->exec && exec_affected(p->exec))
         statistics_note_changes(p->host.session->node, p->plan, exec_affected(p->exec));
     portal_measure_execution(task, p);
@@ -393,7 +392,8 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .row_id = session_row_id,
                            .row_id_in_bucket = session_row_id_in_bucket,
                            .lanes = allowed_lanes(s),
-                           .timing = p->timing || auto_explain_wants_timing(s),
+                           .timing = p->timing || auto_explain_wants_timing(s) ||
+                                     (p->plan->guarded && p->plan->guarded->is_timed),
                            .log = s->sql_core->pipelines,
                            .source = p->source,
                            .source_ctx = p->source_ctx,
@@ -519,6 +519,7 @@ static int store_until(struct task *task, struct portal *p, uint64_t rows, struc
         if (rc)
             return rc;
         if (!batch) {
+            learning_note_execution(task, p->host.session->node, p->plan->learned, p->exec);
             close_run(task, p);
             p->state = PORTAL_DONE;
             break;
@@ -585,6 +586,8 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
         }
         struct batch *batch = NULL;
         int rc = pull(p, want, &batch, err);
+        if (rc || !batch)
+            plan_guard_note(task, p, rc ? err : NULL);
         if (rc)
             return rc;
         if (!batch)
@@ -599,6 +602,7 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
         if (rc)
             return rc;
     }
+    learning_note_execution(task, p->host.session->node, p->plan->learned, p->exec);
     release_run(task, p);
     p->state = PORTAL_DONE;
     return 0;

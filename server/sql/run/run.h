@@ -39,16 +39,17 @@ struct cached_plan {
     const uint8_t *locks;        /* enum kv_table_lock of each */
     const uint8_t *schema_locks; /* of each storage the plan reads or writes */
     uint64_t *versions;
-    uint64_t catalog_number; /* session.view_number it was made at */
-    uint64_t *rows;          /* of the plan's storages, when it was made */
-    mono_ns sized;           /* they were last looked at */
-    bool outgrown;           /* by them */
-    uint64_t *changes;       /* statistics_changes of its storages, when it was made */
-    uint64_t models_stamp;   /* cost_models.h: 0 = no trained model was asked */
-    uint64_t dispute;        /* planner/cost/choice.h */
-    bool is_learned;
-    bool serializable; /* made for that level, or for the others */
-    bool momentary;    /* holds a constant read from the clock ('now'): never shared */
+    uint64_t catalog_number;      /* session.view_number it was made at */
+    uint64_t *rows;               /* of the plan's storages, when it was made */
+    mono_ns sized;                /* they were last looked at */
+    bool outgrown;                /* by them */
+    uint64_t *changes;            /* statistics_changes of its storages, when it was made */
+    uint64_t models_stamp;        /* cost_models.h: 0 = no trained model was asked */
+    uint64_t pins_version;        /* The version of the pinned plans when it was made. */
+    struct learned_plan *learned; /* learn/learning.h; NULL if it reads only small tables. */
+    struct guarded_plan *guarded; /* plan_guard.h; NULL if its executions are not compared. */
+    bool serializable;            /* made for that level, or for the others */
+    bool momentary;               /* holds a constant read from the clock ('now'): never shared */
     /* It only describes the statement, which is planned for each execution (planner_pruning). */
     bool needs_values;
     /* How many such plans were made, and how many of them kept a large share of the partitions. */
@@ -152,8 +153,8 @@ struct prepared {
     bool may_share;
     struct statement_literals *literals; /* NULL until literals are found that can be parameters. */
     struct datum *literal_values;        /* The parameter values for its shared plan. */
-    struct cached_plan *plan; /* the last one */
-    uint64_t plan_stamp;      /* session.view_stamp it was good for */
+    struct cached_plan *plan;            /* the last one */
+    uint64_t plan_stamp;                 /* session.view_stamp it was good for */
     uint64_t prepared_us;
     struct session_settings *settings; /* those of that time, by which later plans read its
                                           constants, too; NULL: it runs at once */
@@ -173,12 +174,12 @@ struct portal {
     bool bound;                /* by a Bind message, which gave the formats; else the plan does */
     uint8_t state;
     bool is_cursor, scroll, no_scroll, hold, binary, sent_any;
-    bool timing; /* EXPLAIN ANALYZE */
+    bool timing;         /* EXPLAIN ANALYZE */
     uint64_t explain_ns; /* The execution time that auto_explain.h has measured. */
-    bool pinned; /* its statement runs: the end of its transaction does not drop it */
+    bool pinned;         /* its statement runs: the end of its transaction does not drop it */
     struct mem_account account;
     struct session_host host;
-    struct catalog_view view; /* counted catalog; search path copied */
+    struct catalog_view view;           /* counted catalog; search path copied */
     struct kv_follower_choice follower; /* See portal_follower.h. */
     bool may_be_stale;                  /* max_read_staleness applies to the statement. */
     bool reads_locally;                 /* No part of the plan is sent to the leaders. */
@@ -187,7 +188,7 @@ struct portal {
      * the client's statement. 0: its own. */
     uint32_t read_seq;
     int64_t statement_us;
-    bool own_snapshot; /* it is run again: its caller's may be older than a table's storage */
+    bool own_snapshot;      /* it is run again: its caller's may be older than a table's storage */
     bool is_retried;        /* this is not its first attempt */
     bool used_older_cursor; /* a function that it called has moved or closed such a cursor */
     uint64_t first_inner;   /* portals from this number on were made while it ran; 0: unknown */
@@ -201,7 +202,7 @@ struct portal {
     struct exec *before;  /* exec_env.before; exec is NULL then */
     /* Stored rows: DML with RETURNING under a row limit, scrollable and held cursors. */
     bool stores;
-    bool stores_first; /* a cursor without SCROLL: only while they are few */
+    bool stores_first;          /* a cursor without SCROLL: only while they are few */
     struct batch_store *stored; /* NULL until there is a row */
     struct batch_reader stored_reader;
     uint64_t stored_rows;

@@ -6,6 +6,7 @@
 #include "base/metric.h"
 #include "base/runtime/stack.h"
 #include "base/utf8.h"
+#include "executor/remote.h"
 #include "parser/redact.h"
 #include "server/sql/session/row_id.h"
 #include "server/sql/session/session_admission.h"
@@ -54,6 +55,7 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .text_len = len,
                                     .unnest = s->settings->s.unnest_subqueries,
                                     .remote = s->node->remote != NULL,
+                                    .node_count = exec_remote_node_count(s->node->remote),
                                     .is_replica = session_triggers(s)->is_replica,
                                     .tables_only = s->txn.tables_only,
                                     .serializable = s->txn.isolation == KV_SERIALIZABLE,

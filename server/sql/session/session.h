@@ -90,6 +90,7 @@ struct sql_node {
     struct monitor_history *history; /* server/sql/history */
     struct backup_status *backups; /* status/backup_status.h; only core 0 uses it */
     struct zone_cache *zones;
+    struct learning *_Atomic learning; /* learn/learning.h */
     struct cost_models *_Atomic models;            /* run/cost_models.h; from the first plan on */
     _Atomic uint64_t changes[SQL_CHANGE_COUNTERS]; /* statistics_changes */
     struct session_settings *_Atomic defaults; /* of new sessions */

@@ -6,17 +6,20 @@
 
 #include "planner/explain_model.h"
 #include "planner/opt/node/row_hints.h"
+#include "server/sql/learn/learning.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/run/retry_point.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/statement/explain_advice.h"
+#include "server/sql/statement/explain_pin.h"
 #include "server/sql/statement/statement.h"
 
 struct explain {
     struct explain_options show;
-    bool analyze, summary, cost_model, advise, sets;
+    bool analyze, summary, cost_model, advise, sets, pin, unpin;
+    uint64_t plan_id; /* The argument of PIN, or 0. */
     const char *rows; /* NULL: none are given */
 };
 
@@ -59,6 +62,20 @@ static int read_format(const struct ast_def_elem *e, enum explain_format *format
                    "unrecognized value for EXPLAIN option \"%s\": \"%s\"", e->name, option_word(e));
 }
 
+/* PIN takes a Boolean or a plan ID. */
+static int read_pin(const struct ast_def_elem *e, struct explain *x, struct err *err)
+{
+    struct err ignored;
+    if (!read_switch(e, &x->pin, &ignored))
+        return 0;
+    char *end;
+    x->pin = true;
+    x->plan_id = (uint64_t)strtoll(option_word(e), &end, 10);
+    return *end || !x->plan_id
+               ? err_set(err, ERR_SYNTAX_ERROR, "pin requires a Boolean value or a quoted plan ID")
+               : 0;
+}
+
 static uint32_t explain_type(const struct ast_explain_stmt *stmt)
 {
     uint32_t type = TYPE_TEXT;
@@ -82,10 +99,10 @@ void explain_shape(const struct ast_explain_stmt *stmt, struct arena *arena,
 static int read_explain_options(const struct ast_explain_stmt *stmt, struct explain *x,
                                 struct err *err)
 {
-    enum { ANALYZE, COSTS, TIMING, SUMMARY, WAL, ADVISE, SETS, OPTIONS = 10 };
-    static const char *const names[OPTIONS] = {"analyze",  "costs",  "timing", "summary",
-                                               "wal",      "advise", "sets",   "verbose",
-                                               "settings", "buffers"};
+    enum { ANALYZE, COSTS, TIMING, SUMMARY, WAL, ADVISE, SETS, UNPIN, OPTIONS = 11 };
+    static const char *const names[OPTIONS] = {"analyze", "costs",    "timing", "summary",
+                                               "wal",     "advise",   "sets",   "unpin",
+                                               "verbose", "settings", "buffers"};
     bool on[OPTIONS] = {[COSTS] = true}, given[OPTIONS] = {0};
     *x = (struct explain){0};
     for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
@@ -102,7 +119,8 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
         while (which < OPTIONS && strcmp(e->name, names[which]))
             which++;
         int rc =
-            which < OPTIONS ? read_switch(e, &on[which], err)
+            which < OPTIONS               ? read_switch(e, &on[which], err)
+            : strcmp(e->name, "pin") == 0 ? read_pin(e, x, err)
             : strcmp(e->name, "format") == 0
                 ? read_format(e, &x->show.format, err)
                 : err_set(err, ERR_SYNTAX_ERROR, "unrecognized EXPLAIN option \"%s\"", e->name);
@@ -119,6 +137,12 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
     if (on[ADVISE] && on[ANALYZE])
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "EXPLAIN options ADVISE and ANALYZE cannot be used together");
+    if (x->pin + on[UNPIN] + on[ANALYZE] > 1)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "EXPLAIN options PIN, UNPIN and ANALYZE cannot be used together");
+    if (on[UNPIN] && x->show.format != EXPLAIN_TEXT)
+        return session_unsupported(err, "UNPIN in a format other than text");
+    x->unpin = on[UNPIN];
     x->sets = on[SETS];
     x->advise = on[ADVISE];
     x->analyze = on[ANALYZE];
@@ -245,6 +269,27 @@ static int give_rows(const struct explain *o, struct arena *arena, struct cost_j
     return o->rows ? row_hints_parse(o->rows, given, err) : 0;
 }
 
+/* Returns the text from which the statement's query ID is computed. */
+static const char *own_text(const struct utility_run *u, const struct explained *x, size_t *len)
+{
+    if (x->prepared) {
+        *len = x->prepared->len;
+        return x->prepared->text;
+    }
+    bool has_text = x->text && x->query->start < u->node->end && u->node->end <= x->len;
+    *len = has_text ? u->node->end - x->query->start : 0;
+    return has_text ? x->text + x->query->start : "";
+}
+
+/* The statement is not planned, so that a pin can be removed after its tables. */
+static int unpin(struct utility_run *u, const struct explained *x, struct buf *out, struct err *err)
+{
+    size_t len;
+    const char *text = own_text(u, x, &len);
+    buf_put_text(out, "Plan Choice: no longer pinned\n");
+    return explain_unpin(u->s, text, len, err);
+}
+
 static int explain_plan(struct task *task, struct utility_run *u, const struct explained *x,
                         const struct explain *o, struct buf *out, struct err *err)
 {
@@ -256,6 +301,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     struct planner_options options;
     session_planner_options(s, &host.host.env, x->text, x->len, &options);
     options.explain = true;
+    options.params_extend |= o->pin;
     if (x->prepared) {
         options.n_param_types = x->prepared->n_types;
         options.param_types = x->prepared->types;
@@ -264,9 +310,13 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     uint64_t start = env_mono_ns(s->node->env);
     struct session_judge judge;
     session_judge_open(task, s, &judge, &options);
+    struct guarded_planning guard = {&judge, x->query, .options = &options, .arena = &arena,
+                                     .is_explain = true};
+    guard.text = own_text(u, x, &guard.len);
     int rc = give_rows(o, &arena, &judge.judge, err);
     if (!rc)
-        rc = session_plan(task, s, x->query, &options, &arena, &bytes, err);
+        rc = o->pin ? explain_pin(task, &guard, o->plan_id, &bytes, err)
+                    : plan_guard_plan(task, &guard, &bytes, err);
     struct explain_summary summary = {
         .planning = o->summary, .planning_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6};
     if (!rc && !o->analyze && bytes.refusal) {
@@ -275,6 +325,8 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     }
     if (!rc && !o->analyze) {
         plan_explain(&bytes, NULL, &o->show, &summary, out);
+        if (guard.remark && o->show.format == EXPLAIN_TEXT)
+            buf_printf(out, "Plan Choice: %s\n", guard.remark);
         put_model(o, &bytes, NULL, &judge.judge, out);
         rc = o->advise ? explain_advice(task, s, x->query, &options, out, err) : 0;
     } else if (!rc) {
@@ -282,6 +334,8 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
         rc = plan_load(s, &bytes, &plan, err);
         if (!rc) {
             struct portal *p;
+            plan->learned =
+                learning_keep(&judge.learning, exec_plan_bytes(plan->exec), &plan->arena);
             portal_create_internal(s, plan, &p);
             if (x->prepared)
                 rc = execute_evaluate(task, u, x->args, x->prepared, p, err);
@@ -292,6 +346,8 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
             if (!rc)
                 put_model(o, &bytes, o->show.timing ? exec_actuals(p->exec) : NULL, &judge.judge,
                           out);
+            if (!rc)
+                learning_note_execution(task, s->node, p->plan->learned, p->exec);
             portal_drop(task, s, p);
         }
     }
@@ -370,7 +426,7 @@ int explain_run(struct task *task, struct utility_run *u, const struct ast_expla
         rc = session_unsupported(err, o.analyze ? "EXPLAIN ANALYZE of this statement"
                                                 : "EXPLAIN of this statement");
     if (!rc)
-        rc = explain_plan(task, u, &x, &o, &text, err);
+        rc = o.unpin ? unpin(u, &x, &text, err) : explain_plan(task, u, &x, &o, &text, err);
     if (!rc)
         rc = send_lines(task, u, o.show.format != EXPLAIN_TEXT, &text, err);
     buf_done(&text);

@@ -21,6 +21,10 @@ bool kv_follower_take_snapshot(struct kv_txn *txn);
 int kv_follower_open_group(struct task *task, struct kv_txn *txn, struct txn_call *call,
                            struct txn_result *result, struct err *err) MUST_CHECK;
 
+/* For a large scan or one in a plan fragment, asks the leaders for the closed timestamps with which
+ * the local replicas can serve it (F4). It fails only if the statement is canceled. */
+int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan,
+                                 struct err *err) MUST_CHECK;
 /* Returns whether the stream's snapshot is closed at the local replica. If it is not, the stream
  * counts as a remote scan, and closed timestamps may be requested in the background. */
 bool kv_stream_prefers_follower(struct kv_stream *s);

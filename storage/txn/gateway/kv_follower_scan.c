@@ -2,6 +2,7 @@
  * (transactions.md, F2 to F4). */
 #include "base/config/optimization.h"
 #include "base/metric.h"
+#include "base/runtime/fan_out.h"
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/gateway/kv_follower_int.h"
@@ -56,6 +57,65 @@ bool kv_stream_prefers_follower(struct kv_stream *s)
     if (count_remote_scan(g, s))
         read_index_refresh(g);
     return false;
+}
+
+/* Returns whether the scan is likely to return so many rows that it should wait for read indexes
+ * instead of fetching the rows from the leaders. */
+static bool is_large(const struct kv_scan *scan)
+{
+    const struct kv_scan_spec *spec = scan->spec;
+    const struct kv_span *first = scan->streams[0].spans;
+    uint64_t rows;
+    uint64_t bytes;
+    if (spec->limit_hint)
+        return false;
+    if (spec->n_spans >= OPTIMIZATION(follower_scan_spans))
+        return true;
+    if (first->point || (scan->n_streams == 1 && (first->start_len || first->end)))
+        return false;
+    kv_size_est(scan->kv, spec->schema, &rows, &bytes);
+    return rows >= (uint64_t)OPTIMIZATION(follower_scan_rows);
+}
+
+struct index_requests {
+    struct table_list tables;
+    struct txn_group **replicas;
+    uint32_t count;
+};
+
+static int request_index(struct task *task, void *arg, uint32_t i, struct err *err)
+{
+    struct index_requests *r = arg;
+    read_index_request(task, r->replicas[i], &r->tables);
+    return 0;
+}
+
+static bool is_listed(const struct index_requests *r, const struct txn_group *g)
+{
+    for (uint32_t i = 0; i < r->count; i++)
+        if (r->replicas[i] == g)
+            return true;
+    return false;
+}
+
+int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct err *err)
+{
+    if (!scan->n_streams || !OPTIMIZATION(follower_reads) || kv_is_temp(scan->spec->schema->id))
+        return 0;
+    struct index_requests r = {.tables = {.n = 1, .ids = {scan->spec->schema->home}}};
+    for (const struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
+        struct txn_group *g = s->is_combined ? NULL : find_replica(s);
+        if (!g || g->leading || is_listed(&r, g) || is_closed(g, s))
+            continue;
+        if (!r.replicas && scan->txn && !is_large(scan))
+            return 0;
+        if (!r.replicas)
+            r.replicas = arena_array(&scan->arena, struct txn_group *, scan->n_streams);
+        if (read_index_replica(scan->kv, s->group) &&
+            !closed_is_paused(&g->closed, &r.tables, read_index_clock_us(scan->kv)))
+            r.replicas[r.count++] = g;
+    }
+    return r.count ? fan_out(task, "kv_read_index", r.count, request_index, &r, err) : 0;
 }
 
 struct follower_open {

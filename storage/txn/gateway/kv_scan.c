@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_follower_int.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */
 
@@ -145,6 +146,8 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     int code = txn && txn->deferred_read == read ? kv_first_scan_prepare(task, scan, err) : 0;
     if (!code && txn && txn->serial && !kv_is_temp(spec->schema->id))
         code = enroll_streams(task, scan, err);
+    if (!code)
+        code = kv_scan_request_read_indexes(task, scan, err);
     if (code) {
         kv_scan_close(task, scan);
         return code;

@@ -2,6 +2,7 @@
 #include "storage/kv_scan_split.h"
 
 #include "base/mem.h"
+#include "storage/kv_scan_narrow.h"
 #include "storage/txn/gateway/kv_scan.h"
 
 struct scan_part {
@@ -91,6 +92,12 @@ int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
 int kv_scan_part_open(struct task *task, const struct kv_scan_parts *cut, uint32_t part,
                       struct kv_scan **out, struct err *err)
 {
+    return kv_scan_part_open_narrowed(task, cut, part, NULL, out, err);
+}
+
+int kv_scan_part_open_narrowed(struct task *task, const struct kv_scan_parts *cut, uint32_t part,
+                               const struct kv_test *test, struct kv_scan **out, struct err *err)
+{
     const struct kv_scan *whole = cut->whole;
     const struct scan_part *p = &cut->parts[part];
     struct kv_scan *scan = mem_zalloc(1, sizeof *scan);
@@ -105,6 +112,14 @@ int kv_scan_part_open(struct task *task, const struct kv_scan_parts *cut, uint32
         .scan = scan, .spec = p->stream->spec, .group = p->stream->group, .opened = true};
     s->spec.spans = s->spans = arena_memdup(&scan->arena, p->spans, p->n_spans * sizeof *p->spans);
     s->spec.n_spans = p->n_spans;
+    if (test && s->spec.n_tests < UINT16_MAX) {
+        struct kv_test *tests = arena_array(&scan->arena, struct kv_test, s->spec.n_tests + 1);
+        tests[0] = *test;
+        for (uint32_t i = 0; i < s->spec.n_tests; i++)
+            tests[i + 1] = s->spec.tests[i];
+        s->spec.tests = tests;
+        s->spec.n_tests++;
+    }
     int code =
         p->stream->local
             ? txn_scan_open_part(task, p->stream->local, &s->spec, &s->local, err)

@@ -691,6 +691,8 @@ int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
     scan->lsm_spec = whole->lsm_spec;
     scan->lsm_spec.spans = spec->spans;
     scan->lsm_spec.n_spans = spec->n_spans;
+    scan->lsm_spec.tests = spec->tests;
+    scan->lsm_spec.n_tests = spec->n_tests;
     int code = lsm_scan_open(task, whole->snapshot, &scan->lsm_spec, &scan->lsm, err);
     if (code) {
         txn_scan_close(scan);

@@ -182,11 +182,11 @@ def choose(sessions: dict[str, Session], statements: list[Statement], model: str
 
 
 def settle(sessions: dict[str, Session], statements: list[Statement], model: str) -> None:
-    """Plan memory gets the six runs that it needs for each dispute."""
+    """Plan memory gets the ten runs that it needs for each dispute."""
     for q in statements:
         s = sessions[q.data_set]
         s.ask(f"SET plan_seed = 0; SET cost_model = {model}; SET statement_timeout = 5000")
-        for _ in range(6 if q.chosen[model] != q.chosen["analytic"] else 0):
+        for _ in range(10 if q.chosen[model] != q.chosen["analytic"] else 0):
             s.time(q.sql)
     choose(sessions, statements, model, f"{model}, settled")
 
@@ -220,7 +220,7 @@ def drill(sessions: dict[str, Session], statements: list[Statement]) -> None:
         if "against the analytic" not in str(here.ask(f"EXPLAIN (COST MODEL) {q.sql}")):
             continue
         disputed += 1
-        for _ in range(6):
+        for _ in range(10):
             here.time(q.sql)
         local = [row for row in s.ask("SHOW COST MODELS") if row[0] == "local"]
         if not local:

@@ -6,10 +6,20 @@ $(B)/$(PLANS)/train: $(B)/obj/$(PLANS)/train.o $(B)/lib/libplanner.a $(B)/lib/li
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-.PHONY: bench-plans train-default
+.PHONY: bench-plans bench-learning record-default train-default
 bench-plans: all $(B)/$(PLANS)/train $(B)/tests/bench/tpch_gen
 	@PYTHONDONTWRITEBYTECODE=1 $(PLANS)/bench.py --build $(B) --svg $(B)/plans.svg $(PLANS_OPTIONS)
+LEARNING := PYTHONDONTWRITEBYTECODE=1 $(PLANS)/learning.py --build $(B)
+bench-learning: all
+	@$(LEARNING) $(PLANS)/workloads/retail.sql
+	@$(LEARNING) $(PLANS)/workloads/forum.sql --nodes 3
+record-default: all $(B)/tests/bench/tpch_gen
+	@PYTHONDONTWRITEBYTECODE=1 $(PLANS)/bench.py --build $(B) --templates 200 --seeds 3 --record $(PLANS)/pipelines.gz
+	@$(LEARNING) $(PLANS)/workloads/retail.sql --nodes 3 --scale 10 --record $(PLANS)/pipelines.gz
+	@$(MAKE) train-default
 train-default: $(B)/$(PLANS)/train
 	@gzip -dc $(PLANS)/pipelines.gz >$(B)/pipelines.txt
 	@$< model <$(B)/pipelines.txt >$(B)/default_model.def
+	@$< scales <$(B)/pipelines.txt >$(B)/default_scales.def
+	@cp $(B)/default_scales.def planner/learn/default_scales.def
 	@cp $(B)/default_model.def planner/cost/default_model.def

@@ -52,7 +52,8 @@ class Node:
             self.process = subprocess.Popen(
                 [program, "start", "--store", folder / "store", "--sql", f"127.0.0.1:{port}",
                  "--rpc", f"127.0.0.1:{port + 100}", "--http", f"127.0.0.1:{port + 200}",
-                 "--cores", "1", "--insecure"], stdout=log, stderr=log)
+                 "--cores", "1", "--insecure", "--set", "debug_optimizations=learning_execution_rows=off"],
+                stdout=log, stderr=log)
         for _ in range(600):
             try:
                 self.session("cairn").ask("SELECT 1")

@@ -2,6 +2,7 @@
  * pipelines.
  *
  *     train constants <PIPELINES   prints NAME VALUE for each fitted constant
+ *     train scales <PIPELINES      prints default_scales.def
  *     train model <PIPELINES       prints default_model.def
  *     train judge <PIPELINES       prints predictions for held-out templates and data sets
  *     train inputs <PIPELINES      prints the inputs of the trees, for use by another learner
@@ -17,7 +18,7 @@
 #include <time.h>
 
 #include "base/hash.h"
-#include "planner/cost/model.h"
+#include "planner/learn/cost_fit.h"
 
 enum { ROWS_MAX = 40000, TREES = 100, LEAVES = 16, FOLDS = 4, SETS_MAX = 8, TIMED_ROWS = 20000 };
 
@@ -44,39 +45,34 @@ static bool read_example(char *at, struct cost_example *e, uint32_t *set)
 
 /* ---- constants ---- */
 
-static double add_up(const struct cost_example *e, const double *us)
+static struct cost_scales fit_scales(void)
 {
-    double sum = 0;
+    struct cost_scales ones, scales;
     for (uint32_t k = 0; k < COST_COUNT; k++)
-        sum += (double)e->amounts[k] * us[k];
-    return sum;
+        ones.of[k] = 1;
+    cost_fit(all, n_all, &ones, &scales);
+    fprintf(stderr, "The mean error of %u pipelines is a factor of %.2f, and %.2f with scales.\n",
+            n_all, exp(cost_fit_error(all, n_all, &ones)),
+            exp(cost_fit_error(all, n_all, &scales)));
+    return scales;
 }
 
-/* Fits and prints the constants by minimizing the logarithmic error. Multiplicative updates keep
- * them positive, and a prior keeps a constant with little data near its old value. */
-static void fit_constants(void)
+static void print_constants(void)
 {
-    enum { ROUNDS = 400, PRIOR_ROWS = 2 };
-    double us[COST_COUNT];
-    for (uint32_t k = 0; k < COST_COUNT; k++)
-        us[k] = cost_constants[k].us;
-    for (int round = 0; round < ROUNDS; round++) {
-        double pull[COST_COUNT] = {0}, weight[COST_COUNT] = {0};
-        for (const struct cost_example *e = all; e < all + n_all; e++) {
-            double sum = add_up(e, us), error = fmax(fmin(log((double)e->cpu_us / sum), 1), -1);
-            for (uint32_t k = 0; k < COST_COUNT; k++) {
-                weight[k] += (double)e->amounts[k] * us[k] / sum;
-                pull[k] += (double)e->amounts[k] * us[k] / sum * error;
-            }
-        }
-        for (uint32_t k = 0; k < COST_COUNT; k++)
-            if (cost_constants[k].fitted)
-                us[k] *= exp((pull[k] + PRIOR_ROWS * log(cost_constants[k].us / us[k])) /
-                             (weight[k] + PRIOR_ROWS));
-    }
+    struct cost_scales scales = fit_scales();
     for (uint32_t k = 0; k < COST_COUNT; k++)
         if (cost_constants[k].fitted)
-            printf("%s %.2g\n", cost_constants[k].name, us[k]);
+            printf("%s %.2g\n", cost_constants[k].name,
+                   cost_constants[k].us * (double)scales.of[k]);
+}
+
+static void print_scales(void)
+{
+    struct cost_scales scales = fit_scales();
+    printf("/* default_scales.def: the shipped scales of the cost constants; by "
+           "`make train-default`. */\n");
+    for (uint32_t k = 0; k < COST_COUNT; k++)
+        printf("[COST_%s] = %.2ff,\n", cost_constants[k].name, (double)scales.of[k]);
 }
 
 /* ---- the model ---- */
@@ -171,8 +167,10 @@ int main(int argc, char **argv)
     }
     if (strcmp(verb, "model") == 0) {
         print_model();
+    } else if (strcmp(verb, "scales") == 0) {
+        print_scales();
     } else if (strcmp(verb, "constants") == 0) {
-        fit_constants();
+        print_constants();
     } else if (strcmp(verb, "inputs") == 0) {
         print_inputs();
     } else if (strcmp(verb, "judge") == 0 && n_all) {
@@ -180,7 +178,7 @@ int main(int argc, char **argv)
         print_held_out(true);
         print_training_time();
     } else {
-        fprintf(stderr, "usage: train constants|model|judge|inputs <PIPELINES\n");
+        fprintf(stderr, "usage: train constants|scales|model|judge|inputs <PIPELINES\n");
         return 2;
     }
     return 0;

@@ -24,6 +24,7 @@
  *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
  *       --recovery                 a group loses its majority and is recovered
+ *       --queries                  distributed queries run while nodes fail
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
  *       --store-bug BITS           one of store.h
@@ -102,7 +103,7 @@ static int usage(void)
                     "[--sequence] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
-                    "[--scale N,...] [--high-numbers N] [--recovery] [--verbose]\n");
+                    "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--verbose]\n");
     return 2;
 }
 
@@ -204,7 +205,7 @@ static bool take_flag(struct orders *o, const char *name)
     } flags[] = {{"--twice", &o->twice},         {"--calm", &c->calm},
                  {"--lanes", &c->lanes},         {"--big", &c->big},
                  {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
-                 {"--sequence", &c->sequence},
+                 {"--sequence", &c->sequence},   {"--queries", &c->queries},
                  {"--damage", &c->damage},       {"--versions", &c->versions},
                  {"--backup", &c->backup},       {"--verbose", &c->verbose},
                  {"--starved", &c->starved},     {"--duplicates", &c->duplicates},

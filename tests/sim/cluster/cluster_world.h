@@ -59,6 +59,8 @@ uint32_t world_count_settled(const struct world *w);
 void round_trips_run(struct world *w);
 /* Loses and recovers a Raft group, instead of running the workload. */
 void recovery_scene_run(struct world *w);
+/* Runs distributed queries while nodes fail, instead of running the workload. */
+void queries_scene_run(struct world *w);
 
 /* Returns the machine that leads the group, or NULL. */
 struct machine *leaders_find(struct world *w, uint32_t group);

@@ -1,4 +1,4 @@
-/* Tests the tree ensemble, the trained cost model, its safeguards and plan memory, on synthetic
+/* Tests the tree ensemble, the trained cost model and its safeguards, on synthetic
  * pipelines whose true times are known. */
 #include <math.h>
 #include <setjmp.h>
@@ -102,39 +102,12 @@ static void test_shipped(void **state)
     assert_true(other.n_trees == 100 && other.n_examples > 1000);
 }
 
-static enum trial_state settle(struct plan_memory *m, uint64_t name, double learned_us)
-{
-    for (int run = 0; run < 2 * TRIAL_RUNS; run++) {
-        bool learned = plan_memory_wants_learned(m, name);
-        assert_int_equal(learned, run % 2 == 0);
-        /* The first run is slow, as it would be with a cold cache. */
-        double us = run == 0 ? 1e6 : learned ? learned_us : 1000;
-        const struct dispute *d = plan_memory_note(m, name, learned, us);
-        assert_int_equal(d != NULL, run == 2 * TRIAL_RUNS - 1);
-    }
-    assert_null(plan_memory_note(m, name, true, 1));
-    return plan_memory_wants_learned(m, name) ? TRIAL_KEPT : TRIAL_PINNED;
-}
-
-static void test_plan_memory(void **state)
-{
-    static struct plan_memory m;
-    assert_int_equal(settle(&m, 1, 700), TRIAL_KEPT);
-    for (uint64_t name = 2; name < 6; name++) {
-        assert_false(plan_memory_rejects_model(&m));
-        assert_int_equal(settle(&m, name, 1200), TRIAL_PINNED);
-    }
-    assert_true(plan_memory_rejects_model(&m));
-    assert_int_equal(settle(&m, 2 + TRIALS_MAX, 700), TRIAL_KEPT);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_learns_and_is_let_in),
                                        cmocka_unit_test(test_shuffled_times_are_refused),
                                        cmocka_unit_test(test_same_bytes_in_any_order),
                                        cmocka_unit_test(test_range_and_no_trees),
-                                       cmocka_unit_test(test_shipped),
-                                       cmocka_unit_test(test_plan_memory)};
+                                       cmocka_unit_test(test_shipped)};
     return cmocka_run_group_tests(tests, make_examples, NULL);
 }

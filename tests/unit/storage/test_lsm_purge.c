@@ -199,6 +199,64 @@ static void test_no_purge_on_nearly_full_disk(void **state)
     assert_in_range(queue.stats.flushes, 1, 3);
 }
 
+/* Checks that a scan returns the ids from 0 to count - 1 in order. */
+static void scan_all(struct task *task, struct queue *queue, int64_t count)
+{
+    static const uint32_t ids[1] = {1};
+    struct lsm_scan_spec spec = {
+        .schema = &schema, .column_ids = ids, .n_columns = 1, .ts = queue->now};
+    struct lsm_snapshot *snapshot = lsm_snapshot_take(queue->lsm);
+    struct lsm_scan *scan;
+    struct err err;
+    rt_ok(lsm_scan_open(task, snapshot, &spec, &scan, &err), &err);
+    for (int64_t next = 0; next < count;) {
+        struct batch *batch;
+        rt_ok(lsm_scan_next(task, scan, BATCH_ROWS, NULL, &batch, &err), &err);
+        rt_check(batch != NULL);
+        vec_flatten(&batch->cols[0], batch->sel, batch->n_sel, batch->arena);
+        for (uint32_t i = 0; i < batch_count(batch); i++, next++)
+            rt_check(vec_datum(&batch->cols[0], batch_row(batch, i)).u.i64 == next);
+        batch_destroy(batch);
+    }
+    lsm_scan_close(scan);
+    lsm_snapshot_release(snapshot);
+}
+
+static void run_interleaved(struct task *task, void *arg)
+{
+    enum { ROWS = 20000, STRETCH = 20, SCANS = 5 };
+    struct queue queue = {0};
+    struct lsm_node_config config = {0};
+    struct lsm_node *node;
+    enum fs_result result;
+    struct err err;
+    rt_ok(fs_mkdir(task, "store", &result, &err), &err);
+    rt_ok(lsm_node_open(task, "store", &config, &node, &err), &err);
+    queue.lsm = lsm_create(node, task->core, (struct tablet_id){.storage = 1}, 1, &schema);
+    for (int file = 0; file < 2; file++) {
+        for (int64_t id = 0; id < ROWS; id++)
+            if ((id % STRETCH == 0) == file)
+                write_job(&queue, LSM_PUT, id);
+        rt_ok(lsm_flush(task, queue.lsm, &err), &err);
+        await_purge(task, queue.lsm);
+    }
+    rt_check(queue.lsm->version->n_runs == 2);
+    for (int i = 0; i < SCANS; i++) {
+        scan_all(task, &queue, ROWS);
+        await_purge(task, queue.lsm);
+    }
+    rt_check(queue.lsm->version->n_runs == 1);
+    lsm_close(task, queue.lsm);
+    lsm_node_close(task, node);
+}
+
+static void test_scans_merge_interleaved_files(void **state)
+{
+    struct err err;
+    assert_int_equal(optimization_configure("normal", &err), 0);
+    rt_test_run_env(NULL, 1, run_interleaved, NULL);
+}
+
 int main(void)
 {
     columns[0].absent = datum_null(PHYS_INT64);
@@ -208,6 +266,7 @@ int main(void)
         cmocka_unit_test(test_old_snapshot),
         cmocka_unit_test(test_same_jobs_without_bitmap_skipping),
         cmocka_unit_test(test_no_purge_on_nearly_full_disk),
+        cmocka_unit_test(test_scans_merge_interleaved_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,11 @@
 #include "base/runtime/compute.h"
 #include "types/func/aggregate/agg_int.h"
 
+uint32_t agg_packed_state_bytes(const struct agg_info *agg)
+{
+    return agg->step == agg_step_count ? sizeof(struct agg_state_count) : agg->state_bytes;
+}
+
 bool agg_may_combine(const struct agg_call *call)
 {
     const struct agg_info *agg = call->agg;
@@ -18,6 +23,8 @@ bool agg_may_combine(const struct agg_call *call)
 static bool combine_sums(struct agg_nsum *to, const struct agg_nsum *from)
 {
     int128 sum;
+    if (from->n == 0)
+        return true;
     if (from->wide.len || from->nan || from->inf || from->neg_inf)
         return false;
     if (to->n == 0) {
@@ -32,6 +39,33 @@ static bool combine_sums(struct agg_nsum *to, const struct agg_nsum *from)
     return true;
 }
 
+/* Returns false, without changing the target, if the state must be serialized and merged. */
+static bool combine_directly(const struct agg_call *call, void *to, const void *from)
+{
+    const struct agg_info *agg = call->agg;
+    if (agg->step == agg_step_count) {
+        ((struct agg_state_count *)to)->n += ((const struct agg_state_count *)from)->n;
+    } else if (agg->step == agg_step_isum) {
+        struct agg_state_isum *total = to;
+        const struct agg_state_isum *part = from;
+        total->sum = (int64_t)((uint64_t)total->sum + (uint64_t)part->sum);
+        total->n += part->n;
+    } else if (agg->step == agg_step_greatest || agg->step == agg_step_least) {
+        const struct agg_state_greatest *part = from;
+        if (part->has)
+            agg_pick_value(call, to, &part->value, agg->step == agg_step_greatest);
+    } else if (agg->step == agg_step_nvar) {
+        struct agg_state_nvar total = *(struct agg_state_nvar *)to;
+        const struct agg_state_nvar *part = from;
+        if (!combine_sums(&total.x, &part->x) || !combine_sums(&total.xx, &part->xx))
+            return false;
+        *(struct agg_state_nvar *)to = total;
+    } else {
+        return agg->step == agg_step_nsum && combine_sums(to, from);
+    }
+    return true;
+}
+
 int agg_combine(const struct agg_call *call, uint8_t *const *to, uint8_t *const *from, uint32_t at,
                 uint32_t n, struct err *err)
 {
@@ -41,9 +75,7 @@ int agg_combine(const struct agg_call *call, uint8_t *const *to, uint8_t *const 
     for (uint32_t i = 0; !rc && i < n; i++) {
         void *sum = agg_state(to, at, i);
         const void *part = agg_state(from, at, i);
-        if (agg->step == agg_step_count) {
-            ((struct agg_state_count *)sum)->n += ((const struct agg_state_count *)part)->n;
-        } else if (agg->step != agg_step_nsum || !combine_sums(sum, part)) {
+        if (!combine_directly(call, sum, part)) {
             buf_reset(&bytes);
             agg->serialise(call, part, &bytes);
             rc = agg->merge(call, sum, bytes.data, bytes.len, err);

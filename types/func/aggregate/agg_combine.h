@@ -1,9 +1,16 @@
-/* agg_combine.h: merges one aggregate state into another within the same process. */
+/* agg_combine.h: sizes aggregate states, and merges them within the same process. */
 #ifndef CAIRN_TYPES_FUNC_AGGREGATE_AGG_COMBINE_H
 #define CAIRN_TYPES_FUNC_AGGREGATE_AGG_COMBINE_H
 
 #include "types/func/aggregate/agg.h"
 
+/* Returns the smallest size of a state. It is a multiple of 8, and the state must be aligned to 16
+ * bytes only if it is also a multiple of 16. */
+uint32_t agg_packed_state_bytes(const struct agg_info *agg);
+/* Tells a new state how many rows and bytes of arguments it will get, so that a function that
+ * collects them can allocate once. The numbers need not be exact. */
+void agg_expect_input(const struct agg_call *call, void *state, uint64_t row_count,
+                      uint64_t size_bytes);
 /* Returns true if the aggregate's result depends neither on how rows are divided among states nor
  * on the session. */
 bool agg_may_combine(const struct agg_call *call);

@@ -96,6 +96,9 @@ struct agg_state_interval {
     struct interval sum;
     int64_t n;
 };
+struct agg_state_sorted_value {
+    char unused;
+};
 
 #define AGG_FAMILY(family)                                                                         \
     void agg_init_##family(const struct agg_call *call, void *state);                              \
@@ -128,6 +131,7 @@ AGG_FAMILY(json)
 AGG_FAMILY(range_union)
 AGG_FAMILY(range_meet)
 AGG_FAMILY(xml)
+AGG_FAMILY(sorted_value)
 
 AGG_FINAL(count)
 AGG_FINAL(isum)
@@ -173,6 +177,31 @@ AGG_FINAL(xml)
 AGG_FINAL(money)
 AGG_FINAL(isum_interval)
 AGG_FINAL(iavg_interval)
+AGG_FINAL(sorted_value)
+
+/* The arguments of one step of min or max, as agg_step describes them. */
+struct agg_extreme_input {
+    const struct agg_call *call;
+    const struct vec *values;
+    const uint16_t *sel;
+    uint32_t count;
+    uint8_t *const *states;
+    uint32_t offset;
+    struct agg_state_greatest *one;
+    bool is_max;
+};
+
+/* Returns false, without changing a state, if there is no loop for the type of the values. */
+bool agg_step_typed_extreme(const struct agg_extreme_input *in);
+/* Adds one value, which is not null, to the state of min or max. */
+void agg_pick_value(const struct agg_call *call, struct agg_state_greatest *state,
+                    const struct datum *value, bool is_max);
+/* Computes a variance. Returns false if it is zero or the sums are too large. */
+bool agg_small_variance(const struct agg_state_nvar *state, bool is_sample, struct arena *arena,
+                        struct numeric *out);
+/* Computes the results of agg_final_navg. Returns false if one of the sums is too large. */
+bool agg_final_small_averages(uint8_t *const *states, uint32_t at, uint32_t n, struct vec *out,
+                              struct arena *arena);
 
 int agg_collect_append(const struct agg_call *call, struct agg_state_collect *st, const void *data,
                        size_t len, struct err *err) MUST_CHECK;

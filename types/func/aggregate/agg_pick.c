@@ -1,6 +1,7 @@
 /* Aggregates that pick or fold single values: min, max, bool_and, bit_or, sum of intervals, and
  * those that collect them all. */
 #include "base/runtime/compute.h"
+#include "types/func/aggregate/agg_combine.h"
 #include "types/func/aggregate/agg_int.h"
 #include "types/type/array.h"
 
@@ -49,48 +50,27 @@ static bool better(const struct agg_call *call, const struct agg_state_greatest 
     return greatest ? cmp > 0 : cmp < 0;
 }
 
+void agg_pick_value(const struct agg_call *call, struct agg_state_greatest *state,
+                    const struct datum *value, bool is_max)
+{
+    if (!state->has || better(call, state, value, is_max))
+        keep_value(call, state, value);
+}
+
 static int step_pick(const struct agg_call *call, const struct vec *v, const uint16_t *sel,
                      uint32_t n, uint8_t *const *states, uint32_t at, void *one, bool greatest)
 {
+    struct agg_extreme_input input = {call, v, sel, n, states, at, one, greatest};
+    if (!n || agg_step_typed_extreme(&input))
+        return 0;
+    if (one && v->form == VEC_CONST)
+        n = 1;
     for (uint32_t i = 0; i < n; i++) {
-        uint32_t row = sel ? sel[i] : i;
-        if (vec_is_null(v, row))
-            continue;
-        struct agg_state_greatest *st = one ? one : agg_state(states, at, i);
-        struct datum d = vec_datum(v, row);
-        if (!st->has || better(call, st, &d, greatest))
-            keep_value(call, st, &d);
+        struct datum d = vec_datum(v, sel ? sel[i] : i);
+        if (!d.null)
+            agg_pick_value(call, one ? one : agg_state(states, at, i), &d, greatest);
     }
     return 0;
-}
-
-/* One group over plain 32- and 64-bit integers: a loop without datums. False: not such a vector. */
-#define PICK_LOOP(T, field)                                                                        \
-    do {                                                                                           \
-        const T *data = v->data;                                                                   \
-        T best = st->has ? st->value.u.field : data[sel ? sel[0] : 0];                             \
-        for (uint32_t i = 0; i < n; i++) {                                                         \
-            T x = data[sel ? sel[i] : i];                                                          \
-            best = greatest ? (x > best ? x : best) : (x < best ? x : best);                       \
-        }                                                                                          \
-        st->value = (struct datum){.kind = v->kind, .dec_scale = v->dec_scale, .u.field = best};   \
-        st->has = true;                                                                            \
-    } while (0)
-
-static bool pick_plain(const struct vec *v, const uint16_t *sel, uint32_t n,
-                       struct agg_state_greatest *st, bool greatest)
-{
-    if (!st || v->form != VEC_FLAT || v->valid || n == 0)
-        return false;
-    if (st->has && (st->value.kind != v->kind || st->value.dec_scale != v->dec_scale))
-        return false;
-    if (v->kind == PHYS_INT32)
-        PICK_LOOP(int32_t, i32);
-    else if (v->kind == PHYS_INT64)
-        PICK_LOOP(int64_t, i64);
-    else
-        return false;
-    return true;
 }
 
 void agg_init_greatest(const struct agg_call *call, void *state)
@@ -101,8 +81,6 @@ void agg_init_greatest(const struct agg_call *call, void *state)
 int agg_step_greatest(const struct agg_call *call, const struct vec *args, const uint16_t *sel,
                       uint32_t n, uint8_t *const *states, uint32_t at, void *one, struct err *err)
 {
-    if (!is_unsigned(call) && pick_plain(&args[0], sel, n, one, true))
-        return 0;
     return step_pick(call, &args[0], sel, n, states, at, one, true);
 }
 
@@ -140,8 +118,7 @@ static int merge_pick(const struct agg_call *call, struct agg_state_greatest *st
     } else {
         memcpy(&d.u, r.at, phys_width[d.kind]);
     }
-    if (!st->has || better(call, st, &d, greatest))
-        keep_value(call, st, &d);
+    agg_pick_value(call, st, &d, greatest);
     return 0;
 }
 
@@ -190,8 +167,6 @@ void agg_init_least(const struct agg_call *call, void *state)
 int agg_step_least(const struct agg_call *call, const struct vec *args, const uint16_t *sel,
                    uint32_t n, uint8_t *const *states, uint32_t at, void *one, struct err *err)
 {
-    if (!is_unsigned(call) && pick_plain(&args[0], sel, n, one, false))
-        return 0;
     return step_pick(call, &args[0], sel, n, states, at, one, false);
 }
 
@@ -462,6 +437,20 @@ static int grow(const struct agg_call *call, struct agg_state_collect *st, size_
     st->data = data;
     st->cap = cap;
     return 0;
+}
+
+void agg_expect_input(const struct agg_call *call, void *state, uint64_t row_count,
+                      uint64_t size_bytes)
+{
+    struct agg_state_collect *st = state;
+    if (call->agg->step == agg_step_array)
+        size_bytes += row_count * sizeof(uint32_t);
+    else if (call->agg->step != agg_step_collect)
+        return;
+    if (size_bytes > COLLECT_MAX)
+        return;
+    st->data = arena_try_alloc(call->arena, size_bytes);
+    st->cap = st->data ? (uint32_t)size_bytes : 0;
 }
 
 int agg_collect_append(const struct agg_call *call, struct agg_state_collect *st, const void *data,

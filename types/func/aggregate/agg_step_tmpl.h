@@ -29,6 +29,19 @@ G_LINKAGE int G_STEP(const struct agg_call *call, const struct vec *args, const 
         *(G_STATE *)one = local;
         return rc;
     }
+    if (v->valid && !is_const && !sel) { /* A branch on each null would often be mispredicted. */
+        for (uint32_t first = 0; first < n; first += 64) {
+            uint64_t bits = v->valid[first / 64] & UINT64_MAX >> (n - first < 64 ? 64 - n % 64 : 0);
+            for (; bits; bits &= bits - 1) {
+                uint32_t row = first + (uint32_t)__builtin_ctzll(bits);
+                G_STATE *st = (G_STATE *)(states[row] + at);
+                int rc = G_ADD(st, row);
+                if (rc)
+                    return rc;
+            }
+        }
+        return 0;
+    }
     for (uint32_t i = 0; i < n; i++) {
         uint32_t row = sel ? sel[i] : i;
         if (vec_is_null(v, row))

@@ -1,7 +1,18 @@
 /* Counting, exact sums and what is derived from them. */
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "base/simd/simd.h"
 #include "types/func/aggregate/agg_int.h"
+#include "types/type/numeric/numeric_small.h"
 
 #define G_LINKAGE
+
+/* Returns true if a vector kernel can sum the first n values. */
+static bool is_dense(const struct vec *v, const uint16_t *sel, uint32_t n)
+{
+    return n >= 16 && n <= BATCH_ROWS && !sel && v->form == VEC_FLAT && !v->valid &&
+           (v->kind == PHYS_INT16 || v->kind == PHYS_INT32 || v->kind == PHYS_INT64);
+}
 
 /* ---- count ----------------------------------------------------------------------------------- */
 
@@ -82,6 +93,12 @@ void agg_init_isum(const struct agg_call *call, void *state)
 int agg_step_isum(const struct agg_call *call, const struct vec *args, const uint16_t *sel,
                   uint32_t n, uint8_t *const *states, uint32_t at, void *one, struct err *err)
 {
+    if (one && is_dense(args, sel, n)) {
+        struct agg_state_isum *st = one;
+        st->sum = (int64_t)(st->sum + simd_integers(phys_width[args->kind])->sum(args->data, n));
+        st->n += n;
+        return 0;
+    }
     if (args[0].kind == PHYS_INT16)
         return step_isum2(call, args, sel, n, states, at, one, err);
     return step_isum4(call, args, sel, n, states, at, one, err);
@@ -242,6 +259,11 @@ static int nsum_add_numeric(struct agg_nsum *s, const struct numeric *v, struct 
 static int nsum_add_view(struct agg_nsum *s, const struct bytes_view *view, struct arena *arena,
                          struct err *err)
 {
+    int128 small;
+    int32_t scale;
+    if (OPTIMIZATION(typed_aggregates) && numeric_small_open(view, &small, &scale) &&
+        scale <= NUMERIC_DEC128_DIGITS)
+        return nsum_add_i128(s, small, scale, arena, err);
     struct arena scratch;
     arena_init(&scratch, NULL);
     struct datum d = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = *view};
@@ -303,7 +325,7 @@ static int take_nsum(struct agg_nsum *s, struct buf_reader *r, struct arena *are
         return bad_state(err);
     int64_t before = s->n;
     int rc = 0;
-    if (sum != 0)
+    if (n != 0)
         rc = nsum_add_i128(s, sum, (int32_t)scale, arena, err);
     if (rc == 0 && len) {
         struct bytes_view v = view_of(wide, (uint32_t)len);
@@ -394,6 +416,11 @@ bool agg_is_state_alike(const struct agg_info *a, const struct agg_info *b)
 int agg_step_nsum(const struct agg_call *call, const struct vec *args, const uint16_t *sel,
                   uint32_t n, uint8_t *const *states, uint32_t at, void *one, struct err *err)
 {
+    if (one && is_dense(args, sel, n)) {
+        ((struct agg_nsum *)one)->n += (int64_t)n - 1;
+        return nsum_add_dec(one, simd_integers(phys_width[args->kind])->sum(args->data, n),
+                            args->dec_scale < 0 ? 0 : args->dec_scale, call->arena, err);
+    }
     switch ((enum phys_kind)args[0].kind) {
     case PHYS_INT16:
         return step_nsum2(call, args, sel, n, states, at, one, err);
@@ -472,14 +499,18 @@ static bool put_short_sums(uint8_t *const *states, uint32_t at, uint32_t n, stru
     vec_alloc(out, PHYS_INT64, n, arena);
     for (uint32_t i = 0; i < n; i++) {
         const struct agg_nsum *s = agg_state(states, at, i);
-        if (s->n == 0 || s->wide.len || s->nan || s->inf || s->neg_inf ||
+        if (s->n == 0) {
+            vec_set_null(out, i, arena);
+            continue;
+        }
+        if (s->wide.len || s->nan || s->inf || s->neg_inf ||
             s->scale != s->scale_max || s->scale > NUMERIC_DEC64_DIGITS || s->sum <= -limit ||
-            s->sum >= limit || (i && s->scale != out->dec_scale))
+            s->sum >= limit || (out->dec_scale >= 0 && s->scale != out->dec_scale))
             return false;
         out->dec_scale = s->scale;
         ((int64_t *)out->data)[i] = (int64_t)s->sum;
     }
-    return n > 0;
+    return out->dec_scale >= 0;
 }
 
 int agg_final_nsum(const struct agg_call *call, uint8_t *const *states, uint32_t at, uint32_t n,
@@ -506,6 +537,8 @@ int agg_final_nsum(const struct agg_call *call, uint8_t *const *states, uint32_t
 int agg_final_navg(const struct agg_call *call, uint8_t *const *states, uint32_t at, uint32_t n,
                    struct vec *out, struct arena *arena, struct err *err)
 {
+    if (agg_final_small_averages(states, at, n, out, arena))
+        return 0;
     struct numeric_out o = start_numeric(out, n, arena);
     for (uint32_t i = 0; i < n; i++) {
         const struct agg_state_nsum *st = agg_state(states, at, i);
@@ -551,12 +584,35 @@ static int nvar_add(const struct agg_call *call, struct agg_state_nvar *st, cons
     return rc;
 }
 
-#undef G_LINKAGE
-#define G_LINKAGE
+/* The square of a 64-bit value fits into 128 bits. */
+static inline int nvar_add_small(const struct agg_call *call, struct agg_state_nvar *st,
+                                 const struct vec *v, uint32_t row, struct err *err)
+{
+    int32_t scale = v->dec_scale < 0 ? 0 : v->dec_scale;
+    int64_t x = v->kind == PHYS_INT16   ? ((const int16_t *)v->data)[row]
+                : v->kind == PHYS_INT32 ? ((const int32_t *)v->data)[row]
+                                        : ((const int64_t *)v->data)[row];
+    int rc = nsum_add_dec(&st->x, x, scale, call->arena, err);
+    return rc ? rc : nsum_add_dec(&st->xx, (int128)x * x, 2 * scale, call->arena, err);
+}
+
 #define G_FAMILY nvar
+#define G_STEP step_nvar_any
 #define G_ADD(st, row) nvar_add(call, st, v, row, err)
 #include "types/func/aggregate/agg_step_tmpl.h"
+#define G_STEP step_nvar_small
+#define G_ADD(st, row) nvar_add_small(call, st, v, row, err)
+#include "types/func/aggregate/agg_step_tmpl.h"
 #undef G_FAMILY
+
+int agg_step_nvar(const struct agg_call *call, const struct vec *args, const uint16_t *sel,
+                  uint32_t n, uint8_t *const *states, uint32_t at, void *one, struct err *err)
+{
+    if (OPTIMIZATION(typed_aggregates) && phys_width[args->kind] <= 8 &&
+        args->dec_scale <= NUMERIC_DEC64_DIGITS)
+        return step_nvar_small(call, args, sel, n, states, at, one, err);
+    return step_nvar_any(call, args, sel, n, states, at, one, err);
+}
 
 void agg_serialise_nvar(const struct agg_call *call, const void *state, struct buf *out)
 {
@@ -578,6 +634,11 @@ int agg_merge_nvar(const struct agg_call *call, void *state, const uint8_t *data
 static int variance_of(const struct agg_state_nvar *st, bool sample, bool root, struct arena *arena,
                        struct numeric *out, struct err *err)
 {
+    if (agg_small_variance(st, sample, arena, out)) {
+        if (root)
+            numeric_sqrt_scale(out, out->scale, arena, out);
+        return 0;
+    }
     struct numeric x, xx, count = numeric_of_i128(st->x.n, 0, arena), less;
     int rc = nsum_value(&st->x, arena, &x, err);
     if (rc == 0)
@@ -618,6 +679,7 @@ static int final_nvar(uint8_t *const *states, uint32_t at, uint32_t n, bool samp
             vec_set_null(out, i, arena);
             continue;
         }
+        compute_tick(10);
         int rc = variance_of(st, sample, root, arena, &v, err);
         if (rc)
             return rc;

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "types/func/kern.h"
 #include "types/func/zone.h"
 #include "types/type/datetime/datetime.h"
@@ -421,9 +422,39 @@ static const char *type_text(uint32_t type)
     }
 }
 
+/* Extracts a constant field as 64-bit values of one scale. Returns false, without changing the
+ * output, if a row has another kind of result or an error. */
+static bool extract_fixed_point(struct func_call *call, uint32_t type)
+{
+    if (!OPTIMIZATION(extract_fixed_point) || !call->n || call->args[0].form != VEC_CONST)
+        return false;
+    enum field f = field_of(arg_bytes(call, 0, 0));
+    bool is_clock = type == TYPE_TIMESTAMP && (f == F_HOUR || f == F_MINUTE);
+    struct vec out;
+    vec_alloc(&out, PHYS_INT64, call->out->n, call->arena);
+    for (uint32_t i = 0; i < call->n; i++) {
+        uint32_t row = call_row(call, i);
+        struct value v = {0};
+        if (is_clock && datetime_finite(arg_i64(call, 1, row))) {
+            int64_t us = (arg_i64(call, 1, row) % US_PER_DAY + US_PER_DAY) % US_PER_DAY;
+            v.v = f == F_HOUR ? us / US_PER_HOUR : us / US_PER_MIN % 60;
+        } else if (f == F_NONE || !read_field(call, row, type, f, &v)) {
+            return false;
+        }
+        if (v.infinite || v.scale < 0 || v.v >= INT64_MAX || v.v <= -INT64_MAX)
+            return false;
+        ((int64_t *)out.data)[row] = (int64_t)v.v;
+        out.dec_scale = (int16_t)v.scale;
+    }
+    *call->out = out;
+    return true;
+}
+
 /* extract: numeric, with six decimals for seconds and epoch, three for milliseconds. */
 static int extract_rows(struct func_call *call, uint32_t type, struct err *err)
 {
+    if (extract_fixed_point(call, type))
+        return 0;
     const struct bytes_view *unit = NULL; /* mostly a constant */
     enum field f = F_NONE;
     for (uint32_t i = 0; i < call->n; i++) {

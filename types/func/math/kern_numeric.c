@@ -2,8 +2,10 @@
  * and every num, row by row. */
 #include <math.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "types/func/kern.h"
+#include "types/type/numeric/numeric_small.h"
 #include "types/type/numeric/numeric_vec.h"
 
 /* ---- plumbing -------------------------------------------------------------------------------- */
@@ -144,9 +146,28 @@ static int settled(struct func_call *call, int rc)
     return rc;
 }
 
+/* Returns false if some row needs numeric_div. */
+static bool divide_small(struct func_call *call)
+{
+    const struct vec *a = &call->args[0], *b = &call->args[1];
+    if (!OPTIMIZATION(small_numeric_division) || a->kind != PHYS_INT64 || b->kind != PHYS_INT64 ||
+        a->dec_scale < 0 || b->dec_scale < 0)
+        return false;
+    for (uint32_t i = 0; i < call->n; i++) {
+        uint32_t row = call_row(call, i);
+        int128 value;
+        int32_t scale;
+        if (!numeric_small_divide(arg_i64(call, 0, row), a->dec_scale, arg_i64(call, 1, row),
+                                  b->dec_scale, &value, &scale))
+            return false;
+        out_view(call, row, numeric_small_num(value, scale, call->arena));
+    }
+    return true;
+}
+
 KERNEL(numeric_div)
 {
-    return settled(call, each_pair(call, numeric_div, err));
+    return settled(call, divide_small(call) ? 0 : each_pair(call, numeric_div, err));
 }
 KERNEL(numeric_div_trunc)
 {

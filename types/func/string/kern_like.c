@@ -1,6 +1,8 @@
 /* LIKE and ILIKE. A constant pattern of plain pieces between % is matched by searching for the
  * pieces; others by a matcher that backs up to the last % only, which is enough and linear in
  * practice. */
+#include "base/config/optimization.h"
+#include "base/simd/simd.h"
 #include "types/func/kern.h"
 #include "types/type/scalar/text.h"
 
@@ -165,10 +167,77 @@ static struct like_state *get_state(struct func_call *call, const struct bytes_v
     return st;
 }
 
+/* Returns the piece that is searched for in many strings at once, or NULL. Its length is limited
+ * because the search is not linear in the worst case. */
+static const struct piece *choose_search_piece(const struct like_state *st)
+{
+    enum { SEARCH_BYTES_MAX = 32 };
+    const struct piece *longest = NULL;
+    if (!st->simple || st->from_start || st->to_end)
+        return NULL;
+    for (const struct piece *p = st->pieces; p < st->pieces + st->n; p++)
+        if (p->len <= SEARCH_BYTES_MAX && (!longest || p->len > longest->len))
+            longest = p;
+    return longest;
+}
+
+/* Returns the index after the strings, from the `first` on, that follow each other in memory. */
+static uint32_t find_adjacent_end(const struct func_call *call, uint32_t first,
+                                  const uint8_t **end)
+{
+    enum { ADJACENT_BYTES_MAX = 8192 };
+    const struct bytes_view *views = call->args[0].data;
+    const uint8_t *start = view_data(&views[call_row(call, first)]);
+    size_t bytes = 0;
+    uint32_t i = first;
+    for (; i < call->n; i++) {
+        const struct bytes_view *v = &views[call_row(call, i)];
+        if (v->len <= VIEW_INLINE || v->ptr != start + bytes || bytes + v->len > ADJACENT_BYTES_MAX)
+            break;
+        bytes += v->len;
+    }
+    *end = start + bytes;
+    return i;
+}
+
+/* The strings of a block are adjacent. One search runs across them, and only the strings in which
+ * the piece starts are matched with the pattern. */
+static void like_adjacent_rows(struct func_call *call, const struct like_state *st,
+                               const struct piece *piece, bool negate)
+{
+    const struct simd_kernels *kernels = simd();
+    const struct bytes_view *views = call->args[0].data;
+    uint8_t *out = call->out->data;
+    for (uint32_t i = 0; i < call->n;) {
+        const uint8_t *end, *found = NULL;
+        uint32_t stop = find_adjacent_end(call, i, &end);
+        if (stop <= i + 1) {
+            uint32_t row = call_row(call, i++);
+            out[row] = match_pieces(st, view_data(&views[row]), views[row].len) != negate;
+            continue;
+        }
+        compute_tick(stop - i);
+        for (; i < stop; i++) {
+            uint32_t row = call_row(call, i), len = views[row].len;
+            const uint8_t *text = views[row].ptr;
+            if (!found || found < text) {
+                found = kernels->find(text, (size_t)(end - text), st->text + piece->at, piece->len);
+                found = found ? found : end;
+            }
+            out[row] = (found < text + len && match_pieces(st, text, len)) != negate;
+        }
+    }
+}
+
 static int like_rows(struct func_call *call, bool negate, bool chars, struct err *err)
 {
     struct like_state *st =
         call->args[1].form == VEC_CONST && call->n ? get_state(call, arg_bytes(call, 1, 0)) : NULL;
+    const struct piece *piece = st ? choose_search_piece(st) : NULL;
+    if (piece && call->args[0].form == VEC_FLAT && call->n >= OPTIMIZATION(dense_kernel_rows)) {
+        like_adjacent_rows(call, st, piece, negate);
+        return 0;
+    }
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         const struct bytes_view *v = arg_bytes(call, 0, row), *w = arg_bytes(call, 1, row);

@@ -3,6 +3,7 @@
  * Compiled patterns are kept at the call site, the latest first, so that a column or an array of
  * patterns is compiled once too.
  */
+#include "base/config/optimization.h"
 #include "types/func/kern.h"
 #include "types/func/string/regex_matches.h"
 #include "types/type/array.h"
@@ -246,6 +247,17 @@ static int replace_row(struct func_call *call, uint32_t row, const struct reques
     return rc;
 }
 
+/* Returns true if only the text varies, and the call's row `i` has that of the row before it. */
+static bool repeats_last_row(struct func_call *call, uint32_t i)
+{
+    for (uint32_t k = 1; k < call->n_args; k++)
+        if (call->args[k].form != VEC_CONST)
+            return false;
+    return i && OPTIMIZATION(regex_skip_rest) &&
+           memcmp(arg_bytes(call, 0, call_row(call, i)), arg_bytes(call, 0, call_row(call, i - 1)),
+                  sizeof(struct bytes_view)) == 0;
+}
+
 static int replace_rows(struct func_call *call, struct places at, struct err *err)
 {
     struct buf text = compute_buf();
@@ -255,6 +267,10 @@ static int replace_rows(struct func_call *call, struct places at, struct err *er
     for (uint32_t i = 0; i < call->n && rc == 0; i++) {
         uint32_t row = call_row(call, i);
         struct request r;
+        if (repeats_last_row(call, i)) {
+            out_view(call, row, ((struct bytes_view *)call->out->data)[call_row(call, i - 1)]);
+            continue;
+        }
         rc = read_request(call, row, at, 0, &r, err);
         if (rc && at.letters == 3 && view_data(arg_bytes(call, 3, row))[0] - '0' < 10u)
             err_hint(err, "If you meant to use regexp_replace() with a start parameter, cast the "

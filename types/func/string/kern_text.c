@@ -1,5 +1,6 @@
 /* Text kernels: lengths, cutting, padding, searching. Positions and lengths count characters. */
 #include "base/runtime/compute.h"
+#include "base/simd/simd.h"
 #include "types/func/kern.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/scalar/text.h"
@@ -548,38 +549,15 @@ KERNEL(repeat)
 
 /* ---- searching ------------------------------------------------------------------------------- */
 
-/* memmem makes a table at each call, which takes longer than searching a short text. Here sixteen
- * places at a time are asked for the first byte and the last one. */
-static const uint8_t *find_in_short(const uint8_t *p, const uint8_t *end, const uint8_t *what,
-                                    size_t len)
-{
-    typedef uint8_t bytes16 __attribute__((vector_size(16)));
-    const uint8_t *stop = end - len + 1; /* no match begins here or later */
-    for (; stop - p >= 16; p = stop - p >= 32 || stop - p == 16 ? p + 16 : stop - 16) {
-        bytes16 firsts, lasts;
-        uint64_t halves[2];
-        memcpy(&firsts, p, 16);
-        memcpy(&lasts, p + len - 1, 16);
-        firsts = (bytes16)((firsts == what[0]) & (lasts == what[len - 1]));
-        memcpy(halves, &firsts, 16);
-        for (size_t i = 0; (halves[0] | halves[1]) && i < 16; i++)
-            if (firsts[i] && memcmp(p + i, what, len) == 0)
-                return p + i;
-    }
-    for (; p < stop; p++)
-        if (p[0] == what[0] && p[len - 1] == what[len - 1] && memcmp(p, what, len) == 0)
-            return p;
-    return NULL;
-}
-
 /* Piece by piece; pieces overlap so that nothing is missed between two. */
 const uint8_t *kern_find(const uint8_t *p, const uint8_t *end, const void *what, size_t len)
 {
     enum { SHORT = 256, PIECE = 64 * 1024 };
     if (len == 0)
         return p;
+    /* memmem makes a table at each call, which takes longer than searching a short text. */
     if (end - p <= SHORT)
-        return (size_t)(end - p) < len ? NULL : find_in_short(p, end, what, len);
+        return simd()->find(p, (size_t)(end - p), what, len);
     while ((size_t)(end - p) > PIECE + len) {
         const uint8_t *at = memmem(p, PIECE + len, what, len);
         if (at || compute_over(COMPUTE_BYTES(PIECE + len)))

@@ -1,5 +1,6 @@
 #include "types/type/numeric/numeric_vec.h"
 
+#include "base/simd/simd.h"
 #include "types/type/numeric/powers_of_ten.h"
 
 static int128 pow10_i128(int32_t k)
@@ -68,28 +69,15 @@ void numeric_vec_to_num(const struct vec *in, const uint16_t *sel, uint32_t n, s
     out->has_min_max = false;
 }
 
-/* Eight at a time, in vector instructions: only the greatest value changes sign upward. */
 static bool holds_nan_64(const int64_t *data, size_t n)
 {
-    _Static_assert(NUMERIC_DEC64_NAN == INT64_MAX, "the sentinel is the greatest value");
-    const uint64_t *words = (const uint64_t *)data;
-    uint64_t signs[8] = {0}, all = 0;
-    size_t i = 0;
-    for (; i + 8 <= n; i += 8)
-#pragma GCC unroll 8
-        for (size_t k = 0; k < 8; k++)
-            signs[k] |= ~words[i + k] & (words[i + k] + 1);
-    for (; i < n; i++)
-        all |= ~words[i] & (words[i] + 1);
-    for (size_t k = 0; k < 8; k++)
-        all |= signs[k];
-    return all >> 63;
+    return simd_integers(sizeof *data)->contains(data, n, NUMERIC_DEC64_NAN);
 }
 
-/* Most rows from its first to its last: a loop over all of these is quicker. */
+/* Many rows from its first to its last: a loop over all of these is quicker. */
 static bool is_dense(const uint16_t *sel, uint32_t n)
 {
-    return n && sel[n - 1] - sel[0] < (int32_t)(n + n / 2);
+    return n && sel[n - 1] - sel[0] < (int32_t)(6 * n);
 }
 
 static bool holds_nan(const struct vec *v, const uint16_t *sel, uint32_t n)

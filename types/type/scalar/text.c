@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "base/simd/simd.h"
 
 enum { PAUSE_BYTES = 256 * 1024 };
 
@@ -10,21 +11,13 @@ enum { PAUSE_BYTES = 256 * 1024 };
 
 uint32_t text_chars(const uint8_t *data, size_t len)
 {
-    /* Every byte but a continuation (10xxxxxx) begins a character. Eight at a time: a value may
-     * have a billion. */
-    uint32_t n = (uint32_t)len;
-    size_t i = 0;
-    for (; i + 8 <= len; i += 8) {
-        if (i % PAUSE_BYTES == PAUSE_BYTES - 8)
-            compute_tick(COMPUTE_BYTES(PAUSE_BYTES));
-        uint64_t word;
-        memcpy(&word, data + i, 8);
-        n -= (uint32_t)__builtin_popcountll((word >> 7) & (~word >> 6) &
-                                            UINT64_C(0x0101010101010101));
+    const struct simd_kernels *kernels = simd();
+    size_t count = 0;
+    for (; len > PAUSE_BYTES; data += PAUSE_BYTES, len -= PAUSE_BYTES) {
+        count += kernels->count_characters(data, PAUSE_BYTES);
+        compute_tick(COMPUTE_BYTES(PAUSE_BYTES));
     }
-    for (; i < len; i++)
-        n -= (data[i] & 0xc0) == 0x80;
-    return n;
+    return (uint32_t)(count + kernels->count_characters(data, len));
 }
 
 size_t text_offset(const uint8_t *data, size_t len, uint64_t chars)
@@ -283,15 +276,29 @@ uint32_t text_bpchar_len(const struct bytes_view *v)
 {
     const uint8_t *p = view_data(v);
     uint32_t n = v->len;
-    for (int words = 0; words < 8 && n >= 8 && memcmp(p + n - 8, "        ", 8) == 0; words++)
-        n -= 8;
-    while (n && p[n - 1] == ' ' && !compute_byte(n))
-        n--;
-    return n;
+    if (!n || p[n - 1] != ' ')
+        return n;
+    if (n <= VIEW_INLINE) { /* Find the last other byte by counting leading zeros. */
+        const uint64_t spaces = 0x2020202020202020u;
+        uint64_t first = (load_le64(p) ^ spaces) << (n < 8 ? 64 - 8 * n : 0);
+        uint64_t last = n > 8 ? load_le64(p + n - 8) ^ spaces : 0;
+        if (last)
+            return n - (uint32_t)__builtin_clzll(last) / 8;
+        return first ? (n < 8 ? n : 8) - (uint32_t)__builtin_clzll(first) / 8 : 0;
+    }
+    for (; n > PAUSE_BYTES; n -= PAUSE_BYTES) {
+        size_t kept = simd()->trim_spaces(p + n - PAUSE_BYTES, PAUSE_BYTES);
+        if (kept || compute_over(COMPUTE_BYTES(PAUSE_BYTES)))
+            return n - PAUSE_BYTES + (uint32_t)kept;
+    }
+    return (uint32_t)simd()->trim_spaces(p, n);
 }
 
 int text_compare_bpchar(const struct bytes_view *a, const struct bytes_view *b)
 {
+    /* Trimming cannot remove a first byte that is greater than a space. */
+    if (a->prefix[0] != b->prefix[0] && a->prefix[0] > ' ' && b->prefix[0] > ' ')
+        return a->prefix[0] - b->prefix[0];
     uint32_t x = text_bpchar_len(a), y = text_bpchar_len(b);
     uint32_t n = x < y ? x : y;
     int cmp = n ? memcmp(view_data(a), view_data(b), n) : 0;

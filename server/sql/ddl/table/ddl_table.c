@@ -10,6 +10,7 @@
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
+#include "server/sql/ddl/table/ddl_shadowed_name.h"
 #include "server/sql/ddl/table/ddl_table_option.h"
 #include "storage/kv_cluster_version.h"
 #include "types/type/type.h"
@@ -523,6 +524,7 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
     ast_to(select_stmt, query)->into = NULL;
     struct ast_node *run = into->no_data ? NULL : ast_copy(d->arena, query); /* binding marks it */
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, into->relation->name);
+    struct ast_list *references = ddl_find_references(d, (struct ast_node *)query, table->name);
     rc = ddl_set_options(d, table, into->options, false, err);
     if (!rc)
         rc = ddl_temp_on_commit(d, table, into->on_commit, err);
@@ -532,6 +534,8 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
         cat_object_unref(table);
         return rc;
     }
+    if (run)
+        ddl_qualify_references(d, references, ddl_find_references(d, run, table->name));
     rc = finish_table(d, table, into->options, err);
     uint64_t affected = 0;
     if (!rc && run) {

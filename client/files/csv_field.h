@@ -1,0 +1,12 @@
+/* csv_field.h: writes a field of a CSV file. */
+#ifndef CAIRN_CLIENT_FILES_CSV_FIELD_H
+#define CAIRN_CLIENT_FILES_CSV_FIELD_H
+
+#include "base/buf.h"
+
+/* Returns true if a spreadsheet could evaluate the text. */
+bool csv_field_is_formula(const char *text, size_t len);
+/* Appends nothing if `text` is NULL. With `is_guarded`, an apostrophe precedes a formula. */
+void csv_field_put(struct buf *out, const char *text, size_t len, char delimiter, bool is_guarded);
+
+#endif

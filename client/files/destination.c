@@ -1,0 +1,254 @@
+/* destination.c: names, creates and matches the columns of the table. */
+#include "client/files/destination.h"
+
+#include <stdlib.h>
+#include <unicode/uchar.h>
+
+#include "base/utf8.h"
+#include "client/files/spelling.h"
+
+void destination_simplify_name(const char *text, char out[64])
+{
+    size_t used = 0, len = strlen(text), size;
+    bool has_gap = false;
+    for (size_t at = 0; at < len; at += size) {
+        uint32_t code;
+        char bytes[4];
+        if (!utf8_decode_checked(text, len, at, &code, &size) ||
+            !(code == '_' || U_GET_GC_MASK(code) & (U_GC_L_MASK | U_GC_M_MASK | U_GC_N_MASK))) {
+            has_gap = used > 0;
+            continue;
+        }
+        size_t count = utf8_encode(u_tolower(code), bytes);
+        if (used + has_gap + count > 63)
+            break;
+        if (has_gap)
+            out[used++] = '_';
+        memcpy(out + used, bytes, count);
+        used += count;
+        has_gap = false;
+    }
+    out[used] = 0;
+}
+
+static bool is_positional(const struct source *s)
+{
+    return s->options->header && strcmp(s->options->header, "none") == 0;
+}
+
+static int find_column(const struct mapping *m, int count, const char *name)
+{
+    while (count-- && strcmp(m->columns[count].name, name) != 0)
+        ;
+    return count;
+}
+
+static int name_columns(struct mapping *m, struct err *err)
+{
+    const struct source *s = m->source;
+    for (int i = 0; i < s->column_count; i++) {
+        struct mapping_column *c = &m->columns[i];
+        const char *heading = s->columns[i].name;
+        if (heading[utf8_valid_prefix(heading, strlen(heading))]) {
+            err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the name of column %d has an invalid byte",
+                    i + 1);
+            return err_hint(err, "If this is a text file, give --encoding, such as windows-1252.");
+        }
+        c->is_loaded = *heading || c->filled || !s->delimiter || is_positional(s);
+        destination_simplify_name(heading, c->name);
+        if (!*c->name)
+            snprintf(c->name, sizeof c->name, "column%d", i + 1);
+        size_t len = utf8_cut(c->name, strlen(c->name), 50);
+        for (int number = 2; find_column(m, i, c->name) >= 0; number++)
+            snprintf(c->name + len, sizeof c->name - len, "_%d", number);
+    }
+    return 0;
+}
+
+/* Reads --types, in which a comma between parentheses belongs to a type. */
+static int read_types(const struct mapping *m, struct field *types, struct err *err)
+{
+    for (const char *at = m->source->options->types; at && *at; at += *at == ',') {
+        char heading[256], name[64];
+        int len = (int)strcspn(at, "=");
+        snprintf(heading, sizeof heading, "%.*s", len, at);
+        destination_simplify_name(heading, name);
+        int column = find_column(m, m->source->column_count, name);
+        if (column < 0 || !at[len])
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                           "--types needs COLUMN=TYPE with a column of the file, not \"%s\"", at);
+        types[column].text = at += len + 1;
+        for (int depth = 0; *at && (depth || *at != ','); at++)
+            depth += (*at == '(') - (*at == ')');
+        types[column].len = at - types[column].text;
+    }
+    return 0;
+}
+
+static void put_primary_key(const struct mapping *m, struct buf *sql)
+{
+    const struct source *s = m->source;
+    size_t start = sql->len;
+    if (s->options->primary_key) {
+        buf_printf(sql, ",\n    PRIMARY KEY (%s)", s->options->primary_key);
+        return;
+    }
+    for (int position = 1; position <= s->column_count; position++)
+        for (int i = 0; i < s->column_count; i++)
+            if (s->columns[i].key_position == position) {
+                buf_put_text(sql, sql->len == start ? ",\n    PRIMARY KEY (" : ", ");
+                statement_put_name(sql, m->columns[i].name);
+            }
+    buf_put(sql, ")", sql->len > start);
+}
+
+static int create_table(PGconn *conn, const char *table, struct mapping *m, struct err *err)
+{
+    struct field types[SOURCE_COLUMNS_MAX] = {0};
+    struct buf sql = {0};
+    if (read_types(m, types, err))
+        return err->code;
+    buf_printf(&sql, "CREATE TABLE %s (", table);
+    for (int i = 0, count = 0; i < m->source->column_count; i++) {
+        struct mapping_column *c = &m->columns[i];
+        if (!c->is_loaded)
+            continue;
+        buf_put_text(&sql, count++ ? ",\n    " : "\n    ");
+        statement_put_name(&sql, c->name);
+        c->is_inferred = !types[i].text;
+        buf_printf(&sql, " %s", c->is_inferred ? mapping_infer_type(m, i) : "");
+        buf_put(&sql, types[i].text, types[i].len);
+    }
+    put_primary_key(m, &sql);
+    buf_put_text(&sql, "\n);");
+    source_note(m->source, "%s", buf_text(&sql));
+    int code = statement_run(conn, buf_text(&sql), NULL, NULL, err);
+    buf_done(&sql);
+    return code;
+}
+
+/* The output function identifies the base type, also of a domain. */
+static const char columns_sql[] =
+    "SELECT attname, typoutput::text, attgenerated <> '' FROM pg_catalog.pg_attribute "
+    "JOIN pg_catalog.pg_type t ON t.oid = atttypid "
+    "WHERE attrelid = pg_catalog.to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY "
+    "attnum";
+
+static enum mapping_kind kind_of(const char *output_function)
+{
+    static const char *const functions[MAPPING_OTHER] = {
+        [MAPPING_TEXT] = "textout|varcharout|bpcharout|",
+        [MAPPING_INTEGER] = "int2out|int4out|int8out|",
+        [MAPPING_NUMBER] = "numeric_out|float4out|float8out|",
+        [MAPPING_DATE] = "date_out|",
+        [MAPPING_TIMESTAMP] = "timestamp_out|timestamptz_out|",
+        [MAPPING_JSON] = "json_out|jsonb_out|",
+        [MAPPING_ARRAY] = "array_out|",
+        [MAPPING_BOOLEAN] = "boolout|",
+        [MAPPING_MONEY] = "cash_out|",
+    };
+    enum mapping_kind kind = MAPPING_TEXT;
+    while (kind < MAPPING_OTHER &&
+           !spelling_is_one_of((struct field){output_function, strlen(output_function)},
+                               functions[kind]))
+        kind++;
+    return kind;
+}
+
+static int find_target(const PGresult *targets, const bool *is_used, const char *heading,
+                       const char *simple)
+{
+    int found = -1;
+    for (int i = 0; i < PQntuples(targets); i++) {
+        char name[64];
+        if (is_used[i])
+            continue;
+        if (strcmp(PQgetvalue(targets, i, 0), heading) == 0)
+            return i;
+        destination_simplify_name(PQgetvalue(targets, i, 0), name);
+        if (found < 0 && strcmp(name, simple) == 0)
+            found = i;
+    }
+    return found;
+}
+
+/* A similar heading must not take the only column that a later, exact heading can have. */
+static int choose_target(const PGresult *targets, const bool *is_used, const struct mapping *m,
+                         int column)
+{
+    const struct source *s = m->source;
+    int target = find_target(targets, is_used, s->columns[column].name, m->columns[column].name);
+    if (target < 0 || strcmp(PQgetvalue(targets, target, 0), s->columns[column].name) == 0)
+        return target;
+    for (int i = column + 1; i < s->column_count; i++)
+        if (strcmp(PQgetvalue(targets, target, 0), s->columns[i].name) == 0 &&
+            find_target(targets, is_used, "", m->columns[i].name) < 0)
+            return -1;
+    return target;
+}
+
+static int match_columns(const PGresult *targets, bool is_new, struct mapping *m, struct buf *copy,
+                         struct err *err)
+{
+    const struct source *s = m->source;
+    bool is_used[SOURCE_COLUMNS_MAX] = {0};
+    int count = 0;
+    if (PQntuples(targets) > SOURCE_COLUMNS_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the table has more than 1600 columns");
+    for (int i = 0; i < s->column_count; i++) {
+        struct mapping_column *c = &m->columns[i];
+        if (!c->is_loaded)
+            continue;
+        int target = is_new ? count : is_positional(s) ? i : choose_target(targets, is_used, m, i);
+        const char *heading = *s->columns[i].name ? s->columns[i].name : c->name;
+        bool is_extra = target < 0 || target >= PQntuples(targets);
+        if (is_extra && !s->options->ignores_extra) {
+            err_set(err, ERR_UNDEFINED_COLUMN, "the table has no column \"%s\"", heading);
+            return err_hint(err, "Add it, or give --ignore-extra-columns.");
+        }
+        if (is_extra || *PQgetvalue(targets, target, 2) == 't') {
+            source_note(s, "Ignoring column \"%s\", which the table %s.", heading,
+                        is_extra ? "lacks" : "generates");
+            c->is_loaded = false;
+            continue;
+        }
+        is_used[target] = true;
+        c->kind = kind_of(PQgetvalue(targets, target, 1));
+        buf_put_text(copy, count++ ? ", " : "");
+        statement_put_name(copy, PQgetvalue(targets, target, 0));
+    }
+    for (int i = 0; i < PQntuples(targets); i++)
+        if (!is_used[i] && *PQgetvalue(targets, i, 2) != 't')
+            source_note(s, "Column \"%s\" is not in the file and gets its default.",
+                        PQgetvalue(targets, i, 0));
+    return count ? 0
+                 : err_set(err, ERR_UNDEFINED_COLUMN, "the table has none of the file's columns");
+}
+
+int destination_prepare(PGconn *conn, const char *table, struct mapping *m, struct buf *copy,
+                        struct err *err)
+{
+    const struct import_options *o = m->source->options;
+    PGresult *targets = NULL;
+    if (name_columns(m, err) || statement_run(conn, columns_sql, table, &targets, err))
+        return err->code;
+    bool is_new = !PQntuples(targets);
+    if (is_new || o->types || o->primary_key) {
+        PQclear(targets);
+        if (!is_new)
+            return err_set(err, ERR_DUPLICATE_TABLE,
+                           "--types and --primary-key describe a new table, but %s exists", table);
+        if (create_table(conn, table, m, err) ||
+            statement_run(conn, columns_sql, table, &targets, err))
+            return err->code;
+    } else {
+        source_note(m->source, "Adding rows to the existing table %s.", table);
+    }
+    buf_printf(copy, "COPY %s (", table);
+    int code = match_columns(targets, is_new, m, copy, err);
+    buf_put_text(copy, ") FROM STDIN");
+    PQclear(targets);
+    if (!code)
+        mapping_choose(m);
+    return code;
+}

@@ -1,0 +1,189 @@
+/* export_file.c: converts the output of COPY to CSV, JSON Lines or Parquet. */
+#include "client/files/export_file.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/backup/backup_text.h"
+#include "client/files/csv_field.h"
+#include "client/files/output.h"
+#include "client/parquet/parquet_schema.h"
+#include "client/parquet/parquet_writer.h"
+
+enum {
+    BOOL_OID = 16,
+    INT8_OID = 20,
+    INT2_OID = 21,
+    INT4_OID = 23,
+    FLOAT4_OID = 700,
+    FLOAT8_OID = 701,
+    NUMERIC_OID = 1700
+};
+enum { FLUSH_BYTES = 256 << 10 };
+
+struct exporter {
+    PGconn *conn;
+    const struct export_options *options;
+    struct buf query, sql;
+    PGresult *columns;
+    struct output output;
+    struct parquet_writer *parquet;
+    const char *values[PARQUET_COLUMNS_MAX];
+    int count;
+    uint64_t rows, formulas;
+};
+
+/* Splits and unescapes a row of COPY's text format in place. */
+static void split_row(struct exporter *e, char *at)
+{
+    static const char letters[] = "bfnrtv", meanings[] = "\b\f\n\r\t\v";
+    for (int i = 0; i < e->count; i++) {
+        char *to = at;
+        e->values[i] = at[0] == '\\' && at[1] == 'N' ? NULL : at;
+        for (; *at && *at != '\t' && *at != '\n'; at++) {
+            const char *letter = *at == '\\' && at[1] ? strchr(letters, *++at) : NULL;
+            *to++ = letter ? meanings[letter - letters] : *at;
+        }
+        at += *at != 0;
+        *to = 0;
+    }
+}
+
+static void put_csv_row(struct exporter *e, bool is_header)
+{
+    const struct export_options *o = e->options;
+    struct buf *out = &e->output.pending;
+    for (int i = 0; i < e->count; i++) {
+        const char *text = is_header ? PQfname(e->columns, i) : e->values[i];
+        Oid type = is_header ? InvalidOid : PQftype(e->columns, i);
+        buf_put(out, &o->delimiter, i > 0);
+        if (!text)
+            continue;
+        if (type == BOOL_OID)
+            text = *text == 't' ? "true" : "false";
+        bool is_number = type == INT2_OID || type == INT4_OID || type == INT8_OID ||
+                         type == FLOAT4_OID || type == FLOAT8_OID || type == NUMERIC_OID;
+        size_t len = strlen(text);
+        bool is_formula = csv_field_is_formula(text, len) && (!is_number || text[1] == 'I');
+        e->formulas += is_formula;
+        csv_field_put(out, text, len, o->delimiter, is_formula && o->is_for_spreadsheet);
+    }
+    buf_put_text(out, o->is_for_spreadsheet ? "\r\n" : "\n");
+}
+
+static int put_row(struct exporter *e, char *row, struct err *err)
+{
+    split_row(e, row);
+    e->rows++;
+    if (e->parquet)
+        return parquet_writer_add_row(e->parquet, e->values, err);
+    if (e->options->format == EXPORT_CSV) {
+        put_csv_row(e, false);
+        return 0;
+    }
+    /* A value of type json keeps its line breaks. */
+    for (char *at = row; (at = strpbrk(at, "\r\n"));)
+        *at = ' ';
+    buf_put_text(&e->output.pending, row);
+    buf_put_u8(&e->output.pending, '\n');
+    return 0;
+}
+
+static int describe(struct exporter *e, struct err *err)
+{
+    const struct export_options *o = e->options;
+    buf_printf(&e->query, "%s%s", o->table ? "SELECT * FROM " : "", o->table ? o->table : o->query);
+    while (e->query.len && strchr("; \t\r\n", e->query.data[e->query.len - 1]))
+        e->query.len--;
+    if (statement_begin(e->conn, err) ||
+        statement_run(e->conn, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY", NULL,
+                      NULL, err) ||
+        statement_check(e->conn, PQprepare(e->conn, "", buf_text(&e->query), 0, NULL), NULL, err) ||
+        statement_check(e->conn, PQdescribePrepared(e->conn, ""), &e->columns, err))
+        return err->code;
+    e->count = PQnfields(e->columns);
+    if (!e->count || e->count > PARQUET_COLUMNS_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the query must return 1 to 1600 columns");
+    for (int i = 0; o->format != EXPORT_CSV && i < e->count; i++)
+        for (int k = 0; k < i; k++)
+            if (strcmp(PQfname(e->columns, i), PQfname(e->columns, k)) == 0)
+                return err_set(err, ERR_DUPLICATE_COLUMN,
+                               "two columns are named \"%s\"; rename one with AS",
+                               PQfname(e->columns, i));
+    return 0;
+}
+
+static void begin_parquet(struct exporter *e)
+{
+    e->parquet = parquet_writer_create(&e->output.pending);
+    for (int i = 0; i < e->count; i++) {
+        Oid type = PQftype(e->columns, i);
+        struct parquet_column c =
+            parquet_schema_choose(PQfname(e->columns, i), type, PQfmod(e->columns, i));
+        if (type == NUMERIC_OID && c.logical != LOGICAL_DECIMAL)
+            fprintf(stderr,
+                    "cairnctl: column \"%s\" is written as text; a Parquet decimal needs a type "
+                    "such as numeric(38,2)\n",
+                    c.name);
+        parquet_writer_add_column(e->parquet, c);
+    }
+}
+
+static int run(struct exporter *e, struct err *err)
+{
+    const struct export_options *o = e->options;
+    uint64_t shown_us = 0;
+    if (output_open(&e->output, o->path, o->may_replace, err) || describe(e, err))
+        return err->code;
+    buf_printf(
+        &e->sql,
+        o->format == EXPORT_JSON
+            ? "COPY (SELECT pg_catalog.row_to_json(exported.*) FROM (%s\n) exported) TO STDOUT"
+            : "COPY (%s\n) TO STDOUT",
+        buf_text(&e->query));
+    buf_put_text(&e->output.pending, o->is_for_spreadsheet ? "\xef\xbb\xbf" : "");
+    if (o->format == EXPORT_PARQUET)
+        begin_parquet(e);
+    else if (o->format == EXPORT_CSV)
+        put_csv_row(e, true);
+    else
+        e->count = 1;
+    if (statement_run(e->conn, buf_text(&e->sql), NULL, NULL, err))
+        return err->code;
+    char *row;
+    int len;
+    while ((len = PQgetCopyData(e->conn, &row, false)) > 0) {
+        int code = put_row(e, row, err);
+        PQfreemem(row);
+        if (code || (e->output.pending.len >= FLUSH_BYTES && output_flush(&e->output, err)))
+            return err->code;
+        if (e->rows % 4096 == 0 && !o->is_quiet)
+            backup_progress(&shown_us, "%" PRIu64 " rows", e->rows);
+    }
+    backup_progress_clear();
+    if (len == -1 ? statement_finish(e->conn, err) : statement_check(e->conn, NULL, NULL, err))
+        return err->code;
+    if (e->parquet)
+        parquet_writer_finish(e->parquet);
+    if (e->formulas && !o->is_for_spreadsheet)
+        fputs("cairnctl: a spreadsheet would run some values as formulas; --spreadsheet prevents "
+              "that\n",
+              stderr);
+    return output_finish(&e->output, err);
+}
+
+int export_file(PGconn *conn, const struct export_options *options, uint64_t *row_count,
+                struct err *err)
+{
+    struct exporter e = {.conn = conn, .options = options};
+    int code = run(&e, err);
+    if (!code)
+        *row_count = e.rows;
+    if (e.parquet)
+        parquet_writer_destroy(e.parquet);
+    output_close(&e.output);
+    PQclear(e.columns);
+    buf_done(&e.query);
+    buf_done(&e.sql);
+    return code;
+}

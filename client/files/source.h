@@ -1,0 +1,76 @@
+/* source.h: presents a file of any format as rows of text, which can be read several times. */
+#ifndef CAIRN_CLIENT_FILES_SOURCE_H
+#define CAIRN_CLIENT_FILES_SOURCE_H
+
+#include <stdio.h>
+
+#include "client/files/input.h"
+
+enum { SOURCE_COLUMNS_MAX = 1600 };
+
+/* The values of the options of "cairnctl import", or NULL. */
+struct import_options {
+    const char *table, *from, *format, *encoding, *delimiter, *header, *skip_lines, *null;
+    const char *decimal, *date_order, *types, *primary_key, *rejects;
+    bool keeps_spaces, ignores_extra, scans_all, is_dry_run, is_quiet;
+    FILE *notes; /* Receives the decisions, unless it is NULL. */
+};
+
+struct field {
+    const char *text; /* NULL for the null value. It is not terminated. */
+    size_t len;
+    bool is_quoted;
+    bool is_plain; /* It is known to consist of printable ASCII without a backslash. */
+};
+
+struct source_column {
+    char *name;
+    char type[32]; /* If this is empty, the type is inferred. Otherwise values have its syntax. */
+    int key_position; /* Its position in the primary key from 1, or 0. */
+};
+
+struct source {
+    const struct import_options *options;
+    int fd;
+    struct input input;
+    struct source_column columns[SOURCE_COLUMNS_MAX];
+    int column_count;
+    bool is_json;       /* The fields are JSON values. */
+    bool is_loading;    /* The columns are final. */
+    char delimiter;     /* 0 unless the format is CSV. */
+    uint64_t row_count; /* 0 if it is unknown. */
+    uint64_t empty_count, trimmed_count;
+
+    /* The current row is valid until the next call. */
+    bool has_row;
+    uint64_t line; /* Its first line, or its number in a binary file. */
+    struct field fields[SOURCE_COLUMNS_MAX], raw;
+    char problem[200]; /* If this is not empty, the row is malformed and has no fields. */
+
+    void *state;
+    int (*rewind)(struct source *s, struct err *err); /* Must precede the first `next`. */
+    int (*next)(struct source *s, struct err *err);
+    void (*close)(struct source *s);
+};
+
+struct source *source_create(int fd, const struct import_options *options);
+void source_destroy(struct source *s);
+/* One of these functions gives a new source its format. */
+MUST_CHECK int source_csv_open(struct source *s, struct err *err);
+void source_json_open(struct source *s);
+MUST_CHECK int source_parquet_open(struct source *s, struct err *err);
+struct sqlite3;
+MUST_CHECK int source_sqlite_open(struct source *s, struct sqlite3 *db, const char *table,
+                                  struct err *err);
+
+MUST_CHECK int source_add_column(struct source *s, const char *name, size_t len, struct err *err);
+MUST_CHECK int source_rewind_text(struct source *s, struct err *err);
+/* Returns true if --skip-lines lists the current line. */
+bool source_skips_line(const struct source *s);
+void source_note(const struct source *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Appends the content of a quoted JSON string. Returns false if it has an invalid escape. */
+bool source_json_unquote(struct field f, struct buf *out);
+/* Appends a JSON array of scalars or arrays as a SQL array. Returns false for anything else. */
+bool source_json_array(struct field f, struct buf *out);
+
+#endif

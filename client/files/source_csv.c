@@ -1,0 +1,333 @@
+/* source_csv.c: splits delimited text into fields, and finds its delimiter and its header. */
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "client/files/source.h"
+#include "client/files/spelling.h"
+
+enum { PROBED_ROWS = 100 };
+enum byte_class { PLAIN = 0, SPECIAL = 1, STOP = 2 };
+
+struct csv {
+    uint8_t classes[256];
+    uint64_t next_line, header_line, total_line;
+    int count, filled, quoted; /* The fields of the current row. */
+    int required;              /* The columns up to the last that has a name. */
+    bool is_header_quoted;
+    struct buf unquoted;
+};
+
+/* Reads from after an opening quotation mark. Returns NULL if the closing one is missing. */
+static const char *scan_quoted(struct csv *c, const char *at, const char *end, struct field *f)
+{
+    char *to = (char *)c->unquoted.data + c->unquoted.len;
+    *f = (struct field){.text = to, .is_quoted = true, .is_plain = true};
+    for (const char *quote; (quote = memchr(at, '"', end - at)); at = quote + 2) {
+        uint8_t classes = PLAIN;
+        to = mempcpy(to, at, quote + 1 - at);
+        for (const char *byte = at; byte < quote; byte++)
+            classes |= c->classes[(uint8_t)*byte];
+        for (; classes & SPECIAL && at < quote; at++) {
+            f->is_plain = false;
+            c->next_line += *at == '\n' || (*at == '\r' && at[1] != '\n');
+        }
+        if (quote[1] != '"') {
+            f->len = to - 1 - f->text;
+            c->unquoted.len += f->len;
+            c->quoted++;
+            return quote + 1;
+        }
+    }
+    return NULL;
+}
+
+static inline const char *scan_bare(const struct csv *c, const char *at, const char *end,
+                                    struct field *f)
+{
+    *f = (struct field){.text = at, .is_plain = true};
+    for (;; at++, f->is_plain = false) {
+        while (c->classes[(uint8_t)*at] == PLAIN)
+            at++;
+        if (c->classes[(uint8_t)*at] & STOP || at == end)
+            break;
+    }
+    f->len = at - f->text;
+    return at;
+}
+
+/* Returns the end of the row, or NULL if the window ends within quotation marks. */
+static const char *scan_row(struct source *s, const char *at, const char *end)
+{
+    struct csv *c = s->state;
+    c->count = c->filled = c->quoted = 0;
+    *s->problem = 0;
+    buf_reset(&c->unquoted);
+    buf_reserve(&c->unquoted, end - at + 1);
+    for (;; at++) {
+        if (c->count == SOURCE_COLUMNS_MAX) {
+            snprintf(s->problem, sizeof s->problem, "the row has more than 1600 fields");
+            c->count--;
+        }
+        struct field *f = &s->fields[c->count++], rest;
+        const char *first = at;
+        while (*first == ' ' && s->delimiter != ' ')
+            first++;
+        if (*first == '"') {
+            at = scan_quoted(c, first + 1, end, f);
+            if (!at)
+                return NULL;
+            at = scan_bare(c, at, end, &rest);
+            if (spelling_trim(rest).len)
+                snprintf(s->problem, sizeof s->problem, "text follows a closing quotation mark");
+        } else {
+            at = scan_bare(c, at, end, f);
+            if (f->len && (*f->text == ' ' || at[-1] == ' ') && !s->options->keeps_spaces) {
+                *f = spelling_trim(*f);
+                s->trimmed_count++;
+            }
+            if (!f->len)
+                f->text = NULL;
+        }
+        c->filled += f->len > 0;
+        if (*at != s->delimiter)
+            return at;
+    }
+}
+
+/* Reads the next row that is neither empty nor skipped. */
+static int read_row(struct source *s, struct err *err)
+{
+    struct csv *c = s->state;
+    struct input *in = &s->input;
+    for (;;) {
+        const char *start = (char *)in->window.data + in->at;
+        const char *end = (char *)in->window.data + in->window.len;
+        s->has_row = start < end || !in->is_at_end;
+        if (!s->has_row)
+            return 0;
+        s->line = c->next_line;
+        const char *at = scan_row(s, start, end);
+        if (!in->is_at_end && (!at || end - at < 2)) {
+            c->next_line = s->line;
+            if (input_fill(in, err))
+                return err->code;
+            continue;
+        }
+        if (!at)
+            return err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+                           "line %" PRIu64 ": a quotation mark is never closed", s->line);
+        s->raw = (struct field){start, at - start};
+        in->at += s->raw.len + (at < end) + (*at == '\r' && at[1] == '\n');
+        c->next_line++;
+        if (!c->filled && !c->quoted)
+            s->empty_count++;
+        else if (!source_skips_line(s))
+            return 0;
+    }
+}
+
+static int rewind_csv(struct source *s, struct err *err)
+{
+    struct csv *c = s->state;
+    for (int i = 0; i < 256; i++)
+        c->classes[i] = i < ' ' || i > '~' || i == '\\' ? SPECIAL : PLAIN;
+    c->classes['\n'] = c->classes['\r'] = SPECIAL | STOP;
+    c->classes[(uint8_t)s->delimiter] |= STOP;
+    c->next_line = 1;
+    c->total_line = 0;
+    return source_rewind_text(s, err);
+}
+
+static int next_csv(struct source *s, struct err *err)
+{
+    struct csv *c = s->state;
+    do {
+        if (read_row(s, err))
+            return err->code;
+    } while (s->has_row && s->line <= c->header_line);
+    if (!s->has_row && c->total_line && !s->options->skip_lines) {
+        err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 " looks like a row of totals",
+                c->total_line);
+        return err_hint(err, "Give --skip-lines %" PRIu64 ", or --skip-lines none to load it.",
+                        c->total_line);
+    }
+    if (!s->has_row)
+        return 0;
+    const struct field *label = &s->fields[!s->fields[0].len && c->count > 1];
+    bool is_total = label->len && *label->text > '9' &&
+                    spelling_is_one_of(*label, "total|total:|totals|grand total|sum|summe|gesamt|");
+    c->total_line = is_total ? s->line : 0;
+    /* A program that quotes every field cannot write a null value in any other way. */
+    bool is_all_quoted = c->is_header_quoted && c->quoted == c->count;
+    const char *null = s->options->null;
+    for (int i = 0; (null || is_all_quoted) && i < c->count; i++) {
+        struct field *f = &s->fields[i];
+        if (!f->len ? is_all_quoted
+                    : null && (is_all_quoted || !f->is_quoted) && f->len == strlen(null) &&
+                          !memcmp(f->text, null, f->len))
+            *f = (struct field){0};
+    }
+    if (!*s->problem && (c->count > s->column_count || c->count < c->required))
+        snprintf(s->problem, sizeof s->problem, "expected %d fields, but found %d in \"%.*s\"",
+                 s->column_count, c->count, s->raw.len < 60 ? (int)s->raw.len : 60, s->raw.text);
+    for (int i = c->count; i < s->column_count; i++)
+        s->fields[i] = (struct field){0};
+    return 0;
+}
+
+/* How the first rows look with one delimiter. */
+struct shape {
+    int rows, agreeing, width, filled_max;
+};
+
+static int probe(struct source *s, char delimiter, struct shape *out, struct err *err)
+{
+    struct csv *c = s->state;
+    uint8_t counts[SOURCE_COLUMNS_MAX + 1] = {0};
+    uint16_t filled[SOURCE_COLUMNS_MAX + 1] = {0};
+    struct err ignored; /* It is due to the wrong delimiter, or recurs when the rows are read. */
+    s->delimiter = delimiter;
+    if (rewind_csv(s, err))
+        return err->code;
+    *out = (struct shape){.width = 1};
+    while (out->rows < PROBED_ROWS && !read_row(s, &ignored) && s->has_row) {
+        if (s->line < c->header_line || (c->count == 1 && *s->raw.text == '#'))
+            continue;
+        out->rows++;
+        if (c->filled > filled[c->count])
+            filled[c->count] = c->filled;
+        if (c->count > 1 && (!*s->problem || c->count == SOURCE_COLUMNS_MAX) &&
+            ++counts[c->count] > out->agreeing) {
+            out->agreeing = counts[c->count];
+            out->width = c->count;
+        }
+    }
+    if (counts[out->width] * 4 < out->rows)
+        *out = (struct shape){.width = 1};
+    out->filled_max = filled[out->width];
+    return 0;
+}
+
+static int find_delimiter(struct source *s, struct shape *best, struct err *err)
+{
+    if (s->options->delimiter)
+        return probe(s, *s->options->delimiter, best, err);
+    if (source_rewind_text(s, err))
+        return err->code;
+    const char *text = (char *)s->input.window.data + s->input.at;
+    if (strncmp(text, "sep=", 4) == 0 && text[4] && strchr(",;\t|:", text[4]))
+        return probe(s, text[4], best, err);
+    char chosen = ',', rival = 0;
+    int agreeing = 0;
+    for (const char *d = "\t,;|"; *d; d++) {
+        if (probe(s, *d, best, err))
+            return err->code;
+        if (best->agreeing > agreeing) {
+            agreeing = best->agreeing;
+            chosen = *d;
+            rival = 0;
+        } else if (agreeing && best->agreeing == agreeing && chosen != '\t') {
+            rival = *d;
+        }
+    }
+    if (!rival)
+        return probe(s, chosen, best, err);
+    err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the delimiter could be \"%c\" or \"%c\"", chosen,
+            rival);
+    return err_hint(err, "Give --delimiter '%c' or --delimiter '%c'.", chosen, rival);
+}
+
+static bool looks_like_data(const struct source *s)
+{
+    const struct csv *c = s->state;
+    struct buf scratch = {0};
+    bool is_data = false;
+    for (const struct field *f = s->fields; !is_data && f < s->fields + c->count; f++)
+        is_data =
+            f->len && (spelling_number(*f, '.', &scratch) || spelling_number(*f, ',', &scratch) ||
+                       spelling_date(*f, 'd', &scratch) || spelling_date(*f, 'm', &scratch));
+    buf_done(&scratch);
+    return is_data;
+}
+
+static int ask_for_header(uint64_t line, struct err *err)
+{
+    err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+            "it is unclear whether line %" PRIu64 " has the column names", line);
+    return err_hint(err,
+                    "Give --header with the number of the line that has them, or --header none.");
+}
+
+static int read_header(struct source *s, const struct shape *shape, struct err *err)
+{
+    struct csv *c = s->state;
+    bool is_given = s->options->header;
+    int filled;
+    uint64_t title_line = 0; /* A title that could be a header with few names. */
+    for (;;) {
+        if (read_row(s, err))
+            return err->code;
+        if (!s->has_row)
+            return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the file has no header and no rows");
+        /* Data frames are saved with an unnamed first column. */
+        filled = c->filled + (c->count > 1 && !s->fields[0].len && s->fields[1].len);
+        bool is_title =
+            filled * 2 <= shape->filled_max || (*s->raw.text == '#' && c->count != shape->width);
+        if (is_given ? s->line >= c->header_line : !is_title)
+            break;
+        if (*s->raw.text != '#' && strncmp(s->raw.text, "sep=", 4) != 0)
+            title_line = s->line;
+        source_note(s, "Skipping line %" PRIu64 " above the header: %.*s", s->line,
+                    err_shown(s->raw.len), s->raw.text);
+    }
+    if (*s->problem)
+        return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 ": %s", s->line, s->problem);
+    if (!is_given && looks_like_data(s))
+        return ask_for_header(s->line, err);
+    bool has_names = !is_given || c->header_line;
+    c->header_line = has_names ? s->line : 0;
+    c->is_header_quoted = c->quoted == c->count;
+    for (int i = 0; i < c->count; i++) {
+        if (source_add_column(s, s->fields[i].text, has_names ? s->fields[i].len : 0, err))
+            return err->code;
+        if (!has_names || s->fields[i].len)
+            c->required = i + 1;
+    }
+    if (read_row(s, err))
+        return err->code;
+    if (!is_given && s->has_row && c->filled > filled && !looks_like_data(s))
+        return ask_for_header(c->header_line, err);
+    if (!is_given && title_line && title_line + 1 == c->header_line &&
+        !(s->has_row && looks_like_data(s)))
+        return ask_for_header(title_line, err);
+    /* Some programs end each row with a delimiter, but not the header. */
+    if (s->has_row && shape->width == s->column_count + 1 && shape->filled_max < shape->width &&
+        !s->fields[c->count - 1].len)
+        return source_add_column(s, "", 0, err);
+    return 0;
+}
+
+static void close_csv(struct source *s)
+{
+    buf_done(&((struct csv *)s->state)->unquoted);
+}
+
+int source_csv_open(struct source *s, struct err *err)
+{
+    struct csv *c = s->state = mem_zalloc(1, sizeof *c);
+    struct shape shape = {0};
+    s->rewind = rewind_csv;
+    s->next = next_csv;
+    s->close = close_csv;
+    c->header_line = s->options->header ? strtoull(s->options->header, NULL, 10) : 0;
+    if (find_delimiter(s, &shape, err) || rewind_csv(s, err) || read_header(s, &shape, err))
+        return err->code;
+    char shown[] = {'"', s->delimiter, '"', 0};
+    source_note(s, "Reading CSV in %s. The delimiter is %s.", s->input.encoding,
+                s->delimiter == '\t' ? "a tab" : shown);
+    if (c->header_line)
+        source_note(s, "Line %" PRIu64 " has the column names.", c->header_line);
+    return 0;
+}

@@ -1,0 +1,184 @@
+/* spelling.c: parses regional spellings of numbers and dates. */
+#include "client/files/spelling.h"
+
+#include <strings.h>
+
+static inline bool take(struct field *f, const char *text)
+{
+    size_t len = strlen(text);
+    if (f->len < len || memcmp(f->text, text, len) != 0)
+        return false;
+    f->text += len;
+    f->len -= len;
+    return true;
+}
+
+static inline struct field take_range(struct field *f, char first, char last, char case_bit)
+{
+    struct field run = {f->text};
+    while (run.len < f->len && (f->text[run.len] | case_bit) >= first &&
+           (f->text[run.len] | case_bit) <= last)
+        run.len++;
+    f->text += run.len;
+    f->len -= run.len;
+    return run;
+}
+
+static size_t copy_digits(struct field *f, struct buf *out)
+{
+    struct field digits = take_range(f, '0', '9', 0);
+    buf_put(out, digits.text, digits.len);
+    return digits.len;
+}
+
+bool spelling_is_one_of(struct field f, const char *words)
+{
+    for (const char *end; (end = strchr(words, '|')); words = end + 1)
+        if (end - words == f.len && strncasecmp(words, f.text, f.len) == 0)
+            return true;
+    return false;
+}
+
+bool spelling_is_missing(struct field f)
+{
+    return !f.len || (f.len <= 4 && spelling_is_one_of(f, "na|n/a|#n/a|null|\\N|"));
+}
+
+/* Copies the groups after the first. Groups of two occur in India, as in 12,34,567. */
+static bool copy_groups(struct field *f, char mark, struct buf *out)
+{
+    const char *separators[] = {mark == '.' ? "," : ".", " ", "'", "\u00a0", "\u202f", "\u2019"};
+    size_t last = 0;
+    for (size_t i = 0; !last && i < sizeof separators / sizeof *separators; i++)
+        while (take(f, separators[i])) {
+            last = copy_digits(f, out);
+            if (last != 3 && (last != 2 || *separators[i] != ','))
+                return false;
+        }
+    return last != 2;
+}
+
+static unsigned copy_number(struct field f, char mark, struct buf *out)
+{
+    unsigned flags = SPELLING_VALID;
+    bool is_negative = take(&f, "-") || take(&f, "\u2212");
+    bool has_plus = !is_negative && take(&f, "+");
+    if (!is_negative && !has_plus && f.len > 1 &&
+        (f.text[f.len - 1] == '-' || (f.text[f.len - 1] == ')' && take(&f, "(")))) {
+        is_negative = true;
+        f.len--;
+    }
+    if (is_negative)
+        buf_put_u8(out, '-');
+    bool has_zero = f.len && *f.text == '0';
+    size_t start = out->len, digits = copy_digits(&f, out);
+    if (!digits && spelling_is_one_of(f, "nan|inf|infinity|")) {
+        buf_put(out, f.text, f.len);
+        return flags | SPELLING_FRACTION;
+    }
+    if (f.len && *f.text != mark && digits && digits <= 3 && !has_zero &&
+        !copy_groups(&f, mark, out))
+        return 0;
+    digits = out->len - start;
+    if ((has_zero && digits > 1) || (has_plus && digits > 6 && !f.len))
+        flags |= SPELLING_CODE;
+    if (f.len || digits > 19 ||
+        (digits == 19 && memcmp(out->data + start, "9223372036854775807", 19) > 0))
+        flags |= SPELLING_FRACTION;
+    if (mark == '.' ? take(&f, ".") : take(&f, ",")) {
+        buf_put_u8(out, '.');
+        digits += copy_digits(&f, out);
+    }
+    if (take(&f, "e") || take(&f, "E")) {
+        buf_put_text(out, !take(&f, "+") && take(&f, "-") ? "e-" : "e");
+        size_t len = copy_digits(&f, out);
+        if (!len || len > 3)
+            return 0;
+    }
+    return digits && !f.len ? flags : 0;
+}
+
+unsigned spelling_number(struct field f, char decimal_mark, struct buf *out)
+{
+    size_t start = out->len;
+    unsigned flags = copy_number(f, decimal_mark, out);
+    if (!flags)
+        out->len = start;
+    return flags;
+}
+
+struct date_part {
+    int value;     /* -1 if it is invalid. */
+    size_t digits; /* 0 for the name of a month. */
+};
+
+static struct date_part take_part(struct field *f)
+{
+    static const char *const months[] = {"january",   "february", "march",    "april",
+                                         "may",       "june",     "july",     "august",
+                                         "september", "october",  "november", "december"};
+    struct field run = take_range(f, '0', '9', 0);
+    struct date_part part = {run.len && run.len <= 4 && run.len != 3 ? 0 : -1, run.len};
+    for (size_t i = 0; part.value >= 0 && i < run.len; i++)
+        part.value = part.value * 10 + run.text[i] - '0';
+    if (run.len)
+        return part;
+    run = take_range(f, 'a', 'z', ' ');
+    for (int i = 0; run.len >= 3 && i < 12; i++)
+        if (strncasecmp(months[i], run.text, run.len) == 0)
+            part.value = i + 1;
+    return part;
+}
+
+/* Checks the shape of what follows a date. The server checks the ranges. */
+static unsigned check_time(struct field f)
+{
+    if (!take_range(&f, '0', '9', 0).len || !take(&f, ":") || !take_range(&f, '0', ':', 0).len)
+        return 0;
+    if (take(&f, "."))
+        take_range(&f, '0', '9', 0);
+    take(&f, " ");
+    if (!f.len || spelling_is_one_of(f, "am|pm|"))
+        return SPELLING_VALID | SPELLING_TIME;
+    bool has_zone = spelling_is_one_of(f, "z|utc|gmt|") ||
+                    ((take(&f, "+") || take(&f, "-")) && take_range(&f, '0', ':', 0).len && !f.len);
+    return has_zone ? SPELLING_VALID | SPELLING_TIME | SPELLING_ZONE : 0;
+}
+
+unsigned spelling_date(struct field f, char order, struct buf *out)
+{
+    static const int days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+    struct date_part p[3];
+    bool has_points = memchr(f.text, '.', f.len < 3 ? f.len : 3);
+    for (int i = 0; i < 3; i++) {
+        p[i] = take_part(&f);
+        if (p[i].value < 0)
+            return 0;
+        /* The range from "," to "/" has the comma, the hyphen, the point and the slash. */
+        size_t marks = i < 2 ? take_range(&f, ',', '/', 0).len : 0;
+        if (i < 2 && (marks > 1 || (!take(&f, " ") && !marks)))
+            return 0;
+    }
+    if (p[0].digits == 4)
+        order = 'y';
+    else if (!p[0].digits)
+        order = 'm';
+    else if (!p[1].digits && (order != 'y' || p[2].digits == 4))
+        order = 'd';
+    struct date_part y = p[order == 'y' ? 0 : 2], m = p[order != 'm'];
+    struct date_part d = p[order == 'y' ? 2 : order == 'm'];
+    int year = y.value + (y.digits == 4 ? 0 : y.value < 70 ? 2000 : 1900);
+    bool is_leap = year % 4 == 0 && (year % 100 || year % 400 == 0);
+    bool is_version = has_points && y.digits == 2 && (d.digits == 1 || m.digits == 1);
+    if (is_version || y.digits < 2 || !year || !d.digits || m.value < 1 || m.value > 12 ||
+        d.value < 1 || d.value > days[m.value - 1] + (m.value == 2 && is_leap))
+        return 0;
+    unsigned flags = SPELLING_VALID;
+    if (f.len)
+        flags = take(&f, " ") || take(&f, "T") || take(&f, ", ") ? check_time(f) : 0;
+    if (!flags)
+        return 0;
+    buf_printf(out, "%04d-%02d-%02d%s", year, m.value, d.value, f.len ? " " : "");
+    buf_put(out, f.text, f.len);
+    return flags | (y.digits == 2 ? SPELLING_SHORT_YEAR : 0);
+}

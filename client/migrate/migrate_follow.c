@@ -1,0 +1,214 @@
+/* migrate_follow.c: reads the source's changes, and commits them in batches of whole
+ * transactions. */
+#include <poll.h>
+
+#include "client/migrate/migrate_int.h"
+
+enum { BATCH_MS = 100, POLL_MS = 20, REPORT_MS = 2000 };
+
+static int start_stream(struct migrate *m, struct err *err)
+{
+    struct migrate_stream *s = &m->stream;
+    if (migrate_sql_run(&m->source, err, "SELECT extract(epoch FROM now() - '2000-01-01') * 1000"))
+        return err->code;
+    s->reported_ms = migrate_clock_ms();
+    s->clock_offset_ms = s->reported_ms - migrate_sql_number(&m->source, 0, 0);
+    s->received_lsn = m->applied_lsn;
+    if (migrate_sql_open(&s->sender, m->options->source_url, MIGRATE_REPLICATION, err))
+        return err->code;
+    int rc = migrate_sql_run(&s->sender, err,
+                             "START_REPLICATION SLOT %s LOGICAL %X/%X (proto_version '1', "
+                             "publication_names '%s', messages 'true')",
+                             m->slot, (uint32_t)(m->applied_lsn >> 32), (uint32_t)m->applied_lsn,
+                             m->slot);
+    if (rc == ERR_UNDEFINED_OBJECT || rc == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
+        err_hint(err, "The source no longer has the changes. Use --abandon and start again.");
+    return rc;
+}
+
+/* Lets the source discard its log up to received_lsn. The batch must be empty. */
+static int confirm(struct migrate_stream *s, struct err *err)
+{
+    char status[1 + 3 * 8 + 8 + 1] = {'r'};
+    for (size_t i = 0; i < 3; i++) /* The written, flushed and applied positions. */
+        store_be64(status + 1 + 8 * i, s->received_lsn);
+    store_be64(status + 25, (uint64_t)(migrate_clock_ms() - s->clock_offset_ms) * 1000);
+    if (PQputCopyData(s->sender.conn, status, sizeof status) != 1 || PQflush(s->sender.conn))
+        return migrate_sql_accept(&s->sender, NULL, err);
+    return 0;
+}
+
+static int commit_batch(struct migrate *m, struct err *err)
+{
+    struct migrate_stream *s = &m->stream;
+    if (!s->batch_started_ms)
+        return 0;
+    if (migrate_batch_send(m, err) ||
+        migrate_sql_run(&m->target, err,
+                        "UPDATE cairn_import.state SET applied_lsn = %" PRIu64
+                        " WHERE applied_lsn = %" PRIu64 " RETURNING 1",
+                        s->received_lsn, m->applied_lsn))
+        return err->code;
+    if (PQntuples(m->target.result) != 1)
+        return err_set(err, ERR_SERIALIZATION_FAILURE, "another run has applied these changes");
+    if (migrate_sql_run(&m->target, err, "COMMIT"))
+        return err->code;
+    m->applied_lsn = s->received_lsn;
+    m->batch.is_open = false;
+    s->batch_started_ms = 0;
+    int64_t lag_ms = migrate_clock_ms() - s->batch_commit_ms;
+    s->lag_ms = lag_ms > s->lag_ms ? lag_ms : s->lag_ms;
+    return confirm(s, err);
+}
+
+static int count_change(struct migrate *m, const struct migrate_table *t, struct err *err)
+{
+    struct migrate_stream *s = &m->stream;
+    if (m->source_state == MIGRATE_SWITCHED) {
+        err_set(err, ERR_DATA_CORRUPTED, "a client wrote to %s on the source after the switch",
+                t->name);
+        return err_hint(err, "Cairn does not have that write. Stop the client, transfer its "
+                             "changes, and remove the slot with --abandon.");
+    }
+    s->change_count++;
+    if (!s->batch_started_ms) {
+        s->batch_started_ms = migrate_clock_ms();
+        s->batch_commit_ms = s->commit_ms;
+    }
+    return 0;
+}
+
+static int truncate_tables(struct migrate *m, const struct pgoutput *message, struct err *err)
+{
+    struct buf names = {0};
+    int rc = 0;
+    for (size_t i = 0; i < message->truncated_count && !rc; i++) {
+        const struct migrate_table *t =
+            intmap_get(&m->tables, load_be32(message->truncated + 4 * i));
+        if (!t || m->stream.transaction_lsn < t->copied_lsn)
+            continue;
+        buf_printf(&names, "%sONLY %s", names.len ? ", " : "", t->name);
+        rc = count_change(m, t, err);
+    }
+    /* The message omits partitioned and unlogged tables that refer to these, hence CASCADE. */
+    if (!rc && names.len &&
+        (migrate_batch_send(m, err) ||
+         migrate_sql_run(&m->target, err, "TRUNCATE %s CASCADE", buf_text(&names))))
+        rc = err->code;
+    buf_done(&names);
+    return rc;
+}
+
+static bool has_same_columns(const struct migrate_table *t, const struct pgoutput *message)
+{
+    if (message->column_count != t->column_count)
+        return false;
+    for (uint32_t i = 0; i < t->column_count && message->kind == PGOUTPUT_RELATION; i++) {
+        const struct pgoutput_column *known = &t->columns[i].source;
+        const struct pgoutput_column *sent = &message->columns[i];
+        if (strcmp(known->name, sent->name) != 0 || known->type != sent->type ||
+            known->modifier != sent->modifier)
+            return false;
+    }
+    return true;
+}
+
+static int handle_table_message(struct migrate *m, struct pgoutput *message, struct err *err)
+{
+    struct migrate_table *t = intmap_get(&m->tables, message->relation);
+    if (!t || !has_same_columns(t, message)) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the definition of %s has changed on the source", t ? t->name : "the publication");
+        return err_hint(err, "Schema changes cannot be followed. Use --abandon and start again.");
+    }
+    if (message->kind == PGOUTPUT_RELATION || m->stream.transaction_lsn < t->copied_lsn)
+        return 0;
+    return count_change(m, t, err) ? err->code : migrate_batch_add(m, t, message, err);
+}
+
+static int handle_message(struct migrate *m, struct pgoutput *message, struct err *err)
+{
+    struct migrate_stream *s = &m->stream;
+    switch (message->kind) {
+    case PGOUTPUT_KEEPALIVE:
+        if (!s->is_in_transaction && message->lsn > s->received_lsn)
+            s->received_lsn = message->lsn;
+        return s->batch_started_ms ? 0 : confirm(s, err);
+    case PGOUTPUT_BEGIN:
+        s->is_in_transaction = true;
+        s->transaction_lsn = message->lsn;
+        s->commit_ms = (int64_t)(message->commit_time_us / 1000) + s->clock_offset_ms;
+        return 0;
+    case PGOUTPUT_COMMIT:
+        s->is_in_transaction = false;
+        s->received_lsn = message->lsn;
+        return 0;
+    case PGOUTPUT_TRUNCATE:
+        return truncate_tables(m, message, err);
+    case PGOUTPUT_TYPE:
+    case PGOUTPUT_ORIGIN:
+    case PGOUTPUT_MESSAGE:
+        return 0;
+    default:
+        return handle_table_message(m, message, err);
+    }
+}
+
+/* Handles one message, or waits briefly for more input. */
+static int receive(struct migrate *m, struct err *err)
+{
+    struct migrate_stream *s = &m->stream;
+    char *data;
+    int len = PQgetCopyData(s->sender.conn, &data, true);
+    if (len == 0) {
+        poll(&(struct pollfd){.fd = PQsocket(s->sender.conn), .events = POLLIN}, 1, POLL_MS);
+        return PQconsumeInput(s->sender.conn) ? 0 : migrate_sql_accept(&s->sender, NULL, err);
+    }
+    if (len < 0) {
+        if (migrate_sql_accept(&s->sender, PQgetResult(s->sender.conn), err))
+            return err->code;
+        return err_set(err, ERR_CONNECTION_FAILURE, "the source ended the stream of changes");
+    }
+    int rc = pgoutput_decode(data, (size_t)len, &s->message, err);
+    if (!rc)
+        rc = handle_message(m, &s->message, err);
+    PQfreemem(data);
+    return rc;
+}
+
+int migrate_follow(struct migrate *m, struct err *err)
+{
+    struct migrate_stream *s = &m->stream;
+    if ((!s->sender.conn && start_stream(m, err)) || receive(m, err))
+        return err->code;
+    int64_t now_ms = migrate_clock_ms();
+    bool is_due = m->batch.is_open || now_ms - s->batch_started_ms >= BATCH_MS;
+    if (!s->is_in_transaction && is_due && commit_batch(m, err))
+        return err->code;
+    if (now_ms - s->reported_ms >= REPORT_MS && s->lag_ms) {
+        migrate_print("follow", "%" PRIu64 " changes, lag %" PRId64 " ms", s->change_count,
+                      s->lag_ms);
+        s->reported_ms = now_ms;
+        s->lag_ms = 0;
+    }
+    return 0;
+}
+
+int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms, struct err *err)
+{
+    /* The marker ensures that a later transaction arrives. Its commit also flushes the log of
+     * transactions that committed asynchronously. */
+    if (migrate_sql_run(&m->source, err,
+                        "SELECT pg_logical_emit_message(true, 'cairn_import', '') - '0/0'"))
+        return err->code;
+    if (!lsn)
+        lsn = (uint64_t)migrate_sql_number(&m->source, 0, 0);
+    while (m->stream.transaction_lsn < lsn) {
+        if (migrate_clock_ms() > deadline_ms)
+            return err_set(err, ERR_QUERY_CANCELED, "the last changes did not arrive in time");
+        if (migrate_follow(m, err))
+            return err->code;
+    }
+    /* Only the BEGIN of the later transaction has been read. */
+    return commit_batch(m, err);
+}

@@ -1,0 +1,176 @@
+/* migrate_int.h: the state of an import, and the steps that work on it. */
+#ifndef CAIRN_CLIENT_MIGRATE_MIGRATE_INT_H
+#define CAIRN_CLIENT_MIGRATE_MIGRATE_INT_H
+
+#include <inttypes.h>
+#include <stdatomic.h>
+
+#include "base/hashmap.h"
+#include "client/migrate/migrate.h"
+#include "client/migrate/migrate_sql.h"
+#include "client/migrate/pgoutput.h"
+
+/* Selects, as c, the source's relations that belong neither to the system nor to an extension. */
+#define MIGRATE_USER_RELATIONS                                                                     \
+    " FROM pg_class c WHERE c.oid >= 16384 AND relpersistence <> 't'"                              \
+    " AND relnamespace <> 'information_schema'::regnamespace AND NOT EXISTS (SELECT FROM"          \
+    " pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') "
+
+/* An entry of pg_dump's table of contents. */
+struct migrate_object {
+    uint32_t id, relation; /* `relation` is the source's OID if the object is in pg_class. */
+    const char *kind, *name, *sql;
+    const char *dependencies;     /* IDs, separated by spaces. */
+    bool is_deferred;             /* The object is created after the rows have been copied. */
+    const char *failure;          /* Why Cairn refused it, or NULL. */
+    struct migrate_object *cause; /* The refused object that it needs, itself, or NULL. */
+    int dependent_count;
+};
+
+struct migrate_column {
+    struct pgoutput_column source;
+    const char *name, *type; /* Both are quoted. */
+    bool is_key;
+};
+
+struct migrate_table {
+    uint32_t oid, column_count;
+    const char *name;               /* Qualified and quoted. */
+    struct migrate_column *columns; /* Without generated columns. */
+    const char *column_list;        /* Their names in parentheses, or "" if there are none. */
+    const char *sent_columns, *all_columns; /* Select lists without and with generated columns. */
+    bool has_key, has_replica_identity;
+    bool may_update; /* An UPDATE can set all columns outside the key, and there are some. */
+    int64_t pages, size_bytes;
+    uint64_t copied_lsn;    /* The copy has the commits before this position. 0 means no copy. */
+    struct hashmap changes; /* The net changes that have not been sent, by key. */
+};
+
+struct migrate_batch {
+    struct arena arena;
+    struct buf key, sql;
+    size_t unsent_count;
+    atomic_bool is_open; /* The target has an open transaction. Other threads read this. */
+};
+
+struct migrate_stream {
+    struct migrate_sql sender;
+    struct pgoutput message;
+    bool is_in_transaction;
+    uint64_t transaction_lsn, received_lsn;
+    int64_t clock_offset_ms; /* Converts the source's time to that of migrate_clock_ms. */
+    int64_t commit_ms;       /* When the current source transaction committed. */
+    int64_t batch_started_ms, batch_commit_ms; /* The former is 0 if the batch is empty. */
+    int64_t lag_ms, reported_ms;               /* The highest lag since the last report. */
+    uint64_t change_count;
+};
+
+enum migrate_source_state { MIGRATE_OPEN, MIGRATE_PAUSED, MIGRATE_SWITCHED };
+
+struct migrate {
+    const struct migrate_options *options;
+    struct arena arena;
+    struct migrate_sql source, target;
+    const char *target_conninfo;
+    char **environment; /* The environment with which the program started. */
+
+    const char *slot;     /* The name of both the replication slot and the publication. */
+    const char *database; /* The source's quoted name. */
+    /* The publication's comment stores the next four fields. */
+    const char *source_id; /* NULL if there is no publication. */
+    enum migrate_source_state source_state;
+    int connection_limit; /* The setting before the pause. */
+    bool was_read_only;
+
+    /* The target's table cairn_import.state stores the next five fields. */
+    const char *id; /* NULL before the schema is created. */
+    int64_t schema_hash;
+    uint64_t applied_lsn;
+    bool omits_owners, is_finished;
+
+    struct intmap objects, tables; /* By ID in the dump's order, and by OID. */
+    struct intmap skipped;         /* The OIDs of the relations that are left out. */
+    struct buf role_statements;
+    struct migrate_batch batch;
+    struct migrate_stream stream;
+};
+
+/* migrate_process.c */
+
+int64_t migrate_clock_ms(void);
+/* Prints a line of progress at once. */
+void migrate_print(const char *step, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Runs a program with the given standard input, output and error. Fails unless it exits with 0. */
+int migrate_spawn(const char *const *argv, char **environment, const int fds[3],
+                  struct err *err) MUST_CHECK;
+
+/* migrate_dump.c */
+
+/* Reads the source's schema into m->objects. Fails if it has changed since the import began. */
+int migrate_dump_read(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_tables.c */
+
+/* Describes the source's tables, except those in m->skipped. */
+int migrate_tables_read(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_report.c */
+
+/* Prints the compatibility report, and fails if the import cannot start. Reads m->tables. */
+int migrate_report(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_schema.c */
+
+/* Tries all objects in a transaction that is rolled back, and notes the failures in them. */
+int migrate_schema_try(struct migrate *m, struct err *err) MUST_CHECK;
+/* Creates the import's state and the objects that are not deferred, in one transaction. */
+int migrate_schema_create(struct migrate *m, struct err *err) MUST_CHECK;
+/* Creates the remaining deferred objects. */
+int migrate_schema_complete(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_source.c */
+
+/* Connects, excludes other runs, and reads the publication's comment. */
+int migrate_source_open(struct migrate *m, struct err *err) MUST_CHECK;
+/* Creates the publication and the slot, unless the target has a position in them already. */
+int migrate_source_publish(struct migrate *m, struct err *err) MUST_CHECK;
+/* Stores the state, and atomically opens the database to new writers or closes it. */
+int migrate_source_set_state(struct migrate *m, enum migrate_source_state state,
+                             struct err *err) MUST_CHECK;
+/* Drops the slot and the publication if they exist. */
+int migrate_source_clean(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_copy.c and migrate_verify.c */
+
+/* Copies the tables that have no complete copy. */
+int migrate_copy(struct migrate *m, bool is_resumed, struct err *err) MUST_CHECK;
+/* Compares all tables at one position while it applies changes. Fails with XX001 if they differ. */
+int migrate_verify(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_batch.c */
+
+/* Adds an INSERT, UPDATE or DELETE to the batch. It may modify the message. */
+int migrate_batch_add(struct migrate *m, struct migrate_table *t, struct pgoutput *change,
+                      struct err *err) MUST_CHECK;
+/* Sends the batch's changes in a transaction that stays open. */
+int migrate_batch_send(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_follow.c */
+
+/* Applies changes for a moment. */
+int migrate_follow(struct migrate *m, struct err *err) MUST_CHECK;
+/* Applies exactly the commits before `lsn`, or all commits so far if it is 0. Fails with 57014 at
+ * the deadline, which may be INT64_MAX. */
+int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms,
+                         struct err *err) MUST_CHECK;
+
+/* migrate_cutover.c */
+
+/* Closes the source and makes the target complete. Reopens the source if that fails. */
+int migrate_cutover(struct migrate *m, struct err *err) MUST_CHECK;
+/* Reopens the source if a cutover has closed it. */
+int migrate_cutover_undo(struct migrate *m, struct err *err) MUST_CHECK;
+/* Runs the user's command, and removes the import's objects from both servers. */
+int migrate_cutover_finish(struct migrate *m, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,203 @@
+/* migrate_report.c: finds what prevents an import, and what it would leave out. */
+#include "client/migrate/migrate_int.h"
+
+enum severity { BLOCKER, UNSUPPORTED, NOTE, SEVERITY_COUNT };
+static const char *const labels[] = {"blocker", "unsupported", "note"};
+
+/* Each query returns one message for each finding on the source. */
+static const struct {
+    enum severity severity;
+    const char *query;
+} checks[] = {
+    {BLOCKER,
+     "SELECT 'The source is a standby. Import from its primary.' WHERE pg_is_in_recovery()"},
+    {BLOCKER, "SELECT 'Run ALTER SYSTEM SET wal_level = logical on the source, and restart it.'"
+              " WHERE current_setting('wal_level') <> 'logical'"},
+    {BLOCKER, "SELECT format('Raise %s on the source to at least %s.', name, used + 2) FROM (VALUES"
+              " ('max_replication_slots', (SELECT count(*) FROM pg_replication_slots)),"
+              " ('max_wal_senders', (SELECT count(*) FROM pg_stat_replication))) v (name, used)"
+              " WHERE current_setting(name)::int < used + 2"},
+    {BLOCKER,
+     "SELECT format('The user %I must be a member of %s.', current_user, r::regrole) FROM"
+     " (SELECT datdba FROM pg_database WHERE datname = current_database()"
+     " UNION SELECT 'pg_signal_backend'::regrole::oid UNION SELECT relowner" MIGRATE_USER_RELATIONS
+     "AND relkind IN ('r', 'S')) v (r) WHERE NOT pg_has_role(r, 'USAGE')"},
+    {BLOCKER,
+     "SELECT format('Row security hides rows of %s. Use a user with BYPASSRLS.', "
+     "oid::regclass)" MIGRATE_USER_RELATIONS "AND relkind = 'r' AND row_security_active(oid)"},
+    {BLOCKER, "SELECT format('%I on %s is enabled ALWAYS or REPLICA, so it would fire for imported"
+              " rows. Enable it normally during the import.', n, r::regclass) FROM (SELECT tgname,"
+              " tgrelid, tgenabled FROM pg_trigger UNION ALL SELECT rulename, ev_class, ev_enabled"
+              " FROM pg_rewrite) v (n, r, enabled) WHERE enabled IN ('A', 'R')"},
+    {BLOCKER,
+     "SELECT format('%s has generated columns in its replica identity, so publishing it would"
+     " break UPDATE. Give it a primary key without them.', oid::regclass)" MIGRATE_USER_RELATIONS
+     "AND relkind = 'r' AND relreplident = 'f'"
+     " AND current_setting('server_version_num')::int >= 180000"
+     " AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '')"},
+    {UNSUPPORTED,
+     "SELECT format('The rows of %s cannot be followed, because it is unlogged. Use ALTER"
+     " TABLE ... SET LOGGED.', oid::regclass)" MIGRATE_USER_RELATIONS
+     "AND relkind = 'r' AND relpersistence = 'u'"},
+    {UNSUPPORTED,
+     "SELECT format('Large objects cannot be followed, and the source has %s.', count(*))"
+     " FROM pg_largeobject_metadata HAVING count(*) > 0"},
+    {UNSUPPORTED, "SELECT format('Subscription %I cannot be moved.', subname) FROM pg_subscription"
+                  " JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database()"},
+    {NOTE, "SELECT format('Publication %I stays on the source.', pubname) FROM pg_publication"
+           " WHERE pubname !~ '^cairn_import_'"},
+    {NOTE,
+     "SELECT format('The source sorts text by the locale %s, and Cairn by bytes.', datcollate)"
+     " FROM pg_database WHERE datname = current_database() AND datcollate !~ '^(C|POSIX)\\M'"},
+    {NOTE, "SELECT format('The source''s time zone %s is not copied. Use ALTER DATABASE ... SET"
+           " TimeZone in Cairn.', reset_val) FROM pg_settings WHERE name = 'TimeZone'"
+           " AND reset_val !~ '^(Etc/)?(UTC|GMT)$'"},
+    {NOTE, "SELECT format('The database''s setting %s is not copied.', split_part(s, '=', 1)) FROM"
+           " pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) s"
+           " WHERE datname = current_database()"},
+};
+
+static int check_source(struct migrate *m, int *counts, struct err *err)
+{
+    for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
+        if (migrate_sql_run(&m->source, err, "%s", checks[i].query))
+            return err->code;
+        counts[checks[i].severity] += PQntuples(m->source.result);
+        for (int row = 0; row < PQntuples(m->source.result); row++)
+            migrate_print(labels[checks[i].severity], "%s", migrate_sql_text(&m->source, row, 0));
+    }
+    struct migrate_sql sender = {0};
+    struct err refusal;
+    if (migrate_sql_open(&sender, m->options->source_url, MIGRATE_REPLICATION, &refusal)) {
+        counts[BLOCKER]++;
+        migrate_print(labels[BLOCKER], "A replication connection failed. %s", refusal.message);
+    }
+    migrate_sql_close(&sender);
+    if (m->source_id) {
+        counts[BLOCKER]++;
+        migrate_print(labels[BLOCKER], "The source is being imported into another database. Resume "
+                                       "that import, or end it with --abandon.");
+    }
+    return 0;
+}
+
+/* Selects the roles that the database mentions, and the roles that these are members of. Views and
+ * functions run with their owner's rights, so those rights must move too. */
+static int select_roles(struct migrate *m, struct err *err)
+{
+    /* pg_shdepend omits the first superuser, whose OID is 10. */
+    return migrate_sql_run(
+        &m->source, err,
+        "WITH RECURSIVE used (oid) AS (SELECT 10::oid WHERE %s UNION SELECT refobjid"
+        " FROM pg_shdepend JOIN pg_database d ON d.oid = dbid WHERE datname = current_database() %s"
+        " UNION SELECT roleid FROM pg_auth_members JOIN used ON member = used.oid)"
+        " SELECT concat(oid::regrole, CASE WHEN rolsuper THEN ' SUPERUSER' WHEN rolbypassrls"
+        " THEN ' BYPASSRLS' END, CASE WHEN NOT rolinherit THEN ' NOINHERIT' END),"
+        " quote_literal(rolname), (SELECT string_agg(format('GRANT %%s TO %%s;', roleid::regrole,"
+        " member::regrole), '') FROM pg_auth_members a WHERE member = used.oid"
+        " AND (roleid >= 16384 OR roleid::regrole::text ~ '^pg_(read|write)_all_data')"
+        " AND (to_jsonb(a)->'inherit_option')::boolean IS NOT FALSE)"
+        " FROM used JOIN pg_roles USING (oid) WHERE rolname !~ '^pg_' ORDER BY 1",
+        m->omits_owners ? "false" : "true", m->omits_owners ? "AND deptype = 'r'" : "");
+}
+
+static int find_missing_roles(struct migrate *m, struct err *err)
+{
+    struct buf grants = {0};
+    int rc = select_roles(m, err);
+    for (int i = 0; !rc && i < PQntuples(m->source.result); i++) {
+        const char *role = migrate_sql_text(&m->source, i, 0);
+        rc = migrate_sql_run(&m->target, err, "SELECT 1 FROM pg_roles WHERE rolname = %s",
+                             migrate_sql_text(&m->source, i, 1));
+        if (rc || PQntuples(m->target.result))
+            continue;
+        buf_printf(&m->role_statements, "CREATE ROLE %s;", role);
+        buf_put_text(&grants, migrate_sql_text(&m->source, i, 2));
+        migrate_print(labels[NOTE], "A missing role will be created: %s NOLOGIN", role);
+    }
+    buf_put(&m->role_statements, grants.data, grants.len);
+    buf_done(&grants);
+    return rc;
+}
+
+static void print_dependent_tables(struct migrate *m, const struct migrate_object *cause)
+{
+    enum { NAMES_MAX = 5 };
+    int count = 0;
+    for (size_t i = 0; i < m->objects.count; i++) {
+        const struct migrate_object *o = m->objects.entries[i].value;
+        if (o != cause && o->cause == cause && strcmp(o->kind, "TABLE") == 0 && count++ < NAMES_MAX)
+            migrate_print("", "  needed by TABLE %s", o->name);
+    }
+    if (count > NAMES_MAX)
+        migrate_print("", "  and by %d more", count - NAMES_MAX);
+}
+
+/* Prints each distinct failure once, with its objects, and returns their number. */
+static int print_causes(struct migrate *m)
+{
+    struct hashmap seen;
+    hashmap_init(&seen);
+    for (size_t i = 0; i < m->objects.count; i++) {
+        struct migrate_object *first = m->objects.entries[i].value;
+        if (!first->failure || hashmap_put(&seen, first->failure, strlen(first->failure), first))
+            continue;
+        migrate_print(labels[UNSUPPORTED], "%s", first->failure);
+        for (size_t k = i; k < m->objects.count; k++) {
+            const struct migrate_object *o = m->objects.entries[k].value;
+            if (!o->failure || strcmp(o->failure, first->failure) != 0)
+                continue;
+            migrate_print("", "in %s %s (dependent objects: %d)", o->kind, o->name,
+                          o->dependent_count);
+            print_dependent_tables(m, o);
+        }
+    }
+    int count = (int)seen.count;
+    hashmap_done(&seen);
+    return count;
+}
+
+int migrate_report(struct migrate *m, struct err *err)
+{
+    int counts[SEVERITY_COUNT] = {0};
+    int64_t size_bytes = 0;
+    if (migrate_sql_run(
+            &m->target, err,
+            "SELECT oid::regclass" MIGRATE_USER_RELATIONS
+            "AND relnamespace <> 'pg_catalog'::regnamespace AND relkind IN ('r', 'p') LIMIT 1"))
+        return err->code;
+    if (PQntuples(m->target.result)) {
+        err_set(err, ERR_DUPLICATE_TABLE,
+                "Cairn's database \"%s\" is not empty: it has the table %s", PQdb(m->target.conn),
+                migrate_sql_text(&m->target, 0, 0));
+        return err_hint(err, "Create a new database, and name it with --database.");
+    }
+    migrate_print("check", "Trying the schema of \"%s\" in Cairn's database \"%s\".",
+                  PQdb(m->source.conn), PQdb(m->target.conn));
+    if (check_source(m, counts, err) || find_missing_roles(m, err) || migrate_dump_read(m, err) ||
+        migrate_schema_try(m, err) || migrate_tables_read(m, err))
+        return err->code;
+    counts[UNSUPPORTED] += print_causes(m);
+    for (size_t i = 0; i < m->tables.count; i++) {
+        const struct migrate_table *t = m->tables.entries[i].value;
+        size_bytes += t->size_bytes;
+        counts[BLOCKER] += !t->has_replica_identity;
+        if (!t->has_replica_identity)
+            migrate_print(labels[BLOCKER],
+                          "A table has no usable key. Add a primary key, or run: ALTER TABLE %s "
+                          "REPLICA IDENTITY FULL;",
+                          t->name);
+    }
+    migrate_print("check", "Tables: %zu (%.1f MB). Blockers: %d. Unsupported: %d.", m->tables.count,
+                  (double)size_bytes / (1 << 20), counts[BLOCKER], counts[UNSUPPORTED]);
+    if (counts[BLOCKER]) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the source is not ready for an import");
+        return err_hint(err, "Nothing was changed. Resolve the blockers, and try again.");
+    }
+    if (counts[UNSUPPORTED] && !m->options->skips_unsupported) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the source has objects that cannot be imported");
+        return err_hint(err, "Nothing was changed. Change these objects, or leave them and their "
+                             "dependents out with --skip-unsupported.");
+    }
+    return 0;
+}

@@ -1,0 +1,163 @@
+/* migrate_sql.c: runs statements with libpq, and translates their errors. */
+#include "client/migrate/migrate_sql.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/migrate/migrate_int.h"
+
+static const char common_settings[] =
+    "SET search_path = ''; SET DateStyle = 'ISO, MDY'; SET IntervalStyle = postgres;"
+    "SET TimeZone = 'UTC'; SET extra_float_digits = 3; SET bytea_output = hex;"
+    "SET lc_monetary = 'C'; SET xmloption = content; SET standard_conforming_strings = on;"
+    "SET statement_timeout = 0; SET lock_timeout = 0; SET idle_session_timeout = 0;"
+    "SET idle_in_transaction_session_timeout = 0; SET row_security = off;"
+    "SET default_transaction_read_only = off; SET client_min_messages = error;"
+    "SET default_transaction_isolation = 'read committed';";
+
+static const char *const own_settings[] = {
+    [MIGRATE_SOURCE] = "SET synchronous_commit = local; SET max_parallel_workers_per_gather = 0;",
+    /* The stream is not read while an index is being built. */
+    [MIGRATE_REPLICATION] = "SET wal_sender_timeout = 0;",
+    [MIGRATE_TARGET] = "SET session_replication_role = replica; SET check_function_bodies = off;",
+};
+
+int migrate_sql_open(struct migrate_sql *s, const char *conninfo, enum migrate_sql_kind kind,
+                     struct err *err)
+{
+    const char *keys[] = {"connect_timeout", "keepalives_idle", "dbname", "application_name",
+                          "client_encoding", "replication",     NULL};
+    const char *values[] = {"10",     "10",
+                            conninfo, "cairnctl import",
+                            "UTF8",   kind == MIGRATE_REPLICATION ? "database" : NULL,
+                            NULL};
+    s->server = kind == MIGRATE_TARGET ? "Cairn" : "PostgreSQL";
+    s->conn = PQconnectdbParams(keys, values, true);
+    if (PQstatus(s->conn) != CONNECTION_OK)
+        return migrate_sql_accept(s, NULL, err);
+    int version = PQserverVersion(s->conn);
+    if (version < 140000) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the source must be PostgreSQL 14 or later");
+        return err_hint(err, "Move an older database with pg_dump.");
+    }
+    if (!migrate_sql_run(s, err, "%s%s%s", common_settings, own_settings[kind],
+                         version >= 170000 ? "SET transaction_timeout = 0" : ""))
+        return 0;
+    if (kind == MIGRATE_TARGET && err->code == ERR_INSUFFICIENT_PRIVILEGE)
+        err_hint(err, "Log in to Cairn as a superuser.");
+    return err->code;
+}
+
+void migrate_sql_close(struct migrate_sql *s)
+{
+    PQclear(s->result);
+    PQfinish(s->conn);
+    *s = (struct migrate_sql){0};
+}
+
+const char *migrate_sql_conninfo(PGconn *conn, bool has_password, struct arena *arena)
+{
+    struct buf text = {0};
+    PQconninfoOption *options = PQconninfo(conn);
+    for (const PQconninfoOption *o = options; o && o->keyword; o++) {
+        if (!o->val || !*o->val || (!has_password && strstr(o->keyword, "password")))
+            continue;
+        buf_printf(&text, "%s='", o->keyword);
+        for (const char *at = o->val; *at; at++)
+            buf_printf(&text, "%s%c", *at == '\'' || *at == '\\' ? "\\" : "", *at);
+        buf_put_text(&text, "' ");
+    }
+    const char *conninfo = arena_strdup(arena, buf_text(&text));
+    PQconninfoFree(options);
+    buf_done(&text);
+    return conninfo;
+}
+
+int migrate_sql_accept(struct migrate_sql *s, PGresult *take_result, struct err *err)
+{
+    PQclear(s->result);
+    s->result = take_result;
+    ExecStatusType status = PQresultStatus(s->result);
+    if (status != PGRES_FATAL_ERROR && status != PGRES_BAD_RESPONSE)
+        return 0;
+    const char *state = PQresultErrorField(s->result, PG_DIAG_SQLSTATE);
+    if (!state) {
+        const char *message = PQerrorMessage(s->conn);
+        return err_set(err, ERR_CONNECTION_FAILURE, "%s: %.*s", s->server,
+                       (int)strcspn(message, "\n"), message);
+    }
+    const char *detail = PQresultErrorField(s->result, PG_DIAG_MESSAGE_DETAIL);
+    const char *context = PQresultErrorField(s->result, PG_DIAG_CONTEXT);
+    err_set(err, err_code_of_sqlstate(state), "%s: %s", s->server,
+            PQresultErrorField(s->result, PG_DIAG_MESSAGE_PRIMARY));
+    return detail || context ? err_detail(err, "%s", detail ? detail : context) : err->code;
+}
+
+/* statement_timeout would not help against a server that has stopped answering. */
+static int run_with_deadline(struct migrate_sql *s, const char *text, struct err *err)
+{
+    if (PQsetnonblocking(s->conn, true) || !PQsendQuery(s->conn, text))
+        return migrate_sql_accept(s, NULL, err);
+    for (;;) {
+        while (PQisBusy(s->conn)) {
+            struct pollfd socket = {.fd = PQsocket(s->conn),
+                                    .events = PQflush(s->conn) ? POLLIN | POLLOUT : POLLIN};
+            int64_t left_ms = s->deadline_ms - migrate_clock_ms();
+            if (left_ms <= 0 || poll(&socket, 1, (int)left_ms) == 0)
+                return err_set(err, ERR_QUERY_CANCELED, "%s did not answer in time", s->server);
+            if (!PQconsumeInput(s->conn))
+                return migrate_sql_accept(s, NULL, err);
+        }
+        PGresult *result = PQgetResult(s->conn);
+        if (!result)
+            return 0;
+        if (migrate_sql_accept(s, result, err))
+            return err->code;
+    }
+}
+
+int migrate_sql_run(struct migrate_sql *s, struct err *err, const char *fmt, ...)
+{
+    char *text;
+    va_list args;
+    va_start(args, fmt);
+    int len = vasprintf(&text, fmt, args);
+    va_end(args);
+    if (len < 0)
+        return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+    int rc = s->deadline_ms ? run_with_deadline(s, text, err)
+                            : migrate_sql_accept(s, PQexec(s->conn, text), err);
+    free(text);
+    return rc;
+}
+
+const char *migrate_sql_text(const struct migrate_sql *s, int row, int column)
+{
+    return row < PQntuples(s->result) ? PQgetvalue(s->result, row, column) : "";
+}
+
+int64_t migrate_sql_number(const struct migrate_sql *s, int row, int column)
+{
+    return strtoll(migrate_sql_text(s, row, column), NULL, 10);
+}
+
+bool migrate_sql_is_true(const struct migrate_sql *s, int row, int column)
+{
+    return *migrate_sql_text(s, row, column) == 't';
+}
+
+void migrate_sql_put_literal(struct buf *out, const char *text, size_t len)
+{
+    if (!text) {
+        buf_put_text(out, "NULL");
+        return;
+    }
+    buf_put_u8(out, '\'');
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] == '\'')
+            buf_put_u8(out, '\'');
+        buf_put_u8(out, (uint8_t)text[i]);
+    }
+    buf_put_u8(out, '\'');
+}

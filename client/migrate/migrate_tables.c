@@ -1,0 +1,77 @@
+/* migrate_tables.c: reads the columns, keys and sizes of the source's tables. */
+#include "client/migrate/migrate_int.h"
+
+/* The key is the replica identity. Under REPLICA IDENTITY FULL, it is the primary key. An index
+ * with a generated column cannot serve, because the source does not send such columns. */
+static const char key_query[] =
+    "SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index WHERE indrelid = c.oid AND indisvalid"
+    " AND indimmediate AND CASE relreplident WHEN 'i' THEN indisreplident"
+    " WHEN 'n' THEN false ELSE indisprimary END AND NOT EXISTS (SELECT FROM pg_attribute"
+    " WHERE attrelid = c.oid AND attnum = ANY (indkey) AND attgenerated <> '')";
+
+static int read_columns(struct migrate *m, struct migrate_table *t, struct err *err)
+{
+    struct migrate_sql *s = &m->source;
+    if (migrate_sql_run(
+            s, err,
+            "SELECT attname, atttypid, atttypmod, quote_ident(attname),"
+            " format_type(atttypid, atttypmod), ARRAY[attnum] <@ (%s), attidentity = 'a',"
+            " attgenerated <> '' FROM pg_attribute JOIN pg_class c ON c.oid = attrelid"
+            " WHERE c.oid = %u AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
+            key_query, t->oid))
+        return err->code;
+    struct buf sent = {0};
+    struct buf all = {0};
+    bool has_fixed_column = false;
+    t->columns = arena_array(&m->arena, struct migrate_column, PQntuples(s->result));
+    for (int i = 0; i < PQntuples(s->result); i++) {
+        buf_printf(&all, "%s%s", i ? ", " : "", migrate_sql_text(s, i, 3));
+        if (migrate_sql_is_true(s, i, 7))
+            continue;
+        struct migrate_column *c = &t->columns[t->column_count++];
+        c->source.name = arena_strdup(&m->arena, migrate_sql_text(s, i, 0));
+        c->source.type = (uint32_t)migrate_sql_number(s, i, 1);
+        c->source.modifier = (uint32_t)migrate_sql_number(s, i, 2);
+        c->name = arena_strdup(&m->arena, migrate_sql_text(s, i, 3));
+        c->type = arena_strdup(&m->arena, migrate_sql_text(s, i, 4));
+        c->is_key = migrate_sql_is_true(s, i, 5);
+        t->has_key |= c->is_key;
+        t->may_update |= !c->is_key;
+        has_fixed_column |= !c->is_key && migrate_sql_is_true(s, i, 6);
+        buf_printf(&sent, "%s%s", sent.len ? ", " : "", c->name);
+    }
+    t->may_update &= t->has_key && !has_fixed_column;
+    t->has_replica_identity |= t->has_key;
+    t->sent_columns = arena_strdup(&m->arena, buf_text(&sent));
+    t->column_list = sent.len ? arena_printf(&m->arena, "(%s)", t->sent_columns) : "";
+    t->all_columns = arena_strdup(&m->arena, buf_text(&all));
+    buf_done(&sent);
+    buf_done(&all);
+    return 0;
+}
+
+int migrate_tables_read(struct migrate *m, struct err *err)
+{
+    struct migrate_sql *s = &m->source;
+    if (migrate_sql_run(
+            s, err,
+            "SELECT oid, oid::regclass, relreplident = 'f', pg_table_size(oid),"
+            " pg_relation_size(oid) / current_setting('block_size')::int" MIGRATE_USER_RELATIONS
+            "AND relkind = 'r' AND relpersistence = 'p' ORDER BY 4 DESC, 1"))
+        return err->code;
+    for (int i = 0; i < PQntuples(s->result); i++) {
+        struct migrate_table *t = arena_new(&m->arena, struct migrate_table);
+        t->oid = (uint32_t)migrate_sql_number(s, i, 0);
+        t->name = arena_strdup(&m->arena, migrate_sql_text(s, i, 1));
+        t->has_replica_identity = migrate_sql_is_true(s, i, 2);
+        t->size_bytes = migrate_sql_number(s, i, 3);
+        t->pages = migrate_sql_number(s, i, 4);
+        hashmap_init(&t->changes);
+        if (!intmap_get(&m->skipped, t->oid))
+            intmap_put(&m->tables, t->oid, t);
+    }
+    for (size_t i = 0; i < m->tables.count; i++)
+        if (read_columns(m, m->tables.entries[i].value, err))
+            return err->code;
+    return 0;
+}

@@ -1,0 +1,295 @@
+/* parquet_reader.c: walks the footer, the row groups and the pages of a file. */
+#include "client/parquet/parquet_reader.h"
+
+#include <lz4.h>
+#include <snappy-c.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include <zlib.h>
+#include <zstd.h>
+
+#include "base/mem.h"
+#include "client/parquet/parquet_encoding.h"
+#include "client/parquet/parquet_schema.h"
+#include "client/parquet/parquet_value.h"
+
+static const uint64_t held_bytes_max = 2ULL << 30;
+
+static int damaged(const char *part, struct err *err)
+{
+    return err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+                   "the Parquet file is damaged or incomplete: %s is invalid", part);
+}
+
+static int too_large(const char *limit, struct err *err)
+{
+    err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the Parquet file exceeds the limit of %s", limit);
+    return err->code;
+}
+
+static bool read_at(const struct parquet_reader *r, uint64_t offset, uint64_t len, struct buf *out)
+{
+    if (offset > r->size_bytes || len > r->size_bytes - offset || len > PARQUET_PAGE_BYTES_MAX)
+        return false;
+    buf_reset(out);
+    buf_reserve(out, len + 1);
+    return pread(r->fd, buf_extend(out, len), len, offset) == len;
+}
+
+static struct buf_reader reader_of(struct buf *b)
+{
+    return buf_reader_of(buf_text(b), b->len);
+}
+
+int parquet_reader_open(struct parquet_reader *r, int fd, struct err *err)
+{
+    r->fd = fd;
+    r->size_bytes = lseek(fd, 0, SEEK_END);
+    if (!read_at(r, r->size_bytes - 8, 8, &r->header))
+        return damaged("its end", err);
+    if (memcmp(r->header.data + 4, "PARE", 4) == 0)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "encrypted Parquet files are not supported");
+    uint32_t len = load_le32(r->header.data);
+    if (memcmp(r->header.data + 4, "PAR1", 4) != 0 ||
+        !read_at(r, r->size_bytes - 8 - len, len, &r->footer))
+        return damaged("its end", err);
+    struct buf_reader in = reader_of(&r->footer), schema;
+    struct thrift file = thrift_take_struct(&in);
+    uint64_t count = thrift_list(file, FILE_SCHEMA, &schema);
+    if (count < 2)
+        return damaged("the schema", err);
+    if (count - 1 > PARQUET_COLUMNS_MAX)
+        return too_large("1600 columns", err);
+    thrift_take_struct(&schema); /* The root is not a column. */
+    r->column_count = count - 1;
+    r->chunks = mem_zalloc(r->column_count, sizeof *r->chunks);
+    r->row_count = thrift_integer(file, FILE_ROWS);
+    for (int i = 0; i < r->column_count; i++)
+        if (parquet_schema_read(thrift_take_struct(&schema), &r->chunks[i].column, err))
+            return err->code;
+    parquet_reader_rewind(r);
+    return 0;
+}
+
+void parquet_reader_rewind(struct parquet_reader *r)
+{
+    r->groups_left =
+        thrift_list((struct thrift){THRIFT_STRUCT, reader_of(&r->footer)}, FILE_GROUPS, &r->groups);
+    r->group_rows_left = r->rows_read = 0;
+}
+
+static int begin_group(struct parquet_reader *r, struct err *err)
+{
+    struct thrift group = thrift_take_struct(&r->groups);
+    struct buf_reader chunks;
+    r->groups_left--;
+    r->group_rows_left = thrift_integer(group, GROUP_ROWS);
+    if (thrift_list(group, GROUP_CHUNKS, &chunks) != r->column_count)
+        return damaged("a row group", err);
+    for (struct parquet_chunk *c = r->chunks; c < r->chunks + r->column_count; c++) {
+        struct thrift chunk = thrift_take_struct(&chunks), meta = thrift_field(chunk, CHUNK_META);
+        if (thrift_field(chunk, CHUNK_CRYPTO).type)
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "encrypted Parquet columns are not supported");
+        int64_t dictionary = thrift_integer(meta, META_DICTIONARY_OFFSET);
+        c->offset = dictionary > 0 ? dictionary : thrift_integer(meta, META_DATA_OFFSET);
+        c->end = c->offset + thrift_integer(meta, META_STORED_BYTES);
+        c->codec = thrift_integer(meta, META_CODEC);
+        c->level_at = c->levels.len = c->entries.len = 0;
+        if (c->codec >= CODEC_LZO && c->codec <= CODEC_LZ4) {
+            err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the Parquet compression %s is not supported",
+                    c->codec == CODEC_LZO   ? "LZO"
+                    : c->codec == CODEC_LZ4 ? "LZ4"
+                                            : "BROTLI");
+            return err_hint(err, "Write the file with SNAPPY, ZSTD, GZIP or LZ4_RAW.");
+        }
+        if (c->end < c->offset || c->end > r->size_bytes)
+            return damaged("a column chunk", err);
+    }
+    return 0;
+}
+
+static bool decompress(int64_t codec, struct buf_reader in, size_t size, struct buf *out)
+{
+    size_t len = buf_reader_left(&in), got = size;
+    buf_reset(out);
+    buf_reserve(out, size + 1);
+    char *to = (char *)buf_extend(out, size);
+    if (!size || (codec == CODEC_NONE && len == size))
+        return memcpy(to, in.at, size);
+    if (codec == CODEC_SNAPPY)
+        return snappy_uncompress((const char *)in.at, len, to, &got) == SNAPPY_OK && got == size;
+    if (codec == CODEC_ZSTD)
+        return ZSTD_decompress(to, size, in.at, len) == size;
+    if (codec == CODEC_LZ4_RAW)
+        return LZ4_decompress_safe((const char *)in.at, to, len, size) == size;
+    z_stream z = {
+        .next_in = (Bytef *)in.at, .avail_in = len, .next_out = out->data, .avail_out = size};
+    if (codec != CODEC_GZIP || inflateInit2(&z, MAX_WBITS + 32) != Z_OK)
+        return false;
+    int status;
+    while ((status = inflate(&z, Z_FINISH)) == Z_STREAM_END && z.avail_in)
+        inflateReset(&z);
+    inflateEnd(&z);
+    return status == Z_STREAM_END && !z.avail_out;
+}
+
+static const uint8_t *take_value(const struct parquet_chunk *c, struct buf_reader *in, size_t *len)
+{
+    *len = c->column.width ? c->column.width : buf_take_le32(in);
+    return buf_take(in, *len);
+}
+
+static bool load_dictionary(struct parquet_reader *r, struct parquet_chunk *c, size_t size,
+                            size_t count)
+{
+    c->dictionary.len = c->entries.len = 0;
+    if (!decompress(c->codec, reader_of(&r->stored), size, &r->page) ||
+        !parquet_decode_values(&c->column, ENCODING_PLAIN, reader_of(&r->page), count,
+                               &c->dictionary))
+        return false;
+    struct buf_reader in = reader_of(&c->dictionary);
+    for (size_t len; count && !in.bad; count--) {
+        buf_put_le32(&c->entries, in.at - c->dictionary.data);
+        take_value(c, &in, &len);
+    }
+    return !in.bad;
+}
+
+/* The levels are compressed with the values in version 1, and precede them in version 2. */
+static bool load_data(struct parquet_reader *r, struct parquet_chunk *c, struct thrift data,
+                      bool is_v2, size_t size, size_t count)
+{
+    struct buf_reader in = reader_of(&r->stored);
+    buf_take(&in, is_v2 ? thrift_integer(data, V2_REPETITION_BYTES) : 0);
+    size_t level_bytes = is_v2 ? thrift_integer(data, V2_DEFINITION_BYTES) : 0;
+    const uint8_t *levels = buf_take(&in, level_bytes);
+    size_t used = in.at - r->stored.data, present = 0;
+    bool is_raw = is_v2 && thrift_field(data, V2_IS_COMPRESSED).type == THRIFT_FALSE;
+    if (in.bad || used > size ||
+        !decompress(is_raw ? CODEC_NONE : c->codec, in, size - used, &r->page))
+        return false;
+    in = reader_of(&r->page);
+    if (!is_v2 && c->column.is_optional) {
+        level_bytes = buf_take_le32(&in);
+        levels = buf_take(&in, level_bytes);
+        if (in.bad || thrift_integer(data, DATA_DEFINITION_ENCODING) != ENCODING_RLE)
+            return false;
+    }
+    c->level_at = c->levels.len = c->values.len = 0;
+    if (!c->column.is_optional)
+        memset(buf_extend(&c->levels, count), 1, count);
+    else if (!parquet_decode_hybrid(buf_reader_of(levels, level_bytes), 1, count, 1, &c->levels))
+        return false;
+    for (size_t i = 0; i < count; i++)
+        present += c->levels.data[i];
+    int64_t encoding = thrift_integer(data, is_v2 ? V2_ENCODING : DATA_ENCODING);
+    c->has_indexes = encoding == ENCODING_DICTIONARY || encoding == ENCODING_PLAIN_DICTIONARY;
+    bool is_valid = parquet_decode_values(&c->column, encoding, in, present, &c->values);
+    c->unread = reader_of(&c->values);
+    return is_valid;
+}
+
+static size_t held_by(const struct parquet_chunk *c)
+{
+    return c->dictionary.cap + c->entries.cap + c->levels.cap + c->values.cap;
+}
+
+static int read_page(struct parquet_reader *r, struct parquet_chunk *c, struct err *err)
+{
+    struct thrift header = {0};
+    struct buf_reader in;
+    /* The length of a header is known only after it has been parsed. */
+    for (uint64_t len = 256, left = c->end - c->offset; !header.type; len *= 16) {
+        if (!read_at(r, c->offset, len < left ? len : left, &r->header))
+            return damaged("a page header", err);
+        in = reader_of(&r->header);
+        header = thrift_take_struct(&in);
+        if (!header.type && len >= left)
+            return damaged("a page header", err);
+    }
+    c->offset += in.at - r->header.data;
+    int64_t type = thrift_integer(header, HEADER_TYPE);
+    struct thrift data = thrift_field(header, type == PAGE_DATA      ? HEADER_DATA
+                                              : type == PAGE_DATA_V2 ? HEADER_DATA_V2
+                                                                     : HEADER_DICTIONARY);
+    uint64_t size = thrift_integer(header, HEADER_BYTES),
+             stored = thrift_integer(header, HEADER_STORED_BYTES);
+    uint64_t count = type == PAGE_INDEX ? 0 : thrift_integer(data, DATA_VALUES);
+    if (size > PARQUET_PAGE_BYTES_MAX || count > PARQUET_PAGE_VALUES_MAX)
+        return too_large("256 MB and 16,777,216 values in a page", err);
+    if (stored > c->end - c->offset || !read_at(r, c->offset, stored, &r->stored))
+        return damaged("the size of a page", err);
+    c->offset += stored;
+    if (thrift_field(header, HEADER_CRC).type &&
+        (uint32_t)thrift_integer(header, HEADER_CRC) != crc32(0, r->stored.data, stored))
+        return damaged("the checksum of a page", err);
+    r->held_bytes -= held_by(c);
+    if (count &&
+        !(type == PAGE_DICTIONARY ? load_dictionary(r, c, size, count)
+                                  : load_data(r, c, data, type == PAGE_DATA_V2, size, count)))
+        return damaged("the encoding of a page", err);
+    r->held_bytes += held_by(c);
+    return r->held_bytes > held_bytes_max ? too_large("2 GB for one page of every column", err) : 0;
+}
+
+static bool read_value(struct parquet_chunk *c)
+{
+    struct buf_reader entry, *in = &c->unread;
+    size_t len;
+    buf_reset(&c->text);
+    c->is_null = !c->levels.data[c->level_at++];
+    if (c->is_null)
+        return true;
+    if (c->has_indexes) {
+        size_t index = buf_take_le32(in);
+        if (index >= c->entries.len / 4)
+            return false;
+        entry = buf_reader_of(c->dictionary.data, c->dictionary.len);
+        entry.at += load_le32(c->entries.data + 4 * index);
+        in = &entry;
+    }
+    const uint8_t *data = take_value(c, in, &len);
+    return !in->bad && parquet_value_format(&c->column, data, len, &c->text);
+}
+
+int parquet_reader_next(struct parquet_reader *r, bool *has_row, struct err *err)
+{
+    size_t row_bytes = 0;
+    while (!r->group_rows_left && r->groups_left)
+        if (begin_group(r, err))
+            return err->code;
+    *has_row = r->group_rows_left > 0;
+    if (!*has_row)
+        return r->rows_read == r->row_count ? 0 : damaged("the number of rows", err);
+    r->group_rows_left--;
+    r->rows_read++;
+    for (struct parquet_chunk *c = r->chunks; c < r->chunks + r->column_count; c++) {
+        while (c->level_at == c->levels.len)
+            if (read_page(r, c, err))
+                return err->code;
+        if (!read_value(c))
+            return damaged("a value", err);
+        row_bytes += c->text.len;
+        if (row_bytes > PARQUET_PAGE_BYTES_MAX)
+            return too_large("256 MB in a row", err);
+    }
+    return 0;
+}
+
+void parquet_reader_close(struct parquet_reader *r)
+{
+    for (int i = 0; i < r->column_count; i++) {
+        struct parquet_chunk *c = &r->chunks[i];
+        buf_done(&c->text);
+        buf_done(&c->dictionary);
+        buf_done(&c->entries);
+        buf_done(&c->levels);
+        buf_done(&c->values);
+    }
+    free(r->chunks);
+    buf_done(&r->footer);
+    buf_done(&r->header);
+    buf_done(&r->stored);
+    buf_done(&r->page);
+}

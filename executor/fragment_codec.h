@@ -1,0 +1,54 @@
+/* fragment_codec.h: the messages that start an instance of a fragment and report its statistics.
+ *
+ * Only nodes with the same build exchange them, so they have no version. Numbers are varints unless
+ * a size is given, and "sized" bytes follow their length.
+ *
+ *     start    := fragment, layout, index, [reader's schema and layout, for a shuffle],
+ *                 session, filter count, filter*, input*
+ *     layout   := instance count, sized instance of each shard
+ *     session  := parameter count, sized parameters (row.h), sized kv_read, worker count and cost,
+ *                 memory limit, sized time zone name, date style and order, start time (8)
+ *     filter   := column, kind (1), exact (1), min (8), max (8), word count,
+ *                 (distance from the previous word that is not zero, bits (4))*, 0
+ *     input    := broadcast: error code, [sized message, detail and hint]
+ *               | shuffle: ticket count, (node, core, ID (8))*
+ *     actuals  := (operator ID, counter*)*
+ */
+#ifndef CAIRN_EXECUTOR_FRAGMENT_CODEC_H
+#define CAIRN_EXECUTOR_FRAGMENT_CODEC_H
+
+#include "executor/batch_store.h"
+#include "executor/fragment.h"
+
+struct fragment_start {
+    struct fragment_instance instance; /* Its broadcast inputs have no rows yet. */
+    struct datum *params;
+    uint32_t param_count;
+    struct kv_read read;
+    struct exec_lanes lanes;
+    uint64_t memory_limit_bytes;
+    struct type_env types; /* The caller of the decoder sets the node's defaults. */
+};
+
+void fragment_start_encode(const struct exec *x, const struct fragment_instance *instance,
+                           struct buf *out);
+/* Fails with protocol_violation (08P01) if the message is malformed or does not match the plan, and
+ * with connection_failure (08006) if this node does not know the time zone. */
+MUST_CHECK int fragment_start_decode(struct buf_reader *in, const struct exec_plan *plan,
+                                     struct arena *arena, struct fragment_start *start,
+                                     struct err *err);
+/* Returns `filter`, or only its bounds if its bitmap would take more than `bytes_max` to send. */
+struct key_filter fragment_filter_fit(const struct key_filter *filter, uint64_t bytes_max,
+                                      struct arena *arena);
+
+/* Replaces `out` by one encoded batch of a store's rows from *row on, and advances *row. Leaves
+ * `out` empty at the end of the store. */
+MUST_CHECK int fragment_encode_rows(struct task *task, struct batch_store *rows,
+                                    struct batch_reader *reader, uint64_t *row, struct buf *out,
+                                    struct err *err);
+
+void fragment_actuals_encode(struct exec *instance, struct buf *out);
+/* Adds an instance's statistics to those of the statement. */
+void fragment_actuals_add(struct exec *x, struct buf_reader in);
+
+#endif

@@ -1,0 +1,277 @@
+/* plan_memory.c: the rules that start, schedule and decide plan trials. */
+#include "planner/cost/plan_memory.h"
+
+#include <math.h>
+#include <string.h>
+
+enum {
+    LEAD_RUNS = 2, /* The first execution may read cold data, so one time proves nothing. */
+    CLEAR_RUNS = 3,
+    REPEAT_RUNS_MIN = 64,
+    REPEAT_RUNS_MAX = 1000000,
+    REPEAT_TIME_FACTOR = 50, /* Repeated trials lose at most one part in this many of the time. */
+    LOST_TRIALS_MIN = 4,
+};
+
+#define MARGIN 1.05f
+#define SLOWER 1.2f
+#define MUCH_SLOWER 3.0f
+
+static float fastest_us(const struct trial_candidate *c)
+{
+    float us = INFINITY;
+    for (uint32_t i = 0; i < c->run_count; i++)
+        us = fminf(us, c->us[i]);
+    return us;
+}
+
+static float slowest_us(const struct trial_candidate *c)
+{
+    float us = 0;
+    for (uint32_t i = 0; i < c->run_count; i++)
+        us = fmaxf(us, c->us[i]);
+    return us;
+}
+
+/* This is the mean without the slowest run. A median would hide a plan that is very slow for two
+ * constants in five. */
+float plan_trial_us(const struct plan_trial *trial, enum candidate_kind kind)
+{
+    const struct trial_candidate *c = &trial->candidates[kind];
+    double sum = 0;
+    for (uint32_t i = 0; i < c->run_count; i++)
+        sum += (double)c->us[i];
+    return (float)(c->run_count > 1 ? (sum - (double)slowest_us(c)) / (c->run_count - 1) : sum);
+}
+
+static bool is_competing(const struct plan_trial *trial, enum candidate_kind kind)
+{
+    const struct trial_candidate *c = &trial->candidates[kind];
+    return !c->is_excluded && (kind != CANDIDATE_EARLIER || c->guide.id);
+}
+
+enum candidate_kind plan_trial_next(const struct plan_trial *trial)
+{
+    if (!trial)
+        return CANDIDATE_PROPOSED;
+    const struct trial_candidate *all = trial->candidates;
+    enum candidate_kind next = trial->winner;
+    if (trial->state != TRIAL_OPEN || all[next].run_count < LEAD_RUNS)
+        return next;
+    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
+        if (is_competing(trial, kind) &&
+            (!is_competing(trial, next) || all[kind].run_count < all[next].run_count))
+            next = kind;
+    return next;
+}
+
+bool plan_trial_wants_times(const struct plan_trial *trial)
+{
+    return !trial || trial->state != TRIAL_NOT_NEEDED ||
+           trial->candidates[CANDIDATE_PROPOSED].run_count < LEAD_RUNS;
+}
+
+static void reopen(struct plan_trial *trial)
+{
+    trial->state = TRIAL_OPEN;
+    trial->drift_count = 0;
+    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
+        trial->candidates[kind].run_count = 0;
+        trial->candidates[kind].is_excluded = false;
+    }
+    if (trial->winner != CANDIDATE_EARLIER)
+        trial->candidates[CANDIDATE_EARLIER] = (struct trial_candidate){0};
+}
+
+void plan_trial_exclude_earlier(struct plan_trial *trial)
+{
+    if (trial->winner == CANDIDATE_EARLIER) {
+        trial->winner = CANDIDATE_PROPOSED;
+        reopen(trial);
+    }
+    trial->candidates[CANDIDATE_EARLIER].is_excluded = true;
+}
+
+/* ---- open trials ---- */
+
+/* Adds the most recent plan that was clearly faster than the proposal is. */
+static void nominate_earlier(struct plan_memory *memory)
+{
+    struct trial_candidate *all = memory->trials[0].candidates;
+    if (all[CANDIDATE_PROPOSED].run_count < LEAD_RUNS)
+        return;
+    float us = plan_trial_us(&memory->trials[0], CANDIDATE_PROPOSED);
+    for (uint32_t i = 1; i < memory->trial_count && !all[CANDIDATE_EARLIER].guide.id; i++) {
+        const struct plan_trial *other = &memory->trials[i];
+        const struct trial_candidate *c = &other->candidates[other->winner];
+        if (c->run_count && c->guide.id != all[CANDIDATE_PROPOSED].guide.id &&
+            SLOWER * plan_trial_us(other, other->winner) < us)
+            all[CANDIDATE_EARLIER].guide = c->guide;
+    }
+}
+
+/* The formulas' plan is the reference, so it takes a larger factor to drop it after one run. */
+static bool has_clearly_lost(const struct trial_candidate *c, const struct trial_candidate *to,
+                             bool is_reference)
+{
+    if (!c->run_count || to->run_count < LEAD_RUNS)
+        return false;
+    float factor = c->run_count >= CLEAR_RUNS && to->run_count >= CLEAR_RUNS ? SLOWER : MUCH_SLOWER;
+    if (is_reference && c->run_count == 1)
+        factor *= 2;
+    return fastest_us(c) > factor * slowest_us(to);
+}
+
+static bool exclude_losers_and_check_end(struct plan_trial *trial)
+{
+    struct trial_candidate *all = trial->candidates;
+    uint32_t competing = 0, finished = 0;
+    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
+        for (enum candidate_kind other = 0; other < CANDIDATE_KINDS; other++)
+            if (is_competing(trial, other) &&
+                has_clearly_lost(&all[kind], &all[other], kind == CANDIDATE_FORMULAS))
+                all[kind].is_excluded = true;
+        competing += is_competing(trial, kind);
+        finished += is_competing(trial, kind) && all[kind].run_count == TRIAL_RUNS_MAX;
+    }
+    return competing <= 1 || finished == competing;
+}
+
+static void decide(struct plan_trial *trial, uint64_t now_us)
+{
+    const struct trial_candidate *all = trial->candidates;
+    enum candidate_kind winner = CANDIDATE_PROPOSED;
+    for (enum candidate_kind kind = CANDIDATE_FORMULAS; kind < CANDIDATE_KINDS; kind++) {
+        bool is_faster = all[kind].plan_id != all[winner].plan_id &&
+                         MARGIN * plan_trial_us(trial, kind) < plan_trial_us(trial, winner);
+        if (is_competing(trial, kind) && (is_faster || !is_competing(trial, winner)))
+            winner = kind;
+    }
+    float best_us = fmaxf(plan_trial_us(trial, winner), 1), lost_us = 0;
+    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
+        float us = plan_trial_us(trial, kind), runs = all[kind].run_count;
+        lost_us += runs * fmaxf(us - best_us, 0);
+        if (all[kind].plan_id != all[CANDIDATE_FORMULAS].plan_id)
+            trial->saved_us += (int64_t)(runs * (plan_trial_us(trial, CANDIDATE_FORMULAS) - us));
+    }
+    trial->runs_left =
+        (uint32_t)fminf(REPEAT_RUNS_MIN + REPEAT_TIME_FACTOR * lost_us / best_us, REPEAT_RUNS_MAX);
+    if (winner != trial->winner)
+        trial->changed_at_us = now_us;
+    trial->winner = (uint8_t)winner;
+    trial->state = TRIAL_DECIDED;
+}
+
+/* A canceled run counts as much slower than it was, because a timeout hides the true difference. */
+static void add_time(struct plan_trial *trial, const struct plan_run *run)
+{
+    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
+        struct trial_candidate *c = &trial->candidates[kind];
+        if (!(run->kinds >> kind & 1) || c->run_count == TRIAL_RUNS_MAX)
+            continue;
+        c->us[c->run_count++] = run->is_canceled ? 2 * MUCH_SLOWER * run->us : run->us;
+        /* The formulas may agree with the proposal for some constants. Keep where they differ. */
+        if (c->run_count == 1 || run->guide->id != run->proposal) {
+            c->guide = *run->guide;
+            c->plan_id = run->plan_id;
+        }
+    }
+    trial->node_id = run->node_id;
+    trial->data_version = run->data_version;
+}
+
+/* ---- decided trials ---- */
+
+static enum memory_change watch_winner(struct plan_trial *trial, const struct plan_run *run)
+{
+    struct trial_candidate *winner = &trial->candidates[trial->winner];
+    float usual_us = plan_trial_us(trial, trial->winner);
+    float formulas_us = plan_trial_us(trial, CANDIDATE_FORMULAS);
+    float limit_us = fmaxf(usual_us, fminf(formulas_us, MUCH_SLOWER * usual_us));
+    /* The formulas' plan cannot fall behind the reference, so it may vary as much as it has. */
+    if (winner->plan_id == trial->candidates[CANDIDATE_FORMULAS].plan_id)
+        limit_us = slowest_us(winner);
+    else
+        trial->saved_us += (int64_t)((float)run->weight * (formulas_us - usual_us));
+    if (run->weight >= trial->runs_left ||
+        (run->node_id == trial->node_id && run->data_version != trial->data_version)) {
+        reopen(trial);
+        add_time(trial, run);
+        return MEMORY_CHANGED;
+    }
+    trial->runs_left -= run->weight;
+    bool was_drifting = trial->drift_count > 0;
+    if (run->us <= SLOWER * limit_us && MUCH_SLOWER * run->us >= fastest_us(winner)) {
+        trial->drift_count = 0;
+        return was_drifting || run->weight ? MEMORY_CHANGED : MEMORY_UNCHANGED;
+    }
+    trial->drift_us[trial->drift_count++] = run->us;
+    if (trial->drift_count == TRIAL_DRIFT_RUNS) {
+        reopen(trial);
+        memcpy(winner->us, trial->drift_us, sizeof trial->drift_us);
+        winner->run_count = TRIAL_DRIFT_RUNS;
+    }
+    return MEMORY_CHANGED;
+}
+
+/* ---- statements ---- */
+
+struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t proposal)
+{
+    for (uint32_t i = 0; i < memory->trial_count; i++)
+        if (memory->trials[i].candidates[CANDIDATE_PROPOSED].guide.id == proposal)
+            return &memory->trials[i];
+    return NULL;
+}
+
+static struct plan_trial *add_trial(struct plan_memory *memory, uint64_t now_us)
+{
+    struct plan_trial trial = {.changed_at_us = now_us};
+    const struct plan_trial *former = &memory->trials[0];
+    if (memory->trial_count) {
+        trial.former_plan_id = former->candidates[former->winner].plan_id;
+        trial.former_us = plan_trial_us(former, former->winner);
+    }
+    memory->trial_count += memory->trial_count < TRIALS_MAX;
+    memory->trials[memory->trial_count - 1] = trial;
+    return &memory->trials[memory->trial_count - 1];
+}
+
+static struct plan_trial *move_to_front(struct plan_memory *memory, const struct plan_trial *trial)
+{
+    struct plan_trial moved = *trial;
+    memmove(memory->trials + 1, memory->trials, (size_t)(trial - memory->trials) * sizeof moved);
+    memory->trials[0] = moved;
+    return &memory->trials[0];
+}
+
+enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run)
+{
+    struct plan_trial *trial = plan_memory_find(memory, run->proposal);
+    if (!trial && !(run->kinds >> CANDIDATE_PROPOSED & 1))
+        return MEMORY_UNCHANGED;
+    trial = move_to_front(memory, trial ? trial : add_trial(memory, run->now_us));
+    if (trial->state != TRIAL_OPEN && !(run->kinds >> trial->winner & 1))
+        return MEMORY_UNCHANGED;
+    if (trial->state == TRIAL_DECIDED)
+        return watch_winner(trial, run);
+    if (trial->state == TRIAL_NOT_NEEDED) {
+        if (run->is_expensive)
+            reopen(trial);
+        else if (!plan_trial_wants_times(trial))
+            return MEMORY_UNCHANGED;
+    }
+    add_time(trial, run);
+    if (trial->state != TRIAL_OPEN)
+        return MEMORY_CHANGED;
+    nominate_earlier(memory);
+    if (!exclude_losers_and_check_end(trial))
+        return MEMORY_CHANGED;
+    decide(trial, run->now_us);
+    return MEMORY_DECIDED;
+}
+
+bool plan_trials_reject_model(uint32_t won_count, uint32_t lost_count)
+{
+    return lost_count >= LOST_TRIALS_MIN && lost_count > won_count;
+}

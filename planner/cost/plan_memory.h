@@ -1,0 +1,89 @@
+/* plan_memory.h: decides from measured times which plan a statement runs.
+ *
+ * Each plan that the planner proposes for a statement has a trial. The trial runs the proposal in
+ * turn with the plan of the cost formulas and, if the statement used to be faster, with its earlier
+ * plan. All times in a trial come from executions for which the planner made the same proposal, so
+ * constants that call for different plans are not compared with each other.
+ *
+ * Invariants:
+ * 1. A trial is decided after at most TRIAL_RUNS_MAX executions of each candidate.
+ * 2. A trial starts again when its winner's time or the data changes, and at long intervals.
+ * 3. This module reads no clock and takes no lock.
+ */
+#ifndef CAIRN_PLANNER_COST_PLAN_MEMORY_H
+#define CAIRN_PLANNER_COST_PLAN_MEMORY_H
+
+#include <stdbool.h>
+
+#include "planner/cost/plan_guide.h"
+
+enum { TRIAL_RUNS_MAX = 5, TRIAL_DRIFT_RUNS = 3, TRIALS_MAX = 6, MEMORY_TEXT_BYTES = 1024 };
+
+/* The numbers of both enums are stored. */
+enum candidate_kind { CANDIDATE_PROPOSED, CANDIDATE_FORMULAS, CANDIDATE_EARLIER, CANDIDATE_KINDS };
+enum trial_state { TRIAL_NOT_NEEDED, TRIAL_OPEN, TRIAL_DECIDED, TRIAL_STATES };
+
+struct trial_candidate {
+    struct plan_guide guide;
+    uint64_t plan_id; /* As in cairn_stat_plans. */
+    bool is_excluded;
+    uint8_t run_count;
+    float us[TRIAL_RUNS_MAX];
+};
+
+struct plan_trial {
+    uint8_t state, winner;
+    struct trial_candidate candidates[CANDIDATE_KINDS];
+    /* The winner's latest times, as long as they all differ from its times in the trial. */
+    uint8_t drift_count;
+    float drift_us[TRIAL_DRIFT_RUNS];
+    uint32_t runs_left; /* The executions until the trial is repeated. */
+    uint32_t node_id;
+    uint64_t data_version; /* It is comparable only with other versions from that node. */
+    /* The plan that the statement ran before this proposal first appeared, or 0. */
+    uint64_t former_plan_id;
+    float former_us;
+    uint64_t changed_at_us;
+    int64_t saved_us; /* Compared with the formulas' plan. It includes the losses of trials. */
+};
+
+/* The plans of one statement. A pin has the same form, with one proposal and no times. */
+struct plan_memory {
+    uint32_t db_oid, role_oid;
+    uint64_t query_id;
+    char text[MEMORY_TEXT_BYTES];
+    uint8_t trial_count;
+    struct plan_trial trials[TRIALS_MAX]; /* The most recently used one comes first. */
+};
+
+struct plan_run {
+    uint64_t proposal; /* The ID of the proposal's guide. */
+    unsigned kinds;    /* A bit for each candidate that the executed plan stands for. */
+    const struct plan_guide *guide;
+    uint64_t plan_id, data_version, now_us;
+    uint32_t node_id;
+    uint32_t weight; /* The executions that this one stands for in totals, which may be 0. */
+    float us;
+    bool is_expensive; /* Only such an execution starts a trial. */
+    bool is_canceled;  /* Its time is a lower bound. */
+};
+
+enum memory_change { MEMORY_UNCHANGED, MEMORY_CHANGED, MEMORY_DECIDED };
+
+/* Returns NULL if the proposal has not run yet. */
+struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t proposal);
+/* Records an execution. Unless nothing has changed, its trial is the first one afterwards. */
+enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run);
+
+/* Returns the candidate to execute next. `trial` may be NULL. */
+enum candidate_kind plan_trial_next(const struct plan_trial *trial);
+/* Returns whether even short executions should be noted. `trial` may be NULL. */
+bool plan_trial_wants_times(const struct plan_trial *trial);
+/* Gives up the earlier plan, because it can no longer be planned or has become too risky. */
+void plan_trial_exclude_earlier(struct plan_trial *trial);
+/* Returns the candidate's typical time, or 0 if it has not run. */
+float plan_trial_us(const struct plan_trial *trial, enum candidate_kind kind);
+/* Returns whether a trained model has lost so many trials that it should be discarded. */
+bool plan_trials_reject_model(uint32_t won_count, uint32_t lost_count);
+
+#endif

@@ -1,0 +1,124 @@
+/* cost_fit.c: fits, validates and stores the scales of the cost constants.
+ *
+ * The stored value has a little-endian u16 for each constant, in units of 1/1024. Its key is a hash
+ * of the constants, so a version with other constants starts from its own shipped scales.
+ */
+#include "planner/learn/cost_fit.h"
+
+#include <math.h>
+
+#include "base/hash.h"
+
+enum { ROUNDS = 24, PRIOR_EXAMPLES = 2, SCALE_MAX = 8, UNIT = 1024, FOLDS = 3, EXAMPLES_MIN = 16 };
+
+/* New scales must reduce the error to this fraction, so that noise does not change plans. */
+#define ERROR_SHARE_MAX 0.85
+
+const struct cost_scales *cost_fit_shipped(void)
+{
+    static const struct cost_scales shipped = {{
+#include "planner/learn/default_scales.def"
+    }};
+    return &shipped;
+}
+
+static float clamp_scale(double scale)
+{
+    return (float)fmax(fmin(scale, SCALE_MAX), 1.0 / SCALE_MAX);
+}
+
+/* Stores each constant's part of the predicted time in `parts`, and returns their sum. */
+static double predict(const struct cost_example *e, const struct cost_scales *scales, double *parts)
+{
+    double sum = 0;
+    for (uint32_t k = 0; k < COST_COUNT; k++) {
+        double amount = (double)(e->amounts[k] * scales->of[k]);
+        parts[k] = amount > 0 ? amount * cost_constant_on(&e->machine, k) : 0;
+        sum += parts[k];
+    }
+    return sum;
+}
+
+double cost_fit_predict(const struct cost_example *example, const struct cost_scales *scales)
+{
+    double parts[COST_COUNT];
+    return predict(example, scales, parts);
+}
+
+/* Multiplicative updates keep the scales positive, and clipping limits the pull of outliers. */
+void cost_fit(const struct cost_example *examples, uint32_t count, const struct cost_scales *prior,
+              struct cost_scales *out)
+{
+    *out = *prior;
+    for (int round = 0; round < ROUNDS; round++) {
+        double pull[COST_COUNT] = {0}, weight[COST_COUNT] = {0}, parts[COST_COUNT];
+        for (const struct cost_example *e = examples; e < examples + count; e++) {
+            double sum = predict(e, out, parts);
+            double error = fmax(fmin(log((double)e->cpu_us / sum), 1), -1);
+            for (uint32_t k = 0; k < COST_COUNT; k++) {
+                weight[k] += parts[k] / sum;
+                pull[k] += parts[k] / sum * error;
+            }
+        }
+        for (uint32_t k = 0; k < COST_COUNT; k++) {
+            double to_prior = PRIOR_EXAMPLES * log((double)(prior->of[k] / out->of[k]));
+            double step = (pull[k] + to_prior) / (weight[k] + PRIOR_EXAMPLES);
+            out->of[k] = clamp_scale((double)out->of[k] * exp(step));
+        }
+    }
+}
+
+double cost_fit_error(const struct cost_example *examples, uint32_t count,
+                      const struct cost_scales *scales)
+{
+    double sum = 0, parts[COST_COUNT];
+    for (const struct cost_example *e = examples; e < examples + count; e++)
+        sum += fabs(log((double)e->cpu_us / predict(e, scales, parts)));
+    return sum / count;
+}
+
+bool cost_fit_improve(struct cost_example *examples, uint32_t count, struct cost_scales *scales)
+{
+    uint32_t held_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (examples[i].template % FOLDS)
+            continue;
+        struct cost_example held = examples[i];
+        examples[i] = examples[held_count];
+        examples[held_count++] = held;
+    }
+    if (held_count < EXAMPLES_MIN || count - held_count < EXAMPLES_MIN)
+        return false;
+    struct cost_scales candidate;
+    cost_fit(examples + held_count, count - held_count, cost_fit_shipped(), &candidate);
+    if (cost_fit_error(examples, held_count, &candidate) >=
+        ERROR_SHARE_MAX * cost_fit_error(examples, held_count, scales))
+        return false;
+    *scales = candidate;
+    return true;
+}
+
+static uint64_t hash_constants(void)
+{
+    uint64_t hash = 0;
+    for (uint32_t k = 0; k < COST_COUNT; k++)
+        hash = hash_combine(hash, (uint64_t)(cost_constants[k].us * 1e9));
+    return hash;
+}
+
+void cost_fit_save(struct learned_store *store, const struct cost_scales *scales, uint64_t now_us)
+{
+    uint8_t bytes[2 * COST_COUNT];
+    for (size_t k = 0; k < COST_COUNT; k++)
+        store_le16(bytes + 2 * k, (uint16_t)lroundf(scales->of[k] * UNIT));
+    learned_store_put(store, LEARNED_COSTS, hash_constants(), bytes, sizeof bytes, now_us);
+}
+
+void cost_fit_load(struct learned_store *store, struct cost_scales *out)
+{
+    uint8_t bytes[2 * COST_COUNT];
+    size_t size = learned_store_get(store, LEARNED_COSTS, hash_constants(), bytes, sizeof bytes);
+    *out = *cost_fit_shipped();
+    for (size_t k = 0; k < size / 2; k++)
+        out->of[k] = clamp_scale((double)load_le16(bytes + 2 * k) / UNIT);
+}

@@ -1,0 +1,33 @@
+/* cost_fit.h: fits the constants of the cost formulas to measured pipelines.
+ *
+ * The result is a scale for each constant of cost.def. Scaled constants are as cheap to evaluate as
+ * the original ones, so the plan search uses them for all of its decisions.
+ */
+#ifndef CAIRN_PLANNER_LEARN_COST_FIT_H
+#define CAIRN_PLANNER_LEARN_COST_FIT_H
+
+#include "planner/cost/model.h"
+#include "planner/cost/scales.h"
+#include "planner/learn/learned_store.h"
+
+/* Returns the scales that are built into the program. */
+const struct cost_scales *cost_fit_shipped(void);
+
+/* Returns the CPU time of a pipeline in microseconds. */
+double cost_fit_predict(const struct cost_example *example, const struct cost_scales *scales);
+/* Minimizes the logarithmic error of the examples. A scale with little evidence stays near that in
+ * `prior`. This does not yield, so call it on a worker thread. */
+void cost_fit(const struct cost_example *examples, uint32_t count, const struct cost_scales *prior,
+              struct cost_scales *out);
+/* Returns the mean absolute logarithmic error of at least one example. */
+double cost_fit_error(const struct cost_example *examples, uint32_t count,
+                      const struct cost_scales *scales);
+/* Fits new scales, and replaces *scales if they are clearly better on plan shapes held out
+ * of the fit. Returns whether it did. It reorders the examples. */
+bool cost_fit_improve(struct cost_example *examples, uint32_t count, struct cost_scales *scales);
+
+void cost_fit_save(struct learned_store *store, const struct cost_scales *scales, uint64_t now_us);
+/* Reads the saved scales. Constants that have none get the shipped scale. */
+void cost_fit_load(struct learned_store *store, struct cost_scales *out);
+
+#endif

@@ -1,0 +1,310 @@
+/* distribute.c: walks a plan from the bottom up and chooses where its operators run. */
+#include "planner/opt/emit/distribute_int.h"
+
+#include <math.h>
+
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "planner/catalog/catalog_temp.h"
+#include "planner/opt/emit/portable.h"
+
+enum {
+    DEPTH_MAX = 100, /* Deeper operators are left to distribute_scan. */
+    FEW_ROWS = 64,   /* So few rows of a key range are fetched without a fragment. */
+};
+
+static bool reads_few_rows(const struct pnode *scan)
+{
+    return scan->n_spans && scan->rows <= FEW_ROWS * (1 - scan->sifted);
+}
+
+/* ---- the rule for single scans ---- */
+
+/* Returns the scan below a chain of filters and projections that a fragment can run, or NULL. */
+static const struct pnode *find_chain_scan(const struct planner *p, const struct pnode *top)
+{
+    const struct pnode *scan = top;
+    while (scan->kind == PLAN_OP_FILTER || scan->kind == PLAN_OP_PROJECT)
+        scan = scan->child[0];
+    if (scan->kind != PLAN_OP_SCAN || scan->reads_all_shards || reads_few_rows(scan))
+        return NULL;
+    for (const struct pnode *n = top; n; n = n->child[0])
+        if (!portable_node(p, n, scan->cost >= (double)OPTIMIZATION(distributed_plan_cost)))
+            return NULL;
+    return scan;
+}
+
+/* A gather keeps an order by merging, so all keys of the order must be among the columns sent. */
+static bool sends_order(const struct pnode *n, const struct pnode *scan)
+{
+    if (scan->ordered && n->n_order < scan->n_order)
+        return false;
+    for (uint32_t i = 0; i < n->n_order; i++)
+        if (node_find(n, n->order[i].expr) < 0)
+            return false;
+    return true;
+}
+
+static bool is_small_count(const struct expr *e)
+{
+    return e->op == EXPR_CONST && !e->value.null && (uint64_t)e->value.u.i64 <= INT32_MAX;
+}
+
+/* Returns the number of rows that a LIMIT needs from each instance, or NULL if it is unknown. */
+static struct expr *count_rows_needed(struct planner *p, const struct pnode *n)
+{
+    if (n->kind != PLAN_OP_LIMIT || n->with_ties || !n->limit)
+        return NULL;
+    if (!n->offset)
+        return n->limit;
+    if (!is_small_count(n->limit) || !is_small_count(n->offset))
+        return NULL;
+    struct datum sum = datum_i64(n->limit->value.u.i64 + n->offset->value.u.i64);
+    return expr_const(p->arena, TYPE_INT8, -1, &sum);
+}
+
+struct pnode *distribute_scan(struct planner *p, struct pnode *n)
+{
+    struct expr *limit = OPTIMIZATION(distributed_operators) ? count_rows_needed(p, n) : NULL;
+    bool splits = distribute_may_split(n) && !n->n_sets && !n->grouping;
+    struct pnode *chain = limit || splits ? n->child[0] : n;
+    struct pexchange gather = {.kind = PLAN_EXCHANGE_GATHER, .table = find_chain_scan(p, chain)};
+    if (!gather.table || !(splits || sends_order(chain, gather.table)))
+        return n;
+    if (chain == n)
+        return distribute_exchange(p, n, gather);
+    if (!portable_node(p, n, false))
+        return n;
+    struct pnode *lower;
+    if (splits) {
+        lower = way_copy_node(p, n, chain, NULL);
+        lower->agg_mode = PLAN_AGG_PARTIAL;
+        lower->n_order = 0;
+        lower->learned = NULL;
+    } else {
+        lower = node_new(p, PLAN_OP_LIMIT, chain, NULL);
+        lower->limit = limit;
+        lower->rows = n->rows;
+        lower->work = n->work;
+        lower->startup = n->startup;
+        lower->cost = n->cost;
+    }
+    struct pnode *upper = way_copy_node(p, n, distribute_exchange(p, lower, gather), NULL);
+    upper->agg_mode = splits ? PLAN_AGG_FINAL : PLAN_AGG_COMPLETE;
+    return upper;
+}
+
+/* ---- the search ---- */
+
+static void add_scan(struct planner *p, struct pnode *n, struct ways *out)
+{
+    struct way way = way_of_table(p, n);
+    out->replicated.node = way_copy_node(p, n, NULL, NULL);
+    out->replicated.node->reads_all_shards = true;
+    out->replicated.cost = n->cost + way.fetch_cost;
+    if (n->ordered || reads_few_rows(n))
+        return;
+    /* SERIALIZABLE reads only from leaders, so its scans always become fragments. */
+    if (!p->opt->serializable && OPTIMIZATION(whole_table_reads))
+        out->gateway.node->reads_all_shards = true;
+    way.node = n;
+    way.cost = n->cost * way_weight(p, &way);
+    ways_offer_partitioned(out, way);
+}
+
+/* Returns whether `e` only converts its argument to a wider type with the same equality. */
+static bool is_widening(const struct expr *e)
+{
+    enum { FUNC_INT2_TO_INT4 = 313, FUNC_INT4_TO_INT8 = 481, FUNC_INT2_TO_INT8 = 754 };
+    if (e->op == EXPR_RELABEL)
+        return e->type == TYPE_TEXT && e->args[0]->type == TYPE_VARCHAR;
+    return e->op == EXPR_FUNC && (e->func == FUNC_INT2_TO_INT4 || e->func == FUNC_INT4_TO_INT8 ||
+                                  e->func == FUNC_INT2_TO_INT8);
+}
+
+static struct way project(struct planner *p, const struct pnode *n, const struct way *below)
+{
+    struct way way = way_extend(p, below, n);
+    way.keys = 0;
+    for (uint32_t i = 0; below->keys && i < n->n_outs && column_bit(i); i++) {
+        int32_t column = node_find(n->child[0], n->defs[i]);
+        if (column < 0 && is_widening(n->defs[i]))
+            column = node_find(n->child[0], n->defs[i]->args[0]);
+        if (below->keys & column_bit(column))
+            way.keys |= column_bit(i);
+    }
+    return way;
+}
+
+/* Under a LIMIT, each instance sends only its first rows, and the gateway sorts those again. */
+static struct way gather_and_sort(struct planner *p, const struct pnode *n, const struct way *below)
+{
+    struct way lower = *below;
+    if (n->limit) {
+        lower = way_extend(p, below, n);
+        lower.node->outs = below->node->outs; /* A subquery may have renamed those of `n`. */
+        lower.node->n_outs = below->node->n_outs;
+        lower.node->learned = NULL;
+        lower.node->rows = fmin(n->rows * way_instance_count(p, below), below->node->rows);
+    }
+    struct way way = way_gather(p, &lower);
+    way.node = way_copy_node(p, n, way.node, NULL);
+    way.cost +=
+        way_own_cost(n) * way_gateway_weight(p) * lower.node->rows / fmax(below->node->rows, 1);
+    return way;
+}
+
+static void add_append(struct planner *p, const struct pnode *n, const struct way *first,
+                       const struct ways *rest, struct ways *out)
+{
+    /* The first arm's error must come first, even if only one instance has the failing row. */
+    if (out->input->may_fail && rest->may_fail)
+        return;
+    for (uint32_t i = 0; i < rest->count; i++) {
+        const struct way *second = &rest->partitioned[i];
+        if (!way_is_aligned(first, second))
+            continue;
+        struct way way = way_merge(first, second);
+        way.node = way_copy_node(p, n, first->node, second->node);
+        way.keys = first->keys & second->keys;
+        way.loses_order = true;
+        ways_offer_partitioned(out, way);
+    }
+}
+
+static void add_above(struct planner *p, const struct pnode *n, const struct way *below,
+                      const struct ways *right, struct ways *out)
+{
+    if (n->kind == PLAN_OP_SORT)
+        ways_offer_gateway(out, gather_and_sort(p, n, below));
+    if (n->n_sort || n->ordered || (n->n_order && !below->loses_order))
+        return;
+    if (n->kind == PLAN_OP_FILTER)
+        ways_offer_partitioned(out, way_extend(p, below, n));
+    else if (n->kind == PLAN_OP_PROJECT)
+        ways_offer_partitioned(out, project(p, n, below));
+    else if (n->kind == PLAN_OP_AGGREGATE || n->kind == PLAN_OP_DISTINCT)
+        distribute_group(p, n, below, out);
+    else if (n->kind == PLAN_OP_LOOKUP_JOIN && !p->opt->serializable)
+        distribute_lookup(p, n, below, out);
+    else if (n->kind == PLAN_OP_APPEND && right && !p->opt->serializable)
+        add_append(p, n, below, right, out);
+}
+
+static bool is_join(const struct pnode *n)
+{
+    return n->kind == PLAN_OP_HASH_JOIN || n->kind == PLAN_OP_NESTED_JOIN;
+}
+
+static bool reads_table(const struct pnode *n)
+{
+    return n->kind == PLAN_OP_SCAN || n->kind == PLAN_OP_LOOKUP_JOIN;
+}
+
+/* Returns the cost of `n` alone on an arbitrary node. */
+static double find_cost_anywhere(const struct planner *p, const struct pnode *n)
+{
+    return way_own_cost(n) + (reads_table(n) ? way_fetch_cost(p, n) : 0);
+}
+
+/* Only operators whose rows do not depend on the order of their input may be repeated on each node.
+ * The nodes could otherwise disagree about the rows. */
+static void add_replicated(struct planner *p, const struct pnode *n, struct ways *const below[2],
+                           struct ways *out)
+{
+    struct way left = below[0]->replicated;
+    struct way right = below[1] ? below[1]->replicated : (struct way){0};
+    if (!left.node || (below[1] && !right.node) ||
+        !(is_join(n) || reads_table(n) || n->kind == PLAN_OP_FILTER || n->kind == PLAN_OP_PROJECT))
+        return;
+    out->replicated.node = way_copy_node(p, n, left.node, right.node);
+    out->replicated.cost = left.cost + right.cost + find_cost_anywhere(p, n);
+}
+
+static void add_distributed(struct planner *p, struct pnode *n, struct ways *const below[2],
+                            struct ways *out)
+{
+    if (!portable_node(p, n, true) ||
+        (reads_table(n) &&
+         (n->with_key || temp_is_schema(p->opt->view, n->rel->object->namespace_oid))))
+        return;
+    if (!below[0]) {
+        add_scan(p, n, out);
+    } else {
+        add_replicated(p, n, below, out);
+        for (uint32_t i = 0; i < below[0]->count; i++)
+            add_above(p, n, &below[0]->partitioned[i], below[1], out);
+    }
+    if (n->kind == PLAN_OP_WINDOW && n->child[0]->kind == PLAN_OP_SORT && !n->child[0]->limit)
+        for (uint32_t i = 0; below[0]->input && i < below[0]->input->count; i++)
+            distribute_window(p, n, &below[0]->input->partitioned[i], out);
+    if (is_join(n) && !n->ordered && !n->n_order && !p->opt->serializable)
+        distribute_join(p, n, below, out);
+    for (uint32_t i = 0; i < out->count; i++)
+        if (!out->partitioned[i].loses_order)
+            ways_offer_gateway(out, way_gather(p, &out->partitioned[i]));
+}
+
+/* Returns whether `n` reads all rows of a child before it returns its first row. */
+static bool drains_child(const struct pnode *n, int child)
+{
+    if (n->kind == PLAN_OP_SORT || n->kind == PLAN_OP_KEPT)
+        return true;
+    if (n->kind == PLAN_OP_AGGREGATE)
+        return !n->n_sort;
+    return child == 1 && (is_join(n) || n->kind == PLAN_OP_SETOP);
+}
+
+/* Returns whether a child runs many times, or is driven by `n` in a way that an exchange hides. */
+static bool controls_child(const struct pnode *n, int child)
+{
+    if (n->kind == PLAN_OP_APPLY || n->kind == PLAN_OP_KEPT || n->kind == PLAN_OP_RECURSIVE)
+        return child == 1;
+    return n->kind == PLAN_OP_EITHER || n->kind == PLAN_OP_KEY_SCAN || n->kind == PLAN_OP_FILL;
+}
+
+static bool may_fail(const struct pnode *n)
+{
+    uint32_t traits = 0;
+    for (uint32_t i = 0; i < n->n_terms; i++)
+        traits |= expr_traits(n->terms[i]);
+    for (uint32_t i = 0; n->kind == PLAN_OP_PROJECT && i < n->n_outs; i++)
+        traits |= expr_traits(n->defs[i]);
+    return traits & EXPR_FALLIBLE;
+}
+
+static struct ways *find_ways(struct planner *p, struct pnode *n, bool is_drained, uint32_t depth)
+{
+    struct ways *out = arena_new(p->arena, struct ways);
+    struct ways *below[2] = {NULL, NULL};
+    out->growth = n->kind == PLAN_OP_SCAN ? 1 / fmax(1 - n->sifted, 1e-9) : 1;
+    out->gateway.node = way_copy_node(p, n, n->child[0], n->child[1]);
+    out->gateway.cost = find_cost_anywhere(p, n) * way_gateway_weight(p);
+    if (depth == DEPTH_MAX || compute_over(20))
+        return out;
+    for (int i = 0; i < 2 && n->child[i] && !controls_child(n, i); i++) {
+        bool drains = drains_child(n, i) || (is_drained && n->kind != PLAN_OP_LIMIT);
+        below[i] = find_ways(p, n->child[i], drains, depth + 1);
+        out->gateway.node->child[i] = below[i]->gateway.node;
+        out->gateway.cost += below[i]->gateway.cost;
+        out->growth = fmax(out->growth, below[i]->growth);
+        out->may_fail |= below[i]->may_fail;
+    }
+    out->may_fail = out->may_fail || may_fail(n);
+    out->input = below[0];
+    if (n->kind == PLAN_OP_HASH_JOIN)
+        out->growth = distribute_join_growth(p, n, below);
+    /* An instance runs to its end before its rows are used, which a LIMIT would make wasteful. */
+    if (is_drained || drains_child(n, 0))
+        add_distributed(p, n, below, out);
+    return out;
+}
+
+struct pnode *distribute_plan(struct planner *p, struct pnode *root, bool is_drained)
+{
+    if (!p->opt->remote || p->in_fragment || !OPTIMIZATION(remote_fragments) ||
+        !OPTIMIZATION(distributed_operators) ||
+        root->cost < (double)OPTIMIZATION(distributed_plan_cost))
+        return root;
+    return find_ways(p, root, is_drained, 0)->gateway.node;
+}

@@ -1,0 +1,115 @@
+/* speculation.c: recognizes expressions that cannot fail. */
+#include "planner/opt/node/speculation.h"
+
+#include <math.h>
+
+#include "planner/opt/node/cost_inputs.h"
+#include "types/type/numeric/numeric.h"
+
+enum {
+    FUNC_NUMERIC_ADD = 1724,
+    FUNC_NUMERIC_DIV = 1727,
+    FUNC_AVG_INT8 = 2100,
+    FUNC_AVG_NUMERIC = 2103,
+    FUNC_SUM_INT8 = 2107,
+    FUNC_SUM_INT2 = 2109,
+    FUNC_SUM_NUMERIC = 2114,
+    FUNC_COUNT_ANY = 2147,
+    FUNC_COUNT_STAR = 2803,
+    /* A numeric has 131,072 digits and a declared one at most 2,000, so this many operations on
+     * declared ones cannot overflow. */
+    OPERATIONS_MAX = 32
+};
+
+bool has_exact_equality(const struct expr *e)
+{
+    if (e->type == TYPE_NUMERIC || e->type == TYPE_BPCHAR)
+        return e->typmod >= 0;
+    return is_integer_key(e) || e->type == TYPE_BOOL || e->type == TYPE_TEXT ||
+           e->type == TYPE_VARCHAR || e->type == TYPE_UUID;
+}
+
+enum plain_aggregate classify_aggregate(const struct expr *call)
+{
+    uint32_t f = call->func;
+    if (call->agg->n_order)
+        return PLAIN_NONE;
+    if (f == FUNC_COUNT_ANY || f == FUNC_COUNT_STAR)
+        return PLAIN_COUNT;
+    if ((f >= FUNC_SUM_INT8 && f <= FUNC_SUM_INT2) || f == FUNC_SUM_NUMERIC)
+        return PLAIN_SUM;
+    if (f >= FUNC_AVG_INT8 && f <= FUNC_AVG_NUMERIC)
+        return PLAIN_AVG;
+    const struct agg_info *info = agg_info(f);
+    return info && info->sort_oper && call->n_args == 1 && has_exact_equality(call->args[0])
+               ? PLAIN_EXTREME
+               : PLAIN_NONE;
+}
+
+static bool is_arithmetic(const struct expr *e)
+{
+    return e->op == EXPR_FUNC && e->func >= FUNC_NUMERIC_ADD && e->func <= FUNC_NUMERIC_DIV;
+}
+
+/* Returns the magnitude of a numeric constant, or -1 if `e` is not one. */
+static double constant_magnitude(const struct expr *e)
+{
+    struct arena scratch;
+    struct numeric n;
+    if (e->op != EXPR_CONST || e->value.null)
+        return -1;
+    arena_init(&scratch, NULL);
+    numeric_open(&e->value, &scratch, &n);
+    double magnitude = fabs(numeric_to_f64(&n));
+    arena_done(&scratch);
+    return magnitude;
+}
+
+/* Sets *found if a numeric operand may have any number of digits. */
+static bool find_unbounded(const struct expr *e, void *found, bool *stop)
+{
+    if (e->type != TYPE_NUMERIC || e->typmod >= 0)
+        return false;
+    if (e->op == EXPR_CONST ? !isfinite(constant_magnitude(e)) : !e->n_args)
+        *stop = *(bool *)found = true;
+    return true;
+}
+
+static bool is_safe_call(const struct expr *e)
+{
+    bool is_unbounded = false;
+    if (e->n_args != 2)
+        return false;
+    if (!is_arithmetic(e)) {
+        uint32_t a = e->args[0]->type, b = e->args[1]->type;
+        return e->oper && oper_strategy(e->oper) != STRATEGY_NONE &&
+               ((a == TYPE_DATE && b == TYPE_TIMESTAMP) || (a == TYPE_TIMESTAMP && b == TYPE_DATE));
+    }
+    expr_walk(e, find_unbounded, &is_unbounded);
+    return !is_unbounded && (e->func != FUNC_NUMERIC_DIV || constant_magnitude(e->args[1]) > 0);
+}
+
+struct verdict {
+    uint32_t n_operations;
+    bool may_fail;
+};
+
+static bool check_node(const struct expr *e, void *arg, bool *stop)
+{
+    struct verdict *v = arg;
+    struct expr alone = *e;
+    alone.n_args = e->op == EXPR_ARRAY ? e->n_args : 0;
+    if (e->op == EXPR_AGG)
+        v->may_fail = classify_aggregate(e) == PLAIN_NONE;
+    else if (expr_traits(&alone) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_WAITS))
+        v->may_fail = e->op != EXPR_FUNC || ++v->n_operations > OPERATIONS_MAX || !is_safe_call(e);
+    *stop = v->may_fail;
+    return true;
+}
+
+bool may_speculate(const struct expr *e)
+{
+    struct verdict v = {0};
+    expr_walk(e, check_node, &v);
+    return !v.may_fail;
+}

@@ -1,0 +1,23 @@
+/* plan_fragment.h: the link from a fragment to the exchange that reads it. */
+#ifndef CAIRN_PLANNER_PLAN_PLAN_FRAGMENT_H
+#define CAIRN_PLANNER_PLAN_PLAN_FRAGMENT_H
+
+#include "planner/plan/plan_op.h"
+
+/* Every fragment except the root has this form. */
+struct plan_child_fragment {
+    struct plan_fragment fragment;
+    plan_off exchange;
+};
+
+/* Returns the exchange that reads a fragment, or NULL for the root fragment. */
+static inline const struct plan_exchange *plan_exchange_of(const struct plan *plan, uint32_t number)
+{
+    if (!number)
+        return NULL;
+    plan_off at = plan_list_get(plan, plan_head(plan)->fragments, number);
+    return plan_at(plan, plan_at(plan, at, struct plan_child_fragment)->exchange,
+                   struct plan_exchange);
+}
+
+#endif

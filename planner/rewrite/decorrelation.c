@@ -1,0 +1,330 @@
+/* decorrelation.c: turns a correlated aggregate in WHERE into a join with a grouped subquery. */
+#include "planner/rewrite/decorrelation.h"
+
+#include "base/config/optimization.h"
+#include "planner/opt/node/speculation.h"
+#include "types/expr/imply.h"
+
+enum { COLUMNS_MAX = 16, RELS_MAX = 60 };
+
+struct decorrelation {
+    struct planner *p;
+    const struct expr *subquery;
+    const struct query *inner;
+    struct expr **local; /* The conditions of the subquery that do not read the outer row. */
+    uint32_t n_local, cap_local;
+    struct expr *columns[COLUMNS_MAX]; /* The output of the grouped subquery: keys, then calls. */
+    uint32_t n_columns, n_keys;
+    struct expr *conditions[COLUMNS_MAX + 1]; /* The join's equalities, and the original term. */
+    bool has_count, is_refused;
+};
+
+static bool find_subquery(const struct expr *e, void *arg, bool *stop)
+{
+    struct decorrelation *d = arg;
+    if (e->op == EXPR_SUBQUERY) {
+        d->is_refused |= d->subquery != NULL;
+        d->subquery = e;
+    }
+    return true;
+}
+
+static bool is_one_aggregate_row(const struct query *q)
+{
+    return q->has_agg && q->from && q->n_targets == 1 && !q->n_group && !q->n_sets && !q->having &&
+           !q->set && !q->has_window && !q->has_srf && !q->limit && !q->offset && !q->n_ctes &&
+           !q->reads_varying;
+}
+
+/* Returns whether `j` joins only stored tables, without reading the outer row. */
+static bool is_independent(const struct planner *p, const struct join_node *j)
+{
+    if (!j)
+        return true;
+    const struct rel *rel = j->is_leaf ? p->b->rels[j->rel] : NULL;
+    if (rel)
+        return rel->kind == REL_TABLE && !rel->partitioned && !rel->object->relation->system &&
+               rel->object->relation->schema;
+    return (!j->on || (may_speculate(j->on) && !(expr_traits(j->on) & EXPR_HAS_OUTER))) &&
+           is_independent(p, j->left) && is_independent(p, j->right);
+}
+
+/* Adds `e` to the output of the grouped subquery, which will be the next relation. */
+static struct expr *add_column(struct decorrelation *d, struct expr *e)
+{
+    d->is_refused |= d->n_columns == COLUMNS_MAX;
+    if (d->is_refused)
+        return e;
+    d->columns[d->n_columns] = e;
+    return expr_column(d->p->arena, d->p->b->n_rels, d->n_columns++, e->type, e->typmod);
+}
+
+static struct expr *replace_outer(struct expr *e, void *arg, struct err *err)
+{
+    const struct decorrelation *d = arg;
+    for (uint32_t i = 0; e->op == EXPR_OUTER && i < d->inner->n_params; i++)
+        if (d->inner->params[i].slot == e->index)
+            return d->subquery->args[i];
+    return e;
+}
+
+static int read_term(struct decorrelation *d, struct expr *term, struct err *err)
+{
+    d->is_refused |= !may_speculate(term);
+    if (!(expr_traits(term) & EXPR_HAS_OUTER)) {
+        split_terms(d->p->arena, term, &d->local, &d->n_local, &d->cap_local);
+        return 0;
+    }
+    d->is_refused |= term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
+                     oper_strategy(term->oper) != STRATEGY_EQ;
+    if (d->is_refused)
+        return 0;
+    int side = expr_bare(term->args[1])->op == EXPR_COLUMN;
+    struct expr *key = term->args[side], *value = term->args[!side];
+    d->is_refused = expr_bare(key)->op != EXPR_COLUMN || (expr_traits(value) & EXPR_HAS_COLUMN) ||
+                    (key->type != value->type && !type_is_equal_alike(key->type, value->type));
+    struct expr *equality = expr_clone(d->p->arena, term);
+    equality->args[side] = add_column(d, key);
+    if (d->is_refused)
+        return 0;
+    return expr_rewrite(d->p->arena, equality, replace_outer, d, &d->conditions[d->n_keys++], err);
+}
+
+/* If every arm of the OR `either` has the conjunct `term`, returns the OR without it. Otherwise
+ * returns NULL. */
+static struct expr *remove_common(struct arena *arena, const struct expr *either,
+                                  const struct expr *term)
+{
+    struct expr *rest = expr_clone(arena, either);
+    for (uint32_t a = 0; a < either->n_args; a++) {
+        struct expr **terms = NULL;
+        uint32_t n = 0, cap = 0, kept = 0;
+        split_terms(arena, either->args[a], &terms, &n, &cap);
+        for (uint32_t i = 0; i < n; i++)
+            if (!expr_equal(terms[i], term))
+                terms[kept++] = terms[i];
+        if (kept == n)
+            return NULL;
+        rest->args[a] = expr_and(arena, terms, kept);
+    }
+    return rest;
+}
+
+/* Reads an OR, whose arms may all repeat the equalities with the outer row. */
+static int read_or(struct decorrelation *d, struct expr *either, struct err *err)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0;
+    split_terms(d->p->arena, either->args[0], &terms, &n, &cap);
+    for (uint32_t i = 0; i < n && !d->is_refused; i++) {
+        if (!(expr_traits(terms[i]) & EXPR_HAS_OUTER))
+            continue;
+        either = remove_common(d->p->arena, either, terms[i]);
+        if (!either) {
+            d->is_refused = true;
+            return 0;
+        }
+        if (read_term(d, terms[i], err))
+            return err->code;
+    }
+    return read_term(d, either, err);
+}
+
+static int read_where(struct decorrelation *d, struct err *err)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0;
+    int rc = 0;
+    split_terms(d->p->arena, d->inner->where, &terms, &n, &cap);
+    for (uint32_t i = 0; !rc && !d->is_refused && i < n; i++)
+        rc = terms[i]->op == EXPR_OR ? read_or(d, terms[i], err) : read_term(d, terms[i], err);
+    return rc;
+}
+
+static bool is_column(const struct expr *e, const struct rel *rel, int32_t attnum)
+{
+    e = expr_bare(e);
+    return e->op == EXPR_COLUMN && e->rel == rel->number && rel->columns[e->index].attnum == attnum;
+}
+
+/* Returns whether a local condition compares the column with something. */
+static bool is_compared(const struct decorrelation *d, const struct rel *rel, int32_t attnum)
+{
+    for (uint32_t i = 0; i < d->n_local; i++)
+        for (uint32_t k = 0; k < d->local[i]->n_args; k++)
+            if (is_column(d->local[i]->args[k], rel, attnum))
+                return true;
+    return false;
+}
+
+static bool has_index(const struct decorrelation *d, const struct rel *rel, const struct expr *key)
+{
+    const struct cat_relation *r = rel->object->relation;
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        for (uint32_t k = 0; k < x->n_keys; k++) {
+            if (is_column(key, rel, x->keys[k].attnum))
+                return true;
+            if (!is_compared(d, rel, x->keys[k].attnum))
+                break;
+        }
+    }
+    return false;
+}
+
+/* Returns whether each run of the subquery would scan a large table. */
+static bool scans_for_each_key(const struct decorrelation *d)
+{
+    const struct planner_options *opt = d->p->opt;
+    bool is_large = false;
+    for (uint32_t i = 0; i < d->n_keys; i++) {
+        const struct rel *rel = d->p->b->rels[expr_bare(d->columns[i])->rel];
+        uint64_t rows = 0, bytes = 0;
+        if (!opt->size_est || has_index(d, rel, d->columns[i]))
+            return false;
+        opt->size_est(opt->ctx, rel->object->relation->schema, &rows, &bytes);
+        is_large |= (double)rows >= OPTIMIZATION(decorrelation_rows);
+    }
+    return is_large;
+}
+
+static struct expr *replace_subquery(struct expr *e, void *value, struct err *err)
+{
+    return e->op == EXPR_SUBQUERY ? value : e;
+}
+
+static struct expr *replace_call(struct expr *e, void *arg, struct err *err)
+{
+    struct decorrelation *d = arg;
+    if (e->op != EXPR_AGG)
+        return e;
+    d->has_count |= classify_aggregate(e) == PLAIN_COUNT;
+    return add_column(d, e);
+}
+
+static struct expr *replace_by_empty_result(struct expr *e, void *arena, struct err *err)
+{
+    struct datum zero = datum_i64(0);
+    if (e->op != EXPR_AGG)
+        return e;
+    return classify_aggregate(e) == PLAIN_COUNT ? expr_const(arena, TYPE_INT8, -1, &zero)
+                                                : expr_const_null(arena, e->type, e->typmod);
+}
+
+/* Expresses `term` in the columns of the grouped subquery. It is refused unless it rejects an outer
+ * row that has no group, as the join will. */
+static int convert_term(struct decorrelation *d, struct expr *term, struct err *err)
+{
+    struct planner *p = d->p;
+    struct expr *value = d->inner->targets[0].expr, *empty, **joined = &d->conditions[d->n_keys];
+    if (expr_rewrite(p->arena, term, replace_subquery, value, &term, err) ||
+        expr_fold(p->arena, term, p->opt->env, false, &term, err))
+        return err->code;
+    d->is_refused |= (expr_traits(value) & EXPR_HAS_OUTER) || !may_speculate(term);
+    if (d->is_refused)
+        return 0;
+    if (expr_rewrite(p->arena, term, replace_call, d, joined, err) ||
+        expr_rewrite(p->arena, term, replace_by_empty_result, p->arena, &empty, err) ||
+        expr_fold(p->arena, empty, p->opt->env, false, &empty, err))
+        return err->code;
+    bool is_false = empty->op == EXPR_CONST && (empty->value.null || !empty->value.u.b);
+    d->is_refused |= !is_false && (d->has_count || !expr_strict_in(*joined, p->b->n_rels));
+    for (uint32_t i = 0; i < d->n_keys; i++)
+        d->is_refused |= !may_speculate(d->conditions[i]);
+    return 0;
+}
+
+static void join_groups(const struct decorrelation *d, struct query *q)
+{
+    struct arena *arena = d->p->arena;
+    struct rel *rel = bind_new_rel(d->p->b, REL_SUBQUERY, "subquery");
+    struct query grouped = {.command = PLAN_SELECT,
+                            .from = d->inner->from,
+                            .where = d->n_local ? expr_and(arena, d->local, d->n_local) : NULL,
+                            .n_targets = d->n_columns,
+                            .targets = arena_array(arena, struct target, d->n_columns),
+                            .n_group = d->n_keys,
+                            .group = arena_memdup(arena, d->columns, sizeof d->columns),
+                            .has_agg = true,
+                            .rewritten = true};
+    rel->n_columns = rel->n_visible = d->n_columns;
+    rel->columns = arena_array(arena, struct rel_column, d->n_columns);
+    for (uint32_t i = 0; i < d->n_columns; i++) {
+        struct expr *e = d->columns[i];
+        const struct expr *key = expr_bare(e);
+        const char *name = i < d->n_keys ? d->p->b->rels[key->rel]->columns[key->index].name
+                                         : func_info(e->func)->name;
+        grouped.targets[i] = (struct target){.expr = e, .name = name};
+        rel->columns[i] = (struct rel_column){.name = name, .type = e->type, .typmod = e->typmod};
+    }
+    rel->query = arena_memdup(arena, &grouped, sizeof grouped);
+    struct join_node join = {.type = PLAN_JOIN_INNER,
+                             .left = q->from,
+                             .right = bind_leaf(d->p->b, rel),
+                             .on = expr_and(arena, d->conditions, d->n_keys + 1)};
+    q->from = arena_memdup(arena, &join, sizeof join);
+}
+
+/* Sets *is_joined if `term` has become a join in the FROM of `q`. */
+static int decorrelate_term(struct planner *p, struct query *q, struct expr *term, bool *is_joined,
+                            struct err *err)
+{
+    struct decorrelation d = {.p = p};
+    expr_walk(term, find_subquery, &d);
+    if (!d.subquery || d.is_refused || p->b->n_rels >= RELS_MAX)
+        return 0;
+    const struct sub_link *link = d.subquery->extra;
+    d.inner = link->query;
+    if (link->kind != PLAN_SUB_SCALAR || d.inner->n_params != d.subquery->n_args ||
+        !is_one_aggregate_row(d.inner) || !is_independent(p, d.inner->from))
+        return 0;
+    int rc = read_where(&d, err);
+    if (rc || d.is_refused || !d.n_keys ||
+        !OPTIMIZATION_CHOOSES(decorrelation, scans_for_each_key(&d)))
+        return rc;
+    rc = convert_term(&d, term, err);
+    if (rc || d.is_refused)
+        return rc;
+    join_groups(&d, q);
+    *is_joined = true;
+    return 0;
+}
+
+/* A statement that locks rows evaluates its subqueries again after a wait, and under SERIALIZABLE
+ * the rows of all keys would count as read. */
+static bool may_decorrelate(const struct planner *p, const struct query *q)
+{
+    if (p->b->n_rels < 2 || !q->where || !q->from || q->command != PLAN_SELECT || !p->opt->unnest ||
+        p->opt->serializable || p->b->has_guards ||
+        (expr_traits(q->where) & (EXPR_HAS_SUBQUERY | EXPR_HAS_OUTER | EXPR_HAS_VOLATILE)) !=
+            EXPR_HAS_SUBQUERY)
+        return false;
+    for (uint32_t i = 0; i < p->b->n_rels; i++)
+        if (p->b->rels[i]->lock)
+            return false;
+    return true;
+}
+
+int decorrelate_aggregates(struct planner *p, struct query *q, struct err *err)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0, kept = 0;
+    if (!may_decorrelate(p, q))
+        return 0;
+    split_terms(p->arena, q->where, &terms, &n, &cap);
+    /* Subqueries run in the order written, so one may protect a later one from an error. */
+    for (uint32_t i = n; i > 0; i--) {
+        bool is_joined = false;
+        if (decorrelate_term(p, q, terms[i - 1], &is_joined, err))
+            return err->code;
+        if (is_joined)
+            terms[i - 1] = NULL;
+        else if (expr_traits(terms[i - 1]) & EXPR_HAS_SUBQUERY)
+            break;
+    }
+    for (uint32_t i = 0; i < n; i++)
+        if (terms[i])
+            terms[kept++] = terms[i];
+    if (kept < n)
+        q->where = kept ? expr_and(p->arena, terms, kept) : NULL;
+    return 0;
+}

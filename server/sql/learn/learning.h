@@ -1,0 +1,38 @@
+/* learning.h: a node's part in learning row counts and costs from the statements that it runs.
+ *
+ * Learning starts, and costs are fitted, after fixed numbers of processed rows. Elapsed time never
+ * triggers either, so a small workload always gets the same plans.
+ */
+#ifndef CAIRN_SERVER_SQL_LEARN_LEARNING_H
+#define CAIRN_SERVER_SQL_LEARN_LEARNING_H
+
+#include "executor/exec.h"
+#include "planner/learn/plan_learning.h"
+#include "server/sql/session/session.h"
+
+/* ---- the node; core 0 calls these ---- */
+
+/* Reads the saved state. Call it before the node accepts clients. */
+void learning_open(struct task *task, struct sql_node *node);
+/* Starts any fitting, sending and saving that is due. Call it once a second. It does not wait. */
+void learning_tick(struct task *task, struct sql_node *node);
+/* Saves and frees the state. No session or request may be running. */
+void learning_close(struct task *task, struct sql_node *node);
+
+/* ---- statements; any core calls these ---- */
+
+/* Returns the node's store, or NULL if the node does not serve yet. */
+struct learned_store *learning_store(const struct sql_node *node);
+/* Copies what is needed to learn from the executions of `plan`, which must outlive the result.
+ * Returns NULL, which the functions below accept, if the plan reads only small tables. */
+struct learned_plan *learning_keep(const struct plan_learning *planning, const struct plan *plan,
+                                   struct arena *arena);
+/* Returns whether the plan used learned row counts, or is expensive and used trained costs. */
+bool learning_shaped_plan(const struct learned_plan *learned);
+/* Returns false if so much has been learned that the statement should be planned again. */
+bool learning_plan_is_current(const struct sql_node *node, struct learned_plan *learned);
+/* Stops an execution that has returned all of its rows, and learns from its row counts. */
+void learning_note_execution(struct task *task, struct sql_node *node, struct learned_plan *learned,
+                             struct exec *x);
+
+#endif

@@ -1,0 +1,127 @@
+/* explain_pin.c: adds and removes pinned plans. */
+#include "server/sql/statement/explain_pin.h"
+
+#include <inttypes.h>
+
+#include "planner/cost/plan_memory_codec.h"
+#include "server/sql/learn/learning.h"
+#include "server/sql/monitor/measurement.h"
+#include "server/sql/monitor/plan_outline.h"
+#include "server/sql/statement/statement.h"
+
+enum { PINS_MAX = 2000 }; /* This many fit into the store, which therefore never evicts one. */
+
+#define SAME_TEXT_HINT "Write constants and parameters where the application has them."
+
+static int check_allowed(struct session *s, const char *command, struct err *err)
+{
+    if (!s->who.is_superuser)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to pin or unpin plans");
+    return bug_if(!learning_store(s->node), err) ? err->code
+                                                 : session_forbid_block(s, command, err);
+}
+
+struct plan_search_by_id {
+    uint32_t db_oid;
+    uint64_t query_id, plan_id;
+    struct plan_guide found;
+};
+
+static void search_memory(void *ctx, uint64_t key, const uint8_t *value, size_t size)
+{
+    struct plan_search_by_id *search = ctx;
+    struct plan_memory memory;
+    if (!plan_memory_decode(value, size, &memory) || memory.db_oid != search->db_oid ||
+        memory.query_id != search->query_id)
+        return;
+    for (uint32_t i = 0; i < memory.trial_count; i++)
+        for (uint32_t kind = 0; kind < CANDIDATE_KINDS; kind++)
+            if (memory.trials[i].candidates[kind].plan_id == search->plan_id)
+                search->found = memory.trials[i].candidates[kind].guide;
+}
+
+static int find_guide(struct task *task, struct guarded_planning *g,
+                      struct plan_search_by_id *search, struct err *err)
+{
+    if (!search->plan_id) {
+        struct plan plan;
+        int rc = plan_guard_plan(task, g, &plan, err);
+        search->found = g->judge->judge.taken;
+        return rc;
+    }
+    learned_store_each(learning_store(g->judge->session->node), LEARNED_PLAN_HISTORY, search_memory,
+                       search);
+    if (search->found.id)
+        return 0;
+    err_set(err, ERR_UNDEFINED_OBJECT, "plan %" PRId64 " of query %" PRId64 " is not remembered",
+            (int64_t)search->plan_id, (int64_t)search->query_id);
+    return err_hint(err, "Take the ID from cairn_stat_plan_changes. " SAME_TEXT_HINT);
+}
+
+static void count_pin(void *count, uint64_t key, const uint8_t *value, size_t size)
+{
+    ++*(uint32_t *)count;
+}
+
+static int save_pin(struct guarded_planning *g, uint64_t query_id, const struct plan *plan,
+                    struct err *err)
+{
+    struct session *s = g->judge->session;
+    struct cached_plan *loaded;
+    uint32_t count = 0;
+    learned_store_each(learning_store(s->node), LEARNED_PLAN_PINS, count_pin, &count);
+    if (count >= PINS_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "at most %d plans can be pinned", PINS_MAX);
+    if (plan_load(s, plan, &loaded, err))
+        return err->code;
+    struct plan_memory *pin = arena_new(g->arena, struct plan_memory);
+    pin->query_id = query_id;
+    pin->trial_count = 1;
+    pin->trials->changed_at_us = env_wall_us(s->node->env);
+    pin->trials->candidates->guide = g->judge->judge.taken;
+    pin->trials->candidates->plan_id = plan_outline_create(&s->view, loaded->exec, g->arena)->id;
+    cached_plan_unref(loaded);
+    plan_guard_save(s, LEARNED_PLAN_PINS, plan_guard_pin_key(s->db_oid, query_id), pin, g->text,
+                    g->len);
+    g->remark = arena_printf(g->arena, "pinned for query %" PRId64, (int64_t)query_id);
+    return 0;
+}
+
+int explain_pin(struct task *task, struct guarded_planning *g, uint64_t plan_id, struct plan *out,
+                struct err *err)
+{
+    struct session *s = g->judge->session;
+    struct plan_search_by_id search = {s->db_oid, measurement_query_id(s, g->text, g->len),
+                                       plan_id};
+    if (check_allowed(s, "EXPLAIN (PIN)", err) || find_guide(task, g, &search, err))
+        return err->code;
+    /* Other sessions must arrive at the plan without this one's seed and row counts. */
+    struct planner_options options = *g->options;
+    struct guarded_planning plain = *g;
+    options.seed = 0;
+    plain.options = &options;
+    g->judge->judge.given = NULL;
+    if (plan_guard_follow(task, &plain, &search.found, out, err))
+        return err->code;
+    if (search.found.id && g->judge->judge.taken.id == search.found.id)
+        return save_pin(g, search.query_id, out, err);
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the plan cannot be pinned: %s",
+                   search.found.id ? "the planner cannot reproduce it" : "it has no scan or join");
+}
+
+int explain_unpin(struct session *s, const char *text, size_t len, struct err *err)
+{
+    struct plan_memory pin;
+    uint64_t query_id = measurement_query_id(s, text, len);
+    uint64_t key = plan_guard_pin_key(s->db_oid, query_id);
+    if (check_allowed(s, "EXPLAIN (UNPIN)", err))
+        return err->code;
+    if (!plan_guard_load(s->node, LEARNED_PLAN_PINS, key, &pin)) {
+        err_set(err, ERR_UNDEFINED_OBJECT, "query %" PRId64 " has no pinned plan",
+                (int64_t)query_id);
+        return err_hint(err, SAME_TEXT_HINT);
+    }
+    learned_store_put(learning_store(s->node), LEARNED_PLAN_PINS, key, "", 0,
+                      env_wall_us(s->node->env));
+    return 0;
+}

@@ -1,0 +1,2 @@
+select count(w), sum(w) from (
+    select sum(price) over (partition by shop) as w from events) t;

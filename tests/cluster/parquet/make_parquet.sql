@@ -1,0 +1,6 @@
+-- DuckDB wrote the Parquet files of this folder with these statements.
+CREATE TABLE t AS SELECT i::int AS id, nullif(i % 3, 0)::text AS kind, 'n' || i AS name, (i / 4)::double AS part,
+    (-i / 100)::decimal(25, 2) AS amount, date '1969-12-01' + i::int AS day, i % 2 = 0 AS even FROM range(100) r(i);
+COPY t TO 'v1.parquet' (COMPRESSION snappy);
+COPY t TO 'v2.parquet' (COMPRESSION gzip, PARQUET_VERSION v2);
+COPY (SELECT [1] AS list) TO 'nested.parquet';

@@ -1,0 +1,163 @@
+/* Tests the decisions of plan memory with given times. The state passes through the codec between
+ * executions, as it does in a node. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "base/prng.h"
+#include "planner/cost/plan_memory_codec.h"
+
+enum { OLD = 1, NEW, FORMULAS, PLANS, SEEDS = 200 };
+
+struct statement {
+    struct buf stored;
+    struct plan_memory memory;
+    struct prng prng;
+    uint64_t proposal, formulas, data_version;
+    float us[PLANS];
+    uint32_t noise_percent, runs[PLANS];
+    bool is_short;
+};
+
+static void execute(struct statement *s)
+{
+    const struct plan_trial *trial = plan_memory_find(&s->memory, s->proposal);
+    enum candidate_kind kind = plan_trial_next(trial);
+    uint64_t plan = kind == CANDIDATE_PROPOSED ? s->proposal : s->formulas;
+    if (kind == CANDIDATE_EARLIER)
+        plan = trial->candidates[kind].guide.id;
+    float noise = (float)prng_below(&s->prng, s->noise_percent + 1) / 100;
+    struct plan_run run = {.proposal = s->proposal,
+                           .kinds = 1u << kind | (plan == s->proposal),
+                           .guide = &(struct plan_guide){.id = plan},
+                           .plan_id = plan,
+                           .data_version = s->data_version,
+                           .weight = 1,
+                           .us = s->us[plan] * (1 + noise),
+                           .is_expensive = !s->is_short};
+    s->runs[plan]++;
+    if (plan_memory_note(&s->memory, &run) != MEMORY_UNCHANGED) {
+        buf_reset(&s->stored);
+        plan_memory_encode(&s->memory, &s->stored);
+    }
+    assert_true(plan_memory_decode(s->stored.data, s->stored.len, &s->memory));
+}
+
+/* Returns how many of `count` executions used `plan`. */
+static uint32_t count_runs(struct statement *s, uint32_t count, uint64_t plan)
+{
+    s->runs[plan] = 0;
+    while (count--)
+        execute(s);
+    return s->runs[plan];
+}
+
+static struct statement *start(float new_us, float formulas_us)
+{
+    static struct statement s;
+    buf_done(&s.stored);
+    s = (struct statement){
+        .proposal = NEW, .formulas = FORMULAS, .us = {[NEW] = new_us, [FORMULAS] = formulas_us}};
+    prng_init(&s.prng, 1);
+    return &s;
+}
+
+static void test_slower_plan_runs_at_most_five_times(void **state)
+{
+    for (uint32_t seed = 0; seed < SEEDS; seed++) {
+        struct statement *s = start((float)(1210 + seed * seed), 1000);
+        prng_init(&s->prng, seed);
+        s->noise_percent = 15;
+        assert_in_range(count_runs(s, 60, NEW), 2, TRIAL_RUNS_MAX);
+        assert_true(s->memory.trials->saved_us < 0);
+    }
+}
+
+static void test_faster_plan_stays(void **state)
+{
+    struct statement *s = start(100, 1000);
+    assert_int_equal(count_runs(s, 101, NEW), 100);
+    assert_int_equal(s->memory.trials->saved_us, 100 * 900);
+    /* Repeated trials lose less than 2% of the time. */
+    assert_in_range(count_runs(s, 9000, FORMULAS), 1, 20);
+}
+
+static void test_cold_first_run_does_not_decide(void **state)
+{
+    struct statement *s = start(1e6f, 1000);
+    execute(s);
+    s->us[NEW] = 700;
+    assert_int_equal(count_runs(s, 40, FORMULAS), TRIAL_RUNS_MAX);
+}
+
+static void test_winner_becomes_slower(void **state)
+{
+    for (uint32_t us = 1210; us < 100000; us *= 2) {
+        struct statement *s = start(500, 1000);
+        count_runs(s, 20, NEW);
+        s->us[NEW] = (float)us;
+        assert_in_range(count_runs(s, 50, NEW), TRIAL_DRIFT_RUNS, TRIAL_RUNS_MAX);
+    }
+}
+
+static void test_new_data_favors_the_loser(void **state)
+{
+    struct statement *s = start(500, 1000);
+    count_runs(s, 20, NEW);
+    s->us[FORMULAS] = 400;
+    s->data_version++;
+    assert_in_range(count_runs(s, 50, NEW), 2, TRIAL_RUNS_MAX);
+}
+
+static struct statement *start_after_short_plan(void)
+{
+    struct statement *s = start(5000, 0);
+    s->us[OLD] = 50;
+    s->proposal = OLD;
+    s->is_short = true;
+    assert_int_equal(count_runs(s, 10, OLD), 10);
+    assert_false(plan_trial_wants_times(s->memory.trials));
+    s->proposal = s->formulas = NEW;
+    s->is_short = false;
+    return s;
+}
+
+static void test_returns_to_earlier_plan(void **state)
+{
+    struct statement *s = start_after_short_plan();
+    assert_in_range(count_runs(s, 50, NEW), 2, TRIAL_RUNS_MAX);
+    plan_trial_exclude_earlier(s->memory.trials);
+    assert_int_equal(count_runs(s, 50, NEW), 50);
+}
+
+static void test_other_constants_keep_their_own_plan(void **state)
+{
+    struct statement *s = start_after_short_plan();
+    s->us[OLD] = 50000;
+    assert_int_equal(count_runs(s, 50, OLD), 1);
+    s->proposal = OLD;
+    s->is_short = true;
+    assert_int_equal(count_runs(s, 10, OLD), 10);
+}
+
+static void test_model_is_rejected(void **state)
+{
+    assert_false(plan_trials_reject_model(1, 3));
+    assert_true(plan_trials_reject_model(1, 4));
+    assert_false(plan_trials_reject_model(4, 4));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_slower_plan_runs_at_most_five_times),
+                                       cmocka_unit_test(test_faster_plan_stays),
+                                       cmocka_unit_test(test_cold_first_run_does_not_decide),
+                                       cmocka_unit_test(test_winner_becomes_slower),
+                                       cmocka_unit_test(test_new_data_favors_the_loser),
+                                       cmocka_unit_test(test_returns_to_earlier_plan),
+                                       cmocka_unit_test(test_other_constants_keep_their_own_plan),
+                                       cmocka_unit_test(test_model_is_rejected)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
