@@ -140,11 +140,36 @@ static bool copies_rows(const struct pnode *n)
 }
 
 static struct pnode *narrow(struct planner *p, struct pnode *before, const struct wanted *above,
+                            uint32_t depth);
+
+/* Prunes a subquery cache. Both children start with the output columns, and the first one also has
+ * the keys. */
+static void narrow_cache(struct planner *p, struct pnode *n, const struct wanted *above,
+                         uint32_t depth)
+{
+    struct narrower w = {p, above};
+    struct expr **outs;
+    want(&w, n->terms, n->n_terms);
+    want(&w, n->left_keys, n->n_keys);
+    want_order(&w, n->order, n->n_order);
+    n->n_outs = keep_wanted(p, n, w.wanted, &outs);
+    n->outs = outs;
+    for (int i = 0; i < 2; i++)
+        n->child[i] = node_project(p, narrow(p, n->child[i], w.wanted, depth + 1), outs, n->n_outs);
+    n->child[0] = node_with(p, n->child[0], n->left_keys, n->n_keys);
+    node_work(p, n);
+}
+
+static struct pnode *narrow(struct planner *p, struct pnode *before, const struct wanted *above,
                             uint32_t depth)
 {
     if (!before->child[0] || depth == DEPTH_MAX)
         return before;
     struct pnode *n = arena_memdup(p->arena, before, sizeof *n);
+    if (n->kind == PLAN_OP_KEPT && above && n->outs == n->child[1]->outs) {
+        narrow_cache(p, n, above, depth);
+        return n;
+    }
     if (n->kind == PLAN_OP_PROJECT && n->defs == n->outs) {
         n->n_outs = keep_wanted(p, before, above, &n->outs);
         n->defs = n->outs;
@@ -166,8 +191,17 @@ static struct pnode *narrow(struct planner *p, struct pnode *before, const struc
     return n;
 }
 
+/* The cost of a subquery cache excludes its first child, which reads the rows of all keys. */
+static bool is_expensive(const struct pnode *n)
+{
+    for (const struct pnode *below = n; below; below = below->child[0])
+        if (below->kind == PLAN_OP_KEPT && below->child[0]->cost > n->cost)
+            n = below->child[0];
+    return n->cost >= OPTIMIZATION(column_pruning_cost);
+}
+
 struct pnode *narrow_plan(struct planner *p, struct pnode *root)
 {
     guided_search_record(p, root); /* Each plan and subplan comes here straight from the search. */
-    return root->cost < OPTIMIZATION(column_pruning_cost) ? root : narrow(p, root, NULL, 0);
+    return is_expensive(root) ? narrow(p, root, NULL, 0) : root;
 }
