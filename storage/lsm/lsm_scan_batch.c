@@ -340,7 +340,7 @@ static bool gather_stretch(const struct enc_chunk *c, const uint32_t *rows, uint
  * the same place. */
 static void prefetch_rows(const struct lsm_scan *scan, uint32_t at, uint32_t place)
 {
-    enum { AHEAD = 8 };
+    enum { AHEAD = 24 };
     const struct scan_row *rows = scan->pending + at;
     uint32_t left = scan->n_pending - at;
     if (left > 2 * AHEAD && rows[2 * AHEAD].block && place < rows[2 * AHEAD].block->n_cols) {
@@ -373,7 +373,8 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
         if (k == end) {
             end += stretch_from(scan->pending, k, b->n_rows);
             const struct enc_chunk *c = row->block ? find_chunk(row->block, col->id, &place) : NULL;
-            prefetch_rows(scan, k, place);
+            for (uint32_t ahead = k; ahead < end; ahead++)
+                prefetch_rows(scan, ahead, place);
             if (!row->block || gather_stretch(c, rows + k, end - k, col, v, k, b->arena)) {
                 k = end;
                 continue;
