@@ -220,8 +220,8 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_migrate_main},
     {"import", "FILE", "Load a CSV, TSV, JSON Lines, SQLite or Parquet file.",
      "--url --database --into --from --types --primary-key --scan-all --ignore-extra-columns "
-     "--rejects --format --encoding --delimiter --header --skip-lines --null --keep-spaces "
-     "--decimal --date-order --dry-run --json --quiet",
+     "--rejects --format --encoding --delimiter --quote --header --skip-lines --null "
+     "--keep-spaces --decimal --date-order --dry-run --json --quiet",
      "The command creates the table, or matches the columns of an existing one by name. It\n"
      "prints how it reads the file, and stops if that is ambiguous. FILE may be compressed,\n"
      "and - is standard input. If a row is bad, nothing is loaded and the exit status is 5.\n"
@@ -388,6 +388,7 @@ const struct ctl_option ctl_options[] = {
     {"--format", "NAME", "The file's format: csv, tsv, jsonl, parquet or, to import, sqlite."},
     {"--encoding", "NAME", "The encoding of a file that is not Unicode, such as windows-1252."},
     {"--delimiter", "CHARACTER", "The character between fields, or the word tab."},
+    {"--quote", "double|single|none", "The quotation marks around fields. The default is double."},
     {"--header", "LINE|none", "The number of the line with the column names."},
     {"--skip-lines", "LIST|none", "Leave out these lines, such as 2,40-42."},
     {"--null", "TEXT", "Read this text as NULL, like an empty field."},

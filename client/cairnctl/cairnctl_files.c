@@ -20,6 +20,7 @@ static enum ctl_exit check_values(const struct ctl_arguments *a)
         {"--format", "^(csv|tsv|jsonl|parquet|sqlite)$", "csv, tsv, jsonl, parquet or sqlite"},
         {"--delimiter", "^([\t !#-~]|tab|\\\\t)$",
          "tab, or one ASCII character other than a quotation mark"},
+        {"--quote", "^(double|single|none)$", "double, single or none"},
         {"--header", "^(none|[1-9][0-9]{0,8})$", "a line number or none"},
         {"--skip-lines", "^(none|[0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*)$",
          "a list such as 2,40-42, or none"},
@@ -49,6 +50,14 @@ static const char *delimiter_of(const struct ctl_arguments *a, bool is_tsv)
     return (given ? given[1] : is_tsv) ? "\t" : given;
 }
 
+static const char *quote_of(const struct ctl_arguments *a)
+{
+    const char *given = ctl_argument(a, "--quote");
+    if (!given)
+        return NULL;
+    return strcmp(given, "double") == 0 ? "\"" : strcmp(given, "single") == 0 ? "'" : "";
+}
+
 static enum ctl_exit report_failure(const struct ctl_arguments *a, const struct err *err)
 {
     char message[sizeof err->message + sizeof err->detail + 2];
@@ -69,6 +78,7 @@ static struct import_options read_import_options(const struct ctl_arguments *a)
         .format = is_tsv ? "csv" : format,
         .encoding = ctl_argument(a, "--encoding"),
         .delimiter = delimiter_of(a, is_tsv),
+        .quote = quote_of(a),
         .header = ctl_argument(a, "--header"),
         .skip_lines = ctl_argument(a, "--skip-lines"),
         .null = ctl_argument(a, "--null"),

@@ -80,8 +80,9 @@ static int check_options(const struct import *im, struct err *err)
 {
     const struct import_options *o = im->options;
     const char *why = NULL;
-    if (!is_format(im, "csv") && (o->delimiter || o->header || o->null || o->keeps_spaces))
-        why = "--delimiter, --header, --null and --keep-spaces apply only to CSV and TSV";
+    if (!is_format(im, "csv") &&
+        (o->delimiter || o->quote || o->header || o->null || o->keeps_spaces))
+        why = "--delimiter, --quote, --header, --null and --keep-spaces apply only to CSV and TSV";
     else if (!is_format(im, "csv") && !is_format(im, "jsonl") && (o->encoding || o->skip_lines))
         why = "--encoding and --skip-lines apply only to text files";
     else if (!is_format(im, "sqlite") && o->from)

@@ -104,7 +104,7 @@ int input_fill(struct input *in, struct err *err)
     in->at = 0;
     if (in->window.len >= INPUT_ROW_BYTES_MAX) {
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a row is longer than the limit of 64 MB");
-        return err_hint(err, "Look for a quotation mark that is not closed.");
+        return err_hint(err, "Look for a quotation mark that is not closed, or give --quote none.");
     }
     /* Doubling keeps the repeated scans of a long row linear in total. */
     size_t wanted = in->window.len > BLOCK_BYTES ? in->window.len : BLOCK_BYTES;

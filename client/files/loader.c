@@ -187,6 +187,8 @@ static int load(struct loader *l, struct err *err)
         source_note(s, "Empty rows skipped: %" PRIu64 ".", s->empty_count);
     if (s->trimmed_count)
         source_note(s, "Spaces around unquoted values were removed. --keep-spaces keeps them.");
+    if (s->has_quotes && s->delimiter == '\t' && !s->options->quote)
+        source_note(s, "Quotation marks around values were removed. --quote none keeps them.");
     for (int i = 0; i < s->column_count; i++) {
         const struct mapping_column *c = &l->mapping->columns[i];
         if (c->marker_count)

@@ -15,6 +15,7 @@ enum mapping_kind {
     MAPPING_NUMBER,
     MAPPING_DATE,
     MAPPING_TIMESTAMP,
+    MAPPING_TIMESTAMPTZ,
     MAPPING_JSON,
     MAPPING_ARRAY,
     MAPPING_BOOLEAN,
@@ -22,12 +23,15 @@ enum mapping_kind {
     MAPPING_OTHER
 };
 
+enum { MAPPING_EXAMPLE_BYTES = 44 };
+
 /* How the sample of a column reads as numbers, or as dates. */
 struct mapping_evidence {
-    uint64_t valid[2], either;
+    uint64_t valid[2], either, unusual;
     unsigned flags[2];
     uint64_t failed_line; /* The first value that has neither reading. */
-    char failed_text[44];
+    char failed_text[MAPPING_EXAMPLE_BYTES];
+    char code_text[MAPPING_EXAMPLE_BYTES]; /* The first value that may be a code. */
     char choice; /* The argument for spelling_number or spelling_date, or 0 if it is undecided. */
 };
 
@@ -39,8 +43,9 @@ struct mapping_column {
     uint64_t filled, values, booleans, nested, strings; /* `values` excludes markers like "n/a". */
     struct mapping_evidence number, date;
     uint64_t serials, measures; /* Values like 45306, and values like "$12" or "3 kg". */
-    uint64_t addresses;         /* Values like 192.168.100.200, which also read as numbers. */
-    bool has_comma;
+    bool has_comma, has_local_time;
+    const char *null_word; /* A value of the sample that other programs write for NULL. */
+    bool is_change_noted;
     uint64_t marker_count;
 };
 
@@ -50,6 +55,12 @@ struct mapping {
     bool is_partial; /* The sample is not the whole file. */
     struct buf decoded, scratch;
 };
+
+static inline bool mapping_has_dates(const struct mapping_column *c)
+{
+    return c->kind == MAPPING_DATE || c->kind == MAPPING_TIMESTAMP ||
+           c->kind == MAPPING_TIMESTAMPTZ;
+}
 
 MUST_CHECK int mapping_sample(struct mapping *m, struct err *err);
 /* Returns the SQL type for a new column. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
+#include "client/backup/backup_text.h"
 #include "client/files/mapping.h"
 #include "client/files/spelling.h"
 
@@ -82,10 +83,23 @@ static bool read_either(struct mapping *m, unsigned (*read)(struct field, char, 
             memcmp(m->scratch.data, out->data + start, m->scratch.len) == 0);
 }
 
-static int put_number(struct mapping *m, const struct mapping_column *c, struct field f,
-                      struct buf *out, struct err *err)
+/* Shows one example for each column. The value's reading begins at `start` in `out`. */
+static void note_change(const struct mapping *m, struct mapping_column *c, struct field f,
+                        const struct buf *out, size_t start)
 {
-    char mark = m->source->is_json && !f.is_quoted ? '.' : c->number.choice;
+    if (c->is_change_noted)
+        return;
+    c->is_change_noted = true;
+    backup_progress_clear();
+    source_note(m->source, "In column \"%s\", \"%.*s\" is read as %.*s.", c->name, err_shown(f.len),
+                f.text, err_shown(out->len - start), out->data + start);
+}
+
+static int put_number(struct mapping *m, struct mapping_column *c, struct field f, struct buf *out,
+                      struct err *err)
+{
+    bool is_json_number = m->source->is_json && !f.is_quoted;
+    char mark = is_json_number ? '.' : c->number.choice;
     size_t start = out->len;
     unsigned flags;
     if (mark)
@@ -95,7 +109,10 @@ static int put_number(struct mapping *m, const struct mapping_column *c, struct 
     if (!flags)
         return reject(m, c, f,
                       mark == ',' ? "is not a number with a decimal comma" : "is not a number");
-    if (flags & SPELLING_CODE && c->is_inferred)
+    bool is_code =
+        flags & SPELLING_CODE || (flags & SPELLING_AMBIGUOUS && !is_json_number &&
+                                  !((c->number.flags[0] | c->number.flags[1]) & SPELLING_QUANTITY));
+    if (is_code && c->is_inferred)
         return reject(m, c, f, "looks like a code, but the first rows have numbers");
     if (c->kind == MAPPING_INTEGER && flags & SPELLING_FRACTION) {
         size_t len = out->len;
@@ -104,22 +121,25 @@ static int put_number(struct mapping *m, const struct mapping_column *c, struct 
         if (len > start + 1 && out->data[len - 1] == '.')
             out->len = len - 1;
     }
+    if (flags & (SPELLING_CODE | SPELLING_AMBIGUOUS | SPELLING_REWRITTEN))
+        note_change(m, c, f, out, start);
     return 0;
 }
 
-static int put_date(struct mapping *m, const struct mapping_column *c, struct field f,
-                    struct buf *out, struct err *err)
+static int put_date(struct mapping *m, struct mapping_column *c, struct field f, struct buf *out,
+                    struct err *err)
 {
-    size_t digits = 0;
+    size_t digits = 0, start = out->len;
     unsigned flags;
     while (digits < f.len && f.text[digits] >= '0' && f.text[digits] <= '9')
         digits++;
     bool is_iso = digits >= 4 && f.len >= 10 && digits < f.len && f.text[digits] == '-';
     /* A longer value may have a time or a zone that an inferred type would drop. */
     if (is_iso && (!c->is_inferred || f.len == 10 ||
-                   (c->kind == MAPPING_TIMESTAMP && f.len == 19 && f.text[16] == ':')))
+                   (c->kind != MAPPING_DATE && f.len == 19 && f.text[16] == ':')))
         return put_text(m, c, f, out);
-    if ((digits == 8 && f.len == 8) || spelling_is_one_of(f, "infinity|-infinity|"))
+    if ((digits == 8 && f.len == 8 && !c->is_inferred) ||
+        spelling_is_one_of(f, "infinity|-infinity|"))
         return put_text(m, c, f, out);
     bool is_clear = true;
     if (c->date.choice || is_iso)
@@ -135,6 +155,8 @@ static int put_date(struct mapping *m, const struct mapping_column *c, struct fi
     if (c->is_inferred &&
         flags & ~(c->date.flags[0] | c->date.flags[1]) & (SPELLING_TIME | SPELLING_ZONE))
         return reject(m, c, f, "has a time or a time zone, unlike the first rows");
+    if (flags & SPELLING_SHORT_YEAR)
+        note_change(m, c, f, out, start);
     return 0;
 }
 
@@ -162,8 +184,11 @@ static int put_value(struct mapping *m, struct mapping_column *c, struct field f
     if (c->kind == MAPPING_INTEGER || c->kind == MAPPING_NUMBER ||
         (c->kind == MAPPING_MONEY && !memchr(f.text, '$', f.len)))
         return put_number(m, c, f, out, err);
-    if (c->kind == MAPPING_DATE || c->kind == MAPPING_TIMESTAMP)
+    if (mapping_has_dates(c))
         return put_date(m, c, f, out, err);
+    /* The server would also accept "n", "of" and "1". */
+    if (c->kind == MAPPING_BOOLEAN && c->is_inferred && !spelling_is_one_of(f, "true|false|"))
+        return reject(m, c, f, "is neither true nor false, unlike the first rows");
     return put_text(m, c, f, out);
 }
 

@@ -1,6 +1,5 @@
 /* mapping_sample.c: infers types, decimal marks and date orders from the first rows. */
 
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -20,6 +19,10 @@ static void record(struct mapping_evidence *e, unsigned first, unsigned second, 
     e->flags[0] |= first;
     e->flags[1] |= second;
     e->either += first || second;
+    e->unusual += (first | second) & SPELLING_UNUSUAL && !((first | second) & SPELLING_QUANTITY);
+    if ((first | second) & (SPELLING_CODE | SPELLING_AMBIGUOUS | SPELLING_UNUSUAL) &&
+        !*e->code_text)
+        memcpy(e->code_text, f.text, utf8_cut(f.text, f.len, sizeof e->code_text - 1));
     if (!first && !second && !e->failed_line) {
         e->failed_line = line;
         memcpy(e->failed_text, f.text, utf8_cut(f.text, f.len, sizeof e->failed_text - 1));
@@ -33,16 +36,6 @@ static bool is_serial_date(struct field f)
     while (digits < f.len && isdigit((uint8_t)f.text[digits]))
         digits++;
     return digits == 5 && (*f.text == '3' || *f.text == '4');
-}
-
-static bool is_address(struct field f)
-{
-    char text[INET_ADDRSTRLEN] = "";
-    struct in_addr address;
-    if (f.len >= sizeof text)
-        return false;
-    memcpy(text, f.text, f.len);
-    return inet_pton(AF_INET, text, &address) == 1;
 }
 
 static bool has_unit(struct field f, struct buf *scratch)
@@ -72,6 +65,10 @@ static void observe(struct mapping *m, struct mapping_column *c, struct field f)
         mark = ".";
     }
     f = spelling_trim(f);
+    if (s->delimiter && !f.is_quoted && f.len == 2 && !memcmp(f.text, "\\N", 2))
+        c->null_word = "\\N";
+    if (s->delimiter && !f.is_quoted && f.len == 4 && !memcmp(f.text, "NULL", 4))
+        c->null_word = "NULL";
     if (spelling_is_missing(f))
         return;
     c->values++;
@@ -79,12 +76,13 @@ static void observe(struct mapping *m, struct mapping_column *c, struct field f)
     c->has_comma |= memchr(f.text, ',', f.len) != NULL;
     buf_reset(out);
     c->serials += is_serial_date(f);
-    c->addresses += is_address(f);
     c->measures += has_unit(f, out);
     record(&c->number, spelling_number(f, mark ? *mark : '.', out),
            spelling_number(f, mark ? *mark : ',', out), f, s->line);
-    record(&c->date, spelling_date(f, order ? *order : 'd', out),
-           spelling_date(f, order ? *order : 'm', out), f, s->line);
+    unsigned day_first = spelling_date(f, order ? *order : 'd', out);
+    unsigned month_first = spelling_date(f, order ? *order : 'm', out);
+    record(&c->date, day_first, month_first, f, s->line);
+    c->has_local_time |= (day_first || month_first) && !((day_first | month_first) & SPELLING_ZONE);
 }
 
 /* Refuses a first row that has only words where all other rows have numbers. */
@@ -142,6 +140,13 @@ static unsigned flags_of(const struct mapping_evidence *e)
            (e->valid[1] >= e->valid[0] ? e->flags[1] : 0);
 }
 
+static bool has_codes(const struct mapping_evidence *e)
+{
+    unsigned flags = flags_of(e);
+    return flags & SPELLING_CODE || e->unusual == e->either ||
+           (flags & SPELLING_AMBIGUOUS && !(flags & SPELLING_QUANTITY));
+}
+
 const char *mapping_infer_type(const struct mapping *m, int column)
 {
     const struct mapping_column *c = &m->columns[column];
@@ -153,8 +158,13 @@ const char *mapping_infer_type(const struct mapping *m, int column)
         return c->nested ? "jsonb" : "text";
     if (c->booleans == c->values && !c->strings)
         return "boolean";
-    if (c->addresses == c->values) {
-        source_note(s, "Column \"%s\" stays text, because it has IP addresses.", c->name);
+    const struct mapping_evidence *e = c->date.either > c->number.either ? &c->date : &c->number;
+    bool has_json_numbers = s->is_json && !c->strings && !(number & SPELLING_CODE);
+    if (e->either == c->values && !has_json_numbers && has_codes(e)) {
+        source_note(
+            s,
+            "Column \"%s\" stays text, because \"%s\" may be a code. --types %s=%s overrides this.",
+            c->name, e->code_text, c->name, e == &c->date ? "date" : "numeric");
         return "text";
     }
     if (c->date.either == c->values)
@@ -164,12 +174,10 @@ const char *mapping_infer_type(const struct mapping *m, int column)
                     "Column \"%s\" is read as numbers. If they are a spreadsheet's serial dates, "
                     "format them as dates and save the file again.",
                     c->name);
-    if (c->number.either == c->values && !c->strings && !(number & SPELLING_CODE))
+    if (c->number.either == c->values && !c->strings)
         return number & SPELLING_FRACTION ? "numeric" : "bigint";
-    const struct mapping_evidence *e = c->date.either > c->number.either ? &c->date : &c->number;
     if (e->either == c->values)
-        source_note(s, "Column \"%s\" stays text, because it has %s.", c->name,
-                    c->strings ? "JSON strings" : "leading zeros or plus signs");
+        source_note(s, "Column \"%s\" stays text, because it has JSON strings.", c->name);
     else if (c->measures == c->values)
         source_note(s, "Column \"%s\" stays text, because values such as \"%s\" have a unit.",
                     c->name, c->number.failed_text);
@@ -195,6 +203,23 @@ static void choose(struct mapping_evidence *e, const char *option, unsigned vote
     e->choice = option ? *option : votes == 1 || votes == 2 ? readings[votes - 1] : 0;
 }
 
+/* Reports where the type of a column does not keep what its sample says. */
+static void note_mismatch(const struct source *s, const struct mapping_column *c)
+{
+    unsigned date = flags_of(&c->date);
+    if (c->kind == MAPPING_DATE && date & SPELLING_TIME)
+        source_note(s, "Column \"%s\" has the type date, which drops the times of day.", c->name);
+    if (c->kind == MAPPING_TIMESTAMP && date & SPELLING_ZONE)
+        source_note(s, "Column \"%s\" has the type timestamp, which drops the time zones.",
+                    c->name);
+    if (c->kind == MAPPING_TIMESTAMPTZ && c->has_local_time)
+        source_note(s, "In column \"%s\", times without a zone get the session's. PGTZ sets it.",
+                    c->name);
+    if (c->kind == MAPPING_TEXT && c->is_loaded && c->null_word)
+        source_note(s, "In column \"%s\", %s stays text. --null '%s' reads it as a null value.",
+                    c->name, c->null_word, c->null_word);
+}
+
 void mapping_choose(struct mapping *m)
 {
     const struct source *s = m->source;
@@ -203,13 +228,14 @@ void mapping_choose(struct mapping *m)
     for (struct mapping_column *c = m->columns; c < end; c++) {
         if (c->kind == MAPPING_INTEGER || c->kind == MAPPING_NUMBER || c->kind == MAPPING_MONEY)
             marks |= vote(&c->number);
-        if (c->kind == MAPPING_DATE || c->kind == MAPPING_TIMESTAMP)
+        if (mapping_has_dates(c))
             orders |= vote(&c->date);
     }
     for (struct mapping_column *c = m->columns; c < end; c++) {
         bool implies_point = !marks && !c->has_comma && (s->delimiter == ',' || s->is_json);
         choose(&c->number, s->options->decimal, implies_point ? 1 : marks, ".,");
         choose(&c->date, s->options->date_order, orders, "dm");
+        note_mismatch(s, c);
         if (c->kind == MAPPING_TEXT || c->kind == MAPPING_OTHER)
             continue;
         if (c->number.either && c->number.choice &&

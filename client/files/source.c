@@ -39,6 +39,7 @@ int source_rewind_text(struct source *s, struct err *err)
 {
     input_close(&s->input);
     s->empty_count = s->trimmed_count = 0;
+    s->has_quotes = false;
     if (input_open(&s->input, s->fd, err))
         return err->code;
     return input_decode(&s->input, s->options->encoding, err);

@@ -11,7 +11,7 @@ enum { SOURCE_COLUMNS_MAX = 1600 };
 /* The values of the options of "cairnctl import", or NULL. */
 struct import_options {
     const char *table, *from, *format, *encoding, *delimiter, *header, *skip_lines, *null;
-    const char *decimal, *date_order, *types, *primary_key, *rejects;
+    const char *quote, *decimal, *date_order, *types, *primary_key, *rejects;
     bool keeps_spaces, ignores_extra, scans_all, is_dry_run, is_quiet;
     FILE *notes; /* Receives the decisions, unless it is NULL. */
 };
@@ -40,6 +40,7 @@ struct source {
     char delimiter;     /* 0 unless the format is CSV. */
     uint64_t row_count; /* 0 if it is unknown. */
     uint64_t empty_count, trimmed_count;
+    bool has_quotes;
 
     /* The current row is valid until the next call. */
     bool has_row;

@@ -12,11 +12,12 @@ enum byte_class { PLAIN = 0, SPECIAL = 1, STOP = 2 };
 
 struct csv {
     uint8_t classes[256];
+    char quote; /* 0 if no character quotes a field. */
     uint64_t next_line, header_line, total_line;
     int count, filled, quoted; /* The fields of the current row. */
     int required;              /* The columns up to the last that has a name. */
     bool is_header_quoted;
-    struct buf unquoted;
+    struct buf unquoted, header;
 };
 
 /* Reads from after an opening quotation mark. Returns NULL if the closing one is missing. */
@@ -24,7 +25,7 @@ static const char *scan_quoted(struct csv *c, const char *at, const char *end, s
 {
     char *to = (char *)c->unquoted.data + c->unquoted.len;
     *f = (struct field){.text = to, .is_quoted = true, .is_plain = true};
-    for (const char *quote; (quote = memchr(at, '"', end - at)); at = quote + 2) {
+    for (const char *quote; (quote = memchr(at, c->quote, end - at)); at = quote + 2) {
         uint8_t classes = PLAIN;
         to = mempcpy(to, at, quote + 1 - at);
         for (const char *byte = at; byte < quote; byte++)
@@ -33,7 +34,7 @@ static const char *scan_quoted(struct csv *c, const char *at, const char *end, s
             f->is_plain = false;
             c->next_line += *at == '\n' || (*at == '\r' && at[1] != '\n');
         }
-        if (quote[1] != '"') {
+        if (quote[1] != c->quote) {
             f->len = to - 1 - f->text;
             c->unquoted.len += f->len;
             c->quoted++;
@@ -74,13 +75,15 @@ static const char *scan_row(struct source *s, const char *at, const char *end)
         const char *first = at;
         while (*first == ' ' && s->delimiter != ' ')
             first++;
-        if (*first == '"') {
+        if (*first == c->quote && c->quote) {
             at = scan_quoted(c, first + 1, end, f);
             if (!at)
                 return NULL;
             at = scan_bare(c, at, end, &rest);
             if (spelling_trim(rest).len)
-                snprintf(s->problem, sizeof s->problem, "text follows a closing quotation mark");
+                snprintf(s->problem, sizeof s->problem,
+                         "text follows a closing quotation mark; if such marks are ordinary text "
+                         "in this file, give --quote none");
         } else {
             at = scan_bare(c, at, end, f);
             if (f->len && (*f->text == ' ' || at[-1] == ' ') && !s->options->keeps_spaces) {
@@ -115,12 +118,16 @@ static int read_row(struct source *s, struct err *err)
                 return err->code;
             continue;
         }
-        if (!at)
-            return err_set(err, ERR_BAD_COPY_FILE_FORMAT,
-                           "line %" PRIu64 ": a quotation mark is never closed", s->line);
+        if (!at) {
+            err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+                    "line %" PRIu64 ": a quotation mark is never closed", s->line);
+            return err_hint(err,
+                            "If such marks are ordinary text in this file, give --quote none.");
+        }
         s->raw = (struct field){start, at - start};
         in->at += s->raw.len + (at < end) + (*at == '\r' && at[1] == '\n');
         c->next_line++;
+        s->has_quotes |= c->quoted > 0;
         if (!c->filled && !c->quoted)
             s->empty_count++;
         else if (!source_skips_line(s))
@@ -138,6 +145,45 @@ static int rewind_csv(struct source *s, struct err *err)
     c->next_line = 1;
     c->total_line = 0;
     return source_rewind_text(s, err);
+}
+
+/* Returns true if each line of the current row has the delimiters of a complete row. */
+static bool has_complete_lines(const struct source *s)
+{
+    int count = 1;
+    for (const char *at = s->raw.text; at < s->raw.text + s->raw.len; at++) {
+        count += *at == s->delimiter;
+        if (*at != '\n' && (*at != '\r' || at[1] == '\n'))
+            continue;
+        if (count != s->column_count)
+            return false;
+        count = 1;
+    }
+    return count == s->column_count;
+}
+
+/* Refuses a row that is well-formed, but is probably not one row of data. */
+static int check_row(struct source *s, struct err *err)
+{
+    const struct csv *c = s->state;
+    /* Files with these delimiters often have no quoting, and two stray marks would join rows. */
+    if (c->next_line > s->line + 1 && (s->delimiter == '\t' || s->delimiter == '|') &&
+        !s->options->quote && !c->is_header_quoted && has_complete_lines(s)) {
+        err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+                "quotation marks join lines %" PRIu64 " to %" PRIu64
+                ", which look like separate rows",
+                s->line, c->next_line - 1);
+        return err_hint(err, "Give --quote none for separate rows, or --quote double for one row.");
+    }
+    const char *skipped = s->options->skip_lines;
+    if (s->raw.len == c->header.len && c->count > 1 &&
+        !memcmp(s->raw.text, c->header.data, s->raw.len) &&
+        !(skipped && strcmp(skipped, "none") == 0))
+        snprintf(s->problem, sizeof s->problem,
+                 "the header is repeated; give --skip-lines %" PRIu64
+                 ", or --skip-lines none to load it",
+                 s->line);
+    return 0;
 }
 
 static int next_csv(struct source *s, struct err *err)
@@ -174,12 +220,13 @@ static int next_csv(struct source *s, struct err *err)
                  s->column_count, c->count, s->raw.len < 60 ? (int)s->raw.len : 60, s->raw.text);
     for (int i = c->count; i < s->column_count; i++)
         s->fields[i] = (struct field){0};
-    return 0;
+    return check_row(s, err);
 }
 
 /* How the first rows look with one delimiter. */
 struct shape {
     int rows, agreeing, width, filled_max;
+    bool splits_first_row;
 };
 
 static int probe(struct source *s, char delimiter, struct shape *out, struct err *err)
@@ -195,7 +242,8 @@ static int probe(struct source *s, char delimiter, struct shape *out, struct err
     while (out->rows < PROBED_ROWS && !read_row(s, &ignored) && s->has_row) {
         if (s->line < c->header_line || (c->count == 1 && *s->raw.text == '#'))
             continue;
-        out->rows++;
+        if (!out->rows++)
+            out->splits_first_row = c->count > 1;
         if (c->filled > filled[c->count])
             filled[c->count] = c->filled;
         if (c->count > 1 && (!*s->problem || c->count == SOURCE_COLUMNS_MAX) &&
@@ -205,7 +253,7 @@ static int probe(struct source *s, char delimiter, struct shape *out, struct err
         }
     }
     if (counts[out->width] * 4 < out->rows)
-        *out = (struct shape){.width = 1};
+        *out = (struct shape){.width = 1, .splits_first_row = out->splits_first_row};
     out->filled_max = filled[out->width];
     return 0;
 }
@@ -230,6 +278,8 @@ static int find_delimiter(struct source *s, struct shape *best, struct err *err)
             rival = 0;
         } else if (agreeing && best->agreeing == agreeing && chosen != '\t') {
             rival = *d;
+        } else if (!agreeing && best->splits_first_row) {
+            chosen = *d; /* Malformed rows must not pass as a file with one column. */
         }
     }
     if (!rival)
@@ -289,6 +339,12 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     bool has_names = !is_given || c->header_line;
     c->header_line = has_names ? s->line : 0;
     c->is_header_quoted = c->quoted == c->count;
+    buf_put(&c->header, s->raw.text, has_names ? s->raw.len : 0);
+    if (!s->options->quote && *s->raw.text == '\'' && s->raw.text[s->raw.len - 1] == '\'') {
+        err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+                "line %" PRIu64 " seems to be quoted with apostrophes", s->line);
+        return err_hint(err, "Give --quote single, or --quote double to keep the apostrophes.");
+    }
     for (int i = 0; i < c->count; i++) {
         if (source_add_column(s, s->fields[i].text, has_names ? s->fields[i].len : 0, err))
             return err->code;
@@ -311,7 +367,9 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
 
 static void close_csv(struct source *s)
 {
-    buf_done(&((struct csv *)s->state)->unquoted);
+    struct csv *c = s->state;
+    buf_done(&c->unquoted);
+    buf_done(&c->header);
 }
 
 int source_csv_open(struct source *s, struct err *err)
@@ -321,6 +379,9 @@ int source_csv_open(struct source *s, struct err *err)
     s->rewind = rewind_csv;
     s->next = next_csv;
     s->close = close_csv;
+    c->quote = s->options->quote ? *s->options->quote : '"';
+    if (s->options->delimiter && *s->options->delimiter == c->quote)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "--delimiter and --quote must differ");
     c->header_line = s->options->header ? strtoull(s->options->header, NULL, 10) : 0;
     if (find_delimiter(s, &shape, err) || rewind_csv(s, err) || read_header(s, &shape, err))
         return err->code;

@@ -45,12 +45,17 @@ bool spelling_is_missing(struct field f)
 }
 
 /* Copies the groups after the first. Groups of two occur in India, as in 12,34,567. */
-static bool copy_groups(struct field *f, char mark, struct buf *out)
+static bool copy_groups(struct field *f, char mark, unsigned *flags, struct buf *out)
 {
     const char *separators[] = {mark == '.' ? "," : ".", " ", "'", "\u00a0", "\u202f", "\u2019"};
     size_t last = 0;
     for (size_t i = 0; !last && i < sizeof separators / sizeof *separators; i++)
         while (take(f, separators[i])) {
+            *flags |= SPELLING_REWRITTEN;
+            if (*separators[i] == ' ')
+                *flags |= SPELLING_AMBIGUOUS;
+            if (*separators[i] == '.' && last)
+                *flags |= SPELLING_UNUSUAL;
             last = copy_digits(f, out);
             if (last != 3 && (last != 2 || *separators[i] != ','))
                 return false;
@@ -58,14 +63,24 @@ static bool copy_groups(struct field *f, char mark, struct buf *out)
     return last != 2;
 }
 
+static bool copy_exponent(struct field *f, unsigned *flags, struct buf *out)
+{
+    bool is_negative = take(f, "-");
+    *flags |= is_negative || take(f, "+") ? SPELLING_QUANTITY : SPELLING_AMBIGUOUS;
+    buf_put_text(out, is_negative ? "e-" : "e");
+    size_t len = copy_digits(f, out);
+    return len && len <= 3;
+}
+
 static unsigned copy_number(struct field f, char mark, struct buf *out)
 {
-    unsigned flags = SPELLING_VALID;
     bool is_negative = take(&f, "-") || take(&f, "\u2212");
     bool has_plus = !is_negative && take(&f, "+");
+    unsigned flags = SPELLING_VALID | (has_plus ? SPELLING_UNUSUAL : 0);
     if (!is_negative && !has_plus && f.len > 1 &&
         (f.text[f.len - 1] == '-' || (f.text[f.len - 1] == ')' && take(&f, "(")))) {
         is_negative = true;
+        flags |= SPELLING_UNUSUAL | SPELLING_REWRITTEN;
         f.len--;
     }
     if (is_negative)
@@ -74,10 +89,10 @@ static unsigned copy_number(struct field f, char mark, struct buf *out)
     size_t start = out->len, digits = copy_digits(&f, out);
     if (!digits && spelling_is_one_of(f, "nan|inf|infinity|")) {
         buf_put(out, f.text, f.len);
-        return flags | SPELLING_FRACTION;
+        return flags | SPELLING_FRACTION | SPELLING_UNUSUAL;
     }
     if (f.len && *f.text != mark && digits && digits <= 3 && !has_zero &&
-        !copy_groups(&f, mark, out))
+        !copy_groups(&f, mark, &flags, out))
         return 0;
     digits = out->len - start;
     if ((has_zero && digits > 1) || (has_plus && digits > 6 && !f.len))
@@ -87,14 +102,14 @@ static unsigned copy_number(struct field f, char mark, struct buf *out)
         flags |= SPELLING_FRACTION;
     if (mark == '.' ? take(&f, ".") : take(&f, ",")) {
         buf_put_u8(out, '.');
-        digits += copy_digits(&f, out);
+        size_t places = copy_digits(&f, out);
+        flags |= places ? SPELLING_QUANTITY : SPELLING_UNUSUAL;
+        digits += places;
     }
-    if (take(&f, "e") || take(&f, "E")) {
-        buf_put_text(out, !take(&f, "+") && take(&f, "-") ? "e-" : "e");
-        size_t len = copy_digits(&f, out);
-        if (!len || len > 3)
-            return 0;
-    }
+    if ((take(&f, "e") || take(&f, "E")) && !copy_exponent(&f, &flags, out))
+        return 0;
+    if (flags & SPELLING_QUANTITY)
+        flags &= ~(SPELLING_AMBIGUOUS | SPELLING_UNUSUAL);
     return digits && !f.len ? flags : 0;
 }
 
@@ -180,5 +195,7 @@ unsigned spelling_date(struct field f, char order, struct buf *out)
         return 0;
     buf_printf(out, "%04d-%02d-%02d%s", year, m.value, d.value, f.len ? " " : "");
     buf_put(out, f.text, f.len);
+    if (!f.len && (year < 1000 || (year > 2200 && year % 1000 != 999)))
+        flags |= SPELLING_UNUSUAL;
     return flags | (y.digits == 2 ? SPELLING_SHORT_YEAR : 0);
 }

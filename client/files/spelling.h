@@ -11,6 +11,13 @@ enum spelling {
     SPELLING_TIME = 8,
     SPELLING_ZONE = 16,
     SPELLING_SHORT_YEAR = 32,
+    /* A code is as likely as a number, as with "1E5" and "555 123 456". */
+    SPELLING_AMBIGUOUS = 64,
+    /* Such values occur among numbers or dates, but a column that has nothing else is likely to
+     * hold codes. Examples are "+49", "(1)", "1.", "Nan", "10.200.100.100" and "4711-01-02". */
+    SPELLING_UNUSUAL = 128,
+    SPELLING_QUANTITY = 256,  /* The number has decimal places or a signed exponent. */
+    SPELLING_REWRITTEN = 512, /* The number has digit groups, or a sign as in "(1)" or "1-". */
 };
 
 /* Both functions append the value and return its properties, or append nothing and return 0. */

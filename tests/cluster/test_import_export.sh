@@ -44,6 +44,23 @@ has 'serial dates' 'serial dates' "$output"
 has 'units' '"3kg" have a unit' "$output"
 loads '(192.168.100.200,1.234)' 'a,b\n192.168.100.200,1.234\n'
 loads '(192.168.100.200,1.234)' 'a,b\n192.168.100.200,1.234\n' --types a=inet
+loads '(1E5,"555 123 456",+49,"(1)",1.,Nan,4711-1-2)(234,112,+1,"(2)",2.,Inf,4712-1-2)' \
+    'a,b,c,d,e,f,g\n1E5,555 123 456,+49,(1),1.,Nan,4711-1-2\n234,112,+1,(2),2.,Inf,4712-1-2\n'
+has 'codes' '"1E5" may be a code. --types a=numeric' "$output"
+loads '(0.5,1.5,0.01,2)(100000,1234,100,1000)' 'a,b,c,d\n1E5,1 234,1e+2,1 000\n0.5,1.5,1e-2,2\n' --types d=int
+has 'an example of a changed number' '"1 234" is read as 1234' "$output"
+loads '(100000)' '{"a":1E5}'
+printf 'a,b,c,d\n2024-01-02 10:00,2024-01-02 10:00+05,2024-01-02 10:00,NULL\n' >"$DIR/bad"
+gives 0 'drops the times of day' import "$DIR/bad" --types a=date,b=timestamp,c=timestamptz --dry-run
+for note in 'drops the time zones' PGTZ "--null 'NULL'"; do has 'the notes' "$note" "$output"; done
+loads '(1,"""x")(2,"y""")' 'a\tb\n1\t"x\n2\ty"\n' --quote none
+loads "$(printf '(1,"x\n2\ty")')" 'a\tb\n1\t"x\n2\ty"\n' --quote double
+loads "(1,\"it's, x\")" "'a','b'\n1,'it''s, x'\n" --quote single
+stops '--quote single' "'a','b'\n1,'x'\n"
+stops 'join lines 2 to 3' 'a\tb\n1\t"x\n2\ty"\n'
+stops '--quote none' 'a\tb\n1\t"x\n'
+stops '--quote none' 'a\tb\n1\t"x" y\n2\t"x" y\n3\t"x" y\n4\t"x" y\n'
+stops 'line 3: the header is repeated' 'a,b\nx,y\na,b\nz,y\n'
 stops --header 'name,,\na,b,c\nd,e,f\n'
 stops --date-order 'a,b\n1,01/02/2024\n'
 stops --decimal 'a;b\n1;1.234\n'
@@ -58,8 +75,10 @@ stops 'line 2: expected one valid JSON' '{"a":1}\n{"a":\n'
 gives 2 'postgresql:// URI' import 'dbname=shop password=hidden'
 stops 'is empty' ''
 stops '1600 fields' "$(seq -s , 1601)"
-awk 'BEGIN { print "a,b"; for (i = 0; i < 450; i++) printf "1,\"%10000s\"\n", ""; print "007,x" }' >"$DIR/bad"
+awk 'BEGIN { print "a,b,c"; for (i = 0; i < 450; i++) printf "1,\"%10000s\",true\n", ""
+    print "007,x,true\n1 234,x,true\n1,x,n" }' >"$DIR/bad"
 gives 5 'line 452: "007"' import "$DIR/bad"
+gives 3 '"rejected":3' import "$DIR/bad" --into late --rejects "$DIR/late" --json
 gives 0 '"a" text' import "$DIR/bad" --scan-all --dry-run
 check 'failures and dry runs leave no table' '' "$(ask 1 "SELECT to_regclass('bad')")"
 

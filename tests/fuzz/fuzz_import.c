@@ -36,6 +36,7 @@ static void convert_rows(struct mapping *m, size_t seed)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct import_options options = {.is_quiet = true, .encoding = size % 7 ? NULL : "shift_jis"};
+    options.quote = size % 5 ? NULL : "";
     struct err err;
     int fd = memfd_create("fuzz", 0);
     ssize_t written = write(fd, data, size);
@@ -70,10 +71,10 @@ void fuzz_draw(struct prng *prng, struct buf *out)
                                          "\"\"",
                                          "\"007\""};
     uint64_t form = prng_below(prng, 3);
-    buf_put_text(out, form == 0 ? "Title\r\na;b\r\n" : form == 1 ? "[" : "");
+    buf_put_text(out, form == 0 ? "Title\r\na|b\r\n" : form == 1 ? "[" : "");
     for (uint64_t rows = 1 + prng_below(prng, 6); rows--;) {
         const char *first = values[prng_below(prng, sizeof values / sizeof *values)];
-        buf_printf(out, form ? "{\"a\":%s, \"b\":%s}\n" : "%s;%s\n", first,
+        buf_printf(out, form ? "{\"a\":%s, \"b\":%s}\n" : "%s|%s\n", first,
                    values[prng_below(prng, sizeof values / sizeof *values)]);
     }
     buf_put_text(out, form == 1 ? "]" : "");
