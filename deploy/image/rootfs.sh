@@ -27,6 +27,8 @@ copy_programs() {
     local name
     install -s -t "$ROOT/usr/local/bin" "$BUILD"/{cairnd,cairnctl}
     install -t "$ROOT/usr/bin" /bin/bash /bin/busybox /usr/bin/curl /usr/bin/zstd
+    # "cairnctl import" reads the schema of a PostgreSQL database with these.
+    install -t "$ROOT/usr/bin" "$CLIENTS"/{pg_dump,pg_restore}
     install -s -t "$ROOT/usr/libexec" "$CLIENTS"/{psql,pg_isready} "$BUILD/cairnsql"
     ldd "$ROOT"/usr/{local/bin,bin,libexec}/* | awk '/^\t/' | grep -o '/[^ ]*' | sort -u >"$WORK/libraries"
     while read -r name; do install -D "$name" "$ROOT/usr${name#/usr}"; done <"$WORK/libraries"
@@ -50,8 +52,8 @@ copy_data() {
     install -D -m 644 -t "$ROOT/usr/share/doc/cairn" "$HERE/../../LICENSE"
 }
 
-# Cairn uses ICU for collation and case mapping, and libxml2 uses its character sets. The translated
-# names of currencies, languages, regions, time zones and units are a third of its data and are not used.
+# Cairn uses ICU for collation and case mapping, and libxml2 and imports use its character sets. The
+# translated names of currencies, languages, regions, time zones and units are a third of its data and are not used.
 trim_icu_data() {
     local library version
     library=$(find "$ROOT/usr" -name 'libicudata.so.*')
