@@ -63,6 +63,7 @@ static void state_loaded(void *machine)
 
 static void leader_started(void *machine, raft_term term)
 {
+    kv_sizes_note(machine); /* After a restart, statements can come before the first upkeep. */
     txn_group_started(machine, term);
 }
 
@@ -235,7 +236,7 @@ node_id kv_self(struct kv *kv)
 }
 
 struct pinning {
-    struct store *store;
+    struct kv *kv;
     uint32_t group;
     storage_id storage;
     uint16_t shard;
@@ -246,9 +247,11 @@ struct pinning {
 static void pin_here(struct task *task, void *arg)
 {
     struct pinning *p = arg;
-    struct group *local = store_group(p->store, p->group);
+    struct group *local = store_group(p->kv->store, p->group);
     struct lsm *lsm = local ? group_tablet(local, p->storage, p->shard) : NULL;
     p->snapshot = lsm ? lsm_snapshot_take(lsm) : NULL;
+    if (local) /* The caller scales its sample to the table's size. */
+        kv_sizes_refresh(p->kv, local, p->storage, p->shard);
 }
 
 /* A snapshot of a shard, which any core may read; NULL when this node holds no replica of it. */
@@ -257,7 +260,7 @@ static struct lsm_snapshot *pin_tablet(struct task *task, struct kv *kv,
 {
     if (kv_is_temp(schema->id))
         return temp_storage_pin(task, &kv->temps, schema->id, UINT32_MAX).snapshot;
-    struct pinning p = {.store = kv->store,
+    struct pinning p = {.kv = kv,
                         .group = kv_group_of(kv, schema, shard),
                         .storage = schema->id,
                         .shard = (uint16_t)shard};

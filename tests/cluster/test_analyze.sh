@@ -19,6 +19,15 @@ for _ in 1 2 3 4; do
     sql "$(node_url 1)" -c ''
 done
 
+# Both cores know a table's size right after a large write, and after ANALYZE of a small one.
+for n in 1 2 3 4; do
+    check "the sizes in session $n" "500 520" "$(sql "$(node_url 1)" \
+        -c "CREATE TABLE s$n (k int) WITH (tablets = 1)" \
+        -c "INSERT INTO s$n SELECT generate_series(1, 500)" -c "EXPLAIN TABLE s$n" \
+        -c "INSERT INTO s$n SELECT generate_series(1, 20)" -c "ANALYZE s$n" -c "EXPLAIN TABLE s$n" |
+        sed -n 's/.*Scan on .* rows=\([0-9]*\) .*/\1/p' | paste -sd ' ' -)"
+done
+
 # Add more rows than fit in a sample, and a second node, which has no replicas until a third joins.
 sql "$(node_url 1)" \
     -c 'INSERT INTO t SELECT g, CASE WHEN g > 26000 THEN g % 7 END FROM generate_series(8001, 80000) g' || exit 1

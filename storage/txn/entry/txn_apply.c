@@ -16,6 +16,7 @@ struct applying {
     uint64_t faults;
     const struct txn_command *c;
     struct txn_answer *answer;
+    uint64_t item_count;
 };
 
 /* Of what an entry says only the leader dies: followers, and who replays the log later, go on. */
@@ -338,6 +339,7 @@ static void apply_items(struct applying *a, const struct txn_command *command, h
     struct buf_reader in = command->items;
     struct txn_item item;
     struct kv_txn_id parked;
+    a->item_count += command->n_items;
     for (uint32_t i = 0; i < command->n_items && txn_item_take(&in, &item); i++) {
         bool there = true;
         switch ((enum lock_op)item.op) {
@@ -928,9 +930,9 @@ static void expire_letter(struct applying *a, char letter, hlc_time before)
     buf_done(&keys);
 }
 
-void txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_command *command,
-               const uint8_t *bytes, size_t size, struct txn_answer *answer, txn_apply_seen *seen,
-               void *arg)
+uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_command *command,
+                   const uint8_t *bytes, size_t size, struct txn_answer *answer,
+                   txn_apply_seen *seen, void *arg)
 {
     struct applying a = {apply, group_apply_group(apply), faults, command, answer};
     answer->verdict = TXN_NONE;
@@ -994,4 +996,5 @@ void txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_comm
         answer->verdict = TXN_DONE;
         break;
     }
+    return a.item_count;
 }

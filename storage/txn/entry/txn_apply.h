@@ -38,9 +38,10 @@ enum { TXN_ORDER_BITS = 40 };
 /* For FINISH: told what became of each item (taken: prepared rows were installed or dropped). */
 typedef void txn_apply_seen(void *arg, const struct txn_finish *finish, bool taken);
 
-void txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_command *command,
-               const uint8_t *bytes, size_t size, struct txn_answer *answer, txn_apply_seen *seen,
-               void *arg);
+/* Returns the number of items that took effect, including those that were prepared earlier. */
+uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_command *command,
+                   const uint8_t *bytes, size_t size, struct txn_answer *answer,
+                   txn_apply_seen *seen, void *arg);
 
 /* Also asked by leaders, before proposing. */
 uint32_t txn_state_generation(const struct group *group);

@@ -84,15 +84,35 @@ static bool may_have_flushed(struct txn_group *g)
     return due;
 }
 
+static void publish_sizes(struct kv *kv, struct group *group)
+{
+    struct kv_sizes *sizes = make_sizes();
+    group_tablet_each(group, 0, note_tablet, &sizes);
+    replace_sizes(kv, group_id(group), sizes);
+}
+
 void kv_sizes_note(struct txn_group *g)
 {
     if (g->kv->n_cores == 1 ||
         (g->sized_applied == group_applied(g->group) && !may_have_flushed(g)))
         return;
     g->sized_applied = group_applied(g->group);
-    struct kv_sizes *sizes = make_sizes();
-    group_tablet_each(g->group, 0, note_tablet, &sizes);
-    replace_sizes(g->kv, group_id(g->group), sizes);
+    publish_sizes(g->kv, g->group);
+}
+
+/* Publishing visits every tablet of the group, which must cost less than the write did. */
+void kv_sizes_note_write(struct txn_group *g, uint64_t row_count)
+{
+    enum { ROWS_MIN = 100, TABLETS_PER_ROW = 4 };
+    struct kv *kv = g->kv;
+    if (row_count < ROWS_MIN || !atomic_load(&kv->ready) || kv->n_cores == 1)
+        return;
+    lock_take(&kv->sizes_lock);
+    const struct kv_sizes *sizes = kv->sizes[group_id(g->group)];
+    uint32_t tablet_count = sizes ? sizes->n : 0;
+    lock_give(&kv->sizes_lock);
+    if (row_count >= tablet_count / TABLETS_PER_ROW)
+        publish_sizes(kv, g->group);
 }
 
 static void put_tablet(void *message, uint64_t storage, uint16_t shard, struct lsm *lsm)
@@ -225,6 +245,14 @@ static struct size find_noted(struct kv *kv, uint32_t group, uint64_t storage, u
         found = sizes->of[lo];
     lock_give(&kv->sizes_lock);
     return found;
+}
+
+void kv_sizes_refresh(struct kv *kv, struct group *group, uint64_t storage, uint16_t shard)
+{
+    const struct lsm *lsm = group_tablet(group, storage, shard);
+    if (kv->n_cores > 1 && lsm &&
+        size_of(storage, shard, lsm).rows != find_noted(kv, group_id(group), storage, shard).rows)
+        publish_sizes(kv, group);
 }
 
 static struct size find_size(struct kv *kv, const struct kv_schema *schema, uint16_t shard)

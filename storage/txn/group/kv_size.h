@@ -3,6 +3,8 @@
  * A tablet's statistics belong to its core. A core that is asked about its own looks; for the
  * others each core writes down, in the rhythm of upkeep, what its groups hold (one more thing that
  * cores share under a lock). Such an estimate is up to a second old: good enough for a plan.
+ * Large writes and samples update it at once, so the plans that follow a load or an ANALYZE do not
+ * depend on the session's core.
  *
  * Nodes without a replica get their notes from the group's leader:
  *
@@ -15,6 +17,10 @@
 
 /* On the group's core: if anything was applied since the last time. */
 void kv_sizes_note(struct txn_group *g);
+/* Publishes the sizes if the entry that is being applied has written enough rows. */
+void kv_sizes_note_write(struct txn_group *g, uint64_t row_count);
+/* Publishes the sizes if that of one tablet is out of date. It runs on the group's core. */
+void kv_sizes_refresh(struct kv *kv, struct group *group, uint64_t storage, uint16_t shard);
 /* At its leader, now and then. */
 void kv_sizes_tell(struct txn_group *g, struct core *core);
 void kv_sizes_register(struct kv *kv);

@@ -6,6 +6,7 @@
 
 #include "storage/tablet/group_recovery.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
 
@@ -121,8 +122,9 @@ void txn_group_apply(struct txn_group *g, struct group_apply *apply,
     c.led = g->leading && !store_has_recovered_group(group_store(g->group));
     if (c.kind == TXN_COMMIT || c.kind == TXN_PREPARE)
         hlc_merge_trusted(g->kv->hlc, c.ts);
-    txn_apply(apply, g->kv->faults, &c, command->bytes, command->size_bytes, &answer, follow_finish,
-              g);
+    uint64_t item_count = txn_apply(apply, g->kv->faults, &c, command->bytes, command->size_bytes,
+                                    &answer, follow_finish, g);
+    kv_sizes_note_write(g, c.kind == TXN_SETTLE && c.flags & TXN_LAST ? UINT64_MAX : item_count);
     if (answer.ts)
         hlc_merge_trusted(g->kv->hlc, answer.ts);
     g->young = answer.young > g->young ? answer.young : g->young;
