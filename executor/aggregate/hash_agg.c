@@ -212,6 +212,15 @@ static int flush_workers(struct hash_agg *agg, struct err *err)
     return 0;
 }
 
+/* When debug_optimizations forces spilling, dividing every file again would make a file for almost
+ * every group. Among small tables, only the last file of each level is divided. */
+static bool skips_forced_spill(const struct hash_agg *agg, uint64_t bytes)
+{
+    enum { SMALL_BYTES = 1 << 20 };
+    return OPTIMIZATION(operator_memory_bytes) < OPTIMIZATION_NEVER && agg->files.n &&
+           bytes < SMALL_BYTES;
+}
+
 int hash_agg_limit_memory(struct hash_agg *agg, struct err *err)
 {
     struct exec *x = agg->op->x;
@@ -221,7 +230,7 @@ int hash_agg_limit_memory(struct hash_agg *agg, struct err *err)
     if (bytes > agg->op->actual.memory_bytes)
         agg->op->actual.memory_bytes = bytes;
     /* Small operators never spill. The aggregations of one operator share that allowance. */
-    if (!bytes || !agg->spec.key_count || agg->spec.is_partial ||
+    if (!bytes || !agg->spec.key_count || agg->spec.is_partial || skips_forced_spill(agg, bytes) ||
         !spill_wanted(x, bytes * (1 + agg->peer_count / 4), expected_growth(agg)))
         return 0;
     if (may_divide_groups(agg))
