@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/runtime/stack.h"
+#include "planner/explain_filter.h"
 #include "planner/plan/plan_op.h"
 #include "planner/plan/plan_write.h"
 #include "planner/planner.h"
@@ -14,7 +15,7 @@ struct explain {
     struct buf *out;
     plan_off at;
     uint32_t depth;
-    bool first;
+    bool first, feeds_sort;
 };
 
 static void put_indent(struct explain *x, uint32_t depth, bool arrow)
@@ -57,7 +58,7 @@ static void put_counters(struct explain *x, const struct plan_op *op, const stru
     }
     if (a->key_filtered) {
         put_detail_indent(x, x->depth);
-        buf_printf(x->out, "Rows Removed by Join Keys: %llu\n",
+        buf_printf(x->out, "%s: %llu\n", explain_filter_label(x->feeds_sort),
                    (unsigned long long)a->key_filtered);
     }
     if (op->kind == PLAN_OP_LOOKUP_JOIN && a->memory_bytes) {
@@ -119,6 +120,7 @@ static int explain_op(void *arg)
         struct explain child = *x;
         child.at = children[i];
         child.depth = x->depth + 1;
+        child.feeds_sort = explain_input_feeds_sort(op, x->feeds_sort);
         if (stack_call(explain_op, &child, NULL) != 0)
             return 0;
     }

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/runtime/stack.h"
+#include "planner/explain_filter.h"
 #include "planner/plan/plan_op.h"
 #include "planner/planner.h"
 #include "types/type/json.h"
@@ -222,7 +223,7 @@ static void put_details(struct tree *t, struct group *g, const char *text)
 /* ---- operators ---- */
 
 static void put_actual(struct tree *t, struct group *g, const struct plan_op *op,
-                       const struct plan_actual *a)
+                       const struct plan_actual *a, bool feeds_sort)
 {
     if (t->options->timing)
         put_number(t, g, "Actual Total Time", 3, a->executed ? (double)a->time_ns / 1e6 : 0);
@@ -235,7 +236,7 @@ static void put_actual(struct tree *t, struct group *g, const struct plan_op *op
         put_number(t, g, "Remote Requests", 0, (double)a->remote_requests);
     }
     if (a->key_filtered)
-        put_number(t, g, "Rows Removed by Join Keys", 0, (double)a->key_filtered);
+        put_number(t, g, explain_filter_label(feeds_sort), 0, (double)a->key_filtered);
     if (a->lanes)
         put_number(t, g, "Lanes", 0, a->lanes);
     if (a->memory_bytes)
@@ -249,6 +250,7 @@ struct visit {
     struct group *in; /* a list, or the statement's own object */
     plan_off at;
     const char *relationship, *subplan;
+    bool feeds_sort;
 };
 
 static int put_op(void *arg);
@@ -271,6 +273,7 @@ static void put_children(struct tree *t, struct group *g, const struct plan_op *
     struct group plans = open_group(t, g, "Plans", true);
     for (int i = 0; i < 2 && children[i]; i++) {
         struct visit child = {t, &plans, children[i], i ? "Inner" : "Outer", NULL};
+        child.feeds_sort = explain_input_feeds_sort(op, v->feeds_sort);
         struct err ignored;
         if (stack_call(put_op, &child, &ignored))
             break;
@@ -304,7 +307,7 @@ static int put_op(void *arg)
         put_number(t, &g, "Plan Width", 0, (double)op->work.width);
     }
     if (t->actual)
-        put_actual(t, &g, op, &t->actual[op->id]);
+        put_actual(t, &g, op, &t->actual[op->id], v->feeds_sort);
     put_details(t, &g, plan_str(t->plan, op->details));
     put_children(t, &g, op, v);
     close_group(t, &g, "Plan");

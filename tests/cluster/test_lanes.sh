@@ -38,6 +38,10 @@ alike "partitioned groups" "select count(*), sum(c * g) from (select id * 4 + x 
                             from t, (values (0), (1), (2), (3)) v (x) group by 1) q"
 alike "the first rows" "select id, s from t where k <> 3 order by n desc nulls last, s, id limit 20;
                         select id from t order by k limit 90; select id from t order by s desc limit 5"
+for format in text json; do
+    check "the filter for the first rows has its own name in $format" "Removed by Top-N Filter" \
+        "$(ask "explain (analyze, format $format) select id from t order by n limit 5" | grep -o 'Removed by [^:"]*')"
+done
 alike "floats are added in order" "select sum(f), md5(string_agg(s, ',')), count(distinct s) from t"
 alike "rows come in order" "select id, s || id from t where k % 3 = 0"
 alike "more rows than a round holds" "select md5(string_agg(x, '')) from (select repeat(s, 20) x from t offset 0) r"
