@@ -98,8 +98,9 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
             err_hint(err, "Cast the output of the non-recursive term to the correct type.");
             return bind_expr_error(b, q->arms[0]->targets[i].expr, err);
         }
-        if (t->expr->type != cte->columns[i].type) {
-            rc = coerce_to(b, t->expr, cte->columns[i].type, -1, COERCE_IMPLICIT, &t->expr, err);
+        /* Grouping relies on every value of a char(n) column being padded to n characters. */
+        if (t->expr->type != c->type) {
+            rc = coerce_to(b, t->expr, c->type, c->typmod, COERCE_IMPLICIT, &t->expr, err);
             if (rc)
                 return rc;
         }
