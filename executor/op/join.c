@@ -22,6 +22,7 @@
 #include "base/runtime/compute.h"
 #include "base/simd/simd.h"
 #include "executor/exec_int.h"
+#include "executor/fragment.h"
 #include "executor/op/join_table.h"
 #include "executor/op/scan.h"
 #include "executor/parallel.h"
@@ -48,7 +49,7 @@ struct join_op {
     struct program residual;
     bool *needed; /* by column of a pair: the residual or the consumer reads it */
     /* build side */
-    bool built;
+    bool built, has_right_failed;
     struct join_table *table;     /* in a lane: the original's */
     bool has_null_key, has_right; /* of the whole right side */
     struct spill_parts parts[2];
@@ -103,9 +104,11 @@ static int pull_side(struct join_op *j, int side, uint32_t rows_max, struct batc
 {
     struct spill_part *part = &j->parts[side].now;
     *out = NULL;
-    if (!part->level)
-        return op_next(j->op.child[side], rows_max, out, err);
-    return part->file ? spill_next(part->file, out, err) : 0;
+    if (part->level)
+        return part->file ? spill_next(part->file, out, err) : 0;
+    int rc = op_next(j->op.child[side], rows_max, out, err);
+    j->has_right_failed = rc && side == RIGHT;
+    return rc;
 }
 
 /* ---- parts ---- */
@@ -245,10 +248,49 @@ static double estimate_rows_probed(const struct join_op *j)
     return rows;
 }
 
+/* Returns whether an error in `op` leaves nothing half done that the statement could use later,
+ * such as the rows of a WITH query or a subquery, or the writes of a function. */
+static bool may_abandon(struct op *op, uint32_t depth)
+{
+    enum { DEPTH_MAX = 64 };
+    if (!op)
+        return true;
+    struct op *first = op->vt->in_place ? op->vt->in_place(op) : op->child[0];
+    bool may_run_subquery = op->stays && plan_head(&op->x->plan->plan)->subplans.n;
+    return depth < DEPTH_MAX && !may_run_subquery && !op->in_turn && !op->keeps_first &&
+           op->plan->kind != PLAN_OP_CTE_SCAN && may_abandon(first, depth + 1) &&
+           may_abandon(op->child[1], depth + 1);
+}
+
+/* PostgreSQL does not read the right side if the left side is empty. Returns the right side's error
+ * in `err`, or clears it and ends the join if there is no left row. */
+static int fail_unless_left_is_empty(struct join_op *j, struct err *err)
+{
+    if (j->type == PLAN_JOIN_FULL || j->type == PLAN_JOIN_RIGHT_ANTI ||
+        !fragment_may_defer_error(err->code) || !may_abandon(j->op.child[RIGHT], 0))
+        return err->code;
+    struct err left_err = {0};
+    struct batch *b;
+    int rc = pull_side(j, LEFT, 1, &b, &left_err);
+    if (rc && !fragment_may_defer_error(rc))
+        *err = left_err;
+    if (rc || b) {
+        batch_destroy(b);
+        return err->code;
+    }
+    err_clear(err);
+    join_table_clear(j->table);
+    spill_parts_drop(&j->parts[RIGHT]);
+    j->left_done = true;
+    return 0;
+}
+
 static int build(struct join_op *j, struct err *err)
 {
     struct op *left = j->op.child[LEFT];
     int rc = fill_table(j, err);
+    if (rc && j->has_right_failed)
+        rc = fail_unless_left_is_empty(j, err);
     if (!rc)
         rc = join_table_link(j->table, has_marks(j), estimate_rows_probed(j), err);
     if (!rc)

@@ -280,6 +280,8 @@ static int extend_spool(struct exec *x, struct spool *s, uint32_t rows_max, stru
     struct batch *b;
     int rc = op_next(s->source, s->source->pure ? BATCH_ROWS : rows_max, &b, err);
     s->done = !rc && !b;
+    if (rc) /* This reader may defer the error. The others must not take it for the end. */
+        op_fail_later(s->source, err);
     if (rc || !b)
         return rc;
     if (!s->store)
