@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/speculation.h"
 #include "planner/rewrite/used.h"
 
 enum { READERS_MAX = 16, COPIES_MAX = 3, TERMS_MAX = 256 };
@@ -71,6 +72,15 @@ static bool collect_terms(struct planner *p, struct reader *r, const struct join
     return is_left || (is_right && is_inner);
 }
 
+/* Returns whether `term` has one result for all equal values of `column`. Otherwise it would split
+ * the query's groups, as scale(n) = 1 does with 1.0 and 1.00. */
+static bool respects_equality(const struct expr *term, const struct expr *column)
+{
+    return has_exact_equality(column) ||
+           (term->op == EXPR_FUNC && term->oper && oper_strategy(term->oper) != STRATEGY_NONE &&
+            term->n_args == 2 && term->args[0] == column && term->args[1]->op == EXPR_CONST);
+}
+
 /* Returns what the reader demands of one column alone, or NULL. */
 static struct expr *find_restriction(struct planner *p, const struct reader *r, uint32_t column)
 {
@@ -79,7 +89,7 @@ static struct expr *find_restriction(struct planner *p, const struct reader *r, 
     for (uint32_t i = 0; i < r->n_terms && i < TERMS_MAX; i++) {
         const struct expr *read = find_only_column(r->terms[i]);
         if (read && read->rel == r->rel->number && read->index == column &&
-            !(expr_traits(r->terms[i]) & TRAITS_KEPT))
+            !(expr_traits(r->terms[i]) & TRAITS_KEPT) && respects_equality(r->terms[i], read))
             split_terms(p->arena, r->terms[i], &own, &n, &cap);
     }
     return n ? expr_and(p->arena, own, n) : NULL;

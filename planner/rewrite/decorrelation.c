@@ -289,28 +289,53 @@ static int decorrelate_term(struct planner *p, struct query *q, struct expr *ter
     return 0;
 }
 
+/* Returns whether a join would evaluate a part of `condition` that can fail. With inner joins, a
+ * term that reads one relation runs in its scan, and subqueries keep their order. */
+static bool may_fail_in_join(struct planner *p, struct expr *condition, bool is_inner)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0;
+    split_terms(p->arena, condition, &terms, &n, &cap);
+    for (uint32_t i = 0; i < n; i++) {
+        bool is_in_join = !is_inner || (__builtin_popcountll(relset_of(terms[i]).w[0]) > 1 &&
+                                        !(expr_traits(terms[i]) & EXPR_HAS_SUBQUERY));
+        if (is_in_join && !may_speculate(terms[i]))
+            return true;
+    }
+    return false;
+}
+
+/* A subquery in a scan's filter keeps rows away from the joins above it. Once it is a join itself,
+ * those joins may come first, so they must not be able to fail. */
+static bool has_fallible_join(struct planner *p, const struct join_node *j)
+{
+    if (!j)
+        return false;
+    if (j->is_leaf)
+        return p->b->rels[j->rel]->lateral;
+    return may_fail_in_join(p, j->on, j->type == PLAN_JOIN_INNER) ||
+           has_fallible_join(p, j->left) || has_fallible_join(p, j->right);
+}
+
 /* A statement that locks rows evaluates its subqueries again after a wait, and under SERIALIZABLE
  * the rows of all keys would count as read. */
-static bool may_decorrelate(const struct planner *p, const struct query *q)
+static bool may_decorrelate(struct planner *p, const struct query *q)
 {
-    if (p->b->n_rels < 2 || !q->where || !q->from || q->command != PLAN_SELECT || !p->opt->unnest ||
-        p->opt->serializable || p->b->has_guards ||
-        (expr_traits(q->where) & (EXPR_HAS_SUBQUERY | EXPR_HAS_OUTER | EXPR_HAS_VOLATILE)) !=
-            EXPR_HAS_SUBQUERY)
+    if (q->command != PLAN_SELECT || !p->opt->unnest || p->opt->serializable || p->b->has_guards)
         return false;
     for (uint32_t i = 0; i < p->b->n_rels; i++)
         if (p->b->rels[i]->lock)
             return false;
-    return true;
+    return !may_fail_in_join(p, q->where, true) && !has_fallible_join(p, q->from);
 }
 
-int decorrelate_aggregates(struct planner *p, struct query *q, struct err *err)
+/* Removes the terms that become joins from *condition, which filters all rows of `q`. */
+static int decorrelate_condition(struct planner *p, struct query *q, struct expr **condition,
+                                 struct err *err)
 {
     struct expr **terms = NULL;
     uint32_t n = 0, cap = 0, kept = 0;
-    if (!may_decorrelate(p, q))
-        return 0;
-    split_terms(p->arena, q->where, &terms, &n, &cap);
+    split_terms(p->arena, *condition, &terms, &n, &cap);
     /* Subqueries run in the order written, so one may protect a later one from an error. */
     for (uint32_t i = n; i > 0; i--) {
         bool is_joined = false;
@@ -325,6 +350,39 @@ int decorrelate_aggregates(struct planner *p, struct query *q, struct err *err)
         if (terms[i])
             terms[kept++] = terms[i];
     if (kept < n)
-        q->where = kept ? expr_and(p->arena, terms, kept) : NULL;
+        *condition = kept ? expr_and(p->arena, terms, kept) : NULL;
     return 0;
+}
+
+/* Returns the traits of a condition, which may be NULL, that keep those below it in place. */
+static uint32_t blocking_traits(const struct expr *e)
+{
+    return e ? expr_traits(e) & (EXPR_HAS_SUBQUERY | EXPR_HAS_OUTER | EXPR_HAS_VOLATILE) : 0;
+}
+
+/* Rewrites *condition, and then the conditions of the inner joins in its inputs. These include the
+ * WHERE of each subquery that was pulled up. */
+static int decorrelate_tree(struct planner *p, struct query *q, struct expr **condition,
+                            struct join_node *left, struct join_node *right, struct err *err)
+{
+    if (blocking_traits(*condition) == EXPR_HAS_SUBQUERY && may_decorrelate(p, q) &&
+        decorrelate_condition(p, q, condition, err))
+        return err->code;
+    if (blocking_traits(*condition))
+        return 0;
+    for (int side = 0; side < 2; side++) {
+        struct join_node *j = side ? right : left;
+        while (j && !j->is_leaf && j->type != PLAN_JOIN_INNER)
+            j = j->type == PLAN_JOIN_FULL ? NULL : j->left;
+        if (j && !j->is_leaf && decorrelate_tree(p, q, &j->on, j->left, j->right, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int decorrelate_aggregates(struct planner *p, struct query *q, struct err *err)
+{
+    if (p->b->n_rels < 2 || p->b->n_rels >= RELS_MAX || !q->from)
+        return 0;
+    return decorrelate_tree(p, q, &q->where, q->from, NULL, err);
 }

@@ -5,15 +5,17 @@
  *
  * The inner table is then read once, and the key filter of a hash join restricts it to the keys
  * that the outer rows have. The rewrite requires that no index finds the rows of one key, that the
- * condition rejects an outer row without inner rows, and that nothing in the subquery or the
- * condition can fail (speculation.h). Other subqueries are left to subquery_cache.h.
+ * condition rejects an outer row without inner rows, and that nothing in the subquery, the
+ * condition or the query's joins can fail (speculation.h). Other subqueries are left to
+ * subquery_cache.h.
  */
 #ifndef CAIRN_PLANNER_REWRITE_DECORRELATION_H
 #define CAIRN_PLANNER_REWRITE_DECORRELATION_H
 
 #include "planner/opt/node/opt.h"
 
-/* Rewrites the conditions of `q` after its subqueries. Returns 0 or an error code. */
+/* Rewrites the conditions of `q` after its subqueries. A subquery in FROM that will be pulled up is
+ * left to the call for its parent. Returns 0 or an error code. */
 int decorrelate_aggregates(struct planner *p, struct query *q, struct err *err) MUST_CHECK;
 
 #endif

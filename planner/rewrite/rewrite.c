@@ -427,6 +427,8 @@ static bool is_pullup_enabled(struct planner *p, const struct query *q, struct q
            (query_traits(p->b, sub) & EXPR_FALLIBLE);
 }
 
+static int simplify_query(struct planner *p, struct query *q, struct err *err);
+
 /* side: what the innermost outer join around `j` joins, and `j` is part of; else all of FROM. */
 static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
                        const struct join_node *side, bool nullable, struct err *err)
@@ -441,7 +443,7 @@ static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
         }
         if (rel->kind != REL_SUBQUERY || !rel->query)
             return 0;
-        int rc = rewrite_query(p, rel->query, err);
+        int rc = simplify_query(p, rel->query, err);
         if (rc)
             return rc;
         struct query *sub = rel->query;
@@ -453,7 +455,8 @@ static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
                                reads_function(p, sub->from) || has_outer_rows(p, sub->from) ||
                                has_lateral(p, sub->from) || binds_outer(sub->from, false)))) {
             sub->locks |= sub->may_lock;
-            return sub->locks ? check_locked(p, sub->from, err) : 0;
+            return sub->locks ? check_locked(p, sub->from, err)
+                              : decorrelate_aggregates(p, sub, err);
         }
         return pull_up(p, q, j, err);
     }
@@ -765,7 +768,7 @@ static int rewrite_inner(struct planner *p, struct query *q, struct err *err)
     return c.rc;
 }
 
-int rewrite_query(struct planner *p, struct query *q, struct err *err)
+static int simplify_query(struct planner *p, struct query *q, struct err *err)
 {
     if (q->rewritten)
         return 0;
@@ -797,7 +800,14 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
             reduce_outer(p, q->from, &needed);
         propagate_constants(p, q);
         put_left_joins_last(p, q);
-        rc = decorrelate_aggregates(p, q, err);
     }
     return rc || !q->locks ? rc : check_locked(p, q->from, err);
+}
+
+int rewrite_query(struct planner *p, struct query *q, struct err *err)
+{
+    if (q->rewritten)
+        return 0;
+    int rc = simplify_query(p, q, err);
+    return rc ? rc : decorrelate_aggregates(p, q, err);
 }

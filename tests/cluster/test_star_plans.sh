@@ -2,7 +2,6 @@
 # The estimates and rewrites for a star schema take effect at their default thresholds.
 # tests/sql/pg/star_schema.slt checks their answers.
 . "$(dirname "$0")/common.sh"
-# With one core, the planner sees the size of a table as soon as it is filled.
 export NODES=1 CORES=1
 start_cluster "$1"
 url=$(node_url 1)
@@ -45,6 +44,8 @@ check "a plain join is copied to its readers" 2 \
     "$(count_lines " on sale" "WITH t AS (SELECT sale.id, year $joined) SELECT * FROM t a JOIN t b USING (id)")"
 correlated="SELECT id FROM day WHERE year < (SELECT 2 * avg(price) FROM sale WHERE"
 check "a correlated aggregate becomes a join" 1 "$(count_lines "Group Key" "$correlated day_id = day.id)")"
+check "also in a subquery in FROM" 1 \
+    "$(count_lines "Group Key" "SELECT count(*) FROM ($correlated day_id = day.id)) d")"
 check "unless an index serves it" 0 "$(count_lines "Group Key" "$correlated id = day.id)")"
 
 sql "$url" -c "CREATE TABLE tag (id int PRIMARY KEY)" || exit 1
