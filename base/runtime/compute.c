@@ -13,8 +13,17 @@ enum {
     LOOK_UNITS = 100,
     SHORT_BYTES = 4096,
     COPY_BYTES = 256 * 1024,
-    HELD_NS_MAX = 500 * 1000
+    HELD_NS_MAX = 500 * 1000,
+    HELD_NS_MAX_WITH_MESSAGE = 100 * 1000
 };
+
+/* An analytical fiber yields sooner while a message from another core waits. */
+static uint64_t held_ns_max(const struct task *task)
+{
+    bool is_in_the_way = task->cls == TASK_ANALYTICS &&
+                         atomic_load_explicit(&task->core->inbox, memory_order_relaxed);
+    return is_in_the_way ? HELD_NS_MAX_WITH_MESSAGE : HELD_NS_MAX;
+}
 
 /* Small amounts add up, over all fibers of the thread. Units are estimates: the clock has the last
  * word. True when it is time to look for a cancellation. */
@@ -27,7 +36,7 @@ static bool note_work(struct stack_thread *t, struct task *task, uint32_t units)
     t->computed = 0;
     if (task->core) {
         task->slice_left -= (int32_t)units;
-        if (task->slice_left <= 0 || env_mono_ns(task->env) - task->resumed > HELD_NS_MAX)
+        if (task->slice_left <= 0 || env_mono_ns(task->env) - task->resumed > held_ns_max(task))
             task_yield(task);
     }
     return true;

@@ -68,7 +68,8 @@ void core_make_ready(struct core *core, struct task *task)
     core->ready_count++;
 }
 
-static struct task *take_next(struct core *core)
+/* Returns the next fiber to run, or NULL if the turn is over. */
+static struct task *take_next(struct core *core, bool is_first)
 {
     int best = -1;
     for (int c = 0; c < TASK_CLASS_COUNT; c++)
@@ -76,6 +77,10 @@ static struct task *take_next(struct core *core)
             (best < 0 || core->class_vtime[c] < core->class_vtime[best]))
             best = c;
     if (best < 0)
+        return NULL;
+    /* An analytical fiber uses its whole slice. Replies and messages do not wait for that. */
+    if (best == TASK_ANALYTICS && !is_first &&
+        (core->defer_head || atomic_load_explicit(&core->inbox, memory_order_relaxed)))
         return NULL;
     core->vtime = core->class_vtime[best];
     core->ready_count--;
@@ -170,7 +175,7 @@ static void run_ready(struct core *core)
 {
     mono_ns end = core->now + TURN_NS_MAX;
     for (int n = 0; n < TURN_SWITCHES_MAX && core->now < end; n++) {
-        struct task *task = take_next(core);
+        struct task *task = take_next(core, n == 0);
         if (!task)
             return;
         run_one(core, task);
