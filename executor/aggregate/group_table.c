@@ -355,19 +355,36 @@ int group_table_merge(struct group_table *table, const struct group_table *sourc
     return rc;
 }
 
-/* Returns a batch with the keys of consecutive groups, an empty column for each function, and a
- * last column with the addresses of the states. */
+/* Returns a batch with an empty column for each key and each function, and one more column. */
+static struct batch *create_result_batch(const struct group_table *table)
+{
+    return batch_create(table->spec->key_count + table->spec->functions->count + 1,
+                        table->arena.account);
+}
+
+static uint32_t *list_range(uint32_t first, uint32_t count, struct arena *arena)
+{
+    uint32_t *groups = arena_alloc(arena, count * sizeof *groups);
+    for (uint32_t i = 0; i < count; i++)
+        groups[i] = first + i;
+    return groups;
+}
+
+/* Fills the key columns of a batch, and its last column with the addresses of the states. */
+static void read_groups(const struct group_table *table, const uint32_t *groups, uint32_t count,
+                        bool copy, struct batch *batch)
+{
+    batch->n_rows = count;
+    read_keys(table, groups, copy, batch);
+    batch->cols[batch->n_cols - 1] =
+        pointer_column(list_states(table, groups, count, batch->arena), count);
+}
+
 static struct batch *read_range(const struct group_table *table, uint32_t first, uint32_t count,
                                 bool copy)
 {
-    uint32_t last = table->spec->key_count + table->spec->functions->count;
-    struct batch *batch = batch_create(last + 1, table->arena.account);
-    uint32_t *groups = arena_alloc(batch->arena, count * sizeof *groups);
-    for (uint32_t i = 0; i < count; i++)
-        groups[i] = first + i;
-    batch->n_rows = count;
-    read_keys(table, groups, copy, batch);
-    batch->cols[last] = pointer_column(list_states(table, groups, count, batch->arena), count);
+    struct batch *batch = create_result_batch(table);
+    read_groups(table, list_range(first, count, batch->arena), count, copy, batch);
     return batch;
 }
 
@@ -428,13 +445,10 @@ static uint32_t count_sorted_results(const struct group_table *table, uint32_t f
     return count;
 }
 
-int group_table_results(struct group_table *table, uint32_t first, uint32_t count_max,
-                        struct batch **out, struct err *err)
+/* Computes the results in a batch that read_groups has filled. A failure destroys the batch. */
+static int finish_results(struct group_table *table, struct batch *batch, struct batch **out,
+                          struct err *err)
 {
-    uint32_t count = table->count - first < count_max ? table->count - first : count_max;
-    if (table->spec->functions->has_order)
-        count = count_sorted_results(table, first, count);
-    struct batch *batch = read_range(table, first, count, true);
     if (table->spec->is_partial)
         serialize_states(table, batch);
     if ((!table->spec->is_partial && finalize_states(table, batch, err)) || compute_check(1, err)) {
@@ -444,4 +458,43 @@ int group_table_results(struct group_table *table, uint32_t first, uint32_t coun
     batch->n_cols -= !table->spec->returns_pointers;
     *out = batch;
     return 0;
+}
+
+int group_table_results(struct group_table *table, uint32_t first, uint32_t count_max,
+                        struct batch **out, struct err *err)
+{
+    uint32_t count = table->count - first < count_max ? table->count - first : count_max;
+    if (table->spec->functions->has_order)
+        count = count_sorted_results(table, first, count);
+    return finish_results(table, read_range(table, first, count, true), out, err);
+}
+
+int group_table_drain(struct group_table *table, const struct group_table *source, uint32_t first,
+                      uint32_t count, struct batch **out, struct err *err)
+{
+    struct batch *batch = create_result_batch(table);
+    uint32_t *targets = arena_alloc(batch->arena, count * sizeof *targets);
+    uint32_t *shared = arena_alloc(batch->arena, count * sizeof *shared), shared_count = 0;
+    uint32_t *alone = arena_alloc(batch->arena, count * sizeof *alone), alone_count = 0;
+    struct key_rows keys = key_table_rows(&source->keys, first, count, batch->arena);
+    key_table_find(&table->keys, &keys, targets);
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_shared = targets[i] != KEY_NONE;
+        shared[shared_count] = alone[alone_count] = first + i;
+        targets[shared_count] = targets[i];
+        shared_count += is_shared;
+        alone_count += !is_shared;
+    }
+    struct vec *payload = &batch->cols[table->spec->key_count];
+    batch->n_rows = shared_count;
+    *payload =
+        pointer_column(list_states(source, shared, shared_count, batch->arena), shared_count);
+    int rc = shared_count ? group_table_update(table, AGG_INPUT_POINTERS, batch, targets, err) : 0;
+    if (rc || !alone_count) {
+        batch_destroy(batch);
+        return rc;
+    }
+    *payload = (struct vec){0};
+    read_groups(source, alone, alone_count, true, batch);
+    return finish_results(table, batch, out, err);
 }

@@ -55,6 +55,11 @@ MUST_CHECK int group_table_merge(struct group_table *table, const struct group_t
  * starting at group `first`. Groups must be read once and in ascending order. */
 MUST_CHECK int group_table_results(struct group_table *table, uint32_t first, uint32_t count_max,
                                    struct batch **out, struct err *err);
+/* Takes up to BATCH_ROWS groups of `source`, starting at `first`. Those that the table has too are
+ * merged into it. The others are complete, and *out is set to their results if there are any. */
+MUST_CHECK int group_table_drain(struct group_table *table, const struct group_table *source,
+                                 uint32_t first, uint32_t count, struct batch **out,
+                                 struct err *err);
 /* Returns a batch for AGG_INPUT_SERIALIZED. Its keys point into the table. */
 struct batch *group_table_serialize(struct group_table *table, uint32_t first, uint32_t count);
 

@@ -44,6 +44,7 @@ static void clear_groups(struct hash_agg *agg)
 {
     agg_merger_destroy(agg->merger);
     agg->merger = NULL;
+    agg->draining = NULL;
     for (uint32_t i = 0; i < agg->worker_count; i++)
         clear_worker(agg, agg->workers[i]);
     agg->is_frozen = false;
@@ -286,9 +287,31 @@ static int end_input(struct hash_agg *agg, struct err *err)
         agg->merger = agg_merger_create(agg->workers, agg->worker_count);
         return 0;
     }
-    for (uint32_t i = 1; i < agg->worker_count; i++)
+    /* The groups of the last worker need not enter the table, because nothing is merged later. */
+    uint32_t count = agg->worker_count;
+    if (count > 1 && agg->spec.key_count)
+        agg->draining = &agg->workers[--count]->table;
+    for (uint32_t i = 1; i < count; i++)
         if (merge_into_local(agg, agg->workers[i], err))
             return err->code;
+    return 0;
+}
+
+/* Returns the next results of groups that only the last worker has. At their end, *out stays NULL
+ * and all other groups of that worker have been merged. */
+static int drain_last_worker(struct hash_agg *agg, struct batch **out, struct err *err)
+{
+    while (agg->next_group < agg->draining->count) {
+        uint32_t first = agg->next_group, left = agg->draining->count - first;
+        uint32_t count = left < BATCH_ROWS ? left : BATCH_ROWS;
+        agg->next_group += count;
+        int rc = group_table_drain(&agg->local.table, agg->draining, first, count, out, err);
+        if (rc || *out)
+            return rc;
+    }
+    clear_worker(agg, agg->workers[agg->worker_count - 1]);
+    agg->draining = NULL;
+    agg->next_group = 0;
     return 0;
 }
 
@@ -319,6 +342,9 @@ int hash_agg_next(struct hash_agg *agg, uint32_t rows_wanted, struct batch **out
         return err->code;
     if (agg->merger)
         return agg_merger_next(agg->merger, out, err);
+    int rc = agg->draining ? drain_last_worker(agg, out, err) : 0;
+    if (rc || *out)
+        return rc;
     while (agg->next_group == agg->local.table.count) {
         if (!spill_parts_next(&agg->files))
             return 0;

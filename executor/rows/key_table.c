@@ -305,6 +305,25 @@ uint64_t key_table_hash(const struct key_table *table, uint32_t entry)
     return codec->n_views ? words[codec->n_words] : hash_key(codec, words);
 }
 
+struct key_rows key_table_rows(const struct key_table *table, uint32_t first, uint32_t count,
+                               struct arena *arena)
+{
+    size_t width = table->codec->n_words, stride = entry_words(table->codec);
+    struct key_rows rows = {.n = count, .words = table->words + first * stride};
+    if (stride == width) {
+        key_rows_hash(table->codec, &rows, arena);
+        return rows;
+    }
+    const uint64_t *entry = rows.words;
+    rows.words = arena_alloc(arena, count * width * sizeof *rows.words);
+    rows.hashes = arena_alloc(arena, count * sizeof *rows.hashes);
+    for (size_t i = 0; i < count; i++, entry += stride) {
+        memcpy(rows.words + i * width, entry, width * sizeof *entry);
+        rows.hashes[i] = entry[width];
+    }
+    return rows;
+}
+
 static void fill_slots(struct key_table *table)
 {
     enum { STEP = 256 };

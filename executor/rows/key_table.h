@@ -110,6 +110,9 @@ MUST_CHECK int key_table_keep_new(struct key_table *table, struct batch *b, cons
 
 /* Returns the hash of an entry's key. */
 uint64_t key_table_hash(const struct key_table *table, uint32_t entry);
+/* Returns the keys and hashes of consecutive entries. They may point into the table. */
+struct key_rows key_table_rows(const struct key_table *table, uint32_t first, uint32_t count,
+                               struct arena *arena);
 /* Makes a flat vector with the canonical values that `count` entries have in one key column. Long
  * strings point into the table unless `copy` is true. */
 void key_table_read(const struct key_table *table, uint32_t column, const uint32_t *entries,
