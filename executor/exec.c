@@ -324,6 +324,23 @@ static void note_time(struct op *op, uint64_t start, uint64_t start_cpu, bool fi
         note_build(op, now, cpu);
 }
 
+/* Returns the most rows that the next batch may have. Wide rows come in shorter batches, because
+ * the consumer takes in a whole batch before it can spill. */
+static uint64_t limit_batch_rows(const struct op *op)
+{
+    enum { WIDE_ROW_BYTES = 1024, BATCHES_IN_LIMIT = 8 };
+    uint64_t rows = (uint64_t)OPTIMIZATION(first_batch_rows) + op->actual.batches;
+    if (op->plan->work.width < WIDE_ROW_BYTES)
+        return rows;
+    const struct exec_env *env = &op->x->env;
+    const struct mem_account *account = env->lane_of ? env->lane_of->x->env.account : env->account;
+    if (!account || !account->limit_bytes)
+        return rows;
+    double fitting = (double)account->limit_bytes / BATCHES_IN_LIMIT / (double)op->plan->work.width;
+    /* Cutting a batch copies its rows, which is not worth the memory if even one is too long. */
+    return fitting >= 1 && fitting < (double)rows ? (uint64_t)fitting : rows;
+}
+
 int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct exec *x = op->x;
@@ -340,7 +357,7 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     int rc = task_check(x->env.task, err); /* cancelled, or out of time */
     if (rc)
         return rc;
-    uint64_t batch_rows = (uint64_t)OPTIMIZATION(first_batch_rows) + op->actual.batches;
+    uint64_t batch_rows = limit_batch_rows(op);
     /* The batches of a COPY into a partitioned table decide the order of its AFTER triggers. */
     bool is_routed_copy = x->env.source && x->root->plan->kind != PLAN_OP_INSERT;
     if (batch_rows < rows_max && !x->asked.is_running && !is_routed_copy)

@@ -57,6 +57,10 @@ alike "own rows" "begin; delete from t where k = 5; $sums; rollback"
 alike "spilling" "set statement_mem_limit = '16MB';
                   select sum(c), max(m) from (select count(*) c, max(s) m from t group by repeat(s, 9) || id) g"
 
+ask "create table wide as select i, repeat(md5(i::text), 500) x from generate_series(1, 1500) i; analyze wide" >/dev/null
+check "a full batch of wide rows would exceed the memory limit" "24000000|1500" "$(ask "set statement_mem_limit = '16MB';
+    select (select sum(length(x)) from (select distinct x from wide) d), count(md5(x || i)) from wide")"
+
 check "a filter that takes a batch piece by piece" "$(ask "select sum(id) from (select id from t where k + 0 > 900 order by id limit 300) x")" \
     "$(ask "select sum(id) from (select id from t where k + 0 > (select 900) order by id limit 300) x")"
 
