@@ -95,7 +95,7 @@ def try_plan(s: Session, q: Statement, settings: str, options: str = "", again: 
         if not planned:
             return None
         q.planning_us = min(q.planning_us, planned[0])
-    plan = str(planned[1])
+        plan = str(planned[1])
     q.settings.setdefault(plan, settings)
     q.options.setdefault(plan, options)
     for _ in range(1 if again else 0 if plan in q.times else 2):

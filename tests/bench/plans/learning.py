@@ -12,13 +12,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from statistics import geometric_mean
+from statistics import geometric_mean, median
 
 import workload
 from server import Session
 
 CONTROL = "SET cost_model = analytic; SET plan_seed = 0"
 LEARNED = "SET cost_model = local; SET plan_seed = 0"
+TIMEOUT = "SET statement_timeout = '60s'"
 RECORDED_SET = 4  # The data sets of bench.py have the numbers below this one.
 
 
@@ -36,7 +37,17 @@ class ClusterSession(Session):
         return "\n".join(row[0] for row in self.ask(f"EXPLAIN ({options}) {sql}"))
 
     def plan(self, sql: str) -> str:
-        return re.sub(r"\n *Learned Rows:.*", "", self.explain("COSTS OFF", sql))
+        return re.sub(r"\n *(Learned Rows|Plan Choice):.*", "", self.explain("COSTS OFF", sql))
+
+    def execution_us(self, mode: str, sql: str) -> float:
+        """Plans and runs the statement. Unlike a plain execution, EXPLAIN ANALYZE takes no part in trials."""
+        self.ask(mode)
+        ran = self.time(f"EXPLAIN (ANALYZE, TIMING OFF) {sql}")
+        return ran[0] if ran else float("inf")
+
+    def planning_us(self, mode: str, sql: str) -> float:
+        self.ask(mode)
+        return 1e3 * float(re.findall(r"Planning Time: (\S+)", self.explain("SUMMARY", sql))[0])
 
 
 @contextmanager
@@ -54,9 +65,21 @@ def cluster(a: argparse.Namespace) -> Iterator[ClusterSession]:
                     break
             else:
                 raise SystemExit("the cluster did not start")
-            yield ClusterSession([Session(url, int(pid)) for pid, url in re.findall(r"pid=(\d+) sql=(\S+)", lines)])
+            s = ClusterSession([Session(url, int(pid)) for pid, url in re.findall(r"pid=(\d+) sql=(\S+)", lines)])
+            s.ask(TIMEOUT)
+            yield s
         finally:
             demo.terminate()
+
+
+def load(a: argparse.Namespace, setup: str) -> None:
+    """Leaves stopped nodes that have the data in table files and have learned nothing."""
+    if not (a.dir / "nodes").exists():
+        with cluster(a) as s:
+            subprocess.run(["psql", "-Xq", "-o", "/dev/null", "-v", "ON_ERROR_STOP=1", "-v", f"scale={a.scale}", s.connection.dsn],
+                           input=setup, text=True, check=True)
+    for path in a.dir.glob("nodes/*/LEARNED"):
+        path.unlink()
 
 
 @dataclass
@@ -67,9 +90,10 @@ class Outcome:
     plans: dict[str, str]
     us: dict[str, float]
     errors: dict[str, list[float]]
-    planning_us: dict[str, float]
+    added_planning_us: float = 0
     best_us: float = 0
     best_plan: str = ""
+    comparison: str = ""
 
 
 def join_errors(plan: str) -> list[float]:
@@ -79,29 +103,49 @@ def join_errors(plan: str) -> list[float]:
     return [max(ratio, 1 / ratio) for ratio in ratios]
 
 
+def find_best(s: ClusterSession, sql: str, modes: dict[str, str], limit_ms: int) -> str:
+    """Returns the fastest plan. `modes` has the settings that produce each plan."""
+    s.ask(f"SET statement_timeout = {limit_ms}")
+    times: dict[str, list[float]] = {plan: [] for plan in modes}
+    for factor in (1.8, 1.3, 1):
+        for plan, runs in times.items():
+            runs.append(s.execution_us(modes[plan], sql))
+        best_us = min(median(runs) for runs in times.values())
+        times = {plan: runs for plan, runs in times.items() if median(runs) <= factor * best_us}
+        if len(times) == 1:
+            break
+    s.ask(TIMEOUT)
+    return next(iter(times))
+
+
 def measure(s: ClusterSession, template: workload.Template, sql: str, seeds: int) -> Outcome:
     """Times every distinct plan. Nothing is learned, so the constants stay new and the template stays held back."""
-    out = Outcome(template, sql, {}, {}, {}, {})
+    out = Outcome(template, sql, {}, {}, {})
     modes: dict[str, str] = {}
-    for mode in (CONTROL, LEARNED):
+    started = time.monotonic()
+    for mode in (LEARNED, CONTROL):
         s.ask(mode)
         out.plans[mode] = s.plan(sql)
         modes.setdefault(out.plans[mode], mode)
-        out.planning_us[mode] = 1e3 * min(float(s.explain("SUMMARY", sql).split()[-2]) for _ in range(5))
         out.errors[mode] = join_errors(s.explain("ANALYZE", sql))
+    limit_ms = 100 + int(2000 * (time.monotonic() - started))
+    out.added_planning_us = median(s.planning_us(LEARNED, sql) - s.planning_us(CONTROL, sql) for _ in range(21))
     for seed in range(1, seeds + 1):
         mode = f"SET cost_model = {'local' if seed % 2 else 'analytic'}; SET plan_seed = {seed}"
         s.ask(mode)
         modes.setdefault(s.plan(sql), mode)
-    times: dict[str, float] = {}
-    for _ in range(3):
-        for plan, mode in modes.items():
-            if plan not in times or plan in out.plans.values() or times[plan] < 1.5 * min(times.values()):
-                s.ask(mode)
-                ran = s.time(f"EXPLAIN (ANALYZE, TIMING OFF) {sql}")
-                times[plan] = min(ran[0] if ran else float("inf"), times.get(plan, float("inf")))
-    out.us = {mode: times[plan] for mode, plan in out.plans.items()}
-    out.best_us, out.best_plan = min((us, plan) for plan, us in times.items())
+    out.best_plan = find_best(s, sql, modes, limit_ms)
+    # The times that selected the best plan favor it, so the figures come from new executions.
+    times: dict[str, list[float]] = {plan: [] for plan in (out.best_plan, *out.plans.values())}
+    for _ in range(3 if out.best_plan == out.plans[LEARNED] else 11):
+        for plan in random.sample(list(times), len(times)):
+            times[plan].append(s.execution_us(modes[plan], sql))
+    best = times[out.best_plan]
+    out.best_us = median(best)
+    out.us = {mode: out.best_us * median(a / b for a, b in zip(times[plan], best)) for mode, plan in out.plans.items()}
+    for mode in (LEARNED, modes[out.best_plan]) if out.best_plan != out.plans[LEARNED] else ():
+        s.ask(mode)
+        out.comparison += s.explain("ANALYZE, TIMING OFF", sql) + "\n\n"
     return out
 
 
@@ -121,7 +165,7 @@ def report(title: str, outcomes: list[Outcome]) -> None:
         us = sum(o.us[mode] for o in outcomes)
         print(f"  {name}: {us / 1e3:.0f} ms ({us / control_us:.2f}), regret {geometric_mean(regrets):.2f}, "
               f"worst {max(regrets):.2f}, join error p90 {percentile([e for o in outcomes for e in o.errors[mode]], 0.9):.1f}")
-    longer = [o.planning_us[LEARNED] - o.planning_us[CONTROL] for o in outcomes]
+    longer = [o.added_planning_us for o in outcomes]
     print(f"  planning: {percentile(longer, 0.5):+.0f} us at the median, {percentile(longer, 0.99):+.0f} us at p99")
 
 
@@ -155,27 +199,20 @@ def record(s: ClusterSession, templates: list[workload.Template], source: random
 def run(a: argparse.Namespace) -> None:
     setup, templates = workload.read(a.workload)
     source = random.Random(a.seed)
-    if not (a.dir / "nodes").exists():
-        with cluster(a) as s:
-            subprocess.run(["psql", "-Xq", "-o", "/dev/null", "-v", "ON_ERROR_STOP=1", "-v", f"scale={a.scale}", s.connection.dsn],
-                           input=setup, text=True, check=True)
-    for path in a.dir.glob("nodes/*/LEARNED"):
-        path.unlink()
+    load(a, setup)
     with cluster(a) as s:
-        s.ask("SET statement_timeout = '20s'")
         if a.record:
             record(s, templates, source, a)
             return
         run_passes(s, templates, source, a)
     a.optimizations += ",learning_execution_rows=off"
     with cluster(a) as s:
-        s.ask("SET statement_timeout = '20s'")
         outcomes = [measure(s, t, t.draw(source), a.seeds) for t in templates for _ in range(2)]
     report("seen templates", [o for o in outcomes if not o.template.is_held_back])
     report("held-back templates", [o for o in outcomes if o.template.is_held_back])
     for o in sorted(outcomes, key=lambda o: o.best_us / o.us[LEARNED])[:a.worst]:
-        print(f"\n{o.sql}\nlearned, {o.us[LEARNED]:.0f} us (control {o.us[CONTROL]:.0f} us):\n{o.plans[LEARNED]}\n"
-              f"best, {o.best_us:.0f} us:\n{o.best_plan}")
+        print(f"\n{o.template.name}: learned {o.us[LEARNED]:.0f} us, best {o.best_us:.0f} us, control {o.us[CONTROL]:.0f} us\n"
+              f"{o.sql}\n{o.comparison}")
 
 
 def main() -> None:

@@ -2,12 +2,13 @@
 """Counts for how many executions in a row a statement is more than 1.2 times slower than under cost_model = analytic."""
 import argparse
 import random
-import subprocess
+import shutil
+import tempfile
 from itertools import groupby
 from pathlib import Path
 
 import workload
-from learning import CONTROL, LEARNED, ClusterSession, cluster
+from learning import CONTROL, LEARNED, ClusterSession, cluster, load
 
 SLOWER = 1.2
 
@@ -16,9 +17,8 @@ def compare(s: ClusterSession, sql: str, source: random.Random) -> dict[str, flo
     us = {}
     for mode in source.sample([CONTROL, LEARNED], 2):
         s.ask(mode)
-        before = s.cpu_us()
-        s.ask(sql)
-        us[mode] = s.cpu_us() - before
+        ran = s.time(sql)
+        us[mode] = ran[0] if ran else float("inf")
     return us
 
 
@@ -35,24 +35,25 @@ def run_phase(s: ClusterSession, templates: list[workload.Template], source: ran
 def main() -> None:
     arg = argparse.ArgumentParser(description=__doc__)
     arg.add_argument("workload", type=Path, help="a file like those in workloads/")
-    arg.add_argument("--dir", type=Path, required=True, help="a new folder for the data")
+    arg.add_argument("--dir", type=Path, help="the loaded data of learning.py, of which a copy is used")
     arg.add_argument("--change", required=True, help="SQL that changes the data's distribution between the two phases")
     arg.add_argument("--executions", type=int, default=20, help="of each template in each phase")
     arg.add_argument("--build", type=Path, default=Path("build"))
     arg.add_argument("--port", type=int, default=7732, help="the first SQL port; those 100 and 200 higher are used too")
     arg.add_argument("--nodes", type=int, default=1)
-    arg.set_defaults(cores=1, optimizations="normal")
+    arg.set_defaults(cores=1, scale=1, optimizations="normal")
     a = arg.parse_args()
-    a.dir.mkdir(parents=True)
     setup, templates = workload.read(a.workload)
     source = random.Random(1)
-    with cluster(a) as s:
-        subprocess.run(["psql", "-Xq", "-o", "/dev/null", "-v", "ON_ERROR_STOP=1", "-v", "scale=1", s.connection.dsn],
-                       input=setup, text=True, check=True)
-        s.ask("SET statement_timeout = '120s'")
-        run_phase(s, templates, source, a.executions)
-        s.ask(a.change)
-        run_phase(s, templates, source, a.executions)
+    with tempfile.TemporaryDirectory() as scratch:
+        if a.dir:
+            shutil.copytree(a.dir / "nodes", Path(scratch) / "nodes")
+        a.dir = Path(scratch)
+        load(a, setup)
+        with cluster(a) as s:
+            run_phase(s, templates, source, a.executions)
+            s.ask(a.change)
+            run_phase(s, templates, source, a.executions)
 
 
 if __name__ == "__main__":

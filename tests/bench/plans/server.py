@@ -1,6 +1,7 @@
 """A node of the bench's own, and sessions whose statements are timed by their server's CPU time."""
 import subprocess
 import time
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -19,11 +20,15 @@ class Session:
         self.cursor.execute(sql)
         return self.cursor.fetchall() if self.cursor.description else []
 
-    def cpu_us(self) -> float:
-        """Of the threads that run statements: a node's compactions are none of theirs."""
+    @cached_property
+    def clocks(self) -> list[Path]:
         tasks = list(Path(f"/proc/{self.pid}/task").iterdir())
         cores = [t for t in tasks if (t / "comm").read_text().startswith("core")] or tasks
-        return sum(int((t / "schedstat").read_text().split()[0]) for t in cores) / 1e3
+        return [t / "schedstat" for t in cores]
+
+    def cpu_us(self) -> float:
+        """Returns the CPU time of the threads that run statements, which leaves out compactions."""
+        return sum(int(clock.read_bytes().split()[0]) for clock in self.clocks) / 1e3
 
     def time(self, sql: str) -> tuple[float, list[tuple[Any, ...]]] | None:
         """Microseconds and rows; None: statement_timeout came first."""
