@@ -9,6 +9,7 @@
 #include "base/runtime/env.h"
 #include "base/runtime/stack.h"
 #include "executor/batch_store.h"
+#include "executor/exec_timing.h"
 #include "executor/parallel.h"
 #include "executor/trigger_host.h"
 #include "storage/kv_deferred_snapshot.h"
@@ -344,7 +345,7 @@ static uint64_t limit_batch_rows(const struct op *op)
 int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct exec *x = op->x;
-    bool timing = x->timing, first = timing && !op->started;
+    bool timing = x->timing || op->started, first = timing && !op->started;
     uint64_t start = timing ? env_mono_ns(x->env.task->env) : 0,
              start_cpu = timing ? cpu_clock_read(&x->cpu, x->env.task, start) : 0;
     if (first) {
@@ -553,6 +554,13 @@ const struct plan_actual *exec_actuals(struct exec *x)
         }
     }
     return x->actuals;
+}
+
+void exec_measure_total(struct exec *x)
+{
+    x->timing |= x->env.remote != NULL;
+    /* op_next continues to time an operator that is marked as started. */
+    x->root->started = !x->timing;
 }
 
 void exec_set_task(struct exec *x, struct task *task)

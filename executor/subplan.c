@@ -389,10 +389,10 @@ static int eval_row(struct exec *x, struct exec_subplan *s, const struct asking 
         values[k] = vec_datum(&a->args[k], row_of(s, a, i));
     }
     exec_set_slots(x, s->plan->outer, values);
-    /* Time the subplan only if the caller asked for timing. The cost model does not use a subplan's
-     * times, and reading the clock for each row is expensive. */
+    /* Time a correlated subplan only if the caller asked for timing. The cost model does not use
+     * its times, and reading the clock for each row is expensive. */
     bool timing = x->timing;
-    x->timing = x->env.timing;
+    x->timing = x->env.timing || (timing && !n_args);
     int rc = ask(s, arena, out, err);
     x->timing = timing;
     exec_set_slots(x, s->plan->outer, before);

@@ -8,6 +8,17 @@
 #include "base/hashmap.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "planner/cost/subplan_shape.h"
+#include "planner/plan/plan_op.h"
+
+enum {
+    /* Recording adds up to 2% to a statement, so after this many only a sample is recorded. */
+    UNSAMPLED_COUNT = 256,
+    SAMPLE_INTERVAL = 8,
+    SUBPLANS_MAX = 32, /* Later subplans of a statement are not recorded. */
+    /* The planner prices a correlated subquery as more expression nodes than this. */
+    CORRELATED_TERMS_MIN = 1000,
+};
 
 struct stratum {
     uint64_t key, shape, seen;
@@ -19,8 +30,8 @@ struct stratum {
 
 struct cost_log {
     struct intmap by_key; /* struct stratum */
-    struct list lru;        /* seen longest ago first */
-    uint64_t asked, number;
+    struct list lru;      /* seen longest ago first */
+    uint64_t asked, number, expensive_count;
 };
 
 struct cost_log *cost_log_create(void)
@@ -52,7 +63,11 @@ void cost_log_destroy(struct cost_log *log)
 
 bool cost_log_wants(struct cost_log *log, double cost_est)
 {
-    return cost_est >= ACTUAL_LEAST_US || ++log->asked % ACTUAL_EVERY == 0;
+    if (cost_est < ACTUAL_LEAST_US)
+        return ++log->asked % ACTUAL_EVERY == 0;
+    /* A hash keeps the sample from following the period of a workload. */
+    return ++log->expensive_count <= UNSAMPLED_COUNT ||
+           hash_u64(log->expensive_count, 0) % SAMPLE_INTERVAL == 0;
 }
 
 /* ---- adding ---- */
@@ -115,8 +130,28 @@ static bool ran_here(const struct cost_shape *shape, uint32_t pipeline,
     return ran;
 }
 
-/* The time of subplans is in their callers' pipelines, but their work is not. No formula knows of
- * temporary files, or of what KEPT decides. */
+static const struct plan_subplan *subplan_at(const struct plan *plan, uint32_t number)
+{
+    return plan_at(plan, plan_list_get(plan, plan_head(plan)->subplans, number),
+                   struct plan_subplan);
+}
+
+/* The time of a subplan is in its caller's pipeline, but its work is not. The caller is unknown,
+ * but it cannot be a pipeline that took less time, and a much longer one is hardly affected. */
+static bool may_include_subplan(const struct plan *plan, const struct cost_shape *shape,
+                                const struct plan_actual *actual, double pipeline_us)
+{
+    double included_us = 0;
+    for (uint32_t i = 0; i < plan_head(plan)->subplans.n; i++) {
+        uint16_t root = plan_at(plan, subplan_at(plan, i)->root, struct plan_op)->id;
+        double us = (double)actual[root].cpu_ns / 1e3;
+        included_us += root != shape->order[0] && us <= pipeline_us ? us : 0;
+    }
+    return included_us > pipeline_us / 10;
+}
+
+/* No formula knows of temporary files, or of what KEPT decides. Correlated subplans are not timed,
+ * and a subplan may be the one that computes a WITH query. */
 static bool is_accounted(const struct plan *plan, const struct cost_shape *shape, uint32_t pipeline,
                          const struct plan_actual *actual)
 {
@@ -124,19 +159,21 @@ static bool is_accounted(const struct plan *plan, const struct cost_shape *shape
         const struct cost_node *n = &shape->nodes[shape->order[i]];
         bool spills =
             actual[n->op->id].spilled_bytes || (n->parent >= 0 && actual[n->parent].spilled_bytes);
-        if (n->op->kind == PLAN_OP_KEPT || (n->op->pipeline == pipeline && spills))
+        bool is_hidden = plan_head(plan)->subplans.n && (n->op->kind == PLAN_OP_CTE_SCAN ||
+                                                         n->op->work.terms >= CORRELATED_TERMS_MIN);
+        if (n->op->kind == PLAN_OP_KEPT || (n->op->pipeline == pipeline && (spills || is_hidden)))
             return false;
     }
-    return plan_head(plan)->subplans.n == 0;
+    return true;
 }
 
-void cost_log_add(struct cost_log *log, const struct plan *plan, const struct plan_actual *actual,
-                  int64_t now_us)
+static void add_pipelines(struct cost_log *log, const struct plan *plan, plan_off root,
+                          const struct plan_actual *actual, int64_t now_us)
 {
     struct arena arena;
     struct cost_shape shape;
     arena_init(&arena, NULL);
-    cost_shape_init(plan, &arena, &shape);
+    cost_shape_init_at(plan, root, &arena, &shape);
     struct cost_rows *planned = arena_array(&arena, struct cost_rows, shape.n_ops + 1),
                      *counted = arena_array(&arena, struct cost_rows, shape.n_ops + 1);
     uint64_t template = hash_template(&shape);
@@ -164,9 +201,26 @@ void cost_log_add(struct cost_log *log, const struct plan *plan, const struct pl
         cost_measured(&shape, i, actual, &row->measured);
         cost_example_of(&shape, i, counted, &row->example);
         row->example.template = template;
-        row->example.cpu_us = is_accounted(plan, &shape, i, actual) ? (float)row->measured.cpu : 0;
+        if (is_accounted(plan, &shape, i, actual) &&
+            !may_include_subplan(plan, &shape, actual, row->measured.cpu))
+            row->example.cpu_us = (float)row->measured.cpu;
     }
     arena_done(&arena);
+}
+
+void cost_log_add(struct cost_log *log, const struct plan *plan, const struct plan_actual *actual,
+                  int64_t now_us)
+{
+    const struct plan_header *head = plan_head(plan);
+    plan_off first = plan_list_get(plan, head->fragments, 0);
+    add_pipelines(log, plan, plan_at(plan, first, struct plan_fragment)->root, actual, now_us);
+    for (uint32_t i = 0; i < head->subplans.n && i < SUBPLANS_MAX; i++) {
+        const struct plan_subplan *sub = subplan_at(plan, i);
+        const struct plan_actual *root = &actual[plan_at(plan, sub->root, struct plan_op)->id];
+        /* A subplan is rewound before its first run too, which counts as a loop. */
+        if (root->cpu_ns >= UINT64_C(1000) * MODEL_LEAST_US && root->loops <= 2)
+            add_pipelines(log, plan, sub->root, actual, now_us);
+    }
 }
 
 void cost_log_each(const struct cost_log *log, cost_log_visit *visit, void *ctx)

@@ -81,6 +81,12 @@ static void charge_joined(struct bill *b, const struct plan_work *w, double rows
 
 /* ---- storage ---- */
 
+static void charge_remote_reads(struct bill *b, double requests, double bytes)
+{
+    double scale = b->scales ? (double)b->scales->network : 1;
+    b->time->network = scale * (requests * ROUND_TRIP + bytes * NETWORK_BYTE);
+}
+
 /* Rows pass the tests of storage, then the key filters of joins, then the terms. A column of a
  * file is decoded when it is first read; a row of a memtable has all its values taken at once. */
 static void cost_scan(const struct plan_work *w, const struct cost_rows *r, struct bill *run)
@@ -104,7 +110,7 @@ static void cost_scan(const struct plan_work *w, const struct cost_rows *r, stru
     charge_terms(run, w, r->asked);
     run->time->storage = r->scanned * (double)w->cold * DISK_BYTE;
     if (w->flags & PLAN_WORK_REMOTE)
-        run->time->network = loops * ROUND_TRIP + r->out * (double)w->width * NETWORK_BYTE;
+        charge_remote_reads(run, loops, r->out * (double)w->width);
 }
 
 /* The keys of a batch are sorted, so those that lie in one block find it at hand. */
@@ -140,7 +146,7 @@ static void cost_lookup(const struct plan_work *w, const struct cost_rows *r, st
     charge_terms(run, w, pairs);
     run->time->storage = r->scanned * (double)w->cold * DISK_BYTE;
     if (w->flags & PLAN_WORK_REMOTE)
-        run->time->network = requests * ROUND_TRIP + r->scanned * (double)w->width * NETWORK_BYTE;
+        charge_remote_reads(run, requests, r->scanned * (double)w->width);
 }
 
 static void cost_key_scan(const struct plan_work *w, const struct cost_rows *r, struct bill *run)

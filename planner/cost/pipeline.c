@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
+#include "planner/cost/subplan_shape.h"
 #include "planner/plan/plan_op.h"
 
 /* ---- the shape ---- */
@@ -35,8 +36,14 @@ static plan_off fragment_root(const struct plan *plan, uint32_t fragment)
         ->root;
 }
 
-/* In pre-order: a parent stands before its children. */
 void cost_shape_init(const struct plan *plan, struct arena *arena, struct cost_shape *out)
+{
+    cost_shape_init_at(plan, fragment_root(plan, 0), arena, out);
+}
+
+/* In pre-order: a parent stands before its children. */
+void cost_shape_init_at(const struct plan *plan, plan_off root, struct arena *arena,
+                        struct cost_shape *out)
 {
     struct visit *stack = NULL;
     uint32_t n = 0, cap = 0;
@@ -46,7 +53,7 @@ void cost_shape_init(const struct plan *plan, struct arena *arena, struct cost_s
                                .machine = plan_head(plan)->machine,
                                .nodes = arena_array(arena, struct cost_node, n_ops + 1),
                                .order = arena_array(arena, uint16_t, n_ops + 1)};
-    push(arena, &stack, &n, &cap, (struct visit){fragment_root(plan, 0), -1, 0});
+    push(arena, &stack, &n, &cap, (struct visit){root, -1, 0});
     while (n && out->n_order < n_ops) {
         struct visit v = stack[--n];
         const struct plan_op *op = plan_at(plan, v.at, struct plan_op);
@@ -140,8 +147,9 @@ void cost_rows_actual(const struct cost_shape *s, const struct plan_actual *actu
                                                .asked = (double)a->asked,
                                                .out = (double)a->rows,
                                                .loops = (double)a->loops};
-        if (s->nodes[s->order[i]].op->kind == PLAN_OP_WINDOW) /* a batch ends with its partition */
-            rows[s->order[i]].asked = (double)a->batches;
+        const struct plan_op *op = s->nodes[s->order[i]].op;
+        if (op->kind == PLAN_OP_WINDOW) /* The executor does not count partitions. */
+            rows[op->id].asked = fmin((double)op->work.asked, (double)a->rows);
     }
     fill_inputs(s, rows);
 }

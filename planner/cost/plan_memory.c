@@ -8,6 +8,9 @@ enum {
     LEAD_RUNS = 2, /* The first execution may read cold data, so one time proves nothing. */
     CLEAR_RUNS = 3,
     REPEAT_RUNS_MIN = 64,
+    REPEAT_RUNS_AFTER_FAILURE = 10000,
+    FAILURES_MAX = 100,
+    WINNER_FAILURES_MAX = 2,
     REPEAT_RUNS_MAX = 1000000,
     REPEAT_TIME_FACTOR = 50, /* Repeated trials lose at most one part in this many of the time. */
     LOST_TRIALS_MIN = 4,
@@ -50,17 +53,30 @@ static bool is_competing(const struct plan_trial *trial, enum candidate_kind kin
     return !c->is_excluded && (kind != CANDIDATE_EARLIER || c->guide.id);
 }
 
+static uint32_t count_attempts(const struct trial_candidate *c)
+{
+    return (uint32_t)c->run_count + c->failure_count;
+}
+
+static bool has_failed_loser(const struct plan_trial *trial)
+{
+    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
+        if (trial->candidates[kind].is_excluded && trial->candidates[kind].failure_count)
+            return true;
+    return false;
+}
+
 enum candidate_kind plan_trial_next(const struct plan_trial *trial)
 {
     if (!trial)
         return CANDIDATE_PROPOSED;
     const struct trial_candidate *all = trial->candidates;
     enum candidate_kind next = trial->winner;
-    if (trial->state != TRIAL_OPEN || all[next].run_count < LEAD_RUNS)
+    if (trial->state != TRIAL_OPEN || count_attempts(&all[next]) < LEAD_RUNS)
         return next;
     for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
         if (is_competing(trial, kind) &&
-            (!is_competing(trial, next) || all[kind].run_count < all[next].run_count))
+            (!is_competing(trial, next) || count_attempts(&all[kind]) < count_attempts(&all[next])))
             next = kind;
     return next;
 }
@@ -68,6 +84,7 @@ enum candidate_kind plan_trial_next(const struct plan_trial *trial)
 bool plan_trial_wants_times(const struct plan_trial *trial)
 {
     return !trial || trial->state != TRIAL_NOT_NEEDED ||
+           trial->candidates[CANDIDATE_PROPOSED].failure_count ||
            trial->candidates[CANDIDATE_PROPOSED].run_count < LEAD_RUNS;
 }
 
@@ -77,6 +94,7 @@ static void reopen(struct plan_trial *trial)
     trial->drift_count = 0;
     for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
         trial->candidates[kind].run_count = 0;
+        trial->candidates[kind].failure_count = 0;
         trial->candidates[kind].is_excluded = false;
     }
     if (trial->winner != CANDIDATE_EARLIER)
@@ -98,9 +116,11 @@ void plan_trial_exclude_earlier(struct plan_trial *trial)
 static void nominate_earlier(struct plan_memory *memory)
 {
     struct trial_candidate *all = memory->trials[0].candidates;
-    if (all[CANDIDATE_PROPOSED].run_count < LEAD_RUNS)
+    if (count_attempts(&all[CANDIDATE_PROPOSED]) < LEAD_RUNS)
         return;
-    float us = plan_trial_us(&memory->trials[0], CANDIDATE_PROPOSED);
+    float us = all[CANDIDATE_PROPOSED].failure_count
+                   ? INFINITY
+                   : plan_trial_us(&memory->trials[0], CANDIDATE_PROPOSED);
     for (uint32_t i = 1; i < memory->trial_count && !all[CANDIDATE_EARLIER].guide.id; i++) {
         const struct plan_trial *other = &memory->trials[i];
         const struct trial_candidate *c = &other->candidates[other->winner];
@@ -111,13 +131,18 @@ static void nominate_earlier(struct plan_memory *memory)
 }
 
 /* The formulas' plan is the reference, so it takes a larger factor to drop it after one run. */
-static bool has_clearly_lost(const struct trial_candidate *c, const struct trial_candidate *to,
-                             bool is_reference)
+static bool has_clearly_lost(const struct plan_trial *trial, enum candidate_kind kind,
+                             const struct trial_candidate *to)
 {
+    const struct trial_candidate *c = &trial->candidates[kind];
+    if (!to->run_count || to->failure_count)
+        return false;
+    if (c->failure_count >= (kind == trial->winner ? WINNER_FAILURES_MAX : 1))
+        return true;
     if (!c->run_count || to->run_count < LEAD_RUNS)
         return false;
     float factor = c->run_count >= CLEAR_RUNS && to->run_count >= CLEAR_RUNS ? SLOWER : MUCH_SLOWER;
-    if (is_reference && c->run_count == 1)
+    if (kind == CANDIDATE_FORMULAS && c->run_count == 1)
         factor *= 2;
     return fastest_us(c) > factor * slowest_us(to);
 }
@@ -128,8 +153,7 @@ static bool exclude_losers_and_check_end(struct plan_trial *trial)
     uint32_t competing = 0, finished = 0;
     for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
         for (enum candidate_kind other = 0; other < CANDIDATE_KINDS; other++)
-            if (is_competing(trial, other) &&
-                has_clearly_lost(&all[kind], &all[other], kind == CANDIDATE_FORMULAS))
+            if (is_competing(trial, other) && has_clearly_lost(trial, kind, &all[other]))
                 all[kind].is_excluded = true;
         competing += is_competing(trial, kind);
         finished += is_competing(trial, kind) && all[kind].run_count == TRIAL_RUNS_MAX;
@@ -151,11 +175,14 @@ static void decide(struct plan_trial *trial, uint64_t now_us)
     for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
         float us = plan_trial_us(trial, kind), runs = all[kind].run_count;
         lost_us += runs * fmaxf(us - best_us, 0);
-        if (all[kind].plan_id != all[CANDIDATE_FORMULAS].plan_id)
+        if (all[CANDIDATE_FORMULAS].run_count &&
+            all[kind].plan_id != all[CANDIDATE_FORMULAS].plan_id)
             trial->saved_us += (int64_t)(runs * (plan_trial_us(trial, CANDIDATE_FORMULAS) - us));
     }
     trial->runs_left =
         (uint32_t)fminf(REPEAT_RUNS_MIN + REPEAT_TIME_FACTOR * lost_us / best_us, REPEAT_RUNS_MAX);
+    if (has_failed_loser(trial))
+        trial->runs_left += REPEAT_RUNS_AFTER_FAILURE;
     if (winner != trial->winner)
         trial->changed_at_us = now_us;
     trial->winner = (uint8_t)winner;
@@ -167,11 +194,14 @@ static void add_time(struct plan_trial *trial, const struct plan_run *run)
 {
     for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
         struct trial_candidate *c = &trial->candidates[kind];
-        if (!(run->kinds >> kind & 1) || c->run_count == TRIAL_RUNS_MAX)
+        if (!(run->kinds >> kind & 1))
             continue;
-        c->us[c->run_count++] = run->is_canceled ? 2 * MUCH_SLOWER * run->us : run->us;
+        c->failure_count = run->is_failed ? (uint8_t)(c->failure_count + 1) : 0;
+        bool has_time = !run->is_failed || (run->is_canceled && trial->state == TRIAL_OPEN);
+        if (has_time && c->run_count < TRIAL_RUNS_MAX)
+            c->us[c->run_count++] = run->is_canceled ? 2 * MUCH_SLOWER * run->us : run->us;
         /* The formulas may agree with the proposal for some constants. Keep where they differ. */
-        if (c->run_count == 1 || run->guide->id != run->proposal) {
+        if (count_attempts(c) == 1 || run->guide->id != run->proposal) {
             c->guide = *run->guide;
             c->plan_id = run->plan_id;
         }
@@ -191,17 +221,22 @@ static enum memory_change watch_winner(struct plan_trial *trial, const struct pl
     /* The formulas' plan cannot fall behind the reference, so it may vary as much as it has. */
     if (winner->plan_id == trial->candidates[CANDIDATE_FORMULAS].plan_id)
         limit_us = slowest_us(winner);
-    else
+    else if (formulas_us > 0)
         trial->saved_us += (int64_t)((float)run->weight * (formulas_us - usual_us));
-    if (run->weight >= trial->runs_left ||
-        (run->node_id == trial->node_id && run->data_version != trial->data_version)) {
+    bool has_new_data = run->node_id == trial->node_id && run->data_version != trial->data_version;
+    /* Another trial would probably make an execution fail, so it needs a stronger reason. */
+    bool is_risky = has_failed_loser(trial);
+    if (is_risky)
+        limit_us = MUCH_SLOWER * slowest_us(winner);
+    if (run->weight >= trial->runs_left || (has_new_data && !is_risky)) {
         reopen(trial);
         add_time(trial, run);
         return MEMORY_CHANGED;
     }
     trial->runs_left -= run->weight;
-    bool was_drifting = trial->drift_count > 0;
-    if (run->us <= SLOWER * limit_us && MUCH_SLOWER * run->us >= fastest_us(winner)) {
+    bool was_drifting = trial->drift_count || winner->failure_count;
+    winner->failure_count = 0;
+    if (run->us <= SLOWER * limit_us && (is_risky || MUCH_SLOWER * run->us >= fastest_us(winner))) {
         trial->drift_count = 0;
         return was_drifting || run->weight ? MEMORY_CHANGED : MEMORY_UNCHANGED;
     }
@@ -214,7 +249,31 @@ static enum memory_change watch_winner(struct plan_trial *trial, const struct pl
     return MEMORY_CHANGED;
 }
 
+static enum memory_change note_failed_winner(struct plan_trial *trial, const struct plan_run *run)
+{
+    struct trial_candidate *winner = &trial->candidates[trial->winner];
+    add_time(trial, run);
+    if (winner->failure_count >= WINNER_FAILURES_MAX) {
+        reopen(trial);
+        winner->failure_count = WINNER_FAILURES_MAX;
+    }
+    return MEMORY_CHANGED;
+}
+
 /* ---- statements ---- */
+
+bool plan_memory_prefers_formulas(const struct plan_memory *memory)
+{
+    const struct plan_trial *trials = memory->trials;
+    if (!memory->trial_count || trials->state != TRIAL_DECIDED ||
+        trials->winner != CANDIDATE_FORMULAS)
+        return false;
+    for (const struct plan_trial *t = trials + 1; t < trials + memory->trial_count; t++)
+        if (has_failed_loser(t) ||
+            SLOWER * plan_trial_us(t, t->winner) < plan_trial_us(t, CANDIDATE_FORMULAS))
+            return false;
+    return true;
+}
 
 struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t proposal)
 {
@@ -253,8 +312,17 @@ enum memory_change plan_memory_note(struct plan_memory *memory, const struct pla
     trial = move_to_front(memory, trial ? trial : add_trial(memory, run->now_us));
     if (trial->state != TRIAL_OPEN && !(run->kinds >> trial->winner & 1))
         return MEMORY_UNCHANGED;
+    /* A run that was canceled before the winner would have finished says nothing about its plan. */
+    const struct trial_candidate *winner = &trial->candidates[trial->winner];
+    if (run->is_canceled && !winner->failure_count && winner->run_count &&
+        run->us < fastest_us(winner))
+        return MEMORY_UNCHANGED;
+    if (run->is_failed && trial->state != TRIAL_OPEN)
+        return note_failed_winner(trial, run);
     if (trial->state == TRIAL_DECIDED)
         return watch_winner(trial, run);
+    if (winner->failure_count >= FAILURES_MAX) /* All plans keep failing. */
+        reopen(trial);
     if (trial->state == TRIAL_NOT_NEEDED) {
         if (run->is_expensive)
             reopen(trial);

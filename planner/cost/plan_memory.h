@@ -6,9 +6,10 @@
  * constants that call for different plans are not compared with each other.
  *
  * Invariants:
- * 1. A trial is decided after at most TRIAL_RUNS_MAX executions of each candidate.
+ * 1. A trial is decided after at most TRIAL_RUNS_MAX successful executions of each candidate.
  * 2. A trial starts again when its winner's time or the data changes, and at long intervals.
- * 3. This module reads no clock and takes no lock.
+ * 3. A plan that fails is given up as soon as another one succeeds.
+ * 4. This module reads no clock and takes no lock.
  */
 #ifndef CAIRN_PLANNER_COST_PLAN_MEMORY_H
 #define CAIRN_PLANNER_COST_PLAN_MEMORY_H
@@ -27,6 +28,7 @@ struct trial_candidate {
     struct plan_guide guide;
     uint64_t plan_id; /* As in cairn_stat_plans. */
     bool is_excluded;
+    uint8_t failure_count; /* The executions that have failed since the last successful one. */
     uint8_t run_count;
     float us[TRIAL_RUNS_MAX];
 };
@@ -65,7 +67,8 @@ struct plan_run {
     uint32_t weight; /* The executions that this one stands for in totals, which may be 0. */
     float us;
     bool is_expensive; /* Only such an execution starts a trial. */
-    bool is_canceled;  /* Its time is a lower bound. */
+    bool is_failed;    /* It ended with an error that another plan might have avoided. */
+    bool is_canceled;  /* It failed by a timeout or a cancel request. Its time is a lower bound. */
 };
 
 enum memory_change { MEMORY_UNCHANGED, MEMORY_CHANGED, MEMORY_DECIDED };
@@ -74,6 +77,10 @@ enum memory_change { MEMORY_UNCHANGED, MEMORY_CHANGED, MEMORY_DECIDED };
 struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t proposal);
 /* Records an execution. Unless nothing has changed, its trial is the first one afterwards. */
 enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run);
+
+/* Returns whether the statement is planned by the formulas alone until its latest trial starts
+ * again. They must have won that trial, and no other plan may have beaten them clearly. */
+bool plan_memory_prefers_formulas(const struct plan_memory *memory);
 
 /* Returns the candidate to execute next. `trial` may be NULL. */
 enum candidate_kind plan_trial_next(const struct plan_trial *trial);

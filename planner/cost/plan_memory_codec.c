@@ -5,7 +5,8 @@
  *     trial      0 state, 1 winner, 2 runs left, 6 node, 10 data version, 18 former plan ID,
  *                26 time of the change, 34 saved time, 42 former time, 46 times of the drift,
  *                then three candidates
- *     candidate  0 plan ID, 8 guide ID, 16 excluded, 17 step count, 18 steps of 4 bytes, then times
+ *     candidate  0 plan ID, 8 guide ID, 16 excluded, 17 failures, 18 step count,
+ *                19 steps of 4 bytes, then times
  *     times      0 count, 1 microseconds as floats of 4 bytes
  */
 #include "planner/cost/plan_memory_codec.h"
@@ -46,6 +47,7 @@ static void put_trial(struct buf *out, const struct plan_trial *trial)
         buf_put_le64(out, c->plan_id);
         buf_put_le64(out, c->guide.id);
         buf_put_u8(out, c->is_excluded);
+        buf_put_u8(out, c->failure_count);
         buf_put_u8(out, c->guide.step_count);
         for (uint32_t i = 0; i < c->guide.step_count; i++)
             buf_put_le32(out, c->guide.steps[i]);
@@ -107,6 +109,7 @@ static void take_trial(struct buf_reader *in, struct plan_trial *trial)
         c->plan_id = buf_take_le64(in);
         c->guide.id = buf_take_le64(in);
         c->is_excluded = take_at_most(in, 1);
+        c->failure_count = buf_take_u8(in);
         c->guide.step_count = take_at_most(in, GUIDE_STEPS_MAX);
         for (uint32_t i = 0; i < c->guide.step_count; i++)
             c->guide.steps[i] = buf_take_le32(in);

@@ -6,6 +6,7 @@
 
 struct cost_scales {
     float of[COST_COUNT]; /* Each constant of cost.def is multiplied by its scale. */
+    float network;        /* The scale of the time that scans and lookups wait for other nodes. */
 };
 
 /* Works like cost_op. If `scales` is NULL, the constants are not scaled. */

@@ -1,7 +1,8 @@
 /* cost_fit.c: fits, validates and stores the scales of the cost constants.
  *
- * The stored value has a little-endian u16 for each constant, in units of 1/1024. Its key is a hash
- * of the constants, so a version with other constants starts from its own shipped scales.
+ * The stored value has a little-endian u16 for each constant and then for the network, in units of
+ * 1/1024. Its key is a hash of the constants, so a version with other constants starts from its own
+ * shipped scales.
  */
 #include "planner/learn/cost_fit.h"
 
@@ -9,8 +10,14 @@
 
 #include "base/hash.h"
 
-enum { ROUNDS = 24, PRIOR_EXAMPLES = 2, SCALE_MAX = 8, UNIT = 1024, FOLDS = 3, EXAMPLES_MIN = 16 };
+enum { ROUNDS = 24, SCALE_MAX = 32, UNIT = 1024, FOLDS = 3, EXAMPLES_MIN = 16 };
+enum { NETWORK_AT = 2 * COST_COUNT, STORED_BYTES = NETWORK_AT + 2 };
 
+/* The prior counts as much as this many examples that consist of one constant. */
+#define PRIOR_EXAMPLES 0.5
+#define MOMENTUM 0.7
+/* Even if all reads were local so far, those of another plan may not be. */
+#define NETWORK_SCALE_MIN 0.25
 /* New scales must reduce the error to this fraction, so that noise does not change plans. */
 #define ERROR_SHARE_MAX 0.85
 
@@ -18,7 +25,8 @@ const struct cost_scales *cost_fit_shipped(void)
 {
     static const struct cost_scales shipped = {{
 #include "planner/learn/default_scales.def"
-    }};
+                                               },
+                                               .network = 1};
     return &shipped;
 }
 
@@ -49,6 +57,7 @@ double cost_fit_predict(const struct cost_example *example, const struct cost_sc
 void cost_fit(const struct cost_example *examples, uint32_t count, const struct cost_scales *prior,
               struct cost_scales *out)
 {
+    double steps[COST_COUNT] = {0};
     *out = *prior;
     for (int round = 0; round < ROUNDS; round++) {
         double pull[COST_COUNT] = {0}, weight[COST_COUNT] = {0}, parts[COST_COUNT];
@@ -61,9 +70,10 @@ void cost_fit(const struct cost_example *examples, uint32_t count, const struct 
             }
         }
         for (uint32_t k = 0; k < COST_COUNT; k++) {
-            double to_prior = PRIOR_EXAMPLES * log((double)(prior->of[k] / out->of[k]));
-            double step = (pull[k] + to_prior) / (weight[k] + PRIOR_EXAMPLES);
-            out->of[k] = clamp_scale((double)out->of[k] * exp(step));
+            double to_prior = log((double)(prior->of[k] / out->of[k]));
+            double step = (pull[k] + PRIOR_EXAMPLES * to_prior) / (weight[k] + PRIOR_EXAMPLES);
+            steps[k] = step + MOMENTUM * steps[k];
+            out->of[k] = clamp_scale((double)out->of[k] * exp(steps[k]));
         }
     }
 }
@@ -94,7 +104,27 @@ bool cost_fit_improve(struct cost_example *examples, uint32_t count, struct cost
     if (cost_fit_error(examples, held_count, &candidate) >=
         ERROR_SHARE_MAX * cost_fit_error(examples, held_count, scales))
         return false;
+    candidate.network = scales->network;
     *scales = candidate;
+    return true;
+}
+
+void cost_fit_add_wait(struct network_waits *waits, double predicted_us, double measured_us)
+{
+    if (predicted_us <= 0)
+        return;
+    waits->count++;
+    waits->log_sum += log1p(fmin(measured_us / predicted_us, SCALE_MAX));
+}
+
+bool cost_fit_improve_network(const struct network_waits *waits, struct cost_scales *scales)
+{
+    if (waits->count < EXAMPLES_MIN)
+        return false;
+    double scale = fmax(expm1(waits->log_sum / waits->count), NETWORK_SCALE_MIN);
+    if (fabs(log(scale / (double)scales->network)) < M_LN2)
+        return false;
+    scales->network = clamp_scale(scale);
     return true;
 }
 
@@ -108,7 +138,8 @@ static uint64_t hash_constants(void)
 
 void cost_fit_save(struct learned_store *store, const struct cost_scales *scales, uint64_t now_us)
 {
-    uint8_t bytes[2 * COST_COUNT];
+    uint8_t bytes[STORED_BYTES];
+    store_le16(bytes + NETWORK_AT, (uint16_t)lroundf(scales->network * UNIT));
     for (size_t k = 0; k < COST_COUNT; k++)
         store_le16(bytes + 2 * k, (uint16_t)lroundf(scales->of[k] * UNIT));
     learned_store_put(store, LEARNED_COSTS, hash_constants(), bytes, sizeof bytes, now_us);
@@ -116,9 +147,12 @@ void cost_fit_save(struct learned_store *store, const struct cost_scales *scales
 
 void cost_fit_load(struct learned_store *store, struct cost_scales *out)
 {
-    uint8_t bytes[2 * COST_COUNT];
+    uint8_t bytes[STORED_BYTES];
     size_t size = learned_store_get(store, LEARNED_COSTS, hash_constants(), bytes, sizeof bytes);
     *out = *cost_fit_shipped();
-    for (size_t k = 0; k < size / 2; k++)
+    if (size != sizeof bytes)
+        return;
+    out->network = clamp_scale((double)load_le16(bytes + NETWORK_AT) / UNIT);
+    for (size_t k = 0; k < COST_COUNT; k++)
         out->of[k] = clamp_scale((double)load_le16(bytes + 2 * k) / UNIT);
 }

@@ -26,8 +26,18 @@ double cost_fit_error(const struct cost_example *examples, uint32_t count,
  * of the fit. Returns whether it did. It reorders the examples. */
 bool cost_fit_improve(struct cost_example *examples, uint32_t count, struct cost_scales *scales);
 
+/* Compares the waits of scans and lookups for other nodes with their predictions. The result
+ * reflects both the speed of the network and the share of reads that use it. */
+struct network_waits {
+    uint32_t count;
+    double log_sum; /* Of one plus each ratio, which allows zeros and damps outliers. */
+};
+void cost_fit_add_wait(struct network_waits *waits, double predicted_us, double measured_us);
+/* Replaces the network's scale if it is off by a factor of two. Returns whether it did. */
+bool cost_fit_improve_network(const struct network_waits *waits, struct cost_scales *scales);
+
 void cost_fit_save(struct learned_store *store, const struct cost_scales *scales, uint64_t now_us);
-/* Reads the saved scales. Constants that have none get the shipped scale. */
+/* Reads the saved scales, or the shipped ones if there are none. */
 void cost_fit_load(struct learned_store *store, struct cost_scales *out);
 
 #endif

@@ -5,7 +5,8 @@
  *              0 u8 kind   1 u64 key   9 u64 time of the write   17 u16 size   19 the value
  *         u64  hash of all preceding bytes
  *
- * Integers are little-endian. Entries of unknown kinds are skipped.
+ * Integers are little-endian. Entries of unknown kinds are skipped. The values are described in
+ * row_model.c, cost_fit.c and planner/cost/plan_memory_codec.c.
  */
 #include "planner/learn/learned_store.h"
 
@@ -26,7 +27,8 @@ enum { FORMAT = 1, HASH_BYTES = 8, ENTRY_OVERHEAD_BYTES = 96 };
 struct entry {
     struct list_node link;
     uint64_t key, written_us;
-    uint64_t put_number; /* The number of the change, or 0 if the entry was merged. */
+    uint64_t number; /* The number of the change. */
+    bool is_put;     /* This copy is responsible for sending it. */
     uint16_t size;
     uint8_t value[];
 };
@@ -88,11 +90,24 @@ void learned_store_destroy(struct learned_store *store)
     free(store);
 }
 
-static struct entry *apply(struct learned_store *store, const struct change *change)
+static void drop_deletions(struct section *section)
+{
+    struct list_node *head = &section->entries.head;
+    for (struct list_node *at = head->next; at != head && section->bytes > LEARNED_KIND_BYTES;) {
+        const struct entry *entry = container_of(at, struct entry, link);
+        at = at->next;
+        if (!entry->size)
+            remove_key(section, entry->key);
+    }
+}
+
+static void apply(struct learned_store *store, const struct change *change, bool is_put)
 {
     struct section *section = &store->sections[change->kind];
     remove_key(section, change->key);
     section->bytes += ENTRY_OVERHEAD_BYTES + (size_t)change->size;
+    if (change->kind == LEARNED_PLAN_PINS)
+        drop_deletions(section);
     shrink(section, LEARNED_KIND_BYTES);
     struct entry *entry = mem_zalloc(1, sizeof *entry + change->size);
     entry->key = change->key;
@@ -102,8 +117,11 @@ static struct entry *apply(struct learned_store *store, const struct change *cha
         memcpy(entry->value, change->value, change->size);
     intmap_put(&section->by_key, entry->key, entry);
     list_push_back(&section->entries, &entry->link);
-    section->version = ++store->last_change;
-    return entry;
+    entry->number = ++store->last_change;
+    entry->is_put = is_put;
+    section->version = entry->number;
+    if (is_put)
+        store->last_put = entry->number;
 }
 
 void learned_store_put(struct learned_store *store, enum learned_kind kind, uint64_t key,
@@ -115,10 +133,7 @@ void learned_store_put(struct learned_store *store, enum learned_kind kind, uint
     /* The write must also replace a value from a node whose clock is ahead. */
     if (old && old->written_us >= now_us)
         now_us = old->written_us + 1;
-    struct entry *entry =
-        apply(store, &(struct change){(uint8_t)kind, key, now_us, (uint16_t)size, value});
-    entry->put_number = store->last_change;
-    store->last_put = entry->put_number;
+    apply(store, &(struct change){(uint8_t)kind, key, now_us, (uint16_t)size, value}, true);
     lock_give(&store->lock);
 }
 
@@ -163,37 +178,57 @@ uint64_t learned_store_last_put(const struct learned_store *store)
     return store->last_put;
 }
 
-static void encode_section(struct section *section, uint8_t kind, uint64_t after, struct buf *out)
+static const struct entry *entry_at(const struct section *section, const struct list_node *at)
 {
-    struct list_node *head = &section->entries.head, *at = after ? head->prev : head;
-    for (; at != head; at = at->prev) {
-        uint64_t number = container_of(at, struct entry, link)->put_number;
-        if (number && number <= after)
-            break;
-    }
-    for (at = at->next; at != head; at = at->next) {
-        const struct entry *entry = container_of(at, struct entry, link);
-        if (after && !entry->put_number)
+    return at == &section->entries.head ? NULL : container_of(at, struct entry, link);
+}
+
+static const struct entry *find_first_after(const struct section *section, uint64_t after)
+{
+    const struct list_node *head = &section->entries.head, *at = after ? head->prev : head;
+    while (at != head && container_of(at, struct entry, link)->number > after)
+        at = at->prev;
+    return entry_at(section, at->next);
+}
+
+/* Returns the kind whose next entry changed first, or -1 if none is left. */
+static int find_oldest(const struct entry *const *next)
+{
+    int oldest = -1;
+    for (int kind = 0; kind < LEARNED_KINDS; kind++)
+        if (next[kind] && (oldest < 0 || next[kind]->number < next[oldest]->number))
+            oldest = kind;
+    return oldest;
+}
+
+uint64_t learned_store_encode(struct learned_store *store, struct learned_range range,
+                              struct buf *out)
+{
+    const struct entry *next[LEARNED_KINDS];
+    size_t start = out->len;
+    buf_put_u8(out, FORMAT);
+    lock_take(&store->lock);
+    uint64_t reached = store->last_change;
+    for (int kind = 0; kind < LEARNED_KINDS; kind++)
+        next[kind] = find_first_after(&store->sections[kind], range.after);
+    for (int kind; (kind = find_oldest(next)) >= 0;) {
+        const struct entry *entry = next[kind];
+        next[kind] = entry_at(&store->sections[kind], entry->link.next);
+        if (!entry->is_put && entry->number > range.merged_until)
             continue;
-        buf_put_u8(out, kind);
+        buf_put_u8(out, (uint8_t)kind);
         buf_put_le64(out, entry->key);
         buf_put_le64(out, entry->written_us);
         buf_put_le16(out, entry->size);
         buf_put(out, entry->value, entry->size);
+        if (out->len - start >= range.bytes_max) {
+            reached = entry->number;
+            break;
+        }
     }
-}
-
-uint64_t learned_store_encode(struct learned_store *store, uint64_t after, struct buf *out)
-{
-    size_t start = out->len;
-    buf_put_u8(out, FORMAT);
-    lock_take(&store->lock);
-    for (int kind = 0; kind < LEARNED_KINDS; kind++)
-        encode_section(&store->sections[kind], (uint8_t)kind, after, out);
-    uint64_t last_change = store->last_change;
     lock_give(&store->lock);
     buf_put_le64(out, hash_bytes(out->data + start, out->len - start, 0));
-    return last_change;
+    return reached;
 }
 
 static bool take_change(struct buf_reader *in, struct change *out)
@@ -232,7 +267,7 @@ bool learned_store_merge(struct learned_store *store, const uint8_t *bytes, size
         lock_take(&store->lock);
         const struct entry *old = intmap_get(&store->sections[change.kind].by_key, change.key);
         if (!old || is_later(&change, old))
-            apply(store, &change);
+            apply(store, &change, change.kind == LEARNED_PLAN_PINS);
         lock_give(&store->lock);
     }
     return true;

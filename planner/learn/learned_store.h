@@ -44,10 +44,18 @@ uint64_t learned_store_version(const struct learned_store *store, enum learned_k
 uint64_t learned_store_last_change(const struct learned_store *store);
 uint64_t learned_store_last_put(const struct learned_store *store);
 
-/* Appends the entries that were put into this copy after change number `after`. If that is 0, it
- * appends all entries, including merged ones. Returns the number of the last change. */
-uint64_t learned_store_encode(struct learned_store *store, uint64_t after, struct buf *out);
-/* Merges encoded entries. Returns false, and changes nothing, if the bytes are malformed. */
+struct learned_range {
+    uint64_t after;        /* Only later changes are included. */
+    uint64_t merged_until; /* Entries that were merged after this change are left out. */
+    size_t bytes_max;      /* The entry that reaches this size is the last one. */
+};
+#define LEARNED_RANGE_ALL ((struct learned_range){0, UINT64_MAX, SIZE_MAX})
+
+/* Appends entries in the order of their changes. Returns the `after` of the following range. */
+uint64_t learned_store_encode(struct learned_store *store, struct learned_range range,
+                              struct buf *out);
+/* Merges encoded entries. Returns false, and changes nothing, if the bytes are malformed. A new pin
+ * counts as a put, so that it reaches every node even if its origin is lost. */
 bool learned_store_merge(struct learned_store *store, const uint8_t *bytes, size_t size);
 
 #endif

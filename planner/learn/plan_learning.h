@@ -11,6 +11,7 @@ struct learning_result {
     bool learns_rows;
     bool is_corrected; /* Some estimate in the search differs from that of the statistics. */
     const struct cost_scales *scales; /* The trained costs that were used, or NULL. */
+    bool has_reranked;
     struct row_model model;
     uint32_t op_count;
     struct op_relations *relations;
@@ -20,6 +21,9 @@ struct learning_result {
 struct plan_learning {
     struct learned_store *store; /* If it is NULL, only the shipped costs are used. */
     bool only_observes;          /* Nothing learned is applied, but the plan can be learned from. */
+    /* If this is set, a statement that joins a large table takes only_observes from it. */
+    bool (*prefers_formulas)(void *ctx);
+    void *ctx;
     struct learning_result result;
 };
 

@@ -14,6 +14,8 @@ enum { BELIEF_BYTES = 5, UNIT = 1024, VALUE_MAX = 20, VARIANCE_MAX = 16, AVERAGE
 #define VARIANCE_SHARE_MIN 0.02
 /* A smaller change to a settled belief is not written, so a steady workload causes no traffic. */
 #define CHANGE_MIN 0.03
+/* An estimate that exceeds a lower bound by less than this is not reduced. */
+#define NEAR_BOUND 0.2
 
 static struct row_belief read_belief(struct learned_store *store, uint64_t key)
 {
@@ -71,7 +73,13 @@ static void store_observation(struct learned_store *store, const struct row_fact
 struct factor_state {
     struct row_belief belief;
     bool is_loaded, is_observed, is_settled;
+    bool is_at_lower_bound; /* A smaller value would contradict a count of this execution. */
 };
+
+static bool takes_error(const struct factor_state *state, double error)
+{
+    return !state->is_settled && (error > 0 || !state->is_at_lower_bound);
+}
 
 static double estimate_again(struct learned_store *store, const struct row_model *model,
                              const struct row_estimate *estimate, struct factor_state *states)
@@ -93,11 +101,11 @@ static void divide_error(const struct row_estimate *estimate, double error, bool
 {
     double total_variance = 0;
     for (uint32_t i = 0; i < estimate->factor_count; i++)
-        if (!states[estimate->factors[i]].is_settled)
+        if (takes_error(&states[estimate->factors[i]], error))
             total_variance += states[estimate->factors[i]].belief.variance;
     for (uint32_t i = 0; i < estimate->factor_count; i++) {
         struct factor_state *state = &states[estimate->factors[i]];
-        if (state->is_settled)
+        if (!takes_error(state, error))
             continue;
         double gain = state->belief.variance / total_variance;
         state->belief.value += gain * error;
@@ -136,6 +144,9 @@ void row_model_learn(struct learned_store *store, const struct row_model *model,
         /* An empty result cannot raise an estimate, and a lower bound cannot reduce one. */
         if (error > 0 ? count.rows > 0 : is_exact)
             divide_error(estimate, error, is_exact, states);
+        if (count.rows > 0 && error > -NEAR_BOUND)
+            for (uint32_t k = 0; k < estimate->factor_count; k++)
+                states[estimate->factors[k]].is_at_lower_bound = true;
     }
     for (uint32_t i = 0; i < model->factor_count; i++)
         if (states[i].is_observed)

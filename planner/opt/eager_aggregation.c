@@ -340,8 +340,8 @@ int plan_eager_aggregation(struct planner *p, const struct query *q, struct pnod
                            struct err *err)
 {
     struct search s = {.p = p, .whole = *node};
-    if (s.whole->child[0]->rows < OPTIMIZATION(eager_aggregation_rows) || !q->from ||
-        q->from->is_leaf || q->n_params || q->has_srf || s.whole->n_sort ||
+    if (learned_rows_for_search(p, s.whole->child[0]) < OPTIMIZATION(eager_aggregation_rows) ||
+        !q->from || q->from->is_leaf || q->n_params || q->has_srf || s.whole->n_sort ||
         s.whole->n_calls > CALLS_MAX || p->b->has_guards ||
         (query_traits(p->b, q) & EXPR_HAS_VOLATILE) || !fold_calls(&s) || !add_inputs(&s, q->from))
         return 0;

@@ -100,7 +100,8 @@ struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struc
                                 .n_keys = 1};
         double share = fmax(join_rows(p, &one, PLAN_JOIN_SEMI), rows_joined) / probe->rows;
         /* A learned size of the join also tells how many rows pass the filter on its only key. */
-        if (size->n_keys == 1 && learned_state(p) && learned_state(p)->is_corrected)
+        if (size->n_keys == 1 && !size->n_terms && learned_state(p) &&
+            learned_state(p)->is_corrected)
             share = rows_joined / probe->rows;
         if (share < least) {
             least = share;

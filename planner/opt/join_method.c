@@ -46,7 +46,9 @@ static struct pnode *hash_join(struct planner *p, const struct unit *l, const st
                              .right = right->rows,
                              .left_keys = t->hash_left,
                              .right_keys = t->hash_right,
-                             .n_keys = t->n_hash};
+                             .n_keys = t->n_hash,
+                             .terms = t->rest,
+                             .n_terms = t->n_rest};
     if (type == PLAN_JOIN_INNER || type == PLAN_JOIN_SEMI || type >= PLAN_JOIN_RIGHT_SEMI)
         left = filter_by_keys(p, left, &size, t->rows);
     struct pnode *n = node_new(p, PLAN_OP_HASH_JOIN, left, right);

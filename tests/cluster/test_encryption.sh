@@ -25,6 +25,7 @@ refused() { # Starts node 3, which must refuse to start, and prints its error.
 new_key >"$KEY"
 q 'CREATE TABLE t (k text PRIMARY KEY, v text) WITH (tablets = 3)'
 fill 1 300
+q 'EXPLAIN (PIN) SELECT k AS "MARKER" FROM t' >/dev/null
 ends 6 '3 of 3 nodes are not encrypted' encryption status
 ends 5 'no node encrypts' encryption rotate
 check 'plain' true "$([ "$(marked "$(node_store 1)")" -gt 0 ] && echo true)"
@@ -36,6 +37,8 @@ fill 301 600
 ends 6 'unencrypted or has an older key' encryption status
 AT=1 count >/dev/null
 ends 0 'have all data encrypted with their newest key' encryption rewrite --wait
+has_encrypted_pins() { [ "$(marked "$(node_store "$1")/LEARNED")" -eq 0 ]; }
+for n in 1 2 3; do eventually has_encrypted_pins $n; done
 check 'no replaced file is still open' '' "$(for n in 1 2 3; do find "/proc/$(node_pid $n)/fd" -lname '*/sst/* (deleted)' -printf '%l '; done)"
 check 'rewritten' '600 0' "$(count) $(marked "$(node_store 1)" "$(node_store 2)" "$(node_store 3)")"
 
@@ -66,6 +69,7 @@ for file in "$(node_store 3)"/KEYS "$(node_store 3)"/sst/*.sst; do
 done
 start_node 3 --store-key "file:$KEY"
 eventually sql "$(node_url 3)" -c 'ANALYZE t'
+check 'the encrypted pins are read' 0 "$(grep -c cost_model_not_read "$(node_store 3).log")"
 check 'through the damaged node' 900 "$(AT=3 count)"
 eventually status encryption rewrite --wait
 ends 0 'have all data encrypted with their newest key' encryption status

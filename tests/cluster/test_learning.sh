@@ -2,7 +2,7 @@
 # The planner learns row counts from executions, applies them to other statements, shares them
 # between nodes, keeps them across a restart, and hides them from roles that may not read the rows.
 . "$(dirname "$0")/common.sh"
-export OPTIMIZATIONS=learning_table_rows=1000,learning_warmup_rows=1,learning_execution_rows=1
+export OPTIMIZATIONS=learning_table_rows=1000,learning_warmup_rows=1,learning_execution_rows=1,plan_trial_rows=off
 start_cluster "$1"
 URL=$(node_url 1)
 run() { sql "$URL" -c "$1" >/dev/null; }
@@ -54,9 +54,26 @@ run 'SELECT (SELECT count(*) FROM facts WHERE a / b = 1)'
 check "a subplan teaches" yes "$(is_near 10000 'SELECT id FROM facts WHERE a / b = 1')"
 
 plans_made() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_sql_plans_cached/ { n += $2 } END { print n }'; }
-before=$(plans_made)
-for _ in 1 2 3 4; do run 'SELECT count(*) FROM facts WHERE a % b = 0'; done
-check "a cached plan is replaced once" 2 "$(($(plans_made) - before))"
+# Each core has its own cache, so one session runs all executions. Background work can also cause
+# planning, so the check is repeated with a condition that has not been learned yet.
+remainder='a % b'
+is_replaced_once() {
+    remainder="$remainder % b"
+    before=$(plans_made)
+    for _ in 1 2 3 4; do echo "SELECT count(*) FROM facts WHERE $remainder = 0;"; done | sql "$URL" >/dev/null
+    [ $(($(plans_made) - before)) -eq 2 ]
+}
+eventually is_replaced_once
+check "a cached plan is replaced once" 0 $?
+
+chain='c0 AS MATERIALIZED (SELECT id FROM facts WHERE a = 1)'
+for i in $(seq 30); do
+    chain="$chain, c$i AS MATERIALIZED (SELECT x.id FROM c$((i - 1)) x JOIN c$((i - 1)) y USING (id))"
+done
+check "factors do not multiply through WITH queries" 1 "$(sql "$URL" -c "WITH $chain TABLE c30")"
+check "a subplan teaches costs" t "$(sql "$URL" \
+    -c 'EXPLAIN ANALYZE SELECT (SELECT max(r) FROM (SELECT rank() OVER (ORDER BY -g) r FROM generate_series(1, 20000) g) w)' \
+    -c "SELECT bool_or(learned_from) FROM cairn_pipelines WHERE operators LIKE '%window%'" | tail -n 1)"
 
 READER='SET ROLE reader'
 check "another role sees nothing" 0 "$(marks "$EQUAL" "$READER")"
@@ -74,6 +91,7 @@ for n in 1 2 3; do start_node $n; done
 wait_healthy
 check "it survives a restart of all nodes" yes "$(is_near 500 "$(joined 7)")"
 check "a damaged file is reported" 1 "$(grep -c cost_model_not_read "$(node_store 2).log")"
+check "and kept" damage "$(tail -c 7 "$(node_store 2)/LEARNED.unread")"
 eventually near 500 "$(joined 7)" '' 2
 check "and is replaced from other nodes" yes "$(is_near 500 "$(joined 7)" '' 2)"
 

@@ -40,6 +40,10 @@ join='SELECT sum(b.v) FROM t a JOIN t b ON b.id = a.v WHERE a.id <'
 method() { sql "$URL" -c "EXPLAIN $1" | grep -o '[A-Za-z]* Join'; }
 check 'a join method is pinned for all constants' 'Hash Join, Lookup Join, Lookup Join' \
     "$(method "$join 110000"), $(method "(PIN) $join 3"), $(method "$join 110000")"
+check 'a new pin replaces it' 'Hash Join, Hash Join' "$(method "(PIN) $join 110000"), $(method "$join 3")"
+pinned=$(sql "$URL" -c "SELECT planid_after FROM cairn_stat_plan_changes WHERE query LIKE '%sum(b.v)%'")
+check 'a pinned plan is found by its ID' 'Hash Join' "$(method "(PIN '$pinned') $join 3")"
+check 'a pin is saved before it is acknowledged' 1 "$(grep -ac 'SELECT sum(b.v)' "$(node_store 1)/LEARNED")"
 
 stop_node "$NODES"
 start_node "$NODES"
@@ -50,6 +54,7 @@ shows 'and so does the decision' 'Plan Choice: an earlier plan'
 sql "$URL" -c "EXPLAIN (PIN '$slow') $(first_after 1)" -c 'DROP INDEX misleading' >/dev/null
 shows 'an impossible pin is reported' 'the pinned plan is not possible'
 check 'and the statement still runs' "$answer" "$(run 8)"
+check 'with one warning' 1 "$(grep -c plan_pin_ignored "$(node_store 1).log")"
 
 sql "$URL" -c 'SELECT pg_stat_reset(), pg_stat_statements_reset()' -c 'SELECT k FROM t WHERE v = 5' \
     -c 'UPDATE t SET k = 0 WHERE id < 100' >/dev/null

@@ -202,6 +202,15 @@ await runSteps(
       await shows("1", ".plan td:nth-child(3)");
     },
 
+    async "a pinned plan is listed among the plan changes"() {
+      sql(database, `EXPLAIN (PIN) SELECT id AS probe FROM ${NAME} WHERE ${NAME} <> '';`);
+      await open("statements?search=nothing_matches");
+      await shows("Time saved in total");
+      await shows("pinned", "td");
+      await browser.click("probe", "td a");
+      await shows(MARKUP, ".plan");
+    },
+
     async "a job is listed and can be canceled"() {
       const job = await openSession(
         database,

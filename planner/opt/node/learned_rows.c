@@ -18,8 +18,7 @@
 /* pnode.rels has a bit for this many relations. */
 enum { RELATION_BITS = 64 };
 
-/* Smaller logarithms of corrections are not applied, and not shown. */
-#define APPLIED_MIN 0.05
+/* Smaller logarithms of corrections are not shown. */
 #define SHOWN_MIN 0.2
 
 static struct plan_learning *learning_of(const struct planner *p)
@@ -57,6 +56,8 @@ void learned_begin(struct planner *p)
         result->has_large_table = is_large_table(p, p->b->rels[i]);
     if (!result->has_large_table)
         return;
+    if (learning->prefers_formulas && p->b->n_rels > 1)
+        learning->only_observes = learning->prefers_formulas(learning->ctx);
     const struct row_hints *hints = p->opt->judge->given;
     result->learns_rows = learning->store && !(hints && hints->n);
     for (uint32_t i = 0; i < p->b->n_rels && result->learns_rows; i++)
@@ -87,9 +88,18 @@ const struct cost_scales *learned_scales(const struct planner *p)
 
 /* ---- scopes ---- */
 
+/* Each use of a WITH query inherits its factors, so without a limit their number could grow
+ * exponentially. A full scope may lack factors, and therefore teaches nothing. */
+static bool is_full(const struct learned_scope *scope)
+{
+    return scope->count == ROW_FACTORS_MAX;
+}
+
 static void add_to_scope(struct planner *p, struct learned_scope *scope, uint64_t members,
                          uint32_t number)
 {
+    if (is_full(scope))
+        return;
     scope->factors =
         bind_grow(p->b, scope->factors, scope->count, &scope->capacity, sizeof *scope->factors);
     scope->factors[scope->count++] = (struct scope_factor){members, (uint16_t)number};
@@ -120,8 +130,6 @@ double learned_add_factor(struct planner *p, struct learned_scope *scope, uint64
         return 0;
     if (!learning->only_observes)
         factor.planned = row_model_predict(learning->store, &factor);
-    if (fabs(factor.planned.value) < APPLIED_MIN)
-        factor.planned.value = 0;
     learning->result.is_corrected |= factor.planned.count > 0;
     model->factors = bind_grow(p->b, model->factors, model->factor_count,
                                &learning->result.factor_capacity, sizeof factor);
@@ -196,6 +204,8 @@ static void correct_table(struct planner *p, struct pnode *n, const struct rel *
     }
     double table_rows = rel_known(p, rel)->rows, before = n->rows;
     signature_add(&signature, signature_of_terms(p, terms, count));
+    /* The error of a guess says nothing about that of an estimate from statistics. */
+    signature.shape += !rel_known(p, rel)->stats;
     signature.magnitude = 1 + (uint64_t)log(fmax(table_rows / fmax(before, 1), 1));
     correct(p, n, NULL, signature, guess_variance(p, terms, count));
     n->rows = fmin(n->rows, fmax(table_rows, before));
@@ -316,7 +326,8 @@ void learned_note_operator(struct planner *p, const struct pnode *n, uint32_t op
     state->relations[op_id] = (struct op_relations){
         p->b->n_rels > RELATION_BITS ? UINT64_MAX : n->rels, find_filtered(n)};
     struct row_model *model = &state->model;
-    if (!has_estimate(n) || !n->learned->count || model->estimate_count == ROW_FACTORS_MAX)
+    if (!has_estimate(n) || !n->learned->count || is_full(n->learned) ||
+        model->estimate_count == ROW_FACTORS_MAX)
         return;
     const struct learned_scope *scope = n->learned;
     uint16_t *factors = arena_array(p->arena, uint16_t, scope->count);
@@ -333,13 +344,25 @@ void learned_note_operator(struct planner *p, const struct pnode *n, uint32_t op
     model->estimates[model->estimate_count++] = estimate;
 }
 
-void learned_describe(const struct planner *p, const struct pnode *n, struct buf *details)
+static double sum_corrections(const struct planner *p, const struct pnode *n)
 {
     const struct learning_result *state = learned_state(p);
     double sum = 0;
     for (uint32_t i = 0; state && has_estimate(n) && i < n->learned->count; i++)
         if (applies_to(&n->learned->factors[i], n))
             sum += state->model.factors[n->learned->factors[i].number].planned.value;
+    return sum;
+}
+
+double learned_rows_for_search(const struct planner *p, const struct pnode *n)
+{
+    const struct pnode *source = learned_source(n);
+    return source ? n->rows / exp(fmax(sum_corrections(p, source), 0)) : n->rows;
+}
+
+void learned_describe(const struct planner *p, const struct pnode *n, struct buf *details)
+{
+    double sum = sum_corrections(p, n);
     if (fabs(sum) >= SHOWN_MIN)
         buf_printf(details, "%sLearned Rows: %.1f times %s than statistics suggest",
                    details->len ? "\n" : "", exp(fabs(sum)), sum > 0 ? "more" : "fewer");

@@ -60,6 +60,10 @@ void learned_correct_outer_join(struct planner *p, struct pnode *n, const struct
                                 struct expr *const *terms, uint32_t term_count);
 void learned_correct_groups(struct planner *p, struct pnode *n, const struct pnode *input);
 
+/* Returns the rows by which to decide whether more plans are examined. A correction does not raise
+ * them, because the wider search can take several times as long. */
+double learned_rows_for_search(const struct planner *p, const struct pnode *n);
+
 /* Notes that `n` was emitted as the operator `op_id`. */
 void learned_note_operator(struct planner *p, const struct pnode *n, uint32_t op_id);
 /* Appends the line with which EXPLAIN marks a corrected estimate. */

@@ -14,6 +14,7 @@ enum { EXAMPLES_MAX = 1024 };
 struct training {
     struct sql_node *node;
     struct cost_scales scales;
+    struct network_waits waits;
     bool is_improved;
     uint32_t offered_count, count;
     struct cost_example examples[EXAMPLES_MAX];
@@ -26,6 +27,10 @@ static void offer(void *arg, uint64_t shape, const char *operators, uint64_t see
     struct training *t = arg;
     if (!cost_example_counts(&row->example))
         return;
+    /* An exchange also waits for the work of other nodes, and a write for its replication. */
+    const float *amounts = row->example.amounts;
+    if (amounts[COST_FRAGMENT] + amounts[COST_WRITE] + amounts[COST_LOCK] == 0)
+        cost_fit_add_wait(&t->waits, row->predicted.network, row->measured.network);
     t->offered_count++;
     uint64_t at =
         t->count < EXAMPLES_MAX ? t->count++ : hash_u64(t->offered_count, 0) % t->offered_count;
@@ -46,6 +51,7 @@ static void fit(struct task *task, void *arg)
 {
     struct training *t = arg;
     t->is_improved = cost_fit_improve(t->examples, t->count, &t->scales);
+    t->is_improved |= cost_fit_improve_network(&t->waits, &t->scales);
 }
 
 void cost_training_run(struct task *task, struct sql_node *node, struct learned_store *store)
@@ -60,7 +66,8 @@ void cost_training_run(struct task *task, struct sql_node *node, struct learned_
     job_run(task, fit, t);
     if (t->is_improved) {
         cost_fit_save(store, &t->scales, env_wall_us(node->env));
-        log_event(node->log, LOG_INFO, "cost_model_fitted", LOG_U64("pipelines", t->count));
+        log_event(node->log, LOG_INFO, "cost_model_fitted", LOG_U64("pipelines", t->count),
+                  LOG_U64("network_percent", (uint64_t)(100 * t->scales.network)));
     }
     free(t);
 }

@@ -15,6 +15,7 @@ enum {
     FIT_DOUBLINGS_MAX = 6,
     /* After this many executions, a cached plan is learned from once in this many. */
     SAMPLE_INTERVAL = 8,
+    WARNING_SLOTS = 256,
     ROWS_PER_US = 1, /* A low rate, which converts an estimated cost to rows. */
 };
 
@@ -22,6 +23,7 @@ struct learning {
     struct learned_store *store;
     struct learned_sync *sync;
     _Atomic uint64_t processed_rows;
+    _Atomic uint64_t warnings[WARNING_SLOTS];
     /* Only core 0 uses the remaining fields. */
     uint64_t fitted_at_rows;
     uint32_t fit_doublings;
@@ -31,7 +33,6 @@ struct learning {
 
 struct learned_plan {
     const struct plan *plan;
-    bool is_shaped;
     bool follows_store; /* The plan is made again when the store has changed enough. */
     uint64_t rows_version, costs_version, execution_count;
     struct row_model model;
@@ -100,6 +101,37 @@ struct learned_store *learning_store(const struct sql_node *node)
     return learning ? learning->store : NULL;
 }
 
+struct learned_sync *learning_sync(const struct sql_node *node)
+{
+    const struct learning *learning = node->learning;
+    return learning ? learning->sync : NULL;
+}
+
+struct saving {
+    struct learned_sync *sync;
+    struct err *err;
+    int rc;
+};
+
+static void save_on_first_core(struct task *task, void *arg)
+{
+    struct saving *saving = arg;
+    saving->rc = learned_sync_save(task, saving->sync, saving->err);
+}
+
+int learning_save(struct task *task, struct sql_node *node, struct err *err)
+{
+    struct saving saving = {.sync = learning_sync(node), .err = err};
+    core_call(task, node->runtime->cores[0], TASK_BACKGROUND, save_on_first_core, &saving);
+    return saving.rc;
+}
+
+bool learning_is_new_warning(const struct sql_node *node, uint64_t hash)
+{
+    struct learning *learning = node->learning;
+    return atomic_exchange(&learning->warnings[hash % WARNING_SLOTS], hash) != hash;
+}
+
 struct learned_plan *learning_keep(const struct plan_learning *planning, const struct plan *plan,
                                    struct arena *arena)
 {
@@ -108,8 +140,6 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
         return NULL;
     struct learned_plan *learned = arena_new(arena, struct learned_plan);
     learned->plan = plan;
-    learned->is_shaped =
-        result->is_corrected || (result->scales && plan_head(plan)->cost_est >= ACTUAL_LEAST_US);
     learned->follows_store = planning->store && !planning->only_observes;
     if (planning->store)
         learned->costs_version = learned_store_version(planning->store, LEARNED_COSTS);
@@ -119,11 +149,6 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
     learned->relations =
         arena_memdup(arena, result->relations, result->op_count * sizeof *result->relations);
     return learned;
-}
-
-bool learning_shaped_plan(const struct learned_plan *learned)
-{
-    return learned && learned->is_shaped;
 }
 
 bool learning_plan_is_current(const struct sql_node *node, struct learned_plan *learned)

@@ -23,12 +23,15 @@ void learning_close(struct task *task, struct sql_node *node);
 
 /* Returns the node's store, or NULL if the node does not serve yet. */
 struct learned_store *learning_store(const struct sql_node *node);
+struct learned_sync *learning_sync(const struct sql_node *node);
+/* Makes the store durable on this node. */
+int learning_save(struct task *task, struct sql_node *node, struct err *err) MUST_CHECK;
+/* Returns false if the same hash was passed recently, so that a warning is not repeated. */
+bool learning_is_new_warning(const struct sql_node *node, uint64_t hash);
 /* Copies what is needed to learn from the executions of `plan`, which must outlive the result.
  * Returns NULL, which the functions below accept, if the plan reads only small tables. */
 struct learned_plan *learning_keep(const struct plan_learning *planning, const struct plan *plan,
                                    struct arena *arena);
-/* Returns whether the plan used learned row counts, or is expensive and used trained costs. */
-bool learning_shaped_plan(const struct learned_plan *learned);
 /* Returns false if so much has been learned that the statement should be planned again. */
 bool learning_plan_is_current(const struct sql_node *node, struct learned_plan *learned);
 /* Stops an execution that has returned all of its rows, and learns from its row counts. */

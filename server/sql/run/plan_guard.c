@@ -17,6 +17,7 @@ enum {
     RISK_FACTOR = 100,
     /* The totals of a decided trial are updated about once in this much execution time. */
     TOTALS_INTERVAL_US = 50000,
+    SENT_BYTE_NS = 4, /* The time to encode and send a byte, which no operator measures. */
     DATA_CHANGES_MIN = 1 << 14,
 };
 
@@ -101,16 +102,24 @@ static int plan_freely(struct task *task, struct guarded_planning *g, struct pla
     return run_planner(task, g, out, err);
 }
 
+/* Such a plan lacks its partitions and is never executed. */
+static bool is_only_described(const struct guarded_planning *g)
+{
+    return g->options->pruning && g->options->pruning->needs_values;
+}
+
 static int plan_pinned(struct task *task, struct guarded_planning *g,
                        const struct plan_guide *guide, struct plan *out, struct err *err)
 {
     g->remark = "pinned";
     int rc = plan_guard_follow(task, g, guide, out, err);
-    if (rc || g->judge->judge.taken.id == guide->id)
+    if (rc || g->judge->judge.taken.id == guide->id || is_only_described(g))
         return rc;
     g->remark = "the pinned plan is not possible";
-    log_event(g->judge->session->node->log, LOG_WARN, "plan_pin_ignored",
-              LOG_I64("queryid", (int64_t)g->result.query_id));
+    const struct sql_node *node = g->judge->session->node;
+    if (learning_is_new_warning(node, hash_combine(g->result.query_id, g->pins_version)))
+        log_event(node->log, LOG_WARN, "plan_pin_ignored",
+                  LOG_I64("queryid", (int64_t)g->result.query_id));
     return plan_freely(task, g, out, err);
 }
 
@@ -134,6 +143,14 @@ static int plan_earlier(struct task *task, struct guarded_planning *g, struct pl
     return plan_freely(task, g, out, err);
 }
 
+static void mark_as_formulas(struct guarded_planning *g)
+{
+    g->result.kinds = 1u << CANDIDATE_FORMULAS;
+    g->remark = "the plan of the cost formulas, which was measured to be faster";
+    if (g->judge->judge.choice.reason != CHOICE_NONE)
+        g->judge->judge.choice.reason = CHOICE_REMEMBERED;
+}
+
 /* On entry, *out is the proposal. It stays if the formulas agree with it. */
 static int plan_by_formulas(struct task *task, struct guarded_planning *g, struct plan *out,
                             struct err *err)
@@ -150,10 +167,7 @@ static int plan_by_formulas(struct task *task, struct guarded_planning *g, struc
         g->result.kinds |= 1u << CANDIDATE_FORMULAS;
         return 0;
     }
-    g->result.kinds = 1u << CANDIDATE_FORMULAS;
-    g->remark = "the plan of the cost formulas, which was measured to be faster";
-    if (g->judge->judge.choice.reason != CHOICE_NONE)
-        g->judge->judge.choice.reason = CHOICE_REMEMBERED;
+    mark_as_formulas(g);
     *out = plan;
     return 0;
 }
@@ -163,23 +177,45 @@ static bool is_worth_guarding(const struct guarded_planning *g)
     const struct cost_judge *judge = &g->judge->judge;
     return (g->judge->learning.result.has_large_table || judge->choice.dispute) &&
            judge->taken.id && !judge->is_point_query && !g->options->for_cursor &&
-           !g->options->tables_only && OPTIMIZATION(plan_trial_rows) != OPTIMIZATION_NEVER;
+           !g->options->tables_only && !is_only_described(g) &&
+           OPTIMIZATION(plan_trial_rows) != OPTIMIZATION_NEVER;
+}
+
+static void load_memory(struct guarded_planning *g)
+{
+    const struct session *s = g->judge->session;
+    if (g->memory)
+        return;
+    if (!g->result.query_id)
+        g->result.query_id = measurement_query_id(s, g->text, g->len);
+    g->memory = arena_alloc(g->arena, sizeof *g->memory);
+    g->result.store_version = version_of(s->node, LEARNED_PLAN_HISTORY);
+    plan_guard_load(s->node, LEARNED_PLAN_HISTORY, memory_key(s, g->result.query_id), g->memory);
+}
+
+/* The planner asks this before it searches for a join order, which saves a second search. */
+static bool prefers_formulas(void *arg)
+{
+    struct guarded_planning *g = arg;
+    load_memory(g);
+    return plan_memory_prefers_formulas(g->memory);
 }
 
 static int consult_memory(struct task *task, struct guarded_planning *g, struct plan *out,
                           struct err *err)
 {
-    const struct session *s = g->judge->session;
-    uint64_t query_id = measurement_query_id(s, g->text, g->len);
-    g->result = (struct guarded_plan){.query_id = query_id,
-                                      .key = memory_key(s, query_id),
-                                      .proposal = g->judge->judge.taken.id,
-                                      .kinds = 1u << CANDIDATE_PROPOSED,
-                                      .store_version = version_of(s->node, LEARNED_PLAN_HISTORY),
-                                      .is_distributed = g->options->remote,
-                                      .is_disputed = g->judge->judge.choice.dispute != 0};
-    struct plan_memory *memory = arena_alloc(g->arena, sizeof *memory);
-    plan_guard_load(s->node, LEARNED_PLAN_HISTORY, g->result.key, memory);
+    load_memory(g);
+    struct plan_memory *memory = g->memory;
+    g->result.key = memory_key(g->judge->session, g->result.query_id);
+    if (g->judge->learning.only_observes) {
+        g->result.proposal = memory->trials->candidates[CANDIDATE_PROPOSED].guide.id;
+        g->result.is_timed = true;
+        mark_as_formulas(g);
+        return 0;
+    }
+    g->result.proposal = g->judge->judge.taken.id;
+    g->result.kinds = 1u << CANDIDATE_PROPOSED;
+    g->result.is_disputed = g->judge->judge.choice.dispute != 0;
     struct plan_trial *trial = plan_memory_find(memory, g->result.proposal);
     g->result.is_timed = plan_trial_wants_times(trial);
     if (!trial)
@@ -197,14 +233,17 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
     g->pins_version = version_of(s->node, LEARNED_PLAN_PINS);
     if (!g->text || g->options->seed || g->judge->judge.given || !learning_store(s->node))
         return run_planner(task, g, out, err);
-    if (g->pins_version) {
+    if (g->pins_version && !g->ignores_pin) {
         struct plan_memory *pin = arena_alloc(g->arena, sizeof *pin);
         g->result.query_id = measurement_query_id(s, g->text, g->len);
         if (plan_guard_load(s->node, LEARNED_PLAN_PINS,
                             plan_guard_pin_key(s->db_oid, g->result.query_id), pin))
             return plan_pinned(task, g, &pin->trials->candidates->guide, out, err);
     }
+    g->judge->learning.prefers_formulas = prefers_formulas;
+    g->judge->learning.ctx = g;
     int rc = run_planner(task, g, out, err);
+    g->judge->learning.prefers_formulas = NULL;
     return rc || !is_worth_guarding(g) ? rc : consult_memory(task, g, out, err);
 }
 
@@ -236,14 +275,31 @@ bool plan_guard_is_current(const struct sql_node *node, const struct cached_plan
 
 /* ---- measuring ---- */
 
-/* CPU time does not depend on other load, but it leaves out other nodes and the network. */
+static double waited_ns(const struct plan_actual *actual)
+{
+    return actual ? (double)actual->time_ns - (double)actual->cpu_ns : 0;
+}
+
+/* Returns the CPU time of all nodes, which hardly depends on other load. The nodes that serve
+ * remote reads report no CPU time, so the wait for them counts instead. */
 static float measure_us(const struct cached_plan *plan, const struct plan_actual *actuals)
 {
-    const struct plan *bytes = exec_plan_bytes(plan->exec);
-    const struct plan_fragment *f =
-        plan_at(bytes, plan_list_get(bytes, plan_head(bytes)->fragments, 0), struct plan_fragment);
-    const struct plan_actual *root = &actuals[plan_at(bytes, f->root, struct plan_op)->id];
-    return (float)(plan->guarded->is_distributed ? root->time_ns : root->cpu_ns) / 1000;
+    struct arena arena;
+    struct cost_shape shape;
+    arena_init(&arena, NULL);
+    cost_shape_init(exec_plan_bytes(plan->exec), &arena, &shape);
+    double ns = (double)actuals[shape.order[0]].cpu_ns;
+    for (uint32_t i = 0; ns > 0 && i < shape.n_order; i++) {
+        const struct cost_node *n = &shape.nodes[shape.order[i]];
+        const struct plan_actual *own = &actuals[n->op->id];
+        const struct plan_actual *child = n->children[0] < 0 ? NULL : &actuals[n->children[0]];
+        if (n->op->kind == PLAN_OP_EXCHANGE && child && child->elsewhere)
+            ns += (double)(child->cpu_ns + own->network_bytes * SENT_BYTE_NS);
+        else if (own->remote_requests)
+            ns += fmax(waited_ns(own) - waited_ns(child), 0);
+    }
+    arena_done(&arena);
+    return (float)(ns / 1000);
 }
 
 /* Returns a number that changes when this node has written a good part of one of the tables. */
@@ -294,7 +350,24 @@ static void report_decision(struct task *task, struct session *s,
         cost_models_note_trial(task, s, trial->winner == CANDIDATE_PROPOSED);
 }
 
-static void record(struct task *task, struct portal *p, bool is_expensive, bool is_canceled)
+static bool is_in_class(const struct err *failure, const char *sqlstate_class)
+{
+    return strncmp(err_sqlstate(failure->code), sqlstate_class, 2) == 0;
+}
+
+/* The classes are cardinality violations, data exceptions, insufficient resources, exceeded limits,
+ * cancellations and internal errors. */
+static bool may_depend_on_plan(const struct err *failure)
+{
+    static const char *const classes[] = {"21", "22", "53", "54", "57", "XX"};
+    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+        if (is_in_class(failure, classes[i]))
+            return true;
+    return false;
+}
+
+static void record(struct task *task, struct portal *p, bool is_expensive,
+                   const struct err *failure)
 {
     struct session *s = p->host.session;
     struct cached_plan *plan = p->plan;
@@ -310,9 +383,10 @@ static void record(struct task *task, struct portal *p, bool is_expensive, bool 
                            .node_id = store_node_id(s->node->store),
                            .us = measure_us(plan, exec_actuals(p->exec)),
                            .is_expensive = is_expensive,
-                           .is_canceled = is_canceled};
+                           .is_failed = failure != NULL,
+                           .is_canceled = failure && is_in_class(failure, "57")};
     guarded->is_timed = true;
-    if (run.us <= 0) /* It started without timing. */
+    if (run.us <= 0 && (!failure || run.is_canceled)) /* It started without timing. */
         return;
     run.weight = draw_weight(s, run.us);
     struct plan_memory memory;
@@ -334,14 +408,13 @@ void plan_guard_note(struct task *task, struct portal *p, const struct err *fail
 {
     if (!p->exec || !p->plan->guarded || !learning_store(p->host.session->node))
         return;
-    if (failure &&
-        (failure->code != ERR_QUERY_CANCELED || !strstr(failure->message, "statement timeout")))
+    if (failure && !may_depend_on_plan(failure))
         return;
     task_mask(task);
     exec_stop(p->exec);
     uint64_t rows = row_counts_total(exec_plan_bytes(p->plan->exec), exec_actuals(p->exec));
     bool is_expensive = rows >= (uint64_t)OPTIMIZATION(plan_trial_rows);
-    if (is_expensive || (p->plan->guarded->is_timed && !failure))
-        record(task, p, is_expensive, failure != NULL);
+    if (is_expensive || p->plan->guarded->is_timed || failure)
+        record(task, p, is_expensive, failure);
     task_unmask(task);
 }

@@ -18,7 +18,6 @@ struct guarded_plan {
     struct plan_guide guide;
     uint64_t store_version; /* The plan was the one to run at this version of the store. */
     bool is_timed;
-    bool is_distributed;
     bool is_disputed; /* The trained model chose the proposal against the cost formulas. */
 };
 
@@ -30,8 +29,10 @@ struct guarded_planning {
     const struct planner_options *options;
     struct arena *arena;
     bool is_explain; /* Trials that are still open are ignored. */
+    bool ignores_pin;
     /* plan_guard_plan sets the remaining fields. */
     struct guarded_plan result;
+    struct plan_memory *memory; /* It is NULL until it is needed. */
     uint64_t pins_version;
     const char *remark; /* Tells why the plan is not the planner's own choice, or is NULL. */
 };

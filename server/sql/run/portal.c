@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "executor/exec_snapshot.h"
+#include "executor/exec_timing.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/learn/learning.h"
@@ -392,8 +393,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .row_id = session_row_id,
                            .row_id_in_bucket = session_row_id_in_bucket,
                            .lanes = allowed_lanes(s),
-                           .timing = p->timing || auto_explain_wants_timing(s) ||
-                                     (p->plan->guarded && p->plan->guarded->is_timed),
+                           .timing = p->timing || auto_explain_wants_timing(s),
                            .log = s->sql_core->pipelines,
                            .source = p->source,
                            .source_ctx = p->source_ctx,
@@ -408,6 +408,8 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
         release_run(task, p);
         return rc;
     }
+    if (p->plan->guarded && p->plan->guarded->is_timed)
+        exec_measure_total(p->exec);
     if (defers)
         exec_defer_snapshot(p->exec);
     p->state = PORTAL_OPEN;
@@ -516,6 +518,8 @@ static int store_until(struct task *task, struct portal *p, uint64_t rows, struc
     while (p->exec && p->stored_rows < rows) {
         struct batch *batch = NULL;
         int rc = pull(p, rows - p->stored_rows, &batch, err);
+        if (rc || !batch)
+            plan_guard_note(task, p, rc ? err : NULL);
         if (rc)
             return rc;
         if (!batch) {

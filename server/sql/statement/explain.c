@@ -282,12 +282,13 @@ static const char *own_text(const struct utility_run *u, const struct explained 
 }
 
 /* The statement is not planned, so that a pin can be removed after its tables. */
-static int unpin(struct utility_run *u, const struct explained *x, struct buf *out, struct err *err)
+static int unpin(struct task *task, struct utility_run *u, const struct explained *x,
+                 struct buf *out, struct err *err)
 {
     size_t len;
     const char *text = own_text(u, x, &len);
     buf_put_text(out, "Plan Choice: no longer pinned\n");
-    return explain_unpin(u->s, text, len, err);
+    return explain_unpin(task, u->s, text, len, err);
 }
 
 static int explain_plan(struct task *task, struct utility_run *u, const struct explained *x,
@@ -426,7 +427,7 @@ int explain_run(struct task *task, struct utility_run *u, const struct ast_expla
         rc = session_unsupported(err, o.analyze ? "EXPLAIN ANALYZE of this statement"
                                                 : "EXPLAIN of this statement");
     if (!rc)
-        rc = o.unpin ? unpin(u, &x, &text, err) : explain_plan(task, u, &x, &o, &text, err);
+        rc = o.unpin ? unpin(task, u, &x, &text, err) : explain_plan(task, u, &x, &o, &text, err);
     if (!rc)
         rc = send_lines(task, u, o.show.format != EXPLAIN_TEXT, &text, err);
     buf_done(&text);

@@ -45,12 +45,14 @@ static int find_guide(struct task *task, struct guarded_planning *g,
 {
     if (!search->plan_id) {
         struct plan plan;
+        g->ignores_pin = true;
         int rc = plan_guard_plan(task, g, &plan, err);
         search->found = g->judge->judge.taken;
         return rc;
     }
-    learned_store_each(learning_store(g->judge->session->node), LEARNED_PLAN_HISTORY, search_memory,
-                       search);
+    struct learned_store *store = learning_store(g->judge->session->node);
+    learned_store_each(store, LEARNED_PLAN_HISTORY, search_memory, search);
+    learned_store_each(store, LEARNED_PLAN_PINS, search_memory, search);
     if (search->found.id)
         return 0;
     err_set(err, ERR_UNDEFINED_OBJECT, "plan %" PRId64 " of query %" PRId64 " is not remembered",
@@ -63,14 +65,23 @@ static void count_pin(void *count, uint64_t key, const uint8_t *value, size_t si
     ++*(uint32_t *)count;
 }
 
-static int save_pin(struct guarded_planning *g, uint64_t query_id, const struct plan *plan,
-                    struct err *err)
+static int make_durable(struct task *task, struct session *s, struct err *err)
+{
+    if (learning_save(task, s->node, err))
+        return err_hint(err, "The change is in effect, but a restart may lose it.");
+    return 0;
+}
+
+static int save_pin(struct task *task, struct guarded_planning *g, uint64_t query_id,
+                    const struct plan *plan, struct err *err)
 {
     struct session *s = g->judge->session;
     struct cached_plan *loaded;
     uint32_t count = 0;
     learned_store_each(learning_store(s->node), LEARNED_PLAN_PINS, count_pin, &count);
-    if (count >= PINS_MAX)
+    uint64_t key = plan_guard_pin_key(s->db_oid, query_id);
+    if (count >= PINS_MAX &&
+        !plan_guard_load(s->node, LEARNED_PLAN_PINS, key, arena_new(g->arena, struct plan_memory)))
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "at most %d plans can be pinned", PINS_MAX);
     if (plan_load(s, plan, &loaded, err))
         return err->code;
@@ -81,10 +92,9 @@ static int save_pin(struct guarded_planning *g, uint64_t query_id, const struct 
     pin->trials->candidates->guide = g->judge->judge.taken;
     pin->trials->candidates->plan_id = plan_outline_create(&s->view, loaded->exec, g->arena)->id;
     cached_plan_unref(loaded);
-    plan_guard_save(s, LEARNED_PLAN_PINS, plan_guard_pin_key(s->db_oid, query_id), pin, g->text,
-                    g->len);
+    plan_guard_save(s, LEARNED_PLAN_PINS, key, pin, g->text, g->len);
     g->remark = arena_printf(g->arena, "pinned for query %" PRId64, (int64_t)query_id);
-    return 0;
+    return make_durable(task, s, err);
 }
 
 int explain_pin(struct task *task, struct guarded_planning *g, uint64_t plan_id, struct plan *out,
@@ -104,12 +114,13 @@ int explain_pin(struct task *task, struct guarded_planning *g, uint64_t plan_id,
     if (plan_guard_follow(task, &plain, &search.found, out, err))
         return err->code;
     if (search.found.id && g->judge->judge.taken.id == search.found.id)
-        return save_pin(g, search.query_id, out, err);
+        return save_pin(task, g, search.query_id, out, err);
     return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the plan cannot be pinned: %s",
                    search.found.id ? "the planner cannot reproduce it" : "it has no scan or join");
 }
 
-int explain_unpin(struct session *s, const char *text, size_t len, struct err *err)
+int explain_unpin(struct task *task, struct session *s, const char *text, size_t len,
+                  struct err *err)
 {
     struct plan_memory pin;
     uint64_t query_id = measurement_query_id(s, text, len);
@@ -123,5 +134,5 @@ int explain_unpin(struct session *s, const char *text, size_t len, struct err *e
     }
     learned_store_put(learning_store(s->node), LEARNED_PLAN_PINS, key, "", 0,
                       env_wall_us(s->node->env));
-    return 0;
+    return make_durable(task, s, err);
 }

@@ -8,6 +8,7 @@
 int explain_pin(struct task *task, struct guarded_planning *g, uint64_t plan_id, struct plan *out,
                 struct err *err) MUST_CHECK;
 /* Removes the pin of the statement with this text. Fails with 42704 if it has none. */
-int explain_unpin(struct session *s, const char *text, size_t len, struct err *err) MUST_CHECK;
+int explain_unpin(struct task *task, struct session *s, const char *text, size_t len,
+                  struct err *err) MUST_CHECK;
 
 #endif

@@ -47,7 +47,7 @@ static bool read_example(char *at, struct cost_example *e, uint32_t *set)
 
 static struct cost_scales fit_scales(void)
 {
-    struct cost_scales ones, scales;
+    struct cost_scales ones = {.network = 1}, scales;
     for (uint32_t k = 0; k < COST_COUNT; k++)
         ones.of[k] = 1;
     cost_fit(all, n_all, &ones, &scales);

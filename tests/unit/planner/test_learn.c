@@ -13,11 +13,15 @@
 
 static uint64_t transfer(struct learned_store *from, uint64_t after, struct learned_store *to)
 {
-    struct buf bytes = {0};
-    uint64_t last_change = learned_store_encode(from, after, &bytes);
-    assert_true(learned_store_merge(to, bytes.data, bytes.len));
-    buf_done(&bytes);
-    return last_change;
+    struct learned_range range = {after, after ? 0 : UINT64_MAX, .bytes_max = 40};
+    while (range.after < learned_store_last_change(from)) {
+        struct buf bytes = {0};
+        range.after = learned_store_encode(from, range, &bytes);
+        assert_true(bytes.len < 2 * range.bytes_max);
+        assert_true(learned_store_merge(to, bytes.data, bytes.len));
+        buf_done(&bytes);
+    }
+    return range.after;
 }
 
 static uint64_t value_of(struct learned_store *store, uint64_t key)
@@ -75,7 +79,7 @@ static void mutated_bytes_are_merged_whole_or_not_at_all(void **state)
     for (uint64_t seed = 0; seed < 20000; seed++) {
         struct buf bytes = {0};
         uint64_t r = hash_u64(seed, 0), before = learned_store_last_change(to);
-        learned_store_encode(from, 0, &bytes);
+        learned_store_encode(from, LEARNED_RANGE_ALL, &bytes);
         bytes.len -= 8 + (r >> 60 ? 0 : (r >> 40) % 100);
         bytes.data[r % bytes.len] = (uint8_t)(r >> 32);
         buf_put_le64(&bytes, hash_bytes(bytes.data, bytes.len, 0));
@@ -117,6 +121,23 @@ static void errors_go_to_the_smallest_set(void **state)
     learned_store_destroy(store);
 }
 
+static void a_lower_bound_protects_its_factors(void **state)
+{
+    struct learned_store *store = learned_store_create();
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct row_factor factors[] = {{.keys = {1}, .prior_variance = 1},
+                                   {.keys = {2}, .prior_variance = 1}};
+    const uint16_t numbers[] = {0, 1};
+    struct row_estimate estimates[] = {{0, log(1000), 1, numbers}, {1, log(1000), 2, numbers}};
+    struct row_count counts[] = {{ROW_COUNT_LOWER_BOUND, 990}, {ROW_COUNT_EXACT, 10}};
+    row_model_learn(store, &(struct row_model){2, 2, factors, estimates}, counts, 0, &arena);
+    assert_true(row_model_predict(store, &factors[0]).value == 0);
+    assert_true(fabs(row_model_predict(store, &factors[1]).value - log(0.01)) < 0.01);
+    arena_done(&arena);
+    learned_store_destroy(store);
+}
+
 static void a_fit_finds_the_slow_operation(void **state)
 {
     enum { COUNT = 200 };
@@ -140,6 +161,43 @@ static void a_fit_finds_the_slow_operation(void **state)
     learned_store_destroy(store);
 }
 
+static void pins_are_relayed_and_outlast_deletions(void **state)
+{
+    struct learned_store *stores[3];
+    uint64_t value = 1;
+    for (int i = 0; i < 3; i++) {
+        stores[i] = learned_store_create();
+        learned_store_put(stores[i], LEARNED_ROWS, 1, &value, sizeof value, 0);
+    }
+    learned_store_put(stores[0], LEARNED_PLAN_PINS, 1, &value, sizeof value, 0);
+    transfer(stores[0], 1, stores[1]);
+    transfer(stores[1], 1, stores[2]);
+    for (uint64_t key = 2; key < 50000; key++)
+        learned_store_put(stores[2], LEARNED_PLAN_PINS, key, "", 0, 0);
+    assert_true(learned_store_get(stores[2], LEARNED_PLAN_PINS, 1, &value, sizeof value));
+    for (int i = 0; i < 3; i++)
+        learned_store_destroy(stores[i]);
+}
+
+static void a_fit_finds_the_slow_network(void **state)
+{
+    struct cost_scales scales = *cost_fit_shipped();
+    struct network_waits waits = {0};
+    for (int i = 0; i < 100; i++)
+        cost_fit_add_wait(&waits, 200, i ? 2000 : 1e9);
+    assert_true(cost_fit_improve_network(&waits, &scales));
+    assert_false(cost_fit_improve_network(&waits, &scales));
+    struct learned_store *store = learned_store_create();
+    cost_fit_save(store, &scales, 0);
+    cost_fit_load(store, &scales);
+    learned_store_destroy(store);
+    struct cost_time run, build;
+    cost_op_scaled(&(struct plan_machine){0}, &scales, PLAN_OP_SCAN,
+                   &(struct plan_work){.flags = PLAN_WORK_REMOTE}, &(struct cost_rows){0}, &run,
+                   &build);
+    assert_in_range((uint64_t)run.network, 1400, 1600);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -147,7 +205,10 @@ int main(void)
         cmocka_unit_test(the_store_is_bounded),
         cmocka_unit_test(mutated_bytes_are_merged_whole_or_not_at_all),
         cmocka_unit_test(errors_go_to_the_smallest_set),
+        cmocka_unit_test(a_lower_bound_protects_its_factors),
         cmocka_unit_test(a_fit_finds_the_slow_operation),
+        cmocka_unit_test(a_fit_finds_the_slow_network),
+        cmocka_unit_test(pins_are_relayed_and_outlast_deletions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

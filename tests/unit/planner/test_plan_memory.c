@@ -18,7 +18,7 @@ struct statement {
     uint64_t proposal, formulas, data_version;
     float us[PLANS];
     uint32_t noise_percent, runs[PLANS];
-    bool is_short;
+    bool is_short, fails[PLANS], is_canceled;
 };
 
 static void execute(struct statement *s)
@@ -36,6 +36,8 @@ static void execute(struct statement *s)
                            .data_version = s->data_version,
                            .weight = 1,
                            .us = s->us[plan] * (1 + noise),
+                           .is_failed = s->fails[plan],
+                           .is_canceled = s->fails[plan] && s->is_canceled,
                            .is_expensive = !s->is_short};
     s->runs[plan]++;
     if (plan_memory_note(&s->memory, &run) != MEMORY_UNCHANGED) {
@@ -142,6 +144,60 @@ static void test_other_constants_keep_their_own_plan(void **state)
     assert_int_equal(count_runs(s, 10, OLD), 10);
 }
 
+static void test_failing_challenger_runs_once(void **state)
+{
+    for (int is_canceled = 0; is_canceled < 2; is_canceled++) {
+        struct statement *s = start(500, 600);
+        s->fails[FORMULAS] = true;
+        s->is_canceled = is_canceled;
+        assert_int_equal(count_runs(s, 20, FORMULAS), 1);
+        s->data_version++;
+        assert_int_equal(count_runs(s, 5000, FORMULAS), 0);
+        assert_true(s->memory.trials->saved_us >= 0);
+    }
+}
+
+static void test_failing_proposal_is_given_up(void **state)
+{
+    for (uint32_t variant = 0; variant < 80; variant++) {
+        struct statement *s = start(500, 1000);
+        s->is_short = variant & 1;
+        s->is_canceled = variant & 2;
+        count_runs(s, variant / 4, NEW);
+        s->fails[NEW] = true;
+        assert_in_range(count_runs(s, 500, NEW), 1, 2);
+    }
+}
+
+static void test_only_working_plan_is_found_after_many_failures(void **state)
+{
+    for (uint64_t plan = NEW; plan <= FORMULAS; plan++) {
+        struct statement *s = start(500, 1000);
+        s->fails[NEW] = s->fails[FORMULAS] = true;
+        count_runs(s, 2000, NEW);
+        s->fails[plan] = false;
+        assert_in_range(count_runs(s, 50, plan), 45, 50);
+    }
+}
+
+static void test_formulas_are_preferred_until_the_next_trial(void **state)
+{
+    struct statement *s = start(2000, 1000);
+    count_runs(s, 10, NEW);
+    assert_true(plan_memory_prefers_formulas(&s->memory));
+    s->data_version++;
+    execute(s);
+    assert_false(plan_memory_prefers_formulas(&s->memory));
+    s->proposal = OLD;
+    s->us[OLD] = 100;
+    count_runs(s, 10, OLD);
+    s->proposal = NEW;
+    s->us[OLD] = 9000;
+    count_runs(s, 20, NEW);
+    assert_int_equal(s->memory.trials->winner, CANDIDATE_FORMULAS);
+    assert_false(plan_memory_prefers_formulas(&s->memory));
+}
+
 static void test_model_is_rejected(void **state)
 {
     assert_false(plan_trials_reject_model(1, 3));
@@ -151,13 +207,18 @@ static void test_model_is_rejected(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_slower_plan_runs_at_most_five_times),
-                                       cmocka_unit_test(test_faster_plan_stays),
-                                       cmocka_unit_test(test_cold_first_run_does_not_decide),
-                                       cmocka_unit_test(test_winner_becomes_slower),
-                                       cmocka_unit_test(test_new_data_favors_the_loser),
-                                       cmocka_unit_test(test_returns_to_earlier_plan),
-                                       cmocka_unit_test(test_other_constants_keep_their_own_plan),
-                                       cmocka_unit_test(test_model_is_rejected)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_slower_plan_runs_at_most_five_times),
+        cmocka_unit_test(test_faster_plan_stays),
+        cmocka_unit_test(test_cold_first_run_does_not_decide),
+        cmocka_unit_test(test_winner_becomes_slower),
+        cmocka_unit_test(test_new_data_favors_the_loser),
+        cmocka_unit_test(test_returns_to_earlier_plan),
+        cmocka_unit_test(test_other_constants_keep_their_own_plan),
+        cmocka_unit_test(test_failing_challenger_runs_once),
+        cmocka_unit_test(test_failing_proposal_is_given_up),
+        cmocka_unit_test(test_only_working_plan_is_found_after_many_failures),
+        cmocka_unit_test(test_formulas_are_preferred_until_the_next_trial),
+        cmocka_unit_test(test_model_is_rejected)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
