@@ -14,8 +14,8 @@ bench-learning: all
 	@$(LEARNING) $(PLANS)/workloads/retail.sql
 	@$(LEARNING) $(PLANS)/workloads/forum.sql --nodes 3
 record-default: all $(B)/tests/bench/tpch_gen
-	@PYTHONDONTWRITEBYTECODE=1 $(PLANS)/bench.py --build $(B) --templates 200 --seeds 3 --record $(PLANS)/pipelines.gz
-	@$(LEARNING) $(PLANS)/workloads/retail.sql --nodes 3 --scale 10 --record $(PLANS)/pipelines.gz
+	@PYTHONDONTWRITEBYTECODE=1 $(PLANS)/bench.py --build $(B) --templates 100 --seeds 3 --record $(PLANS)/pipelines.gz
+	@$(LEARNING) $(PLANS)/cluster_training.sql --nodes 3 --seeds 16 --record $(PLANS)/pipelines.gz
 	@$(MAKE) train-default
 train-default: $(B)/$(PLANS)/train
 	@gzip -dc $(PLANS)/pipelines.gz >$(B)/pipelines.txt
