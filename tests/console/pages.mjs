@@ -206,7 +206,7 @@ await runSteps(
       sql(database, `EXPLAIN (PIN) SELECT id AS probe FROM ${NAME} WHERE ${NAME} <> '';`);
       await open("statements?search=nothing_matches");
       await shows("Time saved in total");
-      await shows("pinned", "td");
+      await shows("Pinned");
       await browser.click("probe", "td a");
       await shows(MARKUP, ".plan");
     },
