@@ -96,7 +96,13 @@ static void note_advice(struct advisor *a, const char *sql, const char *line, do
 static void advise(struct advisor *a, struct buf *text)
 {
     const char *sql = arena_strdup(&a->arena, buf_text(text));
+    bool was_fine = a->status == CTL_DONE;
     PGresult *r = *sql && *sql != ';' ? ask(a, "EXPLAIN (ADVISE) ", sql) : NULL;
+    if (was_fine && a->status != CTL_DONE && !a->json)
+        fprintf(
+            stderr,
+            "The input may contain only statements that EXPLAIN accepts. This one failed:\n%s\n",
+            sql);
     for (int i = 0; i < PQntuples(r); i++)
         note_advice(a, sql, PQgetvalue(r, i, 0), 0);
     PQclear(r);

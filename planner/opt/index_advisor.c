@@ -82,6 +82,14 @@ static void note_filter(struct planner *p, const struct rel *rel, int32_t attnum
         f->range = attnum;
 }
 
+/* One index can serve an OR only if it serves its first arm. */
+static const struct expr *first_arm(const struct expr *e)
+{
+    while (e->op == EXPR_OR)
+        e = e->args[0];
+    return e;
+}
+
 /* Proposes indexes for the filters of the scan `n`. `sort` is the Sort with a LIMIT that consumes
  * the scan's rows, or NULL if there is none. */
 static void collect_scan(struct planner *p, const struct pnode *n, const struct pnode *sort)
@@ -91,7 +99,7 @@ static void collect_scan(struct planner *p, const struct pnode *n, const struct 
     for (uint32_t i = 0; i < n->n_tests; i++)
         note_filter(p, n->rel, (int32_t)n->tests[i].column_id, n->tests[i].op == PLAN_TEST_EQ, &f);
     for (uint32_t i = 0; i < n->n_terms; i++) {
-        const struct expr *e = n->terms[i];
+        const struct expr *e = first_arm(n->terms[i]);
         struct comparison c;
         if (read_comparison(p, e, &c) && !c.negated && c.rel == n->rel)
             note_filter(p, n->rel, c.column->attnum, c.op == STRATEGY_EQ, &f);
@@ -123,6 +131,9 @@ static void collect(struct planner *p, const struct pnode *n, const struct pnode
         collect_keys(p, n->left_keys, n->n_keys);
         collect_keys(p, n->right_keys, n->n_keys);
     }
+    /* An index can answer min and max. Other calls gain nothing from their candidate. */
+    if (n->kind == PLAN_OP_AGGREGATE && !n->n_group && n->n_calls)
+        collect_keys(p, n->calls[0]->args, n->calls[0]->n_args);
     sort = n->kind == PLAN_OP_SORT && n->limit ? n : sort;
     collect(p, n->child[0], sort, depth + 1);
     collect(p, n->child[1], sort, depth + 1);

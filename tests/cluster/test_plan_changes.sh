@@ -60,6 +60,10 @@ sql "$URL" -c 'SELECT pg_stat_reset(), pg_stat_statements_reset()' -c 'SELECT k 
     -c 'UPDATE t SET k = 0 WHERE id < 100' >/dev/null
 check 'advice from the recorded workload counts writes' 1 \
     "$(status index advise </dev/null | grep -c 'CREATE INDEX ON public.t (v); -- statements: 1, .* writes: +0.800 ms')"
+for query in 'SELECT k FROM t WHERE v = 5 OR v = 6' 'SELECT max(v) FROM t'; do
+    check "advice for $query" 1 "$(sql "$URL" -c "EXPLAIN (ADVISE) $query" | grep -c 'CREATE INDEX ON public.t (v)')"
+done
+check 'a refused statement is named' 1 "$(echo 'SELECT 1; COMMIT;' | status index advise 2>&1 | grep -c '^ *COMMIT')"
 
 # shellcheck disable=SC2154 # common.sh counts them
 echo "$passed passed, $failed failed"
