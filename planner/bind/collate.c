@@ -242,7 +242,7 @@ static int pick_collated(struct binder *b, struct expr *e, uint32_t collation, s
     inner->type = TYPE_COLLATED;
     inner->typmod = -1;
     set_state(inner, (struct collate_state){0});
-    if (wrap_args(b, inner, collation, err))
+    if (e->agg ? wrap(b, inner->args, collation, err) : wrap_args(b, inner, collation, err))
         return err->code;
     *e = *collate_text_of(b, inner, e);
     return 0;
@@ -344,8 +344,8 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
     return 0;
 }
 
-/* Rewrites the arguments of satisfies_hash_partition to hash their sort keys, so that strings that
- * are equal under a nondeterministic collation go to the same partition. */
+/* Replaces the arguments of satisfies_hash_partition or of a row by their sort keys, so that
+ * strings that are equal under a nondeterministic collation hash and compare alike. */
 static int hash_keys(struct binder *b, struct expr *e, struct err *err)
 {
     for (struct expr **arg = e->args; arg < e->args + e->n_args; arg++) {
@@ -382,6 +382,10 @@ static int apply_to_aggregate(struct binder *b, struct expr *e, struct err *err)
             return err->code;
     for (uint32_t i = 0; e->agg->distinct && i < e->n_args; i++) {
         const char *name = func_info(e->func)->name;
+        /* dense_rank WITHIN GROUP counts distinct rows too. */
+        if (e->args[i]->op == EXPR_ROW && e->args[i]->type == TYPE_RECORD &&
+            strcmp(name, "count") == 0 && hash_keys(b, e->args[i], err))
+            return err->code;
         if (!collation_is_nondeterministic(b->view, e->args[i]->collation) ||
             is_among(name, "min max"))
             continue;
@@ -433,6 +437,9 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
     enum use use = f && in.derivation > COLLATE_NONE ? use_of(f, e) : USE_NONE;
     if (e->agg && apply_to_aggregate(b, e, err))
         return err->code;
+    /* mode must count the strings that are equal under the collation together. */
+    if (e->agg && f && strcmp(f->name, "cairn_sorted_value") == 0 && matters(b, in.oid, true))
+        return pick_collated(b, e, in.oid, err);
     if (in.derivation <= COLLATE_NONE || !(orders || equates || use))
         return 0;
     if (!in.oid)
