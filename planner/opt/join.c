@@ -180,7 +180,7 @@ static bool is_movable(const struct planner *p, const struct join_node *j)
 {
     return !j->is_leaf && (j->type == PLAN_JOIN_SEMI || j->type == PLAN_JOIN_ANTI) && j->on &&
            !(expr_traits(j->on) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) &&
-           p->b->n_rels <= SEARCH_MAX;
+           p->b->n_rels <= SEARCH_MAX && j != p->planned.join;
 }
 
 static void collect(struct planner *p, struct group *g, struct join_node *j,

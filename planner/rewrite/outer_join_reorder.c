@@ -73,6 +73,32 @@ static bool has_left_join(const struct join_node *j)
            (j->type == PLAN_JOIN_LEFT || has_left_join(j->left) || has_left_join(j->right));
 }
 
+static struct join_node *copy_tree(struct arena *arena, const struct join_node *j)
+{
+    if (!j)
+        return NULL;
+    struct join_node *copy = arena_memdup(arena, j, sizeof *j);
+    copy->left = copy_tree(arena, j->left);
+    copy->right = copy_tree(arena, j->right);
+    return copy;
+}
+
+/* Returns whether the left input of a LEFT JOIN reads a relation outside itself. The WHERE of a
+ * pulled-up LATERAL subquery does, if the LEFT JOIN has moved above it but not above the join with
+ * that relation. */
+static bool has_cut_reference(const struct planner *p, const struct join_node *j)
+{
+    struct relset own = {0}, read = {0};
+    if (!j || j->is_leaf)
+        return false;
+    if (j->type == PLAN_JOIN_LEFT) {
+        relset_add_join(&own, j->left);
+        add_read(p, j->left, &read);
+    }
+    return !relset_subset(&read, &own) || has_cut_reference(p, j->left) ||
+           has_cut_reference(p, j->right);
+}
+
 void put_left_joins_last(struct planner *p, struct query *q)
 {
     enum { RELS_MAX = 64 };
@@ -83,5 +109,8 @@ void put_left_joins_last(struct planner *p, struct query *q)
         return;
     if (q->where)
         m.asked = relset_of(q->where);
-    lift_all(&m, q->from);
+    struct join_node *reordered = copy_tree(p->arena, q->from);
+    lift_all(&m, reordered);
+    if (!has_cut_reference(p, reordered))
+        *q->from = *reordered;
 }
