@@ -1,7 +1,8 @@
 #!/bin/bash
 # import_file.sh BUILD_DIR [--size MB] [--port PORT] compares "cairnctl import" with psql's \copy.
 # Each loads the same CSV file into a new node, which listens on PORT and the next two ports.
-# $TMPDIR needs room for three times the size. The script needs GNU time.
+# $TMPDIR holds the file and one store of about the same size. The script needs GNU time.
+# Elapsed times are comparable only on an idle machine, so it also compares the CPU times.
 set -euo pipefail
 usage='usage: import_file.sh BUILD_DIR [--size MB] [--port PORT]'
 build=${1:?$usage} size_mb=100 port=7950 node=
@@ -19,7 +20,7 @@ url=127.0.0.1:$((port + 2))
 psql=(psql -XqAt -v ON_ERROR_STOP=1 -h 127.0.0.1 -p "$port" -U cairn cairn)
 
 stop_node() {
-    [ -z "$node" ] || { kill "$node" && wait "$node"; } || true
+    [ -z "$node" ] || { kill -KILL "$node" && wait "$node"; } 2>/dev/null || true
     node=
     rm -rf "$work/store"
 }
@@ -31,9 +32,11 @@ measure() { # NAME COMMAND...
     node=$!
     "$build/cairnctl" status --url "$url" --wait --timeout 60 >/dev/null 2>&1 || { cat "$work/log" && exit 1; }
     "${psql[@]}" -c 'CREATE TABLE orders (id bigint PRIMARY KEY, customer text, zip text, day date, amount numeric, note text)'
-    sync "$work/orders.csv"
+    # Neither load may pay for writing the file or for deleting the previous store.
+    sync --file-system "$work"
     command time -o "$work/$1" -f '%e %U %S %M' "${@:2}" >/dev/null
-    awk -v name="$1" -v tick="$(getconf CLK_TCK)" 'NR == 1 { server = ($14 + $15) / tick; next }
+    awk -v name="$1" -v times="$work/times" -v tick="$(getconf CLK_TCK)" 'NR == 1 { server = ($14 + $15) / tick; next }
+        { print $1, server + $2 + $3 >>times }
         { printf "%s: %.2f s, server CPU %.2f s, client CPU %.2f s, client peak %.0f MB\n", name, $1, server, $2 + $3, $4 / 1024 }' \
         "/proc/$node/stat" "$work/$1"
     "${psql[@]}" -c 'SELECT count(*), sum(amount), max(day) FROM orders' >"$work/$1.sums"
@@ -54,4 +57,5 @@ awk -v left="$((size_mb * 1000000))" 'BEGIN {
 measure copy "${psql[@]}" -c "\\copy orders FROM '$work/orders.csv' (FORMAT csv, HEADER)"
 measure import "$build/cairnctl" import "$work/orders.csv" --url "$url"
 cmp "$work/copy.sums" "$work/import.sums"
-awk 'NR == 1 { copy = $1; next } { printf "import takes %.2f times as long as COPY\n", $1 / copy }' "$work/copy" "$work/import"
+awk 'NR == 1 { elapsed = $1; cpu = $2; next }
+    { printf "import takes %.2f times as long as COPY, and %.2f times its CPU time\n", $1 / elapsed, $2 / cpu }' "$work/times"
