@@ -156,6 +156,7 @@ list_long() {
     suite 'static analysis (source files)'
     background tidy/analyser tests/tidy/analyse.sh "$B"
     background tidy/lint tests/tidy/lint.sh "$B"
+    background bench/check tests/bench/check.sh
 
     suite simulations
     background sim/bugs tests/sim/bugs.sh "$B" named

@@ -216,29 +216,35 @@ async function load(dir, cairn, duckdb, tablets) {
   await duckdb?.run('CHECKPOINT');
 }
 
-const { values: options, positionals: [command, dir] } = parseArgs({
-  allowPositionals: true,
-  options: {
-    demo: { type: 'string' },
-    duckdb: { type: 'string' },
-    tablets: { type: 'string' },
-    only: { type: 'string' },
-    repeat: { type: 'string' },
-    set: { type: 'string' },
-  },
-});
-if (!dir || !(command === 'run' ? options.demo : command === 'load' && (options.demo ?? options.duckdb))) {
-  console.error(USAGE);
-  process.exit(2);
+async function main() {
+  const { values: options, positionals: [command, dir] } = parseArgs({
+    allowPositionals: true,
+    options: {
+      demo: { type: 'string' },
+      duckdb: { type: 'string' },
+      tablets: { type: 'string' },
+      only: { type: 'string' },
+      repeat: { type: 'string' },
+      set: { type: 'string' },
+    },
+  });
+  if (!dir || !(command === 'run' ? options.demo : command === 'load' && (options.demo ?? options.duckdb))) {
+    console.error(USAGE);
+    process.exit(2);
+  }
+  const cairn = options.demo ? await openCairn(options.demo, options.set ?? '') : null;
+  const duckdb = options.duckdb ? await openDuckdb(options.duckdb, command === 'run' ? 'read_only' : 'read_write') : null;
+  let failures = 0;
+  if (command === 'load') {
+    await load(dir, cairn, duckdb, options.tablets);
+  } else if (cairn) {
+    const names = readdirSync(join(dir, 'queries')).filter(name => parse(name).name.match(options.only ?? ''));
+    const files = names.sort().map(name => join(dir, 'queries', name));
+    failures = await runQueries(files, cairn, duckdb, Number(options.repeat ?? 3));
+  }
+  cairn?.close();
+  duckdb?.close();
+  return failures ? 1 : 0;
 }
-const cairn = options.demo ? await openCairn(options.demo, options.set ?? '') : null;
-const duckdb = options.duckdb ? await openDuckdb(options.duckdb, command === 'run' ? 'read_only' : 'read_write') : null;
-if (command === 'load') {
-  await load(dir, cairn, duckdb, options.tablets);
-} else if (cairn) {
-  const names = readdirSync(join(dir, 'queries')).filter(name => parse(name).name.match(options.only ?? ''));
-  const files = names.sort().map(name => join(dir, 'queries', name));
-  if (await runQueries(files, cairn, duckdb, Number(options.repeat ?? 3))) process.exitCode = 1;
-}
-cairn?.close();
-duckdb?.close();
+
+main().then(status => { process.exitCode = status; });
