@@ -213,6 +213,28 @@ static int run_job(struct task *task, struct compact_job *job, struct err *err)
     return code;
 }
 
+/* Returns whether most input rows are in larger blocks than the output would get, as the rows of a
+ * bulk load are. An unreadable file does not count; the merge will report it. */
+static bool has_larger_input_blocks(struct task *task, const struct compact_job *job)
+{
+    enum { BLOCK_ROWS_MIN = 128 }; /* A block with fewer rows is large only by its long values. */
+    uint64_t rows = 0, rows_in_large = 0;
+    for (size_t i = 0; i < job->n_inputs; i++) {
+        const struct manifest_file *f = &job->inputs[i]->meta;
+        struct sst_index *index;
+        struct err ignored;
+        rows += f->row_count;
+        if (sst_file_index(task, job->inputs[i]->sst, NULL, &index, &ignored))
+            continue;
+        uint64_t blocks = index->n_blocks;
+        sst_cached_unref(&index->cached);
+        if (f->key_count >= blocks * BLOCK_ROWS_MIN &&
+            f->raw_bytes > 2 * blocks * lsm_out_block_bytes(&job->out))
+            rows_in_large += f->row_count;
+    }
+    return rows_in_large > rows / 2;
+}
+
 int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
                        struct err *err)
 {
@@ -227,6 +249,7 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
     uint64_t run = pick->into_last ? 0 : job.version->runs[pick->first_run].id;
     bool large = !run || job.bytes_in >= lsm->node->config.memtable_bytes_one;
     lsm_out_init(&job.out, lsm->node, job.schema->schema, large, run);
+    job.out.large = large || has_larger_input_blocks(task, &job);
     job.out.is_compared = true;
     int code = run_job(task, &job, err);
     if (code || !job.ended || atomic_load(&lsm->dropped)) {

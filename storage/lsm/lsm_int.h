@@ -221,6 +221,8 @@ struct lsm_out {
 };
 void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_schema *schema,
                   bool large, uint64_t run);
+/* Returns the size before encoding at which a block of the output ends. */
+uint32_t lsm_out_block_bytes(const struct lsm_out *out);
 int lsm_out_add(struct task *task, struct lsm_out *out, const struct sst_row *row,
                 struct err *err) MUST_CHECK;
 /* The next row begins a new file. */

@@ -33,7 +33,7 @@ static enum sst_codec choose_codec(const struct lsm_out *out)
 }
 
 /* Each column costs a block a hundred bytes, however few its rows: wide tables get larger ones. */
-static uint32_t choose_block_bytes(const struct lsm_out *out)
+uint32_t lsm_out_block_bytes(const struct lsm_out *out)
 {
     enum { COLUMNS = 64, TIMES_MAX = 8 };
     const struct lsm_node_config *node = &out->node->config;
@@ -59,7 +59,7 @@ static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
     manifest_file_path(out->node->manifest, out->number, path, sizeof path);
     struct sst_builder_config config = {.schema = out->schema,
                                         .uid = out->uid,
-                                        .block_bytes = choose_block_bytes(out),
+                                        .block_bytes = lsm_out_block_bytes(out),
                                         .for_scans = out->large,
                                         .codec = choose_codec(out),
                                         .without_filter = is_read_by_ranges(out),

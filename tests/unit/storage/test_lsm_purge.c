@@ -257,6 +257,51 @@ static void test_scans_merge_interleaved_files(void **state)
     rt_test_run_env(NULL, 1, run_interleaved, NULL);
 }
 
+/* Writes the ids below `count` as one file. */
+static void flush_ids(struct task *task, struct queue *queue, int64_t count)
+{
+    struct err err;
+    for (int64_t id = 0; id < count; id++)
+        write_job(queue, LSM_PUT, id);
+    rt_ok(lsm_flush(task, queue->lsm, &err), &err);
+    await_purge(task, queue->lsm);
+}
+
+static void count_blocks_after_merge(struct task *task, void *block_count)
+{
+    enum { ROWS = 20000 };
+    struct queue queue = {0};
+    struct lsm_node_config config = {0};
+    struct lsm_node *node;
+    struct sst_index *index;
+    enum fs_result result;
+    struct err err;
+    rt_ok(fs_mkdir(task, "store", &result, &err), &err);
+    rt_ok(lsm_node_open(task, "store", &config, &node, &err), &err);
+    queue.lsm = lsm_create(node, task->core, (struct tablet_id){.storage = 1}, 1, &schema);
+    flush_ids(task, &queue, ROWS);
+    flush_ids(task, &queue, ROWS);
+    struct lsm_pick pick = {.n_runs = 2, .only_file = -1};
+    rt_ok(lsm_run_compaction(task, queue.lsm, &pick, &err), &err);
+    rt_ok(sst_file_index(task, queue.lsm->version->runs->files[0]->sst, NULL, &index, &err), &err);
+    *(uint32_t *)block_count = index->n_blocks;
+    sst_cached_unref(&index->cached);
+    scan_all(task, &queue, ROWS);
+    lsm_close(task, queue.lsm);
+    lsm_node_close(task, node);
+}
+
+static void test_merge_keeps_block_size(void **state)
+{
+    uint32_t small_count, large_count;
+    struct err err;
+    assert_int_equal(optimization_configure("normal", &err), 0);
+    rt_test_run_env(NULL, 1, count_blocks_after_merge, &small_count);
+    assert_int_equal(optimization_configure("large_block_rows=eager", &err), 0);
+    rt_test_run_env(NULL, 1, count_blocks_after_merge, &large_count);
+    assert_true(small_count >= 4 * large_count);
+}
+
 int main(void)
 {
     columns[0].absent = datum_null(PHYS_INT64);
@@ -267,6 +312,7 @@ int main(void)
         cmocka_unit_test(test_same_jobs_without_bitmap_skipping),
         cmocka_unit_test(test_no_purge_on_nearly_full_disk),
         cmocka_unit_test(test_scans_merge_interleaved_files),
+        cmocka_unit_test(test_merge_keeps_block_size),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
