@@ -32,6 +32,14 @@ sql "$(node_url 1)" -c "CREATE DOMAIN newer AS oid CHECK (lo_get(VALUE) > '')"
 check 'a function of the newest level' "$program" "$(level 1)"
 stop_cluster
 
+unpack format7
+NODES=1 start_cluster "$1"
+check 'a view stores a percentile as it was written' 11 "$(sql "$(node_url 1)" -c \
+    'CREATE VIEW median AS SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY 1)' 2>&1)$(level 1)"
+sql "$(node_url 1)" -c 'CREATE VIEW direct AS SELECT cairn_sorted_value(1, 1, 0.5 ORDER BY 1)'
+check 'the internal aggregate needs a later version' "$program" "$(level 1)"
+stop_cluster
+
 unpack
 NODES=1 start_cluster "$1"
 check 'an old store is left as it is' '5 1' "$(level 1) $(format_of 1)"
