@@ -288,6 +288,30 @@ static int link_rows(struct join_table *table, struct err *err)
     return rc;
 }
 
+/* Sets the heads of one batch of rows. No other row has the same rank. */
+static int place_unique_rows(void *ctx, uint32_t index, uint32_t worker, struct err *err)
+{
+    const struct join_table *table = ctx;
+    uint32_t first = index * BATCH_ROWS, ranks[BATCH_ROWS], *heads = table->heads;
+    uint32_t n = table->rows.n - first < BATCH_ROWS ? table->rows.n - first : BATCH_ROWS;
+    key_filter_rank(table->filters, &table->rows.cols[table->cols[0]].values, first, NULL, n,
+                    ranks);
+    for (uint32_t i = 0; i < n; i++)
+        heads[ranks[i]] = first + i;
+    return 0;
+}
+
+/* Links dense keys without nulls and duplicates in one pass, because they need no chains. */
+static int link_unique_rows(struct join_table *table, struct err *err)
+{
+    uint32_t n_rows = table->rows.n;
+    table->worker_count = table->exec ? parallel_tasks_worker_count(table->exec, n_rows) : 1;
+    charge(table, n_rows * sizeof *table->heads);
+    table->heads = mem_alloc(n_rows * sizeof *table->heads);
+    return parallel_tasks_run(table->exec, table->worker_count, (n_rows - 1) / BATCH_ROWS + 1,
+                              place_unique_rows, table, err);
+}
+
 static void link_without_keys(struct join_table *table)
 {
     if (table->rows.n < 2)
@@ -332,8 +356,10 @@ int join_table_link(struct join_table *table, bool with_marks, double rows_probe
         table->marks = alloc_charged(table, table->rows.n, 0);
     if (!table->codec.n_keys)
         link_without_keys(table);
-    else if (!table->ranks || !are_keys_ascending(&table->rows.cols[table->cols[0]].values))
+    else if (!table->ranks || table->filters->n_keys < table->rows.n)
         return link_rows(table, err);
+    else if (!are_keys_ascending(&table->rows.cols[table->cols[0]].values))
+        return link_unique_rows(table, err);
     return compute_check(0, err);
 }
 
