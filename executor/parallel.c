@@ -13,6 +13,7 @@
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
+#include "executor/fragment.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
 
@@ -520,6 +521,17 @@ static void copy_types(struct lanes *all, const struct type_env *types)
     all->types.names = &all->names;
 }
 
+/* The plan's estimate covers all instances of a fragment. Returns this instance's part of it. */
+static double estimate_rows_scanned(const struct op *scan)
+{
+    const struct exec *x = scan->x;
+    double rows = (double)scan->plan->work.scanned;
+    if (!x->instance || !x->instance->layout || scan->plan->kind != PLAN_OP_SCAN ||
+        ((const struct plan_scan *)scan->plan)->reads_all_shards)
+        return rows;
+    return rows * x->env.n_shards / x->instance->layout->shard_count;
+}
+
 /* Builds a branch's joins and splits its scan. Sets *n_parts to 0 if it cannot run in workers. */
 static int prepare_branch(struct op *start, struct op *scan, uint32_t *n_parts, struct err *err)
 {
@@ -529,7 +541,7 @@ static int prepare_branch(struct op *start, struct op *scan, uint32_t *n_parts, 
     uint32_t n = count_workers(start->x);
     if (rc || !shared || n < 2)
         return rc;
-    double by_rows = (double)scan->plan->work.scanned / PART_ROWS;
+    double by_rows = estimate_rows_scanned(scan) / PART_ROWS;
     uint32_t wanted = by_rows < PARTS_MAX ? (uint32_t)by_rows : PARTS_MAX;
     return scan->vt->cut(scan, wanted > n * PARTS_A_WORKER_MIN ? wanted : n * PARTS_A_WORKER_MIN,
                          n_parts, err);

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/encoding/key_bucket.h"
+#include "base/encoding/key_vec.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/rpc/rpc.h"
@@ -74,17 +75,17 @@ static void find_shards_by_hash(struct exec *x, struct batch *b, uint16_t *shard
     }
 }
 
-static uint32_t find_table_shard(const struct kv_schema *table, const struct plan_key_part *part,
-                                 const struct buf *key)
+static inline uint32_t find_table_shard(const struct kv_schema *table,
+                                        const struct plan_key_part *part, const uint8_t *key,
+                                        size_t len)
 {
     if (table->hash_method == KEY_HASH_PREFIX)
-        return key_prefix_shard(key->data, key->len, table->n_shards);
+        return key_prefix_shard(key, len, table->n_shards);
     struct key_part form = {.kind = part->kind,
                             .desc = part->desc,
                             .nulls_first = part->nulls_first,
                             .dec_scale = part->dec_scale};
-    return key_bucket_shard(key_bucket_of_value(&form, key->data, (uint32_t)key->len),
-                            table->n_shards);
+    return key_bucket_shard(key_bucket_of_value(&form, key, (uint32_t)len), table->n_shards);
 }
 
 static int find_shards_of_table(struct exec *x, struct batch *b, uint16_t *shards, struct err *err)
@@ -93,13 +94,23 @@ static int find_shards_of_table(struct exec *x, struct batch *b, uint16_t *shard
     const struct plan_key_part *part =
         plan_at(&x->plan->plan, plan->key_part, struct plan_key_part);
     const struct kv_schema *table = x->plan->schemas[x->instance->reader_schema];
+    const struct vec *keys = &b->cols[plan->key_column];
+    uint32_t count = batch_count(b);
+    size_t width = keys->kind == part->kind ? key_vec_width(keys) : 0;
+    if (width && count >= OPTIMIZATION(dense_kernel_rows)) {
+        uint8_t *encoded = arena_alloc(b->arena, count * width);
+        key_vec_store(keys, part->desc, b->sel, count, encoded, width);
+        for (uint32_t i = 0; i < count; i++)
+            shards[i] = (uint16_t)find_table_shard(table, part, encoded + i * width, width);
+        return 0;
+    }
     struct buf key = {0};
     int rc = 0;
-    for (uint32_t i = 0; !rc && i < batch_count(b); i++) {
-        struct datum value = vec_datum(&b->cols[plan->key_column], batch_row(b, i));
+    for (uint32_t i = 0; !rc && i < count; i++) {
+        struct datum value = vec_datum(keys, batch_row(b, i));
         buf_reset(&key);
         rc = key_put(&key, part, &value, err);
-        shards[i] = rc ? 0 : (uint16_t)find_table_shard(table, part, &key);
+        shards[i] = rc ? 0 : (uint16_t)find_table_shard(table, part, key.data, key.len);
     }
     buf_done(&key);
     return rc;
@@ -135,20 +146,23 @@ static int add_batch(struct exec *x, struct shuffle_output *output, struct batch
 {
     uint32_t count = batch_count(b);
     uint16_t *shards = arena_array(b->arena, uint16_t, count);
-    uint16_t *sel = arena_array(b->arena, uint16_t, count + 1);
     for (uint32_t c = 0; c < b->n_cols; c++)
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     if (!x->instance->exchange->key_part)
         find_shards_by_hash(x, b, shards);
     else if (find_shards_of_table(x, b, shards, err))
         return err->code;
-    for (uint32_t partition = 0; partition < output->partition_count; partition++) {
-        uint32_t kept = 0;
-        for (uint32_t i = 0; i < count; i++) {
-            sel[kept] = (uint16_t)batch_row(b, i);
-            kept += x->instance->reader->owners[shards[i]] == partition;
-        }
-        struct batch rows = batch_view(b, sel, kept);
+    const uint8_t *owners = x->instance->reader->owners;
+    const struct batch all = *b;
+    /* Each partition has room for the numbers of all rows. */
+    uint16_t *sels = arena_alloc(b->arena, sizeof *sels * count * output->partition_count);
+    uint32_t sizes[FRAGMENT_NODES_MAX] = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        size_t partition = owners[shards[i]];
+        sels[partition * count + sizes[partition]++] = (uint16_t)batch_row(&all, i);
+    }
+    for (size_t partition = 0; partition < output->partition_count; partition++) {
+        struct batch rows = batch_view(b, sels + partition * count, sizes[partition]);
         if (add_rows(x->env.task, output, &output->partitions[partition], &rows, err))
             return err->code;
     }

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "base/simd/simd.h"
+#include "executor/rows/vector.h"
 
 enum { COLUMN_CONST = 1, COLUMN_NULLS = 2, COLUMN_PACKED = 4, PART_BYTES = 1024 * 1024 };
 enum { PACKED_ROWS_MIN = 8 };
@@ -23,13 +25,16 @@ INLINED int64_t integer_at(const void *data, uint32_t row, size_t width)
 INLINED void put_packed(struct buf *out, const struct vec *v, const uint16_t *sel, uint32_t n,
                         size_t width)
 {
-    const void *data = v->data;
+    int64_t selected[BATCH_ROWS], min = INT64_MAX, max = INT64_MIN;
+    const void *data = sel ? selected : v->data;
     const uint64_t *valid = v->valid;
-    int64_t min = INT64_MAX, max = INT64_MIN;
-    for (uint32_t i = 0; i < n; i++) {
-        uint32_t row = sel ? sel[i] : i;
-        int64_t value = integer_at(data, row, width);
-        if (valid && !bit_get(valid, row))
+    if (sel)
+        values_select(selected, v->data, width, sel, n);
+    if (!valid)
+        simd_integers(width)->extend_bounds(data, n, &min, &max);
+    for (uint32_t i = 0; valid && i < n; i++) {
+        int64_t value = integer_at(data, i, width);
+        if (!bit_get(valid, sel ? sel[i] : i))
             continue;
         min = value < min ? value : min;
         max = value > max ? value : max;
@@ -40,7 +45,7 @@ INLINED void put_packed(struct buf *out, const struct vec *v, const uint16_t *se
     buf_put_u8(out, (uint8_t)bytes);
     uint8_t *to = buf_extend(out, n * bytes + 8);
     for (uint32_t i = 0; i < n; i++, to += bytes)
-        store_le64(to, (uint64_t)integer_at(data, sel ? sel[i] : i, width) - (uint64_t)min);
+        store_le64(to, (uint64_t)integer_at(data, i, width) - (uint64_t)min);
     out->len -= 8;
 }
 
@@ -171,19 +176,20 @@ static void take_packed(struct buf_reader *c, struct vec *v, uint32_t n)
 {
     uint64_t min = buf_take_le64(c);
     size_t bytes = buf_take_u8(c);
-    const uint8_t *end = buf_take(c, n * bytes);
+    const uint8_t *packed = buf_take(c, n * bytes);
     c->bad |= bytes > 8 || !may_pack(v->kind);
     if (c->bad)
         return;
     /* Each load ends with its value, so it may begin in the header but never leaves the input. */
-    for (uint32_t i = 0; i < n; i++) {
-        end += bytes;
-        uint64_t value = min + (bytes ? load_le64(end - 8) >> (64 - 8 * bytes) : 0);
-        if (v->kind == PHYS_INT32)
-            ((uint32_t *)v->data)[i] = (uint32_t)value;
-        else
-            ((uint64_t *)v->data)[i] = value;
-    }
+    uint64_t mask = bytes ? UINT64_MAX : 0, shift = (64 - 8 * bytes) % 64;
+    const uint8_t *from = packed - 8 + bytes;
+    void *data = v->data;
+    if (v->kind == PHYS_INT32)
+        for (size_t i = 0; i < n; i++)
+            ((uint32_t *)data)[i] = (uint32_t)(min + (load_le64(from + i * bytes) >> shift & mask));
+    else
+        for (size_t i = 0; i < n; i++)
+            ((uint64_t *)data)[i] = min + (load_le64(from + i * bytes) >> shift & mask);
 }
 
 static void take_column(struct buf_reader *c, struct vec *v, uint32_t n, struct arena *arena)
