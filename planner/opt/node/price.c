@@ -5,6 +5,7 @@
  */
 #include <math.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "planner/cost/scales.h"
 #include "planner/opt/node/cost_inputs.h"
@@ -59,6 +60,16 @@ static double price_turned_down(struct planner *p, const struct pnode *n)
     return fmax(pairs - n->rows, 0) * n->work.terms * cost_constant_on(&p->opt->machine, COST_TERM);
 }
 
+/* The rows of a long scan are usually joined or grouped where they are stored, and distribute_plan
+ * prices those that must move. Charging for all of them would distort the join order. */
+static double limit_network_cost(const struct planner *p, const struct pnode *n, double cost)
+{
+    const double scan_us_max = 2000;
+    bool may_stay = cost > scan_us_max && n->kind == PLAN_OP_SCAN && !p->opt->serializable &&
+                    OPTIMIZATION(remote_fragments) && OPTIMIZATION(distributed_operators);
+    return may_stay ? scan_us_max : cost;
+}
+
 void node_price(struct planner *p, struct pnode *n)
 {
     const struct pnode *l = n->child[0], *r = n->child[1];
@@ -72,6 +83,7 @@ void node_price(struct planner *p, struct pnode *n)
         .asked = (double)n->work.asked,
         .out = n->rows};
     cost_op_scaled(&p->opt->machine, learned_scales(p), n->kind, &n->work, &rows, &run, &build);
+    run.network = limit_network_cost(p, n, run.network);
     n->startup = cost_sum(&build);
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {
