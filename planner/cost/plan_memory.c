@@ -161,13 +161,32 @@ static bool exclude_losers_and_check_end(struct plan_trial *trial)
     return competing <= 1 || finished == competing;
 }
 
+/* Returns the square of the standard error of plan_trial_us. */
+static float find_variance(const struct plan_trial *trial, enum candidate_kind kind)
+{
+    const struct trial_candidate *c = &trial->candidates[kind];
+    float mean_us = plan_trial_us(trial, kind), sum = 0;
+    for (uint32_t i = 0; i < c->run_count; i++)
+        if (c->us[i] < slowest_us(c))
+            sum += (c->us[i] - mean_us) * (c->us[i] - mean_us);
+    return c->run_count > 2 ? sum / (float)((c->run_count - 1) * (c->run_count - 2)) : 0;
+}
+
+/* Executions have different constants, so a moderate lead must exceed two standard errors. */
+static bool has_lead(const struct plan_trial *trial, enum candidate_kind kind,
+                     enum candidate_kind over)
+{
+    float us = plan_trial_us(trial, kind), other_us = plan_trial_us(trial, over);
+    float noise_us = 2 * sqrtf(find_variance(trial, kind) + find_variance(trial, over));
+    return MARGIN * us < other_us && other_us - us > fminf(noise_us, us / 2);
+}
+
 static void decide(struct plan_trial *trial, uint64_t now_us)
 {
     const struct trial_candidate *all = trial->candidates;
     enum candidate_kind winner = CANDIDATE_PROPOSED;
     for (enum candidate_kind kind = CANDIDATE_FORMULAS; kind < CANDIDATE_KINDS; kind++) {
-        bool is_faster = all[kind].plan_id != all[winner].plan_id &&
-                         MARGIN * plan_trial_us(trial, kind) < plan_trial_us(trial, winner);
+        bool is_faster = all[kind].plan_id != all[winner].plan_id && has_lead(trial, kind, winner);
         if (is_competing(trial, kind) && (is_faster || !is_competing(trial, winner)))
             winner = kind;
     }

@@ -11,7 +11,6 @@ struct learning_result {
     bool learns_rows;
     bool is_corrected; /* Some estimate in the search differs from that of the statistics. */
     const struct cost_scales *scales; /* The trained costs that were used, or NULL. */
-    bool has_reranked;
     struct row_model model;
     uint32_t op_count;
     struct op_relations *relations;

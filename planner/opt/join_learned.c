@@ -45,12 +45,19 @@ static struct input describe_input(struct planner *p, const struct group *g, uin
                           .neighbors = graph_neighbors(g->graph, bit(number))};
 }
 
-static struct signature sign_edge(struct planner *p, const struct group *g, uint32_t a, uint32_t b)
+/* Also sets *variance. Statistics estimate only equalities well. */
+static struct signature sign_edge(struct planner *p, const struct group *g, uint32_t a, uint32_t b,
+                                  double *variance)
 {
     const struct join_request *semi = g->units[a].tests ? g->units[a].tests : g->units[b].tests;
     struct expr **terms = semi ? semi->terms : NULL;
     uint32_t count = semi ? semi->n_terms : terms_between(p, g, &g->units[a], &g->units[b], &terms);
     struct signature signature = signature_of_terms(p, terms, count);
+    *variance = VARIANCE_RELIABLE;
+    for (uint32_t i = 0; i < count; i++)
+        if (terms[i]->op != EXPR_FUNC || !terms[i]->oper ||
+            oper_strategy(terms[i]->oper) != STRATEGY_EQ)
+            *variance = VARIANCE_GUESSED;
     signature.shape += semi ? semi->type : 0;
     return signature;
 }
@@ -85,11 +92,14 @@ static double variance_of_end(const struct input *end, const struct input *other
     return end->table_rows <= other->table_rows ? VARIANCE_GUESSED : VARIANCE_RELIABLE;
 }
 
-static void add_edge_factors(struct planner *p, struct join_learned *j, uint32_t a, uint32_t b)
+static void add_edge_factors(struct planner *p, const struct group *g, struct join_learned *j,
+                             uint32_t a, uint32_t b)
 {
     const struct input *x = &j->inputs[a], *y = &j->inputs[b];
     uint64_t both = bit(a) | bit(b);
-    add_factor(p, j, both, 0, VARIANCE_RELIABLE);
+    double variance;
+    j->edges[a * j->input_count + b] = sign_edge(p, g, a, b, &variance);
+    add_factor(p, j, both, 0, variance);
     if (x->is_restricted)
         add_factor(p, j, both, bit(a), variance_of_end(x, y));
     if (y->is_restricted)
@@ -137,10 +147,8 @@ static void add_factors(struct planner *p, const struct group *g, struct join_le
     uint64_t all = bit(j->input_count) - 1, restricted = 0, connecting = 0;
     for (uint32_t b = 0; b < j->input_count; b++) {
         restricted |= j->inputs[b].is_restricted ? bit(b) : 0;
-        for (uint64_t rest = j->inputs[b].neighbors & (bit(b) - 1); rest; rest &= rest - 1) {
-            j->edges[first_of(rest) * j->input_count + b] = sign_edge(p, g, first_of(rest), b);
-            add_edge_factors(p, j, first_of(rest), b);
-        }
+        for (uint64_t rest = j->inputs[b].neighbors & (bit(b) - 1); rest; rest &= rest - 1)
+            add_edge_factors(p, g, j, first_of(rest), b);
     }
     for (uint64_t rest = restricted; rest; rest &= rest - 1)
         connecting |= add_path_factors(p, j, first_of(rest));

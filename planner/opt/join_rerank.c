@@ -8,9 +8,7 @@
 #include "planner/opt/join_int.h"
 #include "planner/opt/node/learned_rows.h"
 
-enum { OPS_MAX = 96, SCORES_APART_MAX = 4, SHIPPED_TREES = 100, CONTEST_US_MIN = 10000 };
-
-#define CONTEST_FACTOR_MAX 1.5
+enum { OPS_MAX = 96, SCORES_APART_MAX = 4, SHIPPED_TREES = 100 };
 
 /* The trained model's favorite is chosen only if it is predicted to take at most this fraction of
  * the time of the analytic model's favorite. */
@@ -112,21 +110,6 @@ static const char *name_plan(struct planner *p, const struct unit *u)
     return name;
 }
 
-/* Returns how many of the best plans are worth the time of the forest. After a search with trained
- * costs, the shipped forest adds little, so it decides only one close contest in a statement. */
-static uint32_t count_contenders(struct planner *p, const struct cost_model *m,
-                                 const struct rivals *r, const double *scores)
-{
-    if (!learned_scales(p) || m->n_trees > SHIPPED_TREES)
-        return r->n;
-    struct learning_result *learned = &p->opt->judge->learning->result;
-    if (learned->has_reranked || scores[0] < CONTEST_US_MIN ||
-        scores[1] > CONTEST_FACTOR_MAX * scores[0])
-        return 0;
-    learned->has_reranked = true;
-    return 2;
-}
-
 /* Scores the plans in `r` with the trained model and returns the index of the plan that it prefers.
  * `scores` holds the analytic scores on entry and receives the model's scores. choice->reason tells
  * whether the preferred plan is to be executed. */
@@ -138,9 +121,10 @@ static uint32_t score_alternatives(struct planner *p, const struct rivals *r, do
     choice->reason = CHOICE_ANALYTIC;
     if (!m)
         return 0;
-    uint32_t count = count_contenders(p, m, r, scores);
     choice->reason = CHOICE_AGREED;
-    if (!count)
+    /* The trained costs come from the same recording as the shipped forest, which then adds too
+     * little for its planning time. */
+    if (learned_scales(p) && m->n_trees <= SHIPPED_TREES)
         return 0;
     struct sketch *s = arena_alloc(p->arena, sizeof *s);
     s->shape.machine = p->opt->machine;
@@ -151,7 +135,7 @@ static uint32_t score_alternatives(struct planner *p, const struct rivals *r, do
     choice->reason = in_range ? CHOICE_AGREED : CHOICE_OUT_OF_RANGE;
     if (!in_range)
         return 0;
-    for (uint32_t i = 1; i < count && (i == 1 || scores[i] < SCORES_APART_MAX * scores[0]); i++) {
+    for (uint32_t i = 1; i < r->n && (i == 1 || scores[i] < SCORES_APART_MAX * scores[0]); i++) {
         bool near = scores[i] < SCORES_APART_MAX * scores[0];
         scores[i] = learned_score(m, s, &r->units[i], &in_range);
         if (near && in_range && scores[i] < (best ? scores[best] : MARGIN * first))

@@ -211,8 +211,8 @@ def run(a: argparse.Namespace) -> None:
     report("seen templates", [o for o in outcomes if not o.template.is_held_back])
     report("held-back templates", [o for o in outcomes if o.template.is_held_back])
     for o in sorted(outcomes, key=lambda o: o.best_us / o.us[LEARNED])[:a.worst]:
-        print(f"\n{o.template.name}: learned {o.us[LEARNED]:.0f} us, best {o.best_us:.0f} us, control {o.us[CONTROL]:.0f} us\n"
-              f"{o.sql}\n{o.comparison}")
+        print(f"\n{o.template.name}: learned {o.us[LEARNED]:.0f} us, best {o.best_us:.0f} us, control {o.us[CONTROL]:.0f} us, "
+              f"join error {max(o.errors[LEARNED], default=1):.1f}, planning {o.added_planning_us:+.0f} us\n{o.sql}\n{o.comparison}")
 
 
 def main() -> None:

@@ -198,6 +198,19 @@ static void test_formulas_are_preferred_until_the_next_trial(void **state)
     assert_false(plan_memory_prefers_formulas(&s->memory));
 }
 
+static void test_noise_rarely_reverts_a_plan(void **state)
+{
+    uint32_t reverted = 0;
+    for (uint32_t seed = 0; seed < SEEDS; seed++) {
+        struct statement *s = start(900, 1000);
+        prng_init(&s->prng, seed);
+        s->noise_percent = 200;
+        count_runs(s, 2 * TRIAL_RUNS_MAX, NEW);
+        reverted += s->memory.trials->winner != CANDIDATE_PROPOSED;
+    }
+    assert_in_range(reverted, 0, SEEDS / 12);
+}
+
 static void test_model_is_rejected(void **state)
 {
     assert_false(plan_trials_reject_model(1, 3));
@@ -219,6 +232,7 @@ int main(void)
         cmocka_unit_test(test_failing_proposal_is_given_up),
         cmocka_unit_test(test_only_working_plan_is_found_after_many_failures),
         cmocka_unit_test(test_formulas_are_preferred_until_the_next_trial),
+        cmocka_unit_test(test_noise_rarely_reverts_a_plan),
         cmocka_unit_test(test_model_is_rejected)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
