@@ -30,6 +30,9 @@ count_lines() {
     sql "$url" -c "EXPLAIN (COSTS OFF) $2" | grep -c "$1"
 }
 
+check "a long statement, which a worker thread plans, knows the table's size" rows=10000 \
+    "$(sql "$url" -c "EXPLAIN SELECT * $(printf '%70000s' '') FROM day" | grep -o -m 1 'rows=[0-9]*')"
+
 rows=$(estimate 52)
 check "a year keeps about 12000 sales, estimated as $rows" 1 $((rows > 8000 && rows < 16000))
 check "a year without sales keeps few" 1 $(($(estimate 72) < 2000))

@@ -84,6 +84,7 @@ static bool may_have_flushed(struct txn_group *g)
     return due;
 }
 
+/* A node with one core needs this too, because long statements are planned on worker threads. */
 static void publish_sizes(struct kv *kv, struct group *group)
 {
     struct kv_sizes *sizes = make_sizes();
@@ -93,8 +94,7 @@ static void publish_sizes(struct kv *kv, struct group *group)
 
 void kv_sizes_note(struct txn_group *g)
 {
-    if (g->kv->n_cores == 1 ||
-        (g->sized_applied == group_applied(g->group) && !may_have_flushed(g)))
+    if (g->sized_applied == group_applied(g->group) && !may_have_flushed(g))
         return;
     g->sized_applied = group_applied(g->group);
     publish_sizes(g->kv, g->group);
@@ -105,7 +105,7 @@ void kv_sizes_note_write(struct txn_group *g, uint64_t row_count)
 {
     enum { ROWS_MIN = 100, TABLETS_PER_ROW = 4 };
     struct kv *kv = g->kv;
-    if (row_count < ROWS_MIN || !atomic_load(&kv->ready) || kv->n_cores == 1)
+    if (row_count < ROWS_MIN || !atomic_load(&kv->ready))
         return;
     lock_take(&kv->sizes_lock);
     const struct kv_sizes *sizes = kv->sizes[group_id(g->group)];
@@ -250,7 +250,7 @@ static struct size find_noted(struct kv *kv, uint32_t group, uint64_t storage, u
 void kv_sizes_refresh(struct kv *kv, struct group *group, uint64_t storage, uint16_t shard)
 {
     const struct lsm *lsm = group_tablet(group, storage, shard);
-    if (kv->n_cores > 1 && lsm &&
+    if (lsm &&
         size_of(storage, shard, lsm).rows != find_noted(kv, group_id(group), storage, shard).rows)
         publish_sizes(kv, group);
 }
