@@ -127,6 +127,8 @@ static int cast_one(struct expr_exec *x, const struct datum *from, uint32_t from
     if (rc == 0)
         rc = type_in(x->types, to_type, typmod, (const char *)text->data, text->len, x->out_arena,
                      out, x->err);
+    /* Printing and parsing a whole batch can take tens of milliseconds. */
+    compute_tick(1 + (uint32_t)(text->len / 32));
     return rc;
 }
 
@@ -576,6 +578,7 @@ int exec_row(struct expr_exec *x, const struct program_instr *in)
             record_add(&bytes, exec_operand(x, in, k)->type,
                        named ? view_data(&name.u.bytes) : NULL, named ? name.u.bytes.len : 0, &d);
         }
+        compute_tick(COMPUTE_BYTES(bytes.len));
         int rc = record_end(&bytes, x->err);
         if (rc) {
             exec_fail(x, i, rc);
