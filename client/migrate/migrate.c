@@ -84,7 +84,7 @@ static int move_rows(struct migrate *m, bool is_resumed, struct err *err)
     migrate_print("follow", "Catching up with the source.");
     /* Tables from different snapshots satisfy their foreign keys only after catching up. */
     if (migrate_follow_until(m, 0, INT64_MAX, err) || migrate_schema_complete(m, err) ||
-        migrate_follow_until(m, 0, INT64_MAX, err) || migrate_verify(m, err))
+        migrate_follow_catch_up(m, err) || migrate_verify(m, err))
         return err->code;
     if (m->options->goal == MIGRATE_CUTOVER)
         return migrate_cutover(m, err);

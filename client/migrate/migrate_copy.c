@@ -2,7 +2,8 @@
 #include "client/migrate/migrate_int.h"
 #include "client/migrate/migrate_pool.h"
 
-enum { PART_BYTES_MAX = 64 << 20, PART_BYTES_MIN = 256 << 10, SEND_BYTES = 64 << 10 };
+/* Each part becomes a sorted run in every tablet, so fewer parts need less compaction. */
+enum { PART_BYTES_MAX = 1 << 30, PART_BYTES_MIN = 256 << 10, SEND_BYTES = 64 << 10 };
 
 struct part {
     struct migrate_table *table;

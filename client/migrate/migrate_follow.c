@@ -4,7 +4,7 @@
 
 #include "client/migrate/migrate_int.h"
 
-enum { BATCH_MS = 100, POLL_MS = 20, REPORT_MS = 2000 };
+enum { BATCH_MS = 100, CAUGHT_UP_MS = 200, POLL_MS = 20, REPORT_MS = 2000 };
 
 static int start_stream(struct migrate *m, struct err *err)
 {
@@ -176,6 +176,15 @@ static int receive(struct migrate *m, struct err *err)
     return rc;
 }
 
+void migrate_follow_report(struct migrate_stream *s)
+{
+    if (!s->lag_ms)
+        return;
+    migrate_print("follow", "%" PRIu64 " changes, lag %" PRId64 " ms", s->change_count, s->lag_ms);
+    s->reported_ms = migrate_clock_ms();
+    s->lag_ms = 0;
+}
+
 int migrate_follow(struct migrate *m, struct err *err)
 {
     struct migrate_stream *s = &m->stream;
@@ -185,12 +194,8 @@ int migrate_follow(struct migrate *m, struct err *err)
     bool is_due = m->batch.is_open || now_ms - s->batch_started_ms >= BATCH_MS;
     if (!s->is_in_transaction && is_due && commit_batch(m, err))
         return err->code;
-    if (now_ms - s->reported_ms >= REPORT_MS && s->lag_ms) {
-        migrate_print("follow", "%" PRIu64 " changes, lag %" PRId64 " ms", s->change_count,
-                      s->lag_ms);
-        s->reported_ms = now_ms;
-        s->lag_ms = 0;
-    }
+    if (now_ms - s->reported_ms >= REPORT_MS)
+        migrate_follow_report(s);
     return 0;
 }
 
@@ -211,4 +216,19 @@ int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms, s
     }
     /* Only the BEGIN of the later transaction has been read. */
     return commit_batch(m, err);
+}
+
+int migrate_follow_catch_up(struct migrate *m, struct err *err)
+{
+    for (int64_t previous_ms = INT64_MAX;;) {
+        int64_t started_ms = migrate_clock_ms();
+        if (migrate_follow_until(m, 0, INT64_MAX, err))
+            return err->code;
+        int64_t round_ms = migrate_clock_ms() - started_ms;
+        if (round_ms < CAUGHT_UP_MS || round_ms >= previous_ms)
+            break;
+        previous_ms = round_ms;
+    }
+    migrate_follow_report(&m->stream);
+    return 0;
 }

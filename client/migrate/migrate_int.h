@@ -3,7 +3,6 @@
 #define CAIRN_CLIENT_MIGRATE_MIGRATE_INT_H
 
 #include <inttypes.h>
-#include <stdatomic.h>
 
 #include "base/hashmap.h"
 #include "client/migrate/migrate.h"
@@ -38,7 +37,7 @@ struct migrate_table {
     const char *name;               /* Qualified and quoted. */
     struct migrate_column *columns; /* Without generated columns. */
     const char *column_list;        /* Their names in parentheses, or "" if there are none. */
-    const char *sent_columns, *all_columns; /* Select lists without and with generated columns. */
+    const char *sent_columns, *generated_columns; /* Select lists, which may be empty. */
     bool has_key, has_replica_identity;
     bool may_update; /* An UPDATE can set all columns outside the key, and there are some. */
     int64_t pages, size_bytes;
@@ -50,7 +49,7 @@ struct migrate_batch {
     struct arena arena;
     struct buf key, sql;
     size_t unsent_count;
-    atomic_bool is_open; /* The target has an open transaction. Other threads read this. */
+    bool is_open; /* The target has an open transaction. */
 };
 
 struct migrate_stream {
@@ -163,6 +162,10 @@ int migrate_follow(struct migrate *m, struct err *err) MUST_CHECK;
  * the deadline, which may be INT64_MAX. */
 int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms,
                          struct err *err) MUST_CHECK;
+/* Applies changes until the lag is small or stops shrinking. */
+int migrate_follow_catch_up(struct migrate *m, struct err *err) MUST_CHECK;
+/* Prints the highest lag since the last report, if there were changes. */
+void migrate_follow_report(struct migrate_stream *s);
 
 /* migrate_cutover.c */
 

@@ -21,13 +21,14 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
             key_query, t->oid))
         return err->code;
     struct buf sent = {0};
-    struct buf all = {0};
+    struct buf generated = {0};
     bool has_fixed_column = false;
     t->columns = arena_array(&m->arena, struct migrate_column, PQntuples(s->result));
     for (int i = 0; i < PQntuples(s->result); i++) {
-        buf_printf(&all, "%s%s", i ? ", " : "", migrate_sql_text(s, i, 3));
-        if (migrate_sql_is_true(s, i, 7))
+        if (migrate_sql_is_true(s, i, 7)) {
+            buf_printf(&generated, "%s%s", generated.len ? ", " : "", migrate_sql_text(s, i, 3));
             continue;
+        }
         struct migrate_column *c = &t->columns[t->column_count++];
         c->source.name = arena_strdup(&m->arena, migrate_sql_text(s, i, 0));
         c->source.type = (uint32_t)migrate_sql_number(s, i, 1);
@@ -44,9 +45,9 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
     t->has_replica_identity |= t->has_key;
     t->sent_columns = arena_strdup(&m->arena, buf_text(&sent));
     t->column_list = sent.len ? arena_printf(&m->arena, "(%s)", t->sent_columns) : "";
-    t->all_columns = arena_strdup(&m->arena, buf_text(&all));
+    t->generated_columns = arena_strdup(&m->arena, buf_text(&generated));
     buf_done(&sent);
-    buf_done(&all);
+    buf_done(&generated);
     return 0;
 }
 

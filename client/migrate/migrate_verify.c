@@ -1,58 +1,56 @@
 /* migrate_verify.c: compares row counts and checksums at one position of the source's log.
  *
- * A table's checksum is the sum of its rows' hashes, modulo 2^64.
+ * A table's checksum is the sum of its rows' hashes. Both servers compute it with the same query.
  */
-#include <poll.h>
-#include <stdlib.h>
-
 #include "client/migrate/migrate_int.h"
 #include "client/migrate/migrate_pool.h"
 
-enum { FETCH_ROWS = 10000, YIELD_MS_MAX = 200 };
+enum { DIRECT_COLUMNS_MAX = 64 }; /* This limits the depth of the expression. */
+enum { INT8 = 20, INT2 = 21, INT4 = 23, TEXT = 25, BPCHAR = 1042, VARCHAR = 1043 }; /* Type OIDs. */
 
 struct comparison {
     const struct intmap *tables;
-    const atomic_bool *is_applying;
     atomic_int different_count;
 };
 
-struct checksum {
-    int64_t row_count;
-    uint64_t sum;
-};
-
-/* A scan slows down the batches that run beside it, so it waits for them between its pieces. The
- * wait is bounded, because a batch may need a lock that this session holds. */
-static int sum_target(struct migrate_worker *w, const char *query, struct checksum *checksum,
-                      struct err *err)
+/* Appends a hash of the column and its position, or returns false if the value must be printed
+ * first. An integer is passed as the seed, because hashint8extended would fold it to 32 bits. */
+static bool put_direct_hash(struct buf *sql, const struct migrate_column *c, uint32_t position)
 {
-    const struct comparison *comparison = w->pool->context;
-    if (migrate_sql_run(&w->target, err, "DECLARE hashes NO SCROLL CURSOR FOR %s", query))
-        return err->code;
-    for (int count = FETCH_ROWS; count == FETCH_ROWS;) {
-        for (int ms = 0; ms < YIELD_MS_MAX && *comparison->is_applying; ms++)
-            poll(NULL, 0, 1);
-        if (migrate_sql_run(&w->target, err, "FETCH %d FROM hashes", FETCH_ROWS))
-            return err->code;
-        count = PQntuples(w->target.result);
-        for (int i = 0; i < count; i++)
-            checksum->sum += (uint64_t)migrate_sql_number(&w->target, i, 0);
-        checksum->row_count += count;
-        w->pool->row_count += (size_t)count;
-    }
-    return migrate_sql_run(&w->target, err, "CLOSE hashes");
+    if (position > DIRECT_COLUMNS_MAX)
+        return false;
+    uint32_t type = c->source.type;
+    /* The hash ignores trailing spaces, which matter in a bpchar without a length. */
+    bool is_padded = type == BPCHAR && c->source.modifier != UINT32_MAX;
+    if (type == INT2 || type == INT4 || type == INT8)
+        buf_printf(sql, "coalesce(hashint4extended(%u, %s), 0) # ", position, c->name);
+    else if (type == TEXT || type == VARCHAR || is_padded)
+        buf_printf(sql, "coalesce(%s(%s COLLATE \"C\", %u), 0) # ",
+                   is_padded ? "hashbpcharextended" : "hashtextextended", c->name, position);
+    else
+        return false;
+    return true;
 }
 
-static int sum_source(struct migrate_worker *w, const char *query, struct checksum *checksum,
-                      struct err *err)
+/* Printing a row costs several times as much as hashing it, so only the columns without a direct
+ * hash are printed. The outer hash ties the values of a row to each other. */
+static void put_row_hash(struct buf *sql, const struct migrate_table *t, bool is_utf8)
 {
-    if (migrate_sql_run(&w->source, err,
-                        "SELECT count(*), mod(sum(h), 18446744073709551616) FROM (%s) t (h)",
-                        query))
-        return err->code;
-    checksum->row_count = migrate_sql_number(&w->source, 0, 0);
-    checksum->sum = strtoull(migrate_sql_text(&w->source, 0, 1), NULL, 10); /* It wraps around. */
-    return 0;
+    struct buf printed = {0};
+    buf_put_text(&printed, t->generated_columns);
+    buf_put_text(sql, "hashint4extended(0, ");
+    for (uint32_t i = 0; i < t->column_count; i++)
+        if (!is_utf8 || !put_direct_hash(sql, &t->columns[i], i + 1))
+            buf_printf(&printed, "%s%s", printed.len ? ", " : "", t->columns[i].name);
+    /* hashtextextended is faster than md5, but hashes the bytes of the server's encoding. */
+    if (!printed.len)
+        buf_put_text(sql, "0)");
+    else if (is_utf8)
+        buf_printf(sql, "hashtextextended(ROW(%s)::text COLLATE \"C\", 0))", buf_text(&printed));
+    else
+        buf_printf(sql, "('x' || md5(convert_to(ROW(%s)::text, 'UTF8')))::bit(64)::int8)",
+                   buf_text(&printed));
+    buf_done(&printed);
 }
 
 static int compare_table(struct migrate_worker *w, size_t task, struct err *err)
@@ -60,28 +58,27 @@ static int compare_table(struct migrate_worker *w, size_t task, struct err *err)
     struct comparison *comparison = w->pool->context;
     const struct migrate_table *t = comparison->tables->entries[task].value;
     const char *encoding = PQparameterStatus(w->source.conn, "server_encoding");
-    struct checksum expected = {0};
-    struct checksum found = {0};
     struct buf query = {0};
-    /* hashtextextended is faster, but hashes the bytes of the server's encoding. */
-    if (encoding && strcmp(encoding, "UTF8") == 0)
-        buf_printf(&query, "SELECT hashtextextended(ROW(%s)::text COLLATE \"C\", 0)",
-                   t->all_columns);
-    else
-        buf_printf(&query, "SELECT ('x' || md5(convert_to(ROW(%s)::text, 'UTF8')))::bit(64)::int8",
-                   t->all_columns);
-    buf_printf(&query, " FROM ONLY %s", t->name);
-    bool has_failed = sum_target(w, buf_text(&query), &found, err) ||
-                      sum_source(w, buf_text(&query), &expected, err);
+    buf_put_text(&query, "SELECT count(*), sum(");
+    put_row_hash(&query, t, encoding && strcmp(encoding, "UTF8") == 0);
+    buf_printf(&query, ") FROM ONLY %s", t->name);
+    /* The source's writers slow down while the snapshot is open, so its scan may be parallel. */
+    bool has_failed = migrate_sql_run(&w->target, err, "%s", buf_text(&query)) ||
+                      migrate_sql_run(&w->source, err, "RESET max_parallel_workers_per_gather; %s",
+                                      buf_text(&query));
     buf_done(&query);
     if (has_failed)
         return err->code;
-    if (expected.row_count != found.row_count || expected.sum != found.sum) {
+    int64_t expected_count = migrate_sql_number(&w->source, 0, 0);
+    int64_t found_count = migrate_sql_number(&w->target, 0, 0);
+    w->pool->row_count += (size_t)found_count;
+    if (expected_count != found_count ||
+        strcmp(migrate_sql_text(&w->source, 0, 1), migrate_sql_text(&w->target, 0, 1)) != 0) {
         comparison->different_count++;
         migrate_print("verify",
                       "The checksum of %s differs (rows: %" PRId64 " in PostgreSQL, %" PRId64
                       " in Cairn).",
-                      t->name, expected.row_count, found.row_count);
+                      t->name, expected_count, found_count);
     }
     return 0;
 }
@@ -101,7 +98,7 @@ static int compare_tables(struct migrate *m, struct migrate_pool *pool, struct e
 
 int migrate_verify(struct migrate *m, struct err *err)
 {
-    struct comparison comparison = {.tables = &m->tables, .is_applying = &m->batch.is_open};
+    struct comparison comparison = {.tables = &m->tables};
     struct migrate_pool pool = {
         .run = compare_table, .context = &comparison, .task_count = m->tables.count};
     migrate_print("verify", "Comparing the checksums of all tables.");
@@ -109,6 +106,7 @@ int migrate_verify(struct migrate *m, struct err *err)
     migrate_pool_close(&pool);
     if (rc)
         return rc;
+    migrate_follow_report(&m->stream);
     if (comparison.different_count) {
         err_set(err, ERR_DATA_CORRUPTED, "the copy differs from the source");
         return err_hint(err,

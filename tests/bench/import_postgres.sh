@@ -2,8 +2,8 @@
 # Moves a pgbench database into three nodes under load, and kills cairnctl once in each step.
 # Reports the lag, the standstill and the lost writes.
 #
-#   import_postgres.sh [--build DIR] [--pgbin DIR] [--scale 100] [--rate 1000] [--seconds 15]
-build=build scale=100 rate=1000 seconds=15
+#   import_postgres.sh [--build DIR] [--pgbin DIR] [--scale 100] [--rate 1000] [--seconds 10] [--jobs 2]
+build=build scale=100 rate=1000 seconds=10 jobs=2
 while [ $# -gt 0 ]; do
     case $1 in
     --build) build=$2 ;;
@@ -11,6 +11,7 @@ while [ $# -gt 0 ]; do
     --scale) scale=$2 ;;
     --rate) rate=$2 ;;
     --seconds) seconds=$2 ;;
+    --jobs) jobs=$2 ;;
     *) sed -n '2,5p' "$0" && exit 2 ;;
     esac
     shift 2
@@ -20,12 +21,19 @@ done
 start_cluster "$build"
 start_postgres 'shared_buffers = 1GB' 'max_wal_size = 8GB'
 sql "$SOURCE" -c 'CREATE ROLE app LOGIN; GRANT ALL ON SCHEMA public TO app; SHOW server_version'
-pgbench -q -i -I dtGvp --foreign-keys -s "$scale" "$SOURCE?user=app" || exit 1
+pgbench -q -i -s "$scale" "$SOURCE?user=app" || exit 1
 sql "$SOURCE" -c 'ALTER TABLE pgbench_history REPLICA IDENTITY FULL'
+# This gives the index step something to do.
+sql "$SOURCE" -c 'ALTER TABLE pgbench_accounts ADD FOREIGN KEY (bid) REFERENCES pgbench_branches'
 
+# The application shares the machine, so it sends pgbench's TPC-B transaction in one round trip.
+pgbench --show-script=tpcb-like 2>&1 | sed 's/^BEGIN;/\\startpipeline\n&/; s/^END;/&\n\\endpipeline/' >"$DIR/script"
+started=$(date +%s)
+pgbench -n -M prepared -t 1 -s "$scale" -f "$DIR/script" -l --log-prefix "$DIR/acked" "$SOURCE?user=app" >/dev/null || exit 1
 # The application reconnects until the switch, and logs each acknowledged transaction.
 while [ ! -e "$DIR/switched" ]; do
-    pgbench -n -M prepared -c 8 -R "$rate" -T 86400 -l --log-prefix "$DIR/acked" "$SOURCE?user=app" >/dev/null 2>&1
+    pgbench -n -M prepared -c 4 -R "$rate" -T 86400 -s "$scale" -f "$DIR/script" -l --log-prefix "$DIR/acked" \
+        "$SOURCE?user=app" >/dev/null 2>&1
     sleep 0.1
 done &
 export LOAD_PID=$!
@@ -35,10 +43,11 @@ end_run() {
     kill_import
     cat "$DIR/said"
     ! grep -q '^cairnctl' "$DIR/said" || exit 1
-    echo "-- killed in $1"
+    sed -n '/^verify/,/are equal/p' "$DIR/said" >>"$DIR/verifying"
+    echo "-- killed in $1 after $(($(date +%s) - started)) s"
 }
 for step in check schema publish copy follow index verify; do
-    start_import --once
+    start_import --once --jobs "$jobs"
     await_step "$step"
     [ "$step" != copy ] || sleep "$((scale * 3))e-2"
     end_run "$step"
@@ -47,9 +56,7 @@ start_import
 await_step ready
 sleep "$seconds"
 end_run ready
-# The first sample of a step includes the end of the step before it.
-verify_lag=$(sed -n '/^verify/,/^ready/p' "$DIR/said" | grep '^follow' | sed 1d | highest_lag)
-lag=$(sed '1,/^ready/d' "$DIR/said" | sed 1d | highest_lag)
+lag=$(sed '1,/^ready/d' "$DIR/said" | highest_lag)
 
 first_write="[ -e $DIR/switched ] || { psql -Xq $(node_url 1) -c 'UPDATE pgbench_branches SET filler = filler' &&
     date +%s.%N >$DIR/switched; }"
@@ -68,7 +75,7 @@ for table in accounts branches tellers history; do
     check "$table" "$(sql "$SOURCE" -c "$query")" "$(sql "$(node_url 1)" -c "$query")"
 done
 check slots '' "$(sql "$SOURCE" -c 'TABLE pg_replication_slots')"
-echo "highest lag: $lag; during the verification: $verify_lag"
+echo "highest lag: $lag; during the verification: $(highest_lag <"$DIR/verifying")"
 cat "$DIR"/acked.* | awk -v switched="$(cat "$DIR/switched")" \
     -v found="$(sql "$(node_url 1)" -c 'SELECT count(*) FROM pgbench_history')" '
     { at = $5 + $6 / 1e6; if (at > last) last = at; if (!first || at < first) first = at }

@@ -19,6 +19,10 @@ ALTER TABLE part_high REPLICA IDENTITY FULL;
 CREATE INDEX ON part (v);
 CREATE TABLE emptied (id int NOT NULL UNIQUE);
 ALTER TABLE emptied REPLICA IDENTITY USING INDEX emptied_id_key;
+CREATE TABLE hashed (id smallint PRIMARY KEY, a bigint, b bigint, v varchar(9), c char(3), p bpchar);
+INSERT INTO hashed VALUES (1, 1, NULL, 'ü', 'a', 'a'), (2, -5000000000, 0, '', NULL, NULL);
+SELECT format('CREATE TABLE %1$s (LIKE hashed INCLUDING ALL); INSERT INTO %1$s TABLE hashed', name)
+    FROM unnest('{rows_swapped,columns_swapped,halves_swapped,nulled,spaced}'::text[]) name \gexec
 CREATE SEQUENCE unused;
 ALTER SEQUENCE unused RESTART 77;
 CREATE TABLE no_columns ();

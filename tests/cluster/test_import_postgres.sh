@@ -66,7 +66,15 @@ eventually has_caught_up
 kill_import
 
 new 'UPDATE account SET code = -1 WHERE id = 100'
+# Running these statements twice restores the rows.
+damage="UPDATE rows_swapped SET id = 3 - id; UPDATE columns_swapped SET a = b, b = a;
+    UPDATE halves_swapped SET a = a # 4294967297; UPDATE nulled SET b = nullif(0, b) WHERE id = 2;
+    UPDATE spaced SET p = CASE octet_length(p) WHEN 1 THEN 'a ' WHEN 2 THEN 'a' END"
+new "$damage"
 imports 3 'checksum of public.account differs' --cutover
+check 'the checksums find every difference' 'account columns_swapped halves_swapped nulled rows_swapped spaced' \
+    "$(sed -n 's/.*checksum of public.\([a-z_]*\) differs.*/\1/p' "$DIR/said" | sort | paste -sd ' ' -)"
+new "$damage"
 new 'UPDATE account SET code = 100 WHERE id = 100; DELETE FROM account WHERE id = 200'
 change
 imports 3 'row of public.account that is missing' --once
