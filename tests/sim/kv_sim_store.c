@@ -51,10 +51,18 @@ static struct lsm **find_tablet(const struct group *group, uint64_t storage, uin
 void group_tablet_create(struct group_apply *apply, const struct kv_schema *schema, uint16_t shard)
 {
     struct lsm **at = find_tablet(apply->group, schema->id, shard);
-    if (*at)
+    if (*at) {
         sim_lsm_alter(*at, schema);
-    else
-        *at = sim_lsm_create(schema, shard, &apply->group->node->sim->rng);
+        return;
+    }
+    /* The list is kept in the order that group_tablet_each promises. */
+    at = &apply->group->tablets;
+    while (*at &&
+           ((*at)->storage != schema->id ? (*at)->storage < schema->id : (*at)->shard < shard))
+        at = &(*at)->next;
+    struct lsm *lsm = sim_lsm_create(schema, shard, &apply->group->node->sim->rng);
+    lsm->next = *at;
+    *at = lsm;
 }
 
 void group_tablet_alter(struct group_apply *apply, const struct kv_schema *schema, uint16_t shard)
