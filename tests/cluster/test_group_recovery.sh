@@ -5,7 +5,8 @@
 NODES=7 SETTINGS='rebalance_delay = -1' start_cluster "$1"
 BACKUP=$DIR/backup
 URL=$(node_url 1)
-survives() { status status | grep -q "^ *1 .*| 1 2 3 [0-9] 7 *| ok"; }
+# The system group grows onto the nodes that are ready first.
+survives() { status status | grep -q "^ *1 .*| 1 2 3 [0-9] [0-9] *| ok"; }
 names_tables() { status status | grep -A 1 "^group $1 is unavailable" | grep -q 'tables: cairn.public.spread$'; }
 rows_in() { status tablet ls spread --plain | awk -F '\t' -v g="$1" '$4 == g { print $8 }'; }
 plan_of() { status group recover "$@" | sed -n 's/.*--confirm \([0-9a-f]*\).*/\1/p'; }

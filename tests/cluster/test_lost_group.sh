@@ -11,6 +11,12 @@ sql "$(node_url 1)" -c 'CREATE TABLE t (k int PRIMARY KEY)' -c 'INSERT INTO t VA
 sql "$(other 1)" -c 'CREATE TABLE lost (k int PRIMARY KEY)' -c 'CREATE TABLE lost2 (k int PRIMARY KEY)' || exit 1
 kill_node 4
 kill_node 5
+# Until a node has noticed the loss, a snapshot of all tables still asks the lost groups.
+has_noticed() { grep -aE "event=node_(lost|alive) peer=$2" "$(node_store "$1").log" | tail -n 1 | grep -q lost; }
+for node in 1 2 3; do
+    eventually has_noticed $node 4
+    eventually has_noticed $node 5
+done
 eventually sql "$(node_url 2)" -c 'UPDATE t SET k = k'
 
 # A statement gives up on a group after ten seconds, so these run beside the other checks.
@@ -57,8 +63,8 @@ check 'a new table avoids the lost group of its database' 1 "$(sql "$(other 2)" 
 check 'pg_dump of a healthy table' '1 2 3 4 5 6' "$(pg_dump -a -t t "$(node_url 3)" 2>&1 | grep -x '[0-9]' | sort | paste -sd ' ' -)"
 check 'the node is ready' ready "$(curl -s "http://$(node_http 2 | sed 's#^http://##')/ready" | head -n 1)"
 wait $select_pid $drop_pid
-check 'reading a lost table' 1 "$(grep -c 'cairnctl group recover [34]' "$DIR/select")"
-check 'dropping a lost table' 1 "$(grep -c 'cairnctl group recover [34]' "$DIR/drop")"
+check 'reading a lost table' 1 "$(grep -c 'cairnctl group recover [34]' "$DIR/select" || cat "$DIR/select")"
+check 'dropping a lost table' 1 "$(grep -c 'cairnctl group recover [34]' "$DIR/drop" || cat "$DIR/drop")"
 
 # Without node 1, node 2 loses its lease and has to read the catalog again.
 kill -STOP "$(node_pid 1)"

@@ -3,7 +3,7 @@
 # consumes no rows, so only the shutdown can end the plan fragment. The fragment must release its
 # files before the store closes.
 . "$(dirname "$0")/common.sh"
-OPTIMIZATIONS=whole_table_reads=off # The reader would otherwise use its own replica.
+export OPTIMIZATIONS=whole_table_reads=off # The reader would otherwise use its own replica.
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE large (id bigint PRIMARY KEY, text text)' \
     -c "INSERT INTO large SELECT i, repeat(md5(i::text), 8) FROM generate_series(1, 100000) i" || exit 1
