@@ -27,7 +27,7 @@ struct hash_agg {
     uint32_t worker_count;
     bool is_frozen, has_flushed, has_input_ended;
     struct spill_parts files;
-    struct agg_merger *merger; /* NULL if the results come from the table of worker 0. */
+    struct agg_merger *merger;          /* NULL if the results come from the table of worker 0. */
     const struct group_table *draining; /* The last worker's table while it is read, or NULL. */
     uint32_t next_group;
 };

@@ -8,6 +8,8 @@
  */
 #include "executor/op/exchange.h"
 
+#include <assert.h>
+
 #include "base/config/optimization.h"
 #include "executor/fragment_codec.h"
 #include "executor/fragment_inputs.h"
@@ -508,6 +510,7 @@ void exchange_restrict_scan(struct exec *x, const struct plan_scan *plan, struct
     if (plan->reads_all_shards)
         return;
     const struct plan_exchange *exchange = plan_exchange_of(&x->plan->plan, x->env.fragment);
+    assert(exchange);
     uint32_t factor =
         spec->schema->n_shards / x->plan->schemas[fragment_of(x->plan, exchange)->place]->n_shards;
     uint16_t *shards = op_alloc(x, spec->schema->n_shards * sizeof *shards);

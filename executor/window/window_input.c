@@ -1,6 +1,7 @@
 /* window_input.c: reads a window's input, finds its groups, and pages it to a temporary file. */
 #include "executor/window/window_input.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -91,6 +92,7 @@ static int add_resident(struct window_input *input, struct window_chunk *chunk, 
     if (input->resident_bytes > input->op->actual.memory_bytes)
         input->op->actual.memory_bytes = input->resident_bytes;
     while (must_evict(input)) {
+        assert(!list_is_empty(&input->resident));
         struct window_chunk *oldest =
             container_of(list_first(&input->resident), struct window_chunk, link);
         if (!oldest->file_end && write_chunk(input, oldest, err))

@@ -213,6 +213,7 @@ uint64_t learned_store_encode(struct learned_store *store, struct learned_range 
         next[kind] = find_first_after(&store->sections[kind], range.after);
     for (int kind; (kind = find_oldest(next)) >= 0;) {
         const struct entry *entry = next[kind];
+        assert(entry);
         next[kind] = entry_at(&store->sections[kind], entry->link.next);
         if (!entry->is_put && entry->number > range.merged_until)
             continue;

@@ -85,7 +85,7 @@ struct group {
     uint32_t n_terms, cap_terms;
     /* The relations that each term reads. Set before the join order search starts. */
     struct relset *reads;
-    struct join_graph *graph; /* NULL if the join order is fixed. */
+    struct join_graph *graph;     /* NULL if the join order is fixed. */
     struct join_learned *learned; /* The corrections for `graph` (join_learned.h), or NULL. */
 };
 

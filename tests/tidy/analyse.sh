@@ -4,7 +4,8 @@
 #   tests/tidy/analyse.sh BUILD_DIR [--write]
 #
 # analysed.txt is the baseline of known warnings, as file, check and count. Most concern pointers
-# that the callers guarantee to be valid. Any additional warning is a failure. --write regenerates
+# that the callers guarantee to be valid. In base/simd, the analyzer mistakes the logarithm of a
+# vector's lane count for its precision. Any additional warning is a failure. --write regenerates
 # the baseline. The script ends with "N passed, N failed".
 set -u
 B=${1:?usage: tests/tidy/analyse.sh BUILD_DIR [--write]}
