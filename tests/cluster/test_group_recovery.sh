@@ -2,11 +2,20 @@
 # Three of seven nodes are lost. Group 2 keeps its majority, group 3 keeps one replica, and group 4
 # keeps none. The healthy tables are backed up, the groups are recovered, and the nodes return.
 . "$(dirname "$0")/common.sh"
-NODES=7 SETTINGS='rebalance_delay = -1' start_cluster "$1"
+# The system group grows onto the nodes that are ready first. If node 7 is not among them, it holds
+# no replica and stops voting. The scenario needs its vote, so such a cluster is created again.
+system_group_grows() { grep -ah 'moving group 1 to node' "$DIR"/nodes/*.log; }
+for attempt_number in $(seq 10); do
+    NODES=7 SETTINGS='rebalance_delay = -1' start_cluster "$1"
+    eventually system_group_grows
+    grep -qE '(node|and) 7' "$DIR/said" && break
+    echo "cluster $attempt_number has no replica on node 7"
+    stop_cluster
+    rm -r "$DIR/nodes"
+done
 BACKUP=$DIR/backup
 URL=$(node_url 1)
-# The system group grows onto the nodes that are ready first.
-survives() { status status | grep -q "^ *1 .*| 1 2 3 [0-9] [0-9] *| ok"; }
+survives() { status status | grep -q "^ *1 .*| 1 2 3 [0-9] 7 *| ok"; }
 names_tables() { status status | grep -A 1 "^group $1 is unavailable" | grep -q 'tables: cairn.public.spread$'; }
 rows_in() { status tablet ls spread --plain | awk -F '\t' -v g="$1" '$4 == g { print $8 }'; }
 plan_of() { status group recover "$@" | sed -n 's/.*--confirm \([0-9a-f]*\).*/\1/p'; }
