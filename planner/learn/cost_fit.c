@@ -14,7 +14,9 @@ enum { ROUNDS = 24, SCALE_MAX = 32, UNIT = 1024, FOLDS = 3, EXAMPLES_MIN = 16 };
 enum { NETWORK_AT = 2 * COST_COUNT, STORED_BYTES = NETWORK_AT + 2 };
 
 /* The prior counts as much as this many examples that consist of one constant. */
-#define PRIOR_EXAMPLES 0.5
+#define PRIOR_EXAMPLES 1.0
+/* A factor that all constants share must be supported by more than this many of them. */
+#define PRIOR_CONSTANTS 8
 #define MOMENTUM 0.7
 /* Even if all reads were local so far, those of another plan may not be. */
 #define NETWORK_SCALE_MIN 0.25
@@ -53,6 +55,35 @@ double cost_fit_predict(const struct cost_example *example, const struct cost_sc
     return predict(example, scales, parts);
 }
 
+/* Returns the logarithm of the factor by which the measured constants typically differ from the
+ * prior. The others follow it, or a faster machine would make rare operations look expensive. */
+static double find_common_shift(const struct cost_scales *scales, const struct cost_scales *prior,
+                                const double *weight)
+{
+    double sum = 0, total = PRIOR_CONSTANTS;
+    for (uint32_t k = 0; k < COST_COUNT; k++) {
+        double evidence = weight[k] / (weight[k] + PRIOR_EXAMPLES);
+        sum += evidence * log((double)(scales->of[k] / prior->of[k]));
+        total += evidence;
+    }
+    return sum / total;
+}
+
+/* Good plans hash only small inputs, so their times say little about large hash tables. A free fit
+ * can then make it cheaper to hash a row than to probe with it, and the planner would hash the
+ * larger input of a join. In each of these pairs, the first constant is at least the second. */
+static void enforce_order(struct cost_scales *scales)
+{
+    static const enum cost_item pairs[][2] = {{COST_HASH_PUT, COST_HASH_FIND},
+                                              {COST_HASH_PUT, COST_SIFTED},
+                                              {COST_PUT_MISS, COST_FIND_MISS}};
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+        enum cost_item high = pairs[i][0], low = pairs[i][1];
+        double least = (double)scales->of[low] * cost_constants[low].us / cost_constants[high].us;
+        scales->of[high] = clamp_scale(fmax((double)scales->of[high], least));
+    }
+}
+
 /* Multiplicative updates keep the scales positive, and clipping limits the pull of outliers. */
 void cost_fit(const struct cost_example *examples, uint32_t count, const struct cost_scales *prior,
               struct cost_scales *out)
@@ -69,12 +100,14 @@ void cost_fit(const struct cost_example *examples, uint32_t count, const struct 
                 pull[k] += parts[k] / sum * error;
             }
         }
+        double shift = find_common_shift(out, prior, weight);
         for (uint32_t k = 0; k < COST_COUNT; k++) {
-            double to_prior = log((double)(prior->of[k] / out->of[k]));
+            double to_prior = shift + log((double)(prior->of[k] / out->of[k]));
             double step = (pull[k] + PRIOR_EXAMPLES * to_prior) / (weight[k] + PRIOR_EXAMPLES);
             steps[k] = step + MOMENTUM * steps[k];
             out->of[k] = clamp_scale((double)out->of[k] * exp(steps[k]));
         }
+        enforce_order(out);
     }
 }
 

@@ -357,7 +357,7 @@ static double sum_corrections(const struct planner *p, const struct pnode *n)
 double learned_rows_for_search(const struct planner *p, const struct pnode *n)
 {
     const struct pnode *source = learned_source(n);
-    return source ? n->rows / exp(fmax(sum_corrections(p, source), 0)) : n->rows;
+    return source ? n->rows / exp(fmin(fmax(sum_corrections(p, source), 0), M_LN10)) : n->rows;
 }
 
 void learned_describe(const struct planner *p, const struct pnode *n, struct buf *details)

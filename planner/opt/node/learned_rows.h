@@ -60,8 +60,8 @@ void learned_correct_outer_join(struct planner *p, struct pnode *n, const struct
                                 struct expr *const *terms, uint32_t term_count);
 void learned_correct_groups(struct planner *p, struct pnode *n, const struct pnode *input);
 
-/* Returns the rows by which to decide whether more plans are examined. A correction does not raise
- * them, because the wider search can take several times as long. */
+/* Returns the rows by which to decide whether more plans are examined. The wider search can take
+ * several times as long, so a correction raises them only to a tenth of the corrected rows. */
 double learned_rows_for_search(const struct planner *p, const struct pnode *n);
 
 /* Notes that `n` was emitted as the operator `op_id`. */

@@ -161,6 +161,34 @@ static void a_fit_finds_the_slow_operation(void **state)
     learned_store_destroy(store);
 }
 
+static void hashing_a_row_never_costs_less_than_probing(void **state)
+{
+    enum { COUNT = 100 };
+    static struct cost_example examples[COUNT];
+    struct cost_scales scales;
+    for (uint32_t i = 0; i < COUNT; i++) {
+        examples[i].amounts[i % 2 ? COST_HASH_PUT : COST_HASH_FIND] = 1e6f;
+        examples[i].cpu_us = i % 2 ? 1000 : 10000;
+    }
+    cost_fit(examples, COUNT, cost_fit_shipped(), &scales);
+    assert_true(cost_fit_predict(&examples[1], &scales) >
+                0.99 * cost_fit_predict(&examples[0], &scales));
+}
+
+static void unmeasured_constants_follow_the_others(void **state)
+{
+    enum { COUNT = 400, MEASURED = 40 };
+    static struct cost_example examples[COUNT];
+    const struct cost_scales *shipped = cost_fit_shipped();
+    struct cost_scales scales;
+    for (uint32_t i = 0; i < COUNT; i++) {
+        examples[i].amounts[i % MEASURED] = 1e6f;
+        examples[i].cpu_us = (float)cost_fit_predict(&examples[i], shipped) / 3;
+    }
+    cost_fit(examples, COUNT, shipped, &scales);
+    assert_true(scales.of[MEASURED] < shipped->of[MEASURED] / 2);
+}
+
 static void pins_are_relayed_and_outlast_deletions(void **state)
 {
     struct learned_store *stores[3];
@@ -207,6 +235,8 @@ int main(void)
         cmocka_unit_test(errors_go_to_the_smallest_set),
         cmocka_unit_test(a_lower_bound_protects_its_factors),
         cmocka_unit_test(a_fit_finds_the_slow_operation),
+        cmocka_unit_test(hashing_a_row_never_costs_less_than_probing),
+        cmocka_unit_test(unmeasured_constants_follow_the_others),
         cmocka_unit_test(a_fit_finds_the_slow_network),
         cmocka_unit_test(pins_are_relayed_and_outlast_deletions),
     };
