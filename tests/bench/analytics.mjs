@@ -208,7 +208,8 @@ async function load(dir, cairn, duckdb, tablets) {
   for (const file of readdirSync(dir).filter(name => name.endsWith('.tbl'))) {
     const copy = `copy ${parse(file).name} from '${resolve(dir, file).replaceAll("'", "''")}'`;
     console.log(`loading ${file}`);
-    await cairn?.run(`\\${copy} (format csv, delimiter '|')`);
+    // A failed \copy does not always set LAST_ERROR_MESSAGE, so it has to end the session.
+    await cairn?.run(`\\set ON_ERROR_STOP on\n\\${copy} (format csv, delimiter '|')`);
     await duckdb?.run(`${copy} (delimiter '|', header false, auto_detect false, allow_quoted_nulls false)`);
   }
   if (existsSync(join(dir, 'keys.sql'))) await cairn?.run(read(join(dir, 'keys.sql')));

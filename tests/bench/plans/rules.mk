@@ -13,6 +13,7 @@ LEARNING := PYTHONDONTWRITEBYTECODE=1 $(PLANS)/learning.py --build $(B)
 bench-learning: all
 	@$(LEARNING) $(PLANS)/workloads/retail.sql
 	@$(LEARNING) $(PLANS)/workloads/forum.sql --nodes 3
+	@$(LEARNING) $(PLANS)/workloads/freight.sql
 record-default: all $(B)/tests/bench/tpch_gen
 	@PYTHONDONTWRITEBYTECODE=1 $(PLANS)/bench.py --build $(B) --templates 100 --seeds 3 --record $(PLANS)/pipelines.gz
 	@$(LEARNING) $(PLANS)/cluster_training.sql --nodes 3 --seeds 16 --record $(PLANS)/pipelines.gz
