@@ -129,7 +129,9 @@ static int create_table(PGconn *conn, const char *table, struct mapping *m, stru
 
 /* The output function identifies the base type, also of a domain. */
 static const char columns_sql[] =
-    "SELECT attname, typoutput::text, attgenerated <> '' FROM pg_catalog.pg_attribute "
+    "SELECT attname, typoutput::text, attgenerated <> '', "
+    "ARRAY[t.oid, typbasetype] && ARRAY['json[]'::regtype::oid, 'jsonb[]'::regtype::oid] "
+    "FROM pg_catalog.pg_attribute "
     "JOIN pg_catalog.pg_type t ON t.oid = atttypid "
     "WHERE attrelid = pg_catalog.to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY "
     "attnum";
@@ -215,6 +217,7 @@ static int match_columns(const PGresult *targets, bool is_new, struct mapping *m
         }
         is_used[target] = true;
         c->kind = kind_of(PQgetvalue(targets, target, 1));
+        c->has_json_elements = *PQgetvalue(targets, target, 3) == 't';
         buf_put_text(copy, count++ ? ", " : "");
         statement_put_name(copy, PQgetvalue(targets, target, 0));
     }

@@ -39,6 +39,7 @@ struct mapping_column {
     char name[64];
     bool is_loaded;
     bool is_inferred; /* The sample chose its type, so a later value must not lose anything. */
+    bool has_json_elements;
     enum mapping_kind kind;
     uint64_t filled, values, booleans, nested, strings; /* `values` excludes markers like "n/a". */
     struct mapping_evidence number, date;

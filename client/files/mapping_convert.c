@@ -166,7 +166,10 @@ static int put_value(struct mapping *m, struct mapping_column *c, struct field f
     if (m->source->is_json && c->kind != MAPPING_JSON &&
         (f.is_quoted || c->kind == MAPPING_ARRAY)) {
         buf_reset(&m->decoded);
-        if (!(f.is_quoted ? source_json_unquote : source_json_array)(f, &m->decoded))
+        bool is_valid = f.is_quoted            ? source_json_unquote(f, &m->decoded)
+                        : c->has_json_elements ? source_json_array_of_json(f, &m->decoded)
+                                               : source_json_array(f, &m->decoded);
+        if (!is_valid)
             return reject(m, c, f,
                           f.is_quoted ? "has an invalid escape or a NUL character"
                                       : "is not an array of scalars");

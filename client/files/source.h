@@ -73,5 +73,7 @@ void source_note(const struct source *s, const char *fmt, ...) PRINTF_LIKE(2, 3)
 bool source_json_unquote(struct field f, struct buf *out);
 /* Appends a JSON array of scalars or arrays as a SQL array. Returns false for anything else. */
 bool source_json_array(struct field f, struct buf *out);
+/* Appends a JSON array as a one-dimensional SQL array of JSON values, or returns false. */
+bool source_json_array_of_json(struct field f, struct buf *out);
 
 #endif

@@ -88,6 +88,35 @@ bool source_json_unquote(struct field f, struct buf *out)
     return true;
 }
 
+static void put_element(struct field element, struct buf *out)
+{
+    buf_put_u8(out, '"');
+    for (size_t i = 0; i < element.len; i++) {
+        buf_put(out, "\\", element.text[i] == '"' || element.text[i] == '\\');
+        buf_put_u8(out, element.text[i]);
+    }
+    buf_put_u8(out, '"');
+}
+
+bool source_json_array_of_json(struct field f, struct buf *out)
+{
+    if (f.len < 2 || *f.text != '[' || f.text[f.len - 1] != ']')
+        return false;
+    buf_put_u8(out, '{');
+    for (const char *at = f.text + 1, *end = f.text + f.len, *next; at < end - 1; at = next) {
+        bool is_separator = strchr(", \t\r\n", *at) != NULL;
+        next = is_separator ? at + 1 : skip_value(at, end);
+        if (!next || next == at)
+            return false;
+        if (is_separator || (next - at == 4 && memcmp(at, "null", 4) == 0))
+            buf_put(out, at, next - at);
+        else
+            put_element((struct field){at, next - at}, out);
+    }
+    buf_put_u8(out, '}');
+    return true;
+}
+
 bool source_json_array(struct field f, struct buf *out)
 {
     struct buf item = {0};
@@ -101,12 +130,7 @@ bool source_json_array(struct field f, struct buf *out)
         }
         buf_reset(&item);
         is_valid = next && source_json_unquote((struct field){at, next - at}, &item);
-        buf_put_u8(out, '"');
-        for (size_t i = 0; i < item.len; i++) {
-            buf_put(out, "\\", item.data[i] == '"' || item.data[i] == '\\');
-            buf_put_u8(out, item.data[i]);
-        }
-        buf_put_u8(out, '"');
+        put_element((struct field){buf_text(&item), item.len}, out);
     }
     buf_done(&item);
     return is_valid;

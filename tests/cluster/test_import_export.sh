@@ -125,6 +125,11 @@ for extension in csv.gz tsv.xz jsonl.zst parquet parquet.bz2; do
     head -c -5 "$DIR/again.$extension" >"$DIR/cut.$extension"
     gives 5 damaged import "$DIR/cut.$extension"
 done
+ask 1 "CREATE TABLE nested AS SELECT ARRAY['\"1\"', '\"a\"', '[1, 2]', '{\"k\": 1}', NULL, '3']::jsonb[] AS a
+    UNION ALL SELECT '{}'; CREATE TABLE nested_again (LIKE nested)"
+gives 0 'Exported 2 rows' export nested "$DIR/nested_again.jsonl"
+gives 0 'Imported 2 rows' import "$DIR/nested_again.jsonl"
+check 'an array of JSON values' "$(rows nested)" "$(rows nested_again)"
 gives 0 Exported export --query "SELECT 'é'::bytea AS b, md5('')::uuid AS u" "$DIR/bytes.parquet"
 gives 0 Imported import "$DIR/bytes.parquet" --types b=text,u=text
 check 'binary values in text columns' '(é,d41d8cd9-8f00-b204-e980-0998ecf8427e)' "$(rows bytes)"
