@@ -78,8 +78,10 @@ static void see_word(struct cairnsql_split *split, const char *word, size_t len)
     split->word_count++;
     if (!split->is_routine || split->paren_depth)
         return;
-    if ((len == 5 && strncasecmp(word, "begin", 5) == 0) ||
-        (len == 4 && split->body_depth && strncasecmp(word, "case", 4) == 0))
+    bool opens_body = split->follows_begin && !split->body_depth && len == 6 &&
+                      strncasecmp(word, "atomic", 6) == 0;
+    split->follows_begin = len == 5 && strncasecmp(word, "begin", 5) == 0;
+    if (opens_body || (len == 4 && split->body_depth && strncasecmp(word, "case", 4) == 0))
         split->body_depth++;
     else if (len == 3 && split->body_depth && strncasecmp(word, "end", 3) == 0)
         split->body_depth--;

@@ -29,6 +29,7 @@ struct cairnsql_split {
     unsigned
         word_count;  /* words since the statement began, while it may still be CREATE FUNCTION */
     bool is_routine; /* CREATE [OR REPLACE] FUNCTION or PROCEDURE */
+    bool follows_begin; /* The previous word was BEGIN, which may also be a name. */
     char words[4];   /* first letters of the first words, lower case */
     char tag[66];    /* of SPLIT_DOLLAR, with its dollars */
 };

@@ -54,18 +54,24 @@ static int copy_sequences(struct migrate *m, struct sequences *sequences, struct
     return 0;
 }
 
+/* A view's rows can depend on settings, so it is refreshed with the source's defaults. */
 static int refresh_views(struct migrate *m, struct err *err)
 {
     for (size_t i = 0; i < m->objects.count; i++) {
         const struct migrate_object *o = m->objects.entries[i].value;
         if (strcmp(o->kind, "MATERIALIZED VIEW") != 0 || intmap_get(&m->skipped, o->relation))
             continue;
-        if (migrate_sql_run(&m->source, err,
-                            "SELECT oid::regclass FROM pg_class WHERE oid = %u AND relispopulated",
-                            o->relation))
+        if (migrate_sql_run(
+                &m->source, err,
+                "SELECT oid::regclass, (SELECT string_agg(format('set_config(%%L, %%L, true)',"
+                " name, reset_val), ', ') FROM pg_settings WHERE name IN ('TimeZone',"
+                " 'DateStyle', 'IntervalStyle', 'search_path'))"
+                " FROM pg_class WHERE oid = %u AND relispopulated",
+                o->relation))
             return err->code;
         const char *name = migrate_sql_text(&m->source, 0, 0);
-        if (*name && migrate_sql_run(&m->target, err, "REFRESH MATERIALIZED VIEW %s", name))
+        if (*name && migrate_sql_run(&m->target, err, "SELECT %s; REFRESH MATERIALIZED VIEW %s",
+                                     migrate_sql_text(&m->source, 0, 1), name))
             return err->code;
     }
     return 0;
@@ -139,6 +145,27 @@ static int check_prepared(struct migrate *m, struct err *err)
     return err_hint(err, "Commit it or roll it back, and try again.");
 }
 
+/* The schema's hash misses a table that was created again, or that was created a moment ago. */
+static int check_published(struct migrate *m, struct err *err)
+{
+    struct migrate_sql *s = &m->source;
+    if (migrate_sql_run(s, err,
+                        "SELECT oid, oid::regclass" MIGRATE_USER_RELATIONS
+                        "AND relkind = 'r' AND relpersistence = 'p' AND oid NOT IN (SELECT prrelid"
+                        " FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid"
+                        " WHERE pubname = '%s')",
+                        m->slot))
+        return err->code;
+    for (int i = 0; i < PQntuples(s->result); i++) {
+        if (intmap_get(&m->skipped, (uint64_t)migrate_sql_number(s, i, 0)))
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the table %s was created after the import began", migrate_sql_text(s, i, 1));
+        return err_hint(err, "Its writes were not followed. Use --abandon and start again.");
+    }
+    return 0;
+}
+
 /* Finds what would make the cutover fail or lose data, before the application is disturbed. */
 static int check_obstacles(struct migrate *m, struct err *err)
 {
@@ -169,7 +196,7 @@ static int switch_over(struct migrate *m, struct sequences *sequences, struct er
     if (migrate_source_set_state(m, MIGRATE_PAUSED, err))
         return err->code;
     migrate_print("pause", "The source is closed to writers.");
-    if (end_sessions(m, deadline_ms, err) || check_prepared(m, err) ||
+    if (end_sessions(m, deadline_ms, err) || check_prepared(m, err) || check_published(m, err) ||
         migrate_follow_until(m, 0, deadline_ms, err) || copy_sequences(m, sequences, err) ||
         migrate_source_set_state(m, MIGRATE_SWITCHED, err))
         return err->code;

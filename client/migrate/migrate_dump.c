@@ -118,7 +118,7 @@ static struct migrate_object *read_comment(struct migrate *m, struct migrate_obj
     return o;
 }
 
-/* Returns a hash of the statements that does not depend on their order. */
+/* Returns a hash of the statements that does not depend on their order, or -1 if the last one is incomplete. */
 static int64_t read_script(struct migrate *m, FILE *script)
 {
     struct cairnsql_split split = {0};
@@ -148,8 +148,9 @@ static int64_t read_script(struct migrate *m, FILE *script)
         }
     }
     free(line);
+    bool is_complete = !statement.len;
     buf_done(&statement);
-    return (int64_t)(hash >> 1);
+    return is_complete ? (int64_t)(hash >> 1) : -1;
 }
 
 /* The script lists dependencies only for some objects, and the table of contents for all. */
@@ -175,6 +176,10 @@ static int read_archive(struct migrate *m, FILE *archive, FILE *script, FILE *co
         return err->code;
     intmap_clear(&m->objects);
     int64_t hash = read_script(m, script);
+    if (hash < 0) {
+        err_set(err, ERR_SYNTAX_ERROR, "the source's schema could not be split into statements");
+        return err_hint(err, "Move this database with pg_dump and pg_restore.");
+    }
     if (m->id && hash != m->schema_hash) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "the source's schema has changed since the import began");

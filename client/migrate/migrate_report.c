@@ -35,6 +35,14 @@ static const struct {
      "AND relkind = 'r' AND relreplident = 'f'"
      " AND current_setting('server_version_num')::int >= 180000"
      " AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '')"},
+    {BLOCKER, "SELECT format('The constraint %I of the domain %s is NOT VALID, so it could reject"
+              " followed rows. Validate it or drop it.', conname, contypid::regtype)"
+              " FROM pg_constraint WHERE contypid <> 0 AND NOT convalidated"},
+    {BLOCKER, "SET LOCAL lc_monetary TO DEFAULT; SELECT 'The source''s lc_monetary does not have"
+              " two decimal places, so amounts would change. Convert the type money to numeric.'"
+              " WHERE scale(1::money::numeric) <> 2 AND EXISTS (SELECT FROM (SELECT atttypid FROM"
+              " pg_attribute UNION SELECT typbasetype FROM pg_type) v (type)"
+              " WHERE type IN ('money'::regtype, 'money[]'::regtype))"},
     {UNSUPPORTED,
      "SELECT format('The rows of %s cannot be followed, because it is unlogged. Use ALTER"
      " TABLE ... SET LOGGED.', oid::regclass)" MIGRATE_USER_RELATIONS
@@ -44,6 +52,10 @@ static const struct {
      " FROM pg_largeobject_metadata HAVING count(*) > 0"},
     {UNSUPPORTED, "SELECT format('Subscription %I cannot be moved.', subname) FROM pg_subscription"
                   " JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database()"},
+    {NOTE,
+     "SELECT format('The import fires the event trigger %I. If that writes to a table, disable"
+     " it first, or the cutover cannot finish.', evtname) FROM pg_event_trigger WHERE"
+     " evtenabled::text IN ('A', upper(left(current_setting('session_replication_role'), 1)))"},
     {NOTE, "SELECT format('Publication %I stays on the source.', pubname) FROM pg_publication"
            " WHERE pubname !~ '^cairn_import_'"},
     {NOTE,

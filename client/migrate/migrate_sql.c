@@ -17,7 +17,12 @@ static const char common_settings[] =
     "SET default_transaction_isolation = 'read committed';";
 
 static const char *const own_settings[] = {
-    [MIGRATE_SOURCE] = "SET synchronous_commit = local; SET max_parallel_workers_per_gather = 0;",
+    /* Keepalives release the import's lock if this machine is lost. As a replica, the session fires
+     * no event triggers, whose writes would look like those of a client after the switch. */
+    [MIGRATE_SOURCE] = "SET synchronous_commit = local; SET max_parallel_workers_per_gather = 0;"
+                       "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5;"
+                       "SELECT set_config('session_replication_role', 'replica', false)"
+                       " WHERE current_setting('is_superuser')::boolean;",
     /* The stream is not read while an index is being built. */
     [MIGRATE_REPLICATION] = "SET wal_sender_timeout = 0;",
     [MIGRATE_TARGET] = "SET session_replication_role = replica; SET check_function_bodies = off;",

@@ -30,7 +30,7 @@ ALTER TABLE no_columns REPLICA IDENTITY FULL;
 INSERT INTO no_columns DEFAULT VALUES;
 CREATE TABLE booking (id int PRIMARY KEY, during int4range, EXCLUDE USING gist (during WITH &&));
 INSERT INTO booking VALUES (1, int4range(1, 2)), (2, int4range(2, 3));
-CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM account;
+CREATE MATERIALIZED VIEW total AS SELECT count(*), timestamptz '2024-01-01 20:00+00'::date::text AS day FROM account;
 CREATE FUNCTION add_entry() RETURNS trigger LANGUAGE plpgsql AS $$
 -- TOC entry 1 (class 1259 OID 1)
 

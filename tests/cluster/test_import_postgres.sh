@@ -44,6 +44,15 @@ check 'the time zone is reported' 1 "$(grep -c 'time zone Asia/Tokyo' "$DIR/said
 imports 5 'ALTER TABLE public.keyless REPLICA IDENTITY FULL' --dry-run
 check 'only the root cause is reported' 'in EXTENSION seg' "$(grep -o 'in [A-Z ]* [a-z._]*' "$DIR/said")"
 old 'ALTER TABLE keyless REPLICA IDENTITY FULL'
+old 'CREATE DOMAIN positive AS int; ALTER DOMAIN positive ADD CHECK (VALUE > 0) NOT VALID'
+imports 5 'of the domain public.positive is NOT VALID' --dry-run
+old 'DROP DOMAIN positive'
+# The word "begin" must not hide the rest of the schema, and the import must not fire the trigger.
+old 'CREATE TABLE audit (id serial PRIMARY KEY, begin date);
+    CREATE FUNCTION first_day() RETURNS date LANGUAGE sql BEGIN ATOMIC SELECT audit.begin FROM audit; END;
+    CREATE FUNCTION log_ddl() RETURNS event_trigger LANGUAGE plpgsql
+        AS $$ BEGIN INSERT INTO public.audit DEFAULT VALUES; END $$;
+    CREATE EVENT TRIGGER log_ddl ON ddl_command_end EXECUTE FUNCTION log_ddl()'
 imports 5 'needed by TABLE public.measure' --once
 check 'the report changes nothing' '|' "$(traces)$(new "SELECT to_regclass('account'), to_regrole('app')")"
 
@@ -137,6 +146,22 @@ imports 3 'on the source after the switch' --database second --no-owner --cutove
 connect_superuser
 imports 0 'accepts writes again' --database second --abandon
 check 'an abandoned source is as before' '' "$(traces; old 'DELETE FROM t')"
+
+kill "$(old "SELECT pid FROM pg_stat_activity WHERE datname = 'second' AND usename = 'postgres'")"
+eventually has_superusers 0
+new 'CREATE DATABASE replaced'
+imports 0 'are equal' --database replaced --once
+# The table is replaced when the cutover reads the schema, which is after the verification.
+cat >"$DIR/pg_dump" <<END
+#!/bin/sh
+grep -q '^cutover' "$DIR/said" && psql -Xq '$SOURCE' -c 'DROP TABLE t; CREATE TABLE t (v text PRIMARY KEY)' >&2
+exec "$PGBIN/pg_dump" "\$@"
+END
+PATH=$DIR:$PATH
+imports 5 'public.t was created after the import began' --database replaced --cutover --max-pause 600
+rm "$DIR/pg_dump"
+check 'the source stays open' off "$(old 'SHOW transaction_read_only')"
+imports 0 'no slot or publication' --database replaced --abandon
 
 new 'CREATE DATABASE third'
 start_import --database third
