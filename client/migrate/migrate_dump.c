@@ -118,7 +118,8 @@ static struct migrate_object *read_comment(struct migrate *m, struct migrate_obj
     return o;
 }
 
-/* Returns a hash of the statements that does not depend on their order, or -1 if the last one is incomplete. */
+/* Returns a hash of the statements that does not depend on their order, or -1 if the last one is
+ * incomplete. */
 static int64_t read_script(struct migrate *m, FILE *script)
 {
     struct cairnsql_split split = {0};
