@@ -16,12 +16,20 @@ for url in "$plain" "$(node_url 1)"; do
     eventually sql "$url" -c "ALTER SYSTEM SET privileges = enforce"
 done
 
+# The differences are printed last, because tests/run.sh shows only the end of a failed test.
+compare() {
+    "$rand" "$@" --no-reduce --url "$URLS" --against "$plain" >"$DIR/rand.out" 2>&1
+    status=$?
+    round_is "rand $*" "$status"
+    [ "$status" -eq 0 ] || cat "$DIR/rand.out" >>"$DIR/differences"
+}
+
+rand=$1/tests/sql/rand
 for generator in "" --prepared --features; do
-    "$1/tests/sql/rand" --seeds "${SEEDS:-1..6}" $generator --url "$URLS" --against "$plain"
-    round_is "rand $generator" $?
+    compare --seeds "${SEEDS:-1..6}" $generator
 done
 for generator in --sessions --templates; do
-    "$1/tests/sql/rand" --seeds "${SEEDS:-1..2}" --statements 25 $generator --url "$URLS" --against "$plain"
-    round_is "rand $generator" $?
+    compare --seeds "${SEEDS:-1..2}" --statements 25 $generator
 done
+[ "$failed" -eq 0 ] || cat "$DIR/differences"
 end_rounds
