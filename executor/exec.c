@@ -13,6 +13,7 @@
 #include "executor/parallel.h"
 #include "executor/trigger_host.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
 
 /* ---- plans ---- */
@@ -166,6 +167,9 @@ void op_fail_later(struct op *op, const struct err *err)
         op->stop = op_alloc(op->x, sizeof *op->stop);
     *op->stop = *err;
     op->failed = true;
+    struct exec *x = op->x;
+    if (x->env.txn && !x->retry_error && (x->retry = kv_txn_retry(x->env.txn)) != KV_RETRY_NONE)
+        x->retry_error = arena_memdup(&x->arena, err, sizeof *err);
 }
 
 /* At most rows_max of a batch; the rest stays pending. */
@@ -490,15 +494,30 @@ int exec_open(struct exec_plan *plan, const struct exec_env *env, struct exec **
     return 0;
 }
 
+/* The scans and writes for the rows before a deferred error have made the transaction forget that
+ * the error calls for a retry. Returning those rows could also make the retry impossible. */
+static int next_or_retry(struct exec *x, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    int rc = op_next(x->root, rows_max, out, err);
+    if (!x->retry_error || (rc && rc != x->retry_error->code))
+        return rc;
+    if (!rc)
+        batch_destroy(*out);
+    *out = NULL;
+    kv_txn_restore_retry(x->env.txn, x->retry);
+    *err = *x->retry_error;
+    return err->code;
+}
+
 /* Pulls from the root. A deferred snapshot is acquired by the first scan, or else before the first
  * rows are returned, because other statements may run before the next call. */
 static int pull_root(struct exec *x, uint32_t rows_max, struct batch **out, struct err *err)
 {
     if (!x->defers_snapshot)
-        return op_next(x->root, rows_max, out, err);
+        return next_or_retry(x, rows_max, out, err);
     x->defers_snapshot = false;
     kv_snapshot_defer(x->env.txn, &x->read);
-    int rc = op_next(x->root, rows_max, out, err);
+    int rc = next_or_retry(x, rows_max, out, err);
     if (!rc && (rc = kv_snapshot_acquire(x->env.task, x->env.txn, err))) {
         batch_destroy(*out);
         *out = NULL;

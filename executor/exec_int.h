@@ -134,6 +134,9 @@ struct exec {
     const struct plan_op *fed; /* a lane: the operator that has no children here */
     /* The share of a distributed fragment that this execution runs, or NULL. */
     const struct fragment_instance *instance;
+    /* The first deferred error that calls for a retry, or NULL, and the kind of that retry. */
+    const struct err *retry_error;
+    enum kv_retry retry;
 };
 
 struct exec_plan {
@@ -152,7 +155,8 @@ struct exec_plan {
 int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *err);
 void op_rewind(struct op *op);
 void op_close(struct op *op);
-/* Keeps an error until the rows already produced were taken. */
+/* Keeps an error until the rows already produced were taken. If the error calls for a retry of the
+ * statement, exec_next raises it instead of returning those rows. */
 void op_fail_later(struct op *op, const struct err *err);
 /* How many rows to ask a child for: everything when nothing can be observed. */
 static inline uint32_t op_want(const struct op *child, uint32_t rows_max)

@@ -14,6 +14,7 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
 #include "executor/fragment.h"
+#include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
 

@@ -18,6 +18,7 @@
 #include "executor/remote.h"
 #include "planner/plan/plan_fragment.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
 

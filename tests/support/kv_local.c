@@ -7,6 +7,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_export.h"
 #include "storage/kv_prepared.h"
+#include "storage/kv_retry.h"
 #include "storage/kv_serial.h"
 #include "storage/txn/entry/kv_read.h"
 #include "tests/support/kv_local_int.h"
@@ -228,6 +229,11 @@ bool kv_txn_wrote(const struct kv_txn *txn)
 enum kv_retry kv_txn_retry(const struct kv_txn *txn)
 {
     return txn->retry;
+}
+
+void kv_txn_restore_retry(struct kv_txn *txn, enum kv_retry retry)
+{
+    txn->retry = retry;
 }
 
 void kv_txn_note_error(struct kv_txn *txn, const struct err *err)

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_follower_int.h"
@@ -113,6 +114,11 @@ void kv_txn_fail(struct kv_txn *txn, enum kv_retry retry)
         else
             txn->read_ts = 0;
     }
+    txn->retry = retry;
+}
+
+void kv_txn_restore_retry(struct kv_txn *txn, enum kv_retry retry)
+{
     txn->retry = retry;
 }
 

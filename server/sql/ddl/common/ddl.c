@@ -18,6 +18,7 @@
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/host/sequence.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_retry.h"
 #include "types/type/type.h"
 #include "types/type/type_module.h"
 
