@@ -48,7 +48,8 @@ static void take_found(struct lsm_found *out, const struct sst_found *found, str
 }
 
 int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, uint32_t key_len,
-             hlc_time ts, struct sst_reads *reads, struct lsm_found *out, struct err *err)
+             hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct lsm_found *out,
+             struct err *err)
 {
     *out = (struct lsm_found){0};
     for (size_t i = 0; i < s->n_mems; i++) {
@@ -64,7 +65,7 @@ int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, u
         if (!hash)
             hash = sst_bloom_hash(key, key_len);
         struct sst_found found;
-        int code = sst_file_get(task, f->sst, key, key_len, hash, ts, reads, &found, err);
+        int code = sst_file_get(task, f->sst, key, key_len, hash, ts, wanted, reads, &found, err);
         if (code) {
             lsm_found_done(out);
             return code;
@@ -77,7 +78,8 @@ int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, u
 
 /* From memory and cached blocks. False: something would have to be read. */
 static bool find_now(struct memtable *const *mems, size_t n_mems, const struct lsm_version *v,
-                     const void *key, uint32_t key_len, hlc_time ts, struct lsm_found *out)
+                     const void *key, uint32_t key_len, hlc_time ts, sst_columns wanted,
+                     struct lsm_found *out)
 {
     *out = (struct lsm_found){0};
     for (size_t i = 0; i < n_mems; i++) {
@@ -93,7 +95,7 @@ static bool find_now(struct memtable *const *mems, size_t n_mems, const struct l
         if (!hash)
             hash = sst_bloom_hash(key, key_len);
         struct sst_found found;
-        if (!sst_file_get_now(f->sst, key, key_len, hash, ts, &found)) {
+        if (!sst_file_get_now(f->sst, key, key_len, hash, ts, wanted, &found)) {
             lsm_found_done(out);
             return false;
         }
@@ -104,14 +106,14 @@ static bool find_now(struct memtable *const *mems, size_t n_mems, const struct l
 }
 
 static bool find_in_lsm_now(struct lsm *lsm, const void *key, uint32_t key_len, hlc_time ts,
-                            struct lsm_found *out)
+                            sst_columns wanted, struct lsm_found *out)
 {
     struct memtable *mems[LSM_FROZEN_MAX + 1];
     size_t n = 0;
     mems[n++] = lsm->mem;
     for (size_t i = lsm->n_frozen; i-- > 0;)
         mems[n++] = lsm->frozen[i];
-    return find_now(mems, n, lsm->version, key, key_len, ts, out);
+    return find_now(mems, n, lsm->version, key, key_len, ts, wanted, out);
 }
 
 static void describe(const struct lsm_found *found, struct lsm_version_info *info)
@@ -130,6 +132,7 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
     arena_init(&arena, NULL);
     size_t from = row->len;
     int code = 0;
+    assert(!f->block->cached.omitted);
     row_begin(row);
     /* A block's columns ascend by id, as a row's must; the last ones are not columns of the
      * table. */
@@ -176,13 +179,14 @@ int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_le
 {
     struct lsm_found found;
     struct lsm_snapshot *snapshot = NULL;
-    if (!find_in_lsm_now(lsm, key, key_len, ts, &found) ||
+    sst_columns wanted = row ? SST_ALL_COLUMNS : 0;
+    if (!find_in_lsm_now(lsm, key, key_len, ts, wanted, &found) ||
         (row && found.block && lsm_block_has_blobs(found.block)) ||
         (row && row->task && found.node &&
          row->len + found.node->row_len > BUF_LONG)) { /* copied slowly */
         lsm_found_done(&found);
         snapshot = lsm_snapshot_take(lsm);
-        int code = lsm_find(task, snapshot, key, key_len, ts, NULL, &found, err);
+        int code = lsm_find(task, snapshot, key, key_len, ts, wanted, NULL, &found, err);
         if (code) {
             lsm_snapshot_release(snapshot);
             return code;
@@ -210,7 +214,7 @@ bool lsm_newest_now(struct lsm *lsm, const void *key, uint32_t key_len,
                     struct lsm_version_info *info)
 {
     struct lsm_found found;
-    if (!find_in_lsm_now(lsm, key, key_len, HLC_MAX, &found))
+    if (!find_in_lsm_now(lsm, key, key_len, HLC_MAX, 0, &found))
         return false;
     describe(&found, info);
     lsm_found_done(&found);
@@ -280,7 +284,7 @@ static int span_newest_file(struct task *task, struct lsm_file *f, const struct 
             continue;
         }
         struct sst_block *b = NULL;
-        code = sst_file_block(task, f->sst, &e, NULL, &b, err);
+        code = sst_file_block(task, f->sst, &e, 0, NULL, &b, err);
         if (code == 0) {
             *newest = span_newest_block(b, span, keys, after, *newest);
             sst_cached_unref(&b->cached);

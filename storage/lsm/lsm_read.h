@@ -42,7 +42,7 @@ static inline bool lsm_block_has_blobs(const struct sst_block *b)
 }
 
 int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, uint32_t key_len,
-             hlc_time ts, struct sst_reads *reads, struct lsm_found *out,
+             hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct lsm_found *out,
              struct err *err) MUST_CHECK;
 /* Its row in row format; of a tombstone the key it moved to. wanted: for each column of the schema
  * whether the row must have it; NULL: all. */

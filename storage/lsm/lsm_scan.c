@@ -33,12 +33,16 @@ static void set_up_columns(struct lsm_scan *scan)
 {
     const struct lsm_scan_spec *spec = &scan->spec;
     scan->columns = arena_array(&scan->arena, struct scan_column, spec->n_columns + 1u);
-    for (uint16_t i = 0; i < spec->n_columns; i++)
+    scan->wanted = spec->with_row ? SST_ALL_COLUMNS : 0;
+    for (uint16_t i = 0; i < spec->n_columns; i++) {
         scan->columns[i] = describe_column(spec->schema, spec->column_ids[i]);
+        scan->wanted |= sst_column_bit(spec->column_ids[i]);
+    }
     scan->tests = arena_array(&scan->arena, struct enc_test, spec->n_tests + 1u);
     scan->test_columns = arena_array(&scan->arena, struct scan_column, spec->n_tests + 1u);
     uint16_t kept = 0;
     for (uint16_t i = 0; i < spec->n_tests; i++) {
+        scan->wanted |= sst_column_bit(spec->tests[i].column_id);
         enc_test_prepare(&scan->tests[kept], &spec->tests[i], &scan->arena);
         if (!kept || !enc_test_merge(&scan->tests[kept - 1], &scan->tests[kept]))
             scan->test_columns[kept++] = describe_column(spec->schema, spec->tests[i].column_id);
@@ -678,15 +682,15 @@ static int step_points(struct task *task, struct lsm_scan *scan, bool *ended, st
     int code = 0;
     if (scan->spec.uncertain_limit) {
         code = lsm_find(task, scan->snapshot, span->start, span->start_len,
-                        scan->spec.uncertain_limit, &scan->reads, &found, err);
+                        scan->spec.uncertain_limit, scan->wanted, &scan->reads, &found, err);
         if (code)
             return code;
         if (lsm_found_any(&found))
             note_version(scan, found.ts);
         lsm_found_done(&found);
     }
-    code =
-        lsm_find(task, scan->snapshot, span->start, span->start_len, ts, &scan->reads, &found, err);
+    code = lsm_find(task, scan->snapshot, span->start, span->start_len, ts, scan->wanted,
+                    &scan->reads, &found, err);
     if (code)
         return code;
     scan->stats.versions_seen += lsm_found_any(&found);

@@ -72,6 +72,7 @@ struct lsm_scan {
     struct buf bytes;            /* scratch keys */
     struct scan_column *columns; /* [n_columns] */
     struct scan_column *test_columns;
+    sst_columns wanted; /* The columns that are returned or tested. */
     struct enc_test *tests;
     struct scan_source *sources;
     size_t n_sources;

@@ -101,8 +101,8 @@ int scan_source_load(struct task *task, struct lsm_scan *scan, struct scan_sourc
     if (s->block)
         return 0;
     struct sst_index_entry e = sst_index_get(s->index, s->block_at);
-    int code =
-        sst_file_block(task, s->run->files[s->file_at]->sst, &e, &scan->reads, &s->block, err);
+    int code = sst_file_block(task, s->run->files[s->file_at]->sst, &e, scan->wanted, &scan->reads,
+                              &s->block, err);
     if (code)
         return code;
     s->mask_ready = false;

@@ -1,8 +1,20 @@
 #include "storage/sst/sst_block.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/sst/sst_compress.h"
+
+enum { OMITTED_MAX = 64 };
+
+/* The chunks that are cut out of a body, and their positions in its directory. */
+struct omitted_chunks {
+    uint32_t count;
+    struct sst_piece pieces[OMITTED_MAX];
+    uint16_t positions[OMITTED_MAX];
+};
 
 static void destroy_block(struct sst_cached *cached)
 {
@@ -26,12 +38,22 @@ static struct enc_dir read_dir(const uint8_t *at)
                             .count = load_le32(at + 24)};
 }
 
-static bool parse_columns(struct sst_block *b, const uint8_t *body, size_t len)
+static bool parse_columns(struct sst_block *b, const uint8_t *body, size_t len,
+                          const struct omitted_chunks *omitted)
 {
+    uint32_t cut_count = 0, cut_bytes = 0;
     for (uint16_t i = 0; i < b->n_cols; i++) {
         struct enc_dir dir = read_dir(body + SST_DATA_HEADER_BYTES + (size_t)i * SST_DIR_BYTES);
+        if (i && dir.column_id <= b->cols[i - 1].column_id)
+            return false;
+        if (cut_count < omitted->count && omitted->positions[cut_count] == i) {
+            b->cols[i].column_id = dir.column_id;
+            b->cached.omitted |= sst_column_bit(dir.column_id);
+            cut_bytes += omitted->pieces[cut_count++].size_bytes;
+            continue;
+        }
+        dir.offset -= cut_bytes;
         if (dir.offset % 8 || dir.offset > len || dir.size_bytes > len - dir.offset ||
-            (i && dir.column_id <= b->cols[i - 1].column_id) ||
             !enc_open(&b->cols[i], &dir, body + dir.offset, b->n_rows))
             return false;
     }
@@ -65,8 +87,9 @@ static bool find_special(struct sst_block *b)
     return true;
 }
 
-struct sst_block *sst_block_parse(uint8_t *take_data, size_t size, const uint8_t *body,
-                                  size_t body_len, const struct sst_key_schema *keys)
+static struct sst_block *parse_block(uint8_t *take_data, size_t size, const uint8_t *body,
+                                     size_t body_len, const struct sst_key_schema *keys,
+                                     const struct omitted_chunks *omitted)
 {
     struct sst_block *b = NULL;
     if (body_len < SST_DATA_HEADER_BYTES)
@@ -87,7 +110,7 @@ struct sst_block *sst_block_parse(uint8_t *take_data, size_t size, const uint8_t
     b->keys = keys;
     b->data = take_data;
     b->key = mem_zalloc(keys->n_parts + 1u, sizeof *b->key);
-    if (!parse_columns(b, body, body_len) ||
+    if (!parse_columns(b, body, body_len, omitted) ||
         !parse_bits(b, body, body_len, load_le32(body + 24), &b->first) ||
         !parse_bits(b, body, body_len, load_le32(body + 28), &b->deleted) || !find_special(b)) {
         destroy_block(&b->cached);
@@ -97,6 +120,43 @@ struct sst_block *sst_block_parse(uint8_t *take_data, size_t size, const uint8_t
 bad:
     free(take_data);
     return NULL;
+}
+
+struct sst_block *sst_block_parse(uint8_t *take_data, size_t size, const uint8_t *body,
+                                  size_t body_len, const struct sst_key_schema *keys)
+{
+    static const struct omitted_chunks none;
+    return parse_block(take_data, size, body, body_len, keys, &none);
+}
+
+/* Chooses from the directory, which precedes every compressed piece. */
+static void choose_omitted(const uint8_t *prefix, size_t len, sst_columns wanted,
+                           struct omitted_chunks *omitted)
+{
+    uint16_t n_cols = len >= SST_DATA_HEADER_BYTES ? load_le16(prefix + 4) : 0;
+    size_t dir_end = SST_DATA_HEADER_BYTES + (size_t)n_cols * SST_DIR_BYTES;
+    for (uint16_t i = 0; dir_end <= len && i < n_cols && omitted->count < OMITTED_MAX; i++) {
+        struct enc_dir dir = read_dir(prefix + SST_DATA_HEADER_BYTES + (size_t)i * SST_DIR_BYTES);
+        if (dir.kind != PHYS_BYTES || dir.column_id >= SST_COLUMN_MOVED ||
+            (wanted & sst_column_bit(dir.column_id)) || dir.offset < dir_end ||
+            dir.size_bytes < OPTIMIZATION(omitted_column_bytes) || dir.size_bytes % 8)
+            continue;
+        omitted->pieces[omitted->count] = (struct sst_piece){dir.offset, dir.size_bytes};
+        omitted->positions[omitted->count++] = i;
+    }
+}
+
+struct sst_block *sst_block_parse_compressed(const uint8_t *compressed, size_t len,
+                                             const struct sst_key_schema *keys, sst_columns wanted)
+{
+    struct omitted_chunks omitted = {0};
+    size_t prefix_len, body_len;
+    const uint8_t *prefix = sst_plain_prefix(compressed, len, &prefix_len);
+    for (uint16_t i = 0; i < keys->n_parts; i++)
+        wanted |= sst_column_bit(keys->parts[i].column_id);
+    choose_omitted(prefix, prefix_len, wanted, &omitted);
+    uint8_t *body = sst_decompress(compressed, len, omitted.pieces, omitted.count, &body_len);
+    return body ? parse_block(body, body_len, body, body_len, keys, &omitted) : NULL;
 }
 
 void sst_block_stamp(struct sst_block *b, hlc_time ts)
@@ -112,6 +172,7 @@ void sst_block_stamp(struct sst_block *b, hlc_time ts)
 
 const struct enc_chunk *sst_block_column(const struct sst_block *b, uint32_t column_id)
 {
+    assert(column_id >= SST_COLUMN_MOVED || !(b->cached.omitted & sst_column_bit(column_id)));
     /* Column ids are usually consecutive, and each step of a search is a cache miss. */
     uint32_t guess = b->n_cols ? column_id - b->cols[0].column_id : 0;
     if (guess < b->n_cols && b->cols[guess].column_id == column_id)

@@ -9,6 +9,8 @@
  * 1. sst_block_parse accepts only what is safe to read without further checks.
  * 2. All versions of a key are in one block: a row with its first bit starts a key, and row 0 has
  *    it.
+ * 3. A block may lack large text columns that no reader has asked for (cached.omitted). Their
+ *    chunks have an ID but no encoding. Keys, timestamps and moved keys are always loaded.
  */
 #ifndef CAIRN_STORAGE_SST_SST_BLOCK_H
 #define CAIRN_STORAGE_SST_SST_BLOCK_H
@@ -31,6 +33,15 @@ struct sst_key_schema {
     } parts[];
 };
 
+/* A set of columns. Several IDs share each bit, so a set may include more than was added to it. */
+typedef uint64_t sst_columns;
+#define SST_ALL_COLUMNS UINT64_MAX
+
+static inline sst_columns sst_column_bit(uint32_t column_id)
+{
+    return UINT64_C(1) << column_id % 64;
+}
+
 struct sst_block {
     struct sst_cached cached;
     uint32_t n_rows;
@@ -52,6 +63,11 @@ struct sst_block {
  * offset are the caller's to set. */
 struct sst_block *sst_block_parse(uint8_t *take_data, size_t size, const uint8_t *body,
                                   size_t body_len, const struct sst_key_schema *keys);
+
+/* Like sst_block_parse, for a compressed body, which stays the caller's. The result has at least
+ * the `wanted` columns. */
+struct sst_block *sst_block_parse_compressed(const uint8_t *compressed, size_t len,
+                                             const struct sst_key_schema *keys, sst_columns wanted);
 
 /* Before anybody else has it: every row has this timestamp, whatever is stored. */
 void sst_block_stamp(struct sst_block *b, hlc_time ts);

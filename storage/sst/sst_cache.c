@@ -198,7 +198,10 @@ struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *tak
     lock_take(&s->lock);
     struct sst_cached **at = find_place(s, hash, take->file, take->offset);
     struct sst_cached *there = *at;
-    if (there) {
+    if (there && (there->omitted & ~take->omitted)) {
+        drop_entry(s, there);
+        at = find_place(s, hash, take->file, take->offset);
+    } else if (there) {
         sst_cached_ref(there);
         lock_give(&s->lock);
         take->destroy(take);

@@ -29,6 +29,7 @@ struct sst_cached {
     uint64_t file; /* unique per open file object */
     uint64_t offset;
     size_t size_bytes;
+    uint64_t omitted;        /* A bit set of the parts of the block that were not loaded. */
     struct sst_cached *next; /* hash chain */
     struct list_node link;   /* its queue, newest last */
     struct list_node of_file;
@@ -45,7 +46,7 @@ void sst_cache_destroy(struct sst_cache *cache); /* nothing may be pinned */
 struct sst_cached *sst_cache_get(struct sst_cache *cache, uint64_t file, uint64_t offset);
 /* Takes over one reference's worth and pins it for the caller (refs 2 afterwards); when another
  * thread was faster, frees `take` and returns that one's. file, offset, size_bytes and destroy
- * are set. */
+ * are set. An entry that omits a part that `take` has is replaced. */
 struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *take);
 void sst_cached_ref(struct sst_cached *cached);
 void sst_cached_unref(struct sst_cached *cached); /* NULL is fine */

@@ -87,40 +87,88 @@ bool sst_compress(struct sst_compressor *c, const uint8_t *body, size_t len,
     return pays;
 }
 
-static bool expand_piece(uint8_t codec, const uint8_t *stored, uint32_t stored_len, uint8_t *to,
-                         uint32_t len)
+/* The unread part of a stored piece. */
+struct stored_piece {
+    uint8_t codec;
+    uint32_t len, stored_len;
+    const uint8_t *data;
+};
+
+static bool take_piece(struct buf_reader *in, struct stored_piece *p)
 {
-    if (codec == SST_CODEC_LZ4)
-        return LZ4_decompress_safe((const char *)stored, (char *)to, (int)stored_len, (int)len) ==
-               (int)len;
-    if (codec == SST_CODEC_ZSTD)
-        return ZSTD_decompress(to, len, stored, stored_len) == len;
-    if (codec != SST_CODEC_NONE || stored_len != len)
-        return false;
-    memcpy(to, stored, len);
+    p->codec = buf_take_u8(in);
+    p->len = buf_take_le32(in);
+    p->stored_len = buf_take_le32(in);
+    p->data = buf_take(in, p->stored_len);
+    return !in->bad && p->codec <= SST_CODEC_ZSTD &&
+           (p->codec == SST_CODEC_NONE ? p->stored_len == p->len : p->stored_len <= p->len);
+}
+
+static bool expand_piece(const struct stored_piece *p, uint8_t *to)
+{
+    if (p->codec == SST_CODEC_ZSTD)
+        return ZSTD_decompress(to, p->len, p->data, p->stored_len) == p->len;
+    return LZ4_decompress_safe((const char *)p->data, (char *)to, (int)p->stored_len,
+                               (int)p->len) == (int)p->len;
+}
+
+/* Reads the next `len` bytes of the body, or skips them if `to` is NULL. They cannot end inside a
+ * compressed piece. */
+static bool read_body(struct buf_reader *in, struct stored_piece *p, uint8_t *to, uint32_t len)
+{
+    for (uint32_t done = 0; done < len;) {
+        if (!p->len && !take_piece(in, p))
+            return false;
+        uint32_t step = p->len < len - done ? p->len : len - done;
+        if (p->codec == SST_CODEC_NONE) {
+            if (to)
+                memcpy(to + done, p->data, step);
+            p->data += step;
+        } else if (step < p->len || (to && !expand_piece(p, to + done))) {
+            return false;
+        }
+        p->len -= step;
+        done += step;
+    }
     return true;
 }
 
-uint8_t *sst_decompress(const uint8_t *compressed, size_t len, size_t *body_len)
+uint8_t *sst_decompress(const uint8_t *compressed, size_t len, const struct sst_piece *omitted,
+                        size_t n_omitted, size_t *body_len)
 {
     struct buf_reader in = buf_reader_of(compressed, len);
-    uint32_t size = buf_take_le32(&in), done = 0;
-    if (in.bad || !size || size > SST_COMPRESSED_BODY_MAX)
-        return NULL;
-    uint8_t *body = mem_alloc(size);
-    while (done < size) {
-        uint8_t codec = buf_take_u8(&in);
-        uint32_t piece_len = buf_take_le32(&in), stored_len = buf_take_le32(&in);
-        const uint8_t *stored = buf_take(&in, stored_len);
-        if (in.bad || piece_len > size - done || stored_len > piece_len ||
-            !expand_piece(codec, stored, stored_len, body + done, piece_len))
-            break;
-        done += piece_len;
+    uint32_t size = buf_take_le32(&in), kept = size, end = 0;
+    for (size_t i = 0; i < n_omitted; i++) {
+        if (omitted[i].offset < end || (uint64_t)omitted[i].offset + omitted[i].size_bytes > size)
+            return NULL;
+        end = omitted[i].offset + omitted[i].size_bytes;
+        kept -= omitted[i].size_bytes;
     }
-    if (done < size || buf_reader_left(&in)) {
+    if (in.bad || !kept || size > SST_COMPRESSED_BODY_MAX)
+        return NULL;
+    uint8_t *body = mem_alloc(kept), *to = body;
+    struct stored_piece piece = {0};
+    bool is_valid = true;
+    end = 0;
+    for (size_t i = 0; is_valid && i < n_omitted; i++) {
+        is_valid = read_body(&in, &piece, to, omitted[i].offset - end) &&
+                   read_body(&in, &piece, NULL, omitted[i].size_bytes);
+        to += omitted[i].offset - end;
+        end = omitted[i].offset + omitted[i].size_bytes;
+    }
+    if (!is_valid || !read_body(&in, &piece, to, size - end) || piece.len || buf_reader_left(&in)) {
         free(body);
         return NULL;
     }
-    *body_len = size;
+    *body_len = kept;
     return body;
+}
+
+const uint8_t *sst_plain_prefix(const uint8_t *compressed, size_t len, size_t *prefix_len)
+{
+    struct buf_reader in = buf_reader_of(compressed, len);
+    struct stored_piece piece;
+    (void)buf_take_le32(&in);
+    *prefix_len = take_piece(&in, &piece) && piece.codec == SST_CODEC_NONE ? piece.len : 0;
+    return piece.data;
 }

@@ -6,7 +6,7 @@
  *     compressed := u32 uncompressed size of the body, piece ...
  *     piece      := u8 enum sst_codec, u32 uncompressed size, u32 stored size, stored bytes
  *
- * A reader decompresses the whole body once, when it loads the block into the cache. The module
+ * A reader decompresses the pieces that it needs when it loads the block into the cache. The module
  * does no I/O. sst_decompress rejects malformed input and is fuzz tested.
  */
 #ifndef CAIRN_STORAGE_SST_SST_COMPRESS_H
@@ -35,7 +35,11 @@ struct sst_piece {
 bool sst_compress(struct sst_compressor *c, const uint8_t *body, size_t len,
                   const struct sst_piece *pieces, size_t n_pieces, struct buf *out);
 /* Decompresses a body and returns it in memory that the caller must free. Returns NULL if the input
- * is malformed. */
-uint8_t *sst_decompress(const uint8_t *compressed, size_t len, size_t *body_len);
+ * is malformed. The `omitted` ranges are cut out of the result. They must be among the pieces that
+ * sst_compress was given, in the same order. */
+uint8_t *sst_decompress(const uint8_t *compressed, size_t len, const struct sst_piece *omitted,
+                        size_t n_omitted, size_t *body_len);
+/* Returns the leading bytes of the body that are stored uncompressed. There may be none. */
+const uint8_t *sst_plain_prefix(const uint8_t *compressed, size_t len, size_t *prefix_len);
 
 #endif

@@ -705,22 +705,24 @@ int sst_file_may_have(struct task *task, struct sst_file *f, uint64_t hash, stru
 
 /* ---- data blocks ---- */
 
-int sst_file_block_uncached(struct task *task, struct sst_file *f,
-                            const struct sst_index_entry *entry, struct sst_block **out,
-                            struct err *err)
+static int load_block(struct task *task, struct sst_file *f, const struct sst_index_entry *entry,
+                      sst_columns wanted, struct sst_reads *reads, struct sst_block **out,
+                      struct err *err)
 {
     uint8_t *data = NULL;
     const uint8_t *body = NULL;
     size_t len = 0;
     struct sst_extent e = {entry->offset, entry->size};
-    int code = read_block(task, f, e, SST_BLOCK_DATA, NULL, &data, &body, &len, err);
+    int code = read_block(task, f, e, SST_BLOCK_DATA, reads, &data, &body, &len, err);
     if (code)
         return code;
-    if (!sst_block_expand(&data, &body, &len)) {
+    struct sst_block *b;
+    if (sst_block_is_compressed(data)) {
+        b = sst_block_parse_compressed(body, len, atomic_load(&f->keys), wanted);
         free(data);
-        return damaged(f, entry->offset, err);
+    } else {
+        b = sst_block_parse(data, len, body, len, atomic_load(&f->keys));
     }
-    struct sst_block *b = sst_block_parse(data, len, body, len, atomic_load(&f->keys));
     if (!b)
         return damaged(f, entry->offset, err);
     if (f->stamp)
@@ -732,21 +734,27 @@ int sst_file_block_uncached(struct task *task, struct sst_file *f,
     return 0;
 }
 
+int sst_file_block_uncached(struct task *task, struct sst_file *f,
+                            const struct sst_index_entry *entry, struct sst_block **out,
+                            struct err *err)
+{
+    return load_block(task, f, entry, SST_ALL_COLUMNS, NULL, out, err);
+}
+
 int sst_file_block(struct task *task, struct sst_file *f, const struct sst_index_entry *entry,
-                   struct sst_reads *reads, struct sst_block **out, struct err *err)
+                   sst_columns wanted, struct sst_reads *reads, struct sst_block **out,
+                   struct err *err)
 {
     struct sst_cached *c = sst_cache_get(f->store->cache, f->id, entry->offset);
     if (reads)
         reads->blocks++;
-    if (!c) {
+    if (!c || (c->omitted & wanted)) {
+        wanted |= c ? ~c->omitted : 0; /* Other readers keep their columns. */
+        sst_cached_unref(c);
         struct sst_block *b = NULL;
-        int code = sst_file_block_uncached(task, f, entry, &b, err);
+        int code = load_block(task, f, entry, wanted, reads, &b, err);
         if (code)
             return code;
-        if (reads) {
-            reads->blocks_from_disk++;
-            reads->bytes_from_disk += entry->size;
-        }
         c = sst_cache_put(f->store->cache, &b->cached);
     }
     *out = container_of(c, struct sst_block, cached);
@@ -783,7 +791,8 @@ static bool find_version(struct sst_block *b, const void *key, size_t len, hlc_t
 }
 
 int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t len, uint64_t hash,
-                 hlc_time ts, struct sst_reads *reads, struct sst_found *out, struct err *err)
+                 hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct sst_found *out,
+                 struct err *err)
 {
     *out = (struct sst_found){0};
     bool may = false;
@@ -799,7 +808,7 @@ int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t 
     if (i < index->n_blocks) {
         struct sst_index_entry e = sst_index_get(index, i);
         if (key_compare(e.first_key, e.first_len, key, len) <= 0 && e.min_ts <= ts)
-            code = sst_file_block(task, f, &e, reads, &b, err);
+            code = sst_file_block(task, f, &e, wanted, reads, &b, err);
     }
     sst_cached_unref(&index->cached);
     if (code || !b)
@@ -813,7 +822,7 @@ int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t 
 }
 
 bool sst_file_get_now(struct sst_file *f, const void *key, size_t len, uint64_t hash, hlc_time ts,
-                      struct sst_found *out)
+                      sst_columns wanted, struct sst_found *out)
 {
     *out = (struct sst_found){0};
     if (!atomic_load_explicit(&f->keys, memory_order_acquire))
@@ -839,8 +848,10 @@ bool sst_file_get_now(struct sst_file *f, const void *key, size_t len, uint64_t 
         block = none ? NULL : sst_file_cached(f, e.offset);
     }
     sst_cached_unref(c);
-    if (!block)
+    if (!block || (block->omitted & wanted)) {
+        sst_cached_unref(block);
         return none;
+    }
     struct sst_block *b = container_of(block, struct sst_block, cached);
     uint32_t row = 0;
     if (find_version(b, key, len, ts, &row))

@@ -103,10 +103,11 @@ bool sst_zones_get(const struct sst_zones *zones, uint32_t column_id, uint32_t b
 
 /* ---- blocks ---- */
 
-/* Pinned: sst_cached_unref(&block->cached). */
+/* Pinned: sst_cached_unref(&block->cached). The block has at least the `wanted` columns. */
 int sst_file_block(struct task *task, struct sst_file *f, const struct sst_index_entry *entry,
-                   struct sst_reads *reads, struct sst_block **out, struct err *err) MUST_CHECK;
-/* The same without leaving traces in the cache: compaction. */
+                   sst_columns wanted, struct sst_reads *reads, struct sst_block **out,
+                   struct err *err) MUST_CHECK;
+/* The same with all columns, without leaving traces in the cache: compaction. */
 int sst_file_block_uncached(struct task *task, struct sst_file *f,
                             const struct sst_index_entry *entry, struct sst_block **out,
                             struct err *err) MUST_CHECK;
@@ -125,11 +126,11 @@ struct sst_found {
 /* Newest version <= ts of the key in this file: block NULL when there is none. hash:
  * sst_bloom_hash of the key. */
 int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t len, uint64_t hash,
-                 hlc_time ts, struct sst_reads *reads, struct sst_found *out,
+                 hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct sst_found *out,
                  struct err *err) MUST_CHECK;
 /* The same from cached blocks alone. False: something would have to be read. */
 bool sst_file_get_now(struct sst_file *f, const void *key, size_t len, uint64_t hash, hlc_time ts,
-                      struct sst_found *out);
+                      sst_columns wanted, struct sst_found *out);
 
 /* A long value into the arena. ref: what the chunk holds in its place. */
 int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref,

@@ -53,11 +53,16 @@ bool sst_block_check(const uint8_t *data, size_t size, uint8_t type, const struc
     return true;
 }
 
+bool sst_block_is_compressed(const uint8_t *data)
+{
+    return data[9] != 0;
+}
+
 bool sst_block_expand(uint8_t **data, const uint8_t **body, size_t *body_len)
 {
-    if (!(*data)[9])
+    if (!sst_block_is_compressed(*data))
         return true;
-    uint8_t *expanded = sst_decompress(*body, *body_len, body_len);
+    uint8_t *expanded = sst_decompress(*body, *body_len, NULL, 0, body_len);
     if (!expanded)
         return false;
     free(*data);

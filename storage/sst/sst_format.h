@@ -130,6 +130,8 @@ void sst_block_mark_compressed(struct buf *out, size_t at);
  * data, and is as it is stored. */
 bool sst_block_check(const uint8_t *data, size_t size, uint8_t type, const struct sst_place *place,
                      const uint8_t **body, size_t *body_len);
+/* `data` is a block that was checked. */
+bool sst_block_is_compressed(const uint8_t *data);
 /* *data: a malloc'ed block that was checked. If its body is compressed, the expanded one takes the
  * place of all three. False: damaged; nothing has changed. */
 bool sst_block_expand(uint8_t **data, const uint8_t **body, size_t *body_len);

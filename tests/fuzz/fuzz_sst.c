@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "storage/sst/bitpack.h"
 #include "storage/sst/enc_build.h"
 #include "storage/sst/enc_test.h"
@@ -80,8 +81,11 @@ static void check_round_trip(enum sst_codec codec, const uint8_t *body, size_t l
     struct buf out = {0};
     size_t again_len = 0;
     if (sst_compress(&c, body, len, pieces, 2, &out)) {
-        uint8_t *again = sst_decompress(out.data, out.len, &again_len);
+        uint8_t *again = sst_decompress(out.data, out.len, NULL, 0, &again_len);
         assert(again && again_len == len && out.len < len && memcmp(again, body, len) == 0);
+        free(again);
+        again = sst_decompress(out.data, out.len, pieces, 1, &again_len);
+        assert(again && again_len == len - len / 3 && !memcmp(again, body + len / 3, again_len));
         free(again);
     } else {
         assert(out.len == 0);
@@ -90,22 +94,17 @@ static void check_round_trip(enum sst_codec codec, const uint8_t *body, size_t l
     sst_compressor_done(&c);
 }
 
-static void check_body(const uint8_t *data, size_t size)
+/* Destroys the block, which may be NULL. */
+static void check_block(struct sst_block *b, const struct sst_key_schema *keys)
 {
-    (void)sst_bloom_may_have(data, size, 12345);
-    struct sst_blob_ref ref;
-    (void)sst_blob_ref_read(data, size, &ref);
-    struct sst_key_schema *keys = make_keys();
-    uint8_t *copy = malloc(size ? size : 1);
-    memcpy(copy, data, size);
-    struct sst_block *b = sst_block_parse(copy, size, copy, size, keys);
     if (b && b->n_rows <= ROWS_MAX) {
         struct arena arena;
         arena_init(&arena, NULL);
         uint64_t *mask = malloc(((size_t)b->n_rows + 63) / 64 * 8),
                  *scratch = malloc(((size_t)b->n_rows + 63) / 64 * 8);
         for (uint16_t i = 0; i < b->n_cols; i++)
-            check_column(&b->cols[i], mask, scratch, &arena);
+            if (b->cols[i].enc)
+                check_column(&b->cols[i], mask, scratch, &arena);
         struct buf key = {0}, bytes = {0};
         sst_block_key(b, b->n_rows / 2, &key);
         struct sst_probe probe;
@@ -122,14 +121,29 @@ static void check_body(const uint8_t *data, size_t size)
     }
     if (b)
         b->cached.destroy(&b->cached);
-    free(keys);
+}
+
+static void check_body(const uint8_t *data, size_t size, const struct sst_key_schema *keys)
+{
+    (void)sst_bloom_may_have(data, size, 12345);
+    struct sst_blob_ref ref;
+    (void)sst_blob_ref_read(data, size, &ref);
+    uint8_t *copy = malloc(size ? size : 1);
+    memcpy(copy, data, size);
+    check_block(sst_block_parse(copy, size, copy, size, keys), keys);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     size_t len = 0;
-    uint8_t *body = sst_decompress(data, size, &len);
-    check_body(body ? body : data, body ? len : size);
+    struct err err;
+    if (optimization_configure("omitted_column_bytes=8", &err))
+        abort();
+    struct sst_key_schema *keys = make_keys();
+    uint8_t *body = sst_decompress(data, size, NULL, 0, &len);
+    check_body(body ? body : data, body ? len : size, keys);
+    check_block(sst_block_parse_compressed(data, size, keys, 0), keys);
+    free(keys);
     check_round_trip(size % 2 ? SST_CODEC_LZ4 : SST_CODEC_ZSTD, data, size);
     free(body);
     return 0;
@@ -191,6 +205,10 @@ void fuzz_draw(struct prng *p, struct buf *out)
     struct buf body = {0};
     draw_body(p, &body);
     uint32_t from = (uint32_t)prng_below(p, 64), len = (uint32_t)body.len - from;
+    if (prng_below(p, 2)) { /* The text column then lies in an uncompressed piece. */
+        from = load_le32(body.data + SST_DATA_HEADER_BYTES + (size_t)2 * SST_DIR_BYTES + 12);
+        len = (uint32_t)body.len - from;
+    }
     if (!sst_compress(&c, body.data, body.len, &(struct sst_piece){from, len}, 1, out))
         buf_put(out, body.data, body.len);
     buf_done(&body);

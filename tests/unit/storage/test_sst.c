@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/config/optimization.h"
 #include "base/encoding/key.h"
 #include "base/prng.h"
 #include "storage/sst/sst_bloom.h"
@@ -105,7 +106,7 @@ static int look(struct task *task, struct built *b, int32_t k, hlc_time ts, int6
     make_key(k, &key);
     struct sst_found found;
     int code = sst_file_get(task, b->file, key.data, key.len, sst_bloom_hash(key.data, key.len), ts,
-                            NULL, &found, err);
+                            0, NULL, &found, err);
     buf_done(&key);
     if (code)
         return code;
@@ -172,7 +173,7 @@ static void body_blobs(struct task *task, void *arg)
         make_key(0, &key);
         struct sst_found found;
         rt_ok(sst_file_get(task, b.file, key.data, key.len, sst_bloom_hash(key.data, key.len), 10,
-                           NULL, &found, &err),
+                           sst_column_bit(7), NULL, &found, &err),
               &err);
         rt_check(found.block != NULL);
         const struct enc_chunk *c = sst_block_column(found.block, 7);
@@ -189,6 +190,42 @@ static void body_blobs(struct task *task, void *arg)
         done(task, &b);
         free(data);
     }
+}
+
+/* A block is loaded without its text, and again with it when a reader needs that column. */
+static void body_omitted_text(struct task *task, void *arg)
+{
+    static const char padding[1500] = "text";
+    struct datum text = datum_bytes(padding, sizeof padding);
+    struct err err;
+    struct built b;
+    struct buf key = {0};
+    struct sst_reads reads = {0};
+    struct sst_found numbers, all, again;
+    rt_ok(optimization_configure("omitted_column_bytes=1000", &err), &err);
+    build(task, &b, 40, &text, SST_CODEC_ZSTD);
+    make_key(10, &key);
+    uint64_t hash = sst_bloom_hash(key.data, key.len);
+    rt_ok(sst_file_get(task, b.file, key.data, key.len, hash, 10, 0, NULL, &numbers, &err), &err);
+    rt_check(numbers.block->cached.omitted == sst_column_bit(7));
+    rt_check(!sst_file_get_now(b.file, key.data, key.len, hash, 10, sst_column_bit(7), &all));
+
+    rt_ok(sst_file_get(task, b.file, key.data, key.len, hash, 10, sst_column_bit(7), &reads, &all,
+                       &err),
+          &err);
+    struct datum value = enc_get(sst_block_column(all.block, 7), all.row);
+    rt_check(reads.blocks_from_disk == 1 && datum_compare(&value, &text) == 0);
+    rt_check(all.block->cached.size_bytes > numbers.block->cached.size_bytes + sizeof padding);
+    /* The replaced block stays valid while it is pinned. Column 9 lies behind the text. */
+    rt_check(enc_get(sst_block_column(numbers.block, 9), numbers.row).u.f64 == 1.25);
+    rt_check(sst_file_get_now(b.file, key.data, key.len, hash, 10, 0, &again));
+    rt_check(again.block == all.block);
+    sst_cached_unref(&numbers.block->cached);
+    sst_cached_unref(&all.block->cached);
+    sst_cached_unref(&again.block->cached);
+    buf_done(&key);
+    done(task, &b);
+    rt_ok(optimization_configure("normal", &err), &err);
 }
 
 static void overwrite(struct task *task, uint64_t at, uint8_t byte)
@@ -409,6 +446,10 @@ static void test_blobs(void **state)
 {
     rt_test_run(body_blobs, NULL);
 }
+static void test_omitted_text(void **state)
+{
+    rt_test_run(body_omitted_text, NULL);
+}
 static void test_damage(void **state)
 {
     rt_test_run(body_damage, NULL);
@@ -421,7 +462,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bloom), cmocka_unit_test(test_cache),  cmocka_unit_test(test_points),
         cmocka_unit_test(test_blobs), cmocka_unit_test(test_damage), cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_key_twice),
+        cmocka_unit_test(test_key_twice), cmocka_unit_test(test_omitted_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
