@@ -15,7 +15,7 @@
 
 enum {
     /* The maximum size of a sparse exact bitmap, which is built only for a large probe side. */
-    SPARSE_WORDS_MAX = 1 << 20,
+    SPARSE_WORDS_MAX = 1 << 21,
     HASHED_BITS = 16, /* The number of bits per key in a hashed filter. */
 };
 
