@@ -31,5 +31,5 @@ done
 for generator in --sessions --templates; do
     compare --seeds "${SEEDS:-1..2}" --statements 25 $generator
 done
-[ "$failed" -eq 0 ] || cat "$DIR/differences"
+[ ! -f "$DIR/differences" ] || cat "$DIR/differences"
 end_rounds
