@@ -53,24 +53,37 @@ check 'what others did meanwhile' "0 6 $items" "$? $(tablets_of item) $(digest i
 
 # Resharding survives the loss of every leader that is not on its own node. An open transaction keeps
 # it from finishing meanwhile. Its node does not lead the table's first tablet.
-own=$(($(leader_of item) % 3 + 1)) G=$(node_url $own)
-sql "$G" <"$DIR/user" >"$DIR/user.out" &
-exec 3>"$DIR/user"
-echo "BEGIN; LOCK item IN ACCESS SHARE MODE; SELECT 'locked';" >&3
-eventually grep -q locked "$DIR/user.out"
-sql "$G" -c 'ALTER TABLE item SET (tablets = 5)' 3>&- &
-alter=$!
-eventually sql "$G" -c "SELECT 1 / count(*) FROM pg_locks WHERE relation = 'item'::regclass AND mode = 'AccessExclusiveLock'"
-for n in $((own % 3 + 1)) $(((own + 1) % 3 + 1)); do
-    kill_node $n
-    eventually sql "$G" -c "UPDATE item SET born = born WHERE id < 30"
-    start_node $n 3>&-
-    wait_healthy || exit 1
+reshard_under_new_leaders() {
+    own=$(($(leader_of item) % 3 + 1)) G=$(node_url $own)
+    : >"$DIR/user.out"
+    sql "$G" <"$DIR/user" >"$DIR/user.out" &
+    exec 3>"$DIR/user"
+    echo "BEGIN; LOCK item IN ACCESS SHARE MODE; SELECT 'locked';" >&3
+    eventually grep -q locked "$DIR/user.out"
+    sql "$G" -c 'ALTER TABLE item SET (tablets = 5)' 3>&- 2>"$DIR/alter.err" &
+    alter=$!
+    eventually sql "$G" -c "SELECT 1 / count(*) FROM pg_locks WHERE relation = 'item'::regclass AND mode = 'AccessExclusiveLock'"
+    for n in $((own % 3 + 1)) $(((own + 1) % 3 + 1)); do
+        kill_node $n
+        eventually sql "$G" -c "UPDATE item SET born = born WHERE id < 30"
+        start_node $n 3>&-
+        wait_healthy || exit 1
+    done
+    echo 'COMMIT;' >&3
+    exec 3>&-
+    wait $alter
+}
+# On a busy machine, the node's catalog lease can lapse and return through a restarted peer, which
+# cannot tell whether it revoked the lease (transactions.md, S12). The commit must then be refused
+# without effect. Only that case is tried again.
+for _ in 1 2 3; do
+    reshard_under_new_leaders
+    result=$?
+    cat "$DIR/alter.err"
+    grep -q 'while the transaction held object locks' "$DIR/alter.err" || break
+    check 'refused after the lease expired' "6 $items" "$(tablets_of item) $(digest item)"
 done
-echo 'COMMIT;' >&3
-exec 3>&-
-wait $alter
-check 'under new leaders' "0 5 $items" "$? $(tablets_of item) $(digest item)"
+check 'under new leaders' "0 5 $items" "$result $(tablets_of item) $(digest item)"
 sql "$A" -c 'ALTER TABLE item SET (tablets = 6)'
 
 make_tables
