@@ -9,7 +9,7 @@
 #include "planner/plan/plan_fragment.h"
 #include "types/type/datetime/tz.h"
 
-enum { FILTER_WORDS_MAX = 1 << 21, FILTER_WORD_BYTES = 5 };
+enum { FILTER_WORDS_MAX = KEY_FILTER_SPARSE_WORDS_MAX, FILTER_WORD_BYTES = 5 };
 
 /* Reads a number that must be less than `end`. */
 static uint32_t take_below(struct buf_reader *in, uint64_t end)

@@ -13,11 +13,7 @@
 
 #define INLINED static inline __attribute__((always_inline))
 
-enum {
-    /* The maximum size of a sparse exact bitmap, which is built only for a large probe side. */
-    SPARSE_WORDS_MAX = 1 << 21,
-    HASHED_BITS = 16, /* The number of bits per key in a hashed filter. */
-};
+enum { HASHED_BITS = 16 }; /* The number of bits per key in a hashed filter. */
 
 bool key_filter_suits(uint32_t type)
 {
@@ -116,7 +112,7 @@ void key_filter_init(struct key_filter *filter, const struct vec *keys, double r
     uint64_t words = ((uint64_t)filter->max - (uint64_t)filter->min) / 32 + 1;
     filter->kind = keys->kind;
     filter->exact = words <= 2 * (uint64_t)keys->n ||
-                    (words <= SPARSE_WORDS_MAX && (double)words <= rows_probed &&
+                    (words <= KEY_FILTER_SPARSE_WORDS_MAX && (double)words <= rows_probed &&
                      (!account || !account->limit_bytes ||
                       words * sizeof *filter->words <= account->limit_bytes / 64));
     filter->n_words = filter->exact ? (uint32_t)words : keys->n / (32 / HASHED_BITS) + 64;

@@ -20,6 +20,9 @@
 
 struct op;
 
+/* The maximum size of a sparse exact bitmap, which is built only for a large probe side. */
+enum { KEY_FILTER_SPARSE_WORDS_MAX = 1 << 21 };
+
 struct key_word {
     uint32_t bits;
     uint32_t before; /* In an exact filter, the number of bits set in all earlier words. */

@@ -205,7 +205,7 @@ void fuzz_draw(struct prng *p, struct buf *out)
     struct buf body = {0};
     draw_body(p, &body);
     uint32_t from = (uint32_t)prng_below(p, 64), len = (uint32_t)body.len - from;
-    if (prng_below(p, 2)) { /* The text column then lies in an uncompressed piece. */
+    if (prng_below(p, 2)) { /* Leave the text column uncompressed. */
         from = load_le32(body.data + SST_DATA_HEADER_BYTES + (size_t)2 * SST_DIR_BYTES + 12);
         len = (uint32_t)body.len - from;
     }
