@@ -187,9 +187,14 @@ int programs_eval(struct exec *x, const struct program *programs, uint32_t n, co
         err_clear(&first);
         int rc =
             expr_eval(x->env.task, programs[c].exec, b, before, &cols[c], b->arena, n_ok, &first);
-        if (rc) {
-            *err = first;
-            failed = rc;
+        if (!rc)
+            continue;
+        *err = first;
+        failed = rc;
+        /* A later column's subquery would make the transaction forget the need for a retry. */
+        if (x->env.txn && kv_txn_retry(x->env.txn) != KV_RETRY_NONE) {
+            *n_ok = 0;
+            return rc;
         }
     }
     int rc = in_turn ? eval_in_turn(x, programs, n, types, b, cols, n_ok, err) : 0;
