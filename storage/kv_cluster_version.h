@@ -29,6 +29,8 @@ enum {
     KV_LEVEL_SCALE_OUT = 11,
     /* Cluster-wide settings, statistics and scheduled backups. */
     KV_LEVEL_OPERATIONS = 12,
+    /* Table files with value pages, and the other features that base/rpc/rpc.h lists. */
+    KV_LEVEL_LIVE_DATA = 13,
 };
 
 /* Returns 0 if the formats of cluster version `level` may be written. Otherwise fails with

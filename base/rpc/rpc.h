@@ -76,8 +76,8 @@ struct rpc_version {
  * reads on followers; 11: node numbers above 64 and their generations, recovery of a single group,
  * partial backups, snapshots that open groups on first use, sparse heartbeats, resumed transfers,
  * and resharding that keeps row versions; 12: cluster-wide settings, statistics and scheduled
- * backups */
-enum { RPC_LEVEL = 12 };
+ * backups; 13: table files with value pages and partitioned filters, and VACUUM on all replicas */
+enum { RPC_LEVEL = 13 };
 
 struct rpc_config {
     uint8_t cluster_id[16];
