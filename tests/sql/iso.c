@@ -1,6 +1,7 @@
 /* iso.c: transcripts of concurrent sessions, as PostgreSQL answers them.
  *
  *   iso --url URL[,URL...] FILE...      compares; ends with "N passed, N failed"
+ *   iso --tablets N --url ... FILE...   compares on sharded, updated tables (iso_spread.c)
  *   iso --record --url URL FILE...      writes the answers (of a PostgreSQL) into FILE
  *   iso --random A..B --url URL[,URL...] --against URL      random steps on both; they must agree
  *
@@ -162,6 +163,8 @@ struct runner {
     struct iso_server server;
     bool record;
     const char *nodes; /* whom orders to the nodes are given */
+    int tablet_count;
+    long scattered_rows;
     int passed, failed;
     const char *file;
     FILE *out;
@@ -223,9 +226,11 @@ static void run_step(struct runner *r, const char *line, const char *want)
             fprintf(r->out, "%s\n", line);
         return;
     }
-    if (line[1] == '>')
-        iso_send(&r->server, session, text);
-    else if (!r->server.busy[session]) {
+    if (line[1] == '>') {
+        char *sql = iso_add_tablets(text, r->tablet_count);
+        iso_send(&r->server, session, sql);
+        free(sql);
+    } else if (!r->server.busy[session]) {
         compare(r, line, want, "(answered before)\n");
         return;
     }
@@ -237,6 +242,8 @@ static void run_step(struct runner *r, const char *line, const char *want)
     } else {
         compare(r, line, want, got ? got : "waits\n");
     }
+    if (r->tablet_count && got && !strstr(got, "ERROR "))
+        r->scattered_rows += iso_scatter_updates(&r->server, text);
     free(got);
 }
 
@@ -338,11 +345,14 @@ int main(int argc, char **argv)
             against = argv[++i];
         else if (strcmp(argv[i], "--nodes") == 0 && i + 1 < argc)
             r.nodes = argv[++i];
+        else if (strcmp(argv[i], "--tablets") == 0 && i + 1 < argc)
+            r.tablet_count = atoi(argv[++i]);
         else if (strcmp(argv[i], "--random") == 0 && i + 1 < argc)
             random = argv[++i];
     }
     if (!url || (random ? !against : i >= argc)) {
-        fprintf(stderr, "usage: iso [--record] [--nodes COMMAND] --url URL[,URL...] FILE...\n"
+        fprintf(stderr, "usage: iso [--record | --tablets N] [--nodes COMMAND] "
+                        "--url URL[,URL...] FILE...\n"
                         "       iso --random A..B --url URL[,URL...] --against URL [--verbose]\n");
         return 2;
     }
@@ -351,6 +361,8 @@ int main(int argc, char **argv)
         run_random(&r, against, random, verbose);
     for (; i < argc; i++)
         run_file(&r, argv[i]);
+    if (r.tablet_count)
+        printf("scattered updates: %ld\n", r.scattered_rows);
     printf("%d passed, %d failed\n", r.passed, r.failed);
     return r.failed != 0;
 }

@@ -30,6 +30,14 @@ void iso_send(struct iso_server *s, int session, const char *sql);
  * none within `ms`. */
 char *iso_answer(struct iso_server *s, int session, int ms);
 
+/* Returns a copy of `sql` in which each CREATE TABLE without options asks for `tablet_count`
+ * tablets. The copy is unchanged if that is 0. The caller frees it. */
+char *iso_add_tablets(const char *sql, int tablet_count);
+/* Updates about half of the rows, to the same values, in each table into which `sql` has inserted.
+ * Does nothing while a session is in a transaction. Returns the number of updated rows, and exits
+ * the program on an error. */
+long iso_scatter_updates(const struct iso_server *s, const char *sql);
+
 /* Random steps on two servers at once; their answers must be the same. True: they were. */
 bool iso_random(struct iso_server *one, struct iso_server *other, unsigned seed, bool verbose);
 
