@@ -5,9 +5,9 @@
 
 #include "base/encoding/row.h"
 #include "base/runtime/compute.h"
+#include "executor/portable_env.h"
 #include "executor/rows/batch_codec.h"
 #include "planner/plan/plan_fragment.h"
-#include "types/type/datetime/tz.h"
 
 enum { FILTER_WORDS_MAX = KEY_FILTER_SPARSE_WORDS_MAX, FILTER_WORD_BYTES = 5 };
 
@@ -60,7 +60,6 @@ static const struct fragment_layout *take_layout(struct buf_reader *in,
 
 static void put_session(struct buf *out, const struct exec *x)
 {
-    const struct type_env *types = x->expr_env.env ? x->expr_env.env : &type_env_default;
     struct buf part = {0};
     row_begin(&part);
     for (uint32_t i = 0; i < x->env.n_params; i++)
@@ -74,10 +73,7 @@ static void put_session(struct buf *out, const struct exec *x)
     buf_put_varint(out, x->env.lanes.count_max);
     buf_put_varint(out, x->env.lanes.cost_min);
     buf_put_varint(out, x->env.account ? x->env.account->limit_bytes : 0);
-    put_text(out, types->zone ? tz_name(types->zone) : "");
-    buf_put_u8(out, types->date_style);
-    buf_put_u8(out, types->date_order);
-    buf_put_le64(out, (uint64_t)types->now_us);
+    portable_env_encode(x->expr_env.env, out);
 }
 
 static void take_params(struct buf_reader *in, struct arena *arena, struct fragment_start *start)
@@ -102,37 +98,18 @@ static void take_params(struct buf_reader *in, struct arena *arena, struct fragm
     }
 }
 
-static int find_zone(const char *name, size_t len, struct arena *arena, struct type_env *types,
-                     struct err *err)
-{
-    types->zone = types->names ? types->names->zone_of(types->names_ctx, name, len) : NULL;
-    if (!types->zone)
-        types->zone = tz_posix(name, len, arena);
-    /* The code makes the gateway run the instance itself. */
-    return types->zone ? 0
-                       : err_set(err, ERR_CONNECTION_FAILURE, "time zone \"%.*s\" not recognized",
-                                 err_shown(len), name);
-}
-
 static int take_session(struct buf_reader *in, struct arena *arena, struct fragment_start *start,
                         struct err *err)
 {
     size_t read_len = 0;
-    size_t zone_len = 0;
     take_params(in, arena, start);
     const uint8_t *read = buf_take_sized(in, &read_len);
     start->lanes.count_max = (uint32_t)buf_take_varint(in);
     start->lanes.cost_min = (uint32_t)buf_take_varint(in);
     start->memory_limit_bytes = buf_take_varint(in);
-    const char *zone = (const char *)buf_take_sized(in, &zone_len);
-    start->types.date_style = (uint8_t)take_below(in, TYPE_STYLE_GERMAN + 1);
-    start->types.date_order = (uint8_t)take_below(in, TYPE_ORDER_YMD + 1);
-    start->types.now_us = (int64_t)buf_take_le64(in);
-    if (in->bad)
-        return 0;
-    if (zone_len && find_zone(zone, zone_len, arena, &start->types, err))
+    if (portable_env_decode(in, arena, &start->types, err))
         return err->code;
-    return kv_read_decode(read, read_len, arena, &start->read, err);
+    return in->bad ? 0 : kv_read_decode(read, read_len, arena, &start->read, err);
 }
 
 /* ---- runtime filters ---- */

@@ -7,7 +7,7 @@
  *                 session, filter count, filter*, input*
  *     layout   := instance count, sized instance of each shard
  *     session  := parameter count, sized parameters (row.h), sized kv_read, worker count and cost,
- *                 memory limit, sized time zone name, date style and order, start time (8)
+ *                 memory limit, environment (portable_env.h)
  *     filter   := column, kind (1), exact (1), min (8), max (8), word count,
  *                 (distance from the previous word that is not zero, bits (4))*, 0
  *     input    := broadcast: error code, [sized message, detail and hint]

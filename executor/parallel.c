@@ -14,6 +14,7 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
 #include "executor/fragment.h"
+#include "executor/portable_env.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
@@ -510,18 +511,6 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     return bug_if(!is_same, err) ? err->code : 0;
 }
 
-/* Copies the statement's type environment for the workers. As in a fragment on another node, time
- * zones are the only names that a worker can look up. */
-static void copy_types(struct lanes *all, const struct type_env *types)
-{
-    all->types = types ? *types : type_env_default;
-    all->types.read_now = NULL;
-    if (!all->types.names)
-        return;
-    all->names.zone_of = all->types.names->zone_of;
-    all->types.names = &all->names;
-}
-
 /* The plan's estimate covers all instances of a fragment. Returns this instance's part of it. */
 static double estimate_rows_scanned(const struct op *scan)
 {
@@ -588,7 +577,7 @@ static int open_workers(struct op *top, const struct pipeline *pipeline, struct 
     all->n_parts = n_parts;
     all->parts = mem_zalloc(n_parts, sizeof *all->parts);
     all->lanes = mem_zalloc(n, sizeof(struct exec_worker *));
-    copy_types(all, top->x->expr_env.env);
+    portable_env_copy(top->x->expr_env.env, &all->names, &all->types);
     for (uint32_t i = 0; !rc && i < n && i < n_parts; i++)
         rc = open_lane(all, i, err);
     return rc;

@@ -419,8 +419,8 @@ static uint32_t text_traits(uint32_t type, bool reads)
     const struct func_info *f = t ? func_info(reads ? t->in : t->out) : NULL;
     if (!f || f->volatility != 'i')
         return EXPR_HAS_STABLE;
-    bool styled =
-        type == TYPE_FLOAT4 || type == TYPE_FLOAT8 || type == TYPE_BYTEA || type == TYPE_INTERVAL;
+    bool styled = type == TYPE_FLOAT4 || type == TYPE_FLOAT8 || type == TYPE_BYTEA ||
+                  type == TYPE_INTERVAL || t->category == 'G'; /* Geometric types print floats. */
     return styled && !reads ? EXPR_HAS_SETTING : 0;
 }
 

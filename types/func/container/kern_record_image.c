@@ -4,6 +4,7 @@
 
 #include "types/func/kern_row.h"
 #include "types/type/record.h"
+#include "types/type/user_type.h"
 
 static uint64_t bits_of(const struct datum *d)
 {
@@ -21,7 +22,7 @@ static uint64_t bits_of(const struct datum *d)
 }
 
 /* Compares the images of two fields. Numeric and variable-length values can have several in-memory
- * representations, so they are compared by their text output. */
+ * representations, so they are compared by a text form that does not depend on the session. */
 static int compare_images(struct kern_row *r, const struct record_field *a,
                           const struct record_field *b, int *cmp, struct err *err)
 {
@@ -34,14 +35,12 @@ static int compare_images(struct kern_row *r, const struct record_field *a,
             (bits_of(&a->value) > bits_of(&b->value)) - (bits_of(&a->value) < bits_of(&b->value));
         return 0;
     }
-    struct type_env exact = *r->call->env;
-    exact.float_digits_less = 0;
     buf_reset(r->text);
-    if (type_out(&exact, a->type, &a->value, r->text, err))
+    if (type_out(&type_env_stored, a->type, &a->value, r->text, err))
         return err->code;
     buf_put_u8(r->text, 0);
     size_t second = r->text->len;
-    if (type_out(&exact, b->type, &b->value, r->text, err))
+    if (type_out(&type_env_stored, b->type, &b->value, r->text, err))
         return err->code;
     *cmp = strcmp(buf_text(r->text), buf_text(r->text) + second);
     return 0;
