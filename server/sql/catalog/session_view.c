@@ -23,7 +23,9 @@ static void add_schema(void *ctx, const char *name)
     struct path_walk *w = ctx;
     struct session *s = w->s;
     if (strcmp(name, "$user") == 0)
-        name = s->role;
+        name = role_name(&s->view, s->role_oid);
+    if (!name) /* The role was dropped. */
+        return;
     s->temp.is_first |= !w->n && strcmp(name, "pg_temp") == 0;
     uint32_t oid = catalog_view_namespace(&s->view, name);
     if (temp_is_others(&s->view, oid))

@@ -7,6 +7,7 @@
 #include "base/runtime/wait_event.h"
 #include "planner/canonical/canonical.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/role.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/host/host_access.h"
 #include "server/sql/host/host_forward.h"
@@ -222,6 +223,16 @@ static int state_call(struct host_answer *a, enum host_func func, struct err *er
     return rc;
 }
 
+/* Fails if the role was dropped, because its name may belong to another role by now. */
+static int answer_role(struct host_answer *a, uint32_t role, struct err *err)
+{
+    const char *name = role_name(&a->host->session->view, role);
+    if (!name)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "invalid role OID: %u", role);
+    answer_text(a, name);
+    return 0;
+}
+
 static int session_call(struct host_answer *a, enum host_func func, struct err *err)
 {
     struct session *s = a->host->session;
@@ -240,11 +251,9 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         return 0;
     case HOST_CURRENT_USER:
     case HOST_GETPGUSERNAME:
-        answer_text(a, s->role);
-        return 0;
+        return answer_role(a, s->role_oid, err);
     case HOST_SESSION_USER:
-        answer_text(a, s->session_role);
-        return 0;
+        return answer_role(a, s->session_role_oid, err);
     case HOST_VERSION:
         answer_text(a, "PostgreSQL " CAIRN_VERSION_PG
                        " on x86_64-pc-linux-gnu, compiled by gcc, 64-bit");

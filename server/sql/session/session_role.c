@@ -11,28 +11,30 @@
 
 /* ---- the current role ---- */
 
-/* Copies the role's current name into `name`. If the role has been dropped, `name` keeps its
- * previous value. */
-static void take_name(const struct session *s, uint32_t role, char name[ACL_NAME_BYTES])
+/* Stores `role` in *oid and its name in `name`. A dropped role keeps its last name only if *oid was
+ * that role already, because the name would otherwise be that of another role. */
+static void take_role(const struct session *s, uint32_t role, uint32_t *oid,
+                      char name[ACL_NAME_BYTES])
 {
     const char *now = role_name(&s->view, role);
     if (now)
         (void)snprintf(name, ACL_NAME_BYTES, "%s", now);
+    else if (*oid != role)
+        (void)snprintf(name, ACL_NAME_BYTES, "unknown (OID=%u)", role);
+    *oid = role;
 }
 
 static void follow_current(struct session *s)
 {
     uint32_t chosen = s->settings->role_oid ? s->settings->role_oid : s->session_role_oid;
-    s->role_oid = s->who.acting_oid ? s->who.acting_oid : chosen;
+    take_role(s, s->who.acting_oid ? s->who.acting_oid : chosen, &s->role_oid, s->role);
     s->who.is_superuser = role_is_superuser(&s->view, s->role_oid);
-    take_name(s, s->role_oid, s->role);
 }
 
 bool session_role_follow(struct session *s)
 {
     uint32_t chosen = s->settings->session_role_oid;
-    s->session_role_oid = chosen ? chosen : s->who.login_role_oid;
-    take_name(s, s->session_role_oid, s->session_role);
+    take_role(s, chosen ? chosen : s->who.login_role_oid, &s->session_role_oid, s->session_role);
     follow_current(s);
     s->who.audited = audit_classes(s->view.catalog);
     return catalog_find(s->view.catalog, s->who.login_role_oid) != NULL;

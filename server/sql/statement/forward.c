@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/metric.h"
+#include "planner/catalog/role.h"
 #include "server/sql/backup/backup_call.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/lock/object_lock.h"
@@ -222,6 +223,9 @@ static bool run_at_leader(struct task *task, struct session *s, const struct for
         return false;
     node_id leader = leader_of(s, hint->group);
     if (!accepts_statements(s, leader) || (run->portal && !is_portal_portable(s, run->portal)))
+        return false;
+    /* Only the origin knows the last name of a dropped role, which SHOW and the logs print. */
+    if (!role_name(&s->view, s->role_oid) || !role_name(&s->view, s->session_role_oid))
         return false;
     core->hints_used_until = s->core->now + HINTS_IDLE_NS;
     txn_enter(s, false);
