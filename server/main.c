@@ -96,6 +96,7 @@ static const char help_text[] =
     "  --zones NAME,...       Assign these zones to the nodes in turn.\n"
     "  --no-shell             Do not open a SQL shell. Stop the demo with SIGTERM or Ctrl-C.\n"
     "  --settings, --cores, --store-key and --insecure apply to all nodes, as with start.\n"
+    "  Several nodes share the machine, so each of them has one core unless --cores is given.\n"
     "\n"
     "A switch can take a value, as in --insecure=false. Repeated --join and --names add up.\n"
     "\n"
@@ -560,8 +561,8 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
                     "--sql",         n->sql,
                     "--rpc",         n->rpc,
                     "--http",        n->http,
-                    "--cores",       (char *)cores,
                     d->mode,         NULL,
+                    NULL,            NULL,
                     NULL,            NULL,
                     NULL,            NULL,
                     NULL,            NULL,
@@ -569,6 +570,10 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
     size_t n_args = 0;
     while (args[n_args])
         n_args++;
+    if (o->cores || d->n > 1) {
+        args[n_args++] = "--cores";
+        args[n_args++] = (char *)cores;
+    }
     if (o->settings) {
         args[n_args++] = "--settings";
         args[n_args++] = (char *)o->settings;
