@@ -1,9 +1,8 @@
-/* redact.c: hides constants and passwords in statement text. */
+/* redact.c: hides constants in statement text. */
 #include "parser/redact.h"
 
 #include <ctype.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/utf8.h"
 #include "parser/redact_int.h"
@@ -59,34 +58,4 @@ bool redact_constants(const char *text, size_t len, size_t out_max, struct buf *
         }
     }
     return true;
-}
-
-/* Finds the lowercase `word` in `text`, ignoring case. strcasestr is not used because its setup
- * takes longer than scanning a short statement. */
-static char *find_word(char *text, const char *word)
-{
-    const char first[] = {word[0], (char)(word[0] & ~' '), 0};
-    while ((text = strpbrk(text, first)) && strncasecmp(text, word, strlen(word)))
-        text++;
-    return text;
-}
-
-void redact_passwords(char *text)
-{
-    static const char word[] = "password", hidden[] = " ?", blanks[] = " \t\r\n\f";
-    for (char *at = text; (at = find_word(at, word));) {
-        at += sizeof word - 1;
-        const char *end = at + strlen(at), *next = at + strspn(at, blanks);
-        while (skip_comment(next, end) != next) {
-            next = skip_comment(next, end);
-            next += strspn(next, blanks);
-        }
-        next += (*next | ' ') == 'e' ? 1 : (*next | ' ') == 'u' && next[1] == '&' ? 2 : 0;
-        /* Inside a quoted function body, the end of the string cannot be determined, so remove
-         * everything that follows. */
-        if ((*next == '\'' || *next == '$') && end - at >= (ptrdiff_t)sizeof hidden - 1) {
-            memcpy(at, hidden, sizeof hidden);
-            return;
-        }
-    }
 }

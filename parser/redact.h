@@ -1,6 +1,6 @@
-/* redact.h: removes constants and passwords from the text of a statement.
+/* redact.h: removes constants from the text of a statement.
  *
- * These functions look only at quotes and comments, so they also accept text that does not parse or
+ * The function looks only at quotes and comments, so it also accepts text that does not parse or
  * has been truncated at any point. An unterminated quote hides everything up to the end of the
  * text.
  */
@@ -13,8 +13,5 @@
  * comments becomes one space, so that padding cannot push the statement out of the `out_max` bytes
  * that are written. Returns false if the result did not fit. */
 bool redact_constants(const char *text, size_t len, size_t out_max, struct buf *out);
-/* Truncates `text` in place at the first string that follows the word PASSWORD, at any depth of
- * quoting, and ends it with `?`. */
-void redact_passwords(char *text);
 
 #endif

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/version.h"
 #include "client/cairnsql/cairnsql.h"
+#include "client/cairnsql/cairnsql_history.h"
 
 /* ---- options ---- */
 
@@ -365,7 +366,7 @@ static enum cairnsql_exit run_input(struct cairnsql *shell, const struct options
     }
     enum cairnsql_exit result = cairnsql_loop(shell, &source);
     if (*history)
-        (void)write_history(history);
+        cairnsql_history_save(history);
     return result;
 }
 

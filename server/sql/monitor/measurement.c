@@ -3,9 +3,9 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/password_text.h"
 #include "base/utf8.h"
 #include "parser/normalize.h"
-#include "parser/redact.h"
 #include "server/sql/monitor/counters.h"
 #include "server/sql/monitor/latency.h"
 #include "server/sql/monitor/plan_outline.h"
@@ -192,7 +192,8 @@ static void set_text(struct session *s, const struct measurement *m, struct stat
     if (m->keeps_constants) {
         buf_put(&shown, text, utf8_cut(text, len, TEXT_BYTES_MAX));
         buf_put_u8(&shown, 0);
-        redact_passwords((char *)shown.data);
+        if (password_text_is_secret(text, len))
+            password_text_hide((char *)shown.data);
     } else {
         normalize_statement(text, len, choose_flags(s), TEXT_BYTES_MAX, &shown);
     }

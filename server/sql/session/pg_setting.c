@@ -208,6 +208,8 @@ const char *pg_setting_effect(const struct pg_setting *p)
         return "Whether CREATE FUNCTION and CREATE PROCEDURE check the body.";
     if (strcmp(p->info.name, "default_text_search_config") == 0)
         return "The text search configuration that functions use when none is given.";
+    if (strcmp(p->info.name, "log_min_messages") == 0)
+        return "Least severe level of messages, such as those of RAISE, that are logged.";
     if (strcmp(p->info.name, "session_replication_role") == 0)
         return "The value replica disables foreign keys and ordinary triggers.";
     if (strcmp(p->info.name, "row_security") == 0)

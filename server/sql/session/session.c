@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/metric.h"
+#include "base/password_text.h"
 #include "base/runtime/stack.h"
 #include "base/utf8.h"
 #include "executor/remote.h"
-#include "parser/redact.h"
 #include "server/sql/session/row_id.h"
 #include "server/sql/session/session_admission.h"
 #include "server/sql/session/session_forward.h"
@@ -128,13 +128,19 @@ uint64_t session_row_id_in_bucket(void *sql_node, uint32_t bucket, uint32_t n_sh
 
 void session_notice_err(struct session *s, const char *severity, const struct err *notice)
 {
-    static const char *const levels[] = {"DEBUG",  "DEBUG", "DEBUG",   "DEBUG", "DEBUG",
-                                         "NOTICE", "LOG",   "WARNING", "ERROR"};
+    static const char *const levels[] = {"DEBUG", "DEBUG",  "DEBUG",   "DEBUG", "DEBUG",
+                                         "LOG",   "NOTICE", "WARNING", "ERROR"};
     int level = 4;
     for (int i = 0; i < 9; i++)
         if (strcmp(levels[i], severity) == 0)
             level = i;
     bool always = strcmp(severity, "INFO") == 0;
+    if (statement_log_wants_notice(s, severity)) {
+        if (session_is_proxy(s)) /* The client's node logs the notice, and filters it again. */
+            always = true;
+        else
+            statement_log_notice(s, severity, notice);
+    }
     if (!always && level < s->settings->s.client_min_messages)
         return;
     if (s->forward && !s->forward->first_notice_ns)
@@ -167,7 +173,10 @@ static void show_text(struct session *s, const char *text, size_t len)
     size_t n = utf8_cut(text, len, sizeof s->statement_text - 1);
     memcpy(s->statement_text, text, n);
     s->statement_text[n] = 0;
-    redact_passwords(s->statement_text);
+    s->has_syntax_error = false;
+    s->has_password = password_text_is_secret(text, len);
+    if (s->has_password)
+        password_text_hide(s->statement_text);
 }
 
 /* What is left of the time that began with the statement's first message. */

@@ -285,6 +285,7 @@ struct session {
     bool is_background; /* the node's own (internal_session.h): gives way to clients */
     bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
+    bool has_password, has_syntax_error; /* These describe the current statement, for the log. */
 };
 
 /* ---- activity ---- */

@@ -1,7 +1,7 @@
 /* statement_log.h: writes statements to the server log.
  *
  * Unless log_user_data is on, constants appear as placeholders and comments are removed. Passwords
- * are never written.
+ * and the values of bound parameters are never written.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_STATEMENT_LOG_H
 #define CAIRN_SERVER_SQL_SESSION_STATEMENT_LOG_H
@@ -12,6 +12,10 @@
  * a refusal. `s` is NULL if the client has no session yet. A fatal error ends the connection. */
 void statement_log_error(struct sql_node *node, struct session *s, const char *client,
                          const struct err *error, bool is_fatal);
+/* Returns true if log_min_messages and log_level let a message of this severity into the log. */
+bool statement_log_wants_notice(const struct session *s, const char *severity);
+/* Logs a message that is not an error. */
+void statement_log_notice(const struct session *s, const char *severity, const struct err *notice);
 /* Logs that the session's current statement starts. */
 void statement_log_start(const struct session *s);
 /* Logs the session's current statement as slow. */

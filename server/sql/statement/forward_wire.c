@@ -237,7 +237,7 @@ static void send_notice(struct session *s, struct buf_reader *in)
     take_text(in, severity, sizeof severity);
     forward_take_error(in, &notice);
     if (!in->bad)
-        s->client->ops->error(s->client, &notice, severity);
+        session_notice_err(s, severity, &notice);
 }
 
 int forward_send_output(struct task *task, struct session *s, const struct buf *output,
