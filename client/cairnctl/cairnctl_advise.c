@@ -10,6 +10,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/config/tool_session.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/cairnctl_cost.h"
 #include "client/cairnsql/cairnsql_split.h"
@@ -20,16 +21,16 @@ enum { RUNS = 3 };
 #define INDEX_WRITE_MS 0.004
 
 static const char recorded_statements[] =
-    "SELECT min(query), sum(total_exec_time) FROM pg_catalog.pg_stat_statements "
+    "SELECT" BUILTIN_NAMES "min(query), sum(total_exec_time) FROM pg_catalog.pg_stat_statements "
     "WHERE dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database()) "
     "AND queryid IS NOT NULL AND rows_read > calls AND plan_count > 0 "
     "GROUP BY queryid ORDER BY 2 DESC LIMIT 500";
 
 /* $1 is a CREATE INDEX statement. An update is assumed to replace the row's index entry. */
 static const char written_entries[] =
-    "SELECT coalesce(sum(n_tup_ins + 2 * n_tup_upd + n_tup_del), 0) "
+    "SELECT" BUILTIN_NAMES "coalesce(sum(n_tup_ins + 2 * n_tup_upd + n_tup_del), 0) "
     "FROM pg_catalog.pg_stat_user_tables "
-    "WHERE starts_with($1, format('CREATE INDEX ON %I.%I (', schemaname, relname))";
+    "WHERE starts_with($1, pg_catalog.format('CREATE INDEX ON %I.%I (', schemaname, relname))";
 
 struct helped {
     struct helped *next;
@@ -263,7 +264,7 @@ enum ctl_exit ctl_index_advise(const struct ctl_cluster *c, const struct ctl_com
     uint32_t node = 0;
     for (int i = c->n_nodes; i-- > 0;)
         node = c->nodes[i].alive && *c->nodes[i].sql ? c->nodes[i].id : node;
-    a.status = ctl_connect_node(c, node, order->json, &a.conn);
+    a.status = ctl_connect_node(c, node, TOOL_SESSION_DATA, order->json, &a.conn);
     arena_init(&a.arena, NULL);
     a.is_recorded = strcmp(order->verb, "advise") == 0 && !has_input();
     if (a.is_recorded)

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/config/tool_session.h"
 #include "client/backup/backup_file.h"
 #include "client/backup/backup_run.h"
 #include "client/cairnctl/cairnctl_arguments.h"
@@ -35,7 +36,7 @@ static struct pg_conn *connect_node(const void *ctx, size_t at)
                             ctl_argument(a, "--database"),
                             "scheduled backup",
                             "10",
-                            "-c statement_timeout=0",
+                            TOOL_SESSION_ADMINISTRATIVE,
                             NULL};
     return PQconnectdbParams(keys, values, false);
 }

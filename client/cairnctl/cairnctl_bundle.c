@@ -171,9 +171,14 @@ static void add_node(struct bundle *b, const struct ctl_node *node)
     fprintf(stderr, "collecting from node %u\n", node->id);
     if (!add_pages(b, node))
         return;
-    bool reads_views = ctl_probe_open(&probe, &b->cluster, node) && !b->has_views;
     snprintf(name, sizeof name, "node-%u/settings.jsonl", node->id);
+    /* An administrative session would hide the settings that this file is meant to show. */
+    probe.options = "-c statement_timeout=0 -c search_path=pg_catalog -c role=none";
+    ctl_probe_open(&probe, &b->cluster, node);
     add_query(b, &probe, name, settings_query);
+    ctl_probe_close(&probe);
+    probe.options = NULL;
+    bool reads_views = !b->has_views && ctl_probe_open(&probe, &b->cluster, node);
     for (size_t i = 0; reads_views && i < sizeof views / sizeof *views; i++)
         add_query(b, &probe, views[i].file, views[i].query);
     b->has_views |= reads_views;

@@ -202,27 +202,15 @@ static enum ctl_exit run_check(struct checking *c, const char *sql, const char *
     return status;
 }
 
-static enum ctl_exit connect_database(struct checking *c, const char *database)
+static enum ctl_exit connect_database(struct checking *c, const char *database, const char *options)
 {
     PQfinish(c->conn);
-    c->conn = ctl_sql_connect(&c->cluster, c->node, database);
+    c->conn = ctl_sql_connect_with(&c->cluster, c->node, database, options);
     if (PQstatus(c->conn) != CONNECTION_OK) {
         (void)report_failure(c, NULL);
         return strstr(PQerrorMessage(c->conn), "FATAL:") ? CTL_REFUSED : CTL_UNAVAILABLE;
     }
     PQsetNoticeReceiver(c->conn, take_notice, c);
-    return CTL_DONE;
-}
-
-/* Resets the settings on which the check's queries depend, because a database's owner can change
- * their defaults. */
-static enum ctl_exit reset_session(struct checking *c)
-{
-    PGresult *r = PQexec(c->conn, "SET search_path = ''; SET role = none; SET lock_timeout = 0; "
-                                  "SET default_transaction_isolation = 'read committed'");
-    if (PQresultStatus(r) != PGRES_COMMAND_OK)
-        return report_failure(c, r);
-    PQclear(r);
     return CTL_DONE;
 }
 
@@ -235,8 +223,8 @@ static enum ctl_exit check_database(struct checking *c, const char *database)
     /* This query returns no row if the table was dropped after it was listed. */
     static const char one[] = "SELECT cairn_check(oid::regclass) FROM pg_class WHERE oid = $1";
     PGresult *tables = NULL;
-    enum ctl_exit status = connect_database(c, database);
-    if (status == CTL_DONE && (status = reset_session(c)) == CTL_DONE)
+    enum ctl_exit status = connect_database(c, database, TOOL_SESSION_ADMINISTRATIVE);
+    if (status == CTL_DONE)
         status = run_check(c, "SELECT cairn_check_catalog()", NULL);
     if (status == CTL_DONE)
         status = ask(c, list, NULL, &tables);
@@ -266,8 +254,8 @@ static enum ctl_exit check_cluster(struct checking *c)
                                "WHERE datname <> 'template0' "
                                "AND has_database_privilege(oid, 'CONNECT') ORDER BY 1";
     PGresult *databases = NULL;
-    enum ctl_exit status = connect_database(c, NULL);
-    if (status == CTL_DONE && (status = reset_session(c)) == CTL_DONE)
+    enum ctl_exit status = connect_database(c, NULL, TOOL_SESSION_ADMINISTRATIVE);
+    if (status == CTL_DONE)
         status = ask(c, list, NULL, &databases);
     for (int i = 0; status == CTL_DONE && i < PQntuples(databases); i++) {
         const char *name = PQgetvalue(databases, i, 0);
@@ -286,7 +274,7 @@ static enum ctl_exit check_cluster(struct checking *c)
 static enum ctl_exit check_named_tables(struct checking *c)
 {
     char(*oids)[16] = mem_zalloc((size_t)c->table_count, sizeof *oids);
-    enum ctl_exit status = connect_database(c, c->database);
+    enum ctl_exit status = connect_database(c, c->database, TOOL_SESSION_DATA);
     for (int i = 0; status == CTL_DONE && i < c->table_count; i++) {
         PGresult *r = NULL;
         status = ask(c, "SELECT $1::pg_catalog.regclass::pg_catalog.oid", c->tables[i], &r);
@@ -295,7 +283,7 @@ static enum ctl_exit check_named_tables(struct checking *c)
         PQclear(r);
     }
     if (status == CTL_DONE)
-        status = reset_session(c);
+        status = connect_database(c, c->database, TOOL_SESSION_ADMINISTRATIVE);
     for (int i = 0; status == CTL_DONE && i < c->table_count; i++) {
         char text[300];
         (void)snprintf(text, sizeof text, "table %d of %d: %s", i + 1, c->table_count,

@@ -110,7 +110,8 @@ static enum ctl_exit send_statement(PGconn *conn, const struct ctl_command *orde
     return status;
 }
 
-enum ctl_exit ctl_connect_node(const struct ctl_cluster *c, uint32_t id, bool json, PGconn **conn)
+enum ctl_exit ctl_connect_node(const struct ctl_cluster *c, uint32_t id, const char *options,
+                               bool json, PGconn **conn)
 {
     const struct ctl_node *node = c->nodes;
     *conn = NULL;
@@ -124,7 +125,7 @@ enum ctl_exit ctl_connect_node(const struct ctl_cluster *c, uint32_t id, bool js
         ctl_print_error("that node is down", "", "08006", json);
         return CTL_UNAVAILABLE;
     }
-    *conn = ctl_sql_connect(c, node, NULL);
+    *conn = ctl_sql_connect_with(c, node, NULL, options);
     return PQstatus(*conn) == CONNECTION_OK ? check_cluster(*conn, c, json)
                                             : ctl_report_failure(*conn, NULL, json);
 }
@@ -132,7 +133,8 @@ enum ctl_exit ctl_connect_node(const struct ctl_cluster *c, uint32_t id, bool js
 enum ctl_exit ctl_cost_model(const struct ctl_cluster *c, const struct ctl_command *order)
 {
     PGconn *conn;
-    enum ctl_exit status = ctl_connect_node(c, order->node, order->json, &conn);
+    enum ctl_exit status =
+        ctl_connect_node(c, order->node, TOOL_SESSION_ADMINISTRATIVE, order->json, &conn);
     if (status == CTL_DONE)
         status = send_statement(conn, order);
     PQfinish(conn);

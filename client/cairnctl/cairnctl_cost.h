@@ -10,9 +10,10 @@ enum ctl_exit ctl_cost_model(const struct ctl_cluster *c, const struct ctl_comma
 struct pg_conn;
 struct pg_result;
 /* Connects to the node with the given ID and checks that it belongs to the cluster. Prints an error
- * on failure. The caller must call PQfinish on *conn whatever the result. */
-enum ctl_exit ctl_connect_node(const struct ctl_cluster *c, uint32_t id, bool json,
-                               struct pg_conn **conn);
+ * on failure. The caller must call PQfinish on *conn whatever the result.
+ * `options` selects the kind of session (base/config/tool_session.h). */
+enum ctl_exit ctl_connect_node(const struct ctl_cluster *c, uint32_t id, const char *options,
+                               bool json, struct pg_conn **conn);
 /* Prints the error of result `r`, or that of the connection if `r` has none. Returns the
  * corresponding exit status. */
 enum ctl_exit ctl_report_failure(struct pg_conn *conn, const struct pg_result *r, bool json);

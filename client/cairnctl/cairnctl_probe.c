@@ -63,14 +63,14 @@ bool ctl_probe_open(struct ctl_probe *probe, const struct ctl_cluster *c,
         give_up(probe, "the node's SQL address is not known");
         return false;
     }
-    probe->conn = ctl_sql_connect(c, node, NULL);
+    probe->conn = ctl_sql_connect_with(
+        c, node, NULL, probe->options ? probe->options : TOOL_SESSION_ADMINISTRATIVE);
     if (PQstatus(probe->conn) != CONNECTION_OK) {
         give_up(probe, PQerrorMessage(probe->conn));
         return false;
     }
     PQsetNoticeProcessor(probe->conn, keep_first_line, probe->warning);
-    PGresult *result = ctl_probe_query(probe, "SET search_path = pg_catalog; "
-                                              "SELECT cairn_status()");
+    PGresult *result = ctl_probe_query(probe, "SELECT cairn_status()");
     if (!result)
         ctl_probe_close(probe);
     else if (strcmp(json_text(PQgetvalue(result, 0, 0), "cluster", id, sizeof id), c->id) != 0)

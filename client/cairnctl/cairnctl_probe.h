@@ -10,6 +10,7 @@
 /* A SQL connection for reading system views. */
 struct ctl_probe {
     PGconn *conn;            /* NULL while it is not connected. */
+    const char *options;     /* The startup options, or NULL for an administrative session. */
     char why[CTL_WHY_BYTES]; /* The reason for the last failure. */
     /* The server's last warning, which may say that a node is missing from a result. */
     char warning[CTL_WHY_BYTES];

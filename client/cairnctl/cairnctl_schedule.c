@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/config/backup_schedule.h"
+#include "base/config/tool_session.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_contact.h"
@@ -141,7 +142,8 @@ static enum ctl_exit declare(struct view *v, const char *text)
     struct buf sql = {0};
     enum ctl_exit status = refresh(v);
     if (!status)
-        status = ctl_connect_node(&v->cluster, v->cluster.first, v->json, &conn);
+        status = ctl_connect_node(&v->cluster, v->cluster.first, TOOL_SESSION_ADMINISTRATIVE,
+                                  v->json, &conn);
     char *literal = !status && text ? PQescapeLiteral(conn, text, strlen(text)) : NULL;
     if (!status && text && !literal)
         status = ctl_report_failure(conn, NULL, v->json);

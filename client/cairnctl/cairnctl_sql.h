@@ -6,11 +6,16 @@
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SQL_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SQL_H
 
+#include "base/config/tool_session.h"
 #include "client/cairnctl/cairnctl_cluster.h"
 
-/* Connects as $PGUSER to `database`, or to $PGDATABASE if `database` is NULL. Both default to
- * "cairn". The node's SQL address must be known. The caller checks PQstatus and calls PQfinish. */
+/* Opens an administrative session (base/config/tool_session.h) as $PGUSER in `database`, or in
+ * $PGDATABASE if `database` is NULL. Both default to "cairn". The node's SQL address must be known.
+ * The caller checks PQstatus and calls PQfinish. */
 struct pg_conn *ctl_sql_connect(const struct ctl_cluster *c, const struct ctl_node *node,
                                 const char *database);
+/* Acts as ctl_sql_connect, but with other startup options, such as TOOL_SESSION_DATA. */
+struct pg_conn *ctl_sql_connect_with(const struct ctl_cluster *c, const struct ctl_node *node,
+                                     const char *database, const char *options);
 
 #endif

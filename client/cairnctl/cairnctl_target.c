@@ -17,7 +17,7 @@ static enum ctl_exit connect_first(struct ctl_cluster *c, const char *database, 
         ctl_print_error("the node has not joined its cluster yet", "", "57P03", json);
         return CTL_UNAVAILABLE;
     }
-    PGconn *conn = ctl_sql_connect(c, node, database);
+    PGconn *conn = ctl_sql_connect_with(c, node, database, TOOL_SESSION_DATA);
     PGresult *result =
         PQstatus(conn) == CONNECTION_OK ? PQexec(conn, "SELECT pg_catalog.cairn_status()") : NULL;
     char id[sizeof c->id];

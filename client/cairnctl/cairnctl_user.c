@@ -80,7 +80,8 @@ static int run_with_password(const struct user *u, const char *command, const ch
 
 /* ---- user add ---- */
 
-/* Creates a database that only the new role may connect to, or else drops the role again. */
+/* Creates a database that only the new role and monitoring roles may connect to, or else drops
+ * the role again. */
 static int create_database(const struct user *u)
 {
     struct buf owner = {0};
@@ -89,6 +90,8 @@ static int create_database(const struct user *u)
     buf_done(&owner);
     if (!rc) {
         rc = run_on(u, "REVOKE ALL ON DATABASE", " FROM PUBLIC");
+        if (!rc)
+            rc = run_on(u, "GRANT CONNECT ON DATABASE", " TO pg_monitor");
         if (rc)
             run_on(u, "DROP DATABASE", "");
     }
@@ -237,7 +240,6 @@ static int print_users(const struct ctl_arguments *a, PGconn *conn)
     static const char *const headers[COLUMN_COUNT] = {"name", "kind", "member_of", "databases",
                                                       "valid_until"};
     static const char sql[] =
-        "SET search_path = pg_catalog; "
         "SELECT rolname, CASE WHEN rolsuper THEN 'admin' "
         "WHEN pg_has_role(r.oid, 'pg_monitor', 'USAGE') THEN 'monitor' ELSE 'user' END, "
         "(SELECT string_agg(g.rolname::text, ', ' ORDER BY g.rolname) FROM pg_auth_members m "

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/config/tool_session.h"
 #include "base/control_character.h"
 
 enum { DELAY_MS = 1000, DRAW_INTERVAL_MS = 250, QUERY_INTERVAL_MS = 2000, PARAMETERS_MAX = 100 };
@@ -86,7 +87,7 @@ static void open_monitor(struct cairnsql_progress *p, PGconn *conn)
     const char *const overrides[][2] = {{"host", PQhost(conn)},
                                         {"hostaddr", PQhostaddr(conn)},
                                         {"port", PQport(conn)},
-                                        {"options", "-c search_path=pg_catalog"},
+                                        {"options", TOOL_SESSION_ADMINISTRATIVE},
                                         {"application_name", "cairnsql progress"}};
     const char *keywords[2 * PARAMETERS_MAX] = {0}, *values[2 * PARAMETERS_MAX] = {0};
     PQconninfoOption *options = PQconninfo(conn);

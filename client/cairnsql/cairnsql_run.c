@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/config/tool_session.h"
 #include "client/cairnsql/cairnsql.h"
 #include "client/cairnsql/cairnsql_plan.h"
 
@@ -62,7 +63,11 @@ PGresult *cairnsql_ask(struct cairnsql *shell, const char *sql)
     if (cairnsql_var_bool(&shell->vars, "ECHO_HIDDEN"))
         printf("********* QUERY **********\n%s\n**************************\n\n", sql);
     cairnsql_busy(true);
-    PGresult *result = PQexec(shell->conn, sql);
+    struct buf marked = {0};
+    int word_len = (int)strcspn(sql, " ");
+    buf_printf(&marked, "%.*s" BUILTIN_NAMES "%s", word_len, sql, sql + word_len);
+    PGresult *result = PQexec(shell->conn, buf_text(&marked));
+    buf_done(&marked);
     cairnsql_busy(false);
     if (PQresultStatus(result) == PGRES_TUPLES_OK)
         return result;

@@ -22,7 +22,7 @@ read_variable() {
 
 # Scripts that were written for the PostgreSQL image call this function by this name.
 docker_process_sql() { psql -X -w -v ON_ERROR_STOP=1 -U "$POSTGRES_USER" "$@"; }
-run_as_cairn() { psql -X -w -q -v ON_ERROR_STOP=1 -U cairn -d cairn "$@"; }
+run_as_cairn() { PGOPTIONS='-c cairn.tool_session=administrative' psql -X -w -q -v ON_ERROR_STOP=1 -U cairn -d cairn "$@"; }
 
 # declare_role NAME PASSWORD. The password stays out of the command line.
 declare_role() {

@@ -150,11 +150,12 @@ export async function query<Row>(
   sql: string,
   { params, database = loginDatabase(), signal }: QueryOptions,
 ): Promise<Row[]> {
-  // The search path keeps a user's functions and operators from running with the viewer's rights.
+  // No user's function, operator or setting affects such a session (base/config/tool_session.h).
   const settings = {
     application_name: APPLICATION_NAME,
     statement_timeout: STATEMENT_TIMEOUT,
-    search_path: "pg_catalog",
+    "cairn.tool_session": "administrative",
+    search_path: "pg_catalog", // A load balancer may choose a node of an older version.
   };
   const { results = [] } = await call<SqlResponse<unknown>>("api/v1/sql", {
     body: { sql, params, database, settings },

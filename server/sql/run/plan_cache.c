@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/config/tool_session.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/metric.h"
@@ -212,9 +213,11 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
     options.for_cursor = pr->for_cursor;
     options.pruning = pruning;
     options.explain = options.hides_constants = s->settings->explain_min_ms >= 0;
-    struct catalog_view trusted = s->view;
-    trusted.is_trusted = true;
-    options.view = pr->is_trusted ? &trusted : options.view;
+    struct catalog_view own = s->view;
+    bool has_builtin_names = tool_session_wants_builtin_names(pr->text, pr->len);
+    own.is_trusted |= pr->is_trusted;
+    own.n_search_path = has_builtin_names ? 0 : own.n_search_path;
+    options.view = pr->is_trusted || has_builtin_names ? &own : options.view;
     struct plan plan;
     struct session_judge judge;
     session_judge_open(task, s, &judge, &options);

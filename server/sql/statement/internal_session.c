@@ -62,7 +62,6 @@ static void run_session(struct task *task, void *arg)
     struct session *s;
     if (session_create(task, run->node, &run->start, &s, &run->own.err))
         return;
-    s->is_background = true;
     session_query(task, s, run->sql, strlen(run->sql));
     session_destroy(task, s);
 }
@@ -73,11 +72,7 @@ int internal_session_run_with_timeout(struct task *task, struct sql_node *node, 
 {
     /* In a deadlock, the first transaction to check for it is aborted. The short deadlock_timeout
      * ensures that this internal session is aborted rather than a client's. */
-    const char *const options[] = {"statement_timeout", timeout, "lock_timeout", "0",
-                                   "deadlock_timeout", "1ms", "default_transaction_isolation",
-                                   "read committed", "default_transaction_read_only", "off",
-                                   /* Ignore any search path that the database's owner has set. */
-                                   "search_path", ""};
+    const char *const options[] = {"statement_timeout", timeout, "deadlock_timeout", "1ms"};
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
@@ -88,7 +83,8 @@ int internal_session_run_with_timeout(struct task *task, struct sql_node *node, 
                                        .database = db ? db->name : "",
                                        .client_address = "",
                                        .n_options = sizeof options / sizeof *options,
-                                       .options = options};
+                                       .options = options,
+                                       .is_internal = true};
     err_clear(&run.own.err);
     /* Run the session in its own fiber. The end of a statement clears its fiber's cancellation, so
      * on the caller's fiber it could lose a request to shut down the node. */

@@ -1,5 +1,5 @@
 /* internal_session.h: runs SQL statements on the node's own behalf, in a session that has no client
- * connection. */
+ * connection. It is an administrative session (base/config/tool_session.h). */
 #ifndef CAIRN_SERVER_SQL_STATEMENT_INTERNAL_SESSION_H
 #define CAIRN_SERVER_SQL_STATEMENT_INTERNAL_SESSION_H
 

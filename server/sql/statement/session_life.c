@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/mem.h"
 #include "base/os/mem_trim.h"
@@ -18,6 +17,7 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session_role.h"
+#include "server/sql/session/start_settings.h"
 #include "server/sql/statement/forward.h"
 #include "server/sql/statement/large_object.h"
 #include "server/sql/statement/large_store.h"
@@ -114,55 +114,12 @@ static int find_role(struct session *s, const char *name, struct err *err)
     if (!role)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "role \"%s\" does not exist",
                        name);
-    if (!role->role || !role->role->login)
+    if (!role->role || !(role->role->login || s->is_background))
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
                        "role \"%s\" is not permitted to log in", name);
     s->role_oid = s->session_role_oid = s->who.login_role_oid = role->oid;
     snprintf(s->role, sizeof s->role, "%s", role->name);
     snprintf(s->session_role, sizeof s->session_role, "%s", role->name);
-    return 0;
-}
-
-/* Applies one setting at session start. An internal session, which has no client address, ignores
- * `role` and keeps the role that it was created with. */
-static int set_at_start(struct session *s, const char *name, const char *value, struct err *err)
-{
-    if (strcasecmp(name, "role") != 0)
-        return session_setting_set(s, name, value, false, err);
-    return *s->client_address ? session_role_set(s, value, false, false, err) : 0;
-}
-
-/* Applies the settings stored with ALTER DATABASE or ALTER ROLE ... SET. A value that this node
- * rejects causes only a warning, so that it cannot prevent a login. */
-static void set_stored(struct session *s, uint32_t owner_oid, uint32_t db_oid,
-                       enum setting_source source)
-{
-    const struct cat_object *obj = catalog_find(s->view.catalog, owner_oid);
-    struct err refused;
-    for (uint32_t i = 0; obj && i < obj->n_settings; i++)
-        if (obj->settings[i].db_oid == db_oid &&
-            set_at_start(s, obj->settings[i].name, obj->settings[i].value, &refused))
-            session_notice_err(s, "WARNING", &refused);
-    session_settings_attribute(s->settings, source);
-}
-
-/* Applies the initial settings in increasing order of precedence. The order is those of the
- * database, of the role, of the role in this database, and then the client's startup options. */
-static int set_options(struct session *s, const struct session_start *start, struct err *err)
-{
-    set_stored(s, s->db_oid, 0, SETTING_FROM_DATABASE);
-    set_stored(s, s->who.login_role_oid, 0, SETTING_FROM_ROLE);
-    set_stored(s, s->who.login_role_oid, s->db_oid, SETTING_FROM_ROLE_IN_DATABASE);
-    for (uint32_t i = 0; i + 1 < start->n_options; i += 2) {
-        uint32_t before = session_act_as(s, s->who.login_role_oid);
-        int rc = session_need_setting(s, start->options[i], err);
-        session_act_as(s, before);
-        if (rc || set_at_start(s, start->options[i], start->options[i + 1], err))
-            return err->code;
-    }
-    session_settings_attribute(s->settings, SETTING_FROM_CLIENT);
-    session_settings_unref(s->settings_start);
-    s->settings_start = session_settings_ref(s->settings);
     return 0;
 }
 
@@ -224,6 +181,7 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
     s->core = task->core;
     s->sql_core = sql_core_of(task->core);
     s->client = start->client;
+    s->is_background = start->is_internal;
     s->above = &above;
     core_timer_init(&s->transaction_timer, NULL);
     routine_session_init(s);
@@ -248,14 +206,14 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
     intmap_put(&s->sql_core->by_pid, s->pid, s);
     uint32_t open = atomic_fetch_add(&node->n_sessions, 1) + 1;
     int rc = 0;
-    if (open > (uint64_t)node->defaults->s.max_connections)
+    if (open > (uint64_t)node->defaults->s.max_connections && !start->is_internal)
         rc = err_set(err, ERR_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
     if (!rc)
         rc = find_role(s, start->user, err);
     if (!rc)
         rc = find_database(s, start->database, err);
     if (!rc)
-        rc = set_options(s, start, err);
+        rc = start_settings_apply(s, start->options, start->n_options, err);
     if (rc) {
         session_destroy(task, s);
         return rc;

@@ -38,6 +38,8 @@ struct session_start {
     /* The length of `options`, which holds the startup settings as alternating names and values. */
     uint32_t n_options;
     const char *const *options;
+    /* The session is the node's own, so it needs neither LOGIN nor a free connection slot. */
+    bool is_internal;
 };
 /* Creates a session. Fails with invalid_authorization_specification (28000) for an unknown role,
  * with invalid_catalog_name (3D000) for an unknown database, and with undefined_object (42704) or
