@@ -11,6 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/metric.h"
 #include "planner/catalog/role.h"
 #include "server/http/http_int.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -59,8 +60,10 @@ void access_identify(const struct http_request *r, struct http_client *out)
         decode_basic(basic, out);
     out->has_token =
         token && bearer_token_find(&r->conn->http->tokens, r->node->env, token, &out->grant);
-    if (out->has_token)
+    if (out->has_token) {
         out->role = out->grant.role;
+        out->database = out->grant.database;
+    }
 }
 
 void access_audit_login(const struct http_request *r, const struct http_client *client,
@@ -116,8 +119,20 @@ static int log_in(struct task *task, struct sql_node *node, struct http_client *
     client->grant =
         (struct bearer_grant){.role_oid = role_oid, .has_password = login.wants_password};
     snprintf(client->grant.role, sizeof client->grant.role, "%.63s", client->role);
+    snprintf(client->grant.database, sizeof client->grant.database, "%.63s", client->database);
     memcpy(client->grant.stored_key, login.verifier.stored_key, SCRAM_KEY_BYTES);
     return 0;
+}
+
+/* Status 401 tells the holder of a token to discard it, which is wrong if the login rules refuse
+ * only the database of this request. */
+static bool has_valid_token(struct task *task, struct sql_node *node,
+                            const struct http_client *client)
+{
+    struct http_client at_login = *client;
+    struct err ignored;
+    at_login.database = client->grant.database;
+    return client->has_token && !log_in(task, node, &at_login, &ignored);
 }
 
 bool access_authenticate(struct task *task, const struct http_request *r,
@@ -135,7 +150,8 @@ bool access_authenticate(struct task *task, const struct http_request *r,
         http_refuse(a, 503, "the node is starting and has not loaded the roles yet");
     } else if (log_in(task, r->node, client, &err)) {
         access_audit_login(r, client, &err);
-        http_refuse_error(a, 401, &err);
+        metric_add(task->core->metrics, METRIC_logins_refused, 1);
+        http_refuse_error(a, has_valid_token(task, r->node, client) ? 403 : 401, &err);
     } else {
         return true;
     }
@@ -156,6 +172,12 @@ static int check_right(struct sql_node *node, const char *name, enum http_right 
                : err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                          "permission denied: this request is restricted to %s",
                          right == HTTP_MAY_WATCH ? "members of pg_monitor" : "superusers");
+}
+
+bool access_has_right(struct sql_node *node, const char *role, enum http_right right)
+{
+    struct err ignored;
+    return !check_right(node, role, right, &ignored);
 }
 
 /* Monitoring tools reach an insecure node under any name, so only browsers get the Host check. */

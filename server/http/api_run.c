@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/config/tool_session.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "server/http/api_body.h"
@@ -19,8 +20,8 @@
 
 #define CLIENT_LOST "connection to client lost"
 
-/* Half of the connections stay available for health checks and metrics. */
-enum { SESSIONS_MAX = 128 };
+/* The other connections stay available for health checks and metrics. */
+enum { SESSIONS_MAX = 128, RESERVED_SESSIONS = 8 };
 
 struct run {
     struct json_result result;
@@ -235,12 +236,31 @@ static void enable_keepalive(const struct http_request *r)
                                                      .user_timeout_ms = set->tcp_user_timeout});
 }
 
+static bool is_login_or_tool(const struct api_body *body)
+{
+    for (size_t i = 0; i < body->setting_count; i++)
+        if (strcmp(body->settings[2 * i], TOOL_SESSION_SETTING) == 0)
+            return true;
+    return !body->statement_count;
+}
+
+/* Each reserve is out of reach for the requests before it: that of monitoring roles, that of
+ * superusers, and that of a superuser's console, because an application may be a superuser too. */
+static uint32_t count_reserves(struct sql_node *node, const char *role, const struct api_body *body)
+{
+    if (access_has_right(node, role, HTTP_MAY_MANAGE))
+        return is_login_or_tool(body) ? 3 : 2;
+    return access_has_right(node, role, HTTP_MAY_WATCH);
+}
+
 bool api_run(struct task *task, const struct http_request *r, const struct http_client *client,
              const struct api_body *body, struct http_answer *a)
 {
     struct http *http = r->conn->http;
-    if (http->session_count == SESSIONS_MAX) {
-        http_refuse(a, 429, "this node is already running %d SQL requests", SESSIONS_MAX);
+    if (http->session_count >= SESSIONS_MAX &&
+        http->session_count >=
+            SESSIONS_MAX + (RESERVED_SESSIONS * count_reserves(r->node, client->role, body))) {
+        http_refuse(a, 429, "this node is already running %u SQL requests", http->session_count);
         return false;
     }
     mono_ns start = env_mono_ns(task->env);

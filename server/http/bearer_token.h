@@ -13,7 +13,7 @@ enum { BEARER_TOKEN_LIFE_S = 12 * 3600 };
 
 /* What the holder of a token proved at login. */
 struct bearer_grant {
-    char role[64];
+    char role[64], database[64];
     uint32_t role_oid;
     bool has_password;
     uint8_t stored_key[SCRAM_KEY_BYTES]; /* Identifies the password that was proved. */

@@ -139,6 +139,8 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
 /* Writes an audit log record for a command that has succeeded or failed, with the role that sent
  * it. */
 void access_audit(const struct http_request *r, const char *command, const struct http_answer *a);
+/* Returns true if the role exists, may log in and has the right. */
+bool access_has_right(struct sql_node *node, const char *role, enum http_right right);
 
 /* ---- api.c ---- */
 /* Applies the rate limit and the checks that all API routes share, before the body is read. */

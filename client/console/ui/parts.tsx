@@ -113,13 +113,26 @@ export function ServerMessage({
   );
 }
 
+/** Says how an administrator can give the access that was denied. */
+function Remedy({ report }: { report: Report }): JSX.Element {
+  if (report.code === "28000") {
+    return <span>The setting login_rules decides which databases a role may use.</span>;
+  }
+  const database = /^permission denied for database "(.*)"$/.exec(report.message)?.[1];
+  const right = database ? `CONNECT ON DATABASE "${database.replace(/"/g, '""')}"` : "pg_monitor";
+  return (
+    <span>
+      For the monitoring pages, an administrator can run <code>GRANT {right} TO your_role</code>.
+    </span>
+  );
+}
+
 /** Explains why a source could not be loaded. */
 export function Failure({ error, isStale }: { error: ApiError; isStale?: boolean }): JSX.Element {
   if (error.isForbidden) {
     return (
       <Empty icon="sessions" title="Your role may not see this">
-        {capitalize(error.message)}. For the monitoring pages, an administrator can run{" "}
-        <code>GRANT pg_monitor TO your_role</code>.
+        {capitalize(error.message)}. <Remedy report={error.report} />
       </Empty>
     );
   }
