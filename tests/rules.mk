@@ -155,8 +155,9 @@ $(B)/tests/sql/wire: $(B)/obj/tests/sql/wire.o $(B)/lib/libbase.a
 
 # Runs concurrent sessions and compares them with transcripts recorded from PostgreSQL:
 #   build/tests/sql/iso --url ... tests/sql/isolation/*.iso
-$(B)/obj/tests/sql/iso.o $(B)/obj/tests/sql/iso_random.o: CFLAGS_ALL += -I/usr/include/postgresql
-$(B)/tests/sql/iso: $(B)/obj/tests/sql/iso.o $(B)/obj/tests/sql/iso_random.o
+OBJ_iso := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sql/iso*.c)))
+$(OBJ_iso): CFLAGS_ALL += -I/usr/include/postgresql
+$(B)/tests/sql/iso: $(OBJ_iso)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq
