@@ -1,15 +1,28 @@
 /* keys_explorer.c: the model checker for foreign key checks with kv_lock_keys (transactions.md, U1
- * to U3).
+ * to U3 and U5).
  *
  * One transaction checks one parent row repeatedly. It can also insert and delete that row, and
  * roll back to one savepoint. Other transactions insert and delete the row, and the leader can
  * change. Requests and commits are atomic here, because txn_explorer checks them.
+ *
+ * A separate part of the model has a check through a unique index, and a transaction that locks the
+ * parent FOR UPDATE and then deletes its index entry.
  */
 #include <string.h>
 
 #include "tests/model/explorer.h"
 
-enum rule { LOCKS, OWN_WRITES, SNAPSHOT, FORGET_DELETED, FORGET_ROLLED_BACK, LOST_LOCKS, RULES };
+enum rule {
+    LOCKS,
+    OWN_WRITES,
+    SNAPSHOT,
+    FORGET_DELETED,
+    FORGET_ROLLED_BACK,
+    LOST_LOCKS,
+    LOCKS_ROW,
+    ROW_FIRST,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
     {"locks", "U1", "a key exists only if its lock was granted"},
     {"own-writes", "U1", "the transaction's own write decides before the committed version"},
@@ -17,17 +30,22 @@ static const struct rule_words rules[RULES] = {
     {"forget-deleted", "U3", "the gateway forgets held rows when it deletes from their table"},
     {"forget-rolled-back", "U3", "the gateway forgets held rows at ROLLBACK TO"},
     {"lost-locks", "L3", "a transaction that has lost its locks cannot commit"},
+    {"locks-row", "U5", "a check through an index also locks the row"},
+    {"row-first", "U5", "a check releases the index entry before it waits for the row"},
 };
 
-enum violation { NONE, ORPHAN, UNSEEN, STUCK };
-static const char *const violations[] = {"none", "a child is committed without its parent",
-                                         "a child references a parent outside its snapshot",
-                                         "stuck"};
+enum violation { NONE, ORPHAN, UNSEEN, UNLOCKED, STUCK };
+static const char *const violations[] = {
+    "none", "a child is committed without its parent",
+    "a child references a parent outside its snapshot",
+    "a child is accepted for a parent that is locked FOR UPDATE", "stuck"};
 
 static const struct world world = {"keys", "one parent, a savepoint and a leader change", true,
-                                   true, 1633};
+                                   true, 1644};
 
 enum own_write { NO_WRITE, PUT, DELETED };
+enum holder { FREE, CHECKER, DELETER };
+enum index_step { NO_INDEX, TRIES_ENTRY, TRIES_ROW, AWAITS_ROW, AWAITS_ENTRY, ACCEPTED };
 
 /* The part of the transaction that ROLLBACK TO restores. */
 struct work {
@@ -44,6 +62,7 @@ struct state {
     bool has_savepoint, has_locks, has_lost_locks;
     bool is_held; /* The gateway remembers the row. */
     struct work now, saved;
+    uint8_t index_step, row_holder, entry_holder;
 };
 
 static void take(struct taker *taker, const struct state *next, const char *what)
@@ -128,6 +147,44 @@ static void move_transaction(const bool *on, const struct state *s, struct taker
     take(taker, &next, "COMMIT");
 }
 
+static void move_deleter(const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    if (s->row_holder == FREE) {
+        next.row_holder = DELETER;
+        take(taker, &next, "another transaction locks the row");
+    } else if (s->row_holder == DELETER && s->entry_holder == FREE) {
+        next.entry_holder = DELETER;
+        take(taker, &next, "it deletes the entry");
+    } else if (s->entry_holder == DELETER) {
+        next.row_holder = next.entry_holder = FREE;
+        take(taker, &next, "it aborts");
+    }
+}
+
+static void check_through_index(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    bool wants_entry = s->index_step == TRIES_ENTRY || s->index_step == AWAITS_ENTRY;
+    uint8_t *holder = wants_entry ? &next.entry_holder : &next.row_holder;
+    if (s->index_step == ACCEPTED) {
+        next.has_ended = true;
+        next.violation = s->row_holder == DELETER ? UNLOCKED : NONE;
+        take(taker, &next, "COMMIT");
+    } else if (*holder != DELETER) {
+        *holder = CHECKER;
+        bool is_done =
+            next.entry_holder == CHECKER && (next.row_holder == CHECKER || !on[LOCKS_ROW]);
+        next.index_step = is_done ? ACCEPTED : s->index_step + 1;
+        take(taker, &next, wants_entry ? "the check locks the entry" : "the check locks the row");
+    } else if (s->index_step < AWAITS_ROW) {
+        next.index_step = AWAITS_ROW;
+        if (s->entry_holder == CHECKER && on[ROW_FIRST])
+            next.entry_holder = FREE;
+        take(taker, &next, "the check leaves the fast path");
+    }
+}
+
 static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct state *s = from;
@@ -138,8 +195,16 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         next.exists = next.was_visible = choice & 2;
         take(taker, &next, next.is_repeatable ? "BEGIN, REPEATABLE READ" : "BEGIN");
     }
+    if (!s->has_begun)
+        take(taker, &(struct state){.has_begun = true, .index_step = TRIES_ENTRY},
+             "BEGIN, with an index");
     if (!s->has_begun || s->has_ended)
         return;
+    if (s->index_step != NO_INDEX) {
+        move_deleter(s, taker);
+        check_through_index(model, s, taker);
+        return;
+    }
     move_others(s, taker);
     check_parent(model, s, taker);
     write_parent(model, s, taker);
@@ -168,6 +233,8 @@ static const struct planted planted[] = {
     {"keys", {"forget-deleted"}, ORPHAN},
     {"keys", {"forget-rolled-back"}, ORPHAN},
     {"keys", {"lost-locks"}, ORPHAN},
+    {"keys", {"locks-row"}, UNLOCKED},
+    {"keys", {"row-first"}, STUCK},
 };
 
 const struct protocol protocol = {

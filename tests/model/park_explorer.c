@@ -1,18 +1,19 @@
 /* park_explorer.c: the model checker for PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED
- * (transactions.md, K1 to K5).
+ * (transactions.md, K1 to K6).
  *
  * One transaction has its name in the anchor group (the Raft group that records whether it is
  * prepared) and its rows in another group. Two sessions, the finishers, race to commit it and to
  * roll it back. The nodes that run the sessions fail, sessions give up, background maintenance
  * queries the anchor group, and each group changes its leader once. A finisher's own commit is
- * simplified to prepare, decide and resolve, because txn_explorer checks that protocol.
+ * simplified to prepare, decide and resolve, because txn_explorer checks that protocol. The group
+ * with the rows may be recovered from a replica that lacks them.
  */
 #include <string.h>
 
 #include "tests/model/explorer.h"
 
 enum { ANCHOR, ROWS, GROUPS };
-enum { FINISHERS = 2 };
+enum { COMMITTER, ABORTER, FINISHERS };
 
 enum rule {
     ANCHOR_LAST,
@@ -21,6 +22,8 @@ enum rule {
     GIVEN_BACK,
     ONE_FINISHER,
     FINISHER_RELOADED,
+    ONLY_ROLLBACK,
+    LOSS_CONFIRMED,
     RULES
 };
 static const struct rule_words rules[RULES] = {
@@ -30,13 +33,20 @@ static const struct rule_words rules[RULES] = {
     {"given-back", "K5", "an heir that ends without a commit leaves the locks parked"},
     {"one-heir", "K4", "what one has adopted nobody else does"},
     {"heir-reloaded", "K5", "a new leader gives the locks to the heir that it finds prepared"},
+    {"only-rollback", "K6", "only a rollback goes on without a group that lacks the transaction"},
+    {"loss-confirmed", "K6", "a commit reports lost rows only while it holds the anchor's lock"},
 };
 
-enum violation { NONE, LOST, UNLOCKED, TWICE, STUCK };
-static const char *const violations[] = {"none", "a prepared transaction has lost its rows",
-                                         "its rows are not locked", "it ended twice", "stuck"};
+enum violation { NONE, LOST, UNLOCKED, TWICE, PARTIAL, FALSE_LOSS, STUCK };
+static const char *const violations[] = {"none",
+                                         "a prepared transaction has lost its rows",
+                                         "its rows are not locked",
+                                         "it ended twice",
+                                         "it is committed in part",
+                                         "rows are wrongly reported as lost",
+                                         "stuck"};
 
-static const struct world world = {"park", "one is prepared, two end it", true, true, 2654};
+static const struct world world = {"park", "one is prepared, two end it", true, true, 3898};
 
 enum held {
     FREE,
@@ -52,6 +62,7 @@ struct state {
      * that the Raft group that records the transaction's name has reported that it does not know
      * the transaction. */
     bool gateway_gone, is_disowned;
+    bool is_recovered; /* The group with the rows has lost them. */
     struct {
         uint8_t held; /* The state of the locks in the leader's memory (enum held). */
         bool logged, has_failed;
@@ -73,13 +84,15 @@ static bool has_ended(const struct state *s)
 
 static void take(struct taker *taker, struct state next, const char *what)
 {
-    bool stands = next.groups[ANCHOR].logged && !has_ended(&next);
+    bool stands = next.groups[ANCHOR].logged && !has_ended(&next) && !next.is_recovered;
     if (stands && !next.groups[ROWS].logged)
         next.violation = LOST;
     else if (stands && next.groups[ROWS].held == FREE)
         next.violation = UNLOCKED;
     else if (next.finishers[0].phase == COMMITTED && next.finishers[1].phase == COMMITTED)
         next.violation = TWICE;
+    else if (next.finishers[COMMITTER].phase == COMMITTED && next.is_recovered)
+        next.violation = PARTIAL;
     taker->take(taker, &next, what);
 }
 
@@ -126,6 +139,33 @@ static void move_group(const bool *on, const struct state *s, int g, struct take
     take(taker, next, "a leader changes");
 }
 
+/* A finisher that has taken over the name finds that the other group lacks the transaction. */
+static void miss_rows(const bool *on, const struct state *s, int f, struct taker *taker)
+{
+    struct state next = *s;
+    if (f == ABORTER || !on[ONLY_ROLLBACK]) {
+        next.finishers[f].adopted |= 1 << ROWS;
+        next.finishers[f].prepared |= 1 << ROWS;
+        take(taker, next, "a finisher leaves a group out");
+    } else if (s->groups[ANCHOR].held == ADOPTED + f || !on[LOSS_CONFIRMED]) {
+        next.finishers[f].phase = ABORTED;
+        /* Without these two rules, the search goes on to the worse violation TWICE. */
+        if (!s->is_recovered && on[ONE_FINISHER] && on[FINISHER_RELOADED])
+            next.violation = FALSE_LOSS;
+        take(taker, next, "a finisher reports lost rows");
+    }
+}
+
+static void recover_rows(const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    next.is_recovered = true;
+    next.groups[ROWS].held = FREE;
+    next.groups[ROWS].logged = false;
+    if (s->groups[ANCHOR].logged && s->groups[ROWS].logged && !s->groups[ROWS].prepared)
+        take(taker, next, "a group is recovered without the rows");
+}
+
 static void finish_in(const bool *on, const struct state *s, int f, int g, struct taker *taker)
 {
     struct state next = *s;
@@ -138,6 +178,8 @@ static void finish_in(const bool *on, const struct state *s, int f, int g, struc
             next.groups[g].held = next.groups[g].logged && on[GIVEN_BACK] ? PARKED : FREE;
         if (held == mine || s->groups[g].prepared >> f & 1)
             take(taker, next, "a finisher's end reaches a group");
+    } else if (g == ROWS && s->finishers[f].adopted == 1 << ANCHOR && !s->groups[g].logged) {
+        miss_rows(on, s, f, taker);
     } else if (!(s->finishers[f].adopted & bit)) {
         next.finishers[f].adopted |= bit;
         next.groups[g].held = mine;
@@ -155,6 +197,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct state *s = from;
     move_gateway(model, s, taker);
+    recover_rows(s, taker);
     for (int g = 0; g < GROUPS; g++)
         move_group(model, s, g, taker);
     for (int f = 0; f < FINISHERS; f++) {
@@ -173,11 +216,14 @@ static void start(const void *model, void *state)
     s->groups[ANCHOR].held = s->groups[ROWS].held = LOCKED;
 }
 
-/* Returns true if the transaction is prepared in both groups or in neither. */
+/* Returns true if the transaction is prepared in both groups or in neither. After a recovery, it
+ * may stay prepared only if the session that rolls it back has given up. */
 static bool is_at_rest(const void *model, const void *state)
 {
     const struct state *s = state;
     uint8_t held = s->groups[ANCHOR].held;
+    if (s->is_recovered)
+        return held == FREE || (held == PARKED && s->finishers[ABORTER].phase == ABORTED);
     return held == s->groups[ROWS].held && (held == FREE || held == PARKED);
 }
 
@@ -187,9 +233,10 @@ static struct world world_at(int i)
 }
 
 static const struct planted planted[] = {
-    {"park", {"anchor-last"}, LOST},  {"park", {"name-counts"}, LOST},
-    {"park", {"reloaded"}, UNLOCKED}, {"park", {"given-back"}, UNLOCKED},
-    {"park", {"one-heir"}, TWICE},    {"park", {"heir-reloaded"}, TWICE},
+    {"park", {"anchor-last"}, LOST},      {"park", {"name-counts"}, LOST},
+    {"park", {"reloaded"}, UNLOCKED},     {"park", {"given-back"}, UNLOCKED},
+    {"park", {"one-heir"}, TWICE},        {"park", {"heir-reloaded"}, TWICE},
+    {"park", {"only-rollback"}, PARTIAL}, {"park", {"loss-confirmed"}, FALSE_LOSS},
 };
 
 const struct protocol protocol = {

@@ -7,6 +7,7 @@
  * prepare and resolve, because txn_explorer checks that protocol. The model omits merging records
  * to save memory. In the "lazy" scenarios, a transaction enrolls only where it reads and writes, at
  * the time when it does so, and a leader may also forget a transaction that has ended.
+ * In the "drop" scenarios, the physical table of one key is replaced while transactions run.
  */
 #include <string.h>
 
@@ -29,6 +30,7 @@ enum rule {
     RETAINED,
     GUARDED,
     SKIPPED,
+    DROPPED,
     RULES
 };
 static const struct rule_words rules[RULES] = {
@@ -46,6 +48,7 @@ static const struct rule_words rules[RULES] = {
     {"retained", "V11", "a leader forgets no writer that an enrolled transaction does not see"},
     {"guarded", "V12", "a writer that enrolls after a safe snapshot follows that snapshot"},
     {"skipped", "V12", "a group that a DEFERRABLE reader skips may have any floor"},
+    {"dropped", "V8", "a writer fails if it has read a physical table that was dropped since"},
 };
 
 enum violation { NONE, CIRCLE, STUCK };
@@ -62,6 +65,7 @@ struct scenario {
     bool is_lazy;
     bool forgets;    /* The leader of `may_fail` forgets transactions instead of changing. */
     uint8_t skipped; /* The bit of the group that a DEFERRABLE reader cannot reach, or 0. */
+    bool drops;      /* The table in `may_fail` is replaced, and the leader stays. */
 };
 
 static const struct scenario scenarios[] = {
@@ -117,6 +121,14 @@ static const struct scenario scenarios[] = {
      true,
      false,
      X},
+    {{"drop-skew", "write skew; a table is replaced", true, true, 3148},
+     {{X, Y}, {Y, X}},
+     X,
+     .drops = true},
+    {{"drop-report", "a reader closes the circle; a table is replaced", false, true, 610903},
+     {{X, Y}, {0, X}, {X | Y, 0}},
+     Y,
+     .drops = true},
 };
 
 struct model {
@@ -132,6 +144,7 @@ struct txn {
     uint8_t known, stamped, judged, told;
     uint8_t in, out, ahead;
     bool follows_safe; /* It enrolled after a later snapshot had been found safe. */
+    bool used_dropped; /* Its predicate locks in `may_fail` are on the dropped table. */
 };
 
 struct state {
@@ -219,7 +232,8 @@ static void draw_stamp(struct state *s, int t)
     *x = (struct txn){.phase = STAMPED,
                       .snapshot = x->snapshot,
                       .known = x->known,
-                      .follows_safe = x->follows_safe};
+                      .follows_safe = x->follows_safe,
+                      .used_dropped = x->used_dropped};
     x->stamp = ++s->clock;
     x->out = x->ahead = NEVER;
 }
@@ -235,6 +249,8 @@ static enum verdict meet(const struct model *m, struct state *s, int t, int u, u
     bool stamped = other->stamped & group, ended = other->told & group;
     uint8_t place = !writes(m, u) ? other->snapshot : stamped ? other->stamp : RUNNING;
     if (u == t || other->phase < MARKED || !(other->known & group) || (!reads_other && !follows))
+        return DONE;
+    if (group == m->scenario->may_fail && x->used_dropped != other->used_dropped)
         return DONE;
     if (m->on[LATE] && other->judged & group && other->stamp > x->stamp)
         return AGAIN;
@@ -258,6 +274,11 @@ static void judge(const struct model *m, const struct state *s, int t, uint8_t g
     enum verdict verdict = writes(m, t) & group && s->txns[t].stamp <= floor ? AGAIN : DONE;
     if (m->on[TICKET] && !(s->txns[t].known & group)) {
         fail(m, s, t, taker, "one is not known to a leader");
+        return;
+    }
+    if (m->on[DROPPED] && group == m->scenario->may_fail && s->txns[t].used_dropped &&
+        writes(m, t)) {
+        fail(m, s, t, taker, "a writer has read a dropped table");
         return;
     }
     for (int u = 0; u < TXNS; u++)
@@ -330,6 +351,11 @@ static void begin(const struct model *m, const struct state *s, int t, struct ta
 static void mark(const struct model *m, const struct state *s, int t, struct taker *taker)
 {
     struct state next = *s;
+    if (m->scenario->drops && reads(m, t) & m->scenario->may_fail &&
+        s->txns[t].snapshot < s->floor) {
+        fail(m, s, t, taker, "a table is newer than the snapshot"); /* S18 */
+        return;
+    }
     for (int u = 0; u < TXNS; u++) {
         const struct txn *other = &s->txns[u];
         bool is_untracked = m->scenario->is_lazy && m->on[UNTRACKED] && other->phase >= PREPARED &&
@@ -396,6 +422,18 @@ static void forget(const struct model *m, const struct state *s, int t, struct t
     take(m, taker, next, "a leader forgets a transaction");
 }
 
+/* DDL waits for the table's writers. Its readers may have released their table locks. */
+static void drop_table(const struct model *m, struct state next, struct taker *taker)
+{
+    for (int t = 0; t < TXNS; t++) {
+        struct txn *x = &next.txns[t];
+        x->used_dropped = x->phase >= MARKED && x->phase != GONE;
+        if (x->used_dropped && x->phase != COMMITTED && writes(m, t) & m->scenario->may_fail)
+            return;
+    }
+    take(m, taker, next, "a table is replaced");
+}
+
 static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct model *m = model;
@@ -407,6 +445,10 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     if (next.floor || !m->scenario->may_fail || m->scenario->forgets)
         return;
     next.floor = ++next.clock;
+    if (m->scenario->drops) {
+        drop_table(m, next, taker);
+        return;
+    }
     for (int t = 0; t < TXNS; t++)
         next.txns[t].known &= (uint8_t)~m->scenario->may_fail;
     take(m, taker, next, "a leader changes");
@@ -455,6 +497,8 @@ static const struct planted planted[] = {
     {"lazy-forget", {"retained"}, CIRCLE},
     {"lazy-defer", {"guarded"}, CIRCLE},
     {"lazy-skip", {"skipped"}, CIRCLE},
+    {"drop-skew", {"dropped"}, CIRCLE},
+    {"drop-skew", {"floor"}, CIRCLE},
 };
 
 const struct protocol protocol = {
