@@ -3,7 +3,7 @@
  *
  * The rows and row locks of a prepared transaction are stored in the Raft logs, so the transaction
  * survives the loss of the node that ran it and of any leader. Its rows are invisible, and readers
- * do not wait for them. See transactions.md, K1 to K5.
+ * do not wait for them. See transactions.md, K1 to K6.
  *
  * The `names` argument is a physical table with one shard and must be the same in all calls. Its
  * keys are transaction names. They are locked but never written.
@@ -41,7 +41,8 @@ int kv_prepared_xact_list(struct task *task, struct kv *kv, const struct kv_sche
                           struct err *err) MUST_CHECK;
 /* Commits a prepared transaction, or rolls it back if `commits` is false. Sets *found to false if
  * another session has already ended it. After any error other than statement_completion_unknown
- * (40003), the transaction remains prepared. */
+ * (40003), the transaction remains prepared. A commit fails with object_not_in_prerequisite_state
+ * (55000) if a recovered group has lost its part of the transaction. */
 int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_options *options,
                        const struct kv_prepared_xact *parked, bool commits, bool *found,
                        struct err *err) MUST_CHECK;

@@ -17,6 +17,10 @@ static const char risks[] =
     "    its leader until they failed lacks at most the commits of the last moment.\n"
     "  - Parts of transactions that span several groups. Their writes in other groups may remain,\n"
     "    so indexes and foreign keys may be inconsistent. Run \"cairnctl check\" afterwards.\n"
+    "  - All rows in these groups, even old and unchanged ones, of a table that was created,\n"
+    "    rewritten or resharded after the replica last heard from its leader. Large tables are\n"
+    "    resharded automatically.\n"
+    "  - Parts of prepared transactions. These transactions can then only be rolled back.\n"
     "If the nodes that are down return later, their replicas of these groups are deleted. If you\n"
     "can start them now, do that instead, and nothing is lost.\n";
 

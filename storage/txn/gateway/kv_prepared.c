@@ -176,6 +176,28 @@ int kv_prepared_xact_list(struct task *task, struct kv *kv, const struct kv_sche
 
 /* ---- COMMIT PREPARED and ROLLBACK PREPARED ---- */
 
+/* Fails a COMMIT PREPARED for which `group` lacks the prepared transaction (transactions.md, K6).
+ * If this attempt has lost its locks in the anchor group, another session may have finished the
+ * transaction, and the error is serialization_failure (40001). */
+static int fail_missing_part(struct task *task, struct kv_txn *finisher_txn,
+                             const struct kv_prepared_xact *parked, uint32_t group, struct err *err)
+{
+    struct txn_call call;
+    struct txn_result result = {0};
+    uint32_t anchor = parked->groups[0];
+    kv_txn_call_init(finisher_txn, kv_txn_part(finisher_txn, anchor), TXN_OP_OPEN, anchor, &call);
+    int code = txn_send(task, finisher_txn->kv, &call, true, &result, err);
+    buf_done(&result.body);
+    if (code)
+        return code;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "prepared transaction with identifier \"%.*s\" cannot be committed",
+            (int)parked->name.len, (const char *)view_data(&parked->name));
+    err_detail(err, "Group %u lost its part of the transaction when the group was recovered.",
+               group);
+    return err_hint(err, "End the transaction with ROLLBACK PREPARED.");
+}
+
 static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
                            const struct kv_prepared_xact *parked, bool commits, bool *found,
                            struct err *err)
@@ -194,12 +216,12 @@ static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
         code = kv_txn_request(task, finisher_txn, part, TXN_OP_ADOPT, 0, &body, NULL, &result, err);
         if (code || part->incarnation)
             continue;
-        /* If a Raft group after the first no longer has the prepared transaction, this attempt has
-         * lost its locks in the first group, and another session has taken the transaction over. */
-        if (i)
-            code = err_set(err, ERR_SERIALIZATION_FAILURE, "the leader of a group changed");
-        else
+        /* A rollback goes on without the group. If another session has finished the transaction,
+         * this attempt has lost its locks in the anchor group and cannot commit. */
+        if (!i)
             *found = false;
+        else if (commits)
+            code = fail_missing_part(task, finisher_txn, parked, parked->groups[i], err);
     }
     buf_done(&body);
     buf_done(&result.body);
