@@ -281,6 +281,17 @@ bool serial_has_copy_edges(const struct serial_txn *txn, storage_id storage)
     return false;
 }
 
+void serial_note_drop(struct serial_table *table, const struct kv_txn_id *dropper,
+                      storage_id storage)
+{
+    const struct serial_txn *own = serial_find(table, dropper);
+    list_each(struct serial_txn, txn, &table->open, link)
+    {
+        if (txn != own && span_set_has(&txn->reads, storage, &(struct kv_span){0}))
+            txn->has_read_dropped = true;
+    }
+}
+
 void serial_note_applied(struct serial_table *table, const struct kv_txn_id *id, hlc_time end)
 {
     struct serial_txn *txn = serial_find(table, id);
@@ -304,6 +315,8 @@ enum serial_verdict serial_certify(const struct serial_table *table, struct seri
                                    struct serial_edges *edges)
 {
     assert(txn->phase == SERIAL_STAMPED);
+    if (txn->has_read_dropped && !txn->read_only)
+        return SERIAL_LOST;
     if (txn->writes.n && txn->stamp <= table->floor)
         return SERIAL_AGAIN;
     enum serial_verdict verdict = find_edges(table, txn, edges);

@@ -64,6 +64,8 @@ struct serial_txn {
     /* Set if this record summarizes several transactions, or if the transaction's outcome is
      * unknown. `end` is then only an upper bound. */
     bool vague;
+    /* Whether it has read a physical table that another transaction drops (V8). */
+    bool has_read_dropped;
     hlc_time ticket;
     /* The ticket, or the snapshot if the transaction enrolled after it had acquired that (V10). */
     hlc_time since;
@@ -115,7 +117,9 @@ enum serial_verdict {
     SERIAL_WAIT, /* The transaction must wait for others to end. */
     /* The transaction must retry with a later certification timestamp or a later snapshot. */
     SERIAL_AGAIN,
-    SERIAL_LOST, /* This Raft group's leader has no record of the transaction. */
+    /* This Raft group's leader has no record of the transaction, or its predicate locks no longer
+     * cover what it has read. */
+    SERIAL_LOST,
 };
 
 void serial_table_init(struct serial_table *table);
@@ -152,6 +156,10 @@ void serial_add_copy_edges(struct serial_txn *txn, storage_id storage,
                            const struct serial_edges *edges);
 /* Returns whether they were added recently, so that they need not be determined again. */
 bool serial_has_copy_edges(const struct serial_txn *txn, storage_id storage);
+/* Records that the transaction `dropper` is dropping `storage`. The other running transactions that
+ * have read it can then be certified only if they write nothing. */
+void serial_note_drop(struct serial_table *table, const struct kv_txn_id *dropper,
+                      storage_id storage);
 /* Records that the transaction's commit was applied at timestamp `end`. The Raft log reveals a
  * commit before the session's node reports it, and serial_is_doomed and serial_precedes_writer use
  * this early information. */

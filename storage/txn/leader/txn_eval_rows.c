@@ -702,6 +702,38 @@ static void put_changed(struct serving *s, const struct buf *bytes)
         check_still_there(s, term, incarnation);
 }
 
+/* A holder's write may also be in its spill tablet, or still at its gateway. */
+static bool has_other_writer(const struct lock_row *row, const struct lock_txn *txn)
+{
+    list_each(struct lock_holder, h, &row->holders, row_link)
+    {
+        if (h->txn != txn && h->mode >= KV_LOCK_NO_KEY_UPDATE &&
+            (h->txn == row->writer || h->spilled || txn_has_announced_write(h)))
+            return true;
+    }
+    return false;
+}
+
+/* U6. Answers for each remaining key of the request whether another transaction has written it. */
+static int find_writers(struct serving *s, struct buf_reader *in, struct err *err)
+{
+    for (uint64_t i = 0; buf_reader_left(in) && s->result->status == TXN_OK && pace(s, i); i++) {
+        struct txn_spill_lock spilled;
+        size_t key_len;
+        uint16_t shard = (uint16_t)buf_take_varint(in);
+        const uint8_t *key = buf_take_sized(in, &key_len);
+        if (in->bad)
+            break;
+        int code = meet_spilled(s, shard, key, (uint32_t)key_len, &spilled, err);
+        if (code || s->result->status != TXN_OK)
+            return code;
+        const struct lock_row *row =
+            lock_table_find(&s->g->locks, s->storage, shard, key, (uint32_t)key_len);
+        buf_put_u8(&s->result->body, row && has_other_writer(row, s->txn));
+    }
+    return 0;
+}
+
 int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err)
 {
@@ -756,6 +788,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             break;
     }
     code = end_claims(&s, code, err);
+    if (!code && call->flags & TXN_CALL_FINDS_WRITERS)
+        code = find_writers(&s, &in, err);
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "lock request is malformed");
     buf_done(&bytes);
@@ -849,6 +883,8 @@ int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_cal
     code = op == LOCK_OP_DROP ? mark_span(&s, (struct kv_span){0}, 0, err) : 0;
     if (code)
         return code;
+    if (op == LOCK_OP_DROP)
+        serial_note_drop(&g->serial, &call->txn, s.storage);
     /* A storage this transaction made is still made by its commit, in its newest form. */
     const struct lock_value *own =
         row->writer == s.txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void) : NULL;

@@ -16,8 +16,9 @@ int txn_fail_predicate_locks_lost(struct err *err)
     err_set(
         err, ERR_SERIALIZATION_FAILURE,
         "could not serialize access: the transaction's predicate locks are no longer available");
-    return err_hint(err, "The leader of a group changed, or it lost contact with the session's "
-                         "node. The transaction might succeed if retried.");
+    return err_hint(err, "The leader of a group changed or lost contact with the session's node, "
+                         "or a table or index that the transaction had read was replaced. The "
+                         "transaction might succeed if retried.");
 }
 
 static int fail_malformed(struct err *err)
