@@ -36,4 +36,19 @@ int kv_lock_keys(struct task *task, struct kv_txn *txn, const struct kv_read *re
                  const struct kv_key_list *lists, uint32_t n_lists, struct arena *arena,
                  struct err *err) MUST_CHECK;
 
+/* Returns whether the gateway remembers that the key exists and is locked (U3). */
+bool kv_key_is_held(const struct kv_txn *txn, const struct kv_schema *schema,
+                    const struct bytes_view *key);
+/* Makes the gateway remember a key that kv_lock_keys has confirmed together with its columns. */
+void kv_key_note_held(struct kv_txn *txn, const struct kv_schema *schema,
+                      const struct bytes_view *key);
+
+/* Returns false if the physical table is temporary or the transaction has created it. */
+bool kv_may_have_other_writers(const struct kv_txn *txn, const struct kv_schema *schema);
+/* Sets results[i] to KV_ROW_CHANGED if another transaction has written key i and has not ended, and
+ * otherwise to KV_ROW_OK (U6). It locks nothing, and does not need kv_may_lock_keys. The list has
+ * no columns, and its table must not be temporary. */
+int kv_find_writers(struct task *task, struct kv_txn *txn, const struct kv_key_list *list,
+                    struct arena *arena, struct err *err) MUST_CHECK;
+
 #endif

@@ -40,6 +40,9 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
  * for such reads (transactions.md, V10). It does nothing if `txn` is NULL. */
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 
+/* Declares that the statement that began last may wait, or leave a row unchanged, after it has
+ * locked the row. Its further locks announce no writes (W4). */
+void kv_forgo_announcements(struct kv_txn *txn);
 /* Returns a counter that increases for each row that is locked for writing (W4), and decreases when
  * such a row is written. It is 0 if `txn` is NULL. */
 int64_t kv_announced_rows(const struct kv_txn *txn);

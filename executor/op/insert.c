@@ -8,11 +8,13 @@
 #include "executor/exec_snapshot.h"
 #include "executor/op/upsert_batch.h"
 #include "executor/write/after_queue.h"
+#include "executor/write/duplicate.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/trigger.h"
 #include "executor/write/write_all.h"
 #include "executor/write/writers.h"
 #include "storage/kv_bulk.h"
+#include "storage/kv_write_many.h"
 #include "types/type/type.h"
 
 struct insert_op {
@@ -111,6 +113,8 @@ static int write_rows(struct insert_op *ins, struct batch *rows, bool *live, uin
                                     ins->bulk, NULL, rows->arena, err);
         if (!rc && is_arbiter(ins, x) && !is_arbiter(ins, 0))
             rc = check_null_keys(ins, x, rows, results, err);
+        if (!rc && !is_arbiter(ins, x) && !ins->bulk)
+            rc = duplicate_retry(t, x, rows, n, results, err);
         if (rc)
             return rc;
         bool *undo = arena_array(rows->arena, bool, n + 1), any = false;
@@ -193,7 +197,68 @@ static int write_in_order(struct insert_op *ins, struct batch *rows, bool *live,
     return rc;
 }
 
+/* ---- DO NOTHING ---- */
+
+static bool may_have_open_conflicts(const struct insert_op *ins)
+{
+    if (ins->plan->on_conflict != PLAN_CONFLICT_NOTHING)
+        return false;
+    for (uint32_t i = 1; i < ins->target.n_indexes; i++)
+        if (is_arbiter(ins, i) && duplicate_may_be_open(&ins->target, i))
+            return true;
+    return false;
+}
+
+static int find_open_conflict(struct insert_op *ins, struct batch *rows, const bool *live,
+                              const uint32_t *conflict_at, struct duplicate *out, struct err *err)
+{
+    bool *pick = arena_array(rows->arena, bool, rows->n_rows);
+    *out = (struct duplicate){0};
+    for (uint32_t at = 0; at < ins->target.n_indexes && !out->is_open; at++) {
+        for (uint32_t i = 0; i < rows->n_rows; i++)
+            pick[i] = !live[i] && conflict_at[i] == at;
+        if (duplicate_find_open(&ins->target, ins->order[at], rows, pick, out, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* Acts as write_in_order, but waits for open conflicts (duplicate.h). No later row may be written
+ * during such a wait, so a batch that has one is rolled back and written in two halves. */
+static int write_or_wait(struct insert_op *ins, struct batch *rows, bool *live,
+                         uint32_t *conflict_at, struct err *err)
+{
+    struct exec *x = ins->op.x;
+    struct duplicate duplicate;
+    uint32_t n = rows->n_rows, savepoint = n > 1 ? kv_savepoint(x->env.txn) : 0;
+    if (write_in_order(ins, rows, live, conflict_at, err) ||
+        find_open_conflict(ins, rows, live, conflict_at, &duplicate, err))
+        return err->code;
+    if (!duplicate.is_open)
+        return 0;
+    memset(live, true, n);
+    int rc = n > 1 ? kv_rollback_to(x->env.task, x->env.txn, savepoint, err)
+                   : duplicate_wait(&ins->target, &duplicate, err);
+    if (rc || n == 1)
+        return rc ? rc : write_rows(ins, rows, live, conflict_at, err);
+    kv_unlock_since(x->env.task, x->env.txn, savepoint);
+    for (uint32_t first = 0, end = n / 2; !rc && first < n; first = end, end = n) {
+        struct batch *half = batch_slice(x, rows, first, end - first);
+        rc = write_or_wait(ins, half, live + first, conflict_at + first, err);
+        batch_destroy(half);
+    }
+    return rc;
+}
+
 /* ---- DO UPDATE ---- */
+
+static void limit_announcements(struct insert_op *ins)
+{
+    if (ins->where.exec) /* A row that fails the condition stays locked and unchanged. */
+        kv_forgo_announcements(ins->op.x->env.txn);
+    else
+        target_limit_announcements(&ins->target, ins->set, ins->plan->set.n);
+}
 
 /* The row that is in the way: found through the conflicting index, read by the table's key, locked
  * at its newest version. */
@@ -277,6 +342,7 @@ static int update_existing(struct insert_op *ins, struct batch *rows, uint32_t r
     struct exec *x = ins->op.x;
     struct batch *old;
     struct bytes_view key;
+    limit_announcements(ins);
     int rc = fetch_existing(ins, rows, row, conflict_at, &old, &key, err);
     *gone = !rc && !old;
     if (rc || !old)
@@ -392,7 +458,8 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
     if (rc == 0)
         rc = target_propose(t, rows, err);
     if (rc == 0)
-        rc = write_in_order(ins, rows, live, conflict, err);
+        rc = may_have_open_conflicts(ins) ? write_or_wait(ins, rows, live, conflict, err)
+                                          : write_in_order(ins, rows, live, conflict, err);
     if (rc == 0)
         rc = check_seen(ins, rows, live, conflict, err);
     uint16_t *sel = arena_array(rows->arena, uint16_t, n + 1);
@@ -473,6 +540,7 @@ static int take_upserts(struct insert_op *ins, const struct upsert *upsert, stru
                         struct err *err)
 {
     struct upsert_result written;
+    limit_announcements(ins);
     int rc = upsert_batch_write(upsert, in, &written, err);
     ins->needs_order = !written.actions;
     if (!rc && written.actions)

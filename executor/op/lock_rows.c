@@ -4,6 +4,7 @@
 
 #include "executor/op/scan.h"
 #include "executor/write/lock_recheck.h"
+#include "storage/kv_write_many.h"
 
 struct lock_op {
     struct op op;
@@ -139,6 +140,7 @@ static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, str
 {
     struct lock_op *l = (struct lock_op *)op;
     struct batch *in;
+    kv_forgo_announcements(op->x->env.txn); /* The rows may never be written. */
     int rc = op_next(op->child[0], rows_max, &in, err);
     if (rc || !in)
         return rc;

@@ -8,7 +8,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/trigger_host.h"
-#include "storage/kv_key_lock.h"
+#include "executor/write/foreign_lock.h"
 #include "types/type/type.h"
 
 static int report_foreign(struct target *t, const struct plan_foreign_key *f,
@@ -220,7 +220,7 @@ static int next_match(struct target *t, const struct search *s, struct kv_scan *
         if (rc || !*out)
             return rc;
         struct batch *b = *out;
-        for (uint32_t i = 0; i < s->n_compared; i++)
+        for (uint32_t i = 0; i < s->spec.n_columns; i++)
             vec_flatten(&b->cols[i], b->sel, b->n_sel, b->arena);
         for (uint32_t i = 0; i < batch_count(b); i++) {
             *at = batch_row(b, i);
@@ -233,71 +233,63 @@ static int next_match(struct target *t, const struct search *s, struct kv_scan *
     }
 }
 
-/* KEY SHARE on the row found. *kept: it is still the one that was read. */
-static int keep_row(struct exec *x, const struct kv_schema *schema, const struct kv_read *read,
-                    const struct batch *b, uint32_t row, bool *kept, struct err *err)
-{
-    struct datum k = vec_datum(&b->cols[b->n_cols - 1], row);
-    struct bytes_view row_key = k.u.bytes;
-    struct kv_lock_request request = {.schema = schema,
-                                      .read = read,
-                                      .mode = KV_LOCK_KEY_SHARE,
-                                      .wait = KV_WAIT,
-                                      .n_rows = 1,
-                                      .keys = &row_key};
-    uint8_t result;
-    struct batch *changed = NULL;
-    int rc = kv_lock(x->env.task, x->env.txn, &request, &result, &changed, err);
-    batch_destroy(changed);
-    *kept = rc == 0 && result == KV_ROW_OK;
-    return rc;
-}
-
-/* Is there a row with these key values? It stays, by a lock: a parent for its child, and a child's
- * end is waited for before its parent is refused to go. What changed while its lock was waited for
- * is looked for again, at a newer reading. */
-static int search_row(struct target *t, const struct search *s, struct kv_read *read, bool *found,
-                      struct err *err)
-{
-    struct exec *x = t->x;
-    const struct kv_schema *schema = s->spec.schema;
-    for (bool kept = false; !kept;) {
-        struct kv_scan *scan;
-        struct batch *b = NULL;
-        uint32_t row = 0;
-        int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, read, &s->spec, &scan, err);
-        if (rc)
-            return rc;
-        rc = next_match(t, s, scan, &b, &row, err);
-        kv_scan_close(x->env.task, scan);
-        *found = b != NULL;
-        kept = !*found;
-        if (!rc && *found)
-            rc = keep_row(x, schema, read, b, row, &kept, err);
-        if (!rc && !kept)
-            rc = kv_read_latest(x->env.task, x->env.txn, &schema, 1, read, err);
-        batch_destroy(b);
-        if (rc)
-            return rc;
-    }
-    return 0;
-}
-
-/* Without a lock. */
+/* Looks for a row with the key at `read`, without a lock. */
 static int see_row(struct target *t, const struct search *s, const struct kv_read *read,
-                   bool *found, struct err *err)
+                   struct arena *arena, struct foreign_match *match, bool *found, struct err *err)
 {
     struct exec *x = t->x;
     struct kv_scan *scan;
     struct batch *b = NULL;
-    uint32_t row;
+    uint32_t row = 0;
     int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, read, &s->spec, &scan, err);
     if (rc)
         return rc;
     rc = next_match(t, s, scan, &b, &row, err);
     kv_scan_close(x->env.task, scan);
     *found = b != NULL;
+    if (!rc && b)
+        rc = foreign_read_match(x, s->f, &s->spec, b, row, arena, match, err);
     batch_destroy(b);
+    return rc;
+}
+
+/* Is there a row with these key values? It stays, by a lock: a parent for its child, and a child's
+ * end is waited for before its parent is refused to go. What changed while its lock was waited for
+ * is looked for again, at a newer reading. */
+static int search_row(struct target *t, const struct search *s, struct kv_read *read,
+                      struct arena *arena, struct foreign_match *match, bool *found,
+                      struct err *err)
+{
+    struct exec *x = t->x;
+    for (;;) {
+        uint8_t result = KV_ROW_OK;
+        int rc = see_row(t, s, read, arena, match, found, err);
+        if (!rc && *found)
+            rc = foreign_lock_matches(x, s->f, read, match, 1, &result, arena, err);
+        if (rc || result == KV_ROW_OK)
+            return rc;
+        if ((result != KV_ROW_CHANGED && foreign_verify_match(x, s->f, read, match, err)) ||
+            kv_read_latest(x->env.task, x->env.txn, &s->spec.schema, 1, read, err))
+            return err->code;
+    }
+}
+
+/* Locks the parent that the transaction's snapshot sees. Another row that has taken its key since
+ * then does not count as found. */
+static int search_in_snapshot(struct target *t, const struct search *s, struct kv_read *latest,
+                              struct arena *arena, bool *seen, bool *found, struct err *err)
+{
+    struct kv_read snapshot = kv_read_now(t->x->env.txn, &t->x->read);
+    struct foreign_match old, current;
+    uint8_t result = KV_ROW_GONE;
+    int rc = see_row(t, s, &snapshot, arena, &old, seen, err);
+    if (!rc && *seen)
+        rc = foreign_lock_matches(t->x, s->f, &snapshot, &old, 1, &result, arena, err);
+    *found = result == KV_ROW_OK;
+    if (rc || result != KV_ROW_CHANGED)
+        return rc;
+    rc = search_row(t, s, latest, arena, &current, found, err);
+    *found = !rc && *found && view_equal(&old.row_key, &current.row_key);
     return rc;
 }
 
@@ -319,15 +311,14 @@ static int find_row(struct target *t, const struct plan_foreign_key *f, struct k
     arena_init(&arena, NULL);
     if (f->full_scan || convert_keys(t, f, own, &arena, values)) {
         rc = f->full_scan ? search_all(t, &s, &arena, err) : search_key(t, &s, values, &arena, err);
-        bool in_snapshot = !f->reverse && t->x->read.isolation != KV_READ_COMMITTED;
-        if (rc == 0 && in_snapshot) {
-            struct kv_read snapshot = kv_read_now(t->x->env.txn, &t->x->read);
-            rc = see_row(t, &s, &snapshot, seen, err);
-        }
+        struct foreign_match match;
+        foreign_request_row_key(t->x, f, &s.spec, &arena);
         if (rc == 0 && only_look)
-            rc = see_row(t, &s, read, found, err);
-        else if (rc == 0 && (!in_snapshot || *seen))
-            rc = search_row(t, &s, read, found, err);
+            rc = see_row(t, &s, read, &arena, &match, found, err);
+        else if (rc == 0 && !f->reverse && t->x->read.isolation != KV_READ_COMMITTED)
+            rc = search_in_snapshot(t, &s, read, &arena, seen, found, err);
+        else if (rc == 0)
+            rc = search_row(t, &s, read, &arena, &match, found, err);
     }
     arena_done(&arena);
     return rc;
@@ -567,8 +558,8 @@ struct probe {
     const struct plan_foreign_key *f;
     struct kv_span span;
     uint32_t index; /* Of the key in the caller's array. */
-    bool is_seen, is_found;
-    struct bytes_view row_key;
+    bool is_found;
+    struct foreign_match match;
 };
 
 static int compare_keys(const struct probe *a, const struct probe *b)
@@ -587,7 +578,7 @@ static int compare_probes(const void *left, const void *right)
     return order ? order : (a->index > b->index) - (a->index < b->index);
 }
 
-/* Sets is_found and row_key of the probes, which are sorted, distinct and of one storage. */
+/* Sets is_found and match of the probes, which are sorted, distinct and of one storage. */
 static int scan_probes(struct exec *x, const struct kv_read *read, struct probe *probes,
                        uint32_t count, struct arena *arena, struct err *err)
 {
@@ -604,17 +595,18 @@ static int scan_probes(struct exec *x, const struct kv_read *read, struct probe 
                                 .with_span = true};
     struct kv_scan *scan;
     struct batch *rows;
+    foreign_request_row_key(x, probes[0].f, &spec, arena);
     int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, read, &spec, &scan, err);
     if (rc)
         return rc;
-    while (!(rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &rows, err)) && rows) {
+    while (!rc && !(rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &rows, err)) && rows) {
         for (uint32_t c = 0; c < rows->n_cols; c++)
             vec_flatten(&rows->cols[c], rows->sel, rows->n_sel, rows->arena);
-        for (uint32_t i = 0; i < batch_count(rows); i++) {
-            struct probe *probe = &probes[vec_datum(&rows->cols[1], batch_row(rows, i)).u.i32];
-            struct datum row_key = vec_datum(&rows->cols[0], batch_row(rows, i));
+        for (uint32_t i = 0; !rc && i < batch_count(rows); i++) {
+            uint32_t row = batch_row(rows, i);
+            struct probe *probe = &probes[vec_datum(&rows->cols[spec.n_columns + 1], row).u.i32];
             if (!probe->is_found)
-                probe->row_key = datum_copy(&row_key, arena).u.bytes;
+                rc = foreign_read_match(x, probe->f, &spec, rows, row, arena, &probe->match, err);
             probe->is_found = true;
         }
         task_tick(x->env.task, batch_count(rows));
@@ -624,31 +616,20 @@ static int scan_probes(struct exec *x, const struct kv_read *read, struct probe 
     return rc;
 }
 
-/* Locks the referenced rows that were found. A key passes if its row has not changed meanwhile. */
-static int lock_probes(struct foreign_key *key, const struct probe *probes, uint32_t count,
-                       bool *passes, struct arena *arena, struct err *err)
+/* Locks the referenced rows that were found at `read`. A key passes if its row still has it. */
+static int lock_probes(struct exec *x, const struct kv_read *read, const struct probe *probes,
+                       uint32_t count, bool *passes, struct arena *arena, struct err *err)
 {
-    struct exec *x = key->target->x;
-    struct bytes_view *row_keys = arena_array(arena, struct bytes_view, count);
-    uint32_t *indexes = arena_array(arena, uint32_t, count);
+    struct foreign_match *matches = arena_array(arena, struct foreign_match, count);
     uint8_t *results = arena_array(arena, uint8_t, count);
-    struct kv_lock_request request = {.schema = x->plan->schemas[probes[0].f->schema],
-                                      .read = &key->read,
-                                      .mode = KV_LOCK_KEY_SHARE,
-                                      .wait = KV_WAIT,
-                                      .keys = row_keys};
-    for (uint32_t i = 0; i < count; i++) {
-        if (!probes[i].is_seen || !probes[i].is_found)
-            continue;
-        indexes[request.n_rows] = probes[i].index;
-        row_keys[request.n_rows++] = probes[i].row_key;
-    }
-    struct batch *changed = NULL;
-    int rc =
-        request.n_rows ? kv_lock(x->env.task, x->env.txn, &request, results, &changed, err) : 0;
-    batch_destroy(changed);
-    for (uint32_t i = 0; !rc && i < request.n_rows; i++)
-        passes[indexes[i]] = results[i] == KV_ROW_OK;
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (probes[i].is_found)
+            matches[found++] = probes[i].match;
+    int rc = foreign_lock_matches(x, probes[0].f, read, matches, found, results, arena, err);
+    for (uint32_t i = 0; !rc && i < count; i++)
+        if (probes[i].is_found)
+            passes[probes[i].index] = *results++ == KV_ROW_OK;
     return rc;
 }
 
@@ -657,18 +638,13 @@ static int check_probes(struct foreign_key *key, struct probe *probes, uint32_t 
 {
     struct exec *x = key->target->x;
     bool needs_snapshot = !key->plan->reverse && x->read.isolation != KV_READ_COMMITTED;
-    if (needs_snapshot) {
-        struct kv_read snapshot = kv_read_now(x->env.txn, &x->read);
-        if (scan_probes(x, &snapshot, probes, count, arena, err))
-            return err->code;
-    }
-    for (uint32_t i = 0; i < count; i++)
-        probes[i].is_seen = !needs_snapshot || probes[i].is_found;
-    if (take_snapshot(key, probes[0].f, err) ||
-        scan_probes(x, &key->read, probes, count, arena, err))
+    if (!needs_snapshot && take_snapshot(key, probes[0].f, err))
+        return err->code;
+    struct kv_read read = needs_snapshot ? kv_read_now(x->env.txn, &x->read) : key->read;
+    if (scan_probes(x, &read, probes, count, arena, err))
         return err->code;
     if (!key->plan->reverse)
-        return lock_probes(key, probes, count, passes, arena, err);
+        return lock_probes(x, &read, probes, count, passes, arena, err);
     for (uint32_t i = 0; i < count; i++)
         passes[probes[i].index] = !probes[i].is_found;
     return 0;
@@ -736,8 +712,8 @@ static struct bytes_view make_row_key(const struct plan *bytes, const struct pro
     return copy;
 }
 
-/* Appends a struct kv_key_list to `lists` for each physical table that the batch references, and
- * points batch->results[i] to the place where the result of key i will be stored. */
+/* Appends a struct foreign_key_list to `lists` for each physical table that the batch references,
+ * and points batch->results[i] to the place where the result of key i will be stored. */
 static void list_parents(struct foreign_batch *batch, struct buf *lists, struct arena *arena)
 {
     struct exec *x = batch->key->target->x;
@@ -759,7 +735,8 @@ static void list_parents(struct foreign_batch *batch, struct buf *lists, struct 
                 keys[first + list.n_keys++] = make_row_key(&x->plan->plan, &probes[i], arena);
             batch->results[probes[i].index] = &list.results[list.n_keys - 1];
         }
-        buf_put(lists, &list, sizeof list);
+        struct foreign_key_list listed = {x, probes[first].f, list};
+        buf_put(lists, &listed, sizeof listed);
     }
 }
 
@@ -778,9 +755,8 @@ int foreign_lock_parents(struct exec *x, struct foreign_batch *batches, uint32_t
         batches[i].results = arena_array(arena, const uint8_t *, batches[i].count);
         list_parents(&batches[i], &lists, arena);
     }
-    int rc = kv_lock_keys(x->env.task, x->env.txn, &x->read, KV_LOCK_KEY_SHARE,
-                          (const struct kv_key_list *)lists.data,
-                          (uint32_t)(lists.len / sizeof(struct kv_key_list)), arena, err);
+    int rc = foreign_lock_keys(x, (const struct foreign_key_list *)lists.data,
+                               (uint32_t)(lists.len / sizeof(struct foreign_key_list)), arena, err);
     buf_done(&lists);
     return rc;
 }

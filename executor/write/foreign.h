@@ -69,7 +69,8 @@ struct foreign_batch {
 bool foreign_may_lock_parents(const struct exec *x, const struct exec_plan *plan,
                               const struct plan_foreign_key *f);
 /* Finds and locks the rows that all batches reference, with at most one request for each Raft
- * group. It does not wait for other transactions and reports no violation. */
+ * group, or two if a secondary index is referenced. It does not wait for other transactions and
+ * reports no violation. */
 MUST_CHECK int foreign_lock_parents(struct exec *x, struct foreign_batch *batches, uint32_t count,
                                     struct arena *arena, struct err *err);
 

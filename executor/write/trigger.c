@@ -75,6 +75,11 @@ bool triggers_capture(const struct target *t, uint32_t event)
     return t->triggers && (t->triggers->with_tables & event);
 }
 
+bool triggers_precede_changes(const struct target *t)
+{
+    return t->triggers && (t->triggers->before_row & (TRIGGER_UPDATE | TRIGGER_DELETE));
+}
+
 bool triggers_follow_rows(const struct target *t)
 {
     return t->triggers && t->triggers->after_row;

@@ -31,6 +31,8 @@ int triggers_before(struct target *t, struct batch *old, const struct bytes_view
 
 /* Returns whether a trigger needs the transition tables of this event. */
 bool triggers_capture(const struct target *t, uint32_t event);
+/* Returns whether the target has BEFORE ROW triggers for UPDATE or DELETE. */
+bool triggers_precede_changes(const struct target *t);
 /* Returns whether the target has AFTER ROW triggers. */
 bool triggers_follow_rows(const struct target *t);
 /* Returns whether the target has AFTER STATEMENT triggers for this event. */

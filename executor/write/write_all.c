@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "executor/write/duplicate.h"
+#include "executor/write/trigger.h"
 #include "storage/kv_write_many.h"
 
 /* The state of one call of target_write_all. */
@@ -37,6 +39,25 @@ static bool is_empty(const struct index_write *write)
 {
     return write->entries ? !write->entries->n
                           : write->pick && !memchr(write->pick, true, write->rows->n_rows);
+}
+
+/* Returns whether a program or one of its subqueries calls a function that may wait for a lock. */
+static bool may_wait(const struct program *programs, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (programs[i].traits & EXPR_WAITS &&
+            programs[i].traits & (EXPR_HAS_HOST | EXPR_HAS_VOLATILE))
+            return true;
+    return false;
+}
+
+void target_limit_announcements(struct target *t, const struct program *programs, uint32_t count)
+{
+    uint32_t flags = t->x->plan->head->flags;
+    bool has_locking_clause = flags & (PLAN_PLAIN_INSERT - PLAN_FIRST_LOCK);
+    if (triggers_precede_changes(t) || may_wait(programs, count) ||
+        may_wait(t->checks, t->plan->checks.n) || flags & PLAN_CALLS_STABLE || has_locking_clause)
+        kv_forgo_announcements(t->x->env.txn);
 }
 
 /* ---- writing together ---- */
@@ -205,8 +226,15 @@ static int finish_write(struct writing *w, uint32_t at, uint32_t *limit, struct 
     if (!is_empty(&write) && target_write(w->t, write.index, write.op, write.rows, write.pick,
                                           results, false, write.moved_to, w->arena, err))
         return err->code;
-    for (uint32_t r = 0; write.op == KV_INSERT && r < *limit; r++)
-        if (results[r] == KV_ROW_EXISTS || (earlier && earlier[r] == KV_ROW_EXISTS))
+    if (write.op != KV_INSERT)
+        return 0;
+    for (uint32_t r = 0; earlier && r < *limit; r++)
+        if (earlier[r] == KV_ROW_EXISTS)
+            results[r] = KV_ROW_EXISTS;
+    if (duplicate_retry(w->t, write.index, write.rows, *limit, results, err))
+        return err->code;
+    for (uint32_t r = 0; r < *limit; r++)
+        if (results[r] == KV_ROW_EXISTS)
             *limit = r;
     return 0;
 }

@@ -336,6 +336,26 @@ int target_remove(struct target *t, struct batch *old, const struct bytes_view *
 
 /* ---- fetching ---- */
 
+/* Sets *has_entry to whether the locked `row` still has the index entry that led to it. The
+ * transaction that held the lock may have changed the key. */
+static int check_entry(struct target *t, uint32_t index, const struct bytes_view *index_key,
+                       struct batch *row, const struct bytes_view *row_key, bool *has_entry,
+                       struct err *err)
+{
+    struct bytes_view current;
+    struct buf key = {0};
+    int rc = target_keys(t, index, row, NULL, &current, row->arena, err);
+    *has_entry = !rc && view_equal(&current, index_key);
+    if (rc || *has_entry)
+        return rc;
+    /* The index decides, because an expression that is not immutable also gives another key. */
+    rc = follow_index(t, index, index_key, &key, has_entry, err);
+    *has_entry = !rc && *has_entry && key.len == row_key->len &&
+                 memcmp(key.data, view_data(row_key), key.len) == 0;
+    buf_done(&key);
+    return rc;
+}
+
 int target_fetch(struct target *t, uint32_t index, const struct bytes_view *index_key, uint8_t lock,
                  struct batch **row, struct bytes_view *key, struct err *err)
 {
@@ -379,7 +399,11 @@ int target_fetch(struct target *t, uint32_t index, const struct bytes_view *inde
             b = batch_slice(x, one, 0, 1);
         batch_destroy(one);
     }
-    if (b) {
+    if (b && index && lock > KV_LOCK_KEY_SHARE)
+        rc = check_entry(t, index, index_key, b, &k, &found, err);
+    if (b && !found) {
+        batch_destroy(b);
+    } else if (b) {
         b->n_cols = t->n_row;
         *key = view_copy(b->arena, bytes.data, (uint32_t)bytes.len);
         *row = b;

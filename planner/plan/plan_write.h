@@ -86,6 +86,10 @@ struct plan_foreign_key {
      * storage, which is empty. */
     plan_off choice;
     struct plan_list partitions;
+    /* The searched table. If `schema` is a secondary index, the two lists have the plan_key_part
+     * and the stable column ID of each part of the table's key. Otherwise they are empty. */
+    uint16_t table_schema;
+    struct plan_list table_key, table_key_columns;
 };
 
 /* Where a trigger's name sorts among the names that PostgreSQL gives to foreign key triggers. */

@@ -19,6 +19,10 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
     return 0;
 }
 
+void kv_forgo_announcements(struct kv_txn *txn)
+{
+}
+
 int64_t kv_announced_rows(const struct kv_txn *txn)
 {
     return 0;

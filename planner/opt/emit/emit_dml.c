@@ -44,15 +44,15 @@ static int emit_stored(struct planner *p, const struct rel *rel, const struct pn
 /* ---- foreign keys ---- */
 
 /* An index of `r` whose leading keys are exactly these columns, in any order; gives for each key
- * part the position in columns. */
+ * part the position in columns. With `is_key`, it must be unique and have no further keys. */
 static const struct cat_index *find_index_on(const struct cat_relation *r, const int32_t *columns,
-                                             uint32_t n, uint32_t *order)
+                                             uint32_t n, bool is_key, uint32_t *order)
 {
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
         if (x->n_keys < n || x->predicate || !x->valid || x->form != INDEX_ORDERED)
             continue;
-        bool all = true;
+        bool all = !is_key || (x->unique && x->n_keys == n);
         for (uint32_t k = 0; k < n && all; k++) {
             all = false;
             for (uint32_t c = 0; c < n; c++) {
@@ -79,6 +79,18 @@ static bool are_alike(const struct cat_relation *a, const int32_t *here,
     return true;
 }
 
+/* Describes how an entry of a secondary index of `r` leads to its row. */
+static void emit_table_key(struct planner *p, const struct cat_relation *r,
+                           struct plan_foreign_key *f)
+{
+    struct phys_part *parts;
+    uint32_t n = phys_key(r, NULL, p->arena, &parts), *ids = arena_array(p->arena, uint32_t, n);
+    for (uint32_t k = 0; k < n; k++)
+        ids[k] = (uint32_t)parts[k].attnum;
+    f->table_key = emit_key_parts(p, r, NULL);
+    f->table_key_columns = plan_put_list(&p->pb, ids, n);
+}
+
 /* here: columns of the table written; there: of the table searched. */
 static int emit_foreign_key(struct planner *p, const struct cat_object *self,
                             const struct cat_object *other, const struct cat_constraint *c,
@@ -95,7 +107,9 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
              *typmods = arena_array(p->arena, uint32_t, n + 1);
     const struct cat_relation *o = other->relation;
     bool searches = !reverse || are_alike(self->relation, here, o, there, n);
-    const struct cat_index *x = searches ? find_index_on(o, there, n, order) : NULL;
+    const struct cat_index *x = reverse ? NULL : find_index_on(o, there, n, true, order);
+    if (!x && searches)
+        x = find_index_on(o, there, n, false, order);
     if (!x && !reverse)
         return err_set(err, ERR_INTERNAL_ERROR, "foreign key \"%s\" has no unique index to check",
                        c->name);
@@ -124,6 +138,9 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     f.other_table = plan_put_str(&p->pb, other->name);
     f.schema = (uint16_t)emit_schema(p, table ? o->schema : x->schema);
     f.key = emit_key_parts(p, o, table ? NULL : x);
+    f.table_schema = (uint16_t)emit_schema(p, o->schema);
+    if (!table)
+        emit_table_key(p, o, &f);
     f.columns = plan_put_list(&p->pb, columns, n);
     f.places = plan_put_list(&p->pb, places, n);
     f.other_columns = plan_put_list(&p->pb, others, n);

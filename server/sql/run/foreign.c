@@ -283,15 +283,16 @@ static int report(struct session *s, const struct key *k, const struct foreign_w
     return err->code;
 }
 
-/* A child's parent must be in the transaction's snapshot too, as far as it has one. */
+/* A child's parent must be in the transaction's snapshot too, as far as it has one. If a row with
+ * the key `is_locked`, locking the snapshot's row fails unless the two are the same. */
 static int see_parent(struct task *task, struct session *s, const struct foreign_wait *w,
-                      const struct key *k, bool *seen, struct err *err)
+                      const struct key *k, bool is_locked, bool *seen, struct err *err)
 {
     *seen = true;
     if (w->reverse || s->txn.isolation == KV_READ_COMMITTED)
         return 0;
     s->txn.reads_latest = false;
-    int rc = any_row(task, s, k, true, w, " LIMIT 1", seen, err);
+    int rc = any_row(task, s, k, true, w, is_locked ? " FOR KEY SHARE" : " LIMIT 1", seen, err);
     s->txn.reads_latest = true;
     return rc;
 }
@@ -299,11 +300,11 @@ static int see_parent(struct task *task, struct session *s, const struct foreign
 static int settle_one(struct task *task, struct session *s, const struct foreign_wait *w,
                       const struct key *k, struct err *err)
 {
-    bool seen, any = false;
-    int rc = see_parent(task, s, w, k, &seen, err);
-    if (!rc && seen)
-        rc = any_row(task, s, k, true, w, " FOR KEY SHARE", &any, err);
-    if (rc || any)
+    bool seen = false, any = false;
+    int rc = any_row(task, s, k, true, w, " FOR KEY SHARE", &any, err);
+    if (!rc)
+        rc = see_parent(task, s, w, k, any, &seen, err);
+    if (rc || (any && seen))
         return rc;
     /* Somebody may be about to delete the row that points at a removed key. */
     rc = any_row(task, s, k, false, w, w->reverse ? " LIMIT 1 FOR KEY SHARE" : " LIMIT 1", &any,

@@ -157,11 +157,18 @@ static bool statement_writes(const struct kv_txn *txn, storage_id table)
     return false;
 }
 
+void kv_forgo_announcements(struct kv_txn *txn)
+{
+    txn->unannounced_statement = txn->statements;
+}
+
 uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uint32_t group,
                        const struct kv_schema *table, uint8_t mode)
 {
     if (read && read->read_seq <= txn->named_seq)
         return 0; /* An earlier statement, such as a cursor, is locking the rows. */
+    if (txn->unannounced_statement == txn->statements)
+        return 0;
     bool may_buffer =
         mode >= KV_LOCK_NO_KEY_UPDATE && OPTIMIZATION(buffered_writes) &&
         kv_group_is_remote(txn->kv, group) && !txn->serializable && table->id == table->home &&

@@ -10,7 +10,7 @@
 struct key_locking {
     struct kv_txn *txn;
     struct kv_read read;
-    uint8_t mode;
+    uint8_t mode; /* KV_LOCK_NONE for kv_find_writers. */
     const struct kv_key_list *lists;
     struct arena *arena;
     struct group_request *requests;
@@ -32,9 +32,14 @@ struct group_request {
     struct asked_key *first, **end;
 };
 
+bool kv_may_have_other_writers(const struct kv_txn *txn, const struct kv_schema *schema)
+{
+    return !kv_is_temp(schema->id) && !kv_txn_private(txn, schema->id);
+}
+
 bool kv_may_lock_keys(const struct kv_txn *txn, const struct kv_schema *schema)
 {
-    return !txn->serializable && !kv_is_temp(schema->id) && !kv_txn_private(txn, schema->id) &&
+    return !txn->serializable && kv_may_have_other_writers(txn, schema) &&
            store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS;
 }
 
@@ -76,8 +81,9 @@ static void route_keys(struct key_locking *locking, uint32_t number)
     }
 }
 
-/* Encodes `first` and the following keys of the same list. Returns the key after them. */
-static const struct asked_key *put_list(const struct key_locking *locking,
+/* Encodes the body of a lock request for `first` and the following keys of the same list. Returns
+ * the key after them. */
+static const struct asked_key *put_keys(const struct key_locking *locking,
                                         const struct asked_key *first, struct buf *body)
 {
     const struct kv_key_list *list = &locking->lists[first->list];
@@ -85,16 +91,23 @@ static const struct asked_key *put_list(const struct key_locking *locking,
     uint32_t count = 0;
     for (; end && end->list == first->list; end = end->next)
         count++;
-    size_t begun = buf_begin_sized(body);
     buf_put_varint(body, list->schema->id);
     buf_put_varint(body, list->schema->version);
     buf_put_u8(body, locking->mode);
     buf_put_u8(body, KV_SKIP_LOCKED);
-    buf_put_varint(body, count);
+    buf_put_varint(body, locking->mode == KV_LOCK_NONE ? 0 : count);
     for (const struct asked_key *asked = first; asked != end; asked = asked->next) {
         buf_put_varint(body, asked->shard);
         buf_put_sized(body, view_data(&list->keys[asked->index]), list->keys[asked->index].len);
     }
+    return end;
+}
+
+static const struct asked_key *put_list(const struct key_locking *locking,
+                                        const struct asked_key *first, struct buf *body)
+{
+    size_t begun = buf_begin_sized(body);
+    const struct asked_key *end = put_keys(locking, first, body);
     buf_end_sized(body, begun);
     return end;
 }
@@ -148,9 +161,30 @@ static int take_results(const struct group_request *request, const struct buf *b
     return 0;
 }
 
+static int ask_for_writers(struct task *task, const struct group_request *request, struct err *err)
+{
+    const struct key_locking *locking = request->locking;
+    struct buf body = {0};
+    struct txn_result result = {0};
+    (void)put_keys(locking, request->first, &body);
+    int code = kv_txn_request(task, locking->txn, kv_txn_part(locking->txn, request->group),
+                              TXN_OP_LOCK, TXN_CALL_FINDS_WRITERS, &body, NULL, &result, err);
+    size_t at = 0;
+    for (const struct asked_key *asked = request->first; asked && !code; asked = asked->next) {
+        /* A leader of an earlier release reports no writers. */
+        bool has_writer = at < result.body.len && result.body.data[at++];
+        locking->lists->results[asked->index] = has_writer ? KV_ROW_CHANGED : KV_ROW_OK;
+    }
+    buf_done(&body);
+    buf_done(&result.body);
+    return code;
+}
+
 static int send_request(struct task *task, const struct group_request *request, struct err *err)
 {
     const struct key_locking *locking = request->locking;
+    if (locking->mode == KV_LOCK_NONE)
+        return ask_for_writers(task, request, err);
     uint16_t flags = TXN_CALL_KEY_LISTS | (locking->lists[0].n_columns ? TXN_CALL_WITH_ROWS : 0);
     struct buf body = {0};
     struct txn_result result = {0};
@@ -233,4 +267,26 @@ int kv_lock_keys(struct task *task, struct kv_txn *txn, const struct kv_read *re
     for (uint32_t i = 0; i < n_lists; i++)
         memset(lists[i].results, KV_ROW_SKIPPED, lists[i].n_keys);
     return 0;
+}
+
+bool kv_key_is_held(const struct kv_txn *txn, const struct kv_schema *schema,
+                    const struct bytes_view *key)
+{
+    return kv_held_rows_contain(txn, schema->id, key);
+}
+
+void kv_key_note_held(struct kv_txn *txn, const struct kv_schema *schema,
+                      const struct bytes_view *key)
+{
+    kv_held_rows_add(txn, schema->id, key);
+}
+
+int kv_find_writers(struct task *task, struct kv_txn *txn, const struct kv_key_list *list,
+                    struct arena *arena, struct err *err)
+{
+    struct key_locking locking = {.txn = txn, .mode = KV_LOCK_NONE, .lists = list, .arena = arena};
+    assert(!list->n_columns && !kv_is_temp(list->schema->id));
+    txn->retry = KV_RETRY_NONE;
+    route_keys(&locking, 0);
+    return send_requests(task, &locking, err);
 }

@@ -171,6 +171,8 @@ struct kv_part {
     uint64_t incarnation;
     uint64_t request; /* The last request number used for this group. */
     bool asking;      /* Whether a request that may wait for a lock is in flight. */
+    /* Whether a request that may take row locks has ended without a response from the leader. */
+    bool has_abandoned_request;
     struct txn_wait wait;
     struct kv_write_lock write_lock;
     struct buf buffered;     /* The writes that the leader may not have yet (txn_buffer.h). */
@@ -199,6 +201,9 @@ struct kv_private {
     /* Whether the table also has ordinary writes, which go through the lock table. */
     bool plain_rows;
     bool has_versions; /* Whether resharding fills it with row versions (kv_reshard.h). */
+    /* Whether it has rows that were committed after the transaction's snapshot, without their
+     * versions (resharding.md, T11). */
+    bool is_newer_than_snapshot;
     const struct kv_schema *schema;
 };
 
@@ -286,6 +291,8 @@ struct kv_txn {
     bool expects_commit;            /* Whether kv_txn_expect_commit was called. */
     struct kv_postponed *postponed; /* The writes that will be sent with COMMIT, or NULL. */
     int64_t announced_rows;         /* See kv_announced_rows. */
+    /* The value of `statements` at the last call of kv_forgo_announcements. */
+    uint32_t unannounced_statement;
     uint32_t n_parts, cap_parts;
     struct kv_part *parts;
     uint16_t n_void, cap_void;
