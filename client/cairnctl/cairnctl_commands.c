@@ -221,7 +221,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
     {"import", "FILE", "Load a CSV, TSV, JSON Lines, SQLite or Parquet file.",
      "--url --database --into --from --types --primary-key --scan-all --ignore-extra-columns "
      "--rejects --format --encoding --delimiter --quote --header --skip-lines --null "
-     "--keep-spaces --decimal --date-order --dry-run --json --quiet",
+     "--keep-spaces --keep-empty-rows --decimal --date-order --dry-run --json --quiet",
      "The command creates the table, or matches the columns of an existing one by name. It\n"
      "prints how it reads the file, and stops if that is ambiguous. FILE may be compressed,\n"
      "and - is standard input. If a row is bad, nothing is loaded and the exit status is 5.\n"
@@ -393,6 +393,7 @@ const struct ctl_option ctl_options[] = {
     {"--skip-lines", "LIST|none", "Leave out these lines, such as 2,40-42."},
     {"--null", "TEXT", "Read this text as NULL, like an empty field."},
     {"--keep-spaces", NULL, "Keep the spaces around unquoted text."},
+    {"--keep-empty-rows", NULL, "Load rows whose fields are all empty."},
     {"--decimal", "point|comma", "The decimal mark of numbers."},
     {"--date-order", "dmy|mdy|ymd", "The order of day, month and year in dates like 01/02/03."},
     {"--query", "SQL", "Export the result of this query instead of a table."},

@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 #include <regex.h>
+#include <stdlib.h>
 
+#include "base/mem_exhausted.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/admin_command.h"
 #include "client/cairnctl/cairnctl_target.h"
@@ -11,6 +13,7 @@
 #include "client/files/import_file.h"
 #include "client/files/output.h"
 #include "client/files/spelling.h"
+#include "client/files/unfinished.h"
 
 static enum ctl_exit check_values(const struct ctl_arguments *a)
 {
@@ -68,6 +71,20 @@ static enum ctl_exit report_failure(const struct ctl_arguments *a, const struct 
     return CTL_REFUSED;
 }
 
+/* A file decides the size of most buffers, so a lack of memory is an ordinary failure. The server
+ * rolls the transaction back when the process exits. */
+static void exit_without_memory(void *arguments, size_t bytes)
+{
+    struct err err;
+    mem_exhausted_set((struct mem_exhausted){0});
+    unfinished_remove_all();
+    err_set(&err, ERR_OUT_OF_MEMORY, "out of memory");
+    err_detail(&err, "could not allocate %zu bytes for the file's rows", bytes);
+    err_hint(&err, "Nothing was changed. Give cairnctl more memory, or look for a very long row or "
+                   "a quotation mark that is not closed.");
+    exit(report_failure(arguments, &err));
+}
+
 static struct import_options read_import_options(const struct ctl_arguments *a)
 {
     const char *format = ctl_argument(a, "--format"), *decimal = ctl_argument(a, "--decimal");
@@ -88,6 +105,7 @@ static struct import_options read_import_options(const struct ctl_arguments *a)
         .primary_key = ctl_argument(a, "--primary-key"),
         .rejects = ctl_argument(a, "--rejects"),
         .keeps_spaces = ctl_argument(a, "--keep-spaces"),
+        .keeps_empty_rows = ctl_argument(a, "--keep-empty-rows"),
         .ignores_extra = ctl_argument(a, "--ignore-extra-columns"),
         .scans_all = ctl_argument(a, "--scan-all"),
         .is_dry_run = ctl_argument(a, "--dry-run"),
@@ -112,7 +130,9 @@ int ctl_import_file_main(int argc, char **argv)
         return status;
     struct loader_totals totals;
     struct err err;
+    mem_exhausted_set((struct mem_exhausted){exit_without_memory, &a});
     int code = import_file(conn, a.operands[0], &o, &totals, &err);
+    mem_exhausted_set((struct mem_exhausted){0});
     PQfinish(conn);
     if (code)
         return report_failure(&a, &err);
@@ -175,7 +195,9 @@ int ctl_export_main(int argc, char **argv)
         return status;
     uint64_t rows;
     struct err err;
+    mem_exhausted_set((struct mem_exhausted){exit_without_memory, &a});
     int code = export_file(conn, &o, &rows, &err);
+    mem_exhausted_set((struct mem_exhausted){0});
     PQfinish(conn);
     if (code)
         return report_failure(&a, &err);

@@ -5,6 +5,7 @@
 #include <unicode/uchar.h>
 
 #include "base/utf8.h"
+#include "client/files/headings.h"
 #include "client/files/spelling.h"
 
 void destination_simplify_name(const char *text, char out[64])
@@ -56,6 +57,7 @@ static int name_columns(struct mapping *m, struct err *err)
         }
         c->is_loaded = *heading || c->filled || !s->delimiter || is_positional(s);
         destination_simplify_name(heading, c->name);
+        memcpy(c->stem, c->name, sizeof c->stem);
         if (!*c->name)
             snprintf(c->name, sizeof c->name, "column%d", i + 1);
         size_t len = utf8_cut(c->name, strlen(c->name), 50);
@@ -74,6 +76,10 @@ static int read_types(const struct mapping *m, struct field *types, struct err *
         snprintf(heading, sizeof heading, "%.*s", len, at);
         destination_simplify_name(heading, name);
         int column = find_column(m, m->source->column_count, name);
+        /* A heading that is not a simplified name selects its own column among similar ones. */
+        for (int i = m->source->column_count; strcmp(heading, name) != 0 && i--;)
+            if (strcmp(m->source->columns[i].name, heading) == 0)
+                column = i;
         if (column < 0 || !at[len])
             return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                            "--types needs COLUMN=TYPE with a column of the file, not \"%s\"", at);
@@ -102,6 +108,28 @@ static void put_primary_key(const struct mapping *m, struct buf *sql)
     buf_put(sql, ")", sql->len > start);
 }
 
+static int record_headings(PGconn *conn, const char *table, const struct mapping *m,
+                           struct err *err)
+{
+    int code = 0;
+    for (int i = 0; !code && i < m->source->column_count; i++) {
+        struct buf comment = {0}, sql = {0};
+        headings_put_comment(m, i, &comment);
+        if (!comment.len)
+            continue;
+        char *literal = PQescapeLiteral(conn, buf_text(&comment), comment.len);
+        buf_printf(&sql, "COMMENT ON COLUMN %s.", table);
+        statement_put_name(&sql, m->columns[i].name);
+        buf_printf(&sql, " IS %s", literal ? literal : "");
+        code = literal ? statement_run(conn, buf_text(&sql), NULL, NULL, err)
+                       : statement_check(conn, NULL, NULL, err);
+        PQfreemem(literal);
+        buf_done(&comment);
+        buf_done(&sql);
+    }
+    return code;
+}
+
 static int create_table(PGconn *conn, const char *table, struct mapping *m, struct err *err)
 {
     struct field types[SOURCE_COLUMNS_MAX] = {0};
@@ -116,6 +144,7 @@ static int create_table(PGconn *conn, const char *table, struct mapping *m, stru
         buf_put_text(&sql, count++ ? ",\n    " : "\n    ");
         statement_put_name(&sql, c->name);
         c->is_inferred = !types[i].text;
+        c->is_declared = !c->is_inferred;
         buf_printf(&sql, " %s", c->is_inferred ? mapping_infer_type(m, i) : "");
         buf_put(&sql, types[i].text, types[i].len);
     }
@@ -124,17 +153,24 @@ static int create_table(PGconn *conn, const char *table, struct mapping *m, stru
     source_note(m->source, "%s", buf_text(&sql));
     int code = statement_run(conn, buf_text(&sql), NULL, NULL, err);
     buf_done(&sql);
-    return code;
+    return code ? code : record_headings(conn, table, m, err);
 }
 
-/* The output function identifies the base type, also of a domain. */
+enum { NAME, OUTPUT, GENERATED, ELEMENT_OUTPUT, COMMENT, ATTRIBUTE, MODIFIER, DOMAIN_MODIFIER };
+
+/* The output function identifies the base type, also of a domain. The user's search path is in
+ * effect, so every function and operator is qualified. */
+#define EQUALS " OPERATOR(pg_catalog.=) "
 static const char columns_sql[] =
-    "SELECT attname, typoutput::text, attgenerated <> '', "
-    "ARRAY[t.oid, typbasetype] && ARRAY['json[]'::regtype::oid, 'jsonb[]'::regtype::oid] "
-    "FROM pg_catalog.pg_attribute "
-    "JOIN pg_catalog.pg_type t ON t.oid = atttypid "
-    "WHERE attrelid = pg_catalog.to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY "
-    "attnum";
+    "SELECT attname, t.typoutput, attgenerated, e.typoutput,"
+    " pg_catalog.col_description(attrelid, attnum), attnum, atttypmod, t.typtypmod"
+    " FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_type t ON t.oid" EQUALS "atttypid"
+    " LEFT JOIN pg_catalog.pg_type b ON b.oid" EQUALS "t.typbasetype"
+    " LEFT JOIN pg_catalog.pg_range ON coalesce(b.oid, t.oid)" EQUALS
+    "ANY (ARRAY[rngtypid, rngmultitypid])"
+    " LEFT JOIN pg_catalog.pg_type e ON e.oid" EQUALS "coalesce(rngsubtype, b.typelem, t.typelem)"
+    " WHERE attrelid" EQUALS "pg_catalog.to_regclass($1) AND attnum OPERATOR(pg_catalog.>) 0"
+    " AND NOT attisdropped ORDER BY attnum";
 
 static enum mapping_kind kind_of(const char *output_function)
 {
@@ -149,7 +185,12 @@ static enum mapping_kind kind_of(const char *output_function)
         [MAPPING_ARRAY] = "array_out|",
         [MAPPING_BOOLEAN] = "boolout|",
         [MAPPING_MONEY] = "cash_out|",
+        [MAPPING_TIME] = "time_out|",
+        [MAPPING_TIMETZ] = "timetz_out|",
+        [MAPPING_RANGE] = "range_out|multirange_out|",
     };
+    if (strncmp(output_function, "pg_catalog.", strlen("pg_catalog.")) == 0)
+        output_function += strlen("pg_catalog.");
     enum mapping_kind kind = MAPPING_TEXT;
     while (kind < MAPPING_OTHER &&
            !spelling_is_one_of((struct field){output_function, strlen(output_function)},
@@ -158,36 +199,27 @@ static enum mapping_kind kind_of(const char *output_function)
     return kind;
 }
 
-static int find_target(const PGresult *targets, const bool *is_used, const char *heading,
-                       const char *simple)
+static void describe_column(const PGresult *targets, int target, struct mapping_column *c)
 {
-    int found = -1;
-    for (int i = 0; i < PQntuples(targets); i++) {
-        char name[64];
-        if (is_used[i])
-            continue;
-        if (strcmp(PQgetvalue(targets, i, 0), heading) == 0)
-            return i;
-        destination_simplify_name(PQgetvalue(targets, i, 0), name);
-        if (found < 0 && strcmp(name, simple) == 0)
-            found = i;
-    }
-    return found;
+    enum { MODIFIER_OFFSET = 4, SCALE_MASK = 0x7ff, SCALE_SIGN = 0x400 };
+    long modifier = strtol(PQgetvalue(targets, target, MODIFIER), NULL, 10);
+    if (modifier < 0)
+        modifier = strtol(PQgetvalue(targets, target, DOMAIN_MODIFIER), NULL, 10);
+    c->kind = kind_of(PQgetvalue(targets, target, OUTPUT));
+    c->element_kind = kind_of(PQgetvalue(targets, target, ELEMENT_OUTPUT));
+    c->attribute = strtol(PQgetvalue(targets, target, ATTRIBUTE), NULL, 10);
+    c->scale = c->kind == MAPPING_MONEY ? 2 : -1;
+    if (c->kind == MAPPING_NUMBER && modifier >= 0 && !((modifier - MODIFIER_OFFSET) & SCALE_SIGN))
+        c->scale = (modifier - MODIFIER_OFFSET) & SCALE_MASK;
 }
 
-/* A similar heading must not take the only column that a later, exact heading can have. */
-static int choose_target(const PGresult *targets, const bool *is_used, const struct mapping *m,
-                         int column)
+static int match_headings(const PGresult *targets, struct mapping *m, struct err *err)
 {
-    const struct source *s = m->source;
-    int target = find_target(targets, is_used, s->columns[column].name, m->columns[column].name);
-    if (target < 0 || strcmp(PQgetvalue(targets, target, 0), s->columns[column].name) == 0)
-        return target;
-    for (int i = column + 1; i < s->column_count; i++)
-        if (strcmp(PQgetvalue(targets, target, 0), s->columns[i].name) == 0 &&
-            find_target(targets, is_used, "", m->columns[i].name) < 0)
-            return -1;
-    return target;
+    struct headings_target names[SOURCE_COLUMNS_MAX];
+    for (int i = 0; i < PQntuples(targets); i++)
+        names[i] =
+            (struct headings_target){PQgetvalue(targets, i, NAME), PQgetvalue(targets, i, COMMENT)};
+    return headings_match(m, names, PQntuples(targets), err);
 }
 
 static int match_columns(const PGresult *targets, bool is_new, struct mapping *m, struct buf *copy,
@@ -198,33 +230,34 @@ static int match_columns(const PGresult *targets, bool is_new, struct mapping *m
     int count = 0;
     if (PQntuples(targets) > SOURCE_COLUMNS_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the table has more than 1600 columns");
+    if (!is_new && !is_positional(s) && match_headings(targets, m, err))
+        return err->code;
     for (int i = 0; i < s->column_count; i++) {
         struct mapping_column *c = &m->columns[i];
         if (!c->is_loaded)
             continue;
-        int target = is_new ? count : is_positional(s) ? i : choose_target(targets, is_used, m, i);
+        int target = is_new ? count : is_positional(s) ? i : c->target;
         const char *heading = *s->columns[i].name ? s->columns[i].name : c->name;
         bool is_extra = target < 0 || target >= PQntuples(targets);
         if (is_extra && !s->options->ignores_extra) {
             err_set(err, ERR_UNDEFINED_COLUMN, "the table has no column \"%s\"", heading);
             return err_hint(err, "Add it, or give --ignore-extra-columns.");
         }
-        if (is_extra || *PQgetvalue(targets, target, 2) == 't') {
+        if (is_extra || *PQgetvalue(targets, target, GENERATED)) {
             source_note(s, "Ignoring column \"%s\", which the table %s.", heading,
                         is_extra ? "lacks" : "generates");
             c->is_loaded = false;
             continue;
         }
         is_used[target] = true;
-        c->kind = kind_of(PQgetvalue(targets, target, 1));
-        c->has_json_elements = *PQgetvalue(targets, target, 3) == 't';
+        describe_column(targets, target, c);
         buf_put_text(copy, count++ ? ", " : "");
-        statement_put_name(copy, PQgetvalue(targets, target, 0));
+        statement_put_name(copy, PQgetvalue(targets, target, NAME));
     }
     for (int i = 0; i < PQntuples(targets); i++)
-        if (!is_used[i] && *PQgetvalue(targets, i, 2) != 't')
+        if (!is_used[i] && !*PQgetvalue(targets, i, GENERATED))
             source_note(s, "Column \"%s\" is not in the file and gets its default.",
-                        PQgetvalue(targets, i, 0));
+                        PQgetvalue(targets, i, NAME));
     return count ? 0
                  : err_set(err, ERR_UNDEFINED_COLUMN, "the table has none of the file's columns");
 }

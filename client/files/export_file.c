@@ -6,7 +6,9 @@
 
 #include "client/backup/backup_text.h"
 #include "client/files/csv_field.h"
+#include "client/files/mapping.h"
 #include "client/files/output.h"
+#include "client/files/spelling.h"
 #include "client/parquet/parquet_schema.h"
 #include "client/parquet/parquet_writer.h"
 
@@ -15,8 +17,11 @@ enum {
     INT8_OID = 20,
     INT2_OID = 21,
     INT4_OID = 23,
+    TEXT_OID = 25,
     FLOAT4_OID = 700,
     FLOAT8_OID = 701,
+    BPCHAR_OID = 1042,
+    VARCHAR_OID = 1043,
     NUMERIC_OID = 1700
 };
 enum { FLUSH_BYTES = 256 << 10 };
@@ -24,13 +29,18 @@ enum { FLUSH_BYTES = 256 << 10 };
 struct exporter {
     PGconn *conn;
     const struct export_options *options;
-    struct buf query, sql;
+    struct buf query, sql, scratch;
     PGresult *columns;
     struct output output;
     struct parquet_writer *parquet;
     const char *values[PARQUET_COLUMNS_MAX];
     int count;
-    uint64_t rows, formulas;
+    uint64_t rows, formulas, empty_rows;
+    /* The header of a CSV file is written after the rows that an import would sample are known. */
+    bool is_sampling;
+    struct {
+        bool has_words, has_values, would_change;
+    } samples[PARQUET_COLUMNS_MAX];
 };
 
 /* Splits and unescapes a row of COPY's text format in place. */
@@ -49,26 +59,81 @@ static void split_row(struct exporter *e, char *at)
     }
 }
 
+static void sample_text(struct exporter *e, int column, struct field f)
+{
+    if (e->samples[column].has_words)
+        return;
+    enum spelling_fate fate = spelling_predict(f, &e->scratch);
+    e->samples[column].has_words = fate == SPELLING_STAYS_TEXT;
+    e->samples[column].has_values |= !spelling_is_missing(spelling_trim(f));
+    e->samples[column].would_change |= fate == SPELLING_CHANGES;
+}
+
+static bool would_change(const struct exporter *e, int column)
+{
+    return e->samples[column].would_change && e->samples[column].has_values &&
+           !e->samples[column].has_words;
+}
+
+/* Quotes the heading of a text column that an import would convert, which keeps it text. That mark
+ * is visible only beside an unquoted heading. Returns false if it has appended nothing. */
+static bool put_marked_heading(struct exporter *e, int column)
+{
+    const char *name = PQfname(e->columns, column);
+    if (!would_change(e, column))
+        return false;
+    for (int i = 0; i < e->count && csv_field_is_word(name, strlen(name)); i++) {
+        const char *other = PQfname(e->columns, i);
+        if (!would_change(e, i) &&
+            !csv_field_needs_quotes(other, strlen(other), e->options->delimiter)) {
+            buf_printf(&e->output.pending, "\"%s\"", name);
+            return true;
+        }
+    }
+    fprintf(stderr,
+            "cairnctl: the text in column \"%s\" looks like numbers or dates; import it into a new "
+            "table with --types '%s=text'\n",
+            name, name);
+    return false;
+}
+
 static void put_csv_row(struct exporter *e, bool is_header)
 {
     const struct export_options *o = e->options;
     struct buf *out = &e->output.pending;
+    bool is_empty = !is_header;
     for (int i = 0; i < e->count; i++) {
         const char *text = is_header ? PQfname(e->columns, i) : e->values[i];
         Oid type = is_header ? InvalidOid : PQftype(e->columns, i);
         buf_put(out, &o->delimiter, i > 0);
-        if (!text)
+        if (!text || (is_header && put_marked_heading(e, i)))
             continue;
+        is_empty = false;
         if (type == BOOL_OID)
             text = *text == 't' ? "true" : "false";
         bool is_number = type == INT2_OID || type == INT4_OID || type == INT8_OID ||
                          type == FLOAT4_OID || type == FLOAT8_OID || type == NUMERIC_OID;
         size_t len = strlen(text);
+        if (e->is_sampling && (type == TEXT_OID || type == VARCHAR_OID || type == BPCHAR_OID))
+            sample_text(e, i, (struct field){text, len});
         bool is_formula = csv_field_is_formula(text, len) && (!is_number || text[1] == 'I');
         e->formulas += is_formula;
         csv_field_put(out, text, len, o->delimiter, is_formula && o->is_for_spreadsheet);
     }
     buf_put_text(out, o->is_for_spreadsheet ? "\r\n" : "\n");
+    e->empty_rows += is_empty;
+}
+
+/* Inserts the header before the pending rows. */
+static void finish_sample(struct exporter *e)
+{
+    struct buf rows = e->output.pending;
+    e->is_sampling = false;
+    buf_init(&e->output.pending);
+    buf_put_text(&e->output.pending, e->options->is_for_spreadsheet ? "\xef\xbb\xbf" : "");
+    put_csv_row(e, true);
+    buf_put(&e->output.pending, rows.data, rows.len);
+    buf_done(&rows);
 }
 
 static int put_row(struct exporter *e, char *row, struct err *err)
@@ -79,6 +144,8 @@ static int put_row(struct exporter *e, char *row, struct err *err)
         return parquet_writer_add_row(e->parquet, e->values, err);
     if (e->options->format == EXPORT_CSV) {
         put_csv_row(e, false);
+        if (e->is_sampling && e->output.pending.len >= MAPPING_SAMPLE_BYTES)
+            finish_sample(e);
         return 0;
     }
     /* A value of type json keeps its line breaks. */
@@ -141,11 +208,10 @@ static int run(struct exporter *e, struct err *err)
             ? "COPY (SELECT pg_catalog.row_to_json(exported.*) FROM (%s\n) exported) TO STDOUT"
             : "COPY (%s\n) TO STDOUT",
         buf_text(&e->query));
-    buf_put_text(&e->output.pending, o->is_for_spreadsheet ? "\xef\xbb\xbf" : "");
     if (o->format == EXPORT_PARQUET)
         begin_parquet(e);
     else if (o->format == EXPORT_CSV)
-        put_csv_row(e, true);
+        e->is_sampling = true;
     else
         e->count = 1;
     if (statement_run(e->conn, buf_text(&e->sql), NULL, NULL, err))
@@ -155,7 +221,8 @@ static int run(struct exporter *e, struct err *err)
     while ((len = PQgetCopyData(e->conn, &row, false)) > 0) {
         int code = put_row(e, row, err);
         PQfreemem(row);
-        if (code || (e->output.pending.len >= FLUSH_BYTES && output_flush(&e->output, err)))
+        if (code || (!e->is_sampling && e->output.pending.len >= FLUSH_BYTES &&
+                     output_flush(&e->output, err)))
             return err->code;
         if (e->rows % 4096 == 0 && !o->is_quiet)
             backup_progress(&shown_us, "%" PRIu64 " rows", e->rows);
@@ -165,6 +232,11 @@ static int run(struct exporter *e, struct err *err)
         return err->code;
     if (e->parquet)
         parquet_writer_finish(e->parquet);
+    if (e->is_sampling)
+        finish_sample(e);
+    if (e->empty_rows)
+        fputs("cairnctl: some rows have only null values; import them with --keep-empty-rows\n",
+              stderr);
     if (e->formulas && !o->is_for_spreadsheet)
         fputs("cairnctl: a spreadsheet would run some values as formulas; --spreadsheet prevents "
               "that\n",
@@ -185,5 +257,6 @@ int export_file(PGconn *conn, const struct export_options *options, uint64_t *ro
     PQclear(e.columns);
     buf_done(&e.query);
     buf_done(&e.sql);
+    buf_done(&e.scratch);
     return code;
 }

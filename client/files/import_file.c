@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/files/destination.h"
+#include "client/files/unfinished.h"
 
 struct import {
     PGconn *conn;
@@ -55,6 +56,7 @@ static int open_file(struct import *im, struct err *err)
         const char *directory = getenv("TMPDIR");
         snprintf(im->spool, sizeof im->spool, "%s/cairn-import-XXXXXX",
                  directory ? directory : "/tmp");
+        unfinished_set(UNFINISHED_SPOOL, im->spool);
         if (input_spool(in, im->spool, &im->fd, err))
             return err->code;
         close(in->fd);
@@ -85,6 +87,8 @@ static int check_options(const struct import *im, struct err *err)
         why = "--delimiter, --quote, --header, --null and --keep-spaces apply only to CSV and TSV";
     else if (!is_format(im, "csv") && !is_format(im, "jsonl") && (o->encoding || o->skip_lines))
         why = "--encoding and --skip-lines apply only to text files";
+    else if (!is_format(im, "csv") && o->keeps_empty_rows)
+        why = "--keep-empty-rows applies only to CSV and TSV";
     else if (!is_format(im, "sqlite") && o->from)
         why = "--from applies only to SQLite databases";
     else if (is_format(im, "sqlite") && !o->from && (o->table || o->types || o->primary_key))
@@ -162,12 +166,18 @@ static int run(struct import *im, struct err *err)
     snprintf(stem, sizeof stem, "%.*s", (int)strcspn(name, "."), name);
     if (open_file(im, err) || check_options(im, err) || statement_begin(im->conn, err))
         return err->code;
+    /* The server reads the dates within composite values. */
+    if (o->date_order &&
+        statement_run(im->conn, "SELECT pg_catalog.set_config('DateStyle', $1, true)",
+                      o->date_order, NULL, err))
+        return err->code;
     input_close(&im->input);
     if (o->rejects) {
         im->rejects = fopen(o->rejects, "wx");
         if (!im->rejects)
             return err_set(err, ERR_IO_ERROR, "could not create \"%s\": %s", o->rejects,
                            strerror(errno));
+        unfinished_set(UNFINISHED_REJECTS, o->rejects);
         fputs("table,line,error,row\n", im->rejects);
     }
     if (is_format(im, "sqlite") ? load_database(im, err) : load_table(im, stem, err))
@@ -189,6 +199,8 @@ int import_file(PGconn *conn, const char *path, const struct import_options *opt
                         .path = path,
                         .format = options->format ? options->format : ""};
     int code = run(&im, err);
+    unfinished_set(UNFINISHED_SPOOL, NULL);
+    unfinished_set(UNFINISHED_REJECTS, NULL);
     if (!code)
         *totals = im.totals;
     input_close(&im.input);

@@ -2,6 +2,10 @@
  *
  * Normally one COPY carries the whole file. With a file for rejected rows, each batch has a COPY
  * and a savepoint, and a batch that fails is divided until the bad rows are alone.
+ *
+ * If the table references itself, a valid row can fail without its parent. From the first batch
+ * that fails, the rows are therefore held and then sent parents first. A row whose parent is
+ * missing is held again, and is rejected only after a round in which no row was loaded.
  */
 #include "client/files/loader.h"
 
@@ -14,8 +18,22 @@
 #include "client/backup/backup_text.h"
 #include "client/files/csv_field.h"
 #include "client/files/destination.h"
+#include "client/files/row_order.h"
 
 enum { BATCH_BYTES = 128 << 10, BATCH_ROWS = 4096 };
+
+enum phase {
+    READING,
+    HOLDING,   /* The rest of the file goes to `order`. */
+    RETRYING,  /* Rows that violate a foreign key return to `order`. */
+    REJECTING, /* Every row that fails alone is rejected. */
+};
+
+struct batch_row {
+    uint64_t line;
+    size_t data_at, raw_at;
+    bool continues_group;
+};
 
 struct loader {
     PGconn *conn;
@@ -26,11 +44,10 @@ struct loader {
     struct loader_totals *totals;
     struct backup_bar bar;
     struct buf copy, data, raw;
-    int count;
-    struct {
-        uint64_t line;
-        size_t data_at, raw_at;
-    } rows[BATCH_ROWS + 1];
+    int count, capacity;
+    struct batch_row *rows;  /* An entry after the last row has the ends of `data` and `raw`. */
+    struct row_order *order; /* NULL unless rows may be rejected and the table references itself. */
+    enum phase phase;
 };
 
 static void write_reject(struct loader *l, uint64_t line, const char *why, struct field raw)
@@ -55,9 +72,13 @@ static bool is_row_error(const struct err *err)
 
 static int send_rows(struct loader *l, int first, int end, struct err *err)
 {
-    size_t at = l->rows[first].data_at;
-    if (PQputCopyData(l->conn, (char *)l->data.data + at, l->rows[end].data_at - at) != 1)
-        return statement_check(l->conn, NULL, NULL, err);
+    /* libpq copies what it gets, so a long row is sent in pieces. */
+    for (size_t at = l->rows[first].data_at, len; at < l->rows[end].data_at; at += len) {
+        len = l->rows[end].data_at - at;
+        len = len < 2 * BATCH_BYTES ? len : BATCH_BYTES;
+        if (PQputCopyData(l->conn, (char *)l->data.data + at, len) != 1)
+            return statement_check(l->conn, NULL, NULL, err);
+    }
     return 0;
 }
 
@@ -68,8 +89,35 @@ static int end_copy(struct loader *l, struct err *err)
     return statement_finish(l->conn, err);
 }
 
+static int hold_rows(struct loader *l, int first, int end, struct err *err)
+{
+    for (const struct batch_row *r = l->rows + first; r < l->rows + end; r++) {
+        struct ordered_row row = {r->line,
+                                  {buf_text(&l->data) + r->data_at, r[1].data_at - r->data_at},
+                                  {buf_text(&l->raw) + r->raw_at, r[1].raw_at - r->raw_at}};
+        if (row_order_add(l->order, &row, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* Returns where to divide rows. That is within a group only if they are all in one group. */
+static int find_middle(const struct loader *l, int first, int end)
+{
+    int middle = (first + end) / 2;
+    for (int i = middle; i > first; i--)
+        if (!l->rows[i].continues_group)
+            return i;
+    for (int i = middle + 1; i < end; i++)
+        if (!l->rows[i].continues_group)
+            return i;
+    return middle;
+}
+
 static int try_rows(struct loader *l, int first, int end, struct err *err)
 {
+    if (l->phase == HOLDING)
+        return hold_rows(l, first, end, err);
     if (statement_run(l->conn, "SAVEPOINT batch", NULL, NULL, err) ||
         statement_run(l->conn, buf_text(&l->copy), NULL, NULL, err) ||
         send_rows(l, first, end, err))
@@ -81,9 +129,15 @@ static int try_rows(struct loader *l, int first, int end, struct err *err)
     if (!is_row_error(err) ||
         statement_check(l->conn, PQexec(l->conn, "ROLLBACK TO batch; RELEASE batch"), NULL, err))
         return err->code;
-    int middle = (first + end) / 2;
+    if (l->order && l->phase == READING) {
+        l->phase = HOLDING;
+        return hold_rows(l, first, end, err);
+    }
+    int middle = find_middle(l, first, end);
     if (middle > first)
         return try_rows(l, first, middle, err) ? err->code : try_rows(l, middle, end, err);
+    if (l->phase == RETRYING && err->code == ERR_FOREIGN_KEY_VIOLATION)
+        return hold_rows(l, first, end, err);
     size_t at = l->rows[first].raw_at;
     write_reject(l, l->rows[first].line, err->message,
                  (struct field){buf_text(&l->raw) + at, l->rows[end].raw_at - at});
@@ -135,6 +189,44 @@ static int locate_error(struct loader *l, struct err *err)
     return advise(l, err);
 }
 
+/* Adds the row that ends `data` and `raw` to the batch. Only a group can exceed BATCH_ROWS. */
+static void end_row(struct loader *l, uint64_t line, bool continues_group)
+{
+    if (l->count == l->capacity) {
+        l->capacity *= 2;
+        l->rows = mem_resize(l->rows, (l->capacity + 1) * sizeof *l->rows);
+    }
+    l->rows[l->count].line = line;
+    l->rows[l->count++].continues_group = continues_group;
+    l->rows[l->count].data_at = l->data.len;
+    l->rows[l->count].raw_at = l->raw.len;
+}
+
+static int flush_if_full(struct loader *l, struct err *err)
+{
+    return l->count >= BATCH_ROWS || l->data.len + l->raw.len >= BATCH_BYTES ? flush_batch(l, err)
+                                                                             : 0;
+}
+
+static int send_held_rows(struct loader *l, struct err *err)
+{
+    for (size_t previous = 0, count; (count = row_order_sort(l->order)); previous = count) {
+        l->phase = count == previous ? REJECTING : RETRYING;
+        for (size_t i = 0; i < count; i++) {
+            struct ordered_row row;
+            if (row_order_read(l->order, i, &row, err) ||
+                (!row.continues_group && flush_if_full(l, err)))
+                return err->code;
+            buf_put(&l->data, row.data.text, row.data.len);
+            buf_put(&l->raw, row.raw.text, row.raw.len);
+            end_row(l, row.line, row.continues_group);
+        }
+        if (flush_batch(l, err))
+            return err->code;
+    }
+    return 0;
+}
+
 static int add_row(struct loader *l, struct err *err)
 {
     struct source *s = l->source;
@@ -160,11 +252,8 @@ static int add_row(struct loader *l, struct err *err)
         *s->problem = 0;
         return 0;
     }
-    l->rows[l->count++].line = s->line;
-    l->rows[l->count].data_at = l->data.len;
-    l->rows[l->count].raw_at = l->raw.len;
-    return l->count == BATCH_ROWS || l->data.len + l->raw.len >= BATCH_BYTES ? flush_batch(l, err)
-                                                                             : 0;
+    end_row(l, s->line, false);
+    return flush_if_full(l, err);
 }
 
 static int load(struct loader *l, struct err *err)
@@ -173,6 +262,7 @@ static int load(struct loader *l, struct err *err)
     bool is_streaming = !l->rejects && !s->options->is_dry_run;
     if (mapping_sample(l->mapping, err) ||
         destination_prepare(l->conn, l->table, l->mapping, &l->copy, err) || s->rewind(s, err) ||
+        (l->rejects && row_order_create(l->conn, l->table, l->mapping, &l->order, err)) ||
         (is_streaming && statement_run(l->conn, buf_text(&l->copy), NULL, NULL, err)))
         return err->code;
     s->is_loading = true;
@@ -180,6 +270,8 @@ static int load(struct loader *l, struct err *err)
         if (s->next(s, err) || (s->has_row ? add_row(l, err) : flush_batch(l, err)))
             return err->code;
     } while (s->has_row);
+    if (l->order && send_held_rows(l, err))
+        return err->code;
     if (is_streaming && end_copy(l, err))
         return locate_error(l, err);
     backup_progress_clear();
@@ -207,7 +299,12 @@ int loader_run(PGconn *conn, struct source *s, const char *table, FILE *rejects,
     l.mapping = mem_zalloc(1, sizeof *l.mapping);
     l.mapping->source = s;
     l.bar.total = s->row_count || fstat(s->fd, &file) ? s->row_count : (uint64_t)file.st_size;
+    l.capacity = BATCH_ROWS;
+    l.rows = mem_zalloc(l.capacity + 1, sizeof *l.rows);
     int code = load(&l, err);
+    if (l.order)
+        row_order_destroy(l.order);
+    free(l.rows);
     mapping_destroy(l.mapping);
     buf_done(&l.copy);
     buf_done(&l.data);

@@ -1,8 +1,8 @@
 /* mapping.h: decides what the columns of a source contain, and converts its rows for COPY.
  *
  * A number has two possible readings, with a decimal point or comma, and a date has two, with the
- * day or the month first. An option, the column's sample or the other columns choose one. If none
- * of them does, a value whose readings differ stops the import.
+ * day or the month first. An option, the column's sample or the other columns choose one. If the
+ * evidence is too thin, a value whose readings differ stops the import.
  */
 #ifndef CAIRN_CLIENT_FILES_MAPPING_H
 #define CAIRN_CLIENT_FILES_MAPPING_H
@@ -20,33 +20,52 @@ enum mapping_kind {
     MAPPING_ARRAY,
     MAPPING_BOOLEAN,
     MAPPING_MONEY,
+    MAPPING_TIME,
+    MAPPING_TIMETZ,
+    MAPPING_RANGE,
     MAPPING_OTHER
 };
 
-enum { MAPPING_EXAMPLE_BYTES = 44 };
+enum { MAPPING_EXAMPLE_BYTES = 44, MAPPING_SAMPLE_BYTES = 4 << 20 };
+/* This many values that have only one reading are not typing errors. */
+enum { MAPPING_PROOFS_MIN = 3 };
+
+/* Which values with two readings the evidence decides. */
+enum mapping_certainty {
+    MAPPING_UNDECIDED,
+    MAPPING_LIKELY, /* The mark in "1.250" may be read as a decimal mark, but not be dropped. */
+    MAPPING_CERTAIN
+};
 
 /* How the sample of a column reads as numbers, or as dates. */
 struct mapping_evidence {
     uint64_t valid[2], either, unusual;
-    unsigned flags[2];
+    uint64_t ambiguous; /* The values whose two readings differ. */
+    unsigned flags[2],
+        proof_flags[2];   /* The latter are of the values that have only one reading. */
     uint64_t failed_line; /* The first value that has neither reading. */
     char failed_text[MAPPING_EXAMPLE_BYTES];
     char code_text[MAPPING_EXAMPLE_BYTES]; /* The first value that may be a code. */
     char choice; /* The argument for spelling_number or spelling_date, or 0 if it is undecided. */
+    enum mapping_certainty certainty;
 };
 
 struct mapping_column {
-    char name[64];
+    char name[64], stem[64]; /* `stem` lacks the number that makes the name unique. */
+    int target, attribute;   /* Its position among the table's columns, and its attnum. */
+    int scale;               /* The decimal places that its type keeps, or -1. */
+    bool is_declared;        /* --types gave its type. */
     bool is_loaded;
     bool is_inferred; /* The sample chose its type, so a later value must not lose anything. */
-    bool has_json_elements;
-    enum mapping_kind kind;
+    enum mapping_kind kind, element_kind;               /* The latter is for arrays and ranges. */
     uint64_t filled, values, booleans, nested, strings; /* `values` excludes markers like "n/a". */
     struct mapping_evidence number, date;
     uint64_t serials, measures; /* Values like 45306, and values like "$12" or "3 kg". */
-    bool has_comma, has_local_time;
+    uint64_t grouped, lists, odd_signs, footnotes, spans, rising_spans; /* See enum spelling. */
+    int date_separator; /* That of the dates which decide or need an order. */
+    bool has_comma, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */
-    bool is_change_noted;
+    unsigned noted_changes, noted_losses; /* The spellings that have had a note. */
     uint64_t marker_count;
 };
 
@@ -54,7 +73,7 @@ struct mapping {
     struct source *source;
     struct mapping_column columns[SOURCE_COLUMNS_MAX];
     bool is_partial; /* The sample is not the whole file. */
-    struct buf decoded, scratch;
+    struct buf decoded, scratch, amount;
 };
 
 static inline bool mapping_has_dates(const struct mapping_column *c)
@@ -63,6 +82,14 @@ static inline bool mapping_has_dates(const struct mapping_column *c)
            c->kind == MAPPING_TIMESTAMPTZ;
 }
 
+/* Returns the number of values that have only the first (0) or only the second (1) reading. */
+static inline uint64_t mapping_proofs(const struct mapping_evidence *e, int reading)
+{
+    return e->either - e->valid[!reading];
+}
+
+/* Returns true unless the sample or an option shows that "(1)" is a negative number. */
+bool mapping_may_have_footnotes(const struct mapping *m, const struct mapping_column *c);
 MUST_CHECK int mapping_sample(struct mapping *m, struct err *err);
 /* Returns the SQL type for a new column. */
 const char *mapping_infer_type(const struct mapping *m, int column);

@@ -18,9 +18,26 @@ static int reject(struct mapping *m, const struct mapping_column *c, struct fiel
     return 0;
 }
 
+static bool needs_escape(char byte)
+{
+    return byte == '\\' || byte == '\t' || byte == '\n' || byte == '\r';
+}
+
+/* A long value gets its exact size and room for the rest of its row, so that `out` does not
+ * double. */
+static void reserve_text(struct field f, struct buf *out)
+{
+    enum { LONG_BYTES = 1 << 20 };
+    size_t extra = f.len < LONG_BYTES ? f.len + 1 : LONG_BYTES;
+    for (size_t i = 0; f.len >= LONG_BYTES && !f.is_plain && i < f.len; i++)
+        extra += needs_escape(f.text[i]);
+    buf_reserve(out, f.len + extra);
+}
+
 static int put_text(struct mapping *m, const struct mapping_column *c, struct field f,
                     struct buf *out)
 {
+    reserve_text(f, out);
     if (f.is_plain) {
         buf_put(out, f.text, f.len);
         return 0;
@@ -31,11 +48,10 @@ static int put_text(struct mapping *m, const struct mapping_column *c, struct fi
                       f.text[valid]
                           ? "is followed by an invalid byte; give --encoding, such as windows-1252"
                           : "is followed by a NUL character, which text cannot contain");
-    buf_reserve(out, 2 * f.len + 1);
     uint8_t *to = out->data + out->len;
     for (size_t i = 0; i < f.len; i++) {
         char byte = f.text[i];
-        if (byte == '\\' || byte == '\t' || byte == '\n' || byte == '\r') {
+        if (needs_escape(byte)) {
             *to++ = '\\';
             byte = byte == '\t' ? 't' : byte == '\n' ? 'n' : byte == '\r' ? 'r' : byte;
         }
@@ -67,45 +83,123 @@ static int refuse_ambiguous(struct mapping *m, const struct mapping_column *c, s
     return err_hint(err, "Give %s.", hint);
 }
 
-/* Appends the one reading that a value has. Returns false if it has two different ones. */
-static bool read_either(struct mapping *m, unsigned (*read)(struct field, char, struct buf *),
-                        const char *readings, struct field f, unsigned *flags, struct buf *out)
+/* Returns true if the value has a reading that differs from the one at `start` in `out`. */
+static bool has_other_reading(struct mapping *m, unsigned (*read)(struct field, char, struct buf *),
+                              char other, struct field f, const struct buf *out, size_t start)
 {
-    size_t start = out->len;
-    *flags = read(f, readings[0], out);
-    if (!*flags) {
-        *flags = read(f, readings[1], out);
-        return true;
-    }
     buf_reset(&m->scratch);
-    return !read(f, readings[1], &m->scratch) ||
-           (m->scratch.len == out->len - start &&
-            memcmp(m->scratch.data, out->data + start, m->scratch.len) == 0);
+    return read(f, other, &m->scratch) &&
+           (m->scratch.len != out->len - start ||
+            memcmp(m->scratch.data, out->data + start, m->scratch.len) != 0);
 }
 
-/* Shows one example for each column. The value's reading begins at `start` in `out`. */
-static void note_change(const struct mapping *m, struct mapping_column *c, struct field f,
-                        const struct buf *out, size_t start)
+/* Shows one example of each spelling in a column. The value's reading begins at `start` in
+ * `out`. */
+static void note_change(const struct mapping *m, struct mapping_column *c, unsigned spellings,
+                        struct field f, const struct buf *out, size_t start)
 {
-    if (c->is_change_noted)
+    if (!(spellings & ~c->noted_changes))
         return;
-    c->is_change_noted = true;
+    c->noted_changes |= spellings;
     backup_progress_clear();
     source_note(m->source, "In column \"%s\", \"%.*s\" is read as %.*s.", c->name, err_shown(f.len),
                 f.text, err_shown(out->len - start), out->data + start);
 }
 
-static int put_number(struct mapping *m, struct mapping_column *c, struct field f, struct buf *out,
-                      struct err *err)
+static bool is_first_loss(struct mapping_column *c, unsigned spelling)
+{
+    if (!(spelling & ~c->noted_losses))
+        return false;
+    c->noted_losses |= spelling;
+    backup_progress_clear();
+    return true;
+}
+
+/* Notes a number, in SQL's syntax, that has more decimal places than its column. */
+static void note_rounding(const struct mapping *m, struct mapping_column *c, struct field f)
+{
+    const char *point = c->scale < 0 ? NULL : memchr(f.text, '.', f.len);
+    if (!point)
+        return;
+    size_t at = point - f.text + 1 + c->scale;
+    while (at < f.len && f.text[at] == '0')
+        at++;
+    if (at < f.len && !memchr(f.text, 'e', f.len) && is_first_loss(c, SPELLING_QUANTITY))
+        source_note(m->source, "Column \"%s\" has a scale of %d, which rounds %.*s.", c->name,
+                    c->scale, err_shown(f.len), f.text);
+}
+
+/* Notes what the column's type makes of a time. Rejects the row, and returns false, for a span. */
+static bool check_time(struct mapping *m, struct mapping_column *c, enum mapping_kind kind,
+                       struct field f)
+{
+    const struct source *s = m->source;
+    unsigned flags = spelling_time(f);
+    bool keeps_zones = kind == MAPPING_TIMESTAMPTZ || kind == MAPPING_TIMETZ;
+    if (flags & SPELLING_SPAN && !c->is_declared &&
+        (c->is_inferred || (flags & SPELLING_RISING && c->rising_spans * 2 >= c->spans))) {
+        reject(m, c, f, "may be a span of time; if it ends with a zone, write that as in -0500");
+        return false;
+    }
+    if (keeps_zones && is_first_loss(c, flags & SPELLING_SPAN))
+        source_note(s, "In column \"%s\", the end of \"%.*s\" is read as a time zone.", c->name,
+                    err_shown(f.len), f.text);
+    if (kind == MAPPING_DATE && is_first_loss(c, flags & SPELLING_TIME))
+        source_note(s, "Column \"%s\" has the type date, which drops the times of day.", c->name);
+    if (kind != MAPPING_DATE && !keeps_zones && is_first_loss(c, flags & SPELLING_ZONE))
+        source_note(s, "Column \"%s\" has the type %s, which drops the time zones.", c->name,
+                    kind == MAPPING_TIME ? "time" : "timestamp");
+    if (keeps_zones && !(flags & SPELLING_ZONE) && !spelling_is_one_of(f, "infinity|-infinity|") &&
+        is_first_loss(c, SPELLING_ZONE))
+        source_note(s, "In column \"%s\", times without a zone get the session's. PGTZ sets it.",
+                    c->name);
+    if (kind == (keeps_zones ? MAPPING_TIMETZ : MAPPING_TIME) && f.len > 10 &&
+        !memchr(f.text, ':', 3) && is_first_loss(c, flags & SPELLING_TIME))
+        source_note(s, "Column \"%s\" has a time type, which drops the dates.", c->name);
+    return true;
+}
+
+/* Returns an amount without its dollar sign and the spaces around that sign. */
+static struct field strip_dollar(struct mapping *m, struct field f, const char *dollar)
+{
+    struct field before = spelling_trim((struct field){f.text, dollar - f.text});
+    struct field after = spelling_trim((struct field){dollar + 1, f.text + f.len - dollar - 1});
+    if (before.len > 2 && !memcmp(before.text + before.len - 2, "\u00a0", 2))
+        before.len -= 2;
+    if (before.len && after.len && isdigit((uint8_t)before.text[before.len - 1]) &&
+        isdigit((uint8_t)*after.text))
+        return f;
+    buf_reset(&m->amount);
+    buf_put(&m->amount, before.text, before.len);
+    buf_put(&m->amount, after.text, after.len);
+    return (struct field){buf_text(&m->amount), m->amount.len};
+}
+
+static int put_number(struct mapping *m, struct mapping_column *c, enum mapping_kind kind,
+                      struct field f, struct buf *out, struct err *err)
 {
     bool is_json_number = m->source->is_json && !f.is_quoted;
     char mark = is_json_number ? '.' : c->number.choice;
+    enum mapping_certainty certainty = is_json_number ? MAPPING_CERTAIN : c->number.certainty;
+    const char *dollar = kind == MAPPING_MONEY ? memchr(f.text, '$', f.len) : NULL;
+    struct field number = dollar ? strip_dollar(m, f, dollar) : f;
+    if (dollar && !m->source->options->decimal) {
+        /* The sample has no evidence about amounts, but "$1,250" is the server's own format. */
+        bool is_american =
+            m->source->delimiter != ';' && memchr(dollar, ',', f.text + f.len - dollar);
+        certainty = is_american ? MAPPING_CERTAIN : MAPPING_UNDECIDED;
+        mark = 0;
+    }
     size_t start = out->len;
-    unsigned flags;
-    if (mark)
-        flags = spelling_number(f, mark, out);
-    else if (!read_either(m, spelling_number, ".,", f, &flags, out))
+    unsigned flags = spelling_number(number, mark ? mark : '.', out);
+    enum mapping_certainty needed = flags & SPELLING_GROUPED    ? MAPPING_CERTAIN
+                                    : flags & SPELLING_QUANTITY ? MAPPING_LIKELY
+                                                                : MAPPING_UNDECIDED;
+    if (certainty < needed &&
+        has_other_reading(m, spelling_number, mark == ',' ? '.' : ',', number, out, start))
         return refuse_ambiguous(m, c, f, "--decimal point or --decimal comma", err);
+    if (!flags && !mark)
+        flags = spelling_number(number, ',', out);
     if (!flags)
         return reject(m, c, f,
                       mark == ',' ? "is not a number with a decimal comma" : "is not a number");
@@ -114,15 +208,20 @@ static int put_number(struct mapping *m, struct mapping_column *c, struct field 
                                   !((c->number.flags[0] | c->number.flags[1]) & SPELLING_QUANTITY));
     if (is_code && c->is_inferred)
         return reject(m, c, f, "looks like a code, but the first rows have numbers");
-    if (c->kind == MAPPING_INTEGER && flags & SPELLING_FRACTION) {
+    if (flags & SPELLING_FOOTNOTE && !dollar && mapping_may_have_footnotes(m, c))
+        return reject(m, c, f, "may be a footnote; --decimal reads it as a negative number");
+    if (kind == MAPPING_INTEGER && flags & SPELLING_FRACTION) {
         size_t len = out->len;
         while (len > start && out->data[len - 1] == '0')
             len--;
         if (len > start + 1 && out->data[len - 1] == '.')
             out->len = len - 1;
     }
-    if (flags & (SPELLING_CODE | SPELLING_AMBIGUOUS | SPELLING_REWRITTEN))
-        note_change(m, c, f, out, start);
+    note_change(m, c,
+                flags & (SPELLING_CODE | SPELLING_AMBIGUOUS | SPELLING_GROUPED | SPELLING_ODD_SIGN |
+                         SPELLING_FOOTNOTE),
+                f, out, start);
+    note_rounding(m, c, (struct field){(char *)out->data + start, out->len - start});
     return 0;
 }
 
@@ -130,7 +229,6 @@ static int put_date(struct mapping *m, struct mapping_column *c, struct field f,
                     struct err *err)
 {
     size_t digits = 0, start = out->len;
-    unsigned flags;
     while (digits < f.len && f.text[digits] >= '0' && f.text[digits] <= '9')
         digits++;
     bool is_iso = digits >= 4 && f.len >= 10 && digits < f.len && f.text[digits] == '-';
@@ -141,11 +239,14 @@ static int put_date(struct mapping *m, struct mapping_column *c, struct field f,
     if ((digits == 8 && f.len == 8 && !c->is_inferred) ||
         spelling_is_one_of(f, "infinity|-infinity|"))
         return put_text(m, c, f, out);
-    bool is_clear = true;
-    if (c->date.choice || is_iso)
-        flags = spelling_date(f, c->date.choice, out);
-    else
-        is_clear = read_either(m, spelling_date, "dm", f, &flags, out);
+    char order = c->date.choice;
+    unsigned flags = spelling_date(f, order ? order : 'd', out);
+    bool is_clear =
+        !flags || is_iso || m->source->options->date_order ||
+        (c->date.certainty == MAPPING_CERTAIN && spelling_date_separator(f) == c->date_separator) ||
+        !has_other_reading(m, spelling_date, order == 'm' ? 'd' : 'm', f, out, start);
+    if (!flags && !order)
+        flags = spelling_date(f, 'm', out);
     if (!is_clear || (flags & SPELLING_SHORT_YEAR && !m->source->options->date_order))
         return refuse_ambiguous(m, c, f, "--date-order dmy, mdy or ymd", err);
     if (!flags)
@@ -155,8 +256,65 @@ static int put_date(struct mapping *m, struct mapping_column *c, struct field f,
     if (c->is_inferred &&
         flags & ~(c->date.flags[0] | c->date.flags[1]) & (SPELLING_TIME | SPELLING_ZONE))
         return reject(m, c, f, "has a time or a time zone, unlike the first rows");
-    if (flags & SPELLING_SHORT_YEAR)
-        note_change(m, c, f, out, start);
+    note_change(m, c, flags & SPELLING_SHORT_YEAR, f, out, start);
+    return 0;
+}
+
+static bool has_times(enum mapping_kind kind)
+{
+    return kind == MAPPING_DATE || kind == MAPPING_TIMESTAMP || kind == MAPPING_TIMESTAMPTZ ||
+           kind == MAPPING_TIME || kind == MAPPING_TIMETZ;
+}
+
+static int put_scalar(struct mapping *m, struct mapping_column *c, enum mapping_kind kind,
+                      struct field f, struct buf *out, struct err *err)
+{
+    if (kind == MAPPING_INTEGER || kind == MAPPING_NUMBER || kind == MAPPING_MONEY)
+        return put_number(m, c, kind, f, out, err);
+    if (has_times(kind) && !check_time(m, c, kind, f))
+        return 0;
+    if (has_times(kind) && kind != MAPPING_TIME && kind != MAPPING_TIMETZ)
+        return put_date(m, c, f, out, err);
+    /* The server would also accept "n", "of" and "1". */
+    if (kind == MAPPING_BOOLEAN && c->is_inferred && !spelling_is_one_of(f, "true|false|"))
+        return reject(m, c, f, "is neither true nor false, unlike the first rows");
+    return put_text(m, c, f, out);
+}
+
+/* Converts each element of an array, a range or a multirange, and copies the text between them. */
+static int put_elements(struct mapping *m, struct mapping_column *c, struct field f,
+                        struct buf *out, struct err *err)
+{
+    const char *at = f.text, *end = at + f.len, *mark = m->source->options->decimal;
+    bool has_commas = mark && *mark == ',' &&
+                      (c->element_kind == MAPPING_INTEGER || c->element_kind == MAPPING_NUMBER ||
+                       c->element_kind == MAPPING_MONEY);
+    if (!has_commas && !has_times(c->element_kind) && c->element_kind != MAPPING_MONEY)
+        return put_text(m, c, f, out);
+    const char *bounds_end = *at == '[' ? memchr(at, '=', f.len) : NULL;
+    if (bounds_end) {
+        put_text(m, c, (struct field){at, bounds_end + 1 - at}, out);
+        at = bounds_end + 1;
+    }
+    for (bool is_quoted = false; at < end && !*m->source->problem;) {
+        struct field element = {at, .is_quoted = is_quoted};
+        while (at < end && !strchr(is_quoted ? "\"" : "\"{}[](),\t\r\n", *at))
+            at++;
+        element.len = at - element.text;
+        element = spelling_trim(element);
+        if (has_commas && c->kind == MAPPING_ARRAY && c->element_kind != MAPPING_INTEGER &&
+            !m->source->is_json && element.len && end - at > 1 && *at == ',' &&
+            isdigit((uint8_t)at[1]))
+            return reject(m, c, f, "has a comma that may be a decimal mark; quote each element");
+        if (!element.len || spelling_is_one_of(element, "null|empty|"))
+            put_text(m, c, element, out);
+        else if (put_scalar(m, c, c->element_kind, element, out, err))
+            return err->code;
+        if (at < end) {
+            is_quoted ^= *at == '"';
+            put_text(m, c, (struct field){at++, 1}, out);
+        }
+    }
     return 0;
 }
 
@@ -166,9 +324,10 @@ static int put_value(struct mapping *m, struct mapping_column *c, struct field f
     if (m->source->is_json && c->kind != MAPPING_JSON &&
         (f.is_quoted || c->kind == MAPPING_ARRAY)) {
         buf_reset(&m->decoded);
-        bool is_valid = f.is_quoted            ? source_json_unquote(f, &m->decoded)
-                        : c->has_json_elements ? source_json_array_of_json(f, &m->decoded)
-                                               : source_json_array(f, &m->decoded);
+        bool is_valid = f.is_quoted ? source_json_unquote(f, &m->decoded)
+                        : c->element_kind == MAPPING_JSON
+                            ? source_json_array_of_json(f, &m->decoded)
+                            : source_json_array(f, &m->decoded);
         if (!is_valid)
             return reject(m, c, f,
                           f.is_quoted ? "has an invalid escape or a NUL character"
@@ -184,15 +343,17 @@ static int put_value(struct mapping *m, struct mapping_column *c, struct field f
         buf_put_text(out, "\\N");
         return 0;
     }
-    if (c->kind == MAPPING_INTEGER || c->kind == MAPPING_NUMBER ||
-        (c->kind == MAPPING_MONEY && !memchr(f.text, '$', f.len)))
-        return put_number(m, c, f, out, err);
-    if (mapping_has_dates(c))
-        return put_date(m, c, f, out, err);
-    /* The server would also accept "n", "of" and "1". */
-    if (c->kind == MAPPING_BOOLEAN && c->is_inferred && !spelling_is_one_of(f, "true|false|"))
-        return reject(m, c, f, "is neither true nor false, unlike the first rows");
-    return put_text(m, c, f, out);
+    if (c->kind == MAPPING_ARRAY || c->kind == MAPPING_RANGE)
+        return put_elements(m, c, f, out, err);
+    return put_scalar(m, c, c->kind, f, out, err);
+}
+
+/* Appends a value whose type the file declares, and which has that type's syntax. */
+static void put_typed(struct mapping *m, struct mapping_column *c, struct field f, struct buf *out)
+{
+    note_rounding(m, c, f);
+    if (!has_times(c->kind) || check_time(m, c, c->kind, f))
+        put_text(m, c, f, out);
 }
 
 int mapping_convert(struct mapping *m, struct buf *out, struct err *err)
@@ -214,7 +375,7 @@ int mapping_convert(struct mapping *m, struct buf *out, struct err *err)
             put_bytes_as_text(m, c, *f, out);
         else if (*s->columns[i].type &&
                  (c->kind == MAPPING_TEXT || strcmp(s->columns[i].type, "text") != 0))
-            put_text(m, c, *f, out);
+            put_typed(m, c, *f, out);
         else if (put_value(m, c, *f, out, err))
             return err->code;
         buf_put_u8(out, '\t');

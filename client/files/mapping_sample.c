@@ -1,4 +1,4 @@
-/* mapping_sample.c: infers types, decimal marks and date orders from the first rows. */
+/* mapping_sample.c: collects evidence from the first rows, and infers types from it. */
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -8,8 +8,7 @@
 #include "client/backup/backup_text.h"
 #include "client/files/mapping.h"
 #include "client/files/spelling.h"
-
-enum { SAMPLE_BYTES = 4 << 20 };
+#include "client/files/totals.h"
 
 static void record(struct mapping_evidence *e, unsigned first, unsigned second, struct field f,
                    uint64_t line)
@@ -18,6 +17,8 @@ static void record(struct mapping_evidence *e, unsigned first, unsigned second, 
     e->valid[1] += second != 0;
     e->flags[0] |= first;
     e->flags[1] |= second;
+    e->proof_flags[0] |= second ? 0 : first;
+    e->proof_flags[1] |= first ? 0 : second;
     e->either += first || second;
     e->unusual += (first | second) & SPELLING_UNUSUAL && !((first | second) & SPELLING_QUANTITY);
     if ((first | second) & (SPELLING_CODE | SPELLING_AMBIGUOUS | SPELLING_UNUSUAL) &&
@@ -50,10 +51,50 @@ static bool has_unit(struct field f, struct buf *scratch)
            (spelling_number(f, '.', scratch) || spelling_number(f, ',', scratch));
 }
 
+/* Returns true if `out` has two different readings, of which the second begins at `middle`. */
+static bool has_two_readings(const struct buf *out, size_t middle)
+{
+    return middle && out->len > middle &&
+           (out->len != 2 * middle || memcmp(out->data, out->data + middle, middle) != 0);
+}
+
+static void observe_number(struct mapping *m, struct mapping_column *c, struct field f,
+                           const char *mark)
+{
+    struct buf *out = &m->scratch;
+    buf_reset(out);
+    unsigned point = spelling_number(f, mark ? *mark : '.', out);
+    size_t middle = out->len;
+    unsigned comma = spelling_number(f, mark ? *mark : ',', out);
+    record(&c->number, point, comma, f, m->source->line);
+    c->number.ambiguous += has_two_readings(out, middle);
+    c->grouped += (point & SPELLING_GROUPED) != 0;
+    c->lists += (point & SPELLING_LIST) != 0;
+    c->odd_signs += ((point | comma) & SPELLING_ODD_SIGN) != 0;
+    c->footnotes += (point & SPELLING_FOOTNOTE) != 0;
+}
+
+static void observe_date(struct mapping *m, struct mapping_column *c, struct field f)
+{
+    const char *order = m->source->options->date_order;
+    struct buf *out = &m->scratch;
+    buf_reset(out);
+    unsigned day_first = spelling_date(f, order ? *order : 'd', out);
+    size_t middle = out->len;
+    unsigned month_first = spelling_date(f, order ? *order : 'm', out), time = spelling_time(f);
+    bool is_ambiguous = has_two_readings(out, middle);
+    if (!day_first != !month_first || (is_ambiguous && !c->date_separator))
+        c->date_separator = spelling_date_separator(f);
+    record(&c->date, day_first, month_first, f, m->source->line);
+    c->date.ambiguous += is_ambiguous;
+    c->spans += (time & SPELLING_SPAN) != 0;
+    c->rising_spans += (time & SPELLING_RISING) != 0;
+}
+
 static void observe(struct mapping *m, struct mapping_column *c, struct field f)
 {
     const struct source *s = m->source;
-    const char *mark = s->options->decimal, *order = s->options->date_order;
+    const char *mark = s->options->decimal;
     struct buf *out = &m->scratch;
     c->filled++;
     c->nested += s->is_json && (*f.text == '{' || *f.text == '[');
@@ -77,12 +118,8 @@ static void observe(struct mapping *m, struct mapping_column *c, struct field f)
     buf_reset(out);
     c->serials += is_serial_date(f);
     c->measures += has_unit(f, out);
-    record(&c->number, spelling_number(f, mark ? *mark : '.', out),
-           spelling_number(f, mark ? *mark : ',', out), f, s->line);
-    unsigned day_first = spelling_date(f, order ? *order : 'd', out);
-    unsigned month_first = spelling_date(f, order ? *order : 'm', out);
-    record(&c->date, day_first, month_first, f, s->line);
-    c->has_local_time |= (day_first || month_first) && !((day_first | month_first) & SPELLING_ZONE);
+    observe_number(m, c, f, mark);
+    observe_date(m, c, f);
 }
 
 /* Refuses a first row that has only words where all other rows have numbers. */
@@ -99,35 +136,61 @@ static int check_units(const struct mapping *m, uint64_t line, struct err *err)
     return 0;
 }
 
+static bool is_sampled(const struct source_column *c)
+{
+    return !*c->type || strcmp(c->type, "text") == 0;
+}
+
+/* Returns true if a number or a date has occurred so far. */
+static bool observe_row(struct mapping *m, uint64_t *text_bytes)
+{
+    const struct source *s = m->source;
+    bool has_data = false;
+    for (int i = 0; !*s->problem && i < s->column_count; i++) {
+        struct mapping_column *c = &m->columns[i];
+        struct field f = s->fields[i];
+        if (f.len && is_sampled(&s->columns[i]) &&
+            (!*s->columns[i].type || *text_bytes < MAPPING_SAMPLE_BYTES || s->options->scans_all))
+            observe(m, c, f);
+        if (f.text && s->columns[i].is_marked_text)
+            c->would_change |= spelling_predict(f, &m->scratch) == SPELLING_CHANGES;
+        has_data |= c->number.either || c->date.either;
+        *text_bytes += f.len + 1;
+    }
+    return has_data;
+}
+
 int mapping_sample(struct mapping *m, struct err *err)
 {
     struct source *s = m->source;
-    uint64_t bytes = 0, rows = 0, wordy_line = 0, shown_us = 0;
-    bool is_typed = !s->is_json;
-    for (int i = 0; i < s->column_count; i++)
+    struct totals totals = {0};
+    uint64_t bytes = 0, text_bytes = 0, rows = 0, wordy_line = 0, shown_us = 0;
+    bool is_typed = !s->is_json, has_text = s->is_json;
+    for (int i = 0; i < s->column_count; i++) {
         is_typed &= *s->columns[i].type != 0;
-    if (is_typed)
+        has_text |= is_sampled(&s->columns[i]);
+    }
+    if (!has_text)
         return 0;
     if (s->rewind(s, err))
         return err->code;
-    for (; bytes < SAMPLE_BYTES || s->options->scans_all; bytes += s->raw.len) {
+    for (; (is_typed ? text_bytes : bytes) < MAPPING_SAMPLE_BYTES || s->options->scans_all;
+         bytes += s->raw.len) {
         if (s->next(s, err))
+            return err->code;
+        uint64_t total_line = s->delimiter ? totals_find(&totals, s, &m->scratch) : 0;
+        if (total_line && totals_report(s, total_line, err))
             return err->code;
         if (!s->has_row)
             break;
-        bool has_data = false;
-        for (int i = 0; !*s->problem && i < s->column_count; i++) {
-            if (s->fields[i].len && !*s->columns[i].type)
-                observe(m, &m->columns[i], s->fields[i]);
-            has_data |= m->columns[i].number.either || m->columns[i].date.either;
-        }
+        bool has_data = observe_row(m, &text_bytes);
         if (!rows++ && !has_data && s->delimiter && !s->options->skip_lines)
             wordy_line = s->line;
         if (rows % 100000 == 0 && !s->options->is_quiet)
             backup_progress(&shown_us, "examined %" PRIu64 " rows", rows);
     }
     backup_progress_clear();
-    m->is_partial = s->has_row;
+    m->is_partial = s->has_row && !is_typed;
     if (!s->column_count)
         return err_set(err, ERR_BAD_COPY_FILE_FORMAT,
                        "no line of the file is a JSON object with a key");
@@ -147,6 +210,42 @@ static bool has_codes(const struct mapping_evidence *e)
            (flags & SPELLING_AMBIGUOUS && !(flags & SPELLING_QUANTITY));
 }
 
+bool mapping_may_have_footnotes(const struct mapping *m, const struct mapping_column *c)
+{
+    bool has_amounts = flags_of(&c->number) & SPELLING_QUANTITY && c->footnotes * 2 >= c->values;
+    return !m->source->options->decimal && !c->is_declared && c->odd_signs == c->footnotes &&
+           !has_amounts;
+}
+
+/* Returns why a column of numbers, dates or booleans may mean something else, or NULL. */
+static const char *find_doubt(const struct mapping *m, const struct mapping_column *c)
+{
+    const struct source *s = m->source;
+    const struct mapping_evidence *e = &c->number;
+    bool has_numbers = e->either == c->values, has_dates = c->date.either == c->values;
+    if (c->would_change && (has_numbers || has_dates || c->booleans == c->values))
+        return "its heading is quoted, which marks text in an export. --types overrides this";
+    if (has_dates && c->spans)
+        return "an ending such as 10:00-12:00 may be a span of time or a zone. --types overrides "
+               "this";
+    if (!has_numbers || c->strings || s->options->decimal || has_codes(e))
+        return NULL;
+    if (c->footnotes && mapping_may_have_footnotes(m, c))
+        return "a value such as \"(1)\" may be a footnote. --decimal reads it as a negative number";
+    if (e->proof_flags[0] & SPELLING_LIST && c->lists == c->grouped &&
+        !(e->flags[0] & SPELLING_QUANTITY))
+        return "its values with commas may be lists. --decimal point reads them as numbers";
+    uint64_t commas = 0;
+    for (const struct mapping_column *other = m->columns; other < m->columns + s->column_count;
+         other++)
+        if (other->number.either == other->values && !other->would_change)
+            commas += mapping_proofs(&other->number, 1);
+    if (s->delimiter == ',' && mapping_proofs(e, 1) && commas < MAPPING_PROOFS_MIN &&
+        !(e->proof_flags[1] & SPELLING_GROUPED))
+        return "too few values have a decimal comma. --decimal comma reads them as numbers";
+    return NULL;
+}
+
 const char *mapping_infer_type(const struct mapping *m, int column)
 {
     const struct mapping_column *c = &m->columns[column];
@@ -156,6 +255,11 @@ const char *mapping_infer_type(const struct mapping *m, int column)
         return s->columns[column].type;
     if (c->nested || !c->values)
         return c->nested ? "jsonb" : "text";
+    const char *doubt = find_doubt(m, c);
+    if (doubt) {
+        source_note(s, "Column \"%s\" stays text, because %s.", c->name, doubt);
+        return "text";
+    }
     if (c->booleans == c->values && !c->strings)
         return "boolean";
     const struct mapping_evidence *e = c->date.either > c->number.either ? &c->date : &c->number;
@@ -189,68 +293,10 @@ const char *mapping_infer_type(const struct mapping *m, int column)
     return "text";
 }
 
-/* Returns 1 or 2 for the reading that fits more values, or 0. */
-static unsigned vote(const struct mapping_evidence *e)
-{
-    return (e->valid[0] > e->valid[1]) + 2 * (e->valid[1] > e->valid[0]);
-}
-
-static void choose(struct mapping_evidence *e, const char *option, unsigned votes,
-                   const char *readings)
-{
-    if (vote(e))
-        votes = vote(e);
-    e->choice = option ? *option : votes == 1 || votes == 2 ? readings[votes - 1] : 0;
-}
-
-/* Reports where the type of a column does not keep what its sample says. */
-static void note_mismatch(const struct source *s, const struct mapping_column *c)
-{
-    unsigned date = flags_of(&c->date);
-    if (c->kind == MAPPING_DATE && date & SPELLING_TIME)
-        source_note(s, "Column \"%s\" has the type date, which drops the times of day.", c->name);
-    if (c->kind == MAPPING_TIMESTAMP && date & SPELLING_ZONE)
-        source_note(s, "Column \"%s\" has the type timestamp, which drops the time zones.",
-                    c->name);
-    if (c->kind == MAPPING_TIMESTAMPTZ && c->has_local_time)
-        source_note(s, "In column \"%s\", times without a zone get the session's. PGTZ sets it.",
-                    c->name);
-    if (c->kind == MAPPING_TEXT && c->is_loaded && c->null_word)
-        source_note(s, "In column \"%s\", %s stays text. --null '%s' reads it as a null value.",
-                    c->name, c->null_word, c->null_word);
-}
-
-void mapping_choose(struct mapping *m)
-{
-    const struct source *s = m->source;
-    struct mapping_column *end = m->columns + s->column_count;
-    unsigned marks = 0, orders = 0;
-    for (struct mapping_column *c = m->columns; c < end; c++) {
-        if (c->kind == MAPPING_INTEGER || c->kind == MAPPING_NUMBER || c->kind == MAPPING_MONEY)
-            marks |= vote(&c->number);
-        if (mapping_has_dates(c))
-            orders |= vote(&c->date);
-    }
-    for (struct mapping_column *c = m->columns; c < end; c++) {
-        bool implies_point = !marks && !c->has_comma && (s->delimiter == ',' || s->is_json);
-        choose(&c->number, s->options->decimal, implies_point ? 1 : marks, ".,");
-        choose(&c->date, s->options->date_order, orders, "dm");
-        note_mismatch(s, c);
-        if (c->kind == MAPPING_TEXT || c->kind == MAPPING_OTHER)
-            continue;
-        if (c->number.either && c->number.choice &&
-            (c->has_comma || (c->number.choice == ',' && c->number.flags[0] & SPELLING_FRACTION)))
-            source_note(s, "Column \"%s\" is read with a decimal %s.", c->name,
-                        c->number.choice == ',' ? "comma" : "point");
-        if (c->date.either && c->date.choice && !s->options->date_order)
-            source_note(s, "Column \"%s\" is read with the %s first.", c->name,
-                        c->date.choice == 'd' ? "day" : "month");
-    }
-}
-
 void mapping_destroy(struct mapping *m)
 {
     buf_done(&m->decoded);
     buf_done(&m->scratch);
+    buf_done(&m->amount);
     free(m);
 }

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/files/unfinished.h"
+
 static int filter_of(const char *path)
 {
     static const char *const extensions[] = {[ARCHIVE_FILTER_GZIP] = ".gz",
@@ -47,6 +49,7 @@ int output_open(struct output *o, const char *path, bool may_replace, struct err
         o->fd = open(buf_text(&o->partial_path), O_WRONLY | O_CREAT | O_EXCL, old.st_mode & 0666);
         if (o->fd < 0)
             return fail(o, err);
+        unfinished_set(UNFINISHED_EXPORT, buf_text(&o->partial_path));
     }
     if (isatty(o->fd))
         return 0;
@@ -93,6 +96,7 @@ void output_close(struct output *o)
         close(o->fd);
         unlink(buf_text(&o->partial_path));
     }
+    unfinished_set(UNFINISHED_EXPORT, NULL);
     buf_done(&o->partial_path);
     buf_done(&o->pending);
 }

@@ -12,7 +12,7 @@ enum { SOURCE_COLUMNS_MAX = 1600 };
 struct import_options {
     const char *table, *from, *format, *encoding, *delimiter, *header, *skip_lines, *null;
     const char *quote, *decimal, *date_order, *types, *primary_key, *rejects;
-    bool keeps_spaces, ignores_extra, scans_all, is_dry_run, is_quiet;
+    bool keeps_spaces, keeps_empty_rows, ignores_extra, scans_all, is_dry_run, is_quiet;
     FILE *notes; /* Receives the decisions, unless it is NULL. */
 };
 
@@ -26,7 +26,8 @@ struct field {
 struct source_column {
     char *name;
     char type[32]; /* If this is empty, the type is inferred. Otherwise values have its syntax. */
-    int key_position; /* Its position in the primary key from 1, or 0. */
+    int key_position;    /* Its position in the primary key from 1, or 0. */
+    bool is_marked_text; /* Its heading has needless quotation marks, unlike another heading. */
 };
 
 struct source {
@@ -35,11 +36,12 @@ struct source {
     struct input input;
     struct source_column columns[SOURCE_COLUMNS_MAX];
     int column_count;
-    bool is_json;       /* The fields are JSON values. */
-    bool is_loading;    /* The columns are final. */
-    char delimiter;     /* 0 unless the format is CSV. */
-    uint64_t row_count; /* 0 if it is unknown. */
-    uint64_t empty_count, trimmed_count;
+    bool is_json;            /* The fields are JSON values. */
+    bool has_decimal_points; /* The format is written by programs, which use decimal points. */
+    bool is_loading;         /* The columns are final. */
+    char delimiter;          /* 0 unless the format is CSV. */
+    uint64_t row_count;      /* 0 if it is unknown. */
+    uint64_t empty_count, trimmed_count, noted_total_line;
     bool has_quotes;
 
     /* The current row is valid until the next call. */

@@ -4,10 +4,12 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "client/files/csv_field.h"
 #include "client/files/source.h"
 #include "client/files/spelling.h"
+#include "client/files/totals.h"
 
-enum { PROBED_ROWS = 100 };
+enum { PROBED_ROWS = 100, TITLE_ROWS_MAX = 4 };
 enum byte_class { PLAIN = 0, SPECIAL = 1, STOP = 2 };
 
 struct csv {
@@ -16,18 +18,16 @@ struct csv {
     uint64_t next_line, header_line, total_line;
     int count, filled, quoted; /* The fields of the current row. */
     int required;              /* The columns up to the last that has a name. */
-    bool is_header_quoted;
+    bool is_header_quoted, has_doubled_quotes, has_total_numbers;
     struct buf unquoted, header;
 };
 
 /* Reads from after an opening quotation mark. Returns NULL if the closing one is missing. */
 static const char *scan_quoted(struct csv *c, const char *at, const char *end, struct field *f)
 {
-    char *to = (char *)c->unquoted.data + c->unquoted.len;
-    *f = (struct field){.text = to, .is_quoted = true, .is_plain = true};
+    *f = (struct field){.text = at, .is_quoted = true, .is_plain = true};
     for (const char *quote; (quote = memchr(at, c->quote, end - at)); at = quote + 2) {
         uint8_t classes = PLAIN;
-        to = mempcpy(to, at, quote + 1 - at);
         for (const char *byte = at; byte < quote; byte++)
             classes |= c->classes[(uint8_t)*byte];
         for (; classes & SPECIAL && at < quote; at++) {
@@ -35,13 +35,29 @@ static const char *scan_quoted(struct csv *c, const char *at, const char *end, s
             c->next_line += *at == '\n' || (*at == '\r' && at[1] != '\n');
         }
         if (quote[1] != c->quote) {
-            f->len = to - 1 - f->text;
-            c->unquoted.len += f->len;
+            f->len = quote - f->text;
             c->quoted++;
             return quote + 1;
         }
+        c->has_doubled_quotes = true;
     }
     return NULL;
+}
+
+/* Copies the quoted fields of a complete row, with one quotation mark for each pair. */
+static void undouble_quotes(struct source *s)
+{
+    struct csv *c = s->state;
+    buf_reserve(&c->unquoted, s->raw.len);
+    char *to = (char *)c->unquoted.data;
+    for (struct field *f = s->fields; f < s->fields + c->count; f++) {
+        if (!f->is_quoted)
+            continue;
+        const char *at = f->text, *end = at + f->len;
+        for (f->text = to; at < end; at += 1 + (*at == c->quote))
+            *to++ = *at;
+        f->len = to - f->text;
+    }
 }
 
 static inline const char *scan_bare(const struct csv *c, const char *at, const char *end,
@@ -64,8 +80,7 @@ static const char *scan_row(struct source *s, const char *at, const char *end)
     struct csv *c = s->state;
     c->count = c->filled = c->quoted = 0;
     *s->problem = 0;
-    buf_reset(&c->unquoted);
-    buf_reserve(&c->unquoted, end - at + 1);
+    c->has_doubled_quotes = false;
     for (;; at++) {
         if (c->count == SOURCE_COLUMNS_MAX) {
             snprintf(s->problem, sizeof s->problem, "the row has more than 1600 fields");
@@ -128,7 +143,10 @@ static int read_row(struct source *s, struct err *err)
         in->at += s->raw.len + (at < end) + (*at == '\r' && at[1] == '\n');
         c->next_line++;
         s->has_quotes |= c->quoted > 0;
-        if (!c->filled && !c->quoted)
+        if (c->has_doubled_quotes)
+            undouble_quotes(s);
+        if (!c->filled && !c->quoted &&
+            !(s->options->keeps_empty_rows && c->count == s->column_count))
             s->empty_count++;
         else if (!source_skips_line(s))
             return 0;
@@ -186,6 +204,35 @@ static int check_row(struct source *s, struct err *err)
     return 0;
 }
 
+static bool looks_like_data(const struct source *s)
+{
+    const struct csv *c = s->state;
+    struct buf scratch = {0};
+    bool is_data = false;
+    for (const struct field *f = s->fields; !is_data && f < s->fields + c->count; f++)
+        is_data =
+            f->len && (spelling_number(*f, '.', &scratch) || spelling_number(*f, ',', &scratch) ||
+                       spelling_date(*f, 'd', &scratch) || spelling_date(*f, 'm', &scratch));
+    buf_done(&scratch);
+    return is_data;
+}
+
+/* Remembers a row of totals until a row of data follows it. A footer has no numbers or dates. */
+static void track_totals(const struct source *s)
+{
+    struct csv *c = s->state;
+    const struct field *label = s->fields;
+    while (!label->len && label + 1 < s->fields + c->count)
+        label++;
+    if (totals_is_label(*label)) {
+        c->total_line = s->line;
+        c->has_total_numbers = looks_like_data(s);
+    } else if (c->total_line && (c->filled > 1 || s->column_count == 1) &&
+               (!c->has_total_numbers || looks_like_data(s))) {
+        c->total_line = 0;
+    }
+}
+
 static int next_csv(struct source *s, struct err *err)
 {
     struct csv *c = s->state;
@@ -193,18 +240,9 @@ static int next_csv(struct source *s, struct err *err)
         if (read_row(s, err))
             return err->code;
     } while (s->has_row && s->line <= c->header_line);
-    if (!s->has_row && c->total_line && !s->options->skip_lines) {
-        err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 " looks like a row of totals",
-                c->total_line);
-        return err_hint(err, "Give --skip-lines %" PRIu64 ", or --skip-lines none to load it.",
-                        c->total_line);
-    }
     if (!s->has_row)
-        return 0;
-    const struct field *label = &s->fields[!s->fields[0].len && c->count > 1];
-    bool is_total = label->len && *label->text > '9' &&
-                    spelling_is_one_of(*label, "total|total:|totals|grand total|sum|summe|gesamt|");
-    c->total_line = is_total ? s->line : 0;
+        return c->total_line ? totals_report(s, c->total_line, err) : 0;
+    track_totals(s);
     /* A program that quotes every field cannot write a null value in any other way. */
     bool is_all_quoted = c->is_header_quoted && c->quoted == c->count;
     const char *null = s->options->null;
@@ -289,25 +327,60 @@ static int find_delimiter(struct source *s, struct shape *best, struct err *err)
     return err_hint(err, "Give --delimiter '%c' or --delimiter '%c'.", chosen, rival);
 }
 
-static bool looks_like_data(const struct source *s)
-{
-    const struct csv *c = s->state;
-    struct buf scratch = {0};
-    bool is_data = false;
-    for (const struct field *f = s->fields; !is_data && f < s->fields + c->count; f++)
-        is_data =
-            f->len && (spelling_number(*f, '.', &scratch) || spelling_number(*f, ',', &scratch) ||
-                       spelling_date(*f, 'd', &scratch) || spelling_date(*f, 'm', &scratch));
-    buf_done(&scratch);
-    return is_data;
-}
-
 static int ask_for_header(uint64_t line, struct err *err)
 {
     err_set(err, ERR_BAD_COPY_FILE_FORMAT,
             "it is unclear whether line %" PRIu64 " has the column names", line);
     return err_hint(err,
                     "Give --header with the number of the line that has them, or --header none.");
+}
+
+/* Returns true if the row has no quoting and a space follows a delimiter, as in a sentence. */
+static bool looks_like_prose(const struct source *s)
+{
+    const struct csv *c = s->state;
+    return !c->quoted && memmem(s->raw.text, s->raw.len, (char[]){s->delimiter, ' '}, 2);
+}
+
+/* A title that contains the delimiter can be as wide as the table. It shows by its spacing, or by
+ * an empty line above a row of words. The current row is the one after the supposed header. */
+static int check_title(struct source *s, bool is_prose, uint64_t empty_count, struct err *err)
+{
+    const struct csv *c = s->state;
+    for (int row = 0; s->has_row && s->column_count > 1 && row < (is_prose ? TITLE_ROWS_MAX : 1);
+         row++) {
+        bool has_gap = s->empty_count > empty_count, is_data = looks_like_data(s);
+        bool could_be_header = c->filled >= c->required - 1;
+        if (could_be_header && is_prose && !looks_like_prose(s) &&
+            (has_gap || (!is_data && !c->quoted)))
+            return ask_for_header(c->header_line, err);
+        if (is_data)
+            break;
+        empty_count = s->empty_count;
+        if (read_row(s, err))
+            return err->code;
+        /* Some files have an empty line after every row. */
+        if (could_be_header && has_gap && s->has_row && s->empty_count == empty_count)
+            return ask_for_header(c->header_line, err);
+    }
+    return 0;
+}
+
+static int add_columns(struct source *s, bool has_names, struct err *err)
+{
+    struct csv *c = s->state;
+    for (int i = 0; i < c->count; i++) {
+        const struct field *f = &s->fields[i];
+        if (source_add_column(s, f->text, has_names ? f->len : 0, err))
+            return err->code;
+        if (!has_names || f->len)
+            c->required = i + 1;
+        c->is_header_quoted |=
+            c->quoted == c->count && !csv_field_needs_quotes(f->text, f->len, s->delimiter);
+        s->columns[i].is_marked_text = has_names && f->is_quoted && c->quoted < c->filled &&
+                                       csv_field_is_word(f->text, f->len);
+    }
+    return 0;
 }
 
 static int read_header(struct source *s, const struct shape *shape, struct err *err)
@@ -338,20 +411,15 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
         return ask_for_header(s->line, err);
     bool has_names = !is_given || c->header_line;
     c->header_line = has_names ? s->line : 0;
-    c->is_header_quoted = c->quoted == c->count;
     buf_put(&c->header, s->raw.text, has_names ? s->raw.len : 0);
     if (!s->options->quote && *s->raw.text == '\'' && s->raw.text[s->raw.len - 1] == '\'') {
         err_set(err, ERR_BAD_COPY_FILE_FORMAT,
                 "line %" PRIu64 " seems to be quoted with apostrophes", s->line);
         return err_hint(err, "Give --quote single, or --quote double to keep the apostrophes.");
     }
-    for (int i = 0; i < c->count; i++) {
-        if (source_add_column(s, s->fields[i].text, has_names ? s->fields[i].len : 0, err))
-            return err->code;
-        if (!has_names || s->fields[i].len)
-            c->required = i + 1;
-    }
-    if (read_row(s, err))
+    bool is_prose = looks_like_prose(s);
+    uint64_t empty_count = s->empty_count;
+    if (add_columns(s, has_names, err) || read_row(s, err))
         return err->code;
     if (!is_given && s->has_row && c->filled > filled && !looks_like_data(s))
         return ask_for_header(c->header_line, err);
@@ -360,9 +428,9 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
         return ask_for_header(title_line, err);
     /* Some programs end each row with a delimiter, but not the header. */
     if (s->has_row && shape->width == s->column_count + 1 && shape->filled_max < shape->width &&
-        !s->fields[c->count - 1].len)
-        return source_add_column(s, "", 0, err);
-    return 0;
+        !s->fields[c->count - 1].len && source_add_column(s, "", 0, err))
+        return err->code;
+    return is_given ? 0 : check_title(s, is_prose, empty_count, err);
 }
 
 static void close_csv(struct source *s)

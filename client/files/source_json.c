@@ -245,7 +245,7 @@ static void close_json(struct source *s)
 void source_json_open(struct source *s)
 {
     s->state = mem_zalloc(1, sizeof(struct json_lines));
-    s->is_json = true;
+    s->is_json = s->has_decimal_points = true;
     s->rewind = rewind_json;
     s->next = next_json;
     s->close = close_json;

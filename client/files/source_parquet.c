@@ -32,6 +32,7 @@ static void close_parquet(struct source *s)
 int source_parquet_open(struct source *s, struct err *err)
 {
     struct parquet_reader *r = s->state = mem_zalloc(1, sizeof *r);
+    s->has_decimal_points = true;
     s->rewind = rewind_parquet;
     s->next = next_parquet;
     s->close = close_parquet;

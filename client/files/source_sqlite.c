@@ -44,6 +44,9 @@ static int next_sqlite(struct source *s, struct err *err)
             const void *text = sqlite3_column_text(t->rows, i);
             buf_put(out, text, sqlite3_column_bytes(t->rows, i));
         }
+        /* SQLite returns an empty value if it has no memory for a conversion. */
+        if (sqlite3_errcode(t->db) == SQLITE_NOMEM)
+            return fail(t->db, err);
         s->fields[i] = (struct field){class == SQLITE_NULL ? NULL : buf_text(out), out->len};
     }
     return s->has_row || status == SQLITE_DONE ? 0 : fail(t->db, err);

@@ -45,21 +45,28 @@ bool spelling_is_missing(struct field f)
 }
 
 /* Copies the groups after the first. Groups of two occur in India, as in 12,34,567. */
-static bool copy_groups(struct field *f, char mark, unsigned *flags, struct buf *out)
+static bool copy_groups(struct field *f, char mark, size_t first_len, unsigned *flags,
+                        struct buf *out)
 {
     const char *separators[] = {mark == '.' ? "," : ".", " ", "'", "\u00a0", "\u202f", "\u2019"};
     size_t last = 0;
+    bool is_list = true;
     for (size_t i = 0; !last && i < sizeof separators / sizeof *separators; i++)
         while (take(f, separators[i])) {
-            *flags |= SPELLING_REWRITTEN;
+            *flags |= SPELLING_GROUPED;
+            is_list &= *separators[i] == ',' && f->len && *f->text != '0';
             if (*separators[i] == ' ')
                 *flags |= SPELLING_AMBIGUOUS;
             if (*separators[i] == '.' && last)
                 *flags |= SPELLING_UNUSUAL;
-            last = copy_digits(f, out);
+            size_t len = copy_digits(f, out);
+            is_list &= last || len == first_len;
+            last = len;
             if (last != 3 && (last != 2 || *separators[i] != ','))
                 return false;
         }
+    if (last && is_list && !f->len)
+        *flags |= SPELLING_LIST;
     return last != 2;
 }
 
@@ -80,7 +87,9 @@ static unsigned copy_number(struct field f, char mark, struct buf *out)
     if (!is_negative && !has_plus && f.len > 1 &&
         (f.text[f.len - 1] == '-' || (f.text[f.len - 1] == ')' && take(&f, "(")))) {
         is_negative = true;
-        flags |= SPELLING_UNUSUAL | SPELLING_REWRITTEN;
+        flags |= SPELLING_UNUSUAL | SPELLING_ODD_SIGN;
+        if (f.len == 2 && f.text[1] == ')')
+            flags |= SPELLING_FOOTNOTE;
         f.len--;
     }
     if (is_negative)
@@ -92,7 +101,7 @@ static unsigned copy_number(struct field f, char mark, struct buf *out)
         return flags | SPELLING_FRACTION | SPELLING_UNUSUAL;
     }
     if (f.len && *f.text != mark && digits && digits <= 3 && !has_zero &&
-        !copy_groups(&f, mark, &flags, out))
+        !copy_groups(&f, mark, digits, &flags, out))
         return 0;
     digits = out->len - start;
     if ((has_zero && digits > 1) || (has_plus && digits > 6 && !f.len))
@@ -198,4 +207,70 @@ unsigned spelling_date(struct field f, char order, struct buf *out)
     if (!f.len && (year < 1000 || (year > 2200 && year % 1000 != 999)))
         flags |= SPELLING_UNUSUAL;
     return flags | (y.digits == 2 ? SPELLING_SHORT_YEAR : 0);
+}
+
+/* Reads "H", "H:M" or "H:M:S" into `parts`, and returns their number. */
+static int take_clock(struct field *f, int parts[3])
+{
+    int count = 0;
+    do {
+        struct field digits = take_range(f, '0', '9', 0);
+        if (!digits.len || digits.len > 2)
+            return count;
+        for (size_t i = 0; i < digits.len; i++)
+            parts[count] = parts[count] * 10 + digits.text[i] - '0';
+    } while (++count < 3 && take(f, ":"));
+    return count;
+}
+
+unsigned spelling_time(struct field f)
+{
+    const char *at = memchr(f.text, ':', f.len);
+    int start[3] = {0}, end[3] = {0};
+    if (!at)
+        return 0;
+    while (at > f.text && at[-1] >= '0' && at[-1] <= '9')
+        at--;
+    bool is_standard = at > f.text && at[-1] == 'T';
+    f = (struct field){at, f.len - (at - f.text)};
+    int start_count = take_clock(&f, start);
+    if (take(&f, "."))
+        take_range(&f, '0', '9', 0);
+    if (!f.len || spelling_is_one_of(spelling_trim(f), "am|pm|bc|ad|"))
+        return SPELLING_TIME;
+    unsigned flags = SPELLING_TIME | SPELLING_ZONE;
+    if (is_standard || !(take(&f, " - ") || take(&f, "-")))
+        return flags;
+    int end_count = take_clock(&f, end);
+    bool is_rising = end[0] * 60 + end[1] > start[0] * 60 + start[1];
+    /* Programs write seconds in the time, and in the zone only if they are not zero. */
+    if (start_count == 3 ? end_count == 3 && !end[2] : end_count == 2 || is_rising)
+        flags |= SPELLING_SPAN | (is_rising ? SPELLING_RISING : 0);
+    return flags;
+}
+
+int spelling_date_separator(struct field f)
+{
+    take_range(&f, '0', '9', 0);
+    return take(&f, "/") ? 1 : take(&f, ".") ? 2 : take(&f, "-") ? 3 : 0;
+}
+
+enum spelling_fate spelling_predict(struct field f, struct buf *scratch)
+{
+    struct field value = spelling_trim(f);
+    if (spelling_is_missing(value))
+        return SPELLING_CHANGES;
+    if (spelling_is_one_of(value, "true|false|"))
+        return (take(&f, "true") || take(&f, "false")) && !f.len ? SPELLING_STAYS_EQUAL
+                                                                 : SPELLING_CHANGES;
+    buf_reset(scratch);
+    bool is_number = spelling_number(value, '.', scratch) || spelling_number(value, ',', scratch);
+    if (!is_number && !spelling_date(value, 'd', scratch) && !spelling_date(value, 'm', scratch))
+        return SPELLING_STAYS_TEXT;
+    const char *text = buf_text(scratch);
+    bool is_standard = is_number ? !strchr(text, 'e') && *text != '.'
+                                 : f.len == 10 || (f.len == 19 && f.text[16] == ':');
+    return is_standard && scratch->len == f.len && !memcmp(text, f.text, f.len)
+               ? SPELLING_STAYS_EQUAL
+               : SPELLING_CHANGES;
 }

@@ -14,6 +14,8 @@
 #include "client/parquet/parquet_value.h"
 
 static const uint64_t held_bytes_max = 2ULL << 30;
+/* A larger buffer is freed after its use, and not kept for the next page. */
+enum { KEPT_BYTES_MAX = 16 << 20 };
 
 static int damaged(const char *part, struct err *err)
 {
@@ -195,6 +197,12 @@ static size_t held_by(const struct parquet_chunk *c)
     return c->dictionary.cap + c->entries.cap + c->levels.cap + c->values.cap;
 }
 
+static void release_if_large(struct buf *b)
+{
+    if (b->cap > KEPT_BYTES_MAX)
+        buf_done(b);
+}
+
 static int read_page(struct parquet_reader *r, struct parquet_chunk *c, struct err *err)
 {
     struct thrift header = {0};
@@ -230,6 +238,8 @@ static int read_page(struct parquet_reader *r, struct parquet_chunk *c, struct e
                                   : load_data(r, c, data, type == PAGE_DATA_V2, size, count)))
         return damaged("the encoding of a page", err);
     r->held_bytes += held_by(c);
+    release_if_large(&r->stored);
+    release_if_large(&r->page);
     return r->held_bytes > held_bytes_max ? too_large("2 GB for one page of every column", err) : 0;
 }
 
@@ -265,11 +275,17 @@ int parquet_reader_next(struct parquet_reader *r, bool *has_row, struct err *err
     r->group_rows_left--;
     r->rows_read++;
     for (struct parquet_chunk *c = r->chunks; c < r->chunks + r->column_count; c++) {
+        release_if_large(&c->text);
         while (c->level_at == c->levels.len)
             if (read_page(r, c, err))
                 return err->code;
         if (!read_value(c))
             return damaged("a value", err);
+        if (c->level_at == c->levels.len) {
+            r->held_bytes -= held_by(c);
+            release_if_large(&c->values);
+            r->held_bytes += held_by(c);
+        }
         row_bytes += c->text.len;
         if (row_bytes > PARQUET_PAGE_BYTES_MAX)
             return too_large("256 MB in a row", err);

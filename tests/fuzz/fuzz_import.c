@@ -20,6 +20,7 @@ static void convert_rows(struct mapping *m, size_t seed)
         m->columns[i].is_loaded = true;
         m->columns[i].is_inferred = seed % 2;
         m->columns[i].kind = (seed + i) % (MAPPING_OTHER + 1);
+        m->columns[i].element_kind = seed / 3 % (MAPPING_OTHER + 1);
     }
     mapping_choose(m);
     s->is_loading = true;
@@ -37,6 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct import_options options = {.is_quiet = true, .encoding = size % 7 ? NULL : "shift_jis"};
     options.quote = size % 5 ? NULL : "";
+    options.decimal = size % 11 ? NULL : ",";
     struct err err;
     int fd = memfd_create("fuzz", 0);
     ssize_t written = write(fd, data, size);
@@ -58,6 +60,9 @@ void fuzz_draw(struct prng *prng, struct buf *out)
 {
     static const char *const values[] = {"12",
                                          "-1.5e3",
+                                         "\"-$1,250\"",
+                                         "\"[1/2/2024,2024-03-15 10:00-12:00)\"",
+                                         "\"Total\"",
                                          "\"1.234,5\"",
                                          "\"(1 000)\"",
                                          "\"31/01/2024 1:30 PM\"",

@@ -1,0 +1,131 @@
+/* mapping_choose.c: weighs the evidence for decimal marks and date orders.
+ *
+ * A proof is a value that has only one reading, such as "4,5" or "25/03/2024". A single proof
+ * may be a typing error, so it cannot multiply many values by 1,000 or decide for another
+ * column.
+ */
+
+#include "client/files/mapping.h"
+#include "client/files/spelling.h"
+
+/* One proof can speak for this many ambiguous values. */
+enum { VALUES_PER_PROOF = 10 };
+
+/* The proofs of all columns. Those of dates count separately for each separator. */
+struct proofs {
+    uint64_t marks[2], orders[SPELLING_SEPARATORS][2];
+};
+
+/* Returns true if a file of this kind usually has the decimal point (0) or comma (1). */
+static bool is_usual(const struct source *s, int reading)
+{
+    return reading ? s->delimiter == ';' : s->delimiter == ',' || s->has_decimal_points;
+}
+
+static enum mapping_certainty weigh_own_marks(const struct source *s,
+                                              const struct mapping_evidence *e, int reading)
+{
+    uint64_t proofs = mapping_proofs(e, reading);
+    bool has_groups = e->proof_flags[reading] & SPELLING_GROUPED;
+    bool is_expected = is_usual(s, reading);
+    if (mapping_proofs(e, !reading))
+        return is_expected ? MAPPING_LIKELY : MAPPING_UNDECIDED;
+    if ((proofs >= MAPPING_PROOFS_MIN && proofs * VALUES_PER_PROOF >= e->ambiguous) ||
+        (has_groups && is_expected) ||
+        (proofs >= e->ambiguous && (proofs > 1 || has_groups || (is_expected && !reading))))
+        return MAPPING_CERTAIN;
+    return proofs > 1 || proofs >= e->ambiguous || !is_usual(s, !reading) ? MAPPING_LIKELY
+                                                                          : MAPPING_UNDECIDED;
+}
+
+static void choose_mark(const struct source *s, struct mapping_column *c, const uint64_t all[2])
+{
+    struct mapping_evidence *e = &c->number;
+    int reading = e->valid[1] > e->valid[0];
+    if (s->options->decimal) {
+        e->choice = *s->options->decimal;
+        e->certainty = MAPPING_CERTAIN;
+    } else if (mapping_proofs(e, reading)) {
+        if (e->valid[0] == e->valid[1])
+            return;
+        e->choice = ".,"[reading];
+        e->certainty = weigh_own_marks(s, e, reading);
+    } else if (!all[0] != !all[1]) {
+        reading = all[1] > 0;
+        e->choice = ".,"[reading];
+        bool may_be_lists = c->is_inferred && c->lists && c->lists == c->grouped;
+        if (is_usual(s, reading) && all[reading] >= MAPPING_PROOFS_MIN && !may_be_lists)
+            e->certainty = MAPPING_CERTAIN;
+        else if (all[reading] > 1 || is_usual(s, reading) || (!reading && !is_usual(s, 1)))
+            e->certainty = MAPPING_LIKELY;
+    } else if (!all[1] && !c->has_comma) {
+        /* The declared type can show that the column has fractions. */
+        bool has_fractions = c->kind == MAPPING_NUMBER && !c->is_inferred &&
+                             (c->scale == 3 || (c->scale < 0 && !is_usual(s, 1)));
+        if (is_usual(s, 0) || has_fractions) {
+            e->choice = '.';
+            e->certainty = MAPPING_LIKELY;
+        }
+    }
+}
+
+static void choose_order(const struct source *s, struct mapping_column *c, const struct proofs *all)
+{
+    struct mapping_evidence *e = &c->date;
+    int reading = e->valid[1] > e->valid[0];
+    uint64_t own = mapping_proofs(e, reading);
+    const uint64_t *others = all->orders[c->date_separator];
+    if (s->options->date_order) {
+        e->choice = *s->options->date_order;
+        e->certainty = MAPPING_CERTAIN;
+    } else if (own && e->valid[0] != e->valid[1]) {
+        e->choice = "dm"[reading];
+        if (!mapping_proofs(e, !reading) &&
+            (others[reading] > 1 || e->ambiguous <= VALUES_PER_PROOF))
+            e->certainty = MAPPING_CERTAIN;
+    } else if (!own && e->ambiguous && !others[0] != !others[1] && others[0] + others[1] > 1) {
+        e->choice = "dm"[others[1] > 0];
+        e->certainty = MAPPING_CERTAIN;
+    }
+}
+
+static bool has_numbers(const struct mapping_column *c)
+{
+    return c->kind == MAPPING_INTEGER || c->kind == MAPPING_NUMBER || c->kind == MAPPING_MONEY;
+}
+
+static void note_choices(const struct source *s, const struct mapping_column *c)
+{
+    if (c->kind == MAPPING_TEXT && c->is_loaded && c->null_word)
+        source_note(s, "In column \"%s\", %s stays text. --null '%s' reads it as a null value.",
+                    c->name, c->null_word, c->null_word);
+    if (has_numbers(c) && c->number.either && c->number.certainty &&
+        (c->has_comma || (c->number.ambiguous && (c->number.choice == ',' || !is_usual(s, 0)))))
+        source_note(s, "Column \"%s\" is read with a decimal %s.", c->name,
+                    c->number.choice == ',' ? "comma" : "point");
+    if (mapping_has_dates(c) && c->date.certainty && !s->options->date_order)
+        source_note(s, "Column \"%s\" is read with the %s first.", c->name,
+                    c->date.choice == 'd' ? "day" : "month");
+}
+
+void mapping_choose(struct mapping *m)
+{
+    const struct source *s = m->source;
+    struct mapping_column *end = m->columns + s->column_count;
+    struct proofs all = {0};
+    for (struct mapping_column *c = m->columns; c < end; c++)
+        for (int reading = 0; reading < 2; reading++) {
+            /* A fraction among integers is an error, and proves nothing. */
+            bool is_error =
+                c->kind == MAPPING_INTEGER && c->number.proof_flags[reading] & SPELLING_QUANTITY;
+            if (has_numbers(c) && !is_error)
+                all.marks[reading] += mapping_proofs(&c->number, reading);
+            if (mapping_has_dates(c))
+                all.orders[c->date_separator][reading] += mapping_proofs(&c->date, reading);
+        }
+    for (struct mapping_column *c = m->columns; c < end; c++) {
+        choose_mark(s, c, all.marks);
+        choose_order(s, c, &all);
+        note_choices(s, c);
+    }
+}

@@ -1,0 +1,89 @@
+/* totals.c: compares labeled rows with the sums of their columns. */
+#include "client/files/totals.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "client/files/spelling.h"
+
+enum { FIELD_BYTES_MAX = 60 };
+
+bool totals_is_label(struct field f)
+{
+    f.len -= f.len && f.text[f.len - 1] == ':';
+    return f.len && *f.text > '9' &&
+           spelling_is_one_of(f, "total|totals|grand total|sum|summe|gesamt|");
+}
+
+/* Also accepts labels such as "North total", which are no evidence without a matching sum. */
+static bool mentions_total(struct field f)
+{
+    for (size_t at = 0, end; at < f.len; at = end + 1) {
+        for (end = at; end < f.len && !strchr(" -:(*", f.text[end]);)
+            end++;
+        struct field word = {f.text + at, end - at};
+        if (totals_is_label(word) ||
+            spelling_is_one_of(word, "subtotal|totale|totaal|gesamtsumme|zwischensumme|insgesamt|"))
+            return true;
+    }
+    return false;
+}
+
+static bool is_sum(double value, double sum)
+{
+    return value != 0 && fabs(value - sum) < fabs(value) * 1e-9;
+}
+
+/* Finds a total that precedes its rows. */
+static uint64_t finish(const struct totals *t, int column_count)
+{
+    for (int i = 0; t->row_count > 2 && i < column_count; i++)
+        for (int mark = 0; mark < 2; mark++)
+            if (is_sum(t->labeled[i][mark], t->sums[i][mark] - t->labeled[i][mark]))
+                return t->labeled_line;
+    return 0;
+}
+
+uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch)
+{
+    bool has_label = false, has_number = false, has_sum = false;
+    if (!s->has_row)
+        return finish(t, s->column_count);
+    for (int i = 0; !*s->problem && i < s->column_count; i++) {
+        struct field f = s->fields[i];
+        if (!f.len || f.len > FIELD_BYTES_MAX)
+            continue;
+        for (int mark = 0; mark < 2; mark++) {
+            buf_reset(scratch);
+            if (!spelling_number(f, ".,"[mark], scratch))
+                continue;
+            double value = strtod(buf_text(scratch), NULL);
+            has_number = true;
+            has_sum |= has_label && t->row_count > 1 && is_sum(value, t->sums[i][mark]);
+            t->sums[i][mark] += value;
+            if (has_label && !t->labeled_line)
+                t->labeled[i][mark] = value;
+        }
+        has_label |= !has_number && mentions_total(f);
+    }
+    if (has_label && !t->labeled_line)
+        t->labeled_line = s->line;
+    t->row_count++;
+    return has_sum ? s->line : 0;
+}
+
+int totals_report(struct source *s, uint64_t line, struct err *err)
+{
+    if (!s->options->skip_lines) {
+        err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 " looks like a row of totals", line);
+        return err_hint(err, "Give --skip-lines %" PRIu64 ", or --skip-lines none to load it.",
+                        line);
+    }
+    if (strcmp(s->options->skip_lines, "none") != 0 && line != s->noted_total_line)
+        source_note(
+            s, "Line %" PRIu64 " looks like a row of totals, but --skip-lines does not list it.",
+            line);
+    s->noted_total_line = line;
+    return 0;
+}

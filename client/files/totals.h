@@ -1,0 +1,21 @@
+/* totals.h: finds rows that are labeled as totals and have the sums of other rows. */
+#ifndef CAIRN_CLIENT_FILES_TOTALS_H
+#define CAIRN_CLIENT_FILES_TOTALS_H
+
+#include "client/files/source.h"
+
+struct totals {
+    uint64_t row_count, labeled_line;
+    /* For each column and decimal mark, the sum so far and the value in the first labeled row. */
+    double sums[SOURCE_COLUMNS_MAX][2], labeled[SOURCE_COLUMNS_MAX][2];
+};
+
+/* Returns true if the field is a word such as "Total". */
+bool totals_is_label(struct field f);
+/* Adds the current row, or finishes if the source has ended. Returns a line of totals, or 0. */
+uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch);
+/* Fails because of a line of totals. If the user has listed lines to skip, it only notes the
+ * line. */
+MUST_CHECK int totals_report(struct source *s, uint64_t line, struct err *err);
+
+#endif
