@@ -8,6 +8,9 @@
  * Many rows that nothing else in the statement minds are written with the request that locks them
  * (kv_write_unchanged); only those that have changed go the way above. A DELETE sends several
  * batches in one such request.
+ *
+ * An UPDATE with plan_role.leaves gets one row at a time. If the row no longer fits its partition
+ * after the BEFORE triggers, it is returned unwritten, with false in its last carried column.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -163,7 +166,7 @@ static int report_rows(struct modify_op *m, struct batch *old, struct batch *new
     *(m->update ? &m->op.actual.updated : &m->op.actual.deleted) += old->n_rows;
     if (m->returns && add_output(m, old, new_rows, err))
         return err->code;
-    if (!m->plan->role.leaves || !m->target.plan->foreign_keys.n)
+    if (m->update || !m->plan->role.leaves || !m->target.plan->foreign_keys.n)
         return after_queue_add_rows(&m->target, old, new_rows, err);
     struct batch *moved = NULL;
     int rc = make_new_rows(m, old, &moved, err);
@@ -239,6 +242,43 @@ static int write_locked(struct modify_op *m, struct batch *old, struct batch *ne
     return batch_queue_push(m->op.x, &m->postponed, new_rows, "UPDATE", err);
 }
 
+/* Sets *fits to whether the single row satisfies the bounds of the partition. */
+static int test_partition(struct target *t, struct batch *row, bool *fits, struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    *fits = true;
+    for (uint32_t i = 0; *fits && i < t->plan->checks.n; i++) {
+        plan_off check = plan_list_get(bytes, t->plan->checks, i);
+        struct vec result;
+        uint32_t n_ok;
+        if (plan_at(bytes, check, struct plan_check)->kind != PLAN_CHECK_PARTITION)
+            continue;
+        if (expr_eval(t->x->env.task, t->checks[i].exec, row, 1, &result, row->arena, &n_ok, err))
+            return err->code;
+        struct datum holds = vec_datum(&result, 0);
+        *fits = holds.null || holds.u.b;
+    }
+    return 0;
+}
+
+/* Returns the single row unwritten if it must leave its partition. The operator that deletes it
+ * will claim it. */
+static int pass_on_leaving(struct modify_op *m, struct batch *old, struct batch *new_row,
+                           bool *stays, struct err *err)
+{
+    if (bug_if(old->n_rows != 1, err) || test_partition(&m->target, new_row, stays, err))
+        return err->code;
+    if (*stays) {
+        claim_rows(m, old, &(bool){true}, true);
+        return 0;
+    }
+    if (target_check_untouched(&m->target, old, keys_of(m, old), "updated", err))
+        return err->code;
+    struct datum no = {.kind = PHYS_BOOL, .dec_scale = -1};
+    vec_const(&old->cols[m->target.n_row + m->plan->n_carried], &no, 1, old->arena);
+    return add_output(m, old, new_row, err);
+}
+
 /* Locks, re-checks, computes and writes one batch. */
 static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
 {
@@ -256,7 +296,8 @@ static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
         rc = relock_recheck(x, &m->recheck, rows, live, changed, err);
     if (rc)
         return rc;
-    claim_rows(m, rows, live, true);
+    bool may_leave = m->update && m->plan->role.leaves, stays = true;
+    claim_rows(m, rows, live, !may_leave);
     kept = keep_live(m, rows, live);
     if (kept->n_rows == 0) {
         batch_destroy(kept);
@@ -266,11 +307,13 @@ static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
         rc = make_new_rows(m, kept, &new_rows, err);
     if (rc == 0 && m->target.triggers)
         rc = run_triggers(m, &kept, &new_rows, err);
-    if (rc == 0 && m->update)
+    if (rc == 0 && may_leave && kept->n_rows)
+        rc = pass_on_leaving(m, kept, new_rows, &stays, err);
+    if (rc == 0 && stays && m->update)
         rc = target_complete(&m->target, new_rows, err);
-    if (rc == 0 && kept->n_rows)
+    if (rc == 0 && stays && kept->n_rows)
         rc = write_locked(m, kept, new_rows, err);
-    if (rc == 0 && kept->n_rows)
+    if (rc == 0 && stays && kept->n_rows)
         rc = report_rows(m, kept, new_rows, err);
     batch_destroy(new_rows);
     batch_destroy(kept);
