@@ -16,6 +16,7 @@
  *                                                     u32 each), their tables (sized; table x n),
  *                                                     table x n
  *     NOTE     place (sized)                       -> nothing
+ *     END      nothing                             -> nothing, and the statement ends
  *
  *     OBJECTS  versions of BACKUP_OBJECTS          -> nothing
  *     PLAN     schema, table, new schema, new name (sized; all empty: the whole cluster)
@@ -52,6 +53,7 @@ enum backup_request {
     BACKUP_ASK_COMMIT,
     BACKUP_ASK_OPEN_AVAILABLE,
     BACKUP_ASK_NOTE,
+    BACKUP_ASK_END,
 };
 
 enum {

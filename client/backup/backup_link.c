@@ -81,6 +81,14 @@ int backup_link_connect(struct backup_link *l, struct err *err)
     return rc;
 }
 
+void backup_link_end(struct backup_link *l)
+{
+    struct err ignored; /* The backup is complete. An older node refuses the request. */
+    backup_link_request(l, BACKUP_ASK_END);
+    if (l->conn && (backup_link_ask(l, &ignored) || backup_link_finish(l, &ignored)))
+        backup_env_disconnect(l);
+}
+
 void backup_link_done(struct backup_link *l)
 {
     backup_env_disconnect(l);

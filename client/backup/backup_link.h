@@ -33,6 +33,8 @@ struct backup_link {
 int backup_link_connect(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Repeats the HELLO handshake, which checks the cluster ID and refreshes `level` and `boot_ts`. */
 int backup_link_handshake(struct backup_link *l, struct err *err) MUST_CHECK;
+/* Ends the statement after a successful backup, so that the node does not count it as failed. */
+void backup_link_end(struct backup_link *l);
 void backup_link_done(struct backup_link *l);
 
 /* Starts a new request of the given type. The caller appends the arguments to the returned buffer.

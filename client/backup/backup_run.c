@@ -100,8 +100,10 @@ static int extend_newest(struct run *r, struct err *err)
         rc = backup_link_connect(&job.link, err);
     if (!rc)
         rc = backup_create(&job, err);
-    if (!rc)
+    if (!rc) {
         r->point_us = hlc_micros(backup_chain_last(&job.chain)->ts);
+        backup_link_end(&job.link);
+    }
     backup_link_done(&job.link);
     backup_chain_close(&job.chain);
     return rc;

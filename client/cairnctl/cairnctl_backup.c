@@ -244,6 +244,8 @@ static int run_on_chain(const struct request *q, const char *dir, struct err *er
         rc = connect_cluster(q->values, &chain->arena, &job->link, err);
     if (!rc)
         rc = q->verb->run(job, err);
+    if (!rc && writes)
+        backup_link_end(&job->link);
     backup_link_done(&job->link);
     backup_chain_close(chain);
     return rc;

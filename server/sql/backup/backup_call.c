@@ -266,6 +266,9 @@ static int serve(struct call *c, struct err *err)
         return serve_read(c, &in, err);
     case BACKUP_ASK_NOTE:
         return serve_note(c, &in, err);
+    case BACKUP_ASK_END:
+        c->has_ended = true;
+        return c->restore ? refuse_request(err) : 0;
     case BACKUP_ASK_OBJECTS:
         return c->restore || c->keeper ? refuse_request(err)
                                        : backup_view_add(c->task, &c->view, &in, err);
