@@ -52,7 +52,6 @@ stop_servers() {
 
 start_servers() {
     stop_servers
-    # A single node is started directly, because `cairnd demo` gives each node only one core.
     if [ "$NODES" = 1 ]; then
         set -- start --store "$RUN/cairn" --sql "127.0.0.1:$BASE" --rpc "127.0.0.1:$((BASE + 100))" --http "127.0.0.1:$((BASE + 200))"
     else
