@@ -18,6 +18,7 @@ struct advisory_lock {
 struct advisory_held {
     const struct advisory_held *next;
     struct advisory_wish lock;
+    bool is_borrowed; /* The session's lock on the key stands for it in storage. */
 };
 
 struct advisory_step {
@@ -119,9 +120,24 @@ static const struct advisory_wish *find_held(const struct session *s, struct adv
 {
     const struct advisory_wish *found = NULL;
     for (const struct advisory_held *held = s->txn.advisory; held; held = held->next)
-        if (is_same(held->lock.key, key) && (!found || found->shared))
+        if (!held->is_borrowed && is_same(held->lock.key, key) && (!found || found->shared))
             found = &held->lock;
     return found;
+}
+
+/* Returns whether the transaction holds the key in this mode through the session's lock. */
+static bool has_borrowed(const struct session *s, struct advisory_key key, bool shared)
+{
+    for (const struct advisory_held *held = s->txn.advisory; held; held = held->next)
+        if (held->is_borrowed && held->lock.shared == shared && is_same(held->lock.key, key))
+            return true;
+    return false;
+}
+
+static bool is_in_use(const struct session *s, const struct advisory_lock *lock)
+{
+    return lock->counts[0] || lock->counts[1] || has_borrowed(s, lock->key, false) ||
+           has_borrowed(s, lock->key, true);
 }
 
 /* A transaction of its own for the lock. 40001 when the key's leader changed meanwhile. */
@@ -198,15 +214,16 @@ int advisory_lock_txn(struct task *task, struct session *s, const struct advisor
 {
     const struct advisory_lock *own = *find_lock(s, wish->key);
     const struct advisory_wish *held = find_held(s, wish->key);
-    *taken = (own && (wish->shared || !own->shared)) || (held && (wish->shared || !held->shared));
-    if (*taken)
+    *taken = true;
+    if ((held && (wish->shared || !held->shared)) ||
+        (own && has_borrowed(s, wish->key, wish->shared)))
         return 0;
-    if (own)
+    if (own && own->shared && !wish->shared)
         return refuse_own(wish, err);
-    int rc = lock_key(task, s, session_kv(s), wish, taken, err);
+    int rc = own ? 0 : lock_key(task, s, session_kv(s), wish, taken, err);
     if (!rc && *taken) {
         struct advisory_held *new = arena_new(&s->txn.arena, struct advisory_held);
-        *new = (struct advisory_held){s->txn.advisory, *wish};
+        *new = (struct advisory_held){s->txn.advisory, *wish, own != NULL};
         s->txn.advisory = new;
     }
     return rc;
@@ -260,16 +277,27 @@ int advisory_check(struct task *task, struct session *s, struct err *err)
                          "session may have acquired the lock since then.");
 }
 
-void advisory_release_all(struct task *task, struct session *s)
+void advisory_release_unused(struct task *task, struct session *s)
 {
-    while (s->advisory)
-        release(task, &s->advisory);
+    for (struct advisory_lock **at = &s->advisory; *at;) {
+        if (is_in_use(s, *at))
+            at = &(*at)->next;
+        else
+            release(task, at);
+    }
 }
 
-static void give_back(struct task *task, struct advisory_lock **at, bool shared)
+void advisory_release_all(struct task *task, struct session *s)
+{
+    for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
+        lock->counts[0] = lock->counts[1] = 0;
+    advisory_release_unused(task, s);
+}
+
+static void give_back(struct task *task, struct session *s, struct advisory_lock **at, bool shared)
 {
     (*at)->counts[shared]--;
-    if (!(*at)->counts[0] && !(*at)->counts[1])
+    if (!is_in_use(s, *at))
         release(task, at);
 }
 
@@ -281,7 +309,7 @@ void advisory_undo(struct task *task, struct session *s, const struct advisory_s
         if (*at && !step->taken)
             (*at)->counts[step->lock.shared]++;
         else if (*at && (*at)->counts[step->lock.shared])
-            give_back(task, at, step->lock.shared);
+            give_back(task, s, at, step->lock.shared);
     }
 }
 
@@ -293,7 +321,7 @@ bool advisory_unlock(struct task *task, struct session *s, const struct advisory
                        wish->shared ? "ShareLock" : "ExclusiveLock");
         return false;
     }
-    give_back(task, at, wish->shared);
+    give_back(task, s, at, wish->shared);
     note_step(s, wish, false);
     return true;
 }
@@ -302,7 +330,7 @@ void advisory_each(const struct session *s, advisory_visit *visit, void *arg)
 {
     for (const struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
         for (int shared = 0; shared < 2; shared++)
-            if (lock->counts[shared])
+            if (lock->counts[shared] && !has_borrowed(s, lock->key, shared))
                 visit(arg, &(struct advisory_wish){.key = lock->key, .shared = shared});
     for (const struct advisory_held *held = s->txn.advisory; held; held = held->next)
         visit(arg, &held->lock);

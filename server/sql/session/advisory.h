@@ -5,6 +5,9 @@
  * kept in the group's log: it outlives the group's leader (kv_session_lock_persist). A
  * transaction's lock is held by the transaction. Nodes of the first version lock a row, which then
  * stays: while there is such a node, it is made.
+ *
+ * A transaction that locks a key which its session holds borrows the session's lock. That lock then
+ * stays until both the session and the transaction have given it up.
  */
 #ifndef CAIRN_SERVER_SQL_ADVISORY_H
 #define CAIRN_SERVER_SQL_ADVISORY_H
@@ -40,5 +43,8 @@ void advisory_each(const struct session *s, advisory_visit *visit, void *arg);
 int advisory_check(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 /* All of the session's own locks: pg_advisory_unlock_all, DISCARD ALL, the end of the session. */
 void advisory_release_all(struct task *task, struct session *s);
+/* Releases the session's locks that were kept only for a transaction or a savepoint that has ended.
+ */
+void advisory_release_unused(struct task *task, struct session *s);
 
 #endif

@@ -17,6 +17,7 @@
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/run/deferred_events.h"
+#include "server/sql/session/advisory.h"
 #include "server/sql/session/prepared_txn.h"
 #include "server/sql/session/session_txid.h"
 #include "server/sql/session/setting_restore.h"
@@ -66,6 +67,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
     struct arena arena = t->arena;
     arena_reset(&arena);
     *t = (struct session_txn){.arena = arena};
+    advisory_release_unused(task, s);
     s->transaction_us = 0;
     transaction_timeout_update(s);
 }
@@ -120,6 +122,8 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
 
 static void abort_storage(struct task *task, struct session *s)
 {
+    s->txn.advisory = NULL;
+    advisory_release_unused(task, s);
     if (!s->txn.kv)
         return;
     struct kv_txn *kv = s->txn.kv;
@@ -158,6 +162,7 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
         return false;
     }
     s->txn.advisory = sp->advisory;
+    advisory_release_unused(task, s);
     s->txn.sequences = sp->sequences;
     s->txn.notify = sp->notify;
     if (s->txn.overlay)
@@ -253,6 +258,8 @@ static int end_block(struct task *task, struct session *s, const struct ast_tran
 static int check_detachable(const struct session *s, struct err *err)
 {
     const struct object_locks *locks = s->txn.locks;
+    if (s->txn.advisory)
+        return session_unsupported(err, "PREPARE of a transaction that holds advisory locks");
     for (uint32_t i = 0; locks && i < locks->n; i++) {
         if (temp_is_own(&s->view, locks->held[i].oid))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
