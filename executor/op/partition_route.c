@@ -69,9 +69,37 @@ static int report_no_partition(struct exec *x, const struct plan_route_way *way,
     return err->code;
 }
 
+/* Queues the writer's output for the one input row in `row`, followed by that row's carried
+ * columns. */
+static int queue_with_carried(struct route_op *r, struct op *writer, const struct batch *row,
+                              struct err *err)
+{
+    uint32_t n_carried = r->plan->n_carried, n_own = r->plan->op.n_cols - n_carried;
+    for (;;) {
+        struct batch *written;
+        int rc = op_next(writer, BATCH_ROWS, &written, err);
+        if (rc || !written)
+            return rc;
+        struct batch wide = *written;
+        wide.n_cols = n_own + n_carried;
+        wide.cols = arena_array(written->arena, struct vec, wide.n_cols);
+        for (uint32_t c = 0; c < n_own; c++)
+            wide.cols[c] = written->cols[c];
+        for (uint32_t c = 0; c < n_carried; c++) {
+            struct datum value =
+                vec_datum(&row->cols[r->plan->oid - n_carried + c], batch_row(row, 0));
+            vec_const(&wide.cols[n_own + c], &value, written->n_rows, written->arena);
+        }
+        rc = batch_queue_push(r->op.x, &r->out, &wide, "RETURNING", err);
+        batch_destroy(written);
+        if (rc)
+            return rc;
+    }
+}
+
 /* Runs the writer of destination `way` until it has written all its queued rows. The writer runs
- * even if no rows are queued. */
-static int run_writer(struct route_op *r, size_t way, struct err *err)
+ * even if no rows are queued. `rows` are the rows that were just queued, or NULL. */
+static int run_writer(struct route_op *r, size_t way, const struct batch *rows, struct err *err)
 {
     struct exec *x = r->op.x;
     struct op **writer = &r->writers[way];
@@ -80,6 +108,8 @@ static int run_writer(struct route_op *r, size_t way, struct err *err)
     else if (op_create(x, r->ways[way].writer, writer, err))
         return err->code;
     exec_spool(x, r->plan->slot)->feed = &r->inputs[way];
+    if (rows && r->plan->n_carried)
+        return queue_with_carried(r, *writer, rows, err);
     return batch_queue_fill(&r->out, *writer, "RETURNING", err);
 }
 
@@ -92,15 +122,10 @@ static int write_rows(struct route_op *r, uint32_t oid, const struct batch *rows
         return err_set(err, ERR_INTERNAL_ERROR, "a row is routed to unknown table %u", oid);
     if (!way->writer)
         return report_no_partition(x, way, rows, err);
-    if (way->holds_back) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "moving a row out of a partition with a BEFORE UPDATE trigger is not supported");
-        return err_hint(err, "Delete the row and insert it.");
-    }
     size_t index = (size_t)(way - r->ways);
     if (batch_queue_push(x, &r->inputs[index], rows, "Routing rows", err))
         return err->code;
-    return r->order == PLAN_ROUTE_PHASES ? 0 : run_writer(r, index, err);
+    return r->order == PLAN_ROUTE_PHASES ? 0 : run_writer(r, index, rows, err);
 }
 
 static int write_batch(struct route_op *r, struct batch *in, struct err *err)
@@ -159,7 +184,7 @@ static int route_next_batch(struct route_op *r, struct err *err)
      * first, whereas AFTER triggers fire for DELETE first. */
     if (r->plan->is_merge && !r->has_begun && r->order != PLAN_ROUTE_PHASES)
         for (uint32_t way = r->plan->n_ways; !rc && way-- > 0;)
-            rc = run_writer(r, way, err);
+            rc = run_writer(r, way, NULL, err);
     r->has_begun = true;
     if (rc || op_next(r->op.child[0], rows_max, &in, err))
         return err->code;
@@ -169,7 +194,7 @@ static int route_next_batch(struct route_op *r, struct err *err)
     rc = in ? write_batch(r, in, err) : after_queue_finish_moves(r->op.x, err);
     batch_destroy(in);
     for (uint32_t way = 0; !rc && r->is_done && r->plan->is_merge && way < r->plan->n_ways; way++)
-        rc = run_writer(r, way, err);
+        rc = run_writer(r, way, NULL, err);
     return rc;
 }
 

@@ -48,9 +48,6 @@ struct route_way {
     /* NULL if `table` is itself partitioned, which means that none of its partitions accepts these
      * rows. */
     struct pnode *writer;
-    /* True if moving a row out of this partition is an error, because a BEFORE UPDATE trigger would
-     * miss the update. */
-    bool holds_back;
     struct stand_in target, excluded;
 };
 
@@ -58,7 +55,8 @@ struct route {
     /* The number of the row buffer from which the branches' writing operators read their rows. */
     uint32_t slot;
     struct expr *oid;
-    uint8_t order; /* enum plan_route_order */
+    uint8_t order;      /* enum plan_route_order */
+    uint16_t n_carried; /* See plan_route.n_carried. */
     uint32_t n_ways;
     struct route_way *ways;
 };

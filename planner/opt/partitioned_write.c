@@ -1,11 +1,13 @@
 /* partitioned_write.c: plans INSERT, UPDATE and DELETE on a partitioned table. */
 #include <string.h>
 
+#include "base/hashmap.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/partitioned.h"
+#include "planner/opt/trigger_effects.h"
 
 struct columns {
     struct planner *p;
@@ -100,6 +102,8 @@ struct pnode *dispatch_create(struct planner *p, struct query *q, struct pnode *
         way->args[i * 2 + 1] = make_way_number(p, (uint32_t)i);
     }
     way->args[way->n_args - 1] = make_way_number(p, count - 1);
+    if (count == 1)
+        way = way->args[0];
     struct pnode *n = node_new(p, PLAN_OP_ROUTE, add_values(p, rows, &route->oid, &way, 1), NULL);
     n->route = route;
     n->query = q;
@@ -255,7 +259,7 @@ static void make_branch(struct writing *w, const struct query *q, const struct p
     struct rel *part = way->target.rel = arena_memdup(p->arena, w->rel, sizeof *w->rel);
     bind_table_columns(p->b, part, way->table, true);
     part->routed = true;
-    part->left_within = q->leaves ? w->rel->object : NULL;
+    part->left_within = q->leaves && q->command == PLAN_DELETE ? w->rel->object : NULL;
     part->whole = w->fires ? w->rel->object : NULL;
     struct translation t = {w, part, UINT32_MAX};
     if (q->conflict && q->conflict->set) {
@@ -380,25 +384,28 @@ static struct expr *put_new(struct expr *e, void *arg, struct err *err)
     return e->op == EXPR_COLUMN && e->rel == row->rel ? row->values[e->index] : e;
 }
 
-/* Returns whether the UPDATE `q` assigns a column used in the partition key of `table` or of a
- * partition below it. */
-static bool sets_key(struct writing *w, const struct query *q, const struct cat_object *table)
+/* Collects the columns used in the partition key of `table` or of a partition below it. */
+static void add_key_columns(struct writing *w, const struct cat_object *table, struct columns *key)
 {
-    struct columns read = {.p = w->p};
     struct expr *parts[PARTITION_KEYS_MAX];
     const struct cat_object *below;
     if (!is_partitioned(table) || w->rc ||
         (w->rc = bind_partition_key(w->p->b, w->rel, table, parts, w->err)))
-        return false;
+        return;
     for (uint32_t i = 0; i < partition_count(&table->relation->partition_key); i++)
-        add_columns_of(&read, parts[i]);
-    bool sets = false;
-    for (uint32_t i = 0; i < read.n; i++)
-        sets |= q->set_exprs[read.items[i]->index] != NULL;
+        add_columns_of(key, parts[i]);
     uint64_t at = 0;
-    while (!sets && (below = catalog_view_next_attached(w->p->b->view, table->oid, &at)))
-        sets = sets_key(w, q, below);
-    return sets;
+    while ((below = catalog_view_next_attached(w->p->b->view, table->oid, &at)))
+        add_key_columns(w, below, key);
+}
+
+static struct pnode *lock_rows(struct planner *p, const struct query *q, struct pnode *source)
+{
+    struct pnode *rows = node_new(p, PLAN_OP_LOCK_ROWS, source, NULL);
+    rows->locks = arena_memdup(p->arena, q, sizeof *q);
+    rows->locks->recheck = q->where;
+    node_price(p, rows);
+    return rows;
 }
 
 /* Returns a pseudo-column that names a computed value, which belongs to no relation. */
@@ -415,10 +422,7 @@ static struct pnode *compute_rows(struct writing *w, struct query *q, struct pno
                                   struct expr **stays)
 {
     struct planner *p = w->p;
-    struct pnode *rows = node_new(p, PLAN_OP_LOCK_ROWS, source, NULL);
-    rows->locks = arena_memdup(p->arena, q, sizeof *q);
-    rows->locks->recheck = q->where;
-    node_price(p, rows);
+    struct pnode *rows = lock_rows(p, q, source);
     struct expr **names = arena_array(p->arena, struct expr *, w->rel->n_visible + 1),
                 **values = arena_array(p->arena, struct expr *, w->rel->n_visible + 1);
     uint32_t n = 0;
@@ -439,14 +443,43 @@ static struct pnode *compute_rows(struct writing *w, struct query *q, struct pno
     return add_values(p, add_values(p, rows, names, values, n), stays, &choice, 1);
 }
 
-static bool has_before_update_trigger(struct planner *p, const struct cat_object *table)
+static bool may_set_key(struct writing *w, uint32_t function_oid, const struct columns *key)
+{
+    const struct cat_object *function = catalog_view_object(w->p->b->view, function_oid);
+    bool may_set = false;
+    if (function)
+        bind_use(w->p->b, function_oid, 0);
+    for (uint32_t i = 0; !may_set && i < key->n; i++) {
+        const struct rel_column *column = &w->rel->columns[key->items[i]->index];
+        /* The built-in trigger functions set no columns of other types. */
+        may_set = function ? trigger_effects_may_set(function, column->name, w->p->arena)
+                           : column->type == TYPE_TSVECTOR;
+    }
+    return may_set;
+}
+
+/* Returns whether a partition that the UPDATE reads has a BEFORE ROW trigger for it. Unless `key`
+ * is NULL, only triggers that may set one of these columns count. */
+static bool has_before_trigger(struct writing *w, const struct columns *key)
 {
     enum { WATCHES = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
-    const struct cat_object **all;
-    for (uint32_t n = cat_triggers_of(p->b->view, table->oid, p->arena, &all); n > 0; n--)
-        if ((all[n - 1]->trigger->type & WATCHES) == WATCHES && all[n - 1]->trigger->enabled != 'D')
-            return true;
-    return false;
+    struct intmap examined;
+    bool has_one = false;
+    intmap_init(&examined);
+    for (const struct partition_node *node = w->rel->read; node && !has_one; node = node->next) {
+        const struct cat_object **all;
+        uint32_t n = cat_triggers_of(w->p->b->view, node->table->oid, w->p->arena, &all);
+        for (uint32_t i = 0; i < n && !has_one; i++) {
+            const struct cat_trigger *t = all[i]->trigger;
+            if ((t->type & WATCHES) != WATCHES || t->enabled == 'D' ||
+                intmap_get(&examined, t->function))
+                continue;
+            intmap_put(&examined, t->function, w);
+            has_one = !key || may_set_key(w, t->function, key);
+        }
+    }
+    intmap_done(&examined);
+    return has_one;
 }
 
 static uint32_t root_oid(const struct catalog_view *view, const struct cat_object *table)
@@ -470,18 +503,36 @@ static bool is_self_referencing(const struct catalog_view *view, const struct ca
     return false;
 }
 
+/* Deletes `rows` from their partitions and inserts the new values `row`, which are among their
+ * columns. */
+static struct pnode *move_rows(struct writing *w, const struct query *q, struct pnode *rows,
+                               struct expr **row)
+{
+    struct planner *p = w->p;
+    struct query *removal = arena_memdup(p->arena, q, sizeof *q);
+    struct query *insertion = arena_memdup(p->arena, q, sizeof *q);
+    struct columns moved = {.p = p};
+    add_column(&moved, w->oid);
+    for (uint32_t i = 0; i < w->rel->n_visible; i++)
+        add_column(&moved, row[i]);
+    removal->where = insertion->where = NULL;
+    removal->command = PLAN_DELETE;
+    removal->leaves = true;
+    removal->in_with = true; /* A moved row is counted by its INSERT, not by this DELETE. */
+    removal->set_exprs = row;
+    set_returned(p, removal, &moved);
+    insertion->command = PLAN_INSERT;
+    insertion->set_exprs = NULL;
+    return insert_rows(w, insertion, make_route(w, removal, rows, w->rel->read), row);
+}
+
+/* Plans an UPDATE whose SET clause alone decides which rows move. */
 static struct pnode *update_or_move(struct writing *w, struct query *q, struct pnode *source,
                                     const struct partition_node *tables)
 {
     struct planner *p = w->p;
     uint32_t width = w->rel->n_visible;
     struct expr **row = arena_array(p->arena, struct expr *, width + 1), *stays;
-    for (uint32_t i = 0; !w->rc && i < q->n_returning; i++)
-        if (q->returning[i].expr->rel != w->rel->number)
-            w->rc =
-                err_set(w->err, ERR_FEATURE_NOT_SUPPORTED,
-                        "RETURNING columns of other tables from an UPDATE of a partition key is "
-                        "not supported");
     struct pnode *all = compute_rows(w, q, source, tables, row, &stays);
     if (w->rc)
         return source;
@@ -492,34 +543,99 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
         dispatch_has_triggers(p, w->rel->object) || is_self_referencing(p->b->view, w->rel->object);
     struct pnode *both =
         dispatch_create(p, q, all, &stays, 2, row_by_row ? PLAN_ROUTE_ROWS : PLAN_ROUTE_GROUPS);
-    struct query *parts = arena_array(p->arena, struct query, 3);
-    struct columns moved = {.p = p};
-    parts[0] = parts[1] = parts[2] = *q;
-    parts[0].where = parts[1].where = parts[2].where = NULL;
-    parts[0].set_exprs = arena_array(p->arena, struct expr *, width + 1);
-    add_column(&moved, w->oid);
-    for (uint32_t i = 0; i < width; i++) {
-        parts[0].set_exprs[i] = q->set_exprs[i] ? row[i] : NULL;
-        add_column(&moved, row[i]);
-    }
-    parts[1].command = PLAN_DELETE;
-    parts[1].leaves = true;
-    parts[1].in_with = true; /* A moved row is counted by its INSERT, not by this DELETE. */
-    parts[2].command = PLAN_INSERT;
-    parts[1].set_exprs = parts[0].set_exprs;
-    parts[2].set_exprs = NULL;
-    set_returned(p, &parts[1], &moved);
-    struct pnode *kept = make_route(w, &parts[0], dispatch_input(p, both), w->rel->read);
-    struct pnode *gone = make_route(w, &parts[1], dispatch_input(p, both), w->rel->read);
-    for (uint32_t i = 0; i < gone->route->n_ways; i++) {
-        struct route_way *way = &gone->route->ways[i];
-        way->holds_back = has_before_update_trigger(p, way->table);
-    }
+    struct query *update = arena_memdup(p->arena, q, sizeof *q);
+    update->where = NULL;
+    update->set_exprs = arena_array(p->arena, struct expr *, width + 1);
+    for (uint32_t i = 0; i < width; i++)
+        update->set_exprs[i] = q->set_exprs[i] ? row[i] : NULL;
+    struct pnode *kept = make_route(w, update, dispatch_input(p, both), w->rel->read);
     both->route->ways[0].writer = kept;
-    both->route->ways[1].writer = insert_rows(w, &parts[2], gone, row);
+    both->route->ways[1].writer = move_rows(w, q, dispatch_input(p, both), row);
     both->outs = kept->outs;
     both->n_outs = kept->n_outs;
     return both;
+}
+
+/* Offers a locked row to the UPDATE of its partition, which fires the BEFORE triggers and writes
+ * the row only if it still fits. The output has the new row in the relation's columns. It also has
+ * the pseudo-columns `copies`, which hold the relation's old columns and then a flag that is true
+ * if the row was written. */
+static struct pnode *try_update(struct writing *w, const struct query *q, struct pnode *input,
+                                struct expr **copies)
+{
+    struct planner *p = w->p;
+    uint32_t n = w->rel->n_columns;
+    struct expr **values = arena_array(p->arena, struct expr *, n + 1);
+    struct query *update = arena_memdup(p->arena, q, sizeof *q);
+    struct columns returned = {.p = p};
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        add_column(&returned, q->returning[i].expr);
+    for (uint32_t i = 0; i <= n; i++) {
+        values[i] = i < n ? rel_column_expr(p->b, w->rel, i) : expr_const_bool(p->arena, true);
+        copies[i] = make_name(w, n + i, values[i]);
+        if (i < w->rel->n_visible)
+            add_column(&returned, values[i]);
+        add_column(&returned, copies[i]);
+    }
+    update->where = NULL;
+    update->leaves = true;
+    set_returned(p, update, &returned);
+    return make_route(w, update, add_values(p, input, copies, values, n + 1), w->rel->read);
+}
+
+/* Moves a row that try_update has returned unwritten. */
+static struct pnode *move_unwritten(struct writing *w, const struct query *q, struct pnode *input,
+                                    struct expr *const *copies)
+{
+    struct planner *p = w->p;
+    uint32_t n = w->rel->n_columns, width = w->rel->n_visible;
+    struct expr **names = arena_array(p->arena, struct expr *, n + width);
+    struct expr **values = arena_array(p->arena, struct expr *, n + width);
+    for (uint32_t i = 0; i < n; i++) {
+        names[i] = rel_column_expr(p->b, w->rel, i);
+        values[i] = copies[i];
+    }
+    for (uint32_t i = 0; i < width; i++) {
+        names[n + i] = make_name(w, i, names[i]);
+        values[n + i] = names[i];
+    }
+    return move_rows(w, q, make_project(p, input, names, values, n + width), names + n);
+}
+
+/* Plans an UPDATE that finishes one row before it starts the next, and decides after the BEFORE
+ * triggers whether the row moves. RETURNING may read other relations. */
+static struct pnode *update_or_move_each(struct writing *w, const struct query *whole,
+                                         struct pnode *source)
+{
+    struct planner *p = w->p;
+    struct query *q = arena_memdup(p->arena, whole, sizeof *q);
+    struct columns returned = {.p = p}, others = {.p = p};
+    for (uint32_t i = 0; i < q->n_returning; i++) {
+        struct expr *column = q->returning[i].expr;
+        add_column(column->rel == w->rel->number ? &returned : &others, column);
+    }
+    set_returned(p, q, &returned);
+    struct pnode *rows =
+        add_values(p, lock_rows(p, q, source), others.items, others.items, others.n);
+    struct pnode *each = dispatch_create(p, q, rows, NULL, 1, PLAN_ROUTE_ROWS);
+    struct expr **copies = arena_array(p->arena, struct expr *, w->rel->n_columns + 1);
+    struct pnode *tried = try_update(w, q, dispatch_input(p, each), copies);
+    struct pnode *both =
+        dispatch_create(p, q, tried, &copies[w->rel->n_columns], 2, PLAN_ROUTE_ROWS);
+    struct expr **returns = arena_new(p->arena, struct expr *);
+    *returns = expr_const_bool(p->arena, returned.n > 0);
+    struct pnode *written = node_filter(p, dispatch_input(p, both), returns, 1);
+    both->route->ways[0].writer =
+        returned.n ? node_project(p, written, returned.items, returned.n) : written;
+    both->route->ways[1].writer = move_unwritten(w, q, dispatch_input(p, both), copies);
+    both->n_outs = returned.n;
+    for (uint32_t i = 0; i < others.n; i++)
+        add_column(&returned, others.items[i]);
+    each->outs = both->outs = returned.items;
+    each->n_outs = returned.n;
+    each->route->n_carried = (uint16_t)others.n;
+    each->route->ways[0].writer = both;
+    return each;
 }
 
 /* ---- the whole statement ---- */
@@ -537,7 +653,18 @@ static struct pnode *modify_rows(struct writing *w, struct query *q, struct pnod
     for (uint32_t i = 0; i < q->n_returning; i++)
         add_column(&input, q->returning[i].expr);
     source = node_project(p, source, input.items, input.n);
-    if (!q->set_exprs || !sets_key(w, q, w->rel->object))
+    struct columns key = {.p = p};
+    bool sets_key = false, returns_others = false;
+    if (q->set_exprs)
+        add_key_columns(w, w->rel->object, &key);
+    for (uint32_t i = 0; q->set_exprs && i < key.n; i++)
+        sets_key |= q->set_exprs[key.items[i]->index] != NULL;
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        returns_others |= q->returning[i].expr->rel != w->rel->number;
+    if (sets_key ? returns_others || has_before_trigger(w, NULL)
+                 : key.n && has_before_trigger(w, &key))
+        return update_or_move_each(w, q, source);
+    if (!sets_key)
         return make_route(w, q, source, w->rel->read);
     if (!w->rc)
         w->rc = prune_partitions(p, w->rel, &(struct prune_input){0}, &tables, w->err);

@@ -17,9 +17,6 @@ struct plan_route_way {
     /* The root of the writer, or 0 if rows that reach this branch have no partition, which is an
      * error. */
     plan_off writer;
-    /* Whether it is an error to move a row out of this partition, because a BEFORE UPDATE trigger
-     * would miss the update. */
-    bool holds_back;
     /* Details for the error about a row without a partition: the table's name, its partition key as
      * text, the key columns as programs over the child's rows, and their types. */
     plan_off table_name, key_text;
@@ -42,6 +39,9 @@ struct plan_route {
     /* Whether the branches are the DELETE, UPDATE and INSERT actions of a MERGE. Their
      * statement-level triggers fire even if they receive no rows. */
     bool is_merge;
+    /* This many of the child's columns, which directly precede `oid`, are appended to the writer's
+     * output. This requires PLAN_ROUTE_ROWS. */
+    uint16_t n_carried;
     uint32_t n_ways;
     plan_off ways; /* The offset of an array of `n_ways` struct plan_route_way, sorted by OID. */
 };

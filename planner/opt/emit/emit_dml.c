@@ -585,7 +585,7 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
     emit_base(p, n, kids, &m.op);
     int rc = emit_target(p, n->rel, q->command, q->set_exprs, &m.target, err);
     if (rc == 0 && (q->command == PLAN_UPDATE || q->leaves)) {
-        m.key_changes = !q->leaves && sets_key(n->rel, q->set_exprs);
+        m.key_changes = q->command == PLAN_UPDATE && sets_key(n->rel, q->set_exprs);
         rc = emit_set(p, n->child[0], NULL, n->rel, q->set_exprs, &m.set, err);
     }
     if (rc == 0 && n->n_terms)

@@ -57,13 +57,13 @@ int emit_route(struct planner *p, struct pnode *n, plan_off child, plan_off *out
     struct plan_route r = {.slot = (uint16_t)route->slot,
                            .oid = (uint16_t)node_find(n->child[0], route->oid),
                            .order = route->order,
+                           .n_carried = route->n_carried,
                            .is_merge = n->query->merge != NULL,
                            .n_ways = route->n_ways};
     int rc = 0;
     for (uint32_t i = 0; !rc && i < route->n_ways; i++) {
         struct route_way *way = &route->ways[i];
         ways[i].oid = way->table ? way->table->oid : i;
-        ways[i].holds_back = way->holds_back;
         rc = way->writer ? emit_writer(p, way, &ways[i].writer, err)
                          : emit_dead_end(p, n, way->table, &ways[i], err);
     }
