@@ -291,7 +291,7 @@ static int reindex_locked(struct ddl *d, uint32_t oid, uint32_t only, bool concu
     if (!table || !table->relation->schema)
         return rc;
     /* What this transaction changed has its tablets when it commits. */
-    rc = table->version ? reindex_table(d, table, err) : 0;
+    rc = table == catalog_find(d->view->catalog, oid) ? reindex_table(d, table, err) : 0;
     /* The REINDEX that a node runs when it starts is only about tablets, and has a time limit. */
     struct rebuilding b = {.only = only, .concurrently = concurrently};
     if (!rc && !d->s->is_background)
