@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "types/type/array.h"
+#include "types/type/shape_assign.h"
 
 enum { FUNC_ARRAY_ASSIGN = 12962, FUNC_ARRAY_ASSIGN_SLICE = 12963, FUNC_JSONB_ASSIGN = 12964 };
 enum { STEPS_MAX = 32 };
@@ -49,6 +50,12 @@ static int find_items(struct binder *b, const struct cat_column *whole, struct s
         return step->is_slice
                    ? err_set(err, ERR_DATATYPE_MISMATCH, "jsonb subscript does not support slices")
                    : 0;
+    }
+    if (shape_assign_part_type(whole->type_oid)) {
+        catalog_type_declare(b->view, shape_assign_part_type(whole->type_oid), -1, &step->part);
+        return step->is_slice ? err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                                        "updates on slices of fixed-length arrays not implemented")
+                              : 0;
     }
     if (!item || array_type_of(item) != whole->type_oid)
         return err_set(err, ERR_DATATYPE_MISMATCH,

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/opt/partitioned.h"
+#include "types/expr/setting_reader.h"
 
 struct carried {
     struct planner *p;
@@ -245,8 +246,32 @@ static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, s
     return 0;
 }
 
+static bool find_setting_reader(const struct expr *e, void *found, bool *stop)
+{
+    *stop = *(bool *)found |= setting_reader_is_call(e);
+    return true;
+}
+
+/* A row trigger may change a setting, like any volatile function. Calls that read settings must
+ * then take turns with the rows that are written. */
+static void note_triggers(struct planner *p, const struct query *q)
+{
+    const struct rel *rel = p->b->rels[q->target_rel];
+    bool reads = false;
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        expr_walk(q->returning[i].expr, find_setting_reader, &reads);
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        expr_walk(q->targets[i].expr, find_setting_reader, &reads);
+    for (uint32_t i = 0; q->set_exprs && i < rel->n_visible; i++)
+        if (q->set_exprs[i])
+            expr_walk(q->set_exprs[i], find_setting_reader, &reads);
+    if (reads && dispatch_has_triggers(p, rel->object))
+        p->statement_traits |= EXPR_SEES_WRITES;
+}
+
 int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err *err)
 {
+    note_triggers(p, q);
     struct pnode *source;
     struct expr **terms = NULL; /* of an INSERT: COPY's WHERE */
     uint32_t n_terms = 0, cap = 0;

@@ -1,6 +1,7 @@
 #include "base/config/optimization.h"
 #include "types/expr/expr.h"
 #include "types/expr/program_int.h"
+#include "types/expr/setting_reader.h"
 #include "types/type/array.h"
 
 /* One node on its way through the compiler. Children are compiled one by one; `stage` counts them.
@@ -211,12 +212,10 @@ static int compile_column(struct compiler *c, const struct expr *e, struct err *
  * anything, so only current_setting is computed row by row beside it. */
 static bool sees_changed_setting(const struct compiler *c, const struct expr *e, uint32_t traits)
 {
-    enum { FUNC_CURRENT_SETTING = 2077, FUNC_CURRENT_SETTING_MISSING_OK = 3294 };
     uint32_t statement = c->options ? c->options->statement_traits : 0;
     if (statement & EXPR_SETS_SETTING)
         return traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING);
-    return (statement & EXPR_SEES_WRITES) && e->op == EXPR_FUNC &&
-           (e->func == FUNC_CURRENT_SETTING || e->func == FUNC_CURRENT_SETTING_MISSING_OK);
+    return (statement & EXPR_SEES_WRITES) && setting_reader_is_call(e);
 }
 
 /* Registers are checked once, here, so that no other place has to. */

@@ -297,6 +297,7 @@ static int read_item(struct reader *r)
                                                  : "Unexpected array element.");
             bool escaped = *r->p == '\\' && r->p + 1 < r->end;
             r->p += escaped;
+            quoted |= escaped; /* A backslash also makes NULL ordinary text. */
             buf_put_u8(&r->item, (uint8_t)*r->p);
             if (escaped || !scalar_is_space(*r->p))
                 keep = r->item.len;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/table/ddl_rule.h"
 #include "server/sql/ddl/type/ddl_type.h"
 
@@ -72,6 +73,8 @@ static int rename_column(struct ddl *d, const struct ast_rename_stmt *stmt, stru
     c = cat_column_named(obj->relation, stmt->sub_name);
     if (!c)
         return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist", stmt->sub_name);
+    if (ddl_column_name_check(obj->relation, stmt->new_name, err))
+        return err->code;
     if (cat_column_named(obj->relation, stmt->new_name))
         return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" of relation \"%s\" already exists",
                        stmt->new_name, obj->name);

@@ -3,6 +3,7 @@
 #include "types/func/json/kern_json.h"
 #include "types/func/kern.h"
 #include "types/func/kern_row.h"
+#include "types/type/shape_assign.h"
 
 /* ---- arrays ---- */
 
@@ -138,6 +139,13 @@ ROW_KERNEL(cairn_array_assign)
 {
     struct array old;
     struct box part = {0};
+    uint32_t type = r->call->arg_types[0];
+    if (shape_assign_part_type(type)) {
+        if (read_bounds(&r->arg[2], part.from, &part.n_dims, err))
+            return err->code;
+        r->out = r->arg[0];
+        return shape_assign(type, &r->out, part.from[0], part.n_dims, &r->arg[1], r->arena, err);
+    }
     int rc = open_old(r, 0, &old, err);
     if (!rc)
         rc = read_bounds(&r->arg[2], part.from, &part.n_dims, err);

@@ -6,6 +6,7 @@
 #include "planner/bind/bind_dml.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
@@ -65,7 +66,6 @@ static int column_collation(struct ddl *d, const struct ast_column_def *def, str
 static int check_column(struct ddl *d, const struct cat_object *table,
                         const struct ast_column_def *def, struct err *err)
 {
-    static const char *const system_names[] = {"tableoid", "ctid", "xmin", "xmax", "cmin", "cmax"};
     if (cat_column_named(table->relation, def->name)) {
         if (catalog_view_object(d->view, table->oid))
             return err_set(err, ERR_DUPLICATE_COLUMN,
@@ -74,10 +74,8 @@ static int check_column(struct ddl *d, const struct cat_object *table,
         return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
                        def->name);
     }
-    for (size_t i = 0; i < sizeof system_names / sizeof *system_names; i++)
-        if (strcmp(def->name, system_names[i]) == 0)
-            return err_set(err, ERR_DUPLICATE_COLUMN,
-                           "column name \"%s\" conflicts with a system column name", def->name);
+    if (ddl_column_name_check(table->relation, def->name, err))
+        return err->code;
     if (table->relation->n_columns >= COLUMNS_MAX)
         return err_set(err, ERR_TOO_MANY_COLUMNS, "tables can have at most %d columns",
                        COLUMNS_MAX);
@@ -465,6 +463,8 @@ static int columns_of_query(struct ddl *d, struct cat_object *table, const struc
         if (cat_column_named(table->relation, name))
             return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
                            name);
+        if (ddl_column_name_check(table->relation, name, err))
+            return err->code;
         uint32_t type = columns[i].type_oid == TYPE_UNKNOWN ? TYPE_TEXT : columns[i].type_oid;
         rc = ddl_check_type(d, name, type, err);
         if (rc)
