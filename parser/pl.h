@@ -63,6 +63,7 @@ struct pl_var {
     uint8_t type; /* An enum pl_type_kind. */
     const struct ast_type_name *type_name;
     const struct ast_list *names;
+    const char *collation_schema, *collation; /* The name in COLLATE. Either part may be NULL. */
     uint32_t of_var;
     bool constant, not_null;
     bool mentioned; /* True if the body contains a word that may refer to the variable. */

@@ -549,6 +549,8 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
     uint32_t base = catalog_type_base(b->view, type, &typmod);
     if (ast_is(array_expr, c->arg) && array_element_type(base)) {
         rc = bind_array_as(b, s, ast_to(array_expr, c->arg), base, typmod, out, err);
+        if (!rc && base == type)
+            *out = bind_as_base(b, *out);
         return rc || base == type ? rc : coerce_domain(b, *out, type, COERCE_EXPLICIT, out, err);
     }
     rc = bind_expr(b, s, c->arg, &arg, err);

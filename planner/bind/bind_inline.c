@@ -3,20 +3,24 @@
  * An inlined body is evaluated on whole batches, can run on any node, and can use indexes for its
  * comparisons.
  */
+#include "planner/bind/bind_inline.h"
+
 #include <string.h>
 
 #include "base/config/optimization.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/coerce_user.h"
+#include "planner/bind/collate.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 
-enum { SOURCE_BYTES_MAX = 4000 };
+enum { SOURCE_BYTES_MAX = 4000, NESTING_MAX = 16 };
 
 static bool is_plain(const struct cat_function *f)
 {
     bool plain = f->kind == 'f' && f->language == LANGUAGE_SQL && !f->returns_set &&
-                 !f->security_definer && !f->n_settings && strlen(f->source) <= SOURCE_BYTES_MAX;
+                 !f->security_definer && !f->n_settings;
     for (const struct cat_param *p = f->params; p < f->params + f->n_params; p++)
         plain &= p->mode == 'i' || p->mode == 'v';
     return plain;
@@ -79,6 +83,20 @@ static const struct ast_node *read_body(struct binder *b, const struct cat_objec
     return w.is_simple ? value : NULL;
 }
 
+/* Describes the parameters of a call as variables, so that the body sees their domains. */
+static struct planner_variables *describe_params(struct binder *b, const struct expr *e)
+{
+    struct planner_variables *all = arena_new(b->arena, struct planner_variables);
+    struct routine_call call;
+    all->n = routine_call_of(e, b->arena, &call) ? call.n_params : 0;
+    all->items = arena_array(b->arena, struct planner_variable, all->n + 1);
+    for (uint32_t i = 0; i < all->n; i++) {
+        all->items[i].param = i;
+        all->items[i].domain = catalog_domain(b->view, call.types[i]) ? call.types[i] : 0;
+    }
+    return all;
+}
+
 /* Binds the function's body in a separate binder, `inner`, whose parameters have the types of the
  * call's arguments. Returns NULL if the body cannot be inlined. Errors are ignored here because the
  * ordinary call reports them at execution time. */
@@ -89,7 +107,7 @@ static struct expr *bind_body(struct binder *b, const struct ast_node *value,
     struct scope s = {.query = arena_new(b->arena, struct query), .clause = CLAUSE_DEFAULT};
     struct expr *body;
     struct err ignored;
-    options->variables = NULL;
+    options->variables = describe_params(b, call);
     options->text = NULL;
     *inner = (struct binder){.opt = options,
                              .view = b->view,
@@ -103,8 +121,7 @@ static struct expr *bind_body(struct binder *b, const struct ast_node *value,
     for (uint32_t i = 1; i < call->n_args; i++)
         inner->param_types[i - 1] = call->args[i]->type;
     int rc = bind_expr(inner, &s, value, &body, &ignored);
-    if (rc || inner->collates || inner->refusal ||
-        !coerce_possible(body->type, call->type, COERCE_ASSIGNMENT) ||
+    if (rc || inner->refusal || !coerce_possible(body->type, call->type, COERCE_ASSIGNMENT) ||
         coerce_to(inner, body, call->type, -1, COERCE_ASSIGNMENT, &body, &ignored))
         return NULL;
     return body;
@@ -157,20 +174,98 @@ static struct expr *put_argument(struct expr *e, void *call, struct err *err)
     return e->op == EXPR_PARAM ? ((struct expr *)call)->args[e->index + 1] : e;
 }
 
+/* Gives every argument the call's collation, which the parameters have in the function's body. */
+static void spread_collation(struct binder *b, struct expr *e)
+{
+    struct routine_call call;
+    if (!b->collates || !routine_call_of(e, b->arena, &call))
+        return;
+    for (uint32_t i = 1; i < e->n_args; i++)
+        if (e->args[i]->collation != call.collation)
+            e->args[i] = collate_declared(b, e->args[i], call.collation);
+}
+
 int bind_inline_call(struct binder *b, const struct cat_object *function, struct expr **call,
                      struct err *err)
 {
     const struct cat_function *f = function->function;
     struct binder inner;
-    if (!OPTIMIZATION(function_inlining) || !is_plain(f) || b->records_refs ||
-        catalog_domain(b->view, f->result) || type_is_record((*call)->type) ||
+    if (!OPTIMIZATION(function_inlining) || !is_plain(f) || strlen(f->source) > SOURCE_BYTES_MAX ||
+        b->records_refs || catalog_domain(b->view, f->result) || type_is_record((*call)->type) ||
         (*call)->type == TYPE_VOID)
         return 0;
     const struct ast_node *value = read_body(b, function);
     struct expr *body = value ? bind_body(b, value, *call, &inner) : NULL;
-    if (!body || !is_equivalent_to_call(b, f, *call, body))
+    if (!body || inner.collates || !is_equivalent_to_call(b, f, *call, body))
         return 0;
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);
-    return expr_rewrite(b->arena, body, put_argument, *call, call, err);
+    spread_collation(b, *call);
+    if (expr_rewrite(b->arena, body, put_argument, *call, call, err))
+        return err->code;
+    *call = bind_as_base(b, *call);
+    return 0;
+}
+
+/* ---- immutability ---- */
+
+struct mutable_search {
+    struct binder *b;
+    uint32_t depth; /* The number of enclosing function bodies. */
+    bool is_found;
+};
+
+/* Returns the bound body of the function that `e` calls, or NULL if it cannot stand for the
+ * call. */
+static const struct expr *find_body(struct binder *b, const struct expr *e)
+{
+    struct routine_call call;
+    struct binder inner;
+    const struct cat_object *function =
+        routine_call_of(e, b->arena, &call) ? catalog_view_object(b->view, call.oid) : NULL;
+    const struct ast_node *value =
+        function && is_plain(function->function) ? read_body(b, function) : NULL;
+    const struct expr *body = value ? bind_body(b, value, e, &inner) : NULL;
+    if (!body || (function->function->volatility == 's' && (expr_traits(body) & EXPR_HAS_VOLATILE)))
+        return NULL;
+    if (!function->function->strict)
+        return body;
+    struct body_usage usage = {arena_array(b->arena, uint32_t, e->n_args), true};
+    expr_walk(body, collect_usage, &usage);
+    for (uint32_t i = 0; i + 1 < e->n_args; i++)
+        usage.is_strict &= usage.uses[i] > 0;
+    return usage.is_strict ? body : NULL;
+}
+
+static bool is_immutable(struct binder *b, const struct expr *e, uint32_t depth);
+
+/* Turns the call of a function whose body is immutable into the call of an IMMUTABLE function. */
+static struct expr *mark_immutable(struct expr *e, void *arg, struct err *err)
+{
+    struct mutable_search *search = arg;
+    if (search->is_found || e->op != EXPR_FUNC || !routine_is_caller(e->func) ||
+        func_info(e->func)->volatility == 'i')
+        return e;
+    const struct expr *body = search->depth < NESTING_MAX ? find_body(search->b, e) : NULL;
+    search->is_found = !body || !is_immutable(search->b, body, search->depth + 1);
+    if (search->is_found)
+        return e;
+    e = expr_clone(search->b->arena, e);
+    e->func = routine_caller(&(struct cat_function){.kind = 'f', .volatility = 'i'});
+    return e;
+}
+
+static bool is_immutable(struct binder *b, const struct expr *e, uint32_t depth)
+{
+    struct mutable_search search = {b, depth, false};
+    struct expr *marked;
+    struct err cancelled;
+    return !expr_rewrite(b->arena, (struct expr *)e, mark_immutable, &search, &marked,
+                         &cancelled) &&
+           !(expr_traits(marked) & (EXPR_HAS_VOLATILE | EXPR_HAS_STABLE));
+}
+
+bool bind_inline_is_immutable(struct binder *b, const struct expr *e)
+{
+    return is_immutable(b, e, 0);
 }

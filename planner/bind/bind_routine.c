@@ -7,6 +7,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_type.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/collate.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/deparse/routine_def.h"
 
@@ -95,6 +96,19 @@ static struct routine_call resolve_types(struct binder *b, const struct stored_f
     return call;
 }
 
+/* Sets the first argument of `e` to the encoded call, with the collation of the other arguments. */
+static int encode_call(struct binder *b, struct routine_call *call, struct expr *e, struct err *err)
+{
+    struct collate_state common = {0};
+    for (uint32_t i = 1; i < e->n_args; i++)
+        if (collate_expr(b, e->args[i], err) || collate_merge(b, &common, e->args[i], err))
+            return err->code;
+    call->collation = common.derivation > COLLATE_NONE ? common.oid : 0;
+    struct datum bytes = routine_call_encode(call, b->arena);
+    e->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
+    return 0;
+}
+
 int bind_routine_call(struct binder *b, const struct stored_func *func,
                       const struct ast_func_call *written, struct expr *const *args,
                       struct expr **out, struct err *err)
@@ -110,12 +124,10 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
     }
     if (bind_stores(b))
         bind_pin_routine(b, func, written);
-    struct datum bytes = routine_call_encode(&call, b->arena);
     uint32_t result = catalog_type_base(b->view, call.result, NULL);
     struct expr *e = expr_new(b->arena, EXPR_FUNC, call.returns_set ? TYPE_BYTEA : result, -1,
                               func->info.n_args + 1u);
     e->func = routine_caller(func->object->function);
-    e->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
     const struct cat_function *f = func->object->function;
     b->calls_stable |= f->volatility == 's';
     for (uint32_t i = 0, n = 0; i < f->n_params && n < func->info.n_args; i++) {
@@ -127,6 +139,8 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
             coerce_to(b, e->args[n], call.types[i], -1, COERCE_IMPLICIT, &e->args[n], err))
             return err->code;
     }
+    if (encode_call(b, &call, e, err))
+        return err->code;
     *out = e;
     if (call.returns_set) {
         *out = expr_new(b->arena, EXPR_SRF, result, -1, 1);

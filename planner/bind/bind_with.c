@@ -72,6 +72,7 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
         rc = bind_search_start(b, def, cte, bind_expr, &q->arms[0], err);
     if (rc)
         return rc;
+    cte->query = q;
     cte->recursive = cte->materialize = cte->in_recursion = true;
     push_cte(b, s, cte);
     rc = bind_query(b, &level, stmt->arms->items[ast_count(stmt->arms) - 1], false, &q->arms[1],
@@ -105,7 +106,6 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
                 return rc;
         }
     }
-    cte->query = q;
     return collate_recursion(b, cte, q, err);
 }
 

@@ -11,6 +11,7 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/bind_inline.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
@@ -263,7 +264,7 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
     if (rc)
         return rc;
     bool must_be_immutable = s.clause != CLAUSE_CHECK;
-    if (must_be_immutable && (expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_STABLE))) {
+    if (must_be_immutable && !bind_inline_is_immutable(&b, e)) {
         err_set(err, ERR_INVALID_OBJECT_DEFINITION, "%s",
                 s.clause == CLAUSE_GENERATED ? "generation expression is not immutable"
                 : s.clause == CLAUSE_PREDICATE

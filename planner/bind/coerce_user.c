@@ -18,28 +18,14 @@ struct expr *bind_as_domain(struct binder *b, struct expr *e, uint32_t declared)
     return known;
 }
 
-/* Returns the expression that computes column `at` of a subquery. Returns NULL if `rel` is not a
- * subquery or no single expression computes the column. */
-static const struct expr *find_target(const struct rel *rel, uint32_t at)
+struct expr *bind_as_base(struct binder *b, struct expr *e)
 {
-    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
-    return q && at < q->n_targets ? q->targets[at].expr : NULL;
-}
-
-uint32_t bind_domain_of(const struct binder *b, const struct expr *e)
-{
-    while (e && e->op == EXPR_COLUMN) {
-        const struct rel *rel = bind_rel(b, e->rel);
-        if (!rel || e->index >= rel->n_columns)
-            return 0;
-        if (rel->kind == REL_TABLE) {
-            const struct cat_column *c =
-                cat_column_at(rel->object->relation, rel->columns[e->index].attnum);
-            return c ? c->domain_oid : 0;
-        }
-        e = find_target(rel, e->index);
-    }
-    return e && e->op == EXPR_RELABEL ? e->index : 0;
+    if (!bind_domain_of(b, e))
+        return e;
+    struct expr *plain = expr_new(b->arena, EXPR_RELABEL, e->type, e->typmod, 1);
+    plain->args[0] = e;
+    plain->position = e->position;
+    return plain;
 }
 
 struct expr *bind_domain_typeof(struct binder *b, struct expr *call)

@@ -23,6 +23,8 @@ struct expr *bind_domain_typeof(struct binder *b, struct expr *call);
 /* Returns `e` labeled as a value of the domain `declared`, without adding checks. Returns `e`
  * itself if `declared` is 0. */
 struct expr *bind_as_domain(struct binder *b, struct expr *e, uint32_t declared);
+/* Returns `e` labeled as a value of its base type, or `e` itself if it has no domain. */
+struct expr *bind_as_base(struct binder *b, struct expr *e);
 /* Wraps *e, a value of the domain's base type, in an expression that also checks the domain's
  * constraints. */
 int bind_domain_constraints(struct binder *b, struct expr **e, uint32_t declared,

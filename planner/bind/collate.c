@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 
@@ -140,10 +141,17 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
         set_state(column, (struct collate_state){0, COLLATE_UNDECIDED});
 }
 
-/* Returns the collation that was declared for the domain or composite field that `e` yields, or 0
- * if there is none. */
+/* Returns the collation that was declared for the domain, variable or composite field that `e`
+ * yields, or 0 if there is none. */
 static uint32_t declared_collation(struct binder *b, const struct expr *e)
 {
+    const struct expr *whole = e->op == EXPR_FIELD ? e->args[0] : e;
+    const struct planner_variable *v =
+        whole->op == EXPR_PARAM ? variable_of_param(b->opt->variables, whole->index) : NULL;
+    if (v && whole == e)
+        return v->collation;
+    if (v && e->index < v->n_fields && v->fields[e->index].collation)
+        return v->fields[e->index].collation;
     if (e->op == EXPR_RELABEL && e->index) {
         const struct cat_object *domain = catalog_domain(b->view, e->index);
         uint32_t oid = domain ? domain->type->base.collation : 0;

@@ -103,7 +103,7 @@ static void keep_best(struct choice *choice, const uint32_t *types, uint32_t n,
         for (uint32_t i = 0; i < n; i++) {
             if (types[i] == TYPE_UNKNOWN)
                 continue;
-            uint32_t want = choice->items[c].types[i];
+            uint32_t want = candidate_declared(&choice->items[c])[i];
             score +=
                 want == types[i] || (count_preferred && is_preferred(want, category_of(types[i])));
         }
@@ -126,7 +126,7 @@ static char slot_category(const struct choice *choice, uint32_t i, bool *preferr
     for (uint32_t c = 0; c < choice->n; c++) {
         uint32_t type = choice->items[c].types[i];
         char here = category_of(type);
-        bool pref = is_preferred(type, here);
+        bool pref = is_preferred(candidate_declared(&choice->items[c])[i], here);
         if (category == 0) {
             category = here;
             *preferred = pref;
@@ -162,7 +162,8 @@ static void choose_for_unknowns(struct choice *choice, const uint32_t *types, ui
                 continue;
             uint32_t type = choice->items[c].types[i];
             char here = category_of(type);
-            keep = here == categories[i] && (!preferred[i] || is_preferred(type, here));
+            uint32_t declared = candidate_declared(&choice->items[c])[i];
+            keep = here == categories[i] && (!preferred[i] || is_preferred(declared, here));
         }
         if (keep)
             filtered.items[filtered.n++] = choice->items[c];

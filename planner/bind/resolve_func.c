@@ -70,7 +70,8 @@ static bool takes_place(struct binder *b, struct choice *choice, const struct ca
     for (uint32_t i = 0; i < choice->n; i++) {
         const struct func_info *other = choice->items[i].func;
         bool clashes = schema_of(other) != schema &&
-                       memcmp(choice->items[i].types, c->types, n_types * sizeof *c->types) == 0;
+                       memcmp(candidate_declared(&choice->items[i]), candidate_declared(c),
+                              n_types * sizeof *c->types) == 0;
         if (clashes && !bind_stored_func(other) && !b->view_depth &&
             search_path_precedes(b->view, schema, catalog_builtin_schema(b->view, other->oid)))
             continue;
@@ -79,6 +80,55 @@ static bool takes_place(struct binder *b, struct choice *choice, const struct ca
     }
     choice->n = kept;
     return !is_hidden;
+}
+
+/* Sets c->declared if the user-defined routine takes a domain for one of the `n` arguments. */
+static void declare_domains(struct binder *b, struct candidate *c, uint32_t n)
+{
+    const struct cat_function *f = bind_stored_func(c->func)->object->function;
+    uint32_t inputs[ARGS_MAX] = {0}, n_inputs = 0;
+    uint32_t *declared = arena_array(b->arena, uint32_t, n + 1);
+    for (uint32_t i = 0; i < f->n_params && n_inputs < ARGS_MAX; i++)
+        if (cat_param_is_passed(f, &f->params[i]))
+            inputs[n_inputs++] = f->params[i].type;
+    for (uint32_t i = 0; i < n; i++) {
+        bool is_loose = c->expanded && i + 1 >= n_inputs;
+        uint32_t type = is_loose ? array_element_type(inputs[c->func->n_args - 1])
+                                 : inputs[c->places ? c->places[i] : i];
+        declared[i] = catalog_domain(b->view, type) ? type : c->types[i];
+        if (declared[i] != c->types[i])
+            c->declared = declared;
+    }
+}
+
+/* Lists the types of the arguments with their domains kept. A literal beside an operator takes the
+ * type of the other side. */
+static void list_declared(const struct binder *b, const struct call_args *call, bool is_operator,
+                          uint32_t *types)
+{
+    for (uint32_t i = 0; i < call->n; i++) {
+        const struct expr *arg = call->items[i];
+        if (is_operator && arg->type == TYPE_UNKNOWN)
+            arg = call->items[call->n - 1 - i];
+        uint32_t domain = bind_domain_of(b, arg);
+        types[i] = domain ? domain : arg->type;
+    }
+}
+
+/* If some candidates take exactly the domains of the arguments, removes all others. */
+static void prefer_domains(const struct binder *b, struct choice *choice,
+                           const struct call_args *call)
+{
+    uint32_t types[ARGS_MAX], kept = 0;
+    for (uint32_t i = 0; i < choice->n; i++) {
+        const struct candidate *c = &choice->items[i];
+        if (!c->declared)
+            continue;
+        list_declared(b, call, c->func->kind == 'o', types);
+        if (memcmp(c->declared, types, call->n * sizeof *types) == 0)
+            choice->items[kept++] = *c;
+    }
+    choice->n = kept ? kept : choice->n;
 }
 
 static void add_func(struct binder *b, struct choice *choice, const struct func_info *f,
@@ -101,6 +151,8 @@ static void add_func(struct binder *b, struct choice *choice, const struct func_
         return;
     }
     c.n_defaults = f->n_args > call->n ? f->n_args - call->n : 0;
+    if (bind_stored_func(f))
+        declare_domains(b, &c, call->n);
     if (!bind_stored_func(f) || takes_place(b, choice, &c, call->n))
         choice->items[choice->n++] = c;
 }
@@ -375,10 +427,11 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
         add_func(b, choice, &f->info, call);
     if (count == 0)
         count = add_constructors(b, choice, text, schema, call);
+    prefer_domains(b, choice, call);
     *chosen = (struct candidate){0};
     for (uint32_t i = 0; i < choice->n; i++) {
         const struct candidate *c = &choice->items[i];
-        if (memcmp(c->types, types, call->n * sizeof *types) != 0)
+        if (memcmp(candidate_declared(c), types, call->n * sizeof *types) != 0)
             continue;
         if (!chosen->func || chosen->expanded)
             *chosen = *c;
@@ -477,7 +530,8 @@ int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
 
 static bool takes(const struct stored_func *f, uint32_t n_args, uint32_t left, uint32_t right)
 {
-    return f->info.n_args == n_args && f->info.args[0] == left && f->info.args[n_args - 1] == right;
+    const struct cat_param *params = f->object->function->params;
+    return f->info.n_args == n_args && params[0].type == left && params[n_args - 1].type == right;
 }
 
 static bool hides_compiled(const struct binder *b, const struct stored_func *all,
@@ -494,6 +548,12 @@ static bool hides_compiled(const struct binder *b, const struct stored_func *all
 static bool has_exact(const struct binder *b, const struct stored_func *all,
                       const struct call_args *args)
 {
+    uint32_t declared[2] = {0};
+    list_declared(b, args, true, declared);
+    bool has_domain = catalog_domain(b->view, declared[0]) || catalog_domain(b->view, declared[1]);
+    for (const struct stored_func *f = all; has_domain && f; f = f->next)
+        if (takes(f, args->n, declared[0], declared[args->n - 1]))
+            return true;
     uint32_t left = args->items[0]->type, right = args->items[args->n - 1]->type;
     left = left == TYPE_UNKNOWN ? right : left;
     right = right == TYPE_UNKNOWN ? left : right;
@@ -595,7 +655,7 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
 }
 
 bool resolve_has_user_defined_oper(struct binder *b, const char *name, struct expr *left,
-                            struct expr *right)
+                                   struct expr *right)
 {
     const struct stored_func *all = b->view_depth ? NULL : bind_find_routines(b, NULL, name);
     struct expr *both[2] = {left, right};

@@ -13,10 +13,16 @@ struct candidate {
     const struct func_info *func;
     const struct oper_info *oper;
     const uint32_t *types;
-    const uint8_t *places; /* the parameter each argument is for; NULL: in order */
-    bool expanded;         /* a VARIADIC function called with loose arguments */
+    const uint32_t *declared; /* `types` with domains kept, or NULL if there is no domain. */
+    const uint8_t *places;    /* the parameter each argument is for; NULL: in order */
+    bool expanded;            /* a VARIADIC function called with loose arguments */
     uint32_t n_defaults;
 };
+
+static inline const uint32_t *candidate_declared(const struct candidate *c)
+{
+    return c->declared ? c->declared : c->types;
+}
 
 struct choice {
     struct candidate items[CANDIDATES_MAX];

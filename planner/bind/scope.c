@@ -68,7 +68,7 @@ static struct expr *make_outer(struct binder *b, const struct expr *from, uint32
     e->index = slot;
     e->collation = from->collation;
     e->derivation = from->derivation;
-    e->extra = from->type == TYPE_RECORD ? (void *)from : NULL; /* for bind_record_fields */
+    e->extra = (void *)from; /* for bind_record_fields and bind_domain_of */
     return e;
 }
 

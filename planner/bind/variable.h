@@ -18,7 +18,8 @@ struct planner_variable {
     /* The zero-based parameter number. Its type is in planner_options.param_types. */
     uint32_t param;
     int32_t typmod;
-    uint32_t n_fields; /* The number of fields if the variable is a record. */
+    uint32_t domain, collation; /* Each is 0 if the variable has none. */
+    uint32_t n_fields;          /* The number of fields if the variable is a record. */
     const struct routine_column *fields;
     /* The error to raise if the name resolves to this variable but it has no value, or NULL. */
     const struct err *problem;
@@ -35,6 +36,16 @@ struct planner_variables {
      * such a name fails with ambiguous_column (42702). */
     bool prefer_variable, prefer_column;
 };
+
+/* Returns the variable that is passed as parameter `param`, or NULL. `all` may be NULL. */
+static inline const struct planner_variable *variable_of_param(const struct planner_variables *all,
+                                                               uint32_t param)
+{
+    for (uint32_t i = 0; all && i < all->n; i++)
+        if (all->items[i].param == param)
+            return &all->items[i];
+    return NULL;
+}
 
 /* Binds a SELECT of a single value as an expression, and returns the name of its column in *name.
  * Sets *out to NULL if the statement needs a plan. */

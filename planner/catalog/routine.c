@@ -159,6 +159,8 @@ struct datum routine_call_encode(const struct routine_call *call, struct arena *
         buf_put_svarint(&out, call->columns[i].typmod);
         buf_put_sized(&out, call->columns[i].name, strlen(call->columns[i].name) + 1);
     }
+    if (call->collation)
+        buf_put_varint(&out, call->collation);
     struct datum bytes = datum_bytes(out.data, (uint32_t)out.len);
     bytes = datum_copy(&bytes, arena);
     buf_done(&out);
@@ -200,6 +202,7 @@ bool routine_call_decode(const struct bytes_view *bytes, struct arena *arena,
         out->columns[i].typmod = (int32_t)buf_take_svarint(&r);
         out->columns[i].name = take_name(&r, arena);
     }
+    out->collation = buf_reader_left(&r) ? (uint32_t)buf_take_varint(&r) : 0;
     return !r.bad && !buf_reader_left(&r);
 }
 

@@ -11,6 +11,7 @@
  * all they need. The caller's first argument is a constant that encodes a struct routine_call:
  *
  *     oid | result | returns_set | name | n_params x type | n_columns x (type, typmod, name)
+ *     | collation, unless it is 0
  *
  * Numbers and counts are varints. Names are length-prefixed and NUL-terminated. This encoding
  * exists only in plans and is never stored. A set-returning routine returns its set as one array,
@@ -142,6 +143,8 @@ struct routine_column {
     const char *name;
     uint32_t type; /* The type of the column's values, which is never a domain. */
     int32_t typmod;
+    /* The column's domain and collation, or 0. They are not part of an encoded call. */
+    uint32_t domain, collation;
 };
 
 struct routine_call {
@@ -156,6 +159,7 @@ struct routine_call {
     /* The number of columns if the result is a record whose columns are known, or else 0. */
     uint32_t n_columns;
     struct routine_column *columns;
+    uint32_t collation; /* The common collation of the arguments, or 0 for the default. */
 };
 
 struct datum routine_call_encode(const struct routine_call *call, struct arena *arena);

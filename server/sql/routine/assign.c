@@ -7,12 +7,14 @@
 #include "server/sql/routine/extra_checks.h"
 #include "server/sql/routine/routine_int.h"
 #include "types/type/array_assign.h"
+#include "types/type/shape_assign.h"
 
 static int convert(struct frame *f, struct value *value, uint32_t type, int32_t typmod,
                    uint32_t domain, struct err *err);
 
 /* Converts the fields of `row` to the types of `shape`. Missing fields become null, and extra
- * fields are dropped. */
+ * fields are dropped. As in PostgreSQL, a domain is not checked if there is no row, or if the field
+ * already is of that domain. */
 static int convert_row(struct frame *f, const struct row *row, const struct shape *shape,
                        struct datum **out, struct err *err)
 {
@@ -22,12 +24,27 @@ static int convert_row(struct frame *f, const struct row *row, const struct shap
         struct value field = {null_of(to->type), to->type, to->typmod};
         if (i < row->n && row->values)
             field = (struct value){row->values[i], row->columns[i].type, row->columns[i].typmod};
-        int rc =
-            convert(f, &field, to->type, to->typmod, shape->domains ? shape->domains[i] : 0, err);
+        bool is_checked = row->values && (i >= row->n || row->columns[i].domain != to->domain);
+        int rc = convert(f, &field, to->type, to->typmod, is_checked ? to->domain : 0, err);
         if (rc)
             return rc;
         (*out)[i] = field.datum;
     }
+    return 0;
+}
+
+/* Unpacks a record. If it has the named row type of `shape`, its fields get their domains. */
+static int unpack(struct frame *f, const struct value *record, const struct shape *shape,
+                  struct row *out, struct err *err)
+{
+    if (record_to_row(f, &record->datum, out, err))
+        return err->code;
+    bool is_same = shape && type_is_named_row(record->type) && shape->type == record->type &&
+                   shape->n == out->n;
+    for (uint32_t i = 0; is_same && i < out->n; i++)
+        is_same = out->columns[i].type == shape->columns[i].type;
+    if (is_same && f->typed_key)
+        out->columns = shape->columns;
     return 0;
 }
 
@@ -87,9 +104,9 @@ static int assign_record(struct frame *f, struct slot *slot, struct value value,
     if (!type_is_record(value.type))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "cannot assign non-composite value to a record variable");
-    if (record_to_row(f, &value.datum, &row, err))
-        return err->code;
     const struct shape *named = slot->keeps_shape ? NULL : shape_of_type(f, value.type);
+    if (unpack(f, &value, slot->keeps_shape ? slot->shape : named, &row, err))
+        return err->code;
     if (!named)
         return slot_assign_row(f, slot, &row, err);
     /* Give the record variable the named composite type of the value. */
@@ -147,7 +164,7 @@ static int update_field(const struct update *u)
         return err_set(u->err, ERR_DATATYPE_MISMATCH,
                        "cannot assign to field \"%s\" because its type %s is not a composite type",
                        u->step->field, type_name(whole->type, &f->scratch));
-    if (!whole->datum.null && record_to_row(f, &whole->datum, &row, u->err))
+    if (!whole->datum.null && unpack(f, whole, shape, &row, u->err))
         return u->err->code;
     if (!shape)
         shape = shape_of(f, TYPE_RECORD, row.columns, row.n);
@@ -159,10 +176,23 @@ static int update_field(const struct update *u)
     if (convert_row(f, &row, shape, &fields, u->err))
         return u->err->code;
     struct value field = {fields[at], shape->columns[at].type, shape->columns[at].typmod};
-    if (update(f, &field, u->step->next, u->value, u->err))
+    if (update(f, &field, u->step->next, u->value, u->err) ||
+        convert(f, &field, field.type, field.typmod, shape->columns[at].domain, u->err))
         return u->err->code;
     fields[at] = field.datum;
     return row_to_record(f, &(struct row){shape->n, shape->columns, fields}, &whole->datum, u->err);
+}
+
+static int update_shape_part(const struct update *u)
+{
+    const struct pl_step *step = u->step;
+    uint32_t type = shape_assign_part_type(u->whole->type), n = 0;
+    int32_t at[ARRAY_DIMS_MAX] = {0};
+    struct value part = {null_of(type), type, -1};
+    if (read_subscripts(u->f, &step, at, &n, u->err) || update(u->f, &part, step, u->value, u->err))
+        return u->err->code;
+    return shape_assign(u->whole->type, &u->whole->datum, at[0], n, &part.datum, &u->f->scratch,
+                        u->err);
 }
 
 static int update_element(const struct update *u)
@@ -172,6 +202,8 @@ static int update_element(const struct update *u)
     const struct pl_step *step = u->step;
     uint32_t type = array_element_type(whole->type), n = 0;
     int32_t at[ARRAY_DIMS_MAX];
+    if (shape_assign_part_type(whole->type))
+        return update_shape_part(u);
     if (whole->type == TYPE_JSONB)
         return session_unsupported(u->err, "assignment to a subscript of jsonb");
     if (!type)
@@ -295,7 +327,8 @@ int targets_assign(struct frame *f, const struct pl_target *targets, const struc
 
 static bool takes_as_it_is(const struct slot *slot, const struct routine_column *column)
 {
-    return !slot->is_row && !slot->domain && slot->value.type == column->type &&
+    return !slot->is_row && (!slot->domain || slot->domain == column->domain) &&
+           slot->value.type == column->type &&
            (slot->value.typmod < 0 || slot->value.typmod == column->typmod);
 }
 

@@ -71,13 +71,16 @@ static void add_variable(struct variable_search *variable_search, const struct a
            (params[param].slot != slot || params[param].field != field))
         param++;
     pr->n_types += param == pr->n_types;
-    const struct value *value = field < 0 ? &slot->value : &slot->fields[field].value;
+    const struct slot *part = field < 0 ? slot : &slot->fields[field];
+    const struct value *value = &part->value;
     pr->types[param] = value->type;
     variable_search->site->params[param] =
         (struct site_param){slot, field, var, slot->value.type, slot->shape, slot->fields};
     struct planner_variable *v =
         &variable_search->variables->items[variable_search->variables->n++];
     *v = (struct planner_variable){.names = names, .param = param, .typmod = value->typmod};
+    /* A row variable is not checked against its domain, so it must not pass for a value of it. */
+    v->domain = part->is_row ? 0 : part->domain;
     if (field < 0 && slot->shape) {
         v->n_fields = slot->shape->n;
         v->fields = slot->shape->columns;
@@ -167,9 +170,10 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     for (struct planner_variable *v = variables->items; v < variables->items + variables->n; v++) {
         struct routine_column *fields =
             arena_array(&pr->arena, struct routine_column, v->n_fields + 1);
-        for (uint32_t i = 0; i < v->n_fields; i++)
-            fields[i] = (struct routine_column){arena_strdup(&pr->arena, v->fields[i].name),
-                                                v->fields[i].type, v->fields[i].typmod};
+        for (uint32_t i = 0; i < v->n_fields; i++) {
+            fields[i] = v->fields[i];
+            fields[i].name = arena_strdup(&pr->arena, v->fields[i].name);
+        }
         v->fields = fields;
     }
     pr->variables = variables;

@@ -130,6 +130,8 @@ static int set_result(struct frame *f, const struct pl_stmt *stmt, struct err *e
                                   : "wrong record type supplied in RETURN NEXT";
     if (record_to_row(f, &value.datum, &row, err) || check_structure(f, &row, false, message, err))
         return err->code;
+    if (type_is_named_row(value.type) && value.type == result->value.type)
+        return slot_assign(f, result, &value, err);
     return slot_assign_row(f, result, &row, err);
 }
 

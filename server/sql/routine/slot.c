@@ -18,25 +18,23 @@ struct datum null_of(uint32_t type)
 
 /* ---- shapes ---- */
 
-static bool is_same_shape(const struct shape *shape, const struct routine_column *columns,
-                          const uint32_t *domains)
+static bool is_same_shape(const struct shape *shape, const struct routine_column *columns)
 {
     for (uint32_t i = 0; i < shape->n; i++)
         if (shape->columns[i].type != columns[i].type ||
             shape->columns[i].typmod != columns[i].typmod ||
-            (shape->domains ? shape->domains[i] : 0) != (domains ? domains[i] : 0) ||
+            shape->columns[i].domain != columns[i].domain ||
+            shape->columns[i].collation != columns[i].collation ||
             strcmp(shape->columns[i].name, columns[i].name) != 0)
             return false;
     return true;
 }
 
-static const struct shape *find_shape(struct frame *f, uint32_t type,
-                                      const struct routine_column *columns, const uint32_t *domains,
-                                      uint32_t n)
+const struct shape *shape_of(struct frame *f, uint32_t type, const struct routine_column *columns,
+                             uint32_t n)
 {
     struct shape *shape = f->shapes;
-    while (shape &&
-           (shape->type != type || shape->n != n || !is_same_shape(shape, columns, domains)))
+    while (shape && (shape->type != type || shape->n != n || !is_same_shape(shape, columns)))
         shape = shape->next;
     if (shape)
         return shape;
@@ -47,15 +45,7 @@ static const struct shape *find_shape(struct frame *f, uint32_t type,
         shape->columns[i] = columns[i];
         shape->columns[i].name = arena_strdup(&f->arena, columns[i].name);
     }
-    if (domains)
-        shape->domains = arena_memdup(&f->arena, domains, (n + 1) * sizeof *domains);
     return f->shapes = shape;
-}
-
-const struct shape *shape_of(struct frame *f, uint32_t type, const struct routine_column *columns,
-                             uint32_t n)
-{
-    return find_shape(f, type, columns, NULL, n);
 }
 
 const struct shape *shape_of_table(struct frame *f, const struct cat_object *table)
@@ -63,15 +53,15 @@ const struct shape *shape_of_table(struct frame *f, const struct cat_object *tab
     const struct cat_relation *r = table->relation;
     struct routine_column *columns =
         arena_array(&f->scratch, struct routine_column, r->n_columns + 1);
-    uint32_t *domains = arena_array(&f->scratch, uint32_t, r->n_columns + 1), n = 0;
+    uint32_t n = 0;
     for (const struct cat_column *c = r->columns; c < r->columns + r->n_columns; c++) {
         if (c->dropped)
             continue;
-        domains[n] = c->domain_oid;
-        columns[n++] = (struct routine_column){c->name, c->type_oid, c->typmod};
+        columns[n++] =
+            (struct routine_column){c->name, c->type_oid, c->typmod, c->domain_oid, c->collation};
     }
     uint32_t type = cat_object_type(table);
-    return find_shape(f, type ? type : TYPE_RECORD, columns, domains, n);
+    return shape_of(f, type ? type : TYPE_RECORD, columns, n);
 }
 
 const struct shape *shape_of_type(struct frame *f, uint32_t type)
@@ -290,7 +280,7 @@ void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *sh
     }
     for (uint32_t i = 0; i < shape->n; i++)
         set_type(&slot->fields[i], shape->columns[i].type, shape->columns[i].typmod,
-                 shape->domains ? shape->domains[i] : 0);
+                 shape->columns[i].domain);
     slot->value = (struct value){datum_null(PHYS_BYTES), shape->type, -1};
     slot->is_row = true;
     slot->shape = shape;
@@ -413,6 +403,21 @@ static int declare_var(struct frame *f, struct slot *slot, const struct pl_var *
     return 0;
 }
 
+/* Returns the shape of a record result, whose fields have the domains of the output parameters. */
+static const struct shape *shape_of_result(struct frame *f)
+{
+    const struct routine_call *call = &f->routine->call;
+    const struct cat_function *function = f->routine->object->function;
+    struct routine_column *columns =
+        arena_memdup(&f->scratch, call->columns, call->n_columns * sizeof *columns);
+    for (uint32_t i = 0, at = 0; i < function->n_params && at < call->n_columns; i++) {
+        const struct cat_param *param = &function->params[i];
+        if (cat_param_is_output(param))
+            columns[at++].domain = catalog_domain(&f->s->view, param->type) ? param->type : 0;
+    }
+    return shape_of(f, TYPE_RECORD, columns, call->n_columns);
+}
+
 int slots_declare(struct frame *f, struct err *err)
 {
     const struct routine *r = f->routine;
@@ -425,7 +430,7 @@ int slots_declare(struct frame *f, struct err *err)
     if (!rc)
         rc = slot_declare(f, result, r->is_trigger ? TYPE_RECORD : call->result, -1, err);
     if (!rc && call->n_columns && call->result == TYPE_RECORD) {
-        slot_declare_row(f, result, shape_of(f, TYPE_RECORD, call->columns, call->n_columns));
+        slot_declare_row(f, result, shape_of_result(f));
         result->keeps_shape = true;
     }
     for (uint32_t i = r->pl.result_var + 1; i < r->pl.n_vars && !rc; i++)
