@@ -41,10 +41,18 @@ void kv_txn_set_guard(struct kv_txn *txn, struct kv_commit_guard *guard);
 bool kv_ticket_covers(const struct kv *kv, const struct kv_commit_ticket *held,
                       const struct kv_commit_ticket *wanted);
 
+/* The time at which a request that may commit was sent (transactions.md, O11). */
+struct kv_send_time {
+    uint64_t boot_us, clock_us;
+};
+struct kv_send_time kv_send_time_now(const struct kv *kv);
+
 enum kv_ticket_outcome { KV_TICKET_ABORTED, KV_TICKET_COMMITTED, KV_TICKET_UNKNOWN };
-/* Looks up the outcome. It cannot be canceled, and gives up after 30 seconds like a commit. */
+/* Looks up the outcome. It cannot be canceled, and gives up after 30 seconds like a commit. The
+ * outcome is also unknown if a commit at the time `sent` could have been forgotten. */
 enum kv_ticket_outcome kv_ticket_resolve(struct task *task, struct kv *kv,
-                                         const struct kv_commit_ticket *ticket);
+                                         const struct kv_commit_ticket *ticket,
+                                         struct kv_send_time sent);
 
 enum { KV_USAGE_GROUPS_MAX = 8 };
 

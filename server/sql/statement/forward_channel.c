@@ -34,6 +34,7 @@ struct exchange {
     struct task *task;
     struct session *s;
     struct channel *channel;
+    struct kv_send_time sent_at;
     bool has_result, is_done;
     struct forward_result result;
     struct buf sequences, output;
@@ -272,7 +273,8 @@ static uint8_t recover_status(struct exchange *x, const struct kv_commit_ticket 
                               node_id leader)
 {
     enum kv_ticket_outcome outcome =
-        ticket->slot ? kv_ticket_resolve(x->task, x->s->node->kv, ticket) : KV_TICKET_ABORTED;
+        ticket->slot ? kv_ticket_resolve(x->task, x->s->node->kv, ticket, x->sent_at)
+                     : KV_TICKET_ABORTED;
     task_mask(x->task);
     if (outcome == KV_TICKET_COMMITTED && !x->has_result)
         fetch_result(x, &ticket->txn, leader);
@@ -325,6 +327,7 @@ void forward_channel_run(struct task *task, struct session *s, const struct forw
     x.channel = is_binding_small(run->portal) ? take_channel(task, s, leader) : NULL;
     if (!x.channel)
         return;
+    x.sent_at = kv_send_time_now(s->node->kv);
     int rc = send_request(&x, run, group);
     /* A send fails either because the stream was already broken, or halfway by a cancel. */
     bool is_sent = !rc || task_check(task, NULL);

@@ -41,6 +41,7 @@ struct commit {
     struct kv_txn *txn;
     uint64_t session;
     uint64_t deadline_ns;
+    struct kv_send_time sent_at;
     uint32_t epoch;
     uint32_t anchor;
     uint32_t n;
@@ -147,8 +148,8 @@ static void ask_outcome(struct task *task, struct commit *c)
         decide(c, TXN_ABORTED, 0);
         return;
     }
-    if (txn_resolve_outcome(task, c->txn->kv, &c->txn->id, c->session, c->anchor, c->deadline_ns,
-                            &answer, &err))
+    struct kv_commit_ticket ticket = {c->txn->id, c->session, c->anchor};
+    if (txn_resolve_outcome(task, c->txn->kv, &ticket, &c->sent_at, c->deadline_ns, &answer, &err))
         return;
     decide(c, answer.verdict == TXN_COMMITTED ? TXN_COMMITTED : TXN_ABORTED, answer.ts);
 }
@@ -458,6 +459,18 @@ static void settle_postponed(struct task *task, struct commit *c, int code,
         commit_one(task, c);
 }
 
+/* The request may have waited for a lock for any time. That time does not count toward its age,
+ * except while this node was paused and could have missed the response (O11). */
+static void discount_wait(struct commit *c, uint64_t earlier_paused_us)
+{
+    const struct store *store = c->txn->kv->store;
+    uint64_t elapsed_us = env_boot_ns(c->txn->kv->env) / 1000 - c->sent_at.boot_us;
+    uint64_t paused_us = store_paused_us(store) - earlier_paused_us;
+    uint64_t waited_us = elapsed_us > paused_us ? elapsed_us - paused_us : 0;
+    c->sent_at.boot_us += waited_us;
+    c->sent_at.clock_us += waited_us;
+}
+
 void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
 {
     if (!txn->postponed || txn->postponed->commit || txn->n_parts != 1 || txn->parts[0].request)
@@ -476,12 +489,16 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
     assert(!txn->guard); /* This commit would not be confirmed (X3). */
     txn->committing = true;
     kv_clock_expect_commit(txn->core);
+    c->sent_at = kv_send_time_now(txn->kv);
+    uint64_t paused_us = store_paused_us(txn->kv->store);
     int code = send_writes_and_commit(task, c, &result);
     uint64_t now = env_mono_ns(txn->kv->env), deadline = txn->options.deadline_ns;
     /* If the request was abandoned, these are the reasons to report for an abort. */
     if (!code && result.status != TXN_OK && !task_check(task, &c->reason) && deadline &&
         now >= deadline)
         err_set(&c->reason, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
+    if (code || result.status == TXN_OK || c->reason.code) /* The response was not lost. */
+        discount_wait(c, paused_us);
     c->forces_stale = false;
     c->deadline_ns = now + TXN_COMMIT_NS;
     task_mask(task);
@@ -520,6 +537,7 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     kv_clock_expect_commit(core);
     c.session = txn->guard ? ticket.slot : kv_take_slot(core);
     c.deadline_ns = env_mono_ns(txn->kv->env) + TXN_COMMIT_NS;
+    c.sent_at = kv_send_time_now(txn->kv);
     task_mask(task); /* once sent, its fate is waited for */
     if (c.n == 1 && OPTIMIZATION(one_entry_commit))
         commit_one(task, &c);

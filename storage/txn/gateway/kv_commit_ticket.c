@@ -50,16 +50,22 @@ bool kv_ticket_covers(const struct kv *kv, const struct kv_commit_ticket *held,
     return held->txn.number == wanted->txn.number && held->anchor_group == wanted->anchor_group;
 }
 
+struct kv_send_time kv_send_time_now(const struct kv *kv)
+{
+    return (struct kv_send_time){env_boot_ns(kv->env) / 1000, hlc_micros(hlc_last(kv->hlc))};
+}
+
 enum kv_ticket_outcome kv_ticket_resolve(struct task *task, struct kv *kv,
-                                         const struct kv_commit_ticket *ticket)
+                                         const struct kv_commit_ticket *ticket,
+                                         struct kv_send_time sent)
 {
     struct txn_answer answer;
     struct err err;
     if (kv->faults & TXN_FAULT_TICKET_UNASKED)
         return KV_TICKET_ABORTED;
     task_mask(task);
-    int rc = txn_resolve_outcome(task, kv, &ticket->txn, ticket->slot, ticket->anchor_group,
-                                 env_mono_ns(kv->env) + TXN_COMMIT_NS, &answer, &err);
+    int rc = txn_resolve_outcome(task, kv, ticket, &sent, env_mono_ns(kv->env) + TXN_COMMIT_NS,
+                                 &answer, &err);
     task_unmask(task);
     /* TXN_GONE means that a later commit has overwritten the outcome in the slot. */
     if (rc || answer.verdict == TXN_GONE)

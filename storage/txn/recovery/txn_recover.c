@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "storage/kv_availability.h"
+#include "storage/kv_commit_ticket.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -28,7 +29,7 @@ static int send_short(struct task *task, struct kv *kv, uint32_t group,
 /* A lease read; NONE where the log has to be asked. */
 static int look_at_anchor(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
                           uint64_t session, uint32_t anchor, uint64_t deadline_ns,
-                          struct txn_answer *answer, struct err *err)
+                          struct txn_answer *answer, hlc_time *leader_clock, struct err *err)
 {
     struct txn_result result = {0};
     struct txn_call call = {.op = TXN_OP_LOOK,
@@ -38,6 +39,7 @@ static int look_at_anchor(struct task *task, struct kv *kv, const struct kv_txn_
                             .deadline_ns = deadline_ns};
     int code = txn_send(task, kv, &call, true, &result, err);
     answer->verdict = TXN_NONE;
+    *leader_clock = result.clock;
     if (!code && result.status == TXN_OK &&
         !txn_answer_decode(result.body.data, result.body.len, answer))
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer about a transaction is malformed");
@@ -97,14 +99,15 @@ static bool is_decided(struct txn_answer *answer)
     return is_final(answer->verdict);
 }
 
-int txn_resolve_outcome(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
-                     uint64_t session, uint32_t anchor_group, uint64_t deadline_ns,
-                     struct txn_answer *answer, struct err *err)
+static int find_outcome(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
+                        uint64_t session, uint32_t anchor_group, uint64_t deadline_ns,
+                        struct txn_answer *answer, hlc_time *leader_clock, struct err *err)
 {
     struct txn_command about = {.txn = *txn, .session = session, .anchor_group = anchor_group};
     uint32_t overtaken = 0; /* a staging epoch somebody was found prepared above */
     for (;;) {
-        int code = look_at_anchor(task, kv, txn, session, anchor_group, deadline_ns, answer, err);
+        int code = look_at_anchor(task, kv, txn, session, anchor_group, deadline_ns, answer,
+                                  leader_clock, err);
         if (!code && answer->verdict == TXN_NONE) {
             about.kind = TXN_ASK;
             code = send_short(task, kv, anchor_group, &about, deadline_ns, answer, err);
@@ -129,6 +132,24 @@ int txn_resolve_outcome(struct task *task, struct kv *kv, const struct kv_txn_id
         if (code)
             return code;
     }
+}
+
+int txn_resolve_outcome(struct task *task, struct kv *kv, const struct kv_commit_ticket *commit,
+                        const struct kv_send_time *sent, uint64_t deadline_ns,
+                        struct txn_answer *answer, struct err *err)
+{
+    const uint64_t age_us_max = TXN_KEEP_TRACES_NS / 1000 / 2;
+    hlc_time leader_clock;
+    int code = find_outcome(task, kv, &commit->txn, commit->slot, commit->anchor_group, deadline_ns,
+                            answer, &leader_clock, err);
+    if (code || answer->verdict == TXN_COMMITTED)
+        return code;
+    /* The leader's clock counts too, because all clocks of a frozen virtual machine may stop. */
+    if (env_boot_ns(kv->env) / 1000 < sent->boot_us + age_us_max &&
+        hlc_micros(leader_clock) < sent->clock_us + age_us_max)
+        return 0;
+    return err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
+                   "group %u may have forgotten the outcome of the commit", commit->anchor_group);
 }
 
 /* ---- started by whoever meets an open outcome ----------------------------------------------- */
@@ -191,8 +212,9 @@ static void run_recovery(struct task *task, void *arg)
     err_clear(&err);
     if (!ask_gateway(task, kv, &r->txn)) {
         uint64_t deadline_ns = env_mono_ns(kv->env) + TXN_CALL_NS;
-        int code = txn_resolve_outcome(task, kv, &r->txn, r->session, r->anchor_group, deadline_ns,
-                                    &r->answer, &err);
+        hlc_time leader_clock;
+        int code = find_outcome(task, kv, &r->txn, r->session, r->anchor_group, deadline_ns,
+                                &r->answer, &leader_clock, &err);
         if (!code) {
             log_event(
                 kv->env->log, LOG_INFO, "txn_recovered", LOG_U64("gateway", r->txn.gateway),

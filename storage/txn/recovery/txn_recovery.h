@@ -28,10 +28,15 @@ void txn_finish_start(struct kv_core *core, const struct txn_decided *decided,
                       const uint32_t *groups);
 /* Releases the transaction's replicated locks in `group` in the background. */
 void txn_drop_kept(struct kv_core *core, const struct kv_txn_id *txn, uint32_t group);
-/* Queries the outcome of the transaction until it is known, and decides it if necessary.
- * answer->verdict becomes TXN_COMMITTED, TXN_ABORTED or TXN_GONE. */
-int txn_resolve_outcome(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
-                        uint64_t session, uint32_t anchor_group, uint64_t deadline_ns,
+/* A Raft group keeps the outcome of a transaction for at least this long (O8, O9). */
+#define TXN_KEEP_TRACES_NS (UINT64_C(600) * 1000 * TXN_MS)
+struct kv_commit_ticket;
+struct kv_send_time;
+/* Queries the outcome of a commit until it is known, and decides it if necessary. answer->verdict
+ * becomes TXN_COMMITTED, TXN_ABORTED or TXN_GONE. Fails with
+ * statement_completion_unknown (40003) if the group could have forgotten a commit (O11). */
+int txn_resolve_outcome(struct task *task, struct kv *kv, const struct kv_commit_ticket *commit,
+                        const struct kv_send_time *sent, uint64_t deadline_ns,
                         struct txn_answer *answer, struct err *err) MUST_CHECK;
 void txn_maintenance_register(struct kv *kv);
 void txn_maintenance_start(struct task *task, struct kv *kv);

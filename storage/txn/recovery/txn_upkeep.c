@@ -29,7 +29,6 @@
 #define UPKEEP_NS (500 * TXN_MS)
 #define LOCK_ASK_NS (UINT64_C(5000) * TXN_MS)
 #define READ_REPORT_NS (UINT64_C(10000) * TXN_MS)
-#define KEEP_TRACES_NS (UINT64_C(600) * 1000 * TXN_MS)
 #define RECORD_OLD_US (UINT64_C(10) * 1000000)
 #define GC_STEP_US UINT64_C(1000000)
 enum { UPKEEP_BATCH = 64 };
@@ -484,7 +483,7 @@ static hlc_time choose_threshold(struct kv *kv)
 static hlc_time find_old_traces(struct txn_group *g)
 {
     uint64_t now_ns = env_mono_ns(g->kv->env);
-    if (g->traces_mark_ns && now_ns - g->traces_mark_ns < KEEP_TRACES_NS)
+    if (g->traces_mark_ns && now_ns - g->traces_mark_ns < TXN_KEEP_TRACES_NS)
         return g->traces_old;
     if (g->traces_mark_ns)
         g->traces_old = g->traces_mark;

@@ -151,7 +151,9 @@ static void run_clients(struct task *task, void *arg)
     struct forward_scene *f = arg;
     f->task = task;
     take_places(f);
-    if (f->w->config->calm)
+    if (f->w->config->freeze)
+        forward_check_freeze(f);
+    else if (f->w->config->calm)
         forward_check_behavior(f);
     else
         check_faults(f);
@@ -175,7 +177,7 @@ void forward_scene_run(struct world *w)
     f->near.log = f->far.log = w->config->verbose ? stderr : NULL;
     sim_run_for(w->sim, 3 * SIM_SECOND);
     sim_node_start(w->sim, w->n, run_clients, f);
-    if (!sim_run_until(w->sim, is_done, f, 600 * SIM_SECOND))
+    if (!sim_run_until(w->sim, is_done, f, (w->config->freeze ? 7200 : 600) * SIM_SECOND))
         cluster_work_fail(w->work, "the calls did not end");
     w->result->trace_hash = sim_trace_hash(w->sim);
     w->result->virtual_ms = sim_now(w->sim) / SIM_MS;

@@ -27,5 +27,7 @@ int64_t forward_scene_count(const struct forward_scene *f);
 void forward_scene_pause(struct forward_scene *f, uint64_t ns);
 /* Checks in a calm cluster that forwarded statements behave like local ones. */
 void forward_check_behavior(struct forward_scene *f);
+/* Checks that statements take effect once if their node is frozen until their outcomes expire. */
+void forward_check_freeze(struct forward_scene *f);
 
 #endif

@@ -23,6 +23,7 @@
  *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
  *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
+ *       --freeze                   a node is frozen until its commits are forgotten
  *       --recovery                 a group loses its majority and is recovered
  *       --queries                  distributed queries run while nodes fail
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
@@ -103,7 +104,8 @@ static int usage(void)
                     "[--sequence] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
-                    "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--verbose]\n");
+                    "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
+                    "[--verbose]\n");
     return 2;
 }
 
@@ -215,6 +217,8 @@ static bool take_flag(struct orders *o, const char *name)
             return *flags[i].is_set = true;
     if (!strcmp(name, "--forwarding"))
         return c->forwarding = true;
+    if (!strcmp(name, "--freeze"))
+        return c->freeze = c->forwarding = c->calm = true;
     if (!strcmp(name, "--round-trips")) {
         o->to = o->from;
         return c->calm = c->round_trips = true;
