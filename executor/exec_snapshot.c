@@ -112,6 +112,11 @@ void exec_defer_snapshot(struct exec *x)
     x->defers_snapshot = exec_plan_snapshot_use(x->plan) != KV_SNAPSHOT_UNUSED;
 }
 
+bool exec_has_final_snapshot(const struct exec *x)
+{
+    return x->read.n_opened && !x->read.n_pending;
+}
+
 int exec_check_empty_insert(struct exec *x, const struct kv_schema *table, struct err *err)
 {
     struct kv_read unused;

@@ -11,6 +11,8 @@ enum kv_snapshot_use exec_plan_snapshot_use(struct exec_plan *plan);
 /* Tells an execution that it was opened with a provisional snapshot. If the plan needs a better
  * one, the first exec_next acquires it. */
 void exec_defer_snapshot(struct exec *x);
+/* Returns whether an execution that has returned rows will need no read restart. */
+bool exec_has_final_snapshot(const struct exec *x);
 /* Checks the table locks at the leaders for an INSERT into `table` whose input has ended, unless
  * its snapshot request or a write has done that (transactions.md, R11). */
 int exec_check_empty_insert(struct exec *x, const struct kv_schema *table,

@@ -1,5 +1,5 @@
 /* kv_statement_snapshot.h: lets a statement share its snapshot with the statements that its STABLE
- * functions run. */
+ * functions run, and rule out read restarts (transactions.md, R16 and R18). */
 #ifndef CAIRN_STORAGE_KV_STATEMENT_SNAPSHOT_H
 #define CAIRN_STORAGE_KV_STATEMENT_SNAPSHOT_H
 
@@ -14,5 +14,15 @@ int kv_stmt_begin_all_groups(struct task *task, struct kv_txn *txn,
 /* Makes `read` see the same changes of other transactions as `whole`. Both must belong to the same
  * transaction. */
 void kv_read_share(struct kv_read *read, const struct kv_read *whole);
+
+/* Returns whether the snapshot needs no read restarts in the groups that were asked for it. */
+static inline bool kv_read_is_final(const struct kv_read *read)
+{
+    return !read->n_pending;
+}
+/* Raises the snapshot of a READ COMMITTED statement that has just begun, and has not read yet,
+ * above every acknowledged commit. The snapshot is then final. Fails as kv_stmt_begin does. */
+int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read,
+                     struct err *err) MUST_CHECK;
 
 #endif

@@ -38,6 +38,8 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
     initial = datum_copy(&initial, b->arena);
     struct expr *fold = expr_new(b->arena, EXPR_FUNC, call.result, -1, 3);
     fold->func = routine_caller(f);
+    const struct cat_object *step = catalog_view_object(b->view, f->calls);
+    b->calls_stable |= step && step->function && step->function->volatility == 's';
     fold->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
     fold->args[1] = *out;
     if (coerce_to(b, expr_const(b->arena, TYPE_UNKNOWN, -1, &initial), call.result, -1,

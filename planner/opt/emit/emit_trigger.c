@@ -75,6 +75,8 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
             trigger.type |= TRIGGER_BEFORE;
         if (t->when && emit_when(p, table, t->when, &trigger.when, err))
             return err->code;
+        const struct cat_object *routine = catalog_view_object(p->opt->view, t->function);
+        p->b->calls_stable |= routine && routine->function && routine->function->volatility == 's';
         items[n++] = plan_put(&p->pb, &trigger, sizeof trigger);
     }
     p->uses_session |= n > 0;

@@ -334,6 +334,7 @@ int frame_open(struct task *task, struct session *s, struct routine *r, struct f
     all->innermost = f;
     s->routine_depth++;
     f->read_seq = 0;
+    f->snapshot.read_ts = 0;
     f->may_commit = f->has_context_line = false;
     f->stmt = NULL;
     f->phase = "during function entry";

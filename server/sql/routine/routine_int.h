@@ -137,6 +137,10 @@ struct frame {
     /* The sequence number (like a command ID) at which all statements of the routine read, or 0 if
      * each statement takes its own. */
     uint32_t read_seq;
+    /* The snapshot of the STABLE routines that this execution consists of, or that its current
+     * formula calls, if no statement provides one. Its read_ts is 0 until one of them reads. */
+    struct kv_read snapshot;
+    bool is_in_formula;
     bool may_commit;
     /* A counted reference to the caller's settings, or NULL if the routine has no SET clause. */
     struct session_settings *settings_outside;

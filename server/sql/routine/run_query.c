@@ -197,11 +197,25 @@ static int check_read_only(struct frame *f, const struct ast_node *node, struct 
                    tag);
 }
 
+/* Returns where a STABLE routine keeps its snapshot if no statement provides one, or NULL for any
+ * other routine. All calls in one formula share the place (transactions.md, R18). */
+static struct kv_read *find_routine_snapshot(struct frame *f)
+{
+    bool is_stable = false;
+    for (; f->routine->read_only; f = f->caller) {
+        is_stable |= f->routine->object->function->volatility == 's';
+        if (!f->caller || !f->caller->is_in_formula)
+            break;
+    }
+    return is_stable ? &f->snapshot : NULL;
+}
+
 static void make_portal(struct frame *f, struct portal *p, struct prepared *pr,
                         const struct datum *values)
 {
     p->prepared = prepared_ref(pr);
     p->read_seq = f->read_seq;
+    p->snapshot.of_routine = find_routine_snapshot(f);
     p->statement_us = f->host.host.stmt_now_us;
     portal_set_params(f->s, p, values, pr->n_types);
 }
@@ -216,6 +230,8 @@ static int run_planned(struct frame *f, struct prepared *pr, const struct datum 
     begin_delivery(&d, f, p, sink);
     bool selects = ast_is(select_stmt, pr->node) && !ast_to(select_stmt, pr->node)->with;
     p->stores = sink->at_once || (sink->row && !selects);
+    p->snapshot.must_be_final =
+        selects && sink->row && ast_count(ast_to(select_stmt, pr->node)->locking);
     d.target.rows_max = selects ? sink->rows_max : 0;
     f->running = pr->whole;
     int rc = portal_run_retrying(f->task, f->s, p, &d.target, false, err);

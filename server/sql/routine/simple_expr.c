@@ -72,7 +72,11 @@ int formula_run(struct frame *f, const struct formula *formula, struct err *err)
 {
     struct task *task = f->task;
     bool computes = compute_open(task);
+    f->is_in_formula = true;
     int rc = expr_scalar_run(task, formula->scalar, &f->scratch, err);
+    f->is_in_formula = false;
+    if (f->snapshot.read_ts && !f->routine->read_only)
+        f->snapshot.read_ts = 0;
     compute_close(task, computes);
     return rc;
 }

@@ -194,6 +194,11 @@ static int run_trigger(struct task *task, struct session *s, struct trigger_call
     if (!rc) {
         bool before = trigger->trigger->type & (TRIGGER_BEFORE | TRIGGER_INSTEAD);
         f->read_seq = r->read_only && before ? call->read_seq : 0;
+        /* A STABLE AFTER trigger sees the statement's writes, but also shares its snapshot. */
+        const struct portal *statement = s->running;
+        if (r->read_only && statement && statement->read.read_seq == call->read_seq &&
+            statement->plan->flags & PLAN_CALLS_STABLE)
+            f->snapshot = statement->read;
         s->trigger_depth++;
         rc = set_variables(f, trigger, call, err);
         if (!rc)

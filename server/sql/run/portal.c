@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "executor/exec_snapshot.h"
 #include "executor/exec_timing.h"
@@ -17,6 +18,7 @@
 #include "server/sql/run/portal_key.h"
 #include "server/sql/run/portal_measure.h"
 #include "server/sql/run/portal_snapshot.h"
+#include "server/sql/run/portal_store.h"
 #include "server/sql/run/retry_point.h"
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
@@ -128,7 +130,7 @@ static void close_run(struct task *task, struct portal *p)
     close_exec(task, &p->exec);
 }
 
-static void drop_stored(struct task *task, struct portal *p)
+void portal_drop_stored(struct task *task, struct portal *p)
 {
     batch_reader_done(&p->stored_reader);
     batch_store_destroy(task, p->stored);
@@ -136,7 +138,7 @@ static void drop_stored(struct task *task, struct portal *p)
     p->stored_rows = 0;
 }
 
-static void release_run(struct task *task, struct portal *p)
+void portal_release_run(struct task *task, struct portal *p)
 {
     close_run(task, p);
     catalog_unref(p->view.catalog);
@@ -149,9 +151,9 @@ void portal_drop(struct task *task, struct session *s, struct portal *p)
         retry_point_note_cursor(s, p);
     if (p->name && hashmap_get(&s->portals, p->name, strlen(p->name)) == p)
         hashmap_remove(&s->portals, p->name, strlen(p->name));
-    drop_stored(task, p);
+    portal_drop_stored(task, p);
     portal_key_forget(p);
-    release_run(task, p);
+    portal_release_run(task, p);
     portal_measure_finish(s, p);
     close_exec(task, &p->before);
     cached_plan_unref(p->plan);
@@ -314,13 +316,14 @@ static int plan_prepared(struct task *task, struct session *s, struct portal *p,
     return 0;
 }
 
-/* A STABLE routine reads with its caller's snapshot, which may be older than an index that the
- * transaction has built (transactions.md, S18). */
+/* A STABLE routine reads with its caller's snapshot, which may be older than an index
+ * (transactions.md, S18). */
 static int plan_for_snapshot(struct task *task, struct session *s, struct portal *p,
                              struct err *err)
 {
-    if (!p->read_seq || s->txn.tables_only || !s->txn.kv ||
-        !kv_bulk_built_index_since(s->txn.kv, p->read_seq))
+    bool is_older = p->snapshot.avoids_indexes ||
+                    (p->read_seq && s->txn.kv && kv_bulk_built_index_since(s->txn.kv, p->read_seq));
+    if (!is_older || s->txn.tables_only)
         return plan_prepared(task, s, p, err);
     s->txn.tables_only = true;
     s->view_stamp++;
@@ -405,7 +408,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .triggers = session_triggers(s)};
     rc = exec_open(p->plan->exec, &env, &p->exec, err);
     if (rc) {
-        release_run(task, p);
+        portal_release_run(task, p);
         return rc;
     }
     if (p->plan->guarded && p->plan->guarded->is_timed)
@@ -417,6 +420,8 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
 }
 
 /* ---- pulling ---- */
+
+enum { WITHHELD_STEP_ROWS = 256 };
 
 /* The next rows, at most `most` and what a batch holds; NULL: it has given all. */
 static int pull(struct portal *p, uint64_t most, struct batch **out, struct err *err)
@@ -512,8 +517,7 @@ int portal_keep(void *portal, struct batch *batch, struct err *err)
     return store_batch(task_running(), portal, batch, err);
 }
 
-/* Pulls until `rows` are stored (UINT64_MAX: all). */
-static int store_until(struct task *task, struct portal *p, uint64_t rows, struct err *err)
+int portal_store_until(struct task *task, struct portal *p, uint64_t rows, struct err *err)
 {
     while (p->exec && p->stored_rows < rows) {
         struct batch *batch = NULL;
@@ -536,8 +540,7 @@ static int store_until(struct task *task, struct portal *p, uint64_t rows, struc
     return 0;
 }
 
-/* Delivers the stored rows [from, from + n). */
-static int deliver_stored(struct task *task, struct session *s, struct portal *p,
+int portal_deliver_stored(struct task *task, struct session *s, struct portal *p,
                           const struct row_target *target, uint64_t from, uint64_t n,
                           struct err *err)
 {
@@ -558,12 +561,12 @@ static int run_stored(struct task *task, struct session *s, struct portal *p,
 {
     uint64_t rows_max = target->rows_max;
     bool in_parts = rows_max && p->exec && p->plan->flags & PLAN_READ_ONLY;
-    int rc = store_until(task, p, in_parts ? p->position + rows_max : UINT64_MAX, err);
+    int rc = portal_store_until(task, p, in_parts ? p->position + rows_max : UINT64_MAX, err);
     if (rc)
         return rc;
     uint64_t left = p->stored_rows > p->position ? p->stored_rows - p->position : 0;
     uint64_t n = rows_max && rows_max < left ? rows_max : left;
-    rc = deliver_stored(task, s, p, target, p->position, n, err);
+    rc = portal_deliver_stored(task, s, p, target, p->position, n, err);
     if (rc)
         return rc;
     p->position += n;
@@ -571,6 +574,40 @@ static int run_stored(struct task *task, struct session *s, struct portal *p,
     target->rows = n;
     target->done = !p->exec && (!rows_max || n < rows_max);
     return 0;
+}
+
+/* Continues a statement that has produced its first rows but may still need a read restart. It
+ * delivers nothing until it has finished reading (transactions.md, R17). A query that has too many
+ * rows for that runs again with a final snapshot. So does one that fails, because its receiver may
+ * never ask for the failing row. */
+static int run_withholding(struct task *task, struct session *s, struct portal *p,
+                           struct row_target *target, struct batch *take_first, struct err *err)
+{
+    bool is_query = p->plan->flags & PLAN_READ_ONLY;
+    /* Only a portal with a name can be asked for further rows later. */
+    uint64_t wanted = target->rows_max && !p->name ? target->rows_max : UINT64_MAX;
+    int rc = store_batch(task, p, take_first, err);
+    batch_destroy(take_first);
+    while (!rc && p->exec && p->stored_rows < wanted) {
+        bool is_full = is_query && batch_store_bytes(p->stored) >=
+                                       (uint64_t)OPTIMIZATION(withheld_result_bytes);
+        uint64_t next = p->stored_rows + (is_full ? 1 : WITHHELD_STEP_ROWS);
+        rc = portal_store_until(task, p, is_query && next < wanted ? next : wanted, err);
+        if (!rc && is_full && p->exec)
+            return portal_request_restart(s, "its result is too large to withhold", err);
+    }
+    if (rc && is_query && rc != ERR_QUERY_CANCELED && !task_is_cancelled(task) &&
+        kv_txn_retry(s->txn.kv) == KV_RETRY_NONE)
+        return portal_request_restart(s, "it failed while its result was withheld", err);
+    if (rc)
+        return rc;
+    portal_release_run(task, p);
+    p->state = PORTAL_DONE;
+    rc = run_stored(task, s, p, target, err);
+    p->stores = !rc && !target->done;
+    if (!p->stores)
+        portal_drop_stored(task, p);
+    return rc;
 }
 
 int portal_run(struct task *task, struct session *s, struct portal *p, struct row_target *target,
@@ -596,6 +633,8 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
             return rc;
         if (!batch)
             break;
+        if (p->snapshot.may_restart && portal_must_withhold(p))
+            return run_withholding(task, s, p, target, batch, err);
         target->rows += batch_count(batch);
         p->position += batch_count(batch);
         rc = deliver(task, s, p, target, batch, err);
@@ -607,7 +646,7 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
             return rc;
     }
     learning_note_execution(task, p->host.session->node, p->plan->learned, p->exec);
-    release_run(task, p);
+    portal_release_run(task, p);
     p->state = PORTAL_DONE;
     return 0;
 }
@@ -657,7 +696,7 @@ int portal_open_made(struct task *task, struct session *s, struct portal *p,
     if (p->exec) {
         p->before = p->exec;
         p->exec = NULL;
-        release_run(task, p);
+        portal_release_run(task, p);
     }
     cached_plan_unref(p->plan);
     p->plan = take_plan;
@@ -729,7 +768,9 @@ static int run_attempts(struct task *task, struct session *s, struct portal *p,
                         struct row_target *target, bool alone, const struct retry_point *point,
                         struct err *err)
 {
-    bool fresh = p->state == PORTAL_NEW;
+    bool fresh = p->state == PORTAL_NEW, stores = p->stores;
+    if (fresh)
+        p->position = 0;
     for (int attempt = 0;; attempt++) {
         bool began;
         enum kv_retry retry = KV_RETRY_NONE;
@@ -740,13 +781,13 @@ static int run_attempts(struct task *task, struct session *s, struct portal *p,
         if ((rc ? !retry_point_judge_error(s, p, err, &retry) : !retry) || !fresh ||
             attempt >= RETRIES_MAX || (!target->to_client && target->each && target->rows) ||
             !retry_point_is_reachable(point, s, p) ||
+            (rc && !portal_prepare_snapshot_retry(s, p, retry, attempt, rc)) ||
             (target->to_client && !s->client->ops->rewind(s->client, point->output)))
             return rc;
-        bool failed = rc != 0;
-        if (!failed)
+        if (!rc)
             rc = err_set(err, ERR_SERIALIZATION_FAILURE, "a forced retry of the statement failed");
-        release_run(task, p);
-        drop_stored(task, p);
+        portal_release_run(task, p);
+        portal_drop_stored(task, p);
         retry_point_restore(task, point, s, retry);
         if (retry == KV_RETRY_GATE) {
             rc = wait_for_gate(task, s, p, began, point->lock_count, err);
@@ -760,9 +801,8 @@ static int run_attempts(struct task *task, struct session *s, struct portal *p,
             *err = why;
             return rc;
         }
-        p->own_snapshot |=
-            retry == KV_RETRY_SCHEMA || (failed && why.code == ERR_SERIALIZATION_FAILURE);
         p->state = PORTAL_NEW;
+        p->stores = stores;
         p->position = 0;
         rc = wait_before_retry(task, attempt, err);
         if (rc)
@@ -781,202 +821,6 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
     if (is_measured)
         portal_measure_stop(s, p, target, rc);
     retry_point_done(&point);
-    return rc;
-}
-
-/* ---- cursors ---- */
-
-/* Before the commit that a held cursor outlives: everything it has left is stored. */
-static int hold(struct task *task, struct session *s, struct portal *p, struct err *err)
-{
-    int rc = 0;
-    if (p->exec)
-        exec_set_task(p->exec, task);
-    if (!p->stores && p->position) {
-        /* Rows already given can never be fetched again: the store starts behind them. */
-        p->position = 0;
-        p->no_scroll = true;
-    }
-    p->stores = true;
-    rc = store_until(task, p, UINT64_MAX, err);
-    if (!rc) {
-        release_run(task, p);
-        p->state = PORTAL_DONE;
-    }
-    return rc;
-}
-
-int portal_hold_all(struct task *task, struct session *s, struct err *err)
-{
-    for (size_t i = 0; i < s->portals.entry_count; i++) {
-        struct portal *p = s->portals.entries[i].value;
-        if (p && p->hold && p->state == PORTAL_OPEN) {
-            int rc = hold(task, s, p, err);
-            if (rc)
-                return rc;
-        }
-    }
-    return 0;
-}
-
-static int refuse_backward(struct portal *p, struct err *err)
-{
-    p->state = PORTAL_FAILED;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cursor can only scan forward");
-    return err_hint(err, "Declare it with SCROLL option to enable backward scan.");
-}
-
-/* A scrollable cursor is on a row 1 .. n, before the first (0) or behind the last (n + 1). Gives
- * one row or none and stands there. */
-static int fetch_at(struct task *task, struct session *s, struct portal *p, int64_t at,
-                    struct row_target *target, struct err *err)
-{
-    target->rows = 0;
-    int rc = store_until(task, p, at < 0 ? UINT64_MAX : (uint64_t)at, err);
-    if (rc)
-        return rc;
-    if (at < 0)
-        at = (int64_t)p->stored_rows + 1 + at;
-    if (at < 1) {
-        p->position = 0;
-        return 0;
-    }
-    if ((uint64_t)at > p->stored_rows) {
-        p->position = p->stored_rows + 1;
-        return 0;
-    }
-    p->position = (uint64_t)at;
-    target->rows = 1;
-    return deliver_stored(task, s, p, target, (uint64_t)at - 1, 1, err);
-}
-
-static int fetch_backward(struct task *task, struct session *s, struct portal *p, int64_t count,
-                          struct row_target *target, struct err *err)
-{
-    uint64_t rows = 0;
-    int rc = 0;
-    for (bool more = true; more && !rc && count > 0 && p->position > 0; count--) {
-        rc = fetch_at(task, s, p, (int64_t)p->position - 1, target, err);
-        more = target->rows;
-        rows += target->rows;
-    }
-    target->rows = rows;
-    return rc;
-}
-
-static int fetch_forward_stored(struct task *task, struct session *s, struct portal *p,
-                                int64_t count, struct row_target *target, struct err *err)
-{
-    uint64_t upto = count == INT64_MAX ? UINT64_MAX : p->position + (uint64_t)count;
-    int rc = store_until(task, p, upto, err);
-    if (rc)
-        return rc;
-    uint64_t left = p->stored_rows > p->position ? p->stored_rows - p->position : 0;
-    uint64_t rows = target->rows = (uint64_t)count < left ? (uint64_t)count : left;
-    rc = deliver_stored(task, s, p, target, p->position, rows, err);
-    p->position = rows < (uint64_t)count ? p->stored_rows + 1 : p->position + rows;
-    return rc;
-}
-
-/* ABSOLUTE and RELATIVE of a cursor that keeps no rows. */
-static int skip_ahead(struct task *task, struct session *s, struct portal *p, uint8_t dir,
-                      int64_t count, struct row_target *target, struct err *err)
-{
-    if (dir == AST_FETCH_ABSOLUTE && count > 0)
-        count -= (int64_t)p->position;
-    if (count <= 0 || dir == AST_FETCH_BACKWARD)
-        return refuse_backward(p, err);
-    struct row_target nobody = {.rows_max = (uint64_t)count - 1};
-    if (count > 1 && portal_run(task, s, p, &nobody, err))
-        return err->code;
-    target->rows_max = 1;
-    return portal_run(task, s, p, target, err);
-}
-
-/* A cursor without SCROLL can go back while it has given few rows. If row `upto` is beyond those,
- * it gives what it has kept (of `count`), and keeps none from then on. */
-static int outgrow_store(struct task *task, struct session *s, struct portal *p, int64_t *count,
-                         struct row_target *target, struct err *err)
-{
-    enum { KEPT_BYTES_MAX = 1 << 20, STEP_ROWS = 64 };
-    uint64_t upto = *count == INT64_MAX ? UINT64_MAX : p->position + (uint64_t)*count;
-    while (p->exec && p->stored_rows < upto && batch_store_bytes(p->stored) < KEPT_BYTES_MAX) {
-        uint64_t next = p->stored_rows + STEP_ROWS;
-        if (store_until(task, p, next < upto ? next : upto, err))
-            return err->code;
-    }
-    if (!p->exec || p->stored_rows >= upto)
-        return 0;
-    target->rows = p->stored_rows - p->position;
-    int rc = deliver_stored(task, s, p, target, p->position, target->rows, err);
-    *count -= *count == INT64_MAX ? 0 : (int64_t)target->rows;
-    p->position = p->stored_rows;
-    p->stores = false;
-    drop_stored(task, p);
-    return rc;
-}
-
-/* Before the first row and behind the last there is nothing to fetch again. */
-static bool is_on_row(const struct portal *p)
-{
-    return p->position &&
-           (p->stores ? p->position <= p->stored_rows || p->exec : p->state != PORTAL_DONE);
-}
-
-static int move(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
-                struct row_target *target, struct err *err)
-{
-    target->rows = 0;
-    if (p->state == PORTAL_FAILED || p->computes)
-        return portal_refuse(p, err);
-    if (p->exec)
-        exec_set_task(p->exec, task);
-    if (count < 0 && (dir == AST_FETCH_FORWARD || dir == AST_FETCH_BACKWARD)) {
-        dir = dir == AST_FETCH_FORWARD ? AST_FETCH_BACKWARD : AST_FETCH_FORWARD;
-        count = count == INT64_MIN ? INT64_MAX : -count;
-    }
-    bool on_row = is_on_row(p);
-    if (count == 0 && dir != AST_FETCH_ABSOLUTE &&
-        (!on_row || (!target->to_client && !target->each))) {
-        target->rows = on_row;
-        return 0;
-    }
-    bool forward =
-        (dir == AST_FETCH_FORWARD && count > 0) || (dir == AST_FETCH_RELATIVE && count == 1);
-    if (p->stores && p->stores_first && forward && outgrow_store(task, s, p, &count, target, err))
-        return err->code;
-    if (!p->stores && !forward)
-        return skip_ahead(task, s, p, dir, count, target, err);
-    if (!p->stores) {
-        uint64_t kept = target->rows;
-        if (p->state == PORTAL_DONE)
-            return 0;
-        target->rows_max = count == INT64_MAX ? 0 : (uint64_t)count;
-        int rc = portal_run(task, s, p, target, err);
-        target->rows += kept;
-        return rc;
-    }
-    bool reverse = dir == AST_FETCH_BACKWARD || count < 0 || dir == AST_FETCH_ABSOLUTE;
-    if (p->no_scroll && (reverse || count == 0))
-        return refuse_backward(p, err);
-    if (dir == AST_FETCH_ABSOLUTE)
-        return fetch_at(task, s, p, count, target, err);
-    if (dir == AST_FETCH_RELATIVE || count == 0) {
-        int64_t at = (int64_t)p->position + count;
-        return fetch_at(task, s, p, at < 0 ? 0 : at, target, err);
-    }
-    if (dir == AST_FETCH_BACKWARD)
-        return fetch_backward(task, s, p, count, target, err);
-    return fetch_forward_stored(task, s, p, count, target, err);
-}
-
-int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
-                 struct row_target *target, struct err *err)
-{
-    retry_point_note_cursor(s, p);
-    int rc = move(task, s, p, dir, count, target, err);
-    if (rc || !is_on_row(p))
-        portal_key_forget(p);
     return rc;
 }
 

@@ -13,7 +13,7 @@ static struct kv_follower_statement describe(const struct portal *p)
 {
     struct kv_follower_statement statement = {
         .modes = p->plan->schema_locks,
-        .reads_other_tables = p->plan->flags & PLAN_CALLS_STABLE,
+        .reads_other_tables = p->plan->flags & PLAN_CALLS_STABLE || p->snapshot.of_routine,
     };
     statement.schemas = exec_plan_schemas(p->plan->exec, &statement.n_schemas);
     return statement;
@@ -35,10 +35,11 @@ static bool may_be_stale(const struct session *s, const struct portal *p)
         return false;
     if (session_stays_read_only(s))
         return true;
-    if (p->plan->flags & PLAN_VOLATILE || s->txn.isolation != KV_READ_COMMITTED)
+    if (p->plan->flags & PLAN_VOLATILE || s->txn.isolation != KV_READ_COMMITTED ||
+        p->snapshot.must_be_current)
         return false;
-    if (s->running)
-        return s->running->may_be_stale;
+    if (s->running) /* The statements of a volatile routine have no read_seq. */
+        return p->read_seq && s->running->may_be_stale;
     return s->txn.block == TXN_NONE && !s->routine_depth &&
            (!s->txn.ran_statement || p->may_be_stale);
 }

@@ -163,6 +163,20 @@ struct prepared {
 /* FAILED: has nothing more to give, even after a ROLLBACK TO that it outlives. */
 enum portal_state { PORTAL_NEW, PORTAL_OPEN, PORTAL_DONE, PORTAL_FAILED };
 
+/* How a portal's statement gets its snapshot (portal_snapshot.h). */
+struct portal_snapshot {
+    /* Where the statements of a STABLE routine keep their common snapshot if no calling statement
+     * provides one, or NULL. Its read_ts is 0 until the first of them has begun. */
+    struct kv_read *of_routine;
+    bool must_be_final;   /* The statement must not run ahead of the receiver of its rows. */
+    bool must_be_current; /* A function has tried to write, so max_read_staleness is ignored. */
+    bool is_shared;       /* The snapshot belongs to another statement. */
+    bool may_restart;     /* The snapshot is not known to be final. */
+    bool avoids_indexes;  /* An index may be newer than the shared snapshot. */
+    bool caller_restarts; /* Only a retry of an enclosing statement can help. */
+    uint8_t conflicts;    /* The number of attempts that the shared snapshot has failed. */
+};
+
 struct portal {
     struct arena arena;
     char *name;
@@ -188,7 +202,7 @@ struct portal {
      * the client's statement. 0: its own. */
     uint32_t read_seq;
     int64_t statement_us;
-    bool own_snapshot;      /* it is run again: its caller's may be older than a table's storage */
+    struct portal_snapshot snapshot;
     bool is_retried;        /* this is not its first attempt */
     bool used_older_cursor; /* a function that it called has moved or closed such a cursor */
     uint64_t first_inner;   /* portals from this number on were made while it ran; 0: unknown */
@@ -271,7 +285,8 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
 int portal_check_read_only(const struct session *s, const struct cached_plan *plan,
                            struct err *err) MUST_CHECK;
 /* Opens the portal without pulling a row. If `defers` is set, its first scan may acquire the
- * snapshot. The caller must then run it at once, and run it again after KV_RETRY_GATE. */
+ * snapshot, and it may need a read restart. The caller must then run it at once, and run it again
+ * after KV_RETRY_GATE or KV_RETRY_STATEMENT. */
 int portal_open(struct task *task, struct session *s, struct portal *p, bool defers,
                 struct err *err) MUST_CHECK;
 /* Opens the portal and acquires its snapshot, as a cursor needs it. Waits for table locks. */

@@ -239,6 +239,8 @@ int execute_evaluate(struct task *task, struct utility_run *u, const struct ast_
         return rc;
     p->params = arena_array(&p->arena, struct datum, n + 1);
     p->n_params = n;
+    /* The statement may store its arguments, so max_read_staleness must not apply to them. */
+    u->s->txn.ran_statement = true;
     for (uint32_t from = 0; from < n && !rc; from += AT_ONCE) {
         struct param_take take = {p, from, n - from < AT_ONCE ? n - from : AT_ONCE};
         rc = evaluate_some(task, u, params, pr, &take, err);

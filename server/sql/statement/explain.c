@@ -163,7 +163,11 @@ static int discard_rows(struct portal *p, struct err *err)
 {
     for (;;) {
         struct batch *batch;
+        struct session *s = p->host.session;
+        p->caller = s->running; /* STABLE functions find the statement's snapshot there. */
+        s->running = p;
         int rc = exec_next(p->exec, BATCH_ROWS, &batch, err);
+        s->running = p->caller;
         if (rc || !batch)
             return rc;
         batch_destroy(batch);
@@ -204,6 +208,8 @@ static int run_discarding(struct task *task, struct session *s, struct portal *p
 {
     struct retry_point point;
     retry_point_init(&point, s);
+    /* It is not retried once it has run a function that writes. */
+    p->snapshot.must_be_current = p->plan && p->plan->flags & PLAN_CALLS_STABLE;
     int rc = portal_open(task, s, p, true, err);
     if (!rc)
         rc = discard_rows(p, err);

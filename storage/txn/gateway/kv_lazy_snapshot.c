@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/route/kv_clock.h"
 
@@ -118,5 +119,23 @@ int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
     }
     txn->read_ts = bound > txn->read_ts ? bound : txn->read_ts;
     kv_txn_set_every_group_opened(txn);
+    return 0;
+}
+
+int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read, struct err *err)
+{
+    assert(txn->options.isolation == KV_READ_COMMITTED && txn->read_ts >= read->read_ts);
+    if (store_level(txn->kv->store) < KV_LEVEL_SCALE_OUT) {
+        int code = kv_read_all_groups(task, txn, read, err);
+        txn->read_ts = read->read_ts > txn->read_ts ? read->read_ts : txn->read_ts;
+        return code;
+    }
+    struct kv_clock_request clock = kv_clock_request_start(txn->core);
+    hlc_time bound;
+    if (kv_clock_request_wait(task, txn, &clock, &bound, err))
+        return err->code;
+    txn->read_ts = bound > txn->read_ts ? bound : txn->read_ts;
+    kv_txn_set_every_group_opened(txn);
+    kv_txn_copy_snapshot(txn, read);
     return 0;
 }

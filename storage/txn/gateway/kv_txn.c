@@ -354,7 +354,7 @@ static void keep_opened(struct kv_txn *txn, const struct opening *openings, uint
 {
     uint32_t max = 0, n_opened = 0;
     for (uint32_t i = 0; i < n; i++)
-        max += (uint32_t)(openings[i].pending.len / 16);
+        max += (uint32_t)((openings[i].pending.len + 15) / 16);
     uint32_t opened[n + 1];
     struct kv_pending *pending =
         all || !max ? NULL : arena_array(&txn->arena, struct kv_pending, max);
@@ -362,8 +362,12 @@ static void keep_opened(struct kv_txn *txn, const struct opening *openings, uint
     txn->pending = pending;
     for (uint32_t i = 0; i < n; i++) {
         const struct buf *ids = &openings[i].pending;
-        if (ids->len == 1 && !all)
-            continue; /* too many to name: versions above the snapshot count as possibly past */
+        if (ids->len == 1 && !all) {
+            /* The leader had too many to name, so its group does not count as opened. An entry
+             * without a transaction records that the snapshot is not final (R16). */
+            pending[txn->n_pending++] = (struct kv_pending){.group = openings[i].group};
+            continue;
+        }
         opened[n_opened++] = openings[i].group;
         for (size_t at = 0; at + 16 <= ids->len && !all; at += 16)
             pending[txn->n_pending++] = (struct kv_pending){

@@ -120,12 +120,18 @@ static bool is_cleared(const struct cleared *cleared, const struct kv_txn_id *id
     return false;
 }
 
-/* Could who was prepared below the timestamp, and came out above it, have been acknowledged before
- * the snapshot was taken? Not where every group was asked for it: all his Prepares lie below. */
-static bool may_miss_acknowledged(const struct txn_group *g, const struct kv_read *read)
+/* Returns whether the writer may have been acknowledged before the snapshot although it commits
+ * above it. If this group was asked for the snapshot, it has listed all such writers (R4). */
+static bool may_miss_acknowledged(const struct txn_group *g, const struct kv_read *read,
+                                  const struct lock_txn *writer)
 {
-    return !(g->kv->faults & TXN_FAULT_NO_RESTART) &&
-           (read->isolation == KV_READ_COMMITTED || !kv_read_is_opened(read, group_id(g->group)));
+    if (g->kv->faults & TXN_FAULT_NO_RESTART)
+        return false;
+    for (uint32_t i = 0; i < read->n_pending; i++)
+        if (read->pending[i].group == group_id(g->group) &&
+            kv_txn_id_equal(&read->pending[i].txn, &writer->id))
+            return true;
+    return !kv_read_is_opened(read, group_id(g->group));
 }
 
 /* Whether the reading would have to know more of the outcome: it is open at or below the limit; or
@@ -137,7 +143,7 @@ static bool matters(const struct txn_group *g, const struct kv_read *read, hlc_t
         return false;
     if (!txn->settling)
         return txn->prep_ts <= limit;
-    return txn->outcome_ts > read->read_ts && may_miss_acknowledged(g, read) &&
+    return txn->outcome_ts > read->read_ts && may_miss_acknowledged(g, read, txn) &&
            (txn->prep_ts <= read->read_ts || txn->outcome_ts <= raise_limit(g, read, limit));
 }
 
@@ -248,7 +254,8 @@ static int wait_out_writers(struct task *task, struct txn_group *g, const struct
             if (writer->settling)
                 return txn_fail_restart(result, err);
         }
-        hlc_time prep_ts = writer->prep_ts;
+        bool may_miss =
+            !builder && writer->prep_ts <= read->read_ts && may_miss_acknowledged(g, read, writer);
         int code = txn_wait_end(task, g, writer, read->deadline_ns, &ended, &outcome_ts, err);
         if (code)
             return code;
@@ -256,8 +263,7 @@ static int wait_out_writers(struct task *task, struct txn_group *g, const struct
             txn_result_elsewhere(g, result);
             return 0;
         }
-        if (!builder && prep_ts <= read->read_ts && outcome_ts > read->read_ts &&
-            may_miss_acknowledged(g, read))
+        if (may_miss && outcome_ts > read->read_ts)
             return txn_fail_restart(result, err);
     }
     return 0;
@@ -450,7 +456,7 @@ static int check_age(const struct txn_group *g, const struct kv_read *read,
                        "index %llu is newer than the snapshot", (unsigned long long)schema->id);
     }
     if (made == TXN_MADE_REWRITTEN) {
-        result->retry = KV_RETRY_TXN;
+        result->retry = read->isolation == KV_READ_COMMITTED ? KV_RETRY_STATEMENT : KV_RETRY_TXN;
         return err_set(err, ERR_SERIALIZATION_FAILURE,
                        "could not serialize access due to a concurrent change of the table");
     }
