@@ -251,6 +251,16 @@ $(B)/tests/cluster/load: $(B)/obj/tests/cluster/load.o
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq -lpthread
 
+# transfers runs writers beside readers of every kind. Its script partitions the nodes with relays.
+$(B)/obj/tests/cluster/transfers.o: CFLAGS_ALL += -I/usr/include/postgresql
+$(B)/obj/tests/cluster/transfers.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/transfers: $(B)/obj/tests/cluster/transfers.o $(B)/lib/libbase.a \
+		| $(B)/tests/bench/relay $(B)/tests/bench/relay_connect.so $(B)/tests/cluster/clock.so
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq $(LIBS_SYS)
+test-programs: $(B)/tests/cluster/transfers
+
 # crowd opens more connections than a node has file descriptors. The preloaded libraries simulate a
 # wrong clock and a different ICU version.
 $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/crowd.o
