@@ -601,9 +601,13 @@ static int run_withholding(struct task *task, struct session *s, struct portal *
         return portal_request_restart(s, "it failed while its result was withheld", err);
     if (rc)
         return rc;
-    portal_release_run(task, p);
+    close_run(task, p);
     p->state = PORTAL_DONE;
+    p->caller = s->running; /* To the statements of a loop over its rows, it is still running. */
+    s->running = p;
     rc = run_stored(task, s, p, target, err);
+    s->running = p->caller;
+    portal_release_run(task, p);
     p->stores = !rc && !target->done;
     if (!p->stores)
         portal_drop_stored(task, p);
