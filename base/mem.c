@@ -5,23 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem_exhausted.h"
-
 enum { LINE_BYTES = 64 }; /* The size of a CPU cache line. */
-
-/* Only single-threaded tools set a handler. A server never does. */
-static struct mem_exhausted exhausted;
-
-void mem_exhausted_set(struct mem_exhausted handler)
-{
-    exhausted = handler;
-}
 
 static void *must_have(void *p, size_t bytes)
 {
     if (!p) {
-        if (exhausted.report)
-            exhausted.report(exhausted.context, bytes);
         fprintf(stderr, "cairn: out of memory taking %zu bytes\n", bytes);
         abort();
     }

@@ -55,7 +55,8 @@ $(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql/cairnsql_p
 		$(B)/obj/client/cairnsql/cairnsql_markup.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(FILE_LIBS) $(LIBS_SYS)
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(FILE_LIBS) $(LIBS_SYS) \
+		-Wl,--wrap=mem_alloc,--wrap=mem_zalloc,--wrap=mem_resize
 all: $(B)/cairnctl
 FILE_FUZZERS := tests/fuzz/fuzz_import tests/fuzz/fuzz_parquet
 $(FILE_FUZZERS:%=$(B)/obj/%.o): CFLAGS_ALL += -DFUZZ_STANDALONE

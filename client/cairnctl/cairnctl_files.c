@@ -5,9 +5,9 @@
 #include <regex.h>
 #include <stdlib.h>
 
-#include "base/mem_exhausted.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/admin_command.h"
+#include "client/cairnctl/cairnctl_memory.h"
 #include "client/cairnctl/cairnctl_target.h"
 #include "client/files/export_file.h"
 #include "client/files/import_file.h"
@@ -76,7 +76,7 @@ static enum ctl_exit report_failure(const struct ctl_arguments *a, const struct 
 static void exit_without_memory(void *arguments, size_t bytes)
 {
     struct err err;
-    mem_exhausted_set((struct mem_exhausted){0});
+    ctl_memory_set_handler((struct ctl_memory_handler){0});
     unfinished_remove_all();
     err_set(&err, ERR_OUT_OF_MEMORY, "out of memory");
     err_detail(&err, "could not allocate %zu bytes for the file's rows", bytes);
@@ -130,9 +130,9 @@ int ctl_import_file_main(int argc, char **argv)
         return status;
     struct loader_totals totals;
     struct err err;
-    mem_exhausted_set((struct mem_exhausted){exit_without_memory, &a});
+    ctl_memory_set_handler((struct ctl_memory_handler){exit_without_memory, &a});
     int code = import_file(conn, a.operands[0], &o, &totals, &err);
-    mem_exhausted_set((struct mem_exhausted){0});
+    ctl_memory_set_handler((struct ctl_memory_handler){0});
     PQfinish(conn);
     if (code)
         return report_failure(&a, &err);
@@ -195,9 +195,9 @@ int ctl_export_main(int argc, char **argv)
         return status;
     uint64_t rows;
     struct err err;
-    mem_exhausted_set((struct mem_exhausted){exit_without_memory, &a});
+    ctl_memory_set_handler((struct ctl_memory_handler){exit_without_memory, &a});
     int code = export_file(conn, &o, &rows, &err);
-    mem_exhausted_set((struct mem_exhausted){0});
+    ctl_memory_set_handler((struct ctl_memory_handler){0});
     PQfinish(conn);
     if (code)
         return report_failure(&a, &err);
