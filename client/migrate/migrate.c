@@ -65,6 +65,9 @@ static bool is_same_import(const struct migrate *m)
 
 static int abandon(struct migrate *m, struct err *err)
 {
+    /* A failed cutover may have left triggers on tables that were in use. */
+    if (m->source_id && m->source_state == MIGRATE_OPEN && migrate_fence_drop(m, err))
+        return err->code;
     if (migrate_cutover_undo(m, err) || migrate_source_clean(m, err))
         return err->code;
     migrate_print("abandon", "The source has no slot or publication of an import now.");
@@ -148,6 +151,7 @@ int migrate_run(const struct migrate_options *options, PGconn *take_target, stru
     struct migrate *m = mem_zalloc(1, sizeof *m);
     m->options = options;
     m->omits_owners = options->omits_owners;
+    pthread_mutex_init(&m->stream.mutex, NULL);
     arena_init(&m->arena, NULL);
     arena_init(&m->batch.arena, NULL);
     intmap_init(&m->objects);
@@ -158,9 +162,13 @@ int migrate_run(const struct migrate_options *options, PGconn *take_target, stru
     PQfinish(take_target);
     hide_credentials(m);
     int rc = run_steps(m, err);
-    if (rc && m->id && !*err->hint)
+    if (rc && m->source_state == MIGRATE_SWITCHED && !*err->hint)
+        err_hint(err, "The source stays closed. Run the command again to finish.");
+    else if (rc && m->id && !*err->hint)
         err_hint(err, "Run the command again to resume. The source keeps its log until then, or "
                       "until you use --abandon.");
+    migrate_heartbeat_stop(&m->stream);
+    pthread_mutex_destroy(&m->stream.mutex);
     migrate_sql_close(&m->stream.sender);
     migrate_sql_close(&m->target);
     migrate_sql_close(&m->source);

@@ -130,7 +130,9 @@ int migrate_cutover_undo(struct migrate *m, struct err *err)
     if (m->source_state == MIGRATE_OPEN)
         return 0;
     /* Sessions that began during the pause would stay read-only. */
-    return migrate_source_set_state(m, MIGRATE_OPEN, err) ? err->code : end_sessions(m, 0, err);
+    if (migrate_source_set_state(m, MIGRATE_OPEN, err) || end_sessions(m, 0, err))
+        return err->code;
+    return migrate_fence_drop(m, err);
 }
 
 static int check_prepared(struct migrate *m, struct err *err)
@@ -143,6 +145,18 @@ static int check_prepared(struct migrate *m, struct err *err)
     err_set(err, ERR_OBJECT_IN_USE, "the source has the prepared transaction \"%s\"",
             migrate_sql_text(&m->source, 0, 0));
     return err_hint(err, "Commit it or roll it back, and try again.");
+}
+
+/* A client can reconnect and lock a table before that table has its trigger. */
+static int stop_writers(struct migrate *m, int64_t deadline_ms, struct err *err)
+{
+    for (;;) {
+        if (end_sessions(m, deadline_ms, err) || check_prepared(m, err))
+            return err->code;
+        int rc = migrate_fence_create(m, deadline_ms, err);
+        if (rc != ERR_LOCK_NOT_AVAILABLE && rc != ERR_DEADLOCK_DETECTED)
+            return rc;
+    }
 }
 
 /* The schema's hash misses a table that was created again, or that was created a moment ago. */
@@ -161,6 +175,8 @@ static int check_published(struct migrate *m, struct err *err)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "the table %s was created after the import began", migrate_sql_text(s, i, 1));
+        if (m->source_state == MIGRATE_SWITCHED)
+            return err_hint(err, "Copy it to Cairn, drop it on the source, and repeat --cutover.");
         return err_hint(err, "Its writes were not followed. Use --abandon and start again.");
     }
     return 0;
@@ -175,6 +191,16 @@ static int check_obstacles(struct migrate *m, struct err *err)
     if (migrate_sql_is_true(s, 0, 0) && !m->options->skips_unsupported) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the source's large objects cannot be imported");
         return err_hint(err, "Remove them, or leave them out with --skip-unsupported.");
+    }
+    /* A subscription's worker fires no statement triggers. */
+    if (migrate_sql_run(s, err,
+                        "SELECT subname FROM pg_subscription JOIN pg_database d"
+                        " ON d.oid = subdbid WHERE datname = current_database() AND subenabled"))
+        return err->code;
+    if (PQntuples(s->result)) {
+        err_set(err, ERR_OBJECT_IN_USE, "the subscription \"%s\" would keep writing to the source",
+                migrate_sql_text(s, 0, 0));
+        return err_hint(err, "Disable it with ALTER SUBSCRIPTION, and try again.");
     }
     if (migrate_sql_run(
             s, err,
@@ -196,7 +222,7 @@ static int switch_over(struct migrate *m, struct sequences *sequences, struct er
     if (migrate_source_set_state(m, MIGRATE_PAUSED, err))
         return err->code;
     migrate_print("pause", "The source is closed to writers.");
-    if (end_sessions(m, deadline_ms, err) || check_prepared(m, err) || check_published(m, err) ||
+    if (stop_writers(m, deadline_ms, err) || check_published(m, err) ||
         migrate_follow_until(m, 0, deadline_ms, err) || copy_sequences(m, sequences, err) ||
         migrate_source_set_state(m, MIGRATE_SWITCHED, err))
         return err->code;
@@ -213,13 +239,13 @@ static int switch_or_reopen(struct migrate *m, struct sequences *sequences, stru
     sigset_t before;
     struct err failure;
     sigfillset(&all);
-    sigprocmask(SIG_BLOCK, &all, &before);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
     int rc = switch_over(m, sequences, err);
     if (rc && migrate_cutover_undo(m, &failure))
         err_hint(err, "The source may still be read-only. Run the command again at once.");
     else if (rc == ERR_QUERY_CANCELED)
         err_hint(err, "The application stays on the source. Try again, or raise --max-pause.");
-    sigprocmask(SIG_SETMASK, &before, NULL);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
     return rc;
 }
 
@@ -237,6 +263,20 @@ int migrate_cutover(struct migrate *m, struct err *err)
     return has_failed ? err->code : migrate_cutover_finish(m, err);
 }
 
+/* Closes the source again if a user has opened it, and reads the rest of the stream. */
+static int find_late_writes(struct migrate *m, struct err *err)
+{
+    bool is_intact;
+    if (migrate_fence_check(m, &is_intact, err))
+        return err->code;
+    if (!is_intact && (migrate_source_set_state(m, MIGRATE_SWITCHED, err) ||
+                       stop_writers(m, migrate_clock_ms() + m->options->pause_ms_max, err)))
+        return err->code;
+    if (migrate_follow_until(m, 0, INT64_MAX, err) || migrate_late_check(m, err))
+        return err->code;
+    return check_published(m, err);
+}
+
 int migrate_cutover_finish(struct migrate *m, struct err *err)
 {
     if (!m->is_finished) {
@@ -247,8 +287,7 @@ int migrate_cutover_finish(struct migrate *m, struct err *err)
             return err_hint(err,
                             "Repeat --cutover to finish, or reopen the source with --abandon.");
         }
-        /* Reading the rest of the stream finds clients that overrode the read-only setting. */
-        if (migrate_follow_until(m, 0, INT64_MAX, err) ||
+        if (find_late_writes(m, err) ||
             migrate_sql_run(&m->target, err, "UPDATE cairn_import.state SET is_finished = true"))
             return err->code;
     }

@@ -69,19 +69,16 @@ static int run_with_passwords(struct migrate *m, const char *const *argv, FILE *
 
 static int write_script(struct migrate *m, FILE *archive, FILE *script, struct err *err)
 {
-    const char *conninfo =
-        arena_printf(&m->arena, "%s service=source options='-c standard_conforming_strings=on'",
-                     migrate_sql_conninfo(m->source.conn, false, &m->arena));
-    const char *dump[] = {"pg_dump",
-                          "--format=custom",
-                          "--schema-only",
-                          "--encoding=UTF8",
-                          "--no-publications",
-                          "--no-subscriptions",
-                          "--no-password",
-                          "--dbname",
-                          conninfo,
-                          NULL};
+    if (migrate_sql_run(&m->source, err, "SELECT current_user = session_user"))
+        return err->code;
+    const char *conninfo = arena_printf(
+        &m->arena, "%s service=source options='%s%s'",
+        migrate_sql_conninfo(m->source.conn, false, &m->arena), migrate_sql_source_options,
+        migrate_sql_is_true(&m->source, 0, 0) ? " -c role=none" : "");
+    const char *dump[] = {
+        "pg_dump",           "--format=custom",    "--schema-only",    "--encoding=UTF8",
+        "--no-publications", "--no-subscriptions", "--exclude-schema", MIGRATE_FENCE,
+        "--no-password",     "--dbname",           conninfo,           NULL};
     const char *restore[] = {
         "pg_restore", "--verbose", "--file=-", "--no-tablespaces", m->omits_owners ? "-Ox" : NULL,
         NULL};
@@ -114,6 +111,9 @@ static struct migrate_object *read_comment(struct migrate *m, struct migrate_obj
         o->name = find_field(m, line, "Name: ");
         if (strcmp(schema, "-") != 0)
             o->name = arena_printf(&m->arena, "%s.%s", schema, o->name);
+        /* The triggers of an earlier cutover are not part of the user's schema. */
+        if (strstr(line, " " MIGRATE_FENCE "; Type: TRIGGER;"))
+            return NULL;
     }
     return o;
 }

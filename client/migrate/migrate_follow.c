@@ -4,7 +4,7 @@
 
 #include "client/migrate/migrate_int.h"
 
-enum { BATCH_MS = 100, CAUGHT_UP_MS = 200, POLL_MS = 20, REPORT_MS = 2000 };
+enum { BATCH_MS = 100, CAUGHT_UP_MS = 200, POLL_MS = 20, REPORT_MS = 2000, CHECK_MS = 1000 };
 
 static int start_stream(struct migrate *m, struct err *err)
 {
@@ -23,19 +23,20 @@ static int start_stream(struct migrate *m, struct err *err)
                              m->slot);
     if (rc == ERR_UNDEFINED_OBJECT || rc == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
         err_hint(err, "The source no longer has the changes. Use --abandon and start again.");
-    return rc;
+    return rc ? rc : migrate_heartbeat_start(m, err);
 }
 
-/* Lets the source discard its log up to received_lsn. The batch must be empty. */
-static int confirm(struct migrate_stream *s, struct err *err)
+/* The setting can change after the report. */
+static int check_standby_names(struct migrate *m, struct err *err)
 {
-    char status[1 + 3 * 8 + 8 + 1] = {'r'};
-    for (size_t i = 0; i < 3; i++) /* The written, flushed and applied positions. */
-        store_be64(status + 1 + 8 * i, s->received_lsn);
-    store_be64(status + 25, (uint64_t)(migrate_clock_ms() - s->clock_offset_ms) * 1000);
-    if (PQputCopyData(s->sender.conn, status, sizeof status) != 1 || PQflush(s->sender.conn))
-        return migrate_sql_accept(&s->sender, NULL, err);
-    return 0;
+    m->stream.checked_ms = migrate_clock_ms();
+    if (migrate_sql_run(&m->source, err, MIGRATE_STANDBY_CHECK))
+        return err->code;
+    if (!PQntuples(m->source.result))
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "the import could become a synchronous standby");
+    return err_detail(err, "%s", migrate_sql_text(&m->source, 0, 0));
 }
 
 static int commit_batch(struct migrate *m, struct err *err)
@@ -58,42 +59,33 @@ static int commit_batch(struct migrate *m, struct err *err)
     s->batch_started_ms = 0;
     int64_t lag_ms = migrate_clock_ms() - s->batch_commit_ms;
     s->lag_ms = lag_ms > s->lag_ms ? lag_ms : s->lag_ms;
-    return confirm(s, err);
+    return migrate_heartbeat_confirm(s, err);
 }
 
-static int count_change(struct migrate *m, const struct migrate_table *t, struct err *err)
+static void count_change(struct migrate_stream *s)
 {
-    struct migrate_stream *s = &m->stream;
-    if (m->source_state == MIGRATE_SWITCHED) {
-        err_set(err, ERR_DATA_CORRUPTED, "a client wrote to %s on the source after the switch",
-                t->name);
-        return err_hint(err, "Cairn does not have that write. Stop the client, transfer its "
-                             "changes, and remove the slot with --abandon.");
-    }
     s->change_count++;
     if (!s->batch_started_ms) {
         s->batch_started_ms = migrate_clock_ms();
         s->batch_commit_ms = s->commit_ms;
     }
-    return 0;
 }
 
 static int truncate_tables(struct migrate *m, const struct pgoutput *message, struct err *err)
 {
     struct buf names = {0};
     int rc = 0;
-    for (size_t i = 0; i < message->truncated_count && !rc; i++) {
+    for (size_t i = 0; i < message->truncated_count; i++) {
         const struct migrate_table *t =
             intmap_get(&m->tables, load_be32(message->truncated + 4 * i));
         if (!t || m->stream.transaction_lsn < t->copied_lsn)
             continue;
         buf_printf(&names, "%sONLY %s", names.len ? ", " : "", t->name);
-        rc = count_change(m, t, err);
+        count_change(&m->stream);
     }
     /* The message omits partitioned and unlogged tables that refer to these, hence CASCADE. */
-    if (!rc && names.len &&
-        (migrate_batch_send(m, err) ||
-         migrate_sql_run(&m->target, err, "TRUNCATE %s CASCADE", buf_text(&names))))
+    if (names.len && (migrate_batch_send(m, err) ||
+                      migrate_sql_run(&m->target, err, "TRUNCATE %s CASCADE", buf_text(&names))))
         rc = err->code;
     buf_done(&names);
     return rc;
@@ -115,6 +107,13 @@ static bool has_same_columns(const struct migrate_table *t, const struct pgoutpu
 
 static int handle_table_message(struct migrate *m, struct pgoutput *message, struct err *err)
 {
+    if (m->source_state == MIGRATE_SWITCHED) {
+        if (message->kind != PGOUTPUT_RELATION)
+            count_change(&m->stream);
+        return migrate_late_save(m, message, err);
+    }
+    if (message->kind == PGOUTPUT_TRUNCATE)
+        return truncate_tables(m, message, err);
     struct migrate_table *t = intmap_get(&m->tables, message->relation);
     if (!t || !has_same_columns(t, message)) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -123,7 +122,8 @@ static int handle_table_message(struct migrate *m, struct pgoutput *message, str
     }
     if (message->kind == PGOUTPUT_RELATION || m->stream.transaction_lsn < t->copied_lsn)
         return 0;
-    return count_change(m, t, err) ? err->code : migrate_batch_add(m, t, message, err);
+    count_change(&m->stream);
+    return migrate_batch_add(m, t, message, err);
 }
 
 static int handle_message(struct migrate *m, struct pgoutput *message, struct err *err)
@@ -133,7 +133,7 @@ static int handle_message(struct migrate *m, struct pgoutput *message, struct er
     case PGOUTPUT_KEEPALIVE:
         if (!s->is_in_transaction && message->lsn > s->received_lsn)
             s->received_lsn = message->lsn;
-        return s->batch_started_ms ? 0 : confirm(s, err);
+        return s->batch_started_ms ? 0 : migrate_heartbeat_confirm(s, err);
     case PGOUTPUT_BEGIN:
         s->is_in_transaction = true;
         s->transaction_lsn = message->lsn;
@@ -143,8 +143,6 @@ static int handle_message(struct migrate *m, struct pgoutput *message, struct er
         s->is_in_transaction = false;
         s->received_lsn = message->lsn;
         return 0;
-    case PGOUTPUT_TRUNCATE:
-        return truncate_tables(m, message, err);
     case PGOUTPUT_TYPE:
     case PGOUTPUT_ORIGIN:
     case PGOUTPUT_MESSAGE:
@@ -154,22 +152,39 @@ static int handle_message(struct migrate *m, struct pgoutput *message, struct er
     }
 }
 
+/* Reads one message. If none has arrived, it sets *len to 0. */
+static int read_message(struct migrate_sql *sender, char **data, int *len, struct err *err)
+{
+    *len = PQgetCopyData(sender->conn, data, true);
+    if (*len == 0) {
+        if (!PQconsumeInput(sender->conn))
+            return migrate_sql_accept(sender, NULL, err);
+        *len = PQgetCopyData(sender->conn, data, true);
+    }
+    if (*len >= 0)
+        return 0;
+    if (migrate_sql_accept(sender, PQgetResult(sender->conn), err))
+        return err->code;
+    return err_set(err, ERR_CONNECTION_FAILURE, "the source ended the stream of changes");
+}
+
 /* Handles one message, or waits briefly for more input. */
 static int receive(struct migrate *m, struct err *err)
 {
     struct migrate_stream *s = &m->stream;
     char *data;
-    int len = PQgetCopyData(s->sender.conn, &data, true);
+    int len;
+    pthread_mutex_lock(&s->mutex);
+    int rc = read_message(&s->sender, &data, &len, err);
+    struct pollfd input = {.fd = PQsocket(s->sender.conn), .events = POLLIN};
+    pthread_mutex_unlock(&s->mutex);
+    if (rc)
+        return rc;
     if (len == 0) {
-        poll(&(struct pollfd){.fd = PQsocket(s->sender.conn), .events = POLLIN}, 1, POLL_MS);
-        return PQconsumeInput(s->sender.conn) ? 0 : migrate_sql_accept(&s->sender, NULL, err);
+        poll(&input, 1, POLL_MS);
+        return 0;
     }
-    if (len < 0) {
-        if (migrate_sql_accept(&s->sender, PQgetResult(s->sender.conn), err))
-            return err->code;
-        return err_set(err, ERR_CONNECTION_FAILURE, "the source ended the stream of changes");
-    }
-    int rc = pgoutput_decode(data, (size_t)len, &s->message, err);
+    rc = pgoutput_decode(data, (size_t)len, &s->message, err);
     if (!rc)
         rc = handle_message(m, &s->message, err);
     PQfreemem(data);
@@ -188,9 +203,13 @@ void migrate_follow_report(struct migrate_stream *s)
 int migrate_follow(struct migrate *m, struct err *err)
 {
     struct migrate_stream *s = &m->stream;
-    if ((!s->sender.conn && start_stream(m, err)) || receive(m, err))
+    if (!s->sender.conn && (check_standby_names(m, err) || start_stream(m, err)))
+        return err->code;
+    if (receive(m, err))
         return err->code;
     int64_t now_ms = migrate_clock_ms();
+    if (now_ms - s->checked_ms >= CHECK_MS && check_standby_names(m, err))
+        return err->code;
     bool is_due = m->batch.is_open || now_ms - s->batch_started_ms >= BATCH_MS;
     if (!s->is_in_transaction && is_due && commit_batch(m, err))
         return err->code;

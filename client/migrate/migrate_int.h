@@ -3,6 +3,7 @@
 #define CAIRN_CLIENT_MIGRATE_MIGRATE_INT_H
 
 #include <inttypes.h>
+#include <pthread.h>
 
 #include "base/hashmap.h"
 #include "client/migrate/migrate.h"
@@ -14,6 +15,16 @@
     " FROM pg_class c WHERE c.oid >= 16384 AND relpersistence <> 't'"                              \
     " AND relnamespace <> 'information_schema'::regnamespace AND NOT EXISTS (SELECT FROM"          \
     " pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') "
+
+/* The name of the triggers that close the source's tables, and of their function's schema. */
+#define MIGRATE_FENCE "cairn_cutover"
+
+/* Returns a message if the source could count the import's stream as a synchronous standby. */
+#define MIGRATE_STANDBY_CHECK                                                                      \
+    "SELECT 'The source''s synchronous_standby_names matches the import, which would acknowledge"  \
+    " commits in place of a standby. List the standbys by name.' WHERE"                            \
+    " current_setting('synchronous_standby_names') ~*"                                             \
+    " '(^|[\\s,(])(\\*|\"\\*\"|\"cairnctl import\")($|[\\s,)])'"
 
 /* An entry of pg_dump's table of contents. */
 struct migrate_object {
@@ -62,6 +73,13 @@ struct migrate_stream {
     int64_t batch_started_ms, batch_commit_ms; /* The former is 0 if the batch is empty. */
     int64_t lag_ms, reported_ms;               /* The highest lag since the last report. */
     uint64_t change_count;
+    int64_t checked_ms; /* When MIGRATE_STANDBY_CHECK last ran. */
+
+    pthread_mutex_t mutex; /* Protects `sender` and `confirmed_lsn` while the heartbeat runs. */
+    uint64_t confirmed_lsn;
+    bool has_heartbeat;
+    pthread_t heartbeat;
+    int stop_fd, session_fd;
 };
 
 enum migrate_source_state { MIGRATE_OPEN, MIGRATE_PAUSED, MIGRATE_SWITCHED };
@@ -166,6 +184,32 @@ int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms,
 int migrate_follow_catch_up(struct migrate *m, struct err *err) MUST_CHECK;
 /* Prints the highest lag since the last report, if there were changes. */
 void migrate_follow_report(struct migrate_stream *s);
+
+/* migrate_heartbeat.c */
+
+/* Starts the thread that answers the source. It must be stopped before the sender is closed. */
+int migrate_heartbeat_start(struct migrate *m, struct err *err) MUST_CHECK;
+/* Lets the source discard its log up to received_lsn. The batch must be empty. */
+int migrate_heartbeat_confirm(struct migrate_stream *s, struct err *err) MUST_CHECK;
+void migrate_heartbeat_stop(struct migrate_stream *s);
+
+/* migrate_fence.c */
+
+/* Adds the trigger to the tables that lack it. Fails with 55P03 if a session keeps a table locked,
+ * and with 57014 at the deadline. The tables that were finished keep their triggers. */
+int migrate_fence_create(struct migrate *m, int64_t deadline_ms, struct err *err) MUST_CHECK;
+/* Finds out whether every table of the source refuses writes. */
+int migrate_fence_check(struct migrate *m, bool *is_intact, struct err *err) MUST_CHECK;
+/* Removes the triggers. If that would block the application, it prints a note instead. */
+int migrate_fence_drop(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_late.c */
+
+/* Handles a message about tables that arrives after the switch. */
+int migrate_late_save(struct migrate *m, const struct pgoutput *message,
+                      struct err *err) MUST_CHECK;
+/* Fails with XX001 until the user has removed all saved writes. */
+int migrate_late_check(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_cutover.c */
 

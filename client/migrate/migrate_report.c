@@ -13,6 +13,7 @@ static const struct {
      "SELECT 'The source is a standby. Import from its primary.' WHERE pg_is_in_recovery()"},
     {BLOCKER, "SELECT 'Run ALTER SYSTEM SET wal_level = logical on the source, and restart it.'"
               " WHERE current_setting('wal_level') <> 'logical'"},
+    {BLOCKER, MIGRATE_STANDBY_CHECK},
     {BLOCKER, "SELECT format('Raise %s on the source to at least %s.', name, used + 2) FROM (VALUES"
               " ('max_replication_slots', (SELECT count(*) FROM pg_replication_slots)),"
               " ('max_wal_senders', (SELECT count(*) FROM pg_stat_replication))) v (name, used)"
@@ -21,14 +22,15 @@ static const struct {
      "SELECT format('The user %I must be a member of %s.', current_user, r::regrole) FROM"
      " (SELECT datdba FROM pg_database WHERE datname = current_database()"
      " UNION SELECT 'pg_signal_backend'::regrole::oid UNION SELECT relowner" MIGRATE_USER_RELATIONS
-     "AND relkind IN ('r', 'S')) v (r) WHERE NOT pg_has_role(r, 'USAGE')"},
+     "AND relkind IN ('r', 'p', 'S')) v (r) WHERE NOT pg_has_role(r, 'USAGE')"},
     {BLOCKER,
      "SELECT format('Row security hides rows of %s. Use a user with BYPASSRLS.', "
      "oid::regclass)" MIGRATE_USER_RELATIONS "AND relkind = 'r' AND row_security_active(oid)"},
     {BLOCKER, "SELECT format('%I on %s is enabled ALWAYS or REPLICA, so it would fire for imported"
               " rows. Enable it normally during the import.', n, r::regclass) FROM (SELECT tgname,"
               " tgrelid, tgenabled FROM pg_trigger UNION ALL SELECT rulename, ev_class, ev_enabled"
-              " FROM pg_rewrite) v (n, r, enabled) WHERE enabled IN ('A', 'R')"},
+              " FROM pg_rewrite) v (n, r, enabled) WHERE enabled IN ('A', 'R')"
+              " AND n <> '" MIGRATE_FENCE "'"},
     {BLOCKER,
      "SELECT format('%s has generated columns in its replica identity, so publishing it would"
      " break UPDATE. Give it a primary key without them.', oid::regclass)" MIGRATE_USER_RELATIONS

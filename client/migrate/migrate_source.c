@@ -76,10 +76,9 @@ int migrate_source_set_state(struct migrate *m, enum migrate_source_state state,
             return err->code;
         m->connection_limit = (int)migrate_sql_number(s, 0, 0);
         m->was_read_only = migrate_sql_is_true(s, 0, 1);
-        buf_printf(&sql, "ALTER DATABASE %s SET default_transaction_read_only = on;", m->database);
         /* Any other user would lock itself out, and could not resume. */
         if (migrate_sql_is_true(s, 0, 2))
-            buf_printf(&sql, "ALTER DATABASE %s CONNECTION LIMIT 0", m->database);
+            buf_printf(&sql, "ALTER DATABASE %s CONNECTION LIMIT 0;", m->database);
     } else if (state == MIGRATE_OPEN) {
         buf_printf(&sql,
                    "ALTER DATABASE %s SET default_transaction_read_only = %s; ALTER DATABASE %s "
@@ -87,6 +86,8 @@ int migrate_source_set_state(struct migrate *m, enum migrate_source_state state,
                    m->database, m->was_read_only ? "on" : "DEFAULT", m->database,
                    m->connection_limit);
     }
+    if (state != MIGRATE_OPEN)
+        buf_printf(&sql, "ALTER DATABASE %s SET default_transaction_read_only = on", m->database);
     if (store_state(m, &sql, state, err))
         return err->code;
     if (state == MIGRATE_OPEN)
@@ -96,6 +97,7 @@ int migrate_source_set_state(struct migrate *m, enum migrate_source_state state,
 
 int migrate_source_clean(struct migrate *m, struct err *err)
 {
+    migrate_heartbeat_stop(&m->stream);
     migrate_sql_close(&m->stream.sender);
     if (end_own_sessions(m, err))
         return err->code;

@@ -7,6 +7,19 @@
 
 #include "client/migrate/migrate_int.h"
 
+const char migrate_sql_source_options[] =
+    "-c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0"
+    " -c idle_in_transaction_session_timeout=0 -c exit_on_error=off -c local_preload_libraries="
+    " -c quote_all_identifiers=off -c standard_conforming_strings=on";
+
+/* The database's owner can set a default role for a superuser's session. The owner can also replace
+ * a table with a view, whose functions would run with the import's rights. */
+static const char source_settings[] =
+    "SELECT set_config('role', 'none', false) FROM pg_roles WHERE rolname = session_user AND "
+    "rolsuper;"
+    "SELECT set_config(name, 'view, foreign-table', false) FROM pg_settings"
+    " WHERE name = 'restrict_nonsystem_relation_kind';";
+
 static const char common_settings[] =
     "SET search_path = ''; SET DateStyle = 'ISO, MDY'; SET IntervalStyle = postgres;"
     "SET TimeZone = 'UTC'; SET extra_float_digits = 3; SET bytea_output = hex;"
@@ -18,27 +31,54 @@ static const char common_settings[] =
 
 static const char *const own_settings[] = {
     /* Keepalives release the import's lock if this machine is lost. As a replica, the session fires
-     * no event triggers, whose writes would look like those of a client after the switch. */
+     * no event triggers, whose writes would look like those of a client after the switch. The short
+     * deadlock_timeout makes autovacuum give way to a cutover. */
     [MIGRATE_SOURCE] = "SET synchronous_commit = local; SET max_parallel_workers_per_gather = 0;"
                        "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5;"
-                       "SELECT set_config('session_replication_role', 'replica', false)"
+                       "SELECT set_config('session_replication_role', 'replica', false),"
+                       " set_config('deadlock_timeout', '20ms', false)"
                        " WHERE current_setting('is_superuser')::boolean;",
-    /* The stream is not read while an index is being built. */
-    [MIGRATE_REPLICATION] = "SET wal_sender_timeout = 0;",
+    /* The timeout limits how long a suspended import delays a shutdown of the source. It must
+     * leave time for several heartbeats. */
+    [MIGRATE_REPLICATION] =
+        "SELECT set_config(name, greatest(5000, least(nullif(setting::int, 0),"
+        " 60000))::text, false) FROM pg_settings WHERE name = 'wal_sender_timeout';",
     [MIGRATE_TARGET] = "SET session_replication_role = replica; SET check_function_bodies = off;",
 };
+
+/* Appends the user's own options, which an "options" keyword would otherwise replace. */
+static void put_given_options(struct buf *out, const char *conninfo)
+{
+    const char *given = getenv("PGOPTIONS");
+    PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
+    for (const PQconninfoOption *o = options; o && o->keyword; o++)
+        if (o->val && strcmp(o->keyword, "options") == 0)
+            given = o->val;
+    buf_put_text(out, given ? given : "");
+    PQconninfoFree(options);
+}
 
 int migrate_sql_open(struct migrate_sql *s, const char *conninfo, enum migrate_sql_kind kind,
                      struct err *err)
 {
-    const char *keys[] = {"connect_timeout", "keepalives_idle", "dbname", "application_name",
-                          "client_encoding", "replication",     NULL};
-    const char *values[] = {"10",     "10",
-                            conninfo, "cairnctl import",
-                            "UTF8",   kind == MIGRATE_REPLICATION ? "database" : NULL,
+    struct buf options = {0};
+    if (kind != MIGRATE_TARGET) {
+        put_given_options(&options, conninfo);
+        buf_printf(&options, " %s", migrate_sql_source_options);
+    }
+    const char *keys[] = {"connect_timeout", "keepalives_idle", "dbname",  "application_name",
+                          "client_encoding", "replication",     "options", NULL};
+    const char *values[] = {"10",
+                            "10",
+                            conninfo,
+                            "cairnctl import",
+                            "UTF8",
+                            kind == MIGRATE_REPLICATION ? "database" : NULL,
+                            buf_text(&options),
                             NULL};
     s->server = kind == MIGRATE_TARGET ? "Cairn" : "PostgreSQL";
     s->conn = PQconnectdbParams(keys, values, true);
+    buf_done(&options);
     if (PQstatus(s->conn) != CONNECTION_OK)
         return migrate_sql_accept(s, NULL, err);
     int version = PQserverVersion(s->conn);
@@ -46,8 +86,9 @@ int migrate_sql_open(struct migrate_sql *s, const char *conninfo, enum migrate_s
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the source must be PostgreSQL 14 or later");
         return err_hint(err, "Move an older database with pg_dump.");
     }
-    if (!migrate_sql_run(s, err, "%s%s%s", common_settings, own_settings[kind],
-                         version >= 170000 ? "SET transaction_timeout = 0" : ""))
+    if (!migrate_sql_run(s, err, "%s%s%s%s",
+                         version >= 170000 ? "SET transaction_timeout = 0;" : "", common_settings,
+                         kind == MIGRATE_TARGET ? "" : source_settings, own_settings[kind]))
         return 0;
     if (kind == MIGRATE_TARGET && err->code == ERR_INSUFFICIENT_PRIVILEGE)
         err_hint(err, "Log in to Cairn as a superuser.");

@@ -17,6 +17,9 @@ struct migrate_sql {
 
 enum migrate_sql_kind { MIGRATE_SOURCE, MIGRATE_REPLICATION, MIGRATE_TARGET };
 
+/* The connection options that override the source database's settings from the login onward. */
+extern const char migrate_sql_source_options[];
+
 /* The caller closes *s even after a failure. */
 int migrate_sql_open(struct migrate_sql *s, const char *conninfo, enum migrate_sql_kind kind,
                      struct err *err) MUST_CHECK;

@@ -142,7 +142,7 @@ old 'SELECT lo_create(1)' >/dev/null
 imports 5 'large objects cannot' --database second --cutover --max-pause 600
 old 'SELECT lo_unlink(1)' >/dev/null
 imports 3 'on the source after the switch' --database second --no-owner --cutover --max-pause 600 \
-    --on-switch "psql -X '$SOURCE' -c 'BEGIN READ WRITE; DELETE FROM t; COMMIT'"
+    --on-switch "psql -X '$SOURCE' -c 'BEGIN READ WRITE; ALTER TABLE t DISABLE TRIGGER USER; DELETE FROM t; COMMIT'"
 connect_superuser
 imports 0 'accepts writes again' --database second --abandon
 check 'an abandoned source is as before' '' "$(traces; old 'DELETE FROM t')"
