@@ -1,7 +1,7 @@
 /* bind_ordered_set.c: binds ordered-set and hypothetical-set aggregates (WITHIN GROUP).
  *
  * percentile_cont, percentile_disc and mode are rewritten as expressions over cairn_sorted_value
- * (agg_sorted_value.h). Percentiles whose fractions are not constant, or very many, index a sorted
+ * (agg_sorted_value.h). Percentiles whose fractions can vary, or are very many, index a sorted
  * array_agg instead. rank, dense_rank, percent_rank and cume_dist compute the position of a
  * hypothetical row, and are rewritten as filtered counts.
  */
@@ -12,6 +12,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
+#include "planner/catalog/deparse/bound_sql.h"
 #include "types/func/aggregate/agg_sorted_value.h"
 #include "types/type/array.h"
 
@@ -23,6 +24,8 @@ struct sorted_values {
     const char *array; /* The sorted array of the non-null values. */
     const char *value; /* One row's value, or NULL if the array must be used. */
     const char *direction;
+    uint32_t type;
+    bool are_arrays; /* An array cannot contain arrays, so `array` has their text forms. */
 };
 
 enum ordered {
@@ -169,7 +172,7 @@ static int put_constants(enum ordered which, struct sorted_values values,
 /* Appends the SQL for a percentile whose fraction is known only at execution time. If the fraction
  * is out of range, the SQL provokes a numeric overflow, which has the same SQLSTATE as PostgreSQL's
  * error. */
-static int put_computed(struct binder *b, enum ordered which, const char *values,
+static int put_computed(struct binder *b, enum ordered which, const struct sorted_values *values,
                         const struct ast_node *node, const struct expr *fraction, struct buf *sql,
                         struct err *err)
 {
@@ -184,10 +187,16 @@ static int put_computed(struct binder *b, enum ordered which, const char *values
                 names[which]);
         return bind_error(b, node, err);
     }
-    put_percentile(which, values,
-                   "(CASE WHEN ($2)::pg_catalog.float8 NOT BETWEEN 0 AND 1 THEN "
-                   "pg_catalog.exp(1000::pg_catalog.float8) ELSE ($2) END)",
-                   sql);
+    const char *checked = "(CASE WHEN ($2)::pg_catalog.float8 NOT BETWEEN 0 AND 1 THEN "
+                          "pg_catalog.exp(1000::pg_catalog.float8) ELSE ($2) END)";
+    if (which == ORDERED_CONT || (traits & (EXPR_HAS_COLUMN | EXPR_HAS_OUTER)))
+        put_percentile(which, values->array, checked, sql);
+    else
+        buf_printf(sql,
+                   "CASE WHEN %s IS NOT NULL THEN "
+                   "pg_catalog.cairn_sorted_value(%s, %d, coalesce(%s, 0) ORDER BY %s%s) END",
+                   checked, values->value, SORTED_VALUE_DISCRETE, checked, values->value,
+                   values->direction);
     return 0;
 }
 
@@ -202,13 +211,18 @@ static int put_fractions(struct binder *b, enum ordered which, const struct sort
                 type_name(fraction->type, b->arena));
         return bind_error(b, node, err);
     }
+    if (many && values->are_arrays) {
+        err_set(err, ERR_UNDEFINED_OBJECT, "could not find array type for data type %s",
+                type_name(values->type, b->arena));
+        return bind_error(b, node, err);
+    }
     int rc = coerce_to(b, fraction, type, -1, COERCE_IMPLICIT, &fraction, err);
     if (rc == 0)
         rc = expr_fold(b->arena, fraction, b->opt->env, false, &fraction, err);
     if (rc)
         return rc;
     if (fraction->op != EXPR_CONST)
-        return put_computed(b, which, values->array, node, fraction, sql, err);
+        return put_computed(b, which, values, node, fraction, sql, err);
     return many ? put_constants(which, *values, &fraction->value, sql, err)
                 : put_constant(which, values, &fraction->value, sql, err);
 }
@@ -232,10 +246,14 @@ static int describe_values(struct binder *b, const struct ast_func_call *call, e
         cast = "::pg_catalog.float8";
     }
     out->direction = by->dir == AST_SORT_DESC ? " DESC" : "";
-    out->array = arena_printf(
-        b->arena,
-        "(pg_catalog.array_agg(($1)%s ORDER BY ($1)%s%s) FILTER (WHERE %s($1) IS NOT NULL))", cast,
-        cast, out->direction, call->filter ? "($3) AND " : "");
+    out->type = type;
+    out->are_arrays = array_element_type(type) != 0;
+    /* IS NOT NULL would also reject a composite value that has a null field. */
+    out->array = arena_printf(b->arena,
+                              "(pg_catalog.array_agg(($1)%s ORDER BY ($1)%s%s) "
+                              "FILTER (WHERE %spg_catalog.num_nulls(($1)%s) = 0))",
+                              out->are_arrays ? "::pg_catalog.text" : cast, cast, out->direction,
+                              call->filter ? "($3) AND " : "", cast);
     /* Calls with a FILTER clause could not share their sort, so the filter makes the value null. */
     out->value =
         arena_printf(b->arena, call->filter ? "CASE WHEN $3 THEN ($1)%s END" : "($1)%s", cast);
@@ -256,9 +274,10 @@ static void put_before(const struct ast_func_call *call, bool ties, struct buf *
         const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[key - 1]);
         bool desc = by->dir == AST_SORT_DESC;
         bool nulls_first = by->nulls == AST_NULLS_DEFAULT ? desc : by->nulls == AST_NULLS_FIRST;
-        buf_printf(
-            sql, " WHEN ($%u) IS DISTINCT FROM ($%u) THEN coalesce(($%u) %c ($%u), ($%u) IS %s)",
-            key, n + key, key, desc ? '>' : '<', n + key, key, nulls_first ? "NULL" : "NOT NULL");
+        buf_printf(sql,
+                   " WHEN ($%u) IS DISTINCT FROM ($%u) THEN coalesce(($%u) %c ($%u), "
+                   "pg_catalog.num_nulls($%u) = %d)",
+                   key, n + key, key, desc ? '>' : '<', n + key, key, nulls_first);
     }
     buf_printf(sql, " ELSE %s END", ties ? "true" : "false");
 }
@@ -369,5 +388,11 @@ int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t ty
                                 ast_count(call->args) ? call->args->items[0] : NULL, call->filter};
     if (rc == 0)
         *out = ast_fill(b->arena, *out, parts);
+    if (rc == 0 && values.are_arrays && which == ORDERED_DISC) {
+        struct ast_type_cast *cast = ast_new(b->arena, type_cast);
+        cast->arg = *out;
+        cast->type = bound_type_name(b->arena, type);
+        *out = &cast->node;
+    }
     return rc;
 }

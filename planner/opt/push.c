@@ -88,6 +88,13 @@ static int push_term(struct planner *p, struct query *q, uint32_t rel, struct ex
         rc = expr_fold(p->arena, inside, p->opt->env, false, &inside, err);
     if (rc || (inside->op == EXPR_CONST && !inside->value.null && inside->value.u.b))
         return rc;
+    /* An AND that is a key of grouping sets has no parts after the grouping. */
+    if (q->n_sets && inside->op == EXPR_AND) {
+        struct expr *whole = expr_new(p->arena, EXPR_BOOL_TEST, TYPE_BOOL, -1, 1);
+        whole->sub = EXPR_IS_TRUE;
+        whole->args[0] = inside;
+        inside = whole;
+    }
     struct expr **place = q->has_agg ? &q->having : &q->where;
     struct expr *both[2] = {*place, inside};
     *place = *place ? expr_and(p->arena, both, 2) : inside;

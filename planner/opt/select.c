@@ -296,6 +296,10 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
         struct expr **terms = NULL;
         uint32_t n = 0, cap = 0;
         split_terms(p->arena, q->having, &terms, &n, &cap);
+        if (n > 1 && node_find(a, q->having) >= 0) { /* The AND is a key, and its parts are not. */
+            terms[0] = q->having;
+            n = 1;
+        }
         *node = limit_groups(p, q, node_filter(p, a, terms, n), n_sorted);
     }
     return 0;
