@@ -62,8 +62,8 @@ struct op {
     bool ended;
     uint32_t rows_expected; /* SCAN: a LIMIT above will probably do with so many; 0 = unknown */
     bool rows_suffice;      /* and surely */
-    struct batch *pending; /* overproduced: the rest of it */
-    bool failed;           /* stop is raised at the next call */
+    struct batch *pending;  /* overproduced: the rest of it */
+    bool failed;            /* stop is raised at the next call */
     struct err *stop;
     struct plan_actual actual;
     bool started; /* timing: since it was opened or rewound */
@@ -76,14 +76,15 @@ struct exec_subplan {
     const struct plan_subplan *plan;
     struct op *root; /* built when first asked */
     struct memo *memo;
-    struct in_set *set; /* PLAN_SUB_IN */
+    struct in_set *set;        /* PLAN_SUB_IN */
+    bool has_value;            /* The memo holds the current value of a row-independent subplan. */
     uint64_t n_asked, n_known; /* PLAN_SUB_MANY */
 };
 
 /* While a PLAN_SUB_MANY runs: which entries of its span the copies of an outer row ask for. */
 struct entries_asked {
     uint32_t skipped, repeats;
-    uint32_t most; /* the plan's reply: its plan_apply.repeats */
+    uint32_t most;   /* the plan's reply: its plan_apply.repeats */
     bool is_running; /* Its operators answer one batch with one batch, which must stay whole. */
 };
 
@@ -115,8 +116,8 @@ struct exec {
     struct entries_asked asked;
     struct exec_subplan *subplans;
     struct program *programs;
-    bool sees_writes; /* they or a trigger may read written rows: rows are written singly */
-    bool has_impure;  /* one of them is not pure, and so may make values of any length */
+    bool sees_writes;        /* they or a trigger may read written rows: rows are written singly */
+    bool has_impure;         /* one of them is not pure, and so may make values of any length */
     struct writers *writers; /* writers.h; NULL until they share something */
     /* Set by writers_open: they run after the last row, and when the execution is closed. */
     int (*finish_writers)(struct exec *x, struct err *err);
@@ -127,9 +128,9 @@ struct exec {
     bool wrote;
     bool is_stopped;
     bool defers_snapshot; /* The first exec_next must replace the provisional snapshot in `read`. */
-    bool recorded; /* its pipelines go to env.log */
+    bool recorded;        /* its pipelines go to env.log */
     struct cpu_clock cpu;
-    bool timing;   /* asked for, or recorded */
+    bool timing; /* asked for, or recorded */
     struct expr_env expr_env;
     const struct plan_op *fed; /* a lane: the operator that has no children here */
     /* The share of a distributed fragment that this execution runs, or NULL. */
@@ -247,6 +248,8 @@ struct spool *exec_spool(struct exec *x, uint32_t slot);
 /* ---- subplans ---- */
 /* The outer values an inner plan reads. */
 void exec_set_slots(struct exec *x, struct plan_list slots, const struct datum *values);
+/* Discards the values of the subplans that read one of `inputs` (plan_subplan.h). */
+void exec_change_inputs(struct exec *x, uint64_t inputs);
 void memo_close(struct memo *m); /* NULL is fine */
 void in_set_close(struct in_set *set);
 int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct vec *args,

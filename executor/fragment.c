@@ -22,6 +22,7 @@ bool fragment_may_defer_error(int code)
         "0A", /* An unsupported argument, such as the hour of a date. */
         "21", /* A subquery with several rows. */
         "22", /* An invalid value. */
+        "23", /* A value outside its domain. */
         "3D", /* An unknown database. */
         "3F", /* An unknown schema. */
         "42", /* Another unknown name, or a missing privilege. */

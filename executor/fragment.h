@@ -27,7 +27,8 @@ struct shuffle_ticket {
     uint64_t id;
 };
 
-/* The rows of a broadcast or a shuffle, which are complete before their readers start. */
+/* The rows of a broadcast or a shuffle. Except for a value on demand (fragment_value.h), they are
+ * complete before their readers start. */
 struct fragment_input {
     struct fragment_input *next;
     uint32_t fragment;        /* The number of the producing fragment. */
@@ -35,6 +36,7 @@ struct fragment_input {
     struct err *error;        /* If not NULL, a reader gets this error after the rows. */
     struct shuffle_ticket *tickets;
     uint32_t ticket_count;
+    struct fragment_value *value; /* It is set for a value on demand. */
 };
 
 /* A runtime join filter on an output column of the fragment. */

@@ -3,7 +3,9 @@
 
 #include "base/config/optimization.h"
 #include "executor/batch_store.h"
+#include "executor/fragment_value.h"
 #include "executor/remote.h"
+#include "planner/plan/plan_fragment.h"
 
 struct broadcast_source {
     struct broadcast_source *next;
@@ -28,13 +30,19 @@ static struct fragment_input *add_input(struct fragment_inputs *inputs, uint32_t
 
 /* ---- broadcasts ---- */
 
+static struct broadcast_source *find_source(const struct fragment_inputs *inputs, uint32_t fragment)
+{
+    struct broadcast_source *source = inputs->sources;
+    while (source && source->fragment != fragment)
+        source = source->next;
+    return source;
+}
+
 static int open_source(struct fragment_inputs *inputs, const struct plan_exchange *plan,
                        struct op **out, struct err *err)
 {
     struct exec *x = inputs->gather->x;
-    struct broadcast_source *source = inputs->sources;
-    while (source && source->fragment != plan->fragment)
-        source = source->next;
+    struct broadcast_source *source = find_source(inputs, plan->fragment);
     if (!source) {
         source = op_alloc(x, sizeof *source);
         int rc = op_create(x, fragment_of(x->plan, plan)->root, &source->root, err);
@@ -73,8 +81,18 @@ static void keep_error_in_spools(struct exec *x, const struct err *err)
     }
 }
 
-static int compute_broadcast(struct fragment_inputs *inputs, const struct plan_exchange *plan,
-                             struct err *err)
+static void compute_value(void *context, struct fragment_input *input)
+{
+    struct fragment_inputs *inputs = context;
+    struct err err = {0};
+    if (!store_rows(find_source(inputs, input->fragment)->root, input->rows, &err))
+        return;
+    input->error = arena_memdup(inputs->arena, &err, sizeof err);
+    keep_error_in_spools(inputs->gather->x, &err);
+}
+
+static int compute_broadcast(struct fragment_inputs *inputs, const struct plan_exchange *reader,
+                             const struct plan_exchange *plan, struct err *err)
 {
     struct exec *x = inputs->gather->x;
     struct op *source;
@@ -83,6 +101,13 @@ static int compute_broadcast(struct fragment_inputs *inputs, const struct plan_e
         return rc;
     struct fragment_input *input = add_input(inputs, plan->fragment);
     input->rows = batch_store_create(x->env.account, x->env.spill);
+    if (plan_is_on_demand(&x->plan->plan, plan)) {
+        input->value = arena_new(inputs->arena, struct fragment_value);
+        input->value->compute = compute_value;
+        input->value->context = inputs;
+        input->value->input_count = reader->inputs.n;
+        return 0;
+    }
     rc = store_rows(source, input->rows, err);
     inputs->is_too_large |=
         batch_store_bytes(input->rows) > (uint64_t)OPTIMIZATION(broadcast_bytes);
@@ -104,7 +129,7 @@ int fragment_inputs_broadcast(struct fragment_inputs *inputs, const struct plan_
         bool is_shuffle = plan->exchange == PLAN_EXCHANGE_SHUFFLE;
         inputs->has_shuffles |= is_shuffle;
         rc = is_shuffle ? fragment_inputs_broadcast(inputs, plan, err)
-                        : compute_broadcast(inputs, plan, err);
+                        : compute_broadcast(inputs, exchange, plan, err);
     }
     return rc;
 }

@@ -16,8 +16,8 @@ struct fragment_inputs {
     bool is_too_large; /* A broadcast has more rows than may be sent. */
 };
 
-/* Computes all broadcasts below `exchange`. An error in the data is kept for the readers, because
- * they may never ask for the rows. */
+/* Computes all broadcasts below `exchange`, except for values on demand. An error in the data is
+ * kept for the readers, because they may never ask for the rows. */
 MUST_CHECK int fragment_inputs_broadcast(struct fragment_inputs *inputs,
                                          const struct plan_exchange *exchange, struct err *err);
 /* Runs the producers of all shuffles below `exchange`, whose fragment has the given layout. Fails

@@ -5,6 +5,8 @@
  *     then, for each broadcast that the fragment reads: batch*, an empty message
  *     response := 'P' (the plan is unknown)
  *               | ['T' snapshot], ('B' batch)*, 'S' statistics, ['H' core (4), shuffle ID (8)]
+ *
+ * A value on demand is left out of the broadcasts, and travels later (fragment_value.h).
  */
 #include "executor/remote.h"
 
@@ -17,8 +19,10 @@
 #include "base/rpc/rpc.h"
 #include "base/runtime/compute.h"
 #include "executor/fragment_codec.h"
+#include "executor/fragment_value.h"
 #include "executor/rows/batch_codec.h"
 #include "executor/shuffle.h"
+#include "planner/plan/plan_fragment.h"
 #include "storage/kv_deferred_snapshot.h"
 
 enum {
@@ -168,8 +172,11 @@ int remote_start(struct exec *x, const struct fragment_instance *instance,
     int rc = open_stream(task, s, err);
     for (uint32_t i = 0; !rc && i < exchange->inputs.n; i++) {
         uint32_t producer = fragment_input_plan(x->plan, exchange, i)->fragment;
-        struct batch_store *rows = fragment_find_input(instance->inputs, producer)->rows;
-        rc = rows ? send_broadcast(task, s, rows, err) : 0;
+        struct fragment_input *input = fragment_find_input(instance->inputs, producer);
+        if (input->value)
+            input->value->readers[instance->index] = s->stream;
+        else if (input->rows)
+            rc = send_broadcast(task, s, input->rows, err);
     }
     if (rc) {
         remote_stop(task, s, &(struct plan_actual){0});
@@ -226,10 +233,14 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
             if (rc)
                 return rc;
             break;
+        case 'V':
+            if (fragment_value_answer(task, s->instance, buf_reader_of(in.payload, in.payload_len),
+                                      err))
+                return err->code;
+            break;
         case 'P':
             if (s->with_plan)
-                return err_set(err, ERR_INTERNAL_ERROR, "node %u rejected a query plan",
-                               s->node);
+                return err_set(err, ERR_INTERNAL_ERROR, "node %u rejected a query plan", s->node);
             rpc_stream_close(task, s->stream);
             s->stream = NULL;
             s->with_plan = true;
@@ -239,8 +250,7 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
             break;
         default:
             return err_set(err, ERR_PROTOCOL_VIOLATION,
-                           "node %u sent an unrecognized response to a plan fragment",
-                           s->node);
+                           "node %u sent an unrecognized response to a plan fragment", s->node);
         }
     }
     return 0;
@@ -248,6 +258,7 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
 
 void remote_stop(struct task *task, struct remote_stream *s, struct plan_actual *actual)
 {
+    fragment_value_forget(s->instance, s->stream);
     if (s->stream)
         rpc_stream_close(task, s->stream);
     note_bytes(s, actual);
@@ -424,8 +435,12 @@ static int receive_broadcasts(struct task *task, struct exec_remote *r, struct e
             continue;
         struct fragment_input *input = fragment_find_input(instance->inputs, exchange->fragment);
         input->rows = batch_store_create(&s->account, r->spill);
-        if (receive_broadcast(task, s, input->rows, stream, err))
+        if (plan_is_on_demand(&plan->plan, exchange)) {
+            input->value = arena_new(&s->arena, struct fragment_value);
+            input->value->gateway = stream;
+        } else if (receive_broadcast(task, s, input->rows, stream, err)) {
             return err->code;
+        }
     }
     return 0;
 }
@@ -435,12 +450,14 @@ static int hold_output(struct task *task, const struct start *s, struct rpc_stre
                        struct err *err)
 {
     uint8_t ticket[TICKET_BYTES];
-    enum rpc_recv_result result;
+    enum rpc_recv_result result = RPC_GOT;
     struct rpc_in in;
     store_le32(ticket, s->ticket.core);
     store_le64(ticket + 4, s->ticket.id);
     int rc = rpc_stream_send(task, stream, "H", 1, ticket, sizeof ticket, err);
-    return rc ? rc : rpc_stream_recv(task, stream, &result, &in, err);
+    while (!rc && result != RPC_END) /* Values that the producer did not need may arrive first. */
+        rc = rpc_stream_recv(task, stream, &result, &in, err);
+    return rc;
 }
 
 /* Acquires the statement's snapshot if the gateway has asked for that, and sends it back before any

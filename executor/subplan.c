@@ -2,7 +2,8 @@
  *
  * The subquery's plan runs once for each input row of the expression, as APPLY (op/apply.c) runs
  * its inner plan for each outer row. Results are cached if they depend only on the subquery's
- * arguments.
+ * arguments. A subquery that does not read the row keeps its value until an input changes
+ * (plan_subplan.h), even if it is volatile.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -12,17 +13,35 @@
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/in_set.h"
+#include "planner/plan/plan_subplan.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
 
-void exec_set_slots(struct exec *x, struct plan_list slots, const struct datum *values)
+void exec_change_inputs(struct exec *x, uint64_t inputs)
 {
+    for (uint32_t i = 0; inputs && i < x->plan->head->subplans.n; i++)
+        if (plan_subplan_entry(x->subplans[i].plan)->inputs & inputs)
+            x->subplans[i].has_value = false;
+    exec_set_outer(x);
+}
+
+/* Sets outer values, of which only those in the set `changing` can be new. */
+static void set_slots(struct exec *x, struct plan_list slots, const struct datum *values,
+                      uint64_t changing)
+{
+    uint64_t inputs = 0;
     for (uint32_t i = 0; i < slots.n; i++) {
         uint32_t slot = plan_list_get(&x->plan->plan, slots, i);
         if (slot < x->n_outer)
             x->outer[slot] = values[i];
+        inputs |= plan_input(PLAN_INPUT_OUTER, slot);
     }
-    exec_set_outer(x);
+    exec_change_inputs(x, inputs & changing);
+}
+
+void exec_set_slots(struct exec *x, struct plan_list slots, const struct datum *values)
+{
+    set_slots(x, slots, values, UINT64_MAX);
 }
 
 /* A cache of subquery results by argument values. It is used only for subplans whose result depends
@@ -33,6 +52,7 @@ struct memo {
     struct datum *answers;
     uint32_t cap;
     uint64_t asked, known; /* The number of lookups and of hits since the cache became full. */
+    struct datum value;    /* The result of a row-independent subplan, which uses no table. */
 };
 
 enum { MEMO_TRIAL = 4096, MEMO_KNOWN_LEAST = MEMO_TRIAL / 16 };
@@ -388,14 +408,15 @@ static int eval_row(struct exec *x, struct exec_subplan *s, const struct asking 
         before[k] = x->outer[slot];
         values[k] = vec_datum(&a->args[k], row_of(s, a, i));
     }
-    exec_set_slots(x, s->plan->outer, values);
+    uint64_t row_inputs = plan_subplan_entry(s->plan)->row_inputs;
+    set_slots(x, s->plan->outer, values, row_inputs);
     /* Time a correlated subplan only if the caller asked for timing. The cost model does not use
      * its times, and reading the clock for each row is expensive. */
     bool timing = x->timing;
     x->timing = x->env.timing || (timing && !n_args);
     int rc = ask(s, arena, out, err);
     x->timing = timing;
-    exec_set_slots(x, s->plan->outer, before);
+    set_slots(x, s->plan->outer, before, row_inputs);
     return rc;
 }
 
@@ -439,6 +460,31 @@ static int eval_cached(struct exec *x, struct exec_subplan *s, const struct aski
     return rc;
 }
 
+/* A deterministic subplan with arguments uses the cache instead, which also has earlier values. */
+static bool keeps_value(const struct plan_subplan *plan)
+{
+    return !plan_subplan_entry(plan)->row_inputs && !(plan->memoise && plan->outer.n);
+}
+
+/* Sets *out to the value of a row-independent subplan, which runs only if it has none. */
+static int eval_kept(struct exec *x, struct exec_subplan *s, const struct asking *a,
+                     struct arena *arena, struct datum *out, struct err *err)
+{
+    if (!s->memo) {
+        s->memo = op_alloc(x, sizeof *s->memo);
+        arena_init(&s->memo->arena, x->env.account);
+    }
+    if (!s->has_value) {
+        arena_reset(&s->memo->arena);
+        if (eval_row(x, s, a, 0, arena, &s->memo->arena, &s->memo->value, err))
+            return err->code;
+        s->has_value = true;
+    }
+    bool may_change = plan_subplan_entry(s->plan)->inputs;
+    *out = may_change ? compute_copy_datum(&s->memo->value, arena) : s->memo->value;
+    return 0;
+}
+
 /* Returns the hash of each row's arguments and prefetches the corresponding cache slots. */
 static const uint64_t *hash_args(const struct exec_subplan *s, const struct vec *args,
                                  const uint16_t *sel, uint32_t n, struct arena *arena)
@@ -446,7 +492,7 @@ static const uint64_t *hash_args(const struct exec_subplan *s, const struct vec 
     uint32_t n_args = s->plan->outer.n, *rows = arena_array(arena, uint32_t, n + 1);
     uint64_t *hashes = arena_array(arena, uint64_t, n + 1);
     struct vec *dense = arena_array(arena, struct vec, n_args + 1);
-    if (!s->plan->memoise || is_useless(s->memo))
+    if (!n_args || !s->plan->memoise || is_useless(s->memo))
         return hashes;
     for (uint32_t i = 0; i < n; i++)
         rows[i] = sel ? sel[i] : i;
@@ -559,13 +605,16 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
         return eval_in_set(x, s, flat, sel, n, out, arena, err);
     }
     struct asking a = {flat, sel, n, hash_args(s, flat, sel, n, arena)};
-    int rc = may_ask_many(x, s->plan->many, n) ? eval_batched(x, s, &a, arena, err) : 0;
+    struct datum d;
+    bool is_kept = keeps_value(s->plan);
+    int rc = is_kept                             ? eval_kept(x, s, &a, arena, &d, err)
+             : may_ask_many(x, s->plan->many, n) ? eval_batched(x, s, &a, arena, err)
+                                                 : 0;
     uint32_t type = is_bool ? TYPE_BOOL : is_array ? TYPE_BYTEA : col->type_oid;
     *failed = 0;
     for (uint32_t i = 0; !rc && i < n; i++) {
-        struct datum d;
         *failed = i;
-        rc = eval_cached(x, s, &a, i, arena, &d, err);
+        rc = is_kept ? 0 : eval_cached(x, s, &a, i, arena, &d, err);
         if (!rc)
             vec_put_value(out, row_of(s, &a, i), type, &d, arena);
     }

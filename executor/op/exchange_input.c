@@ -6,6 +6,7 @@
 
 #include "base/rpc/rpc.h"
 #include "executor/batch_store.h"
+#include "executor/fragment_value.h"
 #include "executor/remote.h"
 #include "executor/rows/batch_codec.h"
 #include "executor/shuffle.h"
@@ -21,7 +22,7 @@ struct input_op {
     uint32_t ended_count;
 };
 
-static const struct fragment_input *find_input(const struct input_op *e)
+static struct fragment_input *find_input(const struct input_op *e)
 {
     const struct fragment_instance *instance = e->op.x->instance;
     if (!instance || (e->plan->exchange == PLAN_EXCHANGE_SHUFFLE && !instance->layout))
@@ -88,7 +89,9 @@ static int next_shuffled(struct input_op *e, const struct fragment_input *input,
 static int next_input(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct input_op *e = (struct input_op *)op;
-    const struct fragment_input *input = find_input(e);
+    struct fragment_input *input = find_input(e);
+    if (input && input->value && fragment_value_obtain(op->x, input, err))
+        return err->code;
     if (input)
         return input->rows ? next_broadcast(e, input, out, err) : next_shuffled(e, input, out, err);
     int rc = open_in_place(e, err);

@@ -9,6 +9,7 @@
 #include "executor/exec_int.h"
 #include "executor/rows/key_table.h"
 #include "executor/spill.h"
+#include "planner/plan/plan_subplan.h"
 
 /* ---- INTERSECT, EXCEPT ----
  *
@@ -230,6 +231,7 @@ static void rewind_with(struct op *op)
     batch_store_destroy(op->x->env.task, s->store);
     s->store = NULL;
     s->done = false;
+    exec_change_inputs(op->x, plan_input(PLAN_INPUT_WITH, ((struct with_op *)op)->slot));
 }
 
 static const struct op_vtable with_vtable = {next_with, rewind_with, NULL};
@@ -419,6 +421,7 @@ static int next_recursive(struct op *op, uint32_t rows_max, struct batch **out, 
             if (r->working.rows == 0)
                 return 0;
             r->in_recursion = true;
+            exec_change_inputs(op->x, plan_input(PLAN_INPUT_WORKING_TABLE, r->slot));
             op_rewind(op->child[1]);
             continue;
         }

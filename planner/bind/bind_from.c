@@ -236,9 +236,14 @@ static int bind_cte_rel(struct binder *b, struct scope *s, struct cte *cte,
     rel->cte = cte;
     cte->n_refs++;
     /* Queries between here and there are asked again when it changes, whatever they read else. */
-    for (struct scope *l = s; cte_varies(cte) && l && !has_cte(l, cte); l = l->parent)
-        if (l->query)
-            l->query->reads_varying = true;
+    const struct query *body = cte->query;
+    bool is_volatile = body && (body->in_with || body->reads_volatile ||
+                                (query_traits(b, body) & EXPR_HAS_VOLATILE));
+    for (struct scope *l = s; l && !has_cte(l, cte); l = l->parent)
+        if (l->query) {
+            l->query->reads_varying |= cte_varies(cte);
+            l->query->reads_volatile |= is_volatile;
+        }
     rel->n_columns = cte->n_columns;
     rel->n_visible = cte->n_columns - cte->n_hidden;
     rel->columns = arena_memdup(b->arena, cte->columns, cte->n_columns * sizeof *cte->columns);

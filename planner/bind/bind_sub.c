@@ -133,6 +133,7 @@ static int bind_column(struct binder *b, struct scope *s, const struct ast_node 
     outer->targets[0] = (struct target){.expr = column, .name = rel->columns[at].name};
     l->kind = PLAN_SUB_SCALAR;
     l->query = outer;
+    l->source = query;
     *out = make_subquery(b, l, column->type, column->typmod);
     return 0;
 }
@@ -408,6 +409,8 @@ int bind_sub_link(struct binder *b, struct scope *s, const struct ast_sub_link *
     int rc = link->kind == AST_SUB_ANY || link->kind == AST_SUB_ALL
                  ? bind_quantified(b, s, link, out, err)
                  : bind_value(b, s, link, out, err);
+    if (rc == 0)
+        ((struct sub_link *)(*out)->extra)->source = &link->node;
     if (rc == 0 && s->clause != CLAUSE_WHERE && s->clause != CLAUSE_ON) {
         ((struct sub_link *)(*out)->extra)->written = link;
         unite_keys(b, s, *out);

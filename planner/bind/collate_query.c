@@ -17,6 +17,7 @@ static struct query *select_from(struct binder *b, struct query *inner)
     q->params = inner->params;
     q->n_params = inner->n_params;
     q->reads_varying = inner->reads_varying;
+    q->reads_volatile = inner->reads_volatile;
     q->shares = inner->shares;
     q->targets = arena_array(b->arena, struct target, q->n_targets + 1);
     for (uint32_t i = 0; i < q->n_targets; i++) {

@@ -75,7 +75,7 @@ struct rel {
     bool takes_writes; /* a view that is written by its triggers or rules: it stays a subquery */
     /* Its rows are deleted to move to another partition of this table, or NULL. */
     const struct cat_object *left_within;
-    bool routed;       /* a partition that is written for a statement about its parent */
+    bool routed; /* a partition that is written for a statement about its parent */
     const struct cat_object *whole; /* that parent, if its triggers want to see the rows */
 };
 
@@ -211,7 +211,8 @@ struct query {
     struct expr *recheck;
     bool rewritten;
     bool is_barrier; /* its conditions hide rows from those of the query around it (leakproof.h) */
-    bool reads_varying; /* a WITH outside of it that changes with an enclosing query's row */
+    bool reads_varying;  /* a WITH outside of it that changes with an enclosing query's row */
+    bool reads_volatile; /* It reads a WITH query outside of it that is volatile or writes. */
 
     /* DML */
     uint32_t target_rel;
@@ -247,7 +248,11 @@ struct sub_link {
     uint32_t eq_func, eq_oper;
     /* The binder's: what is written alike, in one query, may be one; NULL: never */
     const struct ast_sub_link *written;
-    uint64_t hash; /* of that; 0: nobody asked yet */
+    uint64_t hash;                 /* of that; 0: nobody asked yet */
+    const struct ast_node *source; /* Its text, by which a recheck's copy is recognized, or NULL. */
+    bool is_shared;                /* A recheck uses it too, so it must not become a join. */
+    uint32_t subplan;              /* 1 + the number of the subplan of all its uses, or 0. */
+    uint64_t inputs;               /* The inputs of that subplan (plan_subplan.h). */
 };
 
 #endif

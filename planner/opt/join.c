@@ -34,6 +34,17 @@ static void filter_unit(struct planner *p, struct unit *u, struct expr **terms, 
     u->n_terms += n;
 }
 
+/* Moves the one-time filter of the unit for `j` to g->terms, so that it can stop a larger join. */
+static void lift_one_time_filter(struct planner *p, const struct join_node *j, struct unit *u,
+                                 struct group *g)
+{
+    if (j->is_leaf || u->node->own || !is_one_time_filter(u->node))
+        return;
+    for (uint32_t i = 0; i < u->node->n_terms; i++)
+        split_terms(p->arena, u->node->terms[i], &g->terms, &g->n_terms, &g->cap_terms);
+    u->node = u->node->child[0];
+}
+
 /* ---- one relation ---- */
 
 static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
@@ -343,6 +354,8 @@ static int plan_group(struct planner *p, struct group *g, struct join_node **nod
                      : plan_side(p, nodes[i], terms, n_terms, order, n_order, &g->units[i], err);
         if (rc)
             return rc;
+        if (!tested)
+            lift_one_time_filter(p, nodes[i], &g->units[i], g);
     }
     struct expr **all = g->terms;
     uint32_t n_all = g->n_terms;
@@ -409,6 +422,9 @@ static int plan_outer(struct planner *p, struct join_node *j, struct expr **term
     struct unit l = {0}, r = {0};
     struct join_request ask;
     int rc = plan_side(p, j->left, down, n_down, order, n_order, &l, err);
+    struct group one_time = {0};
+    if (rc == 0 && keeps_left)
+        lift_one_time_filter(p, j->left, &l, &one_time);
     if (rc == 0)
         rc = plan_right(p, j, &ask, &r, err);
     if (rc == 0)
@@ -419,6 +435,8 @@ static int plan_outer(struct planner *p, struct join_node *j, struct expr **term
         count_padded(p, &l, r, ask, out->node);
     if (rc == 0)
         learned_correct_outer_join(p, out->node, j, terms, n_terms);
+    if (rc == 0)
+        filter_unit(p, out, one_time.terms, one_time.n_terms);
     return rc;
 }
 

@@ -7,6 +7,7 @@
 #include "base/runtime/stack.h"
 #include "planner/plan/plan_fragment.h"
 #include "planner/plan/plan_route.h"
+#include "planner/plan/plan_subplan.h"
 #include "planner/plan/plan_write.h"
 #include "types/expr/expr.h"
 #include "types/expr/leaf.h"
@@ -373,7 +374,7 @@ int plan_check(const struct plan *plan, struct err *err)
     c.ops_left = plan->size / sizeof(struct plan_op) + 1;
     if (!has_structs(&c, c.head->fragments, sizeof(struct plan_fragment)) ||
         c.head->fragments.n == 0 ||
-        !has_structs(&c, c.head->subplans, sizeof(struct plan_subplan)) ||
+        !has_structs(&c, c.head->subplans, sizeof(struct plan_subplan_entry)) ||
         !has_structs(&c, c.head->schemas, sizeof(struct plan_bytes)) ||
         c.head->n_ops > UINT16_MAX + 1u || c.head->n_pipelines > UINT16_MAX + 1u ||
         !has_list(&c, c.head->depends) || !has_list(&c, c.head->locks) ||

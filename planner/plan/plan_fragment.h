@@ -8,6 +8,7 @@
 struct plan_child_fragment {
     struct plan_fragment fragment;
     plan_off exchange;
+    uint32_t is_on_demand; /* It is a broadcast of one value that waits until a reader asks. */
 };
 
 /* Returns the exchange that reads a fragment, or NULL for the root fragment. */
@@ -18,6 +19,12 @@ static inline const struct plan_exchange *plan_exchange_of(const struct plan *pl
     plan_off at = plan_list_get(plan, plan_head(plan)->fragments, number);
     return plan_at(plan, plan_at(plan, at, struct plan_child_fragment)->exchange,
                    struct plan_exchange);
+}
+
+static inline bool plan_is_on_demand(const struct plan *plan, const struct plan_exchange *exchange)
+{
+    plan_off at = plan_list_get(plan, plan_head(plan)->fragments, exchange->fragment);
+    return plan_at(plan, at, struct plan_child_fragment)->is_on_demand;
 }
 
 #endif

@@ -13,6 +13,7 @@
 #include "planner/rewrite/decorrelation.h"
 #include "planner/rewrite/outer_join_reorder.h"
 #include "planner/rewrite/single_row_pullup.h"
+#include "planner/rewrite/subquery_sharing.h"
 
 /* ---- terms ---- */
 
@@ -546,7 +547,7 @@ static int unnest_term(struct planner *p, struct query *q, struct expr *term, bo
     int rc = rewrite_link(p, link, err);
     if (rc || !can_unnest(p, sub))
         return rc;
-    if (exists && !(sub->n_params)) /* not correlated: asked once, cheap as it is */
+    if (link->is_shared || is_row_independent(e)) /* The latter is a one-time filter. */
         return 0;
     lift_outer(p, sub, sub->from);
     struct expr *match = exists ? NULL : sub->targets[0].expr;
@@ -590,8 +591,9 @@ static void ask_before(struct planner *p, struct query *q)
     split_terms(p->arena, semi->on, &terms, &n, &cap);
     for (uint32_t i = 0; i < n; i++) {
         struct relset reads = relset_of(terms[i]);
-        if (relset_empty(&reads) || relset_overlap(&reads, &right) ||
-            (expr_traits(terms[i]) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)))
+        if (!is_row_independent(terms[i]) &&
+            (relset_overlap(&reads, &right) ||
+             (expr_traits(terms[i]) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))))
             terms[kept++] = terms[i];
         else
             q->where = join_terms(p->arena, q->where, terms[i]);
@@ -774,6 +776,7 @@ static int simplify_query(struct planner *p, struct query *q, struct err *err)
         return 0;
     q->rewritten = true;
     choose_ctes(p, q);
+    share_subqueries(p, q);
     int rc = see_through(p, q, q->levels, err);
     if (rc == 0 && q->command != PLAN_SELECT && p->b->rels[q->target_rel]->through)
         rc = see_through(p, q, p->b->rels[q->target_rel]->through->levels, err);

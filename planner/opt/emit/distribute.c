@@ -63,6 +63,15 @@ static struct expr *count_rows_needed(struct planner *p, const struct pnode *n)
     return expr_const(p->arena, TYPE_INT8, -1, &sum);
 }
 
+/* Returns whether an aggregation rounds, so that its result shows the order of its input. */
+static bool adds_floats(const struct pnode *n)
+{
+    for (uint32_t i = 0; i < n->n_calls; i++)
+        if (n->calls[i]->type == TYPE_FLOAT4 || n->calls[i]->type == TYPE_FLOAT8)
+            return true;
+    return false;
+}
+
 struct pnode *distribute_scan(struct planner *p, struct pnode *n)
 {
     struct expr *limit = OPTIMIZATION(distributed_operators) ? count_rows_needed(p, n) : NULL;
@@ -73,7 +82,8 @@ struct pnode *distribute_scan(struct planner *p, struct pnode *n)
         return n;
     if (chain == n)
         return distribute_exchange(p, n, gather);
-    if (!portable_node(p, n, false))
+    if (!portable_node(p, n, false) ||
+        (splits && gather.table->ordered && gather.table->schema->n_shards > 1 && adds_floats(n)))
         return n;
     struct pnode *lower;
     if (splits) {
@@ -172,6 +182,35 @@ static void add_append(struct planner *p, const struct pnode *n, const struct wa
     }
 }
 
+/* Broadcasts and shuffles run before their reader, so a one-time filter of the reader does not stop
+ * them. Returns a copy of `n` in which each of them starts with that filter. */
+static struct pnode *guard_inputs(struct planner *p, const struct pnode *filter,
+                                  const struct pnode *n, bool is_input)
+{
+    if (!n)
+        return NULL;
+    struct pnode *copy = arena_memdup(p->arena, n, sizeof *n);
+    if (n->kind == PLAN_OP_EXCHANGE && n->exchange->kind == PLAN_EXCHANGE_BROADCAST) {
+        copy->child[0] = node_filter(p, n->child[0], filter->terms, filter->n_terms);
+    } else {
+        /* The states of a partial aggregation must go straight to their exchange. */
+        bool is_partial = n->kind == PLAN_OP_AGGREGATE && n->agg_mode == PLAN_AGG_PARTIAL;
+        is_input &= !is_partial;
+        for (int i = 0; i < 2; i++)
+            copy->child[i] =
+                guard_inputs(p, filter, n->child[i], is_partial || n->kind == PLAN_OP_EXCHANGE);
+    }
+    return is_input ? node_filter(p, copy, filter->terms, filter->n_terms) : copy;
+}
+
+static struct way add_filter(struct planner *p, const struct pnode *n, const struct way *below)
+{
+    struct way way = way_extend(p, below, n);
+    if (is_one_time_filter(n))
+        way.node->child[0] = guard_inputs(p, n, way.node->child[0], false);
+    return way;
+}
+
 static void add_above(struct planner *p, const struct pnode *n, const struct way *below,
                       const struct ways *right, struct ways *out)
 {
@@ -180,7 +219,7 @@ static void add_above(struct planner *p, const struct pnode *n, const struct way
     if (n->n_sort || n->ordered || (n->n_order && !below->loses_order))
         return;
     if (n->kind == PLAN_OP_FILTER)
-        ways_offer_partitioned(out, way_extend(p, below, n));
+        ways_offer_partitioned(out, add_filter(p, n, below));
     else if (n->kind == PLAN_OP_PROJECT)
         ways_offer_partitioned(out, project(p, n, below));
     else if (n->kind == PLAN_OP_AGGREGATE || n->kind == PLAN_OP_DISTINCT)

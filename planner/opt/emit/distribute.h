@@ -17,6 +17,7 @@ struct pexchange {
     uint32_t key_column; /* The key of a shuffle. */
     /* The scan whose shards a shuffle follows, or NULL if it uses a hash of its own. */
     const struct pnode *target;
+    bool is_on_demand; /* The broadcast has one value, which is computed when a reader asks. */
 };
 
 /* Returns the cheapest distribution of an expensive plan, and any other plan unchanged.

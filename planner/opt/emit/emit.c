@@ -14,6 +14,7 @@
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
+#include "planner/plan/plan_subplan.h"
 #include "types/expr/leaf.h"
 
 /* ---- small parts ---- */
@@ -178,17 +179,32 @@ struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
 
 /* ---- scans ---- */
 
+/* A scan may ignore an error in its keys and leave it to the filter, unless they have effects. */
+static bool may_ignore_errors(const struct pnode *n)
+{
+    for (uint32_t i = 0; i < n->n_spans; i++) {
+        const struct pspan *s = &n->spans[i];
+        uint32_t traits = (s->low ? expr_traits(s->low) : 0) | (s->high ? expr_traits(s->high) : 0);
+        for (uint32_t k = 0; k < s->n_eq; k++)
+            traits |= s->eq[k] ? expr_traits(s->eq[k]) : 0;
+        if (traits & EXPR_HAS_VOLATILE)
+            return false;
+    }
+    return true;
+}
+
 static int emit_spans(struct planner *p, const struct pnode *n, struct plan_list *out,
                       struct err *err)
 {
     uint32_t *items = arena_array(p->arena, uint32_t, n->n_spans + 1);
     uint32_t n_items = 0;
+    bool ignores_errors = !n->n_terms || may_ignore_errors(n);
     for (uint32_t i = 0; i < n->n_spans;) {
         struct pspan merged, *s = &merged;
         i += span_array_merge(p, n, i, s);
         struct plan_span span = {.low_incl = s->low_incl,
                                  .high_incl = s->high_incl,
-                                 .may_fail = s->may_fail,
+                                 .may_fail = s->may_fail && ignores_errors,
                                  .each = (uint16_t)s->each};
         uint32_t *eq = arena_array(p->arena, uint32_t, s->n_eq + 1);
         int rc = 0;
@@ -278,11 +294,20 @@ static int emit_cell(struct planner *p, struct expr *e, struct buf *scratch, pla
     return rc ? rc : mem_check(p->arena->account, err);
 }
 
+static bool find_varying_subquery(const struct expr *e, void *is_constant, bool *stop)
+{
+    if (e->op == EXPR_SUBQUERY && (e->sub & EXPR_SUB_VARIES))
+        *(bool *)is_constant = false;
+    return true;
+}
+
 static int emit_values(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
     struct plan_values v = {.n_rows = n->n_rows, .once = n->rel != NULL};
     uint32_t total = n->n_rows * n->n_outs, *items = arena_array(p->arena, uint32_t, total + 1);
     emit_base(p, n, NULL, &v.op);
+    for (uint32_t i = 0; v.once && i < n->rel->n_args; i++)
+        expr_walk(n->rel->args[i], find_varying_subquery, &v.once);
     struct buf scratch = {0};
     int rc = 0;
     for (uint32_t i = 0; i < total && !rc; i++)
@@ -315,10 +340,8 @@ static int emit_function_scan(struct planner *p, struct pnode *n, plan_off *out,
 static int emit_filter(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                        struct err *err)
 {
-    struct plan_filter f = {.once = true};
+    struct plan_filter f = {.once = is_one_time_filter(n)};
     emit_base(p, n, kids, &f.op);
-    for (uint32_t i = 0; i < n->n_terms; i++)
-        f.once &= is_for_all(n->terms[i]);
     /* Asked before there are rows, it takes nothing from its child's columns, be it $outer0. */
     int rc = emit_filter_terms(p, f.once ? NULL : n->child[0], NULL, n, &f.program, err);
     if (rc == 0)
@@ -676,6 +699,9 @@ static int emit_slot_op(struct planner *p, struct pnode *n, const plan_off *kids
     struct plan_cte_scan c = {.slot = (uint16_t)n->slot};
     emit_base(p, n, kids, &r.op);
     w.op = c.op = r.op;
+    if (n->kind == PLAN_OP_CTE_SCAN)
+        p->inputs_read |= plan_input(PLAN_INPUT_WITH, n->slot) |
+                          (p->recursion_depth ? plan_input(PLAN_INPUT_WORKING_TABLE, n->slot) : 0);
     *out = n->kind == PLAN_OP_RECURSIVE ? plan_put(&p->pb, &r, sizeof r)
            : n->kind == PLAN_OP_WITH    ? plan_put(&p->pb, &w, sizeof w)
                                         : plan_put(&p->pb, &c, sizeof c);
@@ -703,7 +729,9 @@ static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, str
         uint32_t before = p->pipeline;
         if (cost_is_breaker(n->kind, i))
             p->pipeline = p->n_pipelines++;
+        p->recursion_depth += n->kind == PLAN_OP_RECURSIVE;
         int rc = emit_node(p, n->child[i], &kids[i], err);
+        p->recursion_depth -= n->kind == PLAN_OP_RECURSIVE;
         p->pipeline = before;
         if (rc)
             return rc;

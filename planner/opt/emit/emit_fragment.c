@@ -68,7 +68,7 @@ int emit_exchange(struct planner *p, struct pnode *n, struct plan_list merge, pl
     /* The columns of a partial aggregation are states, which the node's expressions do not show. */
     x.op.cols = plan_at(&p->pb, fragment.root, struct plan_op)->cols;
     *out = plan_put(&p->pb, &x, sizeof x);
-    struct plan_child_fragment child = {fragment, *out};
+    struct plan_child_fragment child = {fragment, *out, details->is_on_demand};
     p->fragments[p->n_fragments++] = plan_put(&p->pb, &child, sizeof child);
     struct fragment_draft *reader = p->draft;
     if (reader) {
@@ -87,8 +87,9 @@ int emit_gateway_value(struct planner *p, struct expr *value, struct expr **out,
     row->rows_exprs = row->outs;
     row->n_rows = 1;
     row->rows = 1;
-    struct pnode *root =
-        distribute_exchange(p, row, (struct pexchange){.kind = PLAN_EXCHANGE_BROADCAST});
+    struct pexchange broadcast = {.kind = PLAN_EXCHANGE_BROADCAST,
+                                  .is_on_demand = expr_traits(value) & EXPR_HAS_SUBQUERY};
+    struct pnode *root = distribute_exchange(p, row, broadcast);
     struct plan_subplan subplan = {.kind = PLAN_SUB_SCALAR, .memoise = true};
     *out = expr_new(p->arena, EXPR_SUBPLAN, value->type, value->typmod, 0);
     (*out)->collation = value->collation;

@@ -29,7 +29,7 @@ static bool find_varying_part(const struct expr *e, void *arg, bool *stop)
     s->is_refused |= e->op == EXPR_BOUND;
     if (e->op == EXPR_SUBQUERY) {
         const struct query *q = ((const struct sub_link *)e->extra)->query;
-        s->is_refused |= e->sub || q->reads_varying ||
+        s->is_refused |= e->sub || q->reads_varying || q->reads_volatile ||
                          (query_traits(s->p->b, q) & (EXPR_HAS_VOLATILE | EXPR_WAITS));
     }
     *stop = s->is_refused;

@@ -11,6 +11,7 @@
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/hashed_exists.h"
 #include "planner/opt/subquery_minmax.h"
+#include "planner/plan/plan_subplan.h"
 #include "types/expr/expr.h"
 
 enum { SLOT_REL = 0xfffffff0 };
@@ -91,6 +92,22 @@ static struct sub_link *make_set(struct planner *p, const struct sub_link *link,
     return query_traits(p->b, set->query) & (EXPR_HAS_OUTER | EXPR_HAS_VOLATILE) ? NULL : set;
 }
 
+/* Completes the inputs of a subplan whose operators have just been written. */
+static struct plan_subplan_entry make_entry(const struct planner *p, const struct query *q,
+                                            const struct plan_subplan *sub)
+{
+    struct plan_subplan_entry entry = {*sub, .inputs = q->reads_varying ? p->inputs_read : 0};
+    for (uint32_t i = 0; i < q->n_params; i++) {
+        const struct query_param *param = &q->params[i];
+        uint64_t input = plan_input(PLAN_INPUT_OUTER, param->slot);
+        if (param->from->op == EXPR_OUTER && param->from->index == param->slot)
+            entry.inputs |= input;
+        else if (param->from->op != EXPR_CONST && param->from->op != EXPR_PARAM)
+            entry.row_inputs |= input;
+    }
+    return entry;
+}
+
 int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
                  struct plan_subplan *sub, uint32_t *index, struct err *err)
 {
@@ -114,7 +131,8 @@ int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
     p->subplans =
         bind_grow(p->b, p->subplans, p->n_subplans, &p->cap_subplans, sizeof *p->subplans);
     *index = p->n_subplans;
-    p->subplans[p->n_subplans++] = plan_put(&p->pb, sub, sizeof *sub);
+    struct plan_subplan_entry entry = make_entry(p, q, sub);
+    p->subplans[p->n_subplans++] = plan_put(&p->pb, &entry, sizeof entry);
     return 0;
 }
 
@@ -155,7 +173,25 @@ static int map_subplan(struct map_args *a, const struct sub_link *link, struct e
     uint32_t n = link->kind == PLAN_SUB_IN ? link->query->n_params : a->e->n_args;
     int rc = map_args_of(a, args, n, out);
     (*out)->op = EXPR_SUBPLAN;
-    return rc ? rc : add_subplan(a->p, link, count_asking(a), &(*out)->index, a->err);
+    if (rc)
+        return rc;
+    /* A key, a filter, a recheck and each partition must get their value from the same run. */
+    struct sub_link *written = a->e->extra;
+    bool is_shared = link->kind != PLAN_SUB_IN && (!n || (a->e->sub & EXPR_SUB_VOLATILE));
+    if (is_shared && written->subplan) {
+        (*out)->index = written->subplan - 1;
+        a->p->inputs_read |= written->inputs;
+        return 0;
+    }
+    uint64_t read_outside = a->p->inputs_read;
+    a->p->inputs_read = 0;
+    rc = add_subplan(a->p, link, count_asking(a), &(*out)->index, a->err);
+    if (is_shared) {
+        written->subplan = (*out)->index + 1;
+        written->inputs = a->p->inputs_read;
+    }
+    a->p->inputs_read |= read_outside;
+    return rc;
 }
 
 /* An EXISTS over joins is planned for its first row. */
@@ -203,6 +239,8 @@ static int map_here(void *arg)
 {
     struct map_args *a = arg;
     struct expr *e = a->e;
+    if (e->op == EXPR_OUTER)
+        a->p->inputs_read |= plan_input(PLAN_INPUT_OUTER, e->index);
     if (e->op != EXPR_CONST && e->op != EXPR_PARAM) {
         int32_t at = find_slot(a->left, a->right, e);
         if (at >= 0) {

@@ -24,8 +24,8 @@ enum {
 
 /* Returns whether `e` can be computed before a scan starts, so that it can bound an index. That
  * includes a subquery that does not read the current row. Such a subquery also stays in the scan's
- * filter and is planned twice at each level of nesting, so it qualifies only in statements with few
- * subqueries. */
+ * filter and may be planned twice at each level of nesting, so it qualifies only in statements with
+ * few subqueries. */
 bool is_known_before(const struct planner *p, const struct expr *e)
 {
     return !(expr_traits(e) &
@@ -58,8 +58,9 @@ struct reader {
 
 static bool is_value(const struct reader *r, const struct expr *e)
 {
-    if (!r->left)
-        return is_known_before(r->p, e);
+    if (!r->left) /* A volatile subquery runs once for the key, the filter and the recheck. */
+        return is_known_before(r->p, e) ||
+               ((expr_traits(e) & EXPR_HAS_VOLATILE) && is_row_independent(e));
     struct relset rels = relset_of(e);
     /* A join key that can raise an error is allowed. It is computed for every left row, as in a
      * hash join. */

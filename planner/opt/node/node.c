@@ -63,7 +63,7 @@ static bool count_call(const struct expr *e, void *cost, bool *stop)
         *(double *)cost += count_items(e->args[1]) * 0.5;
         return true;
     case EXPR_SUBQUERY:
-        *(double *)cost += 10000;
+        *(double *)cost += is_row_independent(e) ? 0 : 10000;
         return true;
     default:
         return e->op != EXPR_AGG && e->op != EXPR_WINDOW;
@@ -87,6 +87,37 @@ bool is_for_all(const struct expr *e)
               EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_WAITS));
 }
 
+static bool find_row_dependency(const struct expr *e, void *found, bool *stop)
+{
+    const struct func_info *f = e->func ? func_info(e->func) : NULL;
+    *stop = e->op == EXPR_COLUMN || e->op == EXPR_AGG || e->op == EXPR_GROUPING ||
+            e->op == EXPR_WINDOW || e->op == EXPR_SRF || e->op == EXPR_SUBPLAN ||
+            (f && f->volatility == 'v');
+    *(bool *)found |= *stop;
+    return true;
+}
+
+bool is_row_independent(const struct expr *e)
+{
+    bool found = false;
+    expr_walk(e, find_row_dependency, &found);
+    return !found;
+}
+
+/* With grouping sets, a subquery or a call may be a key, which is null in some of the rows. */
+static bool is_one_time_term(const struct pnode *child, const struct expr *term)
+{
+    return child->n_sets && !child->own ? is_for_all(term) : is_row_independent(term);
+}
+
+bool is_one_time_filter(const struct pnode *n)
+{
+    bool is_one_time = n->kind == PLAN_OP_FILTER;
+    for (uint32_t i = 0; is_one_time && i < n->n_terms; i++)
+        is_one_time = is_one_time_term(n->child[0], n->terms[i]);
+    return is_one_time;
+}
+
 struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t n)
 {
     struct expr **out = arena_array(p->arena, struct expr *, n + 1);
@@ -96,8 +127,8 @@ struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t
         uint32_t at = i;
         if (n > 1)
             expr_walk(terms[i], count_call, &cost);
-        if (is_for_all(terms[i]))
-            cost = -1;
+        if (n > 1 && is_row_independent(terms[i])) /* These come first, the cheapest leading. */
+            cost = is_for_all(terms[i]) ? -2 : -1 / (1 + cost);
         bool may_overtake = term_may_run_early(p->b, terms[i]);
         for (; may_overtake && at && costs[at - 1] > cost; at--) {
             costs[at] = costs[at - 1];
@@ -109,7 +140,8 @@ struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t
     return out;
 }
 
-struct pnode *node_filter(struct planner *p, struct pnode *child, struct expr **terms, uint32_t n)
+static struct pnode *add_filter(struct planner *p, struct pnode *child, struct expr **terms,
+                                uint32_t n)
 {
     if (n == 0)
         return child;
@@ -121,6 +153,22 @@ struct pnode *node_filter(struct planner *p, struct pnode *child, struct expr **
         f->rows = 1;
     node_price(p, f);
     return f;
+}
+
+struct pnode *node_filter(struct planner *p, struct pnode *child, struct expr **terms, uint32_t n)
+{
+    if (n < 2)
+        return add_filter(p, child, terms, n);
+    struct expr **by_row = arena_array(p->arena, struct expr *, n),
+                **one_time = arena_array(p->arena, struct expr *, n);
+    uint32_t n_by_row = 0, n_one_time = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        if (is_one_time_term(child, terms[i]))
+            one_time[n_one_time++] = terms[i];
+        else
+            by_row[n_by_row++] = terms[i];
+    }
+    return add_filter(p, add_filter(p, child, by_row, n_by_row), one_time, n_one_time);
 }
 
 struct pnode *node_project(struct planner *p, struct pnode *child, struct expr **outs, uint32_t n)

@@ -192,6 +192,8 @@ struct planner {
     bool writes, is_volatile, in_fragment;
     bool uses_session; /* The plan has something that rules out PLAN_PLAIN_INSERT. */
     uint32_t pipeline;
+    uint64_t inputs_read; /* The inputs of the subplan that is being written (plan_subplan.h). */
+    uint32_t recursion_depth; /* The number of RECURSIVE operators around the current operator. */
     struct fragment_draft *draft; /* The fragment that is being written (emit/emit_fragment.c). */
 };
 
@@ -224,6 +226,11 @@ struct expr *make_case(struct planner *p, struct expr *when, struct expr *then,
                        struct expr *otherwise);
 /* Reads no row: it decides for all of them, and before what a row may ask. */
 bool is_for_all(const struct expr *e);
+/* Returns whether `e` has one value for all rows of its query. Unlike is_for_all, this accepts
+ * stable routines and all subqueries that do not read the row, even volatile ones. */
+bool is_row_independent(const struct expr *e);
+/* Returns whether `n` is a FILTER that is tested once, before its child runs. */
+bool is_one_time_filter(const struct pnode *n);
 struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t n);
 
 /* node.c */

@@ -1,0 +1,40 @@
+/* plan_subplan.h: what the executor needs to know to keep a subquery's value.
+ *
+ * A subquery that does not read the current row runs when its value is first needed, and again only
+ * after one of its inputs has changed (planner/README.md). A set of inputs is a bit mask. In a
+ * large statement, several inputs share a bit, which can cause an extra run but never an
+ * outdated value.
+ */
+#ifndef CAIRN_PLANNER_PLAN_PLAN_SUBPLAN_H
+#define CAIRN_PLANNER_PLAN_PLAN_SUBPLAN_H
+
+#include "planner/plan/plan.h"
+
+enum plan_input_kind {
+    PLAN_INPUT_OUTER,         /* A value from the row of an enclosing query. */
+    PLAN_INPUT_WITH,          /* The rows of a WITH query. */
+    PLAN_INPUT_WORKING_TABLE, /* The rows of the previous iteration of a recursive query. */
+    PLAN_INPUT_KINDS,
+};
+
+static inline uint64_t plan_input(enum plan_input_kind kind, uint32_t slot)
+{
+    return UINT64_C(1) << (slot * PLAN_INPUT_KINDS + kind) % 64;
+}
+
+/* Every entry of plan_header.subplans has this form. */
+struct plan_subplan_entry {
+    struct plan_subplan subplan;
+    uint64_t inputs; /* The inputs whose change outdates the value. */
+    /* The outer values that the caller computes from its row, as opposed to those that it passes on
+     * from further out. If there are none, the subplan is row-independent. */
+    uint64_t row_inputs;
+};
+
+static inline const struct plan_subplan_entry *
+plan_subplan_entry(const struct plan_subplan *subplan)
+{
+    return (const void *)subplan;
+}
+
+#endif
