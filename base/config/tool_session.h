@@ -20,10 +20,15 @@
 
 #define TOOL_SESSION_SETTING "cairn.tool_session"
 
+/* A tool sets this to "on" before it plans the statements of other roles. Planning then fails where
+ * it would evaluate a domain's constraint, which is the only code of users that it can run. */
+#define TOOL_SESSION_PLANS_ONLY "cairn.plans_only"
+
 /* These are values for libpq's parameter "options". The further settings are for a node of an older
  * version, which takes the first one for a custom setting. */
 #define TOOL_SESSION_ADMINISTRATIVE                                                                \
-    "-c " TOOL_SESSION_SETTING "=administrative -c statement_timeout=0 -c search_path=pg_catalog"
+    "-c " TOOL_SESSION_SETTING "=administrative -c statement_timeout=0 -c lock_timeout=0"          \
+    " -c search_path=pg_catalog"
 #define TOOL_SESSION_DATA "-c " TOOL_SESSION_SETTING "=data -c statement_timeout=0"
 
 /* If this comment follows a query's first word, the query's names are not looked up on the search

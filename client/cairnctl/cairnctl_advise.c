@@ -168,6 +168,7 @@ static bool advise_recorded(struct advisor *a, const char *sql, double total_ms)
 
 static void read_recorded_workload(struct advisor *a)
 {
+    PQclear(ask(a, "SET " TOOL_SESSION_PLANS_ONLY " = on", ""));
     PGresult *r = ask(a, recorded_statements, "");
     int skipped = 0;
     for (int i = 0; i < PQntuples(r); i++)

@@ -9,10 +9,36 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
+#include "types/type/user_type.h"
+
+static int accept_values(void *ctx, uint32_t domain, uint32_t type, const struct datum *values,
+                         uint32_t n, struct err *err)
+{
+    return 0;
+}
+
+/* A stored row literal has passed the constraints of its fields' domains. Checking them again would
+ * run their owner's functions with the reader's privileges. */
+static const struct catalog_view *omit_domain_checks(const struct catalog_view *reader,
+                                                     struct arena *arena)
+{
+    if (!reader->env->names || !reader->env->names->user)
+        return reader;
+    struct catalog_view *view = arena_memdup(arena, reader, sizeof *view);
+    struct type_env *env = arena_memdup(arena, view->env, sizeof *env);
+    struct type_names *names = arena_memdup(arena, env->names, sizeof *names);
+    struct user_type_names *user = arena_memdup(arena, names->user, sizeof *user);
+    user->check_domain = accept_values;
+    names->user = user;
+    env->names = names;
+    view->env = env;
+    return view;
+}
 
 static struct canonical *begin(const struct catalog_view *reader, struct arena *arena,
                                struct err *err)
 {
+    reader = omit_domain_checks(reader, arena);
     const struct cat_object *database = catalog_view_object(reader, reader->db_oid);
     struct canonical *c = arena_new(arena, struct canonical);
     *c = (struct canonical){.reader = reader, .arena = arena, .view = *reader, .err = err};

@@ -1,5 +1,6 @@
 /* host_type.c: the catalog lookups that the input and output functions of user-defined types need.
  */
+#include "base/config/tool_session.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -63,6 +64,14 @@ static int check_domain(void *ctx, uint32_t domain, uint32_t type, const struct 
     struct buf program = {0};
     struct expr *e;
     uint32_t at, len;
+    char plans_only[4];
+    if (h->session->settings->n_custom &&
+        session_settings_plain(h->session->settings, TOOL_SESSION_PLANS_ONLY, plans_only,
+                               sizeof plans_only) &&
+        strcmp(plans_only, "on") == 0)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "cannot check a domain's constraints while %s is on",
+                       TOOL_SESSION_PLANS_ONLY);
     arena_init(&arena, &h->session->account);
     session_planner_options(h->session, &h->host.env, NULL, 0, &options);
     options.view = h->view;

@@ -84,6 +84,8 @@ static bool is_imposed(const char *name)
 static bool is_inherited(const struct session *s, enum start_kind kind, const char *name,
                          enum setting_source source)
 {
+    if (strcasecmp(name, TOOL_SESSION_PLANS_ONLY) == 0)
+        return false;
     /* Index expressions, triggers and policies may need the application's custom settings. */
     if (kind == START_ORDINARY || strchr(name, '.'))
         return true;
