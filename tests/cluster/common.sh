@@ -16,6 +16,9 @@
 #   check_load [ALLOWED]       verifies the recorded outcomes through each node
 #   check NAME WANTED GOT      counts a comparison as passed or failed
 #   round_is WHAT STATUS       counts a round; `end_rounds` prints the totals and exits
+#   skip REASON                ends a script that cannot run, or cannot go on, on this machine
+#   note_leaders, may_retry WHAT   allow a retry only if a node has logged a change of leader
+#   use_ram_disk               keeps the stores in memory; for tests that need no durability
 #
 # start_cluster reads these variables:
 #
@@ -24,6 +27,8 @@
 #   STALL_MS        a node aborts with a backtrace if a core computes longer without yielding
 #   SETTINGS        lines for the nodes' settings file
 #   OPTIMIZATIONS   the value of debug_optimizations
+#   FIXED_LEADERS   1 turns leader_follows_workload off, for a script that relies on a leader
+#                   staying where it is, or that means to test requests between nodes
 #
 # All nodes stop when the script exits. The script fails if an assertion failed in a node, even
 # during shutdown. BUILD_DIR may be build/asan or build/tsan, and a sanitizer report fails it too.
@@ -62,6 +67,7 @@ finish() {
     status=$?
     [ -n "$LOAD_PID" ] && kill -KILL "$LOAD_PID" 2>/dev/null
     stop_cluster
+    print_retries
     fault_reports && status=1
     if [ -n "${KEEP:-}" ]; then
         echo "kept: $DIR"
@@ -109,6 +115,14 @@ free_port() {
     esac
 }
 
+# A RAM disk saves the time of the syncs, and the writes of other tests cannot delay it. It is used
+# only if it has 2 GB free.
+use_ram_disk() {
+    if [ "$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print ($4 > 2000000) }')" = 1 ]; then
+        DIR=$(mktemp -d -p /dev/shm)
+    fi
+}
+
 start_cluster() {
     BUILD=$1
     [ -n "$DIR" ] || DIR=$(mktemp -d)
@@ -119,11 +133,7 @@ start_cluster() {
     # build is held to the limit.
     case ${BUILD%/} in */asan | */tsan) STALL_MS=0 ;; esac
     echo "core_stall_abort_ms = ${STALL_MS:-0}" >"$DIR/settings"
-    # Many scripts rely on a leader staying where it is, or mean to test requests between nodes.
-    # SETTINGS can override this line. Earlier releases would refuse it.
-    if grep -qaF leader_follows_workload "$BUILD/cairnd"; then
-        echo 'leader_follows_workload = off' >>"$DIR/settings"
-    fi
+    [ -z "${FIXED_LEADERS:-}" ] || echo 'leader_follows_workload = off' >>"$DIR/settings"
     printf '%s\n' "${SETTINGS:-}" >>"$DIR/settings"
     [ -z "${OPTIMIZATIONS:-}" ] || echo "debug_optimizations = '$OPTIMIZATIONS'" >>"$DIR/settings"
     "$BUILD/cairnd" demo --nodes "${NODES:-3}" --cores "${CORES:-1}" --dir "$DIR/nodes" --sql-port "$PORT" --no-shell \
@@ -167,13 +177,21 @@ machine() {
     echo "node $1 pid=0 sql=postgresql://cairn@127.0.0.1:$port/cairn rpc=127.0.0.1:$((port + 100))" \
         "http=127.0.0.1:$((port + 200)) store=$DIR/nodes/n$1" >>"$DIR/demo.log"
 }
+# A node that has certificates restarts as a secure node. Any other node has no join token, so it
+# uses --insecure, which a demo cluster accepts from its own operating system user. INSECURE=1
+# selects that option for all nodes.
 start_node() {
     node=$1
     shift
+    if [ -z "${INSECURE:-}" ] && [ -e "$(node_store "$node")/certs/demo" ]; then
+        set -- --socket-dir "$(node_store "$node")" "$@"
+    else
+        set -- --insecure "$@"
+    fi
     address=$(node_url "$node" | sed 's#.*@\([^/]*\)/.*#\1#')
     "$BUILD/cairnd" start --store "$(node_store "$node")" --sql "$address" --rpc "$(of_node "$node" rpc)" \
         --http "$(node_http "$node")" --join "$(sed -n 's/.*rpc=\([^ ]*\).*/\1/p' "$DIR/demo.log" |
-            paste -sd, -)" --cores "${CORES:-1}" --settings "$DIR/settings" --insecure "$@" >>"$(node_store "$node").log" 2>&1 &
+            paste -sd, -)" --cores "${CORES:-1}" --settings "$DIR/settings" "$@" >>"$(node_store "$node").log" 2>&1 &
     STARTED="$STARTED $!"
     sed -i "s/^node $node pid=[0-9]*/node $node pid=$!/" "$DIR/demo.log"
 }
@@ -200,6 +218,43 @@ eventually() {
     cat "$DIR/said"
     end_rounds
 }
+
+# ---- Retries and skips, which tests/run.sh counts ----
+
+# On a busy machine a leader can change although the script did not cause it, which aborts
+# transactions. Call note_leaders before an attempt. After a failure, `may_retry WHAT` succeeds and
+# records a retry if a node has become a leader since then. A script gets at most 12 retries.
+count_elections() { cat "$DIR"/*.log "$DIR"/*/*.log 2>/dev/null | grep -ac 'group_leads'; }
+note_leaders() { elections_before=$(count_elections); }
+may_retry() {
+    [ ! -e "$DIR/retries" ] || [ "$(wc -l <"$DIR/retries")" -lt 12 ] || return 1
+    for _ in $(seq 50); do # The old leader can fail a request before the election has ended.
+        if [ "$(count_elections)" -gt "$elections_before" ]; then
+            record_retry "$1, after a change of leader"
+            return
+        fi
+        sleep 0.1
+    done
+    return 1
+}
+# The lines go through a file, because the caller's output may be redirected.
+record_retry() { echo "RETRIED: $1" >>"$DIR/retries"; }
+print_retries() { [ ! -e "$DIR/retries" ] || { cat "$DIR/retries" && rm "$DIR/retries"; }; }
+# sql_across_elections ARGUMENT... runs one transaction like `sql`, and repeats it if a change of
+# leader has aborted it with serialization_failure (40001).
+sql_across_elections() {
+    until note_leaders; sql -v VERBOSITY=verbose "$@" 2>"$DIR/abort"; do
+        grep -q 'ERROR:  40001' "$DIR/abort" && may_retry "$(head -n 1 "$DIR/abort")" && continue
+        cat "$DIR/abort" >&2
+        return 1
+    done
+}
+skip() {
+    echo "SKIPPED: $1"
+    end_rounds
+}
+
+# ---- Load and checks ----
 
 make_tables() {
     sql "$(node_url 1)" -c 'CREATE TABLE acked (id bigint PRIMARY KEY, writer int)' \
@@ -235,10 +290,8 @@ check() { # NAME WANTED GOT
 ends() { # STATUS TEXT ARGUMENT...: checks that cairnctl exits with STATUS and prints TEXT
     want=$1 text=$2
     shift 2
-    for _ in 1 2 3 4 5; do # Retry, because on a busy machine a leader may change during a restore.
-        status "$@" >"$DIR/said" 2>&1
-        got=$?
-        [ "$got" -eq 6 ] || break
+    while note_leaders; status "$@" >"$DIR/said" 2>&1; got=$?; do
+        [ "$got" -eq 6 ] && [ "$want" != 6 ] && may_retry "cairnctl $*" || break
     done
     check "cairnctl $*" "$want $text" "$got $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
 }
@@ -256,6 +309,7 @@ round_is() {
     echo "$1"
 }
 end_rounds() {
+    print_retries
     echo "$passed passed, $failed failed"
     [ "$failed" -eq 0 ]
     exit

@@ -8,6 +8,7 @@
 # start, and the script restores the file. Only one of the two manifest copies is corrupted per
 # round.
 . "$(dirname "$0")/common.sh"
+export INSECURE=1 # The flips also hit certificates, which a node cannot repair from its peers.
 flips=${2:-1000} a_round=${3:-20} seed=${4:-$$}
 DIR=$(mktemp -d)
 head -c 8 /dev/zero >"$DIR/shift"

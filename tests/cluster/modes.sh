@@ -6,11 +6,8 @@
 # NODES=3 runs the same tests on a cluster, which takes about three times as long.
 . "$(dirname "$0")/common.sh"
 export OPTIMIZATIONS="$2" CORES=2 TABLETS="${TABLETS:-3}" NODES="${NODES:-1}"
-# These tests do not need durability, so a RAM disk with 2 GB free saves the time of the syncs.
-if [ "$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print ($4 > 2000000) }')" = 1 ]; then
-    DIR=$(mktemp -d -p /dev/shm)
-fi
-start_cluster "$1"
+use_ram_disk
+FIXED_LEADERS=1 start_cluster "$1"
 sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
 
 # add_results COMMAND...: adds the command's "N passed, N failed" to the script's counts.

@@ -1,11 +1,7 @@
 #!/bin/sh
 # Under an address space limit, a value or its copies that do not fit fail the statement, not the node.
 . "$(dirname "$0")/common.sh"
-case $1 in *asan* | *tsan*)
-    echo "0 passed, 0 failed (a sanitizer reserves terabytes of address space)"
-    exit 0
-    ;;
-esac
+case $1 in *asan* | *tsan*) skip 'a sanitizer reserves terabytes of address space' ;; esac
 # shellcheck disable=SC3045
 ulimit -v 800000
 export NODES=1

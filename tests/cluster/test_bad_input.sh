@@ -39,7 +39,8 @@ check 'a join of 500' 1 \
 own=$(node_store 3)
 stop_node 3
 use_store 3 "$DIR/foreign/n3"
-check 'store of another cluster' 'exit 1: belongs to cluster' "$(refusal 3 'belongs to cluster')"
+# A secure node cannot authenticate the nodes of another cluster, so it would keep waiting for its own.
+check 'store of another cluster' 'exit 1: belongs to cluster' "$(INSECURE=1 refusal 3 'belongs to cluster')"
 use_store 3 "$(node_store 2)"
 check 'store that is served' 'exit 1: is in use by another server' \
     "$(refusal 3 'is in use by another server')"

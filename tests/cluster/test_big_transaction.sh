@@ -5,18 +5,7 @@
 . "$(dirname "$0")/common.sh"
 ROWS=${ROWS:-40000}
 start_cluster "$1"
-sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
-failed=0
-# Retries a statement, because a leader change on a busy machine loses the transaction's locks.
-again() {
-    for _ in 1 2 3 4 5; do
-        sql "$@" 2>"$DIR/err" && return
-        grep -q 'locks of the transaction were lost' "$DIR/err" || break
-        echo "repeated: locks lost"
-    done
-    failed=$((failed + 1))
-    cat "$DIR/err"
-}
+again() { sql_across_elections "$@" || failed=$((failed + 1)); }
 expect() { # what wanted got
     [ "$2" = "$3" ] && return
     failed=$((failed + 1))

@@ -4,5 +4,6 @@
 # because it starves the leaders on a machine with fewer processors than the nodes have threads.
 CORES=2
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1
 start_cluster "$1"
 "$1/tests/sql/slt" --tablets 3 --url "$URLS" $(ls tests/sql/walls/*.slt | grep -v large_value)

@@ -2,6 +2,7 @@
 # Runs tests/sql/walls/distributed.slt on three nodes, with each method of distributed execution
 # forced in turn, and checks that EXPLAIN shows the method.
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1
 export CORES=2 OPTIMIZATIONS
 build=$1
 forced=distributed_plan_cost=0,replica_fragment_cost=0,distributed_operators=eager,join_filter_rows=eager

@@ -2,11 +2,7 @@
 # Restoring the output of pg_dump must reproduce the database.
 . "$(dirname "$0")/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
-if ! command -v pg_dump >/dev/null; then
-    echo "no pg_dump here: skipped"
-    echo "0 passed, 0 failed"
-    exit 0
-fi
+command -v pg_dump >/dev/null || skip 'pg_dump is missing'
 start_cluster "$1"
 ask() { psql -X -q -v ON_ERROR_STOP=1 -d "$(node_url "$1" | sed "s|/cairn\$|/$2|")" "$3" "$4" >>"$DIR/psql.log" 2>&1; }
 dump() { pg_dump -d "$(node_url "$1" | sed "s|/cairn\$|/$2|")" | grep -v '^.\(un\)\{0,1\}restrict'; }

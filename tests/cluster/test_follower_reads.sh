@@ -2,6 +2,7 @@
 # Reads through a node that does not lead the data: a join takes one round trip, a table that nobody
 # writes takes none and is still current, and max_read_staleness outlives the majority.
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1
 # The lower threshold lets the test pass on a slow machine.
 OPTIMIZATIONS=normal,read_lease_reads=4 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE item (id int PRIMARY KEY, price int)' \

@@ -1,6 +1,7 @@
 #!/bin/sh
 # A partial aggregation on another node sends its groups early when that node is short of memory.
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1
 export SETTINGS='node_mem_limit = 32MB'
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (id int PRIMARY KEY, h text)' \

@@ -8,9 +8,7 @@ small=$DIR/nodes/n1
 unmount() { umount -l "$small" 2>/dev/null; }
 mkdir -p "$small"
 if ! { truncate -s 480M "$DIR/disk" && mkfs.ext4 -q -m0 "$DIR/disk" && mount -o loop "$DIR/disk" "$small"; } 2>"$DIR/why"; then
-    echo "SKIPPED: a small file system cannot be mounted here: $(tail -n 1 "$DIR/why")"
-    echo "0 passed, 0 failed"
-    exit 0
+    skip "a small file system cannot be mounted here: $(tail -n 1 "$DIR/why")"
 fi
 trap 'status=$?; stop_cluster; unmount; (exit $status); finish' EXIT
 rmdir "$small/lost+found"

@@ -9,7 +9,7 @@ for attempt_number in $(seq 10); do
     NODES=7 SETTINGS='rebalance_delay = -1' start_cluster "$1"
     eventually system_group_grows
     grep -qE '(node|and) 7' "$DIR/said" && break
-    echo "cluster $attempt_number has no replica on node 7"
+    record_retry "cluster $attempt_number has no replica on node 7"
     stop_cluster
     rm -r "$DIR/nodes"
 done

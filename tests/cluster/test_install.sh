@@ -2,9 +2,8 @@
 # Runs `make install` into a temporary directory and checks the files that a package would contain.
 . "$(dirname "$0")/common.sh"
 DIR=$(mktemp -d)
-if [ "$(realpath "$1")" != "$(realpath build)" ]; then # the Makefile installs the plain build
-    echo "0 passed, 0 failed"
-    exit 0
+if [ "$(realpath "$1")" != "$(realpath build)" ]; then
+    skip 'the Makefile installs only the programs in build/'
 fi
 make -s install DESTDIR="$DIR" PREFIX=/opt/cairn >"$DIR/out" 2>&1
 round_is 'make install' "$?"

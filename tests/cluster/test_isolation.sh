@@ -2,7 +2,8 @@
 # Runs the isolation tests (tests/sql/isolation) with each session on a different node, and expects
 # PostgreSQL's results.
 . "$(dirname "$0")/common.sh"
-start_cluster "$1"
+use_ram_disk
+FIXED_LEADERS=1 start_cluster "$1"
 build=$1
 set --
 for file in tests/sql/isolation/*.iso; do

@@ -2,6 +2,7 @@
 # In a cluster of five nodes, /leader passes only on the node that leads the database's one tablet.
 # Two nodes have no replica of it, and must learn of a new leader without sending it any request.
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1
 NODES=5 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE t (id int PRIMARY KEY) WITH (tablets = 1)' || exit 1
 # Succeeds if exactly the leader passes, among the nodes that are running.

@@ -5,8 +5,7 @@
 . "$(dirname "$0")/common.sh"
 # The lower threshold lets the test pass on a slow machine.
 OPTIMIZATIONS=${OPTIMIZATIONS:-normal},leader_follow_requests=20
-SETTINGS='leader_follows_workload = on
-rebalance_delay = 500' start_cluster "$1"
+SETTINGS='rebalance_delay = 500' start_cluster "$1"
 make_tables
 leads() { [ "$(leader_of acked)" = "$1" ]; }
 http_status() { curl -s --noproxy '*' -o /dev/null -w '%{http_code}' "http://$(node_http "$1")/leader$2"; }

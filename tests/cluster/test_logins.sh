@@ -80,6 +80,8 @@ if [ "$(id -u)" = 0 ] && chmod 755 "$DIR"; then
     check 'cairnctl with a password' 0 "$(cp "$CA" "$BUILD/cairnctl" "$DIR" && chmod a+r "$DIR/ca.crt" &&
         PGSSLROOTCERT=$DIR/ca.crt PGUSER=ann PGPASSWORD=opensesame other "$DIR/cairnctl" status --url "$(http_of 1)" >/dev/null
         echo $?)"
+else
+    echo 'SKIPPED: only root can log in as another user of the machine'
 fi
 
 rules 'hostssl all +staff 10.0.0.0/8 scram-sha-256' 'hostssl all ghost,dumped 127.0.0.0/8 scram-sha-256'

@@ -2,6 +2,7 @@
 # A transaction locks a row without writing it, and the row's leader dies. COMMIT must fail, because
 # other transactions could have locked the row in the meantime.
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1
 start_cluster "$1"
 
 sql "$(node_url 1)" -c 'CREATE TABLE job (id int PRIMARY KEY, taken int)' -c 'INSERT INTO job VALUES (1, 0)' || exit 1

@@ -6,7 +6,7 @@
 # Everything runs in private mount and network namespaces, which disappear when the test ends.
 if [ -z "${INSIDE:-}" ]; then
     if ! command -v ip >/dev/null || ! unshare --mount --net --uts true 2>/dev/null; then
-        echo "skipped: no network namespaces here"
+        echo "SKIPPED: network namespaces cannot be created here"
         echo "0 passed, 0 failed"
         exit 0
     fi

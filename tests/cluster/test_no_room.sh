@@ -7,9 +7,7 @@ DIR=$(mktemp -d)
 small=$DIR/nodes/n1
 mkdir -p "$small"
 if ! mount -t tmpfs -o size=240m,mode=700 tmpfs "$small" 2>"$DIR/why"; then
-    echo "SKIPPED: a small file system cannot be mounted here: $(tail -n 1 "$DIR/why")"
-    echo "0 passed, 0 failed"
-    exit 0
+    skip "a small file system cannot be mounted here: $(tail -n 1 "$DIR/why")"
 fi
 status=0
 trap 'status=$?; kill -CONT "$(node_pid 1)" 2>/dev/null; stop_cluster; umount -l "$small"; (exit $status); finish' EXIT

@@ -31,12 +31,15 @@ check 'the client goes on' 'locked analyzed' "$(paste -sd ' ' "$DIR/user.out")"
 eventually has_ended_with 40P01
 
 eventually is_at_work
-sql "$A" -c 'DROP DATABASE shop' 2>/dev/null 3>&- &
+sql "$A" -c 'DROP DATABASE shop' 2>"$DIR/drop.err" 3>&- &
 drop=$!
 eventually has_ended_with 57014
 exec 3>&-
 # Retry if the first DROP DATABASE reached its five-second timeout.
-wait $drop || sql "$A" -c 'DROP DATABASE shop'
+wait $drop || {
+    grep 'is being accessed by other users' "$DIR/drop.err" &&
+        record_retry 'DROP DATABASE, after its timeout' && sql "$A" -c 'DROP DATABASE shop'
+}
 check 'dropped' 0 $?
 wait_healthy
 round_is 'all nodes are up' $?

@@ -3,6 +3,7 @@
 # Either the loop's values were already recorded and the other session gets a later value, or the
 # loop's transaction fails.
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE SEQUENCE s' \
     -c "CREATE FUNCTION last_before_pause() RETURNS bigint LANGUAGE plpgsql AS '

@@ -18,6 +18,7 @@ expect() { # ROWS QUERY: asks again if a node on a busy machine missed the time 
     for _ in $(seq 100); do
         got=$(on 1 "$2" | paste -sd ' ' -)
         case $got in *'WARNING:  the statistics of node'*) sleep 0.1 ;; *) break ;; esac
+        record_retry 'a query of statistics, after a warning that a node answered too late'
     done
     check "$2" "$1" "$got"
 }

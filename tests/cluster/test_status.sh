@@ -55,7 +55,7 @@ check 'in SQL' clock_drift "$(sql "$(node_url 2)" -c "SELECT kind FROM json_to_r
 printf '\000' | dd of="$DIR/shift" conv=notrunc status=none
 all_tell_the_end 2 clock_drift
 
-mountpoint -q "$own" || { echo "SKIPPED: disks, since no file system can be mounted here"; end_rounds; }
+mountpoint -q "$own" || skip 'the checks of disks need the right to mount a file system'
 fallocate -l "$(($(df -k --output=avail "$own" | tail -n 1) - 150000))K" "$own/filler"
 all_tell 1 disk_low 200 '% full'
 rm "$own/filler"

@@ -82,6 +82,8 @@ for _ in 1 2 3; do
     cat "$DIR/alter.err"
     grep -q 'while the transaction held object locks' "$DIR/alter.err" || break
     check 'refused after the lease expired' "6 $items" "$(tablets_of item) $(digest item)"
+    grep -aq 'event=statement_failed .*sqlstate=40001 .*ALTER TABLE' "$(node_store $own).log" || break
+    record_retry 'resharding, after the catalog lease of its node expired'
 done
 check 'under new leaders' "0 5 $items" "$result $(tablets_of item) $(digest item)"
 sql "$A" -c 'ALTER TABLE item SET (tablets = 6)'

@@ -1,14 +1,14 @@
 #!/bin/sh
 # Runs a fixed number of TPC-C transactions on two small warehouses through all three nodes at once.
-# No transaction may fail, and the consistency conditions must hold through every node.
+# Only a change of leader may fail a transaction, and the consistency conditions must hold through
+# every node.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/workloads.sh"
 
 # A client runs 15 transactions. It starts again if a change of leader has aborted one of them.
 run_client() { # NODE NUMBER
-    for _ in 1 2 3 4 5; do
-        run_tpcc "$1" "$1$2" >"$DIR/client$1$2" 2>&1
-        grep -q 'ERROR:  40001' "$DIR/client$1$2" || break
+    until note_leaders; run_tpcc "$1" "$1$2" >"$DIR/client$1$2" 2>&1; do
+        abort=$(grep 'ERROR:  40001' "$DIR/client$1$2") && may_retry "$abort" || break
     done
 }
 
