@@ -24,7 +24,7 @@
 #include "executor/write/index_delete_batch.h"
 #include "executor/write/lock_recheck.h"
 #include "executor/write/trigger.h"
-#include "executor/write/write_int.h"
+#include "executor/write/write_all.h"
 #include "executor/write/writers.h"
 #include "types/type/type.h"
 
@@ -393,6 +393,8 @@ static int read_input(struct modify_op *m, struct err *err)
     int rc = m->target.triggers ? triggers_begin(&m->target, &m->writes_each, err) : 0;
     m->writes_each |= x->sees_writes;
     m->streams = m->writes_each && m->op.child[0]->in_turn;
+    target_limit_announcements(&m->target, m->set, m->plan->set.n);
+    target_limit_announcements(&m->target, &m->recheck, 1);
     if (!m->plan->role.shares)
         scan_expect_locks(m->op.child[0], m->lock.schema, m->lock.mode, m->lock.wait,
                           !m->writes_each && !m->op.by_row && !m->target.triggers);
