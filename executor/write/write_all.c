@@ -156,6 +156,16 @@ static int64_t postponed_keys_max(void)
     return keys < KEYS_MAX ? keys : KEYS_MAX;
 }
 
+/* Returns whether the leader can find the row of an index entry by itself, as it must after a
+ * conflict in a secondary unique index (transactions.md, U6). */
+static bool leader_finds_rows(const struct target_index *table)
+{
+    for (uint32_t k = 0; k < table->plan->key.n; k++)
+        if (table->parts[k]->opaque)
+            return false;
+    return table->schema->n_shards == 1;
+}
+
 /* Postpones the writes until COMMIT if that is allowed. The leader stops at the first index with a
  * violation, which is also the first row with one only if there is one row or one unique index. */
 static bool try_postpone(struct writing *w)
@@ -165,6 +175,8 @@ static bool try_postpone(struct writing *w)
     for (uint32_t i = 0; i < w->listed_count; i++) {
         if (w->listed[i].write.op != KV_INSERT)
             continue;
+        if (w->writes[w->sources[i]].index && !leader_finds_rows(&w->t->indexes[0]))
+            return false;
         key_count += w->listed[i].write.n_rows;
         unique_count += !is_row_id(w->t, w->writes[w->sources[i]].index);
     }

@@ -111,6 +111,7 @@ void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes
         postponed->group = share->group;
         postponed->row_counts[i] = write->n_rows;
         txn_operation_put(&operations, &(struct txn_operation){.op = TXN_OP_WRITE,
+                                                               .flags = TXN_CALL_FINDS_WRITERS,
                                                                .body = share->body.data,
                                                                .body_len = share->body.len});
         buf_done(&share->body);

@@ -2,6 +2,7 @@
 #include "storage/txn/leader/txn_combined.h"
 
 #include "storage/txn/entry/txn_operation.h"
+#include "storage/txn/leader/txn_duplicate.h"
 #include "storage/txn/route/txn_buffer.h"
 
 /* The request number under which buffered writes are applied. It is above all others, so every
@@ -56,6 +57,18 @@ static void eval_final_commit(struct task *task, struct txn_group *g, const stru
     buf_done(&result.body);
 }
 
+static int eval_operation(struct task *task, struct txn_group *g, const struct txn_call *call,
+                          struct txn_result *result, struct err *err)
+{
+    int code =
+        call->op == TXN_OP_BATCH ? fail_malformed(err) : txn_eval(task, g, call, result, err);
+    if (code || result->status != TXN_OK || call->op != TXN_OP_WRITE ||
+        !(call->flags & TXN_CALL_FINDS_WRITERS) ||
+        txn_first_unwritten_row(&result->body) == result->body.len)
+        return code;
+    return txn_duplicate_retry(task, g, call, result, err);
+}
+
 int txn_eval_combined(struct task *task, struct txn_group *g, const struct txn_call *call,
                       struct txn_result *result, struct err *err)
 {
@@ -71,8 +84,7 @@ int txn_eval_combined(struct task *task, struct txn_group *g, const struct txn_c
             eval_final_commit(task, g, &inner, &responses);
             break;
         }
-        code =
-            inner.op == TXN_OP_BATCH ? fail_malformed(err) : txn_eval(task, g, &inner, result, err);
+        code = eval_operation(task, g, &inner, result, err);
         if (!code && result->status != TXN_OK && responses.len)
             code = forbid_repeat(g, call, result, err);
         if (code || result->status != TXN_OK)
