@@ -68,6 +68,11 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
 /* Follows the last round. The commit of `txn` then creates the target. */
 int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *copy,
                    struct err *err) MUST_CHECK;
+/* Declares that `txn` has loaded the latest rows of `from` into `to`, without their versions.
+ * If `from` has changed since the transaction's snapshot, later statements of the transaction that
+ * use `to` fail with serialization_failure (40001). `from` must be locked against writers. */
+int kv_note_rewrite(struct task *task, struct kv_txn *txn, const struct kv_schema *from,
+                    const struct kv_schema *to, struct err *err) MUST_CHECK;
 /* Sets *is_lost if `txn` has only row locks in the system group, and they were lost in a change of
  * leader. The transaction then forgets them, and the caller must acquire all of them again. */
 int kv_copy_forget_lost_locks(struct task *task, struct kv_txn *txn, bool *is_lost,

@@ -398,3 +398,51 @@ int kv_copy_forget_lost_locks(struct task *task, struct kv_txn *txn, bool *is_lo
     *is_lost = true;
     return 0;
 }
+
+/* ---- resharding by a rewrite (T11) ---- */
+
+/* Sets *has_changed unless the shard is known to have no row version in `range`. */
+static int find_change(struct task *task, struct kv_txn *txn, const struct kv_schema *table,
+                       uint16_t shard, const struct history_range *range, bool *has_changed,
+                       struct err *err)
+{
+    bool tells_age = store_level(txn->kv->store) >= KV_LEVEL_SCALE_OUT;
+    struct buf page = {0};
+    int code = kv_history_request(task, txn, tells_age ? TXN_OP_COPY_READ : TXN_OP_HISTORY, NULL,
+                                  table, shard, range, &page, err);
+    struct buf_reader in = buf_reader_of(page.data, page.len);
+    uint8_t flags = buf_take_u8(&in);
+    /* A table that the transaction has created has no tablet until rows are loaded into it. */
+    if (!code && !(flags & HISTORY_DROPPED)) {
+        hlc_time complete_from = tells_age ? buf_take_le64(&in) : 0;
+        if (tells_age)
+            (void)buf_take_u8(&in);
+        *has_changed =
+            flags & HISTORY_COLLECTED || complete_from > range->known || buf_reader_left(&in);
+    }
+    buf_done(&page);
+    return code;
+}
+
+int kv_note_rewrite(struct task *task, struct kv_txn *txn, const struct kv_schema *from,
+                    const struct kv_schema *to, struct err *err)
+{
+    if (txn->options.isolation == KV_READ_COMMITTED || kv_is_temp(from->id))
+        return 0;
+    const struct kv_private *source = kv_txn_private(txn, from->id);
+    struct kv_private *target = kv_txn_private(txn, to->id);
+    struct kv_read latest;
+    assert(target && txn->read_ts);
+    if (source && !source->has_versions) {
+        target->is_newer_than_snapshot = source->is_newer_than_snapshot;
+        return 0;
+    }
+    if (kv_read_latest(task, txn, &from, 1, &latest, err))
+        return err->code;
+    struct history_range range = {.known = txn->read_ts, .floor = txn->read_ts};
+    range.ts = latest.read_ts > range.known ? latest.read_ts : range.known;
+    for (uint16_t shard = 0; shard < from->n_shards && !target->is_newer_than_snapshot; shard++)
+        if (find_change(task, txn, from, shard, &range, &target->is_newer_than_snapshot, err))
+            return err->code;
+    return 0;
+}

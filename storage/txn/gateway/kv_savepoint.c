@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/fan_out.h"
 #include "base/runtime/log.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_savepoint.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_groups.h"
@@ -120,6 +121,29 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     return code;
 }
 
+/* Obtains the transaction's incarnation in a group whose leader has answered none of its locking
+ * requests, by locking no rows. The leader ends an abandoned request that is still waiting, and
+ * rejects one that arrives later (transactions.md, L8). */
+static void fetch_incarnation(struct task *task, struct kv_txn *txn, struct kv_part *part)
+{
+    static const uint8_t no_rows[] = {0, 0, KV_LOCK_NONE, KV_WAIT, 0};
+    struct txn_call call;
+    struct txn_result result = {0};
+    struct err err;
+    kv_txn_call_init(txn, part, TXN_OP_LOCK, part->group, &call);
+    call.deadline_ns = 0;
+    call.request = ++part->request;
+    call.body = no_rows;
+    call.body_len = sizeof no_rows;
+    if (txn_send(task, txn->kv, &call, true, &result, &err)) {
+        log_event(txn->kv->env->log, LOG_DEBUG, "locks_kept", LOG_ERR(&err));
+    } else if (result.status == TXN_OK) {
+        part->incarnation = result.incarnation;
+        part->lock_epoch = result.lock_epoch;
+    }
+    buf_done(&result.body);
+}
+
 /* Asks one Raft group's leader to release the locks that the transaction took since the savepoint.
  * Returns true if the leader is known to hold no write that the transaction made since the
  * savepoint. */
@@ -130,6 +154,9 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     struct txn_result result = {0};
     struct err err;
     uint8_t body[12];
+    if (!part->incarnation && (part->rows || part->has_abandoned_request) &&
+        kv_group_has_quorum(txn->kv, part->group))
+        fetch_incarnation(task, txn, part);
     /* A write request that was abandoned may still have reached the leader. */
     if (!part->incarnation && !part->gated)
         return !part->rows;

@@ -176,7 +176,8 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
 {
     struct txn_call call;
     uint32_t group = part->group;
-    if (txn->serial && op != TXN_OP_GATE && op != TXN_OP_GATE_WAIT && op != TXN_OP_DRAIN) {
+    bool locks_rows = op != TXN_OP_GATE && op != TXN_OP_GATE_WAIT && op != TXN_OP_DRAIN;
+    if (txn->serial && locks_rows) {
         int enrolled = kv_serial_enroll(task, txn, &group, 1, err);
         if (enrolled)
             return enrolled;
@@ -201,6 +202,7 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     part = kv_txn_part(txn, group); /* requests in parallel may have moved the array */
     assert(part->asking && part->request == call.request);
     part->asking = false;
+    part->has_abandoned_request |= locks_rows && code && result->status != TXN_FAILED;
     if (result->incarnation) {
         part->incarnation = result->incarnation;
         part->lock_epoch = result->lock_epoch;
@@ -550,6 +552,24 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
         buf_put_le32(&txn->named_groups, groups[i]);
 }
 
+/* Fails if the transaction has rewritten one of the tables with rows that its snapshot must not see
+ * (resharding.md, T11). */
+static int check_rewritten(struct kv_txn *txn, const struct kv_schema *const *schemas,
+                           uint32_t n_schemas, struct err *err)
+{
+    for (uint32_t i = 0; i < n_schemas; i++) {
+        const struct kv_private *table = kv_txn_private(txn, schemas[i]->home);
+        if (!table || !table->is_newer_than_snapshot)
+            continue;
+        kv_txn_fail(txn, KV_RETRY_TXN);
+        err_set(err, ERR_SERIALIZATION_FAILURE,
+                "could not serialize access due to concurrent update");
+        return err_detail(err, "The transaction has rewritten a table that another transaction "
+                               "changed after the snapshot was taken.");
+    }
+    return 0;
+}
+
 /* Starts a statement that has no snapshot yet. If it runs inside a statement whose snapshot is
  * still deferred, that snapshot is acquired first. */
 static int enter_statement(struct task *task, struct kv_txn *txn,
@@ -558,6 +578,8 @@ static int enter_statement(struct task *task, struct kv_txn *txn,
 {
     txn->retry = KV_RETRY_NONE;
     int code = kv_snapshot_acquire(task, txn, err);
+    if (!code && txn->privates && modes) /* DDL names no modes, and reads the latest rows. */
+        code = check_rewritten(txn, schemas, n_schemas, err);
     if (code)
         return code;
     txn->statements++;

@@ -226,5 +226,7 @@ int ddl_rekey(struct ddl *d, const struct cat_object *old, struct cat_object *ne
     int rc = ddl_create_storages(d, new, true, err);
     if (!rc)
         rc = fill_from(d, old->relation, &(struct fill_request){.table = new}, err);
+    if (!rc)
+        rc = kv_note_rewrite(d->task, d->txn, old->relation->schema, new->relation->schema, err);
     return rc ? rc : ddl_drop_storages(d, old, err);
 }
