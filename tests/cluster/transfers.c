@@ -59,6 +59,7 @@ static const struct reading {
     {"COPY", ACCOUNTS, "COPY account (balance, note) TO STDOUT", false},
     {"loop", 1, "CALL loop_total(0)", false},
     {"STABLE function", 1, "SELECT sum(balance_of(g)) FROM generate_series(1, 12) g", false},
+    {"STABLE with scans", 1, "SELECT sum(part_total(g)) FROM generate_series(0, 2) g", false},
     {"STABLE beside scan", HOT_ACCOUNTS,
      "SELECT abs(balance - balance_of(id)) FROM account WHERE id <= 12", false},
     {"STABLE in PL/pgSQL", 1, "SELECT expression_total()", false},
