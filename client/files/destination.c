@@ -156,14 +156,24 @@ static int create_table(PGconn *conn, const char *table, struct mapping *m, stru
     return code ? code : record_headings(conn, table, m, err);
 }
 
-enum { NAME, OUTPUT, GENERATED, ELEMENT_OUTPUT, COMMENT, ATTRIBUTE, MODIFIER, DOMAIN_MODIFIER };
+enum {
+    NAME,
+    OUTPUT,
+    GENERATED,
+    ELEMENT_OUTPUT,
+    COMMENT,
+    ATTRIBUTE,
+    MODIFIER,
+    DOMAIN_MODIFIER,
+    TYPE
+};
 
 /* The output function identifies the base type, also of a domain. The user's search path is in
  * effect, so every function and operator is qualified. */
 #define EQUALS " OPERATOR(pg_catalog.=) "
 static const char columns_sql[] =
     "SELECT attname, t.typoutput, attgenerated, e.typoutput,"
-    " pg_catalog.col_description(attrelid, attnum), attnum, atttypmod, t.typtypmod"
+    " pg_catalog.col_description(attrelid, attnum), attnum, atttypmod, t.typtypmod, t.oid"
     " FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_type t ON t.oid" EQUALS "atttypid"
     " LEFT JOIN pg_catalog.pg_type b ON b.oid" EQUALS "t.typbasetype"
     " LEFT JOIN pg_catalog.pg_range ON coalesce(b.oid, t.oid)" EQUALS
@@ -222,8 +232,8 @@ static int match_headings(const PGresult *targets, struct mapping *m, struct err
     return headings_match(m, names, PQntuples(targets), err);
 }
 
-static int match_columns(const PGresult *targets, bool is_new, struct mapping *m, struct buf *copy,
-                         struct err *err)
+static int match_columns(PGconn *conn, const PGresult *targets, bool is_new, struct mapping *m,
+                         struct buf *copy, struct err *err)
 {
     const struct source *s = m->source;
     bool is_used[SOURCE_COLUMNS_MAX] = {0};
@@ -251,6 +261,9 @@ static int match_columns(const PGresult *targets, bool is_new, struct mapping *m
         }
         is_used[target] = true;
         describe_column(targets, target, c);
+        if (s->is_json && (c->kind == MAPPING_OTHER || c->kind == MAPPING_ARRAY) &&
+            json_shape_create(conn, PQgetvalue(targets, target, TYPE), &c->shape, err))
+            return err->code;
         buf_put_text(copy, count++ ? ", " : "");
         statement_put_name(copy, PQgetvalue(targets, target, NAME));
     }
@@ -282,7 +295,7 @@ int destination_prepare(PGconn *conn, const char *table, struct mapping *m, stru
         source_note(m->source, "Adding rows to the existing table %s.", table);
     }
     buf_printf(copy, "COPY %s (", table);
-    int code = match_columns(targets, is_new, m, copy, err);
+    int code = match_columns(conn, targets, is_new, m, copy, err);
     buf_put_text(copy, ") FROM STDIN");
     PQclear(targets);
     if (!code)

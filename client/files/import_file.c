@@ -158,13 +158,35 @@ static int load_database(struct import *im, struct err *err)
     return code;
 }
 
+/* JSON Lines has no header, so the export of no rows is an empty file. It fits any existing table.
+ * `err` has the error for an empty file. */
+static int accept_empty_file(struct import *im, const char *stem, struct err *err)
+{
+    const char *name = basename(im->path), *table = im->options->table;
+    char simple[64], quoted[sizeof simple + 2];
+    PGresult *found;
+    if (!*im->format && (strcasestr(name, ".jsonl") || strcasestr(name, ".ndjson")))
+        im->format = "jsonl";
+    destination_simplify_name(stem, simple);
+    snprintf(quoted, sizeof quoted, "\"%s\"", simple);
+    if (!is_format(im, "jsonl") || (!table && !*simple) || check_options(im, err) ||
+        statement_run(im->conn, "SELECT pg_catalog.to_regclass($1)", table ? table : quoted, &found,
+                      err))
+        return err->code;
+    bool is_missing = PQgetisnull(found, 0, 0);
+    PQclear(found);
+    return is_missing ? err->code : 0;
+}
+
 static int run(struct import *im, struct err *err)
 {
     const struct import_options *o = im->options;
     char stem[NAME_MAX + 1];
     const char *name = basename(im->path);
     snprintf(stem, sizeof stem, "%.*s", (int)strcspn(name, "."), name);
-    if (open_file(im, err) || check_options(im, err) || statement_begin(im->conn, err))
+    if (open_file(im, err))
+        return im->input.is_empty ? accept_empty_file(im, stem, err) : err->code;
+    if (check_options(im, err) || statement_begin(im->conn, err))
         return err->code;
     /* The server reads the dates within composite values. */
     if (o->date_order &&

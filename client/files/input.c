@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "base/mem.h"
 #include "base/utf8.h"
 
 enum { BLOCK_BYTES = 256 << 10 };
@@ -66,7 +67,8 @@ int input_open(struct input *in, int fd, struct err *err)
     if (archive_read_open(in->archive, in, NULL, read_block, NULL) != ARCHIVE_OK)
         return fail_to_read(in, err);
     int status = next_member(in);
-    if (status == ARCHIVE_EOF && gzeof(in->gzip) && !archive_errno(in->archive))
+    in->is_empty = status == ARCHIVE_EOF && gzeof(in->gzip) && !archive_errno(in->archive);
+    if (in->is_empty)
         return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the file is empty");
     if (status != ARCHIVE_OK)
         return fail_to_read(in, err);
@@ -111,7 +113,10 @@ int input_fill(struct input *in, struct err *err)
     if (wanted > INPUT_ROW_BYTES_MAX - in->window.len)
         wanted = INPUT_ROW_BYTES_MAX - in->window.len;
     struct buf *to = in->converter ? &in->encoded : &in->window;
-    buf_reserve(to, wanted + 1);
+    if (to->cap <= to->len + wanted) { /* buf_reserve could take twice the limit of a row. */
+        to->cap = to->len + wanted + 1;
+        to->data = mem_resize(to->data, to->cap);
+    }
     while (wanted && !in->is_at_end) {
         la_ssize_t len = archive_read_data(in->archive, to->data + to->len, wanted);
         int status = len ? ARCHIVE_EOF : next_member(in);

@@ -11,6 +11,7 @@ struct input {
     struct buf window; /* A NUL byte follows its end. */
     size_t at;         /* The bytes before this offset are consumed. */
     bool is_at_end;    /* The window reaches the end of the file. */
+    bool is_empty;     /* input_open failed because the file has no content. */
     const char *compression, *encoding;
     struct gzFile_s *gzip;
     struct archive *archive;

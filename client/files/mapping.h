@@ -7,7 +7,7 @@
 #ifndef CAIRN_CLIENT_FILES_MAPPING_H
 #define CAIRN_CLIENT_FILES_MAPPING_H
 
-#include "client/files/source.h"
+#include "client/files/json_shape.h"
 
 enum mapping_kind {
     MAPPING_TEXT,
@@ -66,6 +66,7 @@ struct mapping_column {
     bool has_comma, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */
     unsigned noted_changes, noted_losses; /* The spellings that have had a note. */
+    struct json_shape *shape; /* NULL unless JSON objects become composite or hstore values. */
     uint64_t marker_count;
 };
 

@@ -321,6 +321,12 @@ static int put_elements(struct mapping *m, struct mapping_column *c, struct fiel
 static int put_value(struct mapping *m, struct mapping_column *c, struct field f, struct buf *out,
                      struct err *err)
 {
+    if (c->shape && !f.is_quoted) {
+        buf_reset(&m->decoded);
+        if (!json_shape_convert(c->shape, f, &m->decoded))
+            return reject(m, c, f, "does not have the structure of the column's type");
+        return put_text(m, c, (struct field){buf_text(&m->decoded), m->decoded.len}, out);
+    }
     if (m->source->is_json && c->kind != MAPPING_JSON &&
         (f.is_quoted || c->kind == MAPPING_ARRAY)) {
         buf_reset(&m->decoded);

@@ -213,6 +213,11 @@ static bool has_codes(const struct mapping_evidence *e)
 bool mapping_may_have_footnotes(const struct mapping *m, const struct mapping_column *c)
 {
     bool has_amounts = flags_of(&c->number) & SPELLING_QUANTITY && c->footnotes * 2 >= c->values;
+    for (int i = 0; i < m->source->column_count; i++) {
+        const struct mapping_column *other = &m->columns[i];
+        has_amounts |=
+            other->odd_signs > other->footnotes && flags_of(&other->number) & SPELLING_QUANTITY;
+    }
     return !m->source->options->decimal && !c->is_declared && c->odd_signs == c->footnotes &&
            !has_amounts;
 }
@@ -225,6 +230,9 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
     bool has_numbers = e->either == c->values, has_dates = c->date.either == c->values;
     if (c->would_change && (has_numbers || has_dates || c->booleans == c->values))
         return "its heading is quoted, which marks text in an export. --types overrides this";
+    if (has_dates && c->strings && !s->options->date_order &&
+        (c->date.ambiguous || mapping_proofs(&c->date, 0) || mapping_proofs(&c->date, 1)))
+        return "it has JSON strings. --date-order reads them as dates";
     if (has_dates && c->spans)
         return "an ending such as 10:00-12:00 may be a span of time or a zone. --types overrides "
                "this";
@@ -295,6 +303,8 @@ const char *mapping_infer_type(const struct mapping *m, int column)
 
 void mapping_destroy(struct mapping *m)
 {
+    for (int i = 0; i < m->source->column_count; i++)
+        json_shape_destroy(m->columns[i].shape);
     buf_done(&m->decoded);
     buf_done(&m->scratch);
     buf_done(&m->amount);

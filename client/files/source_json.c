@@ -26,8 +26,7 @@ static const char *skip_space(const char *at, const char *end)
     return at;
 }
 
-/* Returns the end of the value at `at`, or NULL if it is incomplete. */
-static const char *skip_value(const char *at, const char *end)
+const char *source_json_skip_value(const char *at, const char *end)
 {
     size_t depth = 0;
     if (at < end && *at != '"' && *at != '{' && *at != '[') {
@@ -88,7 +87,7 @@ bool source_json_unquote(struct field f, struct buf *out)
     return true;
 }
 
-static void put_element(struct field element, struct buf *out)
+void source_json_put_element(struct field element, struct buf *out)
 {
     buf_put_u8(out, '"');
     for (size_t i = 0; i < element.len; i++) {
@@ -105,13 +104,13 @@ bool source_json_array_of_json(struct field f, struct buf *out)
     buf_put_u8(out, '{');
     for (const char *at = f.text + 1, *end = f.text + f.len, *next; at < end - 1; at = next) {
         bool is_separator = strchr(", \t\r\n", *at) != NULL;
-        next = is_separator ? at + 1 : skip_value(at, end);
+        next = is_separator ? at + 1 : source_json_skip_value(at, end);
         if (!next || next == at)
             return false;
         if (is_separator || (next - at == 4 && memcmp(at, "null", 4) == 0))
             buf_put(out, at, next - at);
         else
-            put_element((struct field){at, next - at}, out);
+            source_json_put_element((struct field){at, next - at}, out);
     }
     buf_put_u8(out, '}');
     return true;
@@ -122,7 +121,7 @@ bool source_json_array(struct field f, struct buf *out)
     struct buf item = {0};
     bool is_valid = true;
     for (const char *at = f.text, *end = at + f.len, *next; is_valid && at < end; at = next) {
-        next = *at == '"' ? skip_value(at, end) : at + 1;
+        next = *at == '"' ? source_json_skip_value(at, end) : at + 1;
         if (*at != '"') {
             is_valid = *at != '{';
             buf_put_u8(out, *at == '[' ? '{' : *at == ']' ? '}' : *at);
@@ -130,7 +129,7 @@ bool source_json_array(struct field f, struct buf *out)
         }
         buf_reset(&item);
         is_valid = next && source_json_unquote((struct field){at, next - at}, &item);
-        put_element((struct field){buf_text(&item), item.len}, out);
+        source_json_put_element((struct field){buf_text(&item), item.len}, out);
     }
     buf_done(&item);
     return is_valid;
@@ -167,7 +166,7 @@ static int split_object(struct source *s, struct err *err)
     memset(s->fields, 0, s->column_count * sizeof *s->fields);
     *s->problem = 0;
     for (int column = 0, opener = '{'; at < end && *at == opener; opener = ',') {
-        const char *key = skip_space(at + 1, end), *stop = skip_value(key, end);
+        const char *key = skip_space(at + 1, end), *stop = source_json_skip_value(key, end);
         buf_reset(&j->key);
         if (*key == '}')
             at = key;
@@ -175,7 +174,7 @@ static int split_object(struct source *s, struct err *err)
             break;
         const char *colon = skip_space(stop, end);
         const char *text = colon < end && *colon == ':' ? skip_space(colon + 1, end) : end;
-        stop = skip_value(text, end);
+        stop = source_json_skip_value(text, end);
         if (!stop)
             break;
         struct field value = {text, stop - text, .is_quoted = *text == '"'};
@@ -203,7 +202,7 @@ static int next_json(struct source *s, struct err *err)
         if (!is_row)
             stop++;
         else if (j->is_in_array)
-            stop = skip_value(at, end);
+            stop = source_json_skip_value(at, end);
         else
             while (stop < end && *stop != '\n' && *stop != '\r')
                 stop++;

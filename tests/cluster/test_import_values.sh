@@ -57,6 +57,7 @@ stops 'a timestamptz' 'span of time' 'a\n2024-03-15 10:00 - 12:00\n'
 stops 'a time' 'span of time' 'a\n10:00-12:00\n'
 loads '' '((1),-12)(1,234,500,1234500)' 'a,b\n"1,234,500","1,234,500"\n(1),(12)\n'
 says '"(12)" is read as -12'
+loads '' '(-1.50,-3)(2.00,4)' 'a,b\n(1.50),(3)\n2.00,4\n'
 stops 'a int' footnote 'a\n880\n(1)\n'
 loads 'a money, b money[], c numrange, d daterange, e date[]' \
     '($12.50,{$1.50},[1.5,1250),[2024-02-01,),[0:1]={2024-02-01,NULL})' \
@@ -87,7 +88,9 @@ stops '' 'whether line 1 has' 'Staff list, spring\nBy Ash, Elm\nname,city\nAsh,L
 loads '' '(Ash,Leeds)(Elm,York)' 'name, city\n\nAsh, Leeds\n\nElm, York\n'
 
 # ---- exports ----
-ask "CREATE TABLE part (bins text, day text, kg numeric, price money, during tstzrange);
+ask "CREATE EXTENSION hstore; CREATE TYPE item AS (t text, n int[], h hstore, j jsonb);
+    CREATE TABLE part (bins text, day text, kg numeric, price money, during tstzrange, boxes box[] DEFAULT '{(1,1),(0,0);NULL}',
+        items item[] DEFAULT ARRAY[('a,b', '{{1},{NULL}}', 'k=>v,n=>NULL', '[1]')::item, NULL, ('', NULL, '', NULL)::item]);
     INSERT INTO part SELECT i || ',2', '25/03/2024', 1.250, -1234.5, '[2024-01-01,infinity)' FROM generate_series(1, 3) i"
 for extension in csv tsv jsonl parquet; do
     next 'LIKE part'
@@ -95,7 +98,12 @@ for extension in csv tsv jsonl parquet; do
     tool import "$DIR/part.$extension" --into "t$number"
     check "the round trip through $extension" "$(rows part)" "$(rows "t$number")"
 done
-loads '' "$(rows part)" "$(cat "$DIR/part.csv")"
+for extension in csv jsonl; do
+    tool import "$DIR/part.$extension" --into "$extension"
+    check "a new table from $extension" '1,2|25/03/2024|1.250' "$(ask "SELECT min(bins), min(day), min(kg) FROM $extension")"
+done
+stops 'a item' 'does not have the structure' '{"a": {"other": 1}}'
+loads 'a int' '' '' --format jsonl
 tool export --query "SELECT * FROM (VALUES (NULL), ('')) v (\"a,b\")" "$DIR/empty.csv"
 says --keep-empty-rows
 tool import "$DIR/empty.csv" --keep-empty-rows

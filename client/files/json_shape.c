@@ -1,0 +1,213 @@
+/* json_shape.c: reads the parts of a type from the catalog, and converts JSON along them. */
+#include "client/files/json_shape.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "client/files/spelling.h"
+#include "client/files/statement.h"
+
+enum { DEPTH_MAX = 16 };
+enum form { SCALAR, JSON, BOX, ARRAY, COMPOSITE, HSTORE };
+
+struct json_shape {
+    enum form form;
+    char name[64]; /* The name of the attribute, if this is part of a composite type. */
+    int part_count;
+    struct json_shape *parts; /* The attributes, or the type of the elements. */
+};
+
+static const char parts_sql[] =
+    "SELECT typoutput, typbasetype, coalesce(atttypid, typelem), attname FROM pg_catalog.pg_type t"
+    " LEFT JOIN pg_catalog.pg_attribute ON attrelid OPERATOR(pg_catalog.=) typrelid"
+    " AND attnum OPERATOR(pg_catalog.>) 0 AND NOT attisdropped"
+    " WHERE t.oid OPERATOR(pg_catalog.=) $1::pg_catalog.oid ORDER BY attnum";
+
+static enum form form_of(const char *output_function)
+{
+    static const char *const names[] = {[JSON] = "json_out|jsonb_out|",
+                                        [BOX] = "box_out|",
+                                        [ARRAY] = "array_out|",
+                                        [COMPOSITE] = "record_out|",
+                                        [HSTORE] = "hstore_out|"};
+    const char *dot = strrchr(output_function, '.'), *name = dot ? dot + 1 : output_function;
+    enum form form = HSTORE;
+    while (form != SCALAR && !spelling_is_one_of((struct field){name, strlen(name)}, names[form]))
+        form--;
+    return form;
+}
+
+static int read_type(PGconn *conn, const char *type, int depth, struct json_shape *shape,
+                     struct err *err)
+{
+    PGresult *r;
+    int code = 0;
+    if (depth > DEPTH_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "the type of a column is nested too deeply");
+    if (statement_run(conn, parts_sql, type, &r, err))
+        return err->code;
+    shape->form = PQntuples(r) ? form_of(PQgetvalue(r, 0, 0)) : SCALAR;
+    if (shape->form != SCALAR && strcmp(PQgetvalue(r, 0, 1), "0") != 0) {
+        code = read_type(conn, PQgetvalue(r, 0, 1), depth + 1, shape, err);
+    } else if (shape->form == ARRAY || (shape->form == COMPOSITE && !PQgetisnull(r, 0, 3))) {
+        shape->part_count = PQntuples(r);
+        shape->parts = mem_zalloc(shape->part_count, sizeof *shape->parts);
+        for (int i = 0; !code && i < shape->part_count; i++) {
+            snprintf(shape->parts[i].name, sizeof shape->name, "%s", PQgetvalue(r, i, 3));
+            code = read_type(conn, PQgetvalue(r, i, 2), depth + 1, &shape->parts[i], err);
+        }
+    }
+    PQclear(r);
+    return code;
+}
+
+int json_shape_create(PGconn *conn, const char *type, struct json_shape **out, struct err *err)
+{
+    struct json_shape *shape = mem_zalloc(1, sizeof *shape);
+    if (read_type(conn, type, 0, shape, err)) {
+        json_shape_destroy(shape);
+        return err->code;
+    }
+    enum form form = shape->form == ARRAY ? shape->parts->form : shape->form;
+    *out = form == SCALAR || form == JSON ? NULL : shape;
+    if (!*out)
+        json_shape_destroy(shape);
+    return 0;
+}
+
+static void free_parts(struct json_shape *shape)
+{
+    for (int i = 0; i < shape->part_count; i++)
+        free_parts(&shape->parts[i]);
+    free(shape->parts);
+}
+
+void json_shape_destroy(struct json_shape *shape)
+{
+    if (shape)
+        free_parts(shape);
+    free(shape);
+}
+
+static struct field advance(struct field f, size_t len)
+{
+    while (len < f.len && isspace((uint8_t)f.text[len]))
+        len++;
+    return (struct field){f.text + len, f.len - len};
+}
+
+/* Takes a value, and the separator after it unless the value is the last one. */
+static bool take_value(struct field *rest, char separator, struct field *value)
+{
+    const char *end = source_json_skip_value(rest->text, rest->text + rest->len);
+    if (!end)
+        return false;
+    *value = (struct field){rest->text, end - rest->text};
+    *rest = advance(*rest, value->len);
+    if (rest->len && *rest->text != separator)
+        return false;
+    *rest = advance(*rest, rest->len > 0);
+    return true;
+}
+
+/* Returns the text between the brackets of an array or an object. */
+static struct field inside(struct field value)
+{
+    return advance((struct field){value.text, value.len - 1}, 1);
+}
+
+static bool put_part(const struct json_shape *shape, struct field value, const char *null,
+                     struct buf *out)
+{
+    if (!value.text || spelling_is_one_of(value, "null|")) {
+        buf_put_text(out, null);
+        return true;
+    }
+    struct buf text = {0};
+    bool is_valid = json_shape_convert(shape, value, &text);
+    source_json_put_element((struct field){buf_text(&text), text.len}, out);
+    buf_done(&text);
+    return is_valid;
+}
+
+static bool put_array(const struct json_shape *element, struct field rest, int depth,
+                      struct buf *out)
+{
+    buf_put_u8(out, '{');
+    const char *delimiter = element->form == BOX ? ";" : ",";
+    for (struct field value; rest.len; buf_put(out, delimiter, rest.len > 0)) {
+        if (depth > DEPTH_MAX || !take_value(&rest, ',', &value))
+            return false;
+        bool is_dimension = *value.text == '[' && element->form != JSON && element->form != ARRAY;
+        if (!(is_dimension ? put_array(element, inside(value), depth + 1, out)
+                           : put_part(element, value, "NULL", out)))
+            return false;
+    }
+    buf_put_u8(out, '}');
+    return true;
+}
+
+static bool take_member(struct field *rest, struct field *key, struct field *value)
+{
+    return take_value(rest, ':', key) && *key->text == '"' && take_value(rest, ',', value);
+}
+
+static bool put_hstore(struct field rest, struct buf *out)
+{
+    static const struct json_shape text = {SCALAR};
+    for (struct field key, value; rest.len; buf_put(out, ",", rest.len > 0)) {
+        if (!take_member(&rest, &key, &value) || !put_part(&text, key, "", out))
+            return false;
+        buf_put_text(out, "=>");
+        if (!put_part(&text, value, "NULL", out))
+            return false;
+    }
+    return true;
+}
+
+/* Returns the position of the attribute that a quoted key names, or -1. */
+static int find_part(const struct json_shape *shape, struct field key)
+{
+    struct buf name = {0};
+    int i = source_json_unquote(key, &name) ? shape->part_count - 1 : -1;
+    while (i >= 0 && strcmp(shape->parts[i].name, buf_text(&name)) != 0)
+        i--;
+    buf_done(&name);
+    return i;
+}
+
+static bool put_composite(const struct json_shape *shape, struct field rest, struct buf *out)
+{
+    struct field *values = mem_zalloc(shape->part_count, sizeof *values);
+    bool is_valid = true;
+    for (struct field key, value = {0}; is_valid && rest.len;) {
+        int i = take_member(&rest, &key, &value) ? find_part(shape, key) : -1;
+        is_valid = i >= 0 && !values[i].text;
+        if (is_valid)
+            values[i] = value;
+    }
+    buf_put_u8(out, '(');
+    for (int i = 0; is_valid && i < shape->part_count; i++) {
+        buf_put(out, ",", i > 0);
+        is_valid = put_part(&shape->parts[i], values[i], "", out);
+    }
+    buf_put_u8(out, ')');
+    free(values);
+    return is_valid;
+}
+
+bool json_shape_convert(const struct json_shape *shape, struct field value, struct buf *out)
+{
+    if (shape->form != JSON && *value.text == '"')
+        return source_json_unquote(value, out);
+    if (shape->form == ARRAY)
+        return *value.text == '[' && put_array(shape->parts, inside(value), 0, out);
+    if (shape->form == COMPOSITE)
+        return *value.text == '{' && put_composite(shape, inside(value), out);
+    if (shape->form == HSTORE)
+        return *value.text == '{' && put_hstore(inside(value), out);
+    buf_put(out, value.text, value.len);
+    return true;
+}
