@@ -2,7 +2,7 @@
 # A statement that needs another snapshot runs again as a whole, and max_read_staleness never
 # supplies the values of a write (transactions.md, R18 and F8).
 . "$(dirname "$0")/common.sh"
-start_cluster "$1"
+FIXED_LEADERS=1 start_cluster "$1"
 sql "$(node_url 1)" <<'EOF' || exit 1
 CREATE TABLE price (v int);
 INSERT INTO price VALUES (0);

@@ -8,7 +8,6 @@
 #                      is a healthy cluster whose clocks differ
 #   NODES              3 or 4; four nodes use the clock service
 . "$(dirname "$0")/common.sh"
-SETTINGS='leader_follows_workload = on'
 start_cluster "$1"
 count=${NODES:-3}
 nodes=$(seq "$count")
