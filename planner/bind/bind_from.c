@@ -236,7 +236,7 @@ static int bind_cte_rel(struct binder *b, struct scope *s, struct cte *cte,
     rel->cte = cte;
     cte->n_refs++;
     /* Queries between here and there are asked again when it changes, whatever they read else. */
-    const struct query *body = cte->query;
+    const struct query *body = cte->in_recursion ? NULL : cte->query; /* It is incomplete. */
     bool is_volatile = body && (body->in_with || body->reads_volatile ||
                                 (query_traits(b, body) & EXPR_HAS_VOLATILE));
     for (struct scope *l = s; l && !has_cte(l, cte); l = l->parent)
