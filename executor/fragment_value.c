@@ -62,9 +62,11 @@ static void compute_once(struct task *task, struct fragment_input *input)
         return;
     value->compute(value->context, input);
     value->is_known = true;
+    if (!OPTIMIZATION(fragment_value_push) || !may_send(input))
+        return;
     /* An instance may never read these messages, so all of them must fit into the window (D6). */
     size_t bytes_max = RPC_STREAM_WINDOW / 4 / value->input_count;
-    for (uint32_t i = 0; i < FRAGMENT_NODES_MAX && may_send(input); i++) {
+    for (uint32_t i = 0; i < FRAGMENT_NODES_MAX; i++) {
         /* The instance may have ended. If it needs the value, it asks, and the error recurs. */
         struct err ignored = {0};
         (void)send_value(task, input, i, bytes_max, &ignored);
