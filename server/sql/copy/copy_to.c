@@ -6,6 +6,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/privilege/acl.h"
 #include "server/sql/copy/copy_int.h"
+#include "server/sql/host/sequence.h"
 #include "server/sql/run/portal_access.h"
 #include "types/charset/charset.h"
 
@@ -32,6 +33,8 @@ static int send_line(struct copy_out *c, struct err *err)
             return rc;
         line = &c->converted;
     }
+    if (sequence_before_output(c->task, c->s, err))
+        return err->code;
     c->s->monitor.progress.bytes_done += line->len;
     return c->s->client->ops->copy_out(c->task, c->s->client, line->data, line->len, err);
 }

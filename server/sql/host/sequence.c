@@ -78,6 +78,7 @@ static void end_loan(struct task *task, struct session *s, struct seq_memory *m)
     if (!sequence_lease_end(task, m->loan)) {
         all->is_lost = true;
         m->n_ahead = 0; /* Another session may get the same values. */
+        m->has_last = false;
     }
     all->n_loans--;
     m->loan = NULL;
@@ -102,6 +103,18 @@ static int check_loans(const struct session *s, struct err *err)
 int sequence_settle(struct task *task, struct session *s, struct err *err)
 {
     end_loans(task, s);
+    return check_loans(s, err);
+}
+
+int sequence_before_output(struct task *task, struct session *s, struct err *err)
+{
+    struct session_sequences *all = s->sequences;
+    for (struct seq_memory *m = all ? all->first : NULL; m && all->n_loans; m = m->next) {
+        /* A lease that output cuts this short costs more than the counter. */
+        if (m->loan && m->loan->n_draws < OPTIMIZATION(sequence_lease_calls))
+            m->n_draws = 0;
+        end_loan(task, s, m);
+    }
     return check_loans(s, err);
 }
 
@@ -438,7 +451,8 @@ int sequence_lastval(struct session *s, const struct catalog_view *view, int64_t
                      struct err *err)
 {
     struct session_sequences *m = s->sequences;
-    if (!m || !m->last_oid || !catalog_view_object(view, m->last_oid))
+    if (!m || !m->last_oid || !find_memory(s, m->last_oid)->has_last ||
+        !catalog_view_object(view, m->last_oid))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "lastval is not yet defined in this session");
     *value = find_memory(s, m->last_oid)->last;

@@ -27,6 +27,9 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
 int sequence_settle(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 /* The same for one that is rolled back. */
 void sequence_abort(struct task *task, struct session *s);
+/* Ends the session's leases, so that a value sent to the client is never given out again. Fails
+ * with serialization_failure (40001) if a lease was lost, and the output must then not be sent. */
+int sequence_before_output(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 int sequence_currval(struct session *s, const struct catalog_view *view, uint32_t oid,
                      int64_t *value, struct err *err) MUST_CHECK;
 /* Returns how many values nextval has returned in this session since DISCARD SEQUENCES. */

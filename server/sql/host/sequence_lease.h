@@ -15,6 +15,7 @@
  * 2. The user's transaction commits only after its leases have been written successfully. If a
  *    leader change loses a lease's lock, the lease succeeds only if the row is unchanged. Otherwise
  *    another session may have received the same values.
+ * 3. Rows and RAISE messages are sent to the client only after the leases have been written too.
  */
 #ifndef CAIRN_SERVER_SQL_HOST_SEQUENCE_LEASE_H
 #define CAIRN_SERVER_SQL_HOST_SEQUENCE_LEASE_H

@@ -5,6 +5,7 @@
 
 #include "base/runtime/compute.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "server/sql/host/sequence.h"
 #include "server/sql/routine/embedded_sql.h"
 #include "server/sql/routine/extra_checks.h"
 #include "server/sql/session/session_role.h"
@@ -317,7 +318,9 @@ static int send_outputs(struct task *task, struct utility_run *u, const struct p
     }
     if (u->describe)
         s->client->ops->describe(s->client, &shape);
-    int rc = session_view_refresh(task, s, err);
+    int rc = sequence_before_output(task, s, err);
+    if (!rc)
+        rc = session_view_refresh(task, s, err);
     session_host_init(&host, s, &s->view, session_clock(s));
     if (!rc)
         rc = u->keeps ? portal_keep(u->keeps, row, err)

@@ -5,6 +5,7 @@
 
 #include "base/sqlstate.h"
 #include "base/utf8.h"
+#include "server/sql/host/sequence.h"
 #include "server/sql/routine/routine_int.h"
 
 /* Copies `text` into a buffer of `size` bytes, truncating it at a character boundary. */
@@ -164,7 +165,7 @@ int run_raise(struct frame *f, const struct pl_stmt *stmt, struct err *err)
     if (!stmt->level)
         return raise_again(f, err);
     if ((stmt->format && format_message(f, stmt, &facts[PL_FACT_MESSAGE], err)) ||
-        read_options(f, stmt, facts, &condition, err))
+        read_options(f, stmt, facts, &condition, err) || sequence_before_output(f->task, f->s, err))
         return err->code;
     bool fails = strcmp(stmt->level, "ERROR") == 0;
     int code = facts[PL_FACT_SQLSTATE] ? sqlstate_code(facts[PL_FACT_SQLSTATE]) : ERR_OK;

@@ -9,6 +9,7 @@
 #include "executor/exec_timing.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/host/sequence.h"
 #include "server/sql/learn/learning.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/auto_explain.h"
@@ -473,6 +474,8 @@ static int hand_over(struct task *task, struct session *s, struct portal *p,
         s->running = p->caller;
         return rc;
     }
+    if (s->sequences && sequence_before_output(task, s, err))
+        return err->code;
     struct session_host now;
     session_host_init(&now, s, &s->view, p->host.host.stmt_now_us);
     return s->client->ops->rows(task, s->client, &now.host.env, target->shape, batch, err);

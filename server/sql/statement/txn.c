@@ -197,6 +197,7 @@ void session_fail(struct task *task, struct session *s)
 {
     lock_wait_log_end(s, false);
     task_cancel_clear(task);
+    (void)!sequence_before_output(task, s, NULL); /* The error message may quote a value. */
     txn_fail(task, s);
 }
 

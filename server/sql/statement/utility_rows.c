@@ -2,6 +2,7 @@
  */
 #include <string.h>
 
+#include "server/sql/host/sequence.h"
 #include "server/sql/statement/statement.h"
 
 int utility_send_text(struct task *task, struct utility_run *u, const struct result_shape *shape,
@@ -26,7 +27,9 @@ int utility_send_text(struct task *task, struct utility_run *u, const struct res
                         view_of(text, (uint32_t)strlen(text));
             }
         }
-        int rc = u->keeps ? portal_keep(u->keeps, b, err)
+        int rc = sequence_before_output(task, s, err);
+        if (!rc)
+            rc = u->keeps ? portal_keep(u->keeps, b, err)
                           : s->client->ops->rows(task, s->client, &s->type_env, formats, b, err);
         batch_destroy(b);
         if (rc)
