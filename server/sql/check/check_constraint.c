@@ -89,8 +89,9 @@ static int put_orphan_condition(struct check *c, const struct cat_constraint *ke
     return 0;
 }
 
-static int check_one(struct check *c, const struct cat_constraint *constraint, struct err *err)
+static int check_one(struct check *c, const void *subject, struct err *err)
 {
+    const struct cat_constraint *constraint = subject;
     bool is_key = constraint->kind == 'f';
     struct buf text = {0};
     uint64_t count = 0;
@@ -132,9 +133,9 @@ static const char *move_rows(struct check *c, const struct cat_object *root, con
                         check_qualify(c, root->namespace_oid, root->name), columns);
 }
 
-static int check_bounds(struct check *c, struct err *err)
+static int check_bounds(struct check *c, const void *partition, struct err *err)
 {
-    const struct cat_object *below = c->table, *parent;
+    const struct cat_object *below = partition, *parent;
     struct buf text = {0};
     uint64_t count = 0;
     int rc = 0;
@@ -166,9 +167,12 @@ int check_constraints(struct check *c, struct err *err)
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *constraint = &r->constraints[i];
         if ((constraint->kind == 'c' || constraint->kind == 'f') && constraint->validated)
-            rc = check_skip_on_error(c, constraint->name, check_one(c, constraint, err), err);
+            rc = check_run_step(
+                c, (struct check_step){constraint->name, constraint->oid, check_one, constraint},
+                err);
     }
     if (!rc && is_partition(c->table))
-        rc = check_skip_on_error(c, "partition bounds", check_bounds(c, err), err);
+        rc = check_run_step(c, (struct check_step){"partition bounds", 0, check_bounds, c->table},
+                            err);
     return rc;
 }

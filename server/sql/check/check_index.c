@@ -10,6 +10,7 @@
 #include "planner/catalog/physical.h"
 #include "server/sql/check/check_int.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
+#include "server/sql/ddl/rows/likely_schemas.h"
 #include "server/sql/ddl/type/ddl_collation.h"
 #include "types/func/func.h"
 
@@ -190,46 +191,51 @@ static int verify(struct check *c, const bool *wanted, bool is_first, struct err
     return rc;
 }
 
-/* Verifies the indexes one at a time after the combined scan has failed. This identifies the index
- * that caused the failure and still verifies the others. */
-static int verify_each(struct check *c, const bool *wanted, struct err *err)
+static int verify_one(struct check *c, const void *subject, struct err *err)
 {
     const struct cat_relation *r = c->table->relation;
+    const struct cat_index *x = subject;
     bool *one = arena_array(c->d.arena, bool, r->n_indexes + 1);
-    int rc = verify(c, one, true, err);
-    if (rc)
-        return check_skip_on_error(c, c->table->name, rc, err);
-    for (uint32_t i = phys_primary(r) ? 1 : 0; !rc && i < r->n_indexes; i++) {
-        if (!wanted[i])
-            continue;
-        one[i] = true;
-        rc = verify(c, one, false, err);
-        one[i] = false;
-        if (rc == ERR_DATA_CORRUPTED) {
-            check_add_finding(c, (struct finding){"index", r->indexes[i].name, err->message,
-                                                  reindex_command(c, &r->indexes[i])});
-            err_clear(err);
-            rc = 0;
-        }
-        rc = check_skip_on_error(c, r->indexes[i].name, rc, err);
-    }
-    return rc;
+    one[x - r->indexes] = true;
+    int rc = verify(c, one, false, err);
+    if (rc != ERR_DATA_CORRUPTED)
+        return rc;
+    check_add_finding(c, (struct finding){"index", x->name, err->message, reindex_command(c, x)});
+    err_clear(err);
+    return 0;
 }
 
+/* Indexes that run user-defined code are verified one at a time, because each may need other
+ * settings. If the combined scan of the others fails, all are verified one at a time. This
+ * identifies the index that caused the failure and still verifies the rest. */
 int check_indexes(struct check *c, struct err *err)
 {
     const struct cat_relation *r = c->table->relation;
     bool *wanted = arena_array(c->d.arena, bool, r->n_indexes + 1);
+    bool *combined = arena_array(c->d.arena, bool, r->n_indexes + 1);
     for (uint32_t i = 0; i < r->n_indexes; i++) {
-        wanted[i] = admit_index(c, &r->indexes[i]);
+        const struct cat_index *x = &r->indexes[i];
+        wanted[i] = admit_index(c, x);
         /* Skip the other indexes. Their entries contain the primary key, and repairing it rebuilds
          * them all. */
-        if (!wanted[i] && r->indexes[i].primary)
+        if (!wanted[i] && x->primary)
             return 0;
+        combined[i] =
+            wanted[i] && !likely_schemas_are_needed(&c->d, c->table, likely_schemas_part_of(x));
     }
-    int rc = verify(c, wanted, true, err);
-    if (!rc || check_is_fatal(rc))
-        return rc;
-    err_clear(err);
-    return verify_each(c, wanted, err);
+    int rc = verify(c, combined, true, err);
+    if (rc && !ddl_verify_is_fatal(rc)) {
+        err_clear(err);
+        memset(combined, 0, r->n_indexes * sizeof *combined);
+        rc = verify(c, combined, true, err);
+    }
+    if (rc)
+        return check_skip_on_error(c, c->table->name, rc, err);
+    for (uint32_t i = phys_primary(r) ? 1 : 0; !rc && i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        if (wanted[i] && !combined[i])
+            rc = check_run_step(
+                c, (struct check_step){x->name, likely_schemas_part_of(x), verify_one, x}, err);
+    }
+    return rc;
 }

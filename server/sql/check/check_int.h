@@ -16,6 +16,9 @@ struct check {
     struct buf findings, skipped;
     uint64_t table_count, row_count, index_count, constraint_count, tablet_count;
     mono_ns progress_at; /* The time at which progress was last reported. */
+    /* The settings of the current step, which its repair commands need too, or NULL. */
+    const struct writer_settings *settings;
+    uint32_t settings_path;
 };
 
 /* Returns true if the current user has the privileges of the object's owner. */
@@ -35,9 +38,6 @@ struct finding {
 
 void check_add_finding(struct check *c, struct finding finding);
 void check_add_skipped(struct check *c, const char *object, const char *why);
-/* Returns true if the error must end the whole check, and false if it ends only the check of one
- * object. */
-bool check_is_fatal(int rc);
 /* If rc is an error that only concerns the object, such as one that a user's function raised, this
  * function lists the object as skipped and returns 0. Otherwise it returns rc. */
 int check_skip_on_error(struct check *c, const char *object, int rc, struct err *err) MUST_CHECK;
@@ -52,6 +52,21 @@ const char *check_quote(struct check *c, const char *name);
 const char *check_qualify(struct check *c, uint32_t namespace_oid, const char *name);
 /* Returns the SQL text of a transaction that runs `statements` as the owner of the table. */
 const char *check_as_owner(struct check *c, const char *statements);
+
+/* ---- check_settings.c ---- */
+
+/* The check of one index or constraint of the current table. */
+struct check_step {
+    const char *name;
+    uint32_t part; /* See likely_schemas.h. */
+    int (*run)(struct check *c, const void *subject, struct err *err);
+    const void *subject;
+};
+
+/* Runs the step, and handles its error as check_skip_on_error does. A step that evaluates
+ * user-defined code passes if it does so under one of the writers' likely settings, or under those
+ * of the session. */
+int check_run_step(struct check *c, struct check_step step, struct err *err) MUST_CHECK;
 
 /* ---- check_constraint.c ---- */
 

@@ -4,6 +4,7 @@
 
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/check/check_int.h"
+#include "server/sql/ddl/rows/writer_settings.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 #include "types/type/json.h"
@@ -25,6 +26,9 @@ static void begin_entry(const struct check *c, struct buf *list, const char *obj
 
 void check_add_finding(struct check *c, struct finding finding)
 {
+    if (c->settings)
+        finding.repair =
+            writer_settings_wrap(c->settings, c->settings_path, finding.repair, c->d.arena);
     begin_entry(c, &c->findings, finding.object);
     put_member(&c->findings, ",", "kind", finding.kind);
     put_member(&c->findings, ",", "text", finding.text);
@@ -39,23 +43,9 @@ void check_add_skipped(struct check *c, const char *object, const char *why)
     buf_put_text(&c->skipped, "}");
 }
 
-/* Cancellation, lost connections, a full disk, lock timeouts and failures of the transaction
- * end the whole check. */
-bool check_is_fatal(int rc)
-{
-    /* Only one query has reached its memory limit, so the check can continue. */
-    if (rc == ERR_OUT_OF_MEMORY)
-        return false;
-    static const char *const classes[] = {"08", "40", "53", "57", "58", "72", "55P03", "XX000"};
-    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
-        if (strncmp(err_sqlstate(rc), classes[i], strlen(classes[i])) == 0)
-            return true;
-    return false;
-}
-
 int check_skip_on_error(struct check *c, const char *object, int rc, struct err *err)
 {
-    if (!rc || check_is_fatal(rc))
+    if (!rc || ddl_verify_is_fatal(rc))
         return rc;
     check_add_skipped(c, object,
                       arena_printf(c->d.arena, "%s (SQLSTATE %s)", err->message, err_sqlstate(rc)));

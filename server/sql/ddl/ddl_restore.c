@@ -1,6 +1,7 @@
 /* ddl_restore.c: writes the catalog objects and rows of a backup. */
 #include "server/sql/ddl/ddl_restore.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/encoding/history.h"
@@ -10,14 +11,15 @@
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/partition.h"
-#include "planner/catalog/dependency.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/role.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/ddl_restore_index.h"
 #include "server/sql/ddl/ddl_restore_uses.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
+#include "server/sql/ddl/rows/likely_schemas.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/row_id.h"
 #include "storage/kv_schema.h"
@@ -37,12 +39,18 @@ struct target {
     char (*rules)[COLLATOR_RULES_MAX];
 };
 
+/* An index that is built after all rows have arrived (ddl_restore_index.h). */
+struct late_index {
+    uint32_t db_oid, table_oid, position;
+};
+
 struct ddl_restore {
     struct ddl d;
     struct arena arena;
     struct ddl_restore_request wish;
     uint32_t namespace_oid; /* The destination schema of a single-table restore. */
     struct intmap targets; /* Maps the ID of a physical table in the backup to its struct target. */
+    struct buf late_indexes; /* An array of struct late_index. */
 };
 
 /* ---- preconditions ---- */
@@ -168,6 +176,7 @@ int ddl_restore_open(struct task *task, struct session *s, const struct ddl_rest
 void ddl_restore_close(struct ddl_restore *r)
 {
     intmap_done(&r->targets);
+    buf_done(&r->late_indexes);
     ddl_done(&r->d);
     free(r);
 }
@@ -316,18 +325,11 @@ static const struct cat_object *find_owner(const struct ddl_restore *r)
     return catalog_view_named(r->d.view, CLASS_ROLE, 0, then->name);
 }
 
+/* A domain's checks and a cast to a stored type can call functions too. */
 static bool calls_routine(struct ddl *d, const struct cat_object *table, const struct cat_index *x)
 {
-    struct cat_use *uses;
-    uint32_t n = cat_uses_list(table, d->arena, &uses);
-    for (uint32_t i = 0; i < n; i++) {
-        const struct cat_object *used = catalog_view_object(d->view, uses[i].oid);
-        /* A domain's checks and a cast to a stored type can call functions too. */
-        if (uses[i].number == (x->constraint_oid ? x->constraint_oid : x->oid) && used &&
-            used->class_oid != CLASS_COLLATION)
-            return true;
-    }
-    return false;
+    return (x->predicate || index_has_expressions(x)) &&
+           likely_schemas_are_needed(d, table, likely_schemas_part_of(x));
 }
 
 /* Omits, with a warning, the indexes whose expressions use user-defined functions or types. This is
@@ -339,7 +341,7 @@ static void leave_out_computed_indexes(struct ddl *d, struct cat_object *table)
     for (uint32_t i = rel->n_indexes; i-- > 0;) {
         const struct cat_index *x = &rel->indexes[i];
         uint32_t kept = 0;
-        if (!(x->predicate || index_has_expressions(x)) || !calls_routine(d, table, x))
+        if (!calls_routine(d, table, x))
             continue;
         session_notice(d->s, "WARNING", ERR_INSUFFICIENT_PRIVILEGE,
                        "index \"%s\" was not restored: it uses user-defined functions or types, "
@@ -570,28 +572,63 @@ int ddl_restore_rows(struct ddl_restore *r, storage_id id, struct buf_reader *ve
     return rc;
 }
 
-/* Builds the valid secondary indexes of `table`. This runs inside the table's database, where index
- * expressions find the operators of extensions and the objects that their functions refer to. */
-static int fill_indexes(struct ddl *d, const struct cat_object *table, struct err *err)
+/* Builds the valid secondary indexes of `table`. Those that run user-defined code are marked as
+ * invalid and queued instead. */
+static int fill_indexes(struct ddl_restore *r, const struct cat_object *table, struct err *err)
 {
-    uint32_t own = d->s->db_oid;
-    int rc = ddl_switch_database(d, table->db_oid, err);
-    for (uint32_t i = 0; !rc && i < table->relation->n_indexes; i++) {
+    struct cat_object *copy = NULL;
+    for (uint32_t i = 0; i < table->relation->n_indexes; i++) {
         const struct cat_index *x = &table->relation->indexes[i];
-        if (!x->primary && x->valid)
-            rc = ddl_fill_index(d, table, x, err);
+        if (x->primary || !x->valid || is_partitioned(table))
+            continue;
+        if (calls_routine(&r->d, table, x)) {
+            struct late_index late = {table->db_oid, table->oid, i};
+            buf_put(&r->late_indexes, &late, sizeof late);
+            copy = copy ? copy : cat_object_copy(table);
+            copy->relation->indexes[i].valid = false;
+        } else if (ddl_fill_index(&r->d, table, x, err)) {
+            cat_object_unref(copy);
+            return err->code;
+        }
     }
-    struct err later;
-    int back = ddl_switch_database(d, own, rc ? &later : err);
-    return rc ? rc : back;
+    return copy ? ddl_put(&r->d, table, copy, err) : 0;
 }
 
+static int fill_late_indexes(struct ddl_restore *r, struct err *err)
+{
+    struct session *s = r->d.s;
+    char own_name[sizeof s->database];
+    struct late_index late;
+    int rc = 0;
+    memcpy(own_name, s->database, sizeof own_name);
+    for (size_t at = 0; !rc && at < r->late_indexes.len; at += sizeof late) {
+        memcpy(&late, r->late_indexes.data + at, sizeof late);
+        const struct cat_object *db = catalog_view_object(r->d.view, late.db_oid);
+        (void)snprintf(s->database, sizeof s->database, "%s", db ? db->name : "");
+        rc = ddl_switch_database(&r->d, late.db_oid, err);
+        if (!rc)
+            rc = ddl_restore_index_build(&r->d, late.table_oid, late.position, err);
+    }
+    memcpy(s->database, own_name, sizeof own_name);
+    return rc;
+}
+
+/* Indexes are built inside their table's database, where their expressions find the operators of
+ * extensions and the objects that their functions refer to. */
 int ddl_restore_index(struct ddl_restore *r, storage_id id, struct err *err)
 {
     const struct target *t = intmap_remove(&r->targets, id);
+    uint32_t own = r->d.s->db_oid;
+    struct err later;
+    int rc = 0;
     if (!t)
         return fail_rows(id, "were not expected", err);
-    return t->table ? fill_indexes(&r->d, t->table, err) : 0;
+    if (t->table && !(rc = ddl_switch_database(&r->d, t->table->db_oid, err)))
+        rc = fill_indexes(r, t->table, err);
+    if (!rc && !r->targets.count)
+        rc = fill_late_indexes(r, err);
+    int back = ddl_switch_database(&r->d, own, rc ? &later : err);
+    return rc ? rc : back;
 }
 
 int ddl_restore_check_whole(const struct ddl_restore *r, struct err *err)

@@ -83,6 +83,18 @@ static int run_retrying(struct ddl *d, const struct cat_object *table, const str
     }
 }
 
+bool ddl_verify_is_fatal(int rc)
+{
+    /* Only one query has reached its memory limit, so the caller can continue. */
+    if (rc == ERR_OUT_OF_MEMORY)
+        return false;
+    static const char *const classes[] = {"08", "40", "53", "57", "58", "72", "55P03", "XX000"};
+    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+        if (strncmp(err_sqlstate(rc), classes[i], strlen(classes[i])) == 0)
+            return true;
+    return false;
+}
+
 int ddl_verify_indexes(struct ddl *d, const struct cat_object *table, const bool *wanted,
                        struct table_verification *result, struct err *err)
 {

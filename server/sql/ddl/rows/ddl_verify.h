@@ -21,5 +21,9 @@ static inline bool index_has_mismatch(const struct index_verification *v)
 {
     return v->missing || v->surplus;
 }
+/* Returns false if the error `rc` concerns only the index or constraint that was being evaluated.
+ * Cancellation, lost connections, a full disk, lock timeouts and failures of the transaction are
+ * fatal. */
+bool ddl_verify_is_fatal(int rc);
 
 #endif
