@@ -36,7 +36,7 @@ static struct pg_conn *connect_node(const void *ctx, size_t at)
                             ctl_argument(a, "--database"),
                             "scheduled backup",
                             "10",
-                            TOOL_SESSION_ADMINISTRATIVE,
+                            (TOOL_SESSION_ADMINISTRATIVE),
                             NULL};
     return PQconnectdbParams(keys, values, false);
 }
