@@ -160,7 +160,10 @@ static bool decode_bytes(const uint8_t **at, const uint8_t *end, uint8_t flip, s
     *at += taken;
     out->u.bytes = (struct bytes_view){.len = (uint32_t)len};
     uint8_t *to = len <= VIEW_INLINE ? out->u.bytes.inl : arena_alloc(arena, len);
-    for (size_t i = 0; i < len; i++) {
+    bool is_verbatim = !flip && taken == len + 2;
+    if (is_verbatim)
+        memcpy(to, from, len);
+    for (size_t i = 0; !is_verbatim && i < len; i++) {
         to[i] = (uint8_t)(*from ^ flip);
         from += to[i] == 0 ? 2 : 1;
     }

@@ -115,7 +115,10 @@ static struct lsm_version *build_version(struct lsm_node *node, struct lsm_file 
             run->files[run->n_files - (k - i)] = all[i];
             run->bytes += all[i]->meta.size_bytes;
             v->bytes += f->size_bytes;
+            run->rows += f->row_count;
             v->rows += f->row_count;
+            v->live_keys += f->key_count > f->delete_count ? f->key_count - f->delete_count : 0;
+            v->max_ts = f->max_ts > v->max_ts ? f->max_ts : v->max_ts;
         }
     }
     return v;
@@ -282,8 +285,12 @@ void lsm_alter(struct lsm *lsm, const struct kv_schema *schema)
 
 void lsm_horizon_set(struct lsm *lsm, hlc_time horizon)
 {
-    if (horizon > atomic_load(&lsm->horizon))
-        atomic_store(&lsm->horizon, horizon);
+    hlc_time before = atomic_load(&lsm->horizon);
+    if (horizon <= before)
+        return;
+    atomic_store(&lsm->horizon, horizon);
+    if (before)
+        lsm_purge_on_horizon(lsm);
 }
 
 /* ---- writing ---- */
@@ -323,8 +330,11 @@ bool lsm_freeze(struct lsm *lsm)
 void lsm_hold(struct lsm *lsm, bool held)
 {
     lsm->held = held;
-    if (!held)
-        wait_queue_wake_all(&lsm->idle);
+    if (held)
+        return;
+    wait_queue_wake_all(&lsm->idle);
+    if (atomic_load(&lsm->freeze_deferred))
+        lsm_freeze_soon(lsm);
 }
 
 uint64_t lsm_unflushed_from(const struct lsm *lsm)
@@ -418,18 +428,11 @@ void lsm_stats_get(const struct lsm *lsm, struct lsm_stats *out)
         out->memtable_rows += lsm->frozen[i]->count;
         out->memtable_bytes += memtable_bytes(lsm->frozen[i]);
     }
-    out->rows_est = out->memtable_rows;
-    out->bytes_est = out->memtable_bytes;
+    out->rows_est = lsm_count_estimate(lsm).live_rows;
     out->runs = lsm->version->n_runs;
-    for (size_t r = 0; r < lsm->version->n_runs; r++) {
-        const struct lsm_run *run = &lsm->version->runs[r];
-        out->file_bytes += run->bytes;
-        out->files += run->n_files;
-        for (size_t i = 0; i < run->n_files; i++) {
-            const struct manifest_file *f = &run->files[i]->meta;
-            uint64_t gone = 2 * f->delete_count;
-            out->rows_est += f->key_count > gone ? f->key_count - gone : 0;
-        }
-    }
-    out->bytes_est += out->file_bytes;
+    for (size_t r = 0; r < lsm->version->n_runs; r++)
+        out->files += lsm->version->runs[r].n_files;
+    out->file_bytes = lsm->version->bytes;
+    out->bytes_est = out->memtable_bytes + out->file_bytes;
+    out->awaits_horizon = lsm_purge_awaits_horizon(lsm);
 }

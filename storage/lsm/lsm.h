@@ -14,8 +14,8 @@
  *
  * A scan gives batches. Where one run alone covers a key span and its block is settled (one
  * version a key, nothing deleted, all older than the timestamp) the columns are handed out as they
- * lie in the block, encoded, after tests have been evaluated on the encoded form; where runs
- * overlap only the overlapping keys are merged row by row.
+ * lie in the block, encoded, after tests have been evaluated on the encoded form. Scattered rows of
+ * other sources are patched into such a batch. Where sources alternate, keys are merged row by row.
  *
  * Invariants
  *  1. The same (key, timestamp) is one version: writing it again (replay) changes nothing.
@@ -57,7 +57,7 @@ struct lsm_scan;
 
 /* ---- the node ------------------------------------------------------------------------------- */
 
-enum { LSM_LEVEL_COMPRESSED = 8 }; /* base/rpc/rpc.h */
+enum { LSM_LEVEL_COMPRESSED = 8, LSM_LEVEL_PAGED = 13 }; /* base/rpc/rpc.h */
 
 struct lsm_node_config {
     uint64_t block_cache_bytes; /* 0 = 64 MiB; grows on demand */
@@ -151,6 +151,7 @@ struct lsm_stats {
     uint64_t memtable_rows, memtable_bytes;
     uint64_t files, file_bytes, runs;
     uint64_t flushes, compactions, bytes_flushed, bytes_compacted;
+    bool awaits_horizon; /* Much space can be freed if the horizon moves on. */
 };
 void lsm_stats_get(const struct lsm *lsm, struct lsm_stats *out);
 
@@ -215,8 +216,9 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
                   struct err *err) MUST_CHECK;
 /* *out: at most rows_max (and BATCH_ROWS) rows, the caller's (batch_destroy), NULL at the end.
  * Vectors may be ENCODED, DICT or CONST; a selection is present where tests or visibility
- * dropped rows. A batch has at least one live row. Memory is charged to `account` (may be
- * NULL). The batch stays valid after the scan is closed. */
+ * dropped rows. A batch has at least one live row. It ends early if it would pin or copy too many
+ * bytes. Memory is charged to `account` (may be NULL). The batch stays valid after the scan is
+ * closed. */
 int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
                   struct mem_account *account, struct batch **out, struct err *err) MUST_CHECK;
 /* Newest version in (ts, uncertain_limit] met so far (of rows passed over too); 0 = none.

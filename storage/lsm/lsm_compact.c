@@ -59,7 +59,7 @@ static void choose_inputs(struct compact_job *job, const struct lsm_pick *pick)
             bool take =
                 !some || (pick->only_file >= 0 ? (size_t)pick->only_file == i
                                                : overlaps(run->files[i], job->inputs, upper));
-            if (take) {
+            if (take || (pick->is_purge && lsm_file_dead_rows(run->files[i]))) {
                 job->inputs[job->n_inputs++] = run->files[i];
                 job->bytes_in += run->files[i]->meta.size_bytes;
             } else {
@@ -169,7 +169,11 @@ static void install_output(struct lsm *lsm, struct compact_job *job)
     }
     for (size_t i = 0; i < job->n_inputs; i++)
         remove[i] = job->inputs[i]->meta.number;
+    int64_t counted = (int64_t)lsm->version->live_keys;
     lsm_install(lsm, lsm_version_edit(lsm->version, add, job->out.n_files, remove, job->n_inputs));
+    lsm_count_add_excess(lsm, (int64_t)lsm->version->live_keys - counted);
+    if (lsm->version->n_runs <= 1 && job->merge.n_sources > 1)
+        lsm->excess_rows = 0;
     for (size_t i = 0; i < job->out.n_files; i++)
         lsm_file_unref(add[i]);
     free(add);
@@ -242,7 +246,8 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
     atomic_fetch_add(&job.version->refs, 1);
     atomic_fetch_add(&job.schema->refs, 1);
     choose_inputs(&job, pick);
-    if (pick->whole)
+    lsm->is_purging = pick->is_purge;
+    if (pick->is_purge)
         lsm->purge_wanted = false;
     job.gc = (struct lsm_gc){.horizon = atomic_load(&lsm->horizon),
                              .bottom = is_bottom(job.version, pick)};
@@ -259,13 +264,14 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
         code = manifest_commit_wait(task, start_commit(task, lsm, &job), err);
         if (code == 0)
             install_output(lsm, &job);
-        if (pick->whole)
-            lsm->skipped_keys = 0;
-        if (pick->whole && code == 0)
+        if (pick->is_purge)
+            lsm->skipped_keys = lsm->skipped_at_flush = 0;
+        if (pick->is_purge && code == 0)
             lsm->purge_backoff = 0;
         lsm->editing = false;
         wait_queue_wake_all(&lsm->idle);
     }
+    lsm->is_purging = false;
     lsm_merge_done(&job.merge);
     lsm_out_done(&job.out);
     buf_done(&job.last_key);
@@ -278,21 +284,24 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
 
 /* ---- when ---- */
 
-static struct lsm_pick pick_everything(const struct lsm *lsm)
+static struct lsm_pick pick_everything(const struct lsm *lsm, bool whole)
 {
-    return (struct lsm_pick){
-        .n_runs = lsm->version->n_runs, .into_last = true, .whole = true, .only_file = -1};
+    return (struct lsm_pick){.n_runs = lsm->version->n_runs,
+                             .into_last = true,
+                             .is_purge = true,
+                             .whole = whole,
+                             .only_file = -1};
 }
 
 static bool pick_now(struct lsm *lsm, struct lsm_pick *pick)
 {
     if (lsm->purge_wanted && !lsm->n_frozen) {
-        *pick = pick_everything(lsm);
+        *pick = pick_everything(lsm, lsm->purges_all_files);
         if (pick->n_runs && !lsm_is_damaged(lsm))
             return true;
         lsm->purge_wanted = false;
     }
-    uint64_t unit = lsm->node->config.memtable_bytes_one / 4;
+    uint64_t unit = lsm->node->config.memtable_bytes_one / 512;
     return lsm_pick_compaction(lsm->version, unit, atomic_load(&lsm->horizon), pick);
 }
 
@@ -307,7 +316,7 @@ static void postpone_purge(struct lsm *lsm)
 {
     enum { BACKOFF_MAX = 6 };
     lsm->purge_wanted = false;
-    lsm->skipped_keys = 0;
+    lsm->skipped_keys = lsm->skipped_at_flush = 0;
     if (lsm->purge_backoff < BACKOFF_MAX)
         lsm->purge_backoff++;
 }
@@ -367,7 +376,7 @@ int lsm_compact(struct task *task, struct lsm *lsm, struct err *err)
     if (lsm->version->n_runs && !atomic_load(&lsm->dropped)) {
         lsm->compacting = true;
         lsm_slot_take(task, lsm);
-        struct lsm_pick pick = pick_everything(lsm);
+        struct lsm_pick pick = pick_everything(lsm, true);
         code = lsm_run_compaction(task, lsm, &pick, err);
         lsm_slot_give(lsm->node);
         lsm->compacting = false;

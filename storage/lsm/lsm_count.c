@@ -7,24 +7,11 @@
 enum { CHANGE_SHARE = 32, SCAN_NS_MIN = 100000000 };
 #define AGE_NS_MAX UINT64_C(60000000000)
 
-static void add_versions(struct lsm_count *count, uint64_t versions, hlc_time newest_ts)
+/* Returns whether the tablet is one run with one live version of each key. */
+static bool is_estimate_exact(const struct lsm *lsm, const struct lsm_count *count)
 {
-    count->versions += versions;
-    count->newest_ts = newest_ts > count->newest_ts ? newest_ts : count->newest_ts;
-}
-
-static struct lsm_count estimate(struct task *task, const struct lsm *lsm)
-{
-    struct lsm_stats stats;
-    lsm_stats_get(lsm, &stats);
-    struct lsm_count count = {.at_ns = env_mono_ns(task->env), .live_rows = stats.rows_est};
-    add_versions(&count, stats.memtable_rows, lsm->mem->max_ts);
-    for (size_t r = 0; r < lsm->version->n_runs; r++) {
-        const struct lsm_run *run = &lsm->version->runs[r];
-        for (size_t i = 0; i < run->n_files; i++)
-            add_versions(&count, run->files[i]->meta.row_count, run->files[i]->meta.max_ts);
-    }
-    return count;
+    return lsm->version->n_runs <= 1 && count->versions == lsm->version->rows &&
+           count->versions == count->live_rows;
 }
 
 static bool is_current(const struct lsm_count *last, const struct lsm_count *now)
@@ -37,11 +24,13 @@ static bool is_current(const struct lsm_count *last, const struct lsm_count *now
            change < last->versions / CHANGE_SHARE && now->at_ns - last->at_ns < AGE_NS_MAX;
 }
 
-/* Sets *live_rows only if the scan reaches its end. */
+/* Sets *live_rows and corrects the estimate only if the scan reaches its end. */
 static void scan_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uint64_t *live_rows)
 {
     struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
-    struct lsm_scan_spec spec = {.schema = snapshot->schema->schema, .ts = HLC_MAX};
+    struct lsm_scan_spec spec = {.schema = snapshot->schema->schema};
+    int64_t counted;
+    spec.ts = lsm_count_sources(lsm, &counted).newest_ts;
     struct lsm_scan *scan = NULL;
     struct batch *batch;
     struct err ignored; /* The tablet reports and repairs a damaged file itself. */
@@ -50,6 +39,8 @@ static void scan_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uin
     while (is_open && !lsm_scan_next(task, scan, BATCH_ROWS, NULL, &batch, &ignored)) {
         if (!batch) {
             *live_rows = rows;
+            if (lsm->version == snapshot->version)
+                lsm->excess_rows = counted > (int64_t)rows ? (uint64_t)counted - rows : 0;
             break;
         }
         rows += batch_count(batch);
@@ -66,8 +57,11 @@ static void scan_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uin
 void lsm_count_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uint64_t *live_rows,
                     uint64_t *dead_rows)
 {
-    struct lsm_count count = estimate(task, lsm);
-    if (is_current(&lsm->count, &count)) {
+    struct lsm_count count = lsm_count_estimate(lsm);
+    count.at_ns = env_mono_ns(task->env);
+    if (is_estimate_exact(lsm, &count)) {
+        lsm->count = count;
+    } else if (is_current(&lsm->count, &count)) {
         count = lsm->count;
     } else if (count.at_ns + SCAN_NS_MIN < until_ns) {
         lsm_ref(lsm);

@@ -2,7 +2,10 @@
  *
  * A write does not know whether it replaces a row in an older file, so only a scan gives the count.
  * The tablet remembers the result. A small tablet is counted again after any change. A large one is
- * counted again once it has changed by 1/32, or a minute later, so that polling stays cheap. */
+ * counted again once it has changed by 1/32, or a minute later, so that polling stays cheap.
+ *
+ * The estimate adds up what each file and memtable knows. It counts an updated row twice until a
+ * compaction or a count finds that out. */
 #ifndef CAIRN_STORAGE_LSM_LSM_COUNT_H
 #define CAIRN_STORAGE_LSM_LSM_COUNT_H
 

@@ -280,6 +280,8 @@ static void end_exclusive(struct lsm *lsm)
     lsm->flushing = lsm->compacting = false;
     if (!lsm->closing && !atomic_load(&lsm->dropped) && lsm->n_frozen)
         lsm_schedule_flush(lsm);
+    if (lsm->purge_wanted)
+        lsm_post_freeze(lsm);
     lsm_background_done(lsm);
 }
 
@@ -349,6 +351,7 @@ int lsm_replace(struct task *task, struct lsm *lsm, const struct manifest_file *
     if (code == 0) {
         lsm_install_received(lsm, files, n_files, old, n_old);
         drop_memtables(lsm);
+        lsm->excess_rows = 0;
         lsm->flushed = index;
     }
     free(old);

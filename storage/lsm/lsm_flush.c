@@ -167,7 +167,11 @@ static void install_flush(struct lsm *lsm, struct flush_job *job, uint64_t max_i
         lsm->stats.bytes_flushed += add[i]->meta.size_bytes;
         atomic_fetch_add(&lsm->node->flushed_bytes, add[i]->meta.size_bytes);
     }
+    int64_t counted = (int64_t)lsm->version->live_keys;
+    for (size_t i = 0; i < job->n_mems; i++)
+        counted += lsm->frozen[i]->added_rows;
     lsm_install(lsm, lsm_version_edit(lsm->version, add, job->out.n_files, NULL, 0));
+    lsm_count_add_excess(lsm, (int64_t)lsm->version->live_keys - counted);
     for (size_t i = 0; i < job->out.n_files; i++)
         lsm_file_unref(add[i]);
     free(add);
@@ -181,6 +185,7 @@ static void install_flush(struct lsm *lsm, struct flush_job *job, uint64_t max_i
     lsm->stats.flushes++;
     atomic_fetch_add(&lsm->node->flushes, 1);
     atomic_fetch_add(&lsm->node->dropped, job->dropped);
+    lsm_enforce_budget(lsm->node);
 }
 
 static int flush_some(struct task *task, struct lsm *lsm, struct err *err)

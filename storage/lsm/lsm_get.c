@@ -130,6 +130,7 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
 {
     struct arena arena;
     arena_init(&arena, NULL);
+    struct sst_value_reader values = {0};
     size_t from = row->len;
     int code = 0;
     assert(!f->block->cached.omitted);
@@ -143,15 +144,12 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
         int at = kv_schema_column(schema, c->column_id);
         if (at < 0 || (wanted && !wanted[at]) || sst_schema_in_key(schema, (uint16_t)at))
             continue;
-        struct datum d = enc_get(c, f->row);
-        if (enc_is_blob(c, f->row)) {
-            struct bytes_view view;
-            code = sst_file_blob(task, f->file->sst, &d, &arena, NULL, &view, err);
-            d.u.bytes = view;
-        }
+        struct datum d;
+        code = sst_file_value(task, &values, f->file->sst, f->block, c, f->row, &arena, &d, err);
         if (code == 0)
             row_append(row, c->column_id, &d);
     }
+    sst_value_reader_done(&values);
     arena_done(&arena);
     if (code)
         row->len = from;
@@ -181,7 +179,7 @@ int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_le
     struct lsm_snapshot *snapshot = NULL;
     sst_columns wanted = row ? SST_ALL_COLUMNS : 0;
     if (!find_in_lsm_now(lsm, key, key_len, ts, wanted, &found) ||
-        (row && found.block && lsm_block_has_blobs(found.block)) ||
+        (row && found.block && (found.block->cached.in_pages || found.block->has_blobs)) ||
         (row && row->task && found.node &&
          row->len + found.node->row_len > BUF_LONG)) { /* copied slowly */
         lsm_found_done(&found);
@@ -284,7 +282,7 @@ static int span_newest_file(struct task *task, struct lsm_file *f, const struct 
             continue;
         }
         struct sst_block *b = NULL;
-        code = sst_file_block(task, f->sst, &e, 0, NULL, &b, err);
+        code = sst_file_block(task, f->sst, &e, 0, 0, NULL, &b, err);
         if (code == 0) {
             *newest = span_newest_block(b, span, keys, after, *newest);
             sst_cached_unref(&b->cached);

@@ -53,7 +53,7 @@ struct lsm_file {
 
 struct lsm_run {
     uint64_t id; /* greater = newer; 0 = the last run */
-    uint64_t bytes;
+    uint64_t rows, bytes;
     size_t n_files;
     struct lsm_file **files; /* ascending keys, disjoint */
 };
@@ -64,6 +64,8 @@ struct lsm_version {
     size_t n_runs;
     struct lsm_run *runs; /* newest first */
     uint64_t rows, bytes; /* The totals of all files. Rows include old versions and tombstones. */
+    uint64_t live_keys;   /* The sum of the keys that each file has and does not delete. */
+    hlc_time max_ts;
     /* The deleted keys that scans have skipped and the tablet has not yet collected. */
     _Atomic uint64_t skipped_keys;
 };
@@ -101,9 +103,16 @@ struct lsm {
     _Atomic bool dropped;
     bool closing;
     bool held; /* no freezing */
+    _Atomic bool freeze_deferred; /* The memtable is to be frozen when the hold ends. */
     bool flushing, compacting;
     bool purge_wanted;     /* All runs are to be merged once the frozen memtables are flushed. */
     uint64_t skipped_keys; /* The deleted keys that scans have skipped since the last purge. */
+    uint64_t skipped_at_flush; /* The value of skipped_keys when scans last caused a flush. */
+    bool is_purging;
+    bool purges_all_files; /* The purge also rewrites files that it would not change. */
+    hlc_time reclaim_ts;   /* A purge is due once the horizon reaches it. 0 if none is planned. */
+    uint64_t versions_at_horizon; /* The stored versions when the horizon last moved. */
+    uint64_t excess_rows; /* The rows that files and memtables are known to count twice. */
     uint8_t purge_backoff; /* The next purge waits for 2^purge_backoff times the usual work. */
     bool editing; /* the manifest has a compaction's edit, and `version` not yet */
     uint32_t background;        /* fibers of ours */
@@ -145,9 +154,12 @@ void lsm_file_ref(struct lsm_file *f);
 void lsm_file_unref(struct lsm_file *f);
 void lsm_fail(struct lsm_node *node, const struct err *err); /* on_fatal, once */
 void lsm_account_memory(struct lsm *lsm);
-/* Collects what scans have skipped, and requests a purge if that has cost more than a purge would.
- * A purge flushes the memtable and merges all runs. This function never waits. */
-void lsm_account_skipped_keys(struct lsm *lsm);
+/* Asks for the largest memtable to be flushed if the node exceeds its budget. */
+void lsm_enforce_budget(struct lsm_node *node);
+/* Freezes the memtable and starts its flush or a wanted purge, now or when the hold ends. */
+void lsm_freeze_soon(struct lsm *lsm);
+/* Calls lsm_freeze_soon later. The caller may be between two writes of one log entry. */
+void lsm_post_freeze(struct lsm *lsm);
 /* Waits for a compaction slot of the node. */
 void lsm_slot_take(struct task *task, struct lsm *lsm);
 void lsm_slot_give(struct lsm_node *node);
@@ -170,6 +182,22 @@ bool lsm_freeze(struct lsm *lsm);
 void lsm_schedule_flush(struct lsm *lsm);
 void lsm_background_done(struct lsm *lsm);
 
+/* ---- lsm_estimate.c ---- */
+/* Returns the stored versions and the newest timestamp. *rows includes lsm->excess_rows. */
+struct lsm_count lsm_count_sources(const struct lsm *lsm, int64_t *rows);
+/* Returns the stored versions, the newest timestamp and the estimated live rows. */
+struct lsm_count lsm_count_estimate(const struct lsm *lsm);
+/* Keeps the estimate constant although `rows` more are counted, which may be negative. */
+void lsm_count_add_excess(struct lsm *lsm, int64_t rows);
+
+/* ---- lsm_purge.c ---- */
+/* Collects what scans have skipped, and requests a flush or a purge if that has cost more than they
+ * would. This function never waits. */
+void lsm_account_skipped_keys(struct lsm *lsm);
+/* Requests a purge if the new horizon lets it free much space. This function never waits. */
+void lsm_purge_on_horizon(struct lsm *lsm);
+bool lsm_purge_awaits_horizon(const struct lsm *lsm);
+
 /* ---- lsm_flush.c ---- */
 int lsm_flush_frozen(struct task *task, struct lsm *lsm, struct err *err) MUST_CHECK;
 uint64_t lsm_next_run(const struct lsm *lsm);
@@ -186,15 +214,18 @@ void lsm_install_received(struct lsm *lsm, const struct manifest_file *files, si
                           const uint64_t *remove, size_t n_remove);
 
 /* ---- lsm_pick.c: pure ---- */
+/* Returns the number of superseded versions and tombstones in the file. */
+uint64_t lsm_file_dead_rows(const struct lsm_file *file);
 /* Runs above the newest one with a file that cannot be read. */
 size_t lsm_sound_runs(const struct lsm_version *v);
 struct lsm_pick {
     size_t first_run, n_runs; /* of the version, adjacent; the last run only when into_last */
     bool into_last;           /* output joins the last run (rewriting its overlapping files) */
+    bool is_purge;     /* It also takes the files of the last run that have dead rows. */
     bool whole;        /* every file of the runs, the last one included, overlapping or not */
     int64_t only_file; /* >= 0: this file of the last run alone, for its garbage */
 };
-/* False: nothing to do. */
+/* False: nothing to do. A run counts as at least `unit_bytes` large. */
 bool lsm_pick_compaction(const struct lsm_version *v, uint64_t unit_bytes, hlc_time horizon,
                          struct lsm_pick *pick);
 

@@ -164,19 +164,26 @@ void lsm_file_unref(struct lsm_file *f)
 
 /* ---- the memtable budget: above it the biggest memtable is frozen, on its own core ---- */
 
+void lsm_freeze_soon(struct lsm *lsm)
+{
+    atomic_store(&lsm->freeze_deferred, lsm->held);
+    if (lsm->held || atomic_load(&lsm->dropped) || lsm->closing)
+        return;
+    if (lsm_freeze(lsm))
+        lsm_schedule_flush(lsm);
+    else if (lsm->purge_wanted)
+        lsm_schedule_compaction(lsm);
+}
+
 static void freeze_there(struct core *core, struct core_msg *msg)
 {
     struct lsm *lsm = container_of(msg, struct lsm, freeze_msg);
     atomic_store(&lsm->freeze_posted, false);
-    bool is_open = !atomic_load(&lsm->dropped) && !lsm->closing;
-    if (is_open && lsm_freeze(lsm))
-        lsm_schedule_flush(lsm);
-    else if (is_open && lsm->purge_wanted)
-        lsm_schedule_compaction(lsm);
+    lsm_freeze_soon(lsm);
     lsm_unref(lsm);
 }
 
-static void post_freeze(struct lsm *lsm)
+void lsm_post_freeze(struct lsm *lsm)
 {
     if (atomic_exchange(&lsm->freeze_posted, true))
         return;
@@ -184,21 +191,25 @@ static void post_freeze(struct lsm *lsm)
     core_post(lsm->core, &lsm->freeze_msg, freeze_there);
 }
 
-static void freeze_biggest(struct lsm_node *node)
+void lsm_enforce_budget(struct lsm_node *node)
 {
+    if (atomic_load(&node->mem_bytes) <= node->config.memtable_bytes_max)
+        return;
     lock_take(&node->lock);
     struct lsm *biggest = NULL;
-    uint64_t most = 0;
+    uint64_t most = 0, leaving = 0;
     list_each(struct lsm, lsm, &node->tablets, link)
     {
         uint64_t bytes = atomic_load_explicit(&lsm->mem_bytes, memory_order_relaxed);
-        if (atomic_load(&lsm->freeze_posted) || bytes <= most)
+        bool is_leaving = atomic_load(&lsm->freeze_posted) || atomic_load(&lsm->freeze_deferred);
+        leaving += is_leaving ? bytes : 0;
+        if (is_leaving || bytes <= most)
             continue;
         biggest = lsm;
         most = bytes;
     }
-    if (biggest)
-        post_freeze(biggest);
+    if (biggest && atomic_load(&node->mem_bytes) > node->config.memtable_bytes_max + leaving)
+        lsm_post_freeze(biggest);
     lock_give(&node->lock);
 }
 
@@ -208,39 +219,13 @@ void lsm_account_memory(struct lsm *lsm)
     if (bytes == lsm->mem_charged)
         return;
     struct lsm_node *node = lsm->node;
-    uint64_t total = atomic_fetch_add(&node->mem_bytes, bytes - lsm->mem_charged);
-    total += bytes - lsm->mem_charged;
+    atomic_fetch_add(&node->mem_bytes, bytes - lsm->mem_charged);
     lsm->mem_charged = bytes;
     atomic_store_explicit(&lsm->mem_bytes, bytes, memory_order_relaxed);
     if (bytes > node->config.memtable_bytes_one)
-        post_freeze(lsm);
-    else if (total > node->config.memtable_bytes_max)
-        freeze_biggest(node);
-}
-
-/* Estimates the work of a purge, in units of one deleted key that a scan skips. The fixed part
- * stands for creating and syncing files. */
-static uint64_t purge_cost(const struct lsm *lsm)
-{
-    enum { KEYS_PER_ROW = 16, BYTES_PER_KEY = 8 };
-    return (uint64_t)OPTIMIZATION(purge_skipped_keys) +
-           (lsm->version->rows + lsm->mem->count) * KEYS_PER_ROW +
-           (lsm->version->bytes + memtable_bytes(lsm->mem)) / BYTES_PER_KEY;
-}
-
-void lsm_account_skipped_keys(struct lsm *lsm)
-{
-    if (!atomic_load_explicit(&lsm->version->skipped_keys, memory_order_relaxed))
-        return;
-    lsm->skipped_keys += atomic_exchange(&lsm->version->skipped_keys, 0);
-    if (lsm->flushing || lsm->compacting || lsm->n_frozen ||
-        lsm->skipped_keys >> lsm->purge_backoff < purge_cost(lsm))
-        return;
-    lsm->skipped_keys = 0;
-    if (lsm_is_damaged(lsm))
-        return;
-    lsm->purge_wanted = true;
-    post_freeze(lsm); /* The caller may be between two writes of one log entry. */
+        lsm_post_freeze(lsm);
+    else
+        lsm_enforce_budget(node);
 }
 
 bool lsm_node_is_throttling(const struct lsm_node *node)

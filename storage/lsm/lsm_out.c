@@ -21,25 +21,35 @@ void lsm_out_done(struct lsm_out *out)
     free(out->files);
 }
 
+static bool has_level(const struct lsm_out *out, uint32_t level)
+{
+    return out->node->config.level && atomic_load(out->node->config.level) >= level;
+}
+
+static bool is_index(const struct kv_schema *s)
+{
+    return s->home && s->home != s->id;
+}
+
 /* The smaller one for what stays, the quicker one for what will be merged again, or is of no table
  * and soon gone. */
 static enum sst_codec choose_codec(const struct lsm_out *out)
 {
-    const _Atomic uint32_t *level = out->node->config.level;
-    if (!level || atomic_load(level) < LSM_LEVEL_COMPRESSED)
+    if (!has_level(out, LSM_LEVEL_COMPRESSED))
         return SST_CODEC_NONE;
     bool stays = out->run == 0 && out->schema->home && !kv_is_temp(out->schema->id);
     return stays ? SST_CODEC_ZSTD : SST_CODEC_LZ4;
 }
 
-/* Each column costs a block a hundred bytes, however few its rows: wide tables get larger ones. */
+/* Each column costs a block a hundred bytes, however few its rows: wide tables get larger ones.
+ * An index is mostly read a few entries at a time, so its blocks stay small. */
 uint32_t lsm_out_block_bytes(const struct lsm_out *out)
 {
-    enum { COLUMNS = 64, TIMES_MAX = 8 };
+    enum { COLUMNS = 64, TIMES_MAX = 8, INDEX_SHARE = 4 };
     const struct lsm_node_config *node = &out->node->config;
     uint32_t times = 1u + out->schema->n_columns / COLUMNS;
-    return (out->large ? node->block_bytes_last : node->block_bytes_upper) *
-           (times < TIMES_MAX ? times : TIMES_MAX);
+    uint32_t large = node->block_bytes_last / (is_index(out->schema) ? INDEX_SHARE : 1);
+    return (out->large ? large : node->block_bytes_upper) * (times < TIMES_MAX ? times : TIMES_MAX);
 }
 
 /* An index whose entries are all key is as a rule not unique, so nobody asks whether one of its old
@@ -47,7 +57,7 @@ uint32_t lsm_out_block_bytes(const struct lsm_out *out)
 static bool is_read_by_ranges(const struct lsm_out *out)
 {
     const struct kv_schema *s = out->schema;
-    return out->run == 0 && s->home && s->home != s->id && s->n_columns == s->n_key;
+    return out->run == 0 && is_index(s) && s->n_columns == s->n_key;
 }
 
 static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
@@ -60,7 +70,8 @@ static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
     struct sst_builder_config config = {.schema = out->schema,
                                         .uid = out->uid,
                                         .block_bytes = lsm_out_block_bytes(out),
-                                        .for_scans = out->large,
+                                        .for_scans = out->large && !is_index(out->schema),
+                                        .with_pages = has_level(out, LSM_LEVEL_PAGED),
                                         .codec = choose_codec(out),
                                         .without_filter = is_read_by_ranges(out),
                                         .without_hash = !out->is_compared,
@@ -105,10 +116,17 @@ int lsm_out_cut(struct task *task, struct lsm_out *out, struct err *err)
     return out->builder ? end_file(task, out, err) : 0;
 }
 
+/* A file's block index is read and cached in one piece, so the number of blocks is limited too. */
+static bool is_file_full(const struct lsm_out *out)
+{
+    enum { BLOCKS_MAX = 1024 };
+    return sst_builder_bytes(out->builder) >= out->node->config.file_bytes_max ||
+           sst_builder_blocks(out->builder) >= BLOCKS_MAX;
+}
+
 int lsm_out_add(struct task *task, struct lsm_out *out, const struct sst_row *row, struct err *err)
 {
-    if (out->builder && sst_builder_bytes(out->builder) >= out->node->config.file_bytes_max &&
-        !sst_builder_has_key(out->builder, row)) {
+    if (out->builder && is_file_full(out) && !sst_builder_has_key(out->builder, row)) {
         int code = end_file(task, out, err);
         if (code)
             return code;

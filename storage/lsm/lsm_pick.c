@@ -1,19 +1,37 @@
 #include "storage/lsm/lsm_int.h"
 
-/* Tiers above a leveled last run. A run's tier is how often 8 goes into its size, counted from
- * the size of a flush. Three runs in a tier (or too many of lower ones) are merged with
- * everything newer; when what lies above the last run reaches an eighth of it, or runs are
- * many, all of it joins the last run. A file of the last run that is mostly dead versions is
- * rewritten alone. */
+/* Tiers above a leveled last run. Adjacent runs are merged once they are together 2.5 times
+ * as large as the largest of them, so a row is rewritten once for each tripling, however small
+ * flushes are. When three or more runs above the last one reach a sixth of it, they join it. A file
+ * of the last run that is mostly dead versions is rewritten alone. */
 
-enum { RATIO = 8, RUNS_A_TIER = 2, UPPER_RUNS_MAX = 7, GARBAGE_SHARE = 3 };
+enum { LAST_RUN_SHARE = 6, UPPER_RUNS_MIN = 3, UPPER_RUNS_MAX = 9, GARBAGE_SHARE = 3 };
+#define GROWTH_MIN 2.5
 
-static uint32_t tier_of(uint64_t bytes, uint64_t unit)
+uint64_t lsm_file_dead_rows(const struct lsm_file *file)
 {
-    uint32_t tier = 0;
-    for (uint64_t limit = unit * 2; bytes > limit && tier < 20; limit *= RATIO)
-        tier++;
-    return tier;
+    return file->meta.row_count - file->meta.key_count + file->meta.delete_count;
+}
+
+/* Picks the adjacent runs among the first `upper` whose total is largest relative to the largest of
+ * them, and returns that ratio. */
+static double pick_similar(const struct lsm_version *v, size_t upper, uint64_t unit_bytes,
+                           struct lsm_pick *pick)
+{
+    double best = 0;
+    for (size_t first = 0; first < upper; first++) {
+        uint64_t total = 0, largest = 1;
+        for (size_t r = first; r < upper; r++) {
+            uint64_t bytes = v->runs[r].bytes > unit_bytes ? v->runs[r].bytes : unit_bytes;
+            total += bytes;
+            largest = bytes > largest ? bytes : largest;
+            if ((double)total / (double)largest <= best)
+                continue;
+            best = (double)total / (double)largest;
+            *pick = (struct lsm_pick){.first_run = first, .n_runs = r + 1 - first, .only_file = -1};
+        }
+    }
+    return best;
 }
 
 static bool pick_garbage(const struct lsm_version *v, hlc_time horizon, struct lsm_pick *pick)
@@ -23,7 +41,7 @@ static bool pick_garbage(const struct lsm_version *v, hlc_time horizon, struct l
     const struct lsm_run *last = &v->runs[v->n_runs - 1];
     for (size_t i = 0; i < last->n_files; i++) {
         const struct manifest_file *f = &last->files[i]->meta;
-        uint64_t dead = f->row_count - f->key_count + f->delete_count;
+        uint64_t dead = lsm_file_dead_rows(last->files[i]);
         if (f->max_ts > horizon || dead * GARBAGE_SHARE < f->row_count || dead == 0)
             continue;
         *pick = (struct lsm_pick){
@@ -53,19 +71,11 @@ bool lsm_pick_compaction(const struct lsm_version *v, uint64_t unit_bytes, hlc_t
     uint64_t upper_bytes = 0, last_bytes = has_last ? v->runs[sound - 1].bytes : 0;
     for (size_t i = 0; i < upper; i++)
         upper_bytes += v->runs[i].bytes;
-    if (upper > UPPER_RUNS_MAX ||
-        (whole && upper > RUNS_A_TIER && upper_bytes * RATIO >= last_bytes)) {
-        *pick = (struct lsm_pick){.n_runs = sound, .into_last = whole, .only_file = -1};
+    if (whole && upper >= UPPER_RUNS_MIN && upper_bytes * LAST_RUN_SHARE >= last_bytes) {
+        *pick = (struct lsm_pick){.n_runs = sound, .into_last = true, .only_file = -1};
         return true;
     }
-    for (size_t n = 0, in_tier = 0; n < upper; n++) {
-        uint32_t tier = tier_of(v->runs[n].bytes, unit_bytes);
-        in_tier = n && tier_of(v->runs[n - 1].bytes, unit_bytes) == tier ? in_tier + 1 : 1;
-        bool ends = n + 1 == upper || tier_of(v->runs[n + 1].bytes, unit_bytes) != tier;
-        if (ends && in_tier > RUNS_A_TIER) {
-            *pick = (struct lsm_pick){.n_runs = n + 1, .only_file = -1};
-            return true;
-        }
-    }
+    if (pick_similar(v, upper, unit_bytes, pick) >= GROWTH_MIN || upper > UPPER_RUNS_MAX)
+        return true;
     return whole && pick_garbage(v, horizon, pick);
 }

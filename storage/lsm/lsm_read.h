@@ -33,13 +33,6 @@ static inline void lsm_found_done(struct lsm_found *f)
         sst_cached_unref(&f->block->cached);
     *f = (struct lsm_found){0};
 }
-static inline bool lsm_block_has_blobs(const struct sst_block *b)
-{
-    for (uint16_t i = 0; i < b->n_cols; i++)
-        if (b->cols[i].blobs)
-            return true;
-    return false;
-}
 
 int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, uint32_t key_len,
              hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct lsm_found *out,

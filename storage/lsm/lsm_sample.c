@@ -108,6 +108,53 @@ int lsm_sample(struct task *task, struct lsm_snapshot *s, const struct lsm_sampl
     return code;
 }
 
+/* ---- cutting a span into parts ---- */
+
+static bool in_span(const struct kv_span *span, const void *key, size_t len)
+{
+    return key_compare(key, len, span->start, span->start_len) > 0 &&
+           ((!span->end && !span->end_len) || key_compare(key, len, span->end, span->end_len) < 0);
+}
+
+/* Cuts by the blocks of the biggest run: good enough, since the rest is small or alike. */
+int lsm_snapshot_split(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
+                       uint32_t n, struct buf *keys, uint32_t *ends, uint32_t *n_keys,
+                       struct err *err)
+{
+    *n_keys = 0;
+    const struct lsm_run *run = NULL;
+    for (size_t i = 0; i < snapshot->version->n_runs; i++)
+        if (!run || snapshot->version->runs[i].bytes > run->bytes)
+            run = &snapshot->version->runs[i];
+    if (!run || n < 2)
+        return 0;
+    uint64_t total = 0, seen = 0;
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; i < run->n_files; i++) {
+            struct sst_index *index = NULL;
+            int code = sst_file_index(task, run->files[i]->sst, NULL, &index, err);
+            if (code)
+                return code;
+            for (uint32_t k = 0; k < index->n_blocks; k++) {
+                struct sst_index_entry e = sst_index_get(index, k);
+                if (!in_span(span, e.first_key, e.first_len))
+                    continue;
+                if (pass == 0) {
+                    total += e.size;
+                    continue;
+                }
+                seen += e.size;
+                if (*n_keys + 1 < n && seen * n > total * (*n_keys + 1)) {
+                    buf_put(keys, e.first_key, e.first_len);
+                    ends[(*n_keys)++] = (uint32_t)keys->len;
+                }
+            }
+            sst_cached_unref(&index->cached);
+        }
+    }
+    return 0;
+}
+
 /* ---- zone maps ---- */
 
 static void widen(struct kv_zone *z, const struct datum *min, const struct datum *max,

@@ -1,5 +1,6 @@
 #include "storage/lsm/lsm_scan_int.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
@@ -9,6 +10,7 @@
 
 enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */
 enum { TRIED_MAX = 4 };  /* keys, for a span's first row, one by one */
+enum { KEYS_ALONE = 4 }; /* After this many keys of one source, its whole stretch is taken. */
 
 /* ---- opening ---- */
 
@@ -42,11 +44,12 @@ static void set_up_columns(struct lsm_scan *scan)
     scan->test_columns = arena_array(&scan->arena, struct scan_column, spec->n_tests + 1u);
     uint16_t kept = 0;
     for (uint16_t i = 0; i < spec->n_tests; i++) {
-        scan->wanted |= sst_column_bit(spec->tests[i].column_id);
+        scan->whole |= sst_column_bit(spec->tests[i].column_id);
         enc_test_prepare(&scan->tests[kept], &spec->tests[i], &scan->arena);
         if (!kept || !enc_test_merge(&scan->tests[kept - 1], &scan->tests[kept]))
             scan->test_columns[kept++] = describe_column(spec->schema, spec->tests[i].column_id);
     }
+    scan->wanted |= scan->whole;
     scan->spec.n_tests = kept;
 }
 
@@ -64,6 +67,15 @@ static void set_up_sources(struct lsm_scan *scan)
         scan->sources[scan->n_sources - 1].is_oldest = true;
 }
 
+static uint64_t choose_pinned_bytes(const struct lsm_node *node)
+{
+    enum { CACHE_SHARE = 32, BYTES_MIN = 1 << 20 };
+    uint64_t share = node->config.block_cache_bytes / CACHE_SHARE;
+    uint64_t most = (uint64_t)OPTIMIZATION(scan_pinned_bytes);
+    share = share > BYTES_MIN ? share : BYTES_MIN;
+    return share < most ? share : most;
+}
+
 int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
                   const struct lsm_scan_spec *spec, struct lsm_scan **out, struct err *err)
 {
@@ -74,6 +86,8 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
     struct lsm_scan *scan = mem_zalloc(1, sizeof *scan);
     scan->snapshot = lsm_snapshot_ref(snapshot);
     scan->spec = *spec;
+    scan->values.reads = &scan->reads;
+    scan->pinned_bytes_max = choose_pinned_bytes(snapshot->node);
     arena_init(&scan->arena, NULL);
     arena_init(&scan->scratch, NULL);
     scan->counters = mem_zalloc(1, sizeof *scan->counters);
@@ -108,6 +122,7 @@ void lsm_scan_close(struct lsm_scan *scan)
     if (!scan)
         return;
     scan_drop_pins(scan);
+    sst_value_reader_done(&scan->values);
     for (size_t i = 0; i < scan->n_sources; i++)
         scan_source_done(&scan->sources[i]);
     scan->skipped_keys += weigh_interleaved_rows(scan);
@@ -177,8 +192,19 @@ static void append_row(struct lsm_scan *scan, const struct scan_row *row)
     scan->pending[scan->n_pending] = *row;
     scan->pending[scan->n_pending++].span = scan->span_at;
     scan->has_enough = scan->span.wants_one;
-    if (row->block)
-        scan_pin_block(scan, row->block);
+    if (!row->block)
+        return;
+    scan_pin_block(scan, row->block);
+    if (row->block->has_blobs)
+        scan->long_bytes += scan_long_bytes(scan, row->block, row->row);
+    if (!scan->spec.n_tests && ++scan->span_rows == (uint64_t)OPTIMIZATION(whole_column_rows))
+        scan->whole = scan->wanted;
+}
+
+static bool is_batch_full(const struct lsm_scan *scan, uint32_t rows_max)
+{
+    return scan->n_pending >= rows_max || scan->pinned_bytes >= scan->pinned_bytes_max ||
+           scan->long_bytes >= (uint64_t)OPTIMIZATION(batch_value_bytes);
 }
 
 static int test_and_append(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
@@ -229,26 +255,73 @@ static int look_at_source(struct task *task, struct lsm_scan *scan, struct scan_
     return 0;
 }
 
+static int compare_in_order(const struct lsm_scan *scan, const struct scan_source *a,
+                            const struct scan_source *b)
+{
+    int cmp = key_compare(a->key, a->key_len, b->key, b->key_len);
+    return scan->spec.reverse ? -cmp : cmp;
+}
+
+/* Marks those that stand first and returns one of them; *second: one that stands next, or with it.
+ */
+static struct scan_source *mark_first(struct lsm_scan *scan, struct scan_source **second)
+{
+    struct scan_source *first = NULL;
+    *second = NULL;
+    for (struct scan_source *s = scan->sources; s < scan->sources + scan->n_sources; s++) {
+        int cmp = s->ended ? 1 : first ? compare_in_order(scan, s, first) : -1;
+        s->is_first = cmp <= 0;
+        if (cmp < 0) {
+            for (struct scan_source *behind = first; behind && behind < s; behind++)
+                behind->is_first = false;
+            *second = first;
+            first = s;
+            continue;
+        }
+        if (s->ended || (cmp && *second && (*second)->is_first))
+            continue;
+        if (!cmp || !*second || compare_in_order(scan, s, *second) < 0)
+            *second = s;
+    }
+    return first;
+}
+
+/* Finds the visible version of the key on which the first sources stand. */
+static int look_at_first(struct task *task, struct lsm_scan *scan, struct scan_row *best,
+                         hlc_time *best_ts, struct err *err)
+{
+    int code = 0;
+    for (size_t i = 0; i < scan->n_sources && code == 0; i++)
+        if (scan->sources[i].is_first)
+            code = look_at_source(task, scan, &scan->sources[i], best, best_ts, err);
+    return code;
+}
+
+/* Appends the version `best`, which may be empty, and moves the first sources past its key. */
+static int take_version(struct task *task, struct lsm_scan *scan, const struct scan_row *best,
+                        struct err *err)
+{
+    int code = 0;
+    bool deleted = best->node ? best->node->deleted
+                              : best->block && sst_block_is_deleted(best->block, best->row);
+    if ((best->node || best->block) && (!deleted || scan->spec.with_row))
+        code = test_and_append(task, scan, best, err);
+    /* A purge helps even if it must keep the tombstone, as the key then needs no merging. */
+    if (deleted && !scan->spec.with_row)
+        scan->skipped_keys += best->node || scan->n_sources > 1;
+    for (size_t i = 0; i < scan->n_sources && code == 0; i++)
+        if (scan->sources[i].is_first)
+            code = scan_source_next(task, scan, &scan->sources[i], err);
+    return code;
+}
+
 /* All sources that stand first: shows their key's visible version, and moves them past it. */
 static int merge_key(struct task *task, struct lsm_scan *scan, struct err *err)
 {
     struct scan_row best = {0};
     hlc_time best_ts = 0;
-    int code = 0;
-    for (size_t i = 0; i < scan->n_sources && code == 0; i++)
-        if (scan->sources[i].is_first)
-            code = look_at_source(task, scan, &scan->sources[i], &best, &best_ts, err);
-    bool deleted =
-        best.node ? best.node->deleted : best.block && sst_block_is_deleted(best.block, best.row);
-    if (code == 0 && (best.node || best.block) && (!deleted || scan->spec.with_row))
-        code = test_and_append(task, scan, &best, err);
-    /* A purge helps even if it must keep the tombstone, as the key then needs no merging. */
-    if (deleted && !scan->spec.with_row)
-        scan->skipped_keys += best.node || scan->n_sources > 1;
-    for (size_t i = 0; i < scan->n_sources && code == 0; i++)
-        if (scan->sources[i].is_first)
-            code = scan_source_next(task, scan, &scan->sources[i], err);
-    return code;
+    int code = look_at_first(task, scan, &best, &best_ts, err);
+    return code ? code : take_version(task, scan, &best, err);
 }
 
 /* ---- stretches of one block ---- */
@@ -298,13 +371,11 @@ static void mark_visible(struct lsm_scan *scan, const struct sst_block *b, uint3
 {
     if (block_settled(scan, b)) {
         memset(live, 0xff, BATCH_WORDS * 8);
-        scan->stats.versions_seen += n;
         return;
     }
     hlc_time ts[BATCH_ROWS];
     enc_decode(b->ts, first, NULL, n, ts);
     memset(live, 0, BATCH_WORDS * 8);
-    scan->stats.versions_seen += n;
     for (uint32_t k = 0; scan->spec.uncertain_limit && k < n; k++)
         if (ts[k] > scan->spec.ts && ts[k] <= scan->spec.uncertain_limit && ts[k] > scan->uncertain)
             scan->uncertain = ts[k];
@@ -321,7 +392,7 @@ static int take_keys(struct task *task, struct lsm_scan *scan, struct scan_sourc
                      uint32_t hi, uint32_t rows_max, struct err *err)
 {
     bool reverse = scan->spec.reverse;
-    while (s->row >= lo && s->row < hi && scan->n_pending < rows_max) {
+    while (s->row >= lo && s->row < hi && !is_batch_full(scan, rows_max)) {
         uint32_t start = s->row, end = sst_block_key_end(s->block, start);
         int64_t seen = visible_row(scan, s->block, start, end);
         if (seen >= 0) {
@@ -347,51 +418,190 @@ static uint32_t cut_slice(const struct sst_block *b, uint32_t row, uint32_t end,
     return sst_block_key_start(b, row + rows_max) - row;
 }
 
-static void append_live(struct lsm_scan *scan, const struct scan_source *s, uint32_t first,
-                        uint32_t n, const uint64_t *live)
+/* Consecutive rows of the block of one source, from its current row on. */
+struct slice {
+    struct scan_source *source;
+    uint32_t n, rows_max;
+    uint32_t live_count; /* The number of live rows before any patch. */
+    bool is_gathered;    /* So few rows are live that they join the pending rows. */
+    uint32_t done;       /* No other source has a key before this row any more. */
+    uint32_t appended;   /* The live rows before this one are pending. */
+    uint64_t live[BATCH_WORDS];
+    struct scan_patches patches;
+};
+
+/* Appends the live rows of the slice that precede its row `end`. */
+static void append_live(struct lsm_scan *scan, struct slice *slice, uint32_t end)
 {
+    const struct scan_source *s = slice->source;
     struct scan_row row = {.block = s->block, .file = s->run->files[s->file_at]};
-    for (uint32_t w = 0; w < (n + 63) / 64; w++) {
-        for (uint64_t bits = live[w]; bits; bits &= bits - 1) {
-            row.row = first + w * 64 + (uint32_t)__builtin_ctzll(bits);
-            if (row.row < first + n)
-                append_row(scan, &row);
+    for (uint32_t at = slice->appended; at < end; at = (at / 64 + 1) * 64) {
+        for (uint64_t bits = slice->live[at / 64] >> at % 64; bits; bits &= bits - 1) {
+            row.row = s->row + at + (uint32_t)__builtin_ctzll(bits);
+            if (row.row >= s->row + end)
+                break;
+            append_row(scan, &row);
         }
+    }
+    slice->appended = end;
+}
+
+/* Shortens the slice so that the long values of its live rows fit into a batch. */
+static void limit_long_values(const struct lsm_scan *scan, struct slice *slice)
+{
+    const struct scan_source *s = slice->source;
+    uint64_t bytes = 0;
+    for (uint32_t k = 0; k < slice->n; k++) {
+        if (bytes >= (uint64_t)OPTIMIZATION(batch_value_bytes) &&
+            sst_block_is_first(s->block, s->row + k))
+            slice->n = k;
+        else if (bit_get(slice->live, k))
+            bytes += scan_long_bytes(scan, s->block, s->row + k);
     }
 }
 
-static int take_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
-                      uint32_t rows_max, struct mem_account *account, struct batch **out,
-                      struct err *err)
+/* Finds the rows of the slice that are visible and pass the tests. */
+static void mark_live(struct lsm_scan *scan, struct slice *slice)
 {
-    uint64_t live[BATCH_WORDS], tested[BATCH_WORDS];
-    uint32_t first = s->row;
-    mark_visible(scan, s->block, first, n, live);
-    if (scan->spec.n_tests) {
-        scan->stats.rows_tested += n;
-        if (!s->mask_all) {
-            bits_copy(tested, s->mask, first, n, s->mask_words);
-            for (uint32_t w = 0; w < (n + 63) / 64; w++)
-                live[w] &= tested[w];
-        }
+    const struct scan_source *s = slice->source;
+    mark_visible(scan, s->block, s->row, slice->n, slice->live);
+    if (!s->mask_all) {
+        uint64_t tested[BATCH_WORDS];
+        bits_copy(tested, s->mask, s->row, slice->n, s->mask_words);
+        for (uint32_t w = 0; w < (slice->n + 63) / 64; w++)
+            slice->live[w] &= tested[w];
     }
-    uint32_t count = (uint32_t)simd()->count_marked(live, n);
+    if (s->block->has_blobs)
+        limit_long_values(scan, slice);
+    uint32_t count = slice->live_count = (uint32_t)simd()->count_marked(slice->live, slice->n);
+    slice->is_gathered = slice->n < OPTIMIZATION(block_slice_rows) ||
+                         (count < OPTIMIZATION(block_slice_live_rows) && count < slice->n);
+}
+
+/* Returns whether rows [row, end) of the block have a visible version that is newer than `ts`. */
+static bool has_newer_version(const struct lsm_scan *scan, const struct sst_block *b, uint32_t row,
+                              uint32_t end, hlc_time ts)
+{
+    for (; ts < b->max_ts && row < end; row++)
+        if (sst_block_ts(b, row) <= scan->spec.ts)
+            return sst_block_ts(b, row) > ts;
+    return false;
+}
+
+/* Merges the key of the first sources into the slice, whose rows [row, end) have that key. */
+static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *slice, uint32_t row,
+                     uint32_t end, struct err *err)
+{
+    const struct scan_source *s = slice->source;
+    struct scan_row best = {0};
+    hlc_time best_ts = 0;
+    int code = look_at_first(task, scan, &best, &best_ts, err);
+    if (code)
+        return code;
+    if (has_newer_version(scan, s->block, s->row + row, s->row + end, best_ts))
+        best = (struct scan_row){0};
+    for (uint32_t k = row; k < end && (best.node || best.block); k++)
+        bit_clear(slice->live, k);
+    if (slice->is_gathered)
+        append_live(scan, slice, row);
+    /* Patches are cheap enough that only a tablet without recent writes is purged early. */
+    if (!scan->sources[0].mem && row - slice->done < OPTIMIZATION(block_slice_rows))
+        scan->interleaved_rows += row - slice->done;
+    slice->done = end;
+    scan->skipped_keys++;
+    uint32_t pending = scan->n_pending;
+    code = take_version(task, scan, &best, err);
+    if (scan->n_pending > pending && !slice->is_gathered) {
+        slice->patches.items[slice->patches.count++] =
+            (struct scan_patch){(uint16_t)row, row == end};
+        slice->patches.insert_count += row == end;
+    }
+    return code;
+}
+
+/* Returns whether the other sources have so many keys that merging row by row is cheaper. Further
+ * attempts to patch then become ever rarer. */
+static bool is_patching_futile(struct lsm_scan *scan, uint32_t keys, uint32_t rows)
+{
+    enum { KEYS_FREE = 16, BACKOFF_MAX = 255 };
+    if (OPTIMIZATION_CHOOSES(patched_slices, keys < KEYS_FREE + rows / 2))
+        return false;
+    scan->patch_delay = scan->patch_backoff;
+    scan->patch_backoff = (2 * scan->patch_backoff + 1) & BACKOFF_MAX;
+    return true;
+}
+
+/* Consumes the keys that the other sources have within the slice, and shortens the slice if they do
+ * not all fit into the batch. */
+static int patch_slice(struct task *task, struct lsm_scan *scan, struct slice *slice,
+                       struct err *err)
+{
+    struct scan_source *s = slice->source, *other, *second;
+    uint32_t keys_max =
+        slice->rows_max - (slice->is_gathered ? scan->n_pending + slice->live_count : 0);
+    uint32_t keys = 0, backoff = scan->patch_backoff;
+    int code = 0;
+    s->ended = true; /* This keeps the slice's own source out of the merge. */
+    for (; code == 0 && (other = mark_first(scan, &second)); keys++) {
+        struct sst_probe probe;
+        arena_reset(&scan->scratch);
+        sst_probe_init(&probe, s->block->keys, other->key, other->key_len, &scan->scratch);
+        uint32_t row = s->row + slice->done;
+        bool is_found = sst_block_find(s->block, &probe, &row, &scan->bytes);
+        uint32_t end = (is_found ? sst_block_key_end(s->block, row) : row) - s->row;
+        row -= s->row;
+        if (row >= slice->n)
+            break;
+        if (keys == keys_max || is_batch_full(scan, slice->rows_max) ||
+            end + slice->patches.insert_count + !is_found > slice->rows_max ||
+            is_patching_futile(scan, keys, row)) {
+            slice->n = row;
+            break;
+        }
+        code = patch_key(task, scan, slice, row, end, err);
+    }
+    s->ended = false;
+    if (!scan->patch_delay && scan->patch_backoff == backoff)
+        scan->patch_backoff = 0;
+    slice->n = cut_slice(s->block, s->row, s->row + slice->n,
+                         slice->rows_max - slice->patches.insert_count);
+    assert(slice->n > 0 && slice->n >= slice->done);
+    if (task->core)
+        task_tick(task, 4 * keys);
+    return code;
+}
+
+/* Takes up to `n` rows of the source's block. Unless `is_patched`, no other source has a key among
+ * them. */
+static int take_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
+                      bool is_patched, uint32_t rows_max, struct mem_account *account,
+                      struct batch **out, struct err *err)
+{
+    struct slice slice = {.source = s, .n = n, .rows_max = rows_max};
+    mark_live(scan, &slice);
     if (task->core)
         task_tick(task, n * (1u + scan->spec.n_tests) / 256);
-    bool few = n < OPTIMIZATION(block_slice_rows) ||
-               (count < OPTIMIZATION(block_slice_live_rows) && count < n);
-    if (count && few && scan->n_pending + count > rows_max)
+    if (scan->n_pending && (!slice.is_gathered || scan->n_pending + slice.live_count > rows_max))
         return scan_emit_pending(task, scan, account, out, err); /* and once more */
-    if (count && !few && scan->n_pending)
-        return scan_emit_pending(task, scan, account, out, err);
-    int code = 0;
-    if (few) {
-        append_live(scan, s, first, n, live);
-    } else if (count) {
-        code = scan_emit_slice(task, scan, s, first, n, count < n ? live : NULL, account, out, err);
-    }
+    if (is_patched && !scan->patches)
+        scan->patches = arena_alloc(&scan->arena, BATCH_ROWS * sizeof *scan->patches);
+    slice.patches.items = scan->patches;
+    int code = is_patched ? patch_slice(task, scan, &slice, err) : 0;
+    if (code)
+        return code;
+    n = slice.n;
+    scan->stats.versions_seen += n;
+    scan->stats.rows_tested += scan->spec.n_tests ? n : 0;
+    uint32_t count = is_patched ? (uint32_t)simd()->count_marked(slice.live, n) : slice.live_count;
+    if (slice.is_gathered)
+        append_live(scan, &slice, n);
+    else if (slice.patches.count)
+        code = scan_emit_patched(task, scan, s, n, slice.live, &slice.patches, account, out, err);
+    else if (count)
+        code = scan_emit_slice(task, scan, s, s->row, n, count < n ? slice.live : NULL, account,
+                               out, err);
     if (code == 0)
-        code = scan_source_at(task, scan, s, (int64_t)first + n, err);
+        code = scan_source_at(task, scan, s, (int64_t)s->row + n, err);
     if (code && *out) {
         batch_destroy(*out);
         *out = NULL;
@@ -492,6 +702,40 @@ static uint32_t skip_deleted_keys(struct lsm_scan *scan, const struct sst_block 
     return row;
 }
 
+/* Returns whether a larger run than that of `s` has a key within the loaded block of `s`. */
+static bool overlaps_larger_run(const struct lsm_scan *scan, const struct scan_source *s)
+{
+    struct sst_index_entry e = sst_index_get(s->index, s->block_at);
+    for (const struct scan_source *o = scan->sources; o < scan->sources + scan->n_sources; o++)
+        if (!o->ended && o->run && o->run->rows > s->run->rows &&
+            key_compare(o->key, o->key_len, e.last_key, e.last_len) <= 0)
+            return true;
+    return false;
+}
+
+/* Returns how many rows of the source's block to take with the keys of other sources patched in, or
+ * 0. The first of those keys follows after `alone` rows. */
+static uint32_t choose_patched_rows(struct lsm_scan *scan, struct scan_source *s, uint32_t alone,
+                                    uint32_t rows_max)
+{
+    const struct kv_span *span = &scan->span;
+    if (scan->spec.reverse || scan->spec.with_row || s->row + alone == s->block->n_rows ||
+        !OPTIMIZATION_CHOOSES(patched_slices, !overlaps_larger_run(scan, s)))
+        return 0;
+    if (scan->patch_delay) {
+        scan->patch_delay--;
+        return 0;
+    }
+    struct limit end = {span->end, span->end_len, .none = !span->end && !span->end_len};
+    uint32_t lo = 0, hi = 0;
+    find_stretch(scan, s, &end, &lo, &hi);
+    uint32_t n = cut_slice(s->block, lo, hi, rows_max);
+    if (n <= alone || n < OPTIMIZATION(block_slice_rows))
+        return 0;
+    scan_source_mask(scan, s);
+    return s->has_blob_test ? 0 : n;
+}
+
 static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_source *s,
                         const struct limit *limit, uint32_t rows_max, struct mem_account *account,
                         struct batch **out, struct err *err)
@@ -512,6 +756,11 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
         return scan_source_at(task, scan, s, live, err);
     if (scan->span.wants_one)
         return take_keys(task, scan, s, lo, hi, scan->n_pending + 1, err);
+    uint32_t patched = limit->of_source ? choose_patched_rows(scan, s, hi - lo, rows_max) : 0;
+    if (patched) {
+        scan->keys_alone = KEYS_ALONE;
+        return take_slice(task, scan, s, patched, true, rows_max, account, out, err);
+    }
     /* A short block too is tested at once, and so is one that is read in many short stretches. */
     bool is_whole = (scan->spec.n_tests && hi - lo == s->block->n_rows) ||
                     (scan->spec.n_spans <= 1 && is_interleaved(scan));
@@ -525,41 +774,10 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
     if (n == 0)
         return take_keys(task, scan, s, lo, s->has_blob_test ? hi : sst_block_key_end(s->block, lo),
                          rows_max, err);
-    return take_slice(task, scan, s, n, rows_max, account, out, err);
+    return take_slice(task, scan, s, n, false, rows_max, account, out, err);
 }
 
 /* ---- the merge ---- */
-
-static int compare_in_order(const struct lsm_scan *scan, const struct scan_source *a,
-                            const struct scan_source *b)
-{
-    int cmp = key_compare(a->key, a->key_len, b->key, b->key_len);
-    return scan->spec.reverse ? -cmp : cmp;
-}
-
-/* Marks those that stand first and returns one of them; *second: one that stands next, or with it.
- */
-static struct scan_source *mark_first(struct lsm_scan *scan, struct scan_source **second)
-{
-    struct scan_source *first = NULL;
-    *second = NULL;
-    for (struct scan_source *s = scan->sources; s < scan->sources + scan->n_sources; s++) {
-        int cmp = s->ended ? 1 : first ? compare_in_order(scan, s, first) : -1;
-        s->is_first = cmp <= 0;
-        if (cmp < 0) {
-            for (struct scan_source *behind = first; behind && behind < s; behind++)
-                behind->is_first = false;
-            *second = first;
-            first = s;
-            continue;
-        }
-        if (s->ended || (cmp && *second && (*second)->is_first))
-            continue;
-        if (!cmp || !*second || compare_in_order(scan, s, *second) < 0)
-            *second = s;
-    }
-    return first;
-}
 
 /* The source that stands first and how far it may go alone. NULL: the span is done. */
 static struct scan_source *choose_source(struct lsm_scan *scan, struct limit *limit)
@@ -599,6 +817,7 @@ static int begin_span(struct task *task, struct lsm_scan *scan, struct err *err)
     scan->span.wants_one &= scan->spec.may_cut;
     scan->has_enough = false;
     scan->n_tried = 0;
+    scan->span_rows = 0;
     for (size_t i = 0; i < scan->n_sources; i++) {
         scan->sources[i].ended = false;
         int code = scan_source_seek(task, scan, &scan->sources[i], err);
@@ -626,7 +845,6 @@ static bool next_span(struct lsm_scan *scan)
 static bool has_stretch(struct lsm_scan *scan, const struct scan_source *s,
                         const struct limit *limit)
 {
-    enum { KEYS_ALONE = 4 };
     scan->keys_alone = s == scan->last_first && !limit->tie ? scan->keys_alone + 1 : 0;
     scan->last_first = s;
     return !s->mem && !limit->tie &&
@@ -652,7 +870,7 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
             return code;
     }
     int code = 0;
-    for (uint32_t keys = 0; !code && keys < STEP_KEYS && scan->n_pending < rows_max; keys++) {
+    for (uint32_t keys = 0; !code && keys < STEP_KEYS && !is_batch_full(scan, rows_max); keys++) {
         struct limit limit;
         struct scan_source *s = scan->has_enough ? NULL : choose_source(scan, &limit);
         if (!s) {
@@ -711,7 +929,7 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
     uint32_t n_spans = scan->spec.n_spans ? scan->spec.n_spans : 1;
     bool ended = !scan->in_span && (scan->span_at >= n_spans || scan->span_at == UINT32_MAX);
     while (!*out && !ended) {
-        if (scan->n_pending >= rows_max)
+        if (is_batch_full(scan, rows_max))
             break;
         uint64_t read_bytes = scan->reads.bytes_from_disk;
         int code = scan->points ? step_points(task, scan, &ended, err)
@@ -732,52 +950,5 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
         scan->span_at = UINT32_MAX;
     if (!*out && scan->n_pending)
         return scan_emit_pending(task, scan, account, out, err);
-    return 0;
-}
-
-/* ---- cutting a span into parts ---- */
-
-static bool in_span(const struct kv_span *span, const void *key, size_t len)
-{
-    return key_compare(key, len, span->start, span->start_len) > 0 &&
-           ((!span->end && !span->end_len) || key_compare(key, len, span->end, span->end_len) < 0);
-}
-
-/* Cuts by the blocks of the biggest run: good enough, since the rest is small or alike. */
-int lsm_snapshot_split(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
-                       uint32_t n, struct buf *keys, uint32_t *ends, uint32_t *n_keys,
-                       struct err *err)
-{
-    *n_keys = 0;
-    const struct lsm_run *run = NULL;
-    for (size_t i = 0; i < snapshot->version->n_runs; i++)
-        if (!run || snapshot->version->runs[i].bytes > run->bytes)
-            run = &snapshot->version->runs[i];
-    if (!run || n < 2)
-        return 0;
-    uint64_t total = 0, seen = 0;
-    for (int pass = 0; pass < 2; pass++) {
-        for (size_t i = 0; i < run->n_files; i++) {
-            struct sst_index *index = NULL;
-            int code = sst_file_index(task, run->files[i]->sst, NULL, &index, err);
-            if (code)
-                return code;
-            for (uint32_t k = 0; k < index->n_blocks; k++) {
-                struct sst_index_entry e = sst_index_get(index, k);
-                if (!in_span(span, e.first_key, e.first_len))
-                    continue;
-                if (pass == 0) {
-                    total += e.size;
-                    continue;
-                }
-                seen += e.size;
-                if (*n_keys + 1 < n && seen * n > total * (*n_keys + 1)) {
-                    buf_put(keys, e.first_key, e.first_len);
-                    ends[(*n_keys)++] = (uint32_t)keys->len;
-                }
-            }
-            sst_cached_unref(&index->cached);
-        }
-    }
     return 0;
 }

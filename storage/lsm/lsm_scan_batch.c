@@ -34,8 +34,11 @@ static void unpin_batch(void *arg)
 
 void scan_pin_block(struct lsm_scan *scan, struct sst_block *block)
 {
-    if (scan->n_pins && scan->pins[scan->n_pins - 1] == &block->cached)
-        return;
+    size_t recent = 2 * scan->snapshot->version->n_runs;
+    for (size_t i = scan->n_pins; i > 0 && i + recent > scan->n_pins; i--)
+        if (scan->pins[i - 1] == &block->cached)
+            return;
+    scan->pinned_bytes += scan->n_pins ? block->cached.size_bytes : 0;
     if (scan->n_pins == scan->cap_pins) {
         scan->cap_pins = scan->cap_pins ? scan->cap_pins * 2 : 16;
         scan->pins = mem_resize(scan->pins, scan->cap_pins * sizeof *scan->pins);
@@ -49,6 +52,22 @@ void scan_drop_pins(struct lsm_scan *scan)
     for (size_t i = 0; i < scan->n_pins; i++)
         sst_cached_unref(scan->pins[i]);
     scan->n_pins = 0;
+}
+
+uint64_t scan_long_bytes(const struct lsm_scan *scan, const struct sst_block *block, uint32_t row)
+{
+    uint64_t bytes = 0;
+    for (const struct enc_chunk *c = block->cols; c < block->cols + block->n_cols; c++) {
+        if (!enc_is_blob(c, row) || !(scan->wanted & sst_column_bit(c->column_id)))
+            continue;
+        struct sst_blob_ref ref = {.len = SST_BLOB_CHUNK_BYTES}; /* A guess, if it is in a page. */
+        if (!c->in_pages) {
+            struct datum d = enc_get(c, row);
+            (void)sst_blob_ref_read(view_data(&d.u.bytes), d.u.bytes.len, &ref);
+        }
+        bytes += ref.len;
+    }
+    return bytes;
 }
 
 /* The batch takes over the scan's pins. */
@@ -68,6 +87,7 @@ static struct batch *begin_batch(struct lsm_scan *scan, uint32_t n_rows,
     if (scan->n_pins)
         memcpy(pins->blocks, scan->pins, scan->n_pins * sizeof pins->blocks[0]);
     scan->n_pins = 0;
+    scan->pinned_bytes = scan->long_bytes = 0;
     b->pins = pins;
     b->unpin = unpin_batch;
     return b;
@@ -209,14 +229,12 @@ static void set_span(struct lsm_scan *scan, struct vec *v, uint32_t n, struct ar
     vec_const(v, &d, n, arena);
 }
 
-static void set_selection(struct batch *b, const uint64_t *live, uint32_t n)
+void scan_set_selection(struct batch *b, const uint64_t *live, uint32_t n)
 {
     uint16_t *sel = arena_alloc(b->arena, (size_t)n * sizeof *sel);
     uint32_t count = (uint32_t)simd()->select_marked(live, n, sel);
-    if (count == n)
-        return;
-    b->sel = sel;
-    b->n_sel = count;
+    b->sel = count < n ? sel : NULL;
+    b->n_sel = count < n ? count : 0;
 }
 
 int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t first,
@@ -224,11 +242,13 @@ int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source
                     struct batch **out, struct err *err)
 {
     assert(scan->n_pins == 0);
+    int code = scan_source_load_whole(task, scan, s, err);
+    if (code)
+        return code;
     scan_pin_block(scan, s->block);
     struct batch *b = begin_batch(scan, n, account);
     if (live)
-        set_selection(b, live, n);
-    int code = 0;
+        scan_set_selection(b, live, n);
     for (uint32_t i = 0; i < scan->spec.n_columns && code == 0; i++)
         code = set_slice_column(task, scan, s, i, first, n, live, b, err);
     if (code) {
@@ -268,14 +288,8 @@ static int value_of_block(struct task *task, struct lsm_scan *scan, const struct
         *out = col->absent;
         return 0;
     }
-    *out = enc_get(c, row->row);
-    if (!enc_is_blob(c, row->row) || out->null)
-        return 0;
-    struct bytes_view view;
-    int code = sst_file_blob(task, row->file->sst, out, arena, &scan->reads, &view, err);
-    if (code == 0)
-        out->u.bytes = view;
-    return code;
+    return sst_file_value(task, &scan->values, row->file->sst, row->block, c, row->row, arena, out,
+                          err);
 }
 
 static int malformed(struct lsm_scan *scan, struct err *err)
@@ -362,7 +376,7 @@ static const struct enc_chunk *find_chunk(const struct sst_block *block, uint32_
     return c;
 }
 
-/* Of the rows that lie in blocks. */
+/* Of the rows that lie in blocks, except for values in pages. */
 static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t column,
                          const uint32_t *rows, struct batch *b, struct err *err)
 {
@@ -375,7 +389,8 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
             const struct enc_chunk *c = row->block ? find_chunk(row->block, col->id, &place) : NULL;
             for (uint32_t ahead = k; ahead < end; ahead++)
                 prefetch_rows(scan, ahead, place);
-            if (!row->block || gather_stretch(c, rows + k, end - k, col, v, k, b->arena)) {
+            if (!row->block || (c && c->in_pages) ||
+                gather_stretch(c, rows + k, end - k, col, v, k, b->arena)) {
                 k = end;
                 continue;
             }
@@ -386,6 +401,31 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
             return code;
         store_value(v, k, &d, b->arena);
         k++;
+    }
+    return 0;
+}
+
+/* Goes row by row, because the wide values of a row share a page. */
+static int gather_paged(struct task *task, struct lsm_scan *scan, struct batch *b, struct err *err)
+{
+    for (uint32_t k = 0; k < b->n_rows; k++) {
+        const struct scan_row *row = &scan->pending[k];
+        sst_columns paged = row->block ? row->block->cached.in_pages & scan->wanted : 0;
+        uint64_t read_bytes = scan->reads.bytes_from_disk;
+        for (uint32_t i = 0; paged && i < scan->spec.n_columns; i++) {
+            uint32_t id = scan->columns[i].id;
+            const struct enc_chunk *c =
+                paged & sst_column_bit(id) ? sst_block_column(row->block, id) : NULL;
+            if (!c || !c->in_pages)
+                continue;
+            struct datum d;
+            int code = value_of_block(task, scan, row, &scan->columns[i], b->arena, &d, err);
+            if (code)
+                return code;
+            store_value(&b->cols[i], k, &d, b->arena);
+        }
+        if (paged)
+            task_tick(task, 2 + (uint32_t)((scan->reads.bytes_from_disk - read_bytes) / 32));
     }
     return 0;
 }
@@ -522,6 +562,8 @@ int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_accou
         count_decoded(scan->counters, i, b->n_rows);
         task_tick(task, 1 + b->n_rows / 8);
     }
+    if (code == 0 && in_blocks)
+        code = gather_paged(task, scan, b, err);
     if (code == 0 && in_blocks < b->n_rows)
         code = gather_nodes(task, scan, b, err);
     if (code == 0 && scan->spec.with_row)

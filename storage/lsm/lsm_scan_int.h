@@ -3,6 +3,7 @@
  *     lsm_scan.c         spans, choosing the next stretch, rows one by one
  *     lsm_scan_source.c  cursors over memtables and runs, forward and backward
  *     lsm_scan_hide.c    passing rows of a run that a newer one hides, many at a time
+ *     lsm_scan_patch.c   splicing the rows of other sources into a slice
  *     lsm_scan_batch.c   batches: slices of a block as they lie, or rows gathered from many places
  *
  * A source stands on a key: all sources of a snapshot (memtables newest first, then runs newest
@@ -73,6 +74,8 @@ struct lsm_scan {
     struct scan_column *columns; /* [n_columns] */
     struct scan_column *test_columns;
     sst_columns wanted; /* The columns that are returned or tested. */
+    sst_columns whole;  /* Those that are loaded with all their pages. */
+    uint64_t span_rows; /* The rows that were gathered one by one in the current span. */
     struct enc_test *tests;
     struct scan_source *sources;
     size_t n_sources;
@@ -90,6 +93,12 @@ struct lsm_scan {
     uint32_t n_pending, cap_pending;
     struct sst_cached **pins; /* blocks of pending rows */
     size_t n_pins, cap_pins;
+    /* The sizes of these blocks without the first, and of the long values of the pending rows. */
+    uint64_t pinned_bytes, long_bytes;
+    uint64_t pinned_bytes_max;
+    uint32_t patch_delay, patch_backoff; /* The stretches to take before patching is tried again. */
+    struct scan_patch *patches;          /* Room for BATCH_ROWS, allocated on first use. */
+    struct sst_value_reader values;
     struct kv_scan_stats stats;
     /* The work spent on deleted keys that a purge would save, in units of one merged key. */
     uint64_t skipped_keys;
@@ -113,6 +122,9 @@ int scan_source_at(struct task *task, struct lsm_scan *scan, struct scan_source 
 /* Loads the block the cursor stands at. */
 int scan_source_load(struct task *task, struct lsm_scan *scan, struct scan_source *s,
                      struct err *err) MUST_CHECK;
+/* Makes the wanted columns of the loaded block, and of all later ones, readable as vectors. */
+int scan_source_load_whole(struct task *task, struct lsm_scan *scan, struct scan_source *s,
+                           struct err *err) MUST_CHECK;
 /* Can no row of the (not loaded) block match? Notes which tests hold for all. */
 bool scan_block_pruned(struct lsm_scan *scan, struct scan_source *s);
 /* Skips the block the cursor stands at. */
@@ -127,7 +139,25 @@ void scan_source_mask(struct lsm_scan *scan, struct scan_source *s);
  * be nothing. Forward. */
 int scan_pass_hidden(struct task *task, struct lsm_scan *scan, struct err *err) MUST_CHECK;
 
+/* ---- lsm_scan_patch.c ---- */
+/* The places of the pending rows within a slice, in key order. */
+struct scan_patches {
+    uint32_t count, insert_count;
+    struct scan_patch {
+        uint16_t row;   /* The row of the slice that it replaces or precedes. */
+        bool is_insert; /* The slice has no row with its key. */
+    } *items;
+};
+/* Acts as scan_emit_slice, but splices the pending rows in. `live` must not be NULL. */
+int scan_emit_patched(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
+                      const uint64_t *live, const struct scan_patches *patches,
+                      struct mem_account *account, struct batch **out, struct err *err) MUST_CHECK;
+
 /* ---- lsm_scan_batch.c ---- */
+/* Returns the size of the long values that the scan would fetch for a row. */
+uint64_t scan_long_bytes(const struct lsm_scan *scan, const struct sst_block *block, uint32_t row);
+/* Sets the selection of a batch of `n` rows from a bitmap. */
+void scan_set_selection(struct batch *b, const uint64_t *live, uint32_t n);
 void scan_pin_block(struct lsm_scan *scan, struct sst_block *block);
 void scan_drop_pins(struct lsm_scan *scan);
 /* Rows [first, first + n) of the source's block; live: bit k = row first + k is in (NULL: all). */

@@ -101,12 +101,30 @@ int scan_source_load(struct task *task, struct lsm_scan *scan, struct scan_sourc
     if (s->block)
         return 0;
     struct sst_index_entry e = sst_index_get(s->index, s->block_at);
-    int code = sst_file_block(task, s->run->files[s->file_at]->sst, &e, scan->wanted, &scan->reads,
-                              &s->block, err);
+    int code = sst_file_block(task, s->run->files[s->file_at]->sst, &e, scan->wanted, scan->whole,
+                              &scan->reads, &s->block, err);
     if (code)
         return code;
     s->mask_ready = false;
     s->row = scan->spec.reverse ? sst_block_key_start(s->block, s->block->n_rows - 1) : 0;
+    return 0;
+}
+
+int scan_source_load_whole(struct task *task, struct lsm_scan *scan, struct scan_source *s,
+                           struct err *err)
+{
+    scan->whole = scan->wanted;
+    if (!(s->block->cached.in_pages & scan->whole))
+        return 0;
+    struct sst_index_entry e = sst_index_get(s->index, s->block_at);
+    struct sst_block *block = NULL;
+    int code = sst_file_block(task, s->run->files[s->file_at]->sst, &e, scan->wanted, scan->whole,
+                              &scan->reads, &block, err);
+    if (code)
+        return code;
+    scan->reads.blocks--; /* It was counted when it was first loaded. */
+    sst_cached_unref(&s->block->cached);
+    s->block = block;
     return 0;
 }
 

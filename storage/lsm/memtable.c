@@ -148,8 +148,10 @@ bool memtable_insert(struct task *task, struct memtable *m, const void *key, uin
     struct target t = {key, key_len, ts, abbreviate(key, key_len)};
     if (!find_near(m, &t, height, &after))
         after = find_place(m, &t, m->before);
-    if (after && compare_node(after, key, key_len, ts) == 0)
+    bool has_older = after && key_compare(mem_node_key(after), after->key_len, key, key_len) == 0;
+    if (has_older && after->ts == ts)
         return false;
+    m->added_rows += !deleted - (has_older ? !after->deleted : deleted);
     struct mem_node *n = create_node(m, height, key_len, row_len);
     n->ts = ts;
     n->deleted = deleted;

@@ -65,6 +65,9 @@ struct memtable {
     struct mem_node *before[MEMTABLE_HEIGHT_MAX]; /* the last insertion's path (writer only) */
     struct prng prng;
     _Atomic uint64_t count;
+    /* The change in live rows, assuming that the first version of a key here inserts or deletes a
+     * row. Only the writer may read it. */
+    int64_t added_rows;
     uint64_t min_index, max_index; /* of the log; 0 = nothing written */
     hlc_time min_ts;
     _Atomic hlc_time max_ts;

@@ -1,6 +1,9 @@
 #include "storage/sst/enc.h"
 
+#include <assert.h>
+
 #include "base/buf.h"
+#include "base/encoding/key.h"
 #include "base/simd/simd.h"
 #include "storage/sst/bitpack.h"
 
@@ -160,15 +163,15 @@ static bool open_plain(struct enc_chunk *c, const uint8_t *at, size_t left, bool
     }
     if (c->width == 0) {
         c->values = at;
-        c->values_bytes = (uint32_t)left;
-        return (uint64_t)c->n * c->count <= left;
+        c->values_bytes = c->in_pages ? UINT32_MAX : (uint32_t)left;
+        return (uint64_t)c->n * c->count <= c->values_bytes;
     }
     size_t packed = pad8(bitpack_size(c->n, c->width));
     if (!bitpack_width_is_valid(c->width) || c->width > 32 || left < packed)
         return false;
     c->packed = at;
     c->values = at + packed;
-    c->values_bytes = (uint32_t)(left - packed);
+    c->values_bytes = c->in_pages ? UINT32_MAX : (uint32_t)(left - packed);
     return check_ends(c);
 }
 
@@ -195,7 +198,8 @@ bool enc_open(struct enc_chunk *c, const struct enc_dir *dir, const uint8_t *dat
         left -= words;
     }
     bool blobs = (dir->flags & ENC_FLAG_BLOBS) != 0;
-    if (blobs && (dir->enc != ENC_PLAIN || dir->kind != PHYS_BYTES))
+    c->in_pages = c->is_paged = (dir->flags & ENC_FLAG_PAGED) != 0;
+    if ((blobs || c->in_pages) && (dir->enc != ENC_PLAIN || dir->kind != PHYS_BYTES))
         return false;
     if (dir->null_count == n && dir->enc != ENC_CONST)
         return false;
@@ -209,7 +213,13 @@ bool enc_open(struct enc_chunk *c, const struct enc_dir *dir, const uint8_t *dat
     case ENC_DICT:
         return open_dict(c, at, left);
     case ENC_PLAIN:
-        return open_plain(c, at, left, blobs);
+        if (!open_plain(c, at, left, blobs))
+            return false;
+        if (c->in_pages) {
+            c->values = NULL;
+            c->values_bytes = enc_heap_offset(c, n);
+        }
+        return true;
     }
     return false;
 }
@@ -256,6 +266,7 @@ static struct datum bytes_datum(const struct enc_chunk *c, uint32_t from, uint32
 static struct datum get_plain(const struct enc_chunk *c, uint32_t row)
 {
     if (c->kind == PHYS_BYTES) {
+        assert(!c->in_pages);
         if (c->width == 0)
             return bytes_datum(c, row * c->count, (row + 1) * c->count);
         uint64_t from = row ? bitpack_get(c->packed, c->n, c->width, row - 1) : 0;
@@ -518,6 +529,11 @@ INLINED uint32_t string_start(const struct enc_chunk *c, uint32_t row)
                            : row * c->count;
 }
 
+uint32_t enc_heap_offset(const struct enc_chunk *c, uint32_t row)
+{
+    return string_start(c, row);
+}
+
 static void decode_plain_bytes(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data)
 {
     uint32_t offsets[BITPACK_STEP + 1];
@@ -678,10 +694,82 @@ void enc_narrow(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32
         narrow_runs(c, value, from, to);
         return;
     }
+    /* Keys are often consecutive numbers, and the value then gives its row. */
+    uint64_t row = (uint64_t)value - (uint64_t)c->base;
+    if (c->enc == ENC_FOR && row > *from && row < *to && row + 1 < *to &&
+        (int64_t)packed_word(c, (uint32_t)row) == value &&
+        (int64_t)packed_word(c, (uint32_t)row - 1) < value &&
+        (int64_t)packed_word(c, (uint32_t)row + 1) > value) {
+        *from = (uint32_t)row;
+        *to = *from + 1;
+        return;
+    }
     *from = seek_row(c, value, true, *from, *to);
     uint32_t near = *to - *from < NEAR_ROWS ? *to : *from + NEAR_ROWS;
     uint32_t end = seek_row(c, value, false, *from, near);
     *to = end < near ? end : seek_row(c, value, false, near, *to);
+}
+
+INLINED int compare_string(const struct enc_chunk *c, uint32_t row, const struct bytes_view *value)
+{
+    uint32_t start = string_start(c, row), len = string_start(c, row + 1) - start;
+    if (len >= 8 && value->len >= 8) {
+        uint64_t ours = load_be64(c->values + start), theirs = load_be64(view_data(value));
+        if (ours != theirs)
+            return (ours > theirs) - (ours < theirs);
+    }
+    return key_compare(c->values + start, len, view_data(value), value->len);
+}
+
+/* Returns the first row for which compare_string gives at least `order`, which is 0 or 1. */
+static uint32_t seek_string(const struct enc_chunk *c, const struct bytes_view *value, int order,
+                            uint32_t from, uint32_t to)
+{
+    while (from < to) {
+        uint32_t mid = from + (to - from) / 2;
+        bool before = compare_string(c, mid, value) < order;
+        from = before ? mid + 1 : from;
+        to = before ? to : mid;
+    }
+    return from;
+}
+
+/* Returns the first row that is not less than the value. Strings of one length, such as UUIDs, are
+ * often spread evenly. Their first bytes then predict the row, which saves most cache misses. */
+static uint32_t seek_by_guess(const struct enc_chunk *c, const struct bytes_view *value,
+                              uint32_t from, uint32_t to)
+{
+    enum { ROWS_MIN = 32, GUESSES = 2 };
+    if (c->width || c->count < 8 || value->len < 8 || to - from < ROWS_MIN)
+        return seek_string(c, value, 0, from, to);
+    uint64_t wanted = load_be64(view_data(value));
+    uint64_t first = load_be64(c->values + (size_t)from * c->count);
+    uint64_t last = load_be64(c->values + (size_t)(to - 1) * c->count);
+    if (wanted <= first || wanted >= last)
+        return seek_string(c, value, 0, from, to);
+    double rows_per_unit = (double)(to - from) / (double)(last - first);
+    uint32_t row = from;
+    for (int i = 0; i < GUESSES; i++) {
+        int64_t distance = (int64_t)(wanted - load_be64(c->values + (size_t)row * c->count));
+        double guess = row + (double)distance * rows_per_unit;
+        row = guess <= from ? from : guess >= to - 1 ? to - 1 : (uint32_t)guess;
+    }
+    for (uint32_t step = 2; row >= from && row < to; step *= 4) {
+        bool before = compare_string(c, row, value) < 0;
+        from = before ? row + 1 : from;
+        to = before ? to : row;
+        row = before ? row + step : row - step;
+    }
+    return seek_string(c, value, 0, from, to);
+}
+
+void enc_narrow_bytes(const struct enc_chunk *c, const struct bytes_view *value, uint32_t *from,
+                      uint32_t *to)
+{
+    *from = seek_by_guess(c, value, *from, *to);
+    uint32_t near = *to - *from < 2 ? *to : *from + 2;
+    uint32_t end = seek_string(c, value, 1, *from, near);
+    *to = end < near ? end : seek_string(c, value, 1, near, *to);
 }
 
 /* Returns how many consecutive rows are decoded in the time that picking one row takes. */
@@ -695,6 +783,7 @@ static uint32_t rows_per_pick(const struct enc_chunk *c)
 void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, uint32_t n,
                 void *data)
 {
+    assert(!c->in_pages);
     if (n == 0)
         return;
     if (!sel) {

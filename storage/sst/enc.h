@@ -34,6 +34,8 @@
  * A BYTES value with its blob bit set is not the value but a reference (sst_format.h): length and
  * place of the bytes in the same file.
  *
+ * A PLAIN BYTES chunk with the flag PAGED ends before its heap, which is in pages (sst_page.h).
+ *
  * Pure functions: no I/O, no allocation but in the arena passed.
  */
 #ifndef CAIRN_STORAGE_SST_ENC_H
@@ -43,7 +45,7 @@
 #include "base/err.h"
 
 enum enc_kind { ENC_CONST = 1, ENC_FOR, ENC_RLE, ENC_DICT, ENC_PLAIN };
-enum { ENC_FLAG_BLOBS = 1 };
+enum { ENC_FLAG_BLOBS = 1, ENC_FLAG_PAGED = 2 };
 
 /* What the block's directory says of a chunk. */
 struct enc_dir {
@@ -64,7 +66,9 @@ struct enc_chunk {
     uint8_t kind;
     uint8_t enc;
     uint8_t width;
+    bool in_pages; /* The heap is not loaded, so only sst_file_value can read a value. */
     int16_t dec_scale;
+    bool is_paged; /* The file has the heap in pages, whether it is loaded or not. */
     uint32_t n;
     uint32_t null_count;
     uint32_t count;
@@ -90,6 +94,8 @@ static inline bool enc_is_blob(const struct enc_chunk *c, uint32_t row)
 }
 /* One value; bytes borrow from the chunk. A blob's datum is its reference. */
 struct datum enc_get(const struct enc_chunk *c, uint32_t row);
+/* Returns the heap offset of a row of a PLAIN BYTES chunk. Row n gives the end of the heap. */
+uint32_t enc_heap_offset(const struct enc_chunk *c, uint32_t row);
 /* The code of a row of a DICT chunk; the i-th entry of the dictionary. */
 uint32_t enc_code(const struct enc_chunk *c, uint32_t row);
 struct datum enc_entry(const struct enc_chunk *c, uint32_t i);
@@ -105,6 +111,9 @@ void enc_prefetch(const struct enc_chunk *c, uint32_t row);
 /* Narrows rows [*from, *to) to those of this value; to none, where it would be. The chunk is of
  * integers of 64 bits at most, without nulls, and these rows ascend. */
 void enc_narrow(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32_t *to);
+/* Acts as enc_narrow on a PLAIN chunk of strings. */
+void enc_narrow_bytes(const struct enc_chunk *c, const struct bytes_view *value, uint32_t *from,
+                      uint32_t *to);
 /* Decodes all `count` entries of a DICT chunk of strings. */
 void enc_decode_entries(const struct enc_chunk *c, struct bytes_view *entries);
 /* Codes of a DICT chunk, dense, from `first`. */

@@ -613,3 +613,12 @@ void enc_build_finish(struct enc_build *b, struct buf *out, struct enc_dir *dir)
     pad_to_8(out, from);
     dir->size_bytes = (uint32_t)(out->len - from);
 }
+
+void enc_build_cut_heap(const struct enc_build *b, struct buf *out, struct enc_dir *dir)
+{
+    assert(dir->enc == ENC_PLAIN && dir->kind == PHYS_BYTES);
+    assert(out->len == (size_t)dir->offset + dir->size_bytes);
+    dir->flags |= ENC_FLAG_PAGED;
+    dir->size_bytes -= (uint32_t)(b->heap.len + 7) / 8 * 8;
+    out->len = (size_t)dir->offset + dir->size_bytes;
+}

@@ -52,6 +52,8 @@ void enc_build_put_blob(struct enc_build *b, const void *reference, uint32_t len
 size_t enc_build_bytes(const struct enc_build *b);
 /* Appends the chunk to `out` (which is 8-byte aligned in the block) and fills *dir. n > 0. */
 void enc_build_finish(struct enc_build *b, struct buf *out, struct enc_dir *dir);
+/* Removes the heap of the PLAIN BYTES chunk that enc_build_finish has just appended. */
+void enc_build_cut_heap(const struct enc_build *b, struct buf *out, struct enc_dir *dir);
 /* Smallest and largest value that is neither null nor a blob; false when there is none. Bytes
  * borrow. */
 bool enc_build_min_max(const struct enc_build *b, struct datum *min, struct datum *max);

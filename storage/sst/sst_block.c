@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/sst/sst_compress.h"
+#include "storage/sst/sst_page.h"
 
 enum { OMITTED_MAX = 64 };
 
@@ -20,6 +21,7 @@ static void destroy_block(struct sst_cached *cached)
 {
     struct sst_block *b = container_of(cached, struct sst_block, cached);
     free(b->data);
+    free(b->heaps);
     free(b->key);
     free(b);
 }
@@ -56,6 +58,7 @@ static bool parse_columns(struct sst_block *b, const uint8_t *body, size_t len,
         if (dir.offset % 8 || dir.offset > len || dir.size_bytes > len - dir.offset ||
             !enc_open(&b->cols[i], &dir, body + dir.offset, b->n_rows))
             return false;
+        b->has_blobs |= b->cols[i].blobs != NULL;
     }
     return true;
 }
@@ -112,7 +115,8 @@ static struct sst_block *parse_block(uint8_t *take_data, size_t size, const uint
     b->key = mem_zalloc(keys->n_parts + 1u, sizeof *b->key);
     if (!parse_columns(b, body, body_len, omitted) ||
         !parse_bits(b, body, body_len, load_le32(body + 24), &b->first) ||
-        !parse_bits(b, body, body_len, load_le32(body + 28), &b->deleted) || !find_special(b)) {
+        !parse_bits(b, body, body_len, load_le32(body + 28), &b->deleted) || !find_special(b) ||
+        !sst_pages_parse(b, body, body_len)) {
         destroy_block(&b->cached);
         return NULL;
     }
@@ -139,7 +143,8 @@ static void choose_omitted(const uint8_t *prefix, size_t len, sst_columns wanted
         struct enc_dir dir = read_dir(prefix + SST_DATA_HEADER_BYTES + (size_t)i * SST_DIR_BYTES);
         if (dir.kind != PHYS_BYTES || dir.column_id >= SST_COLUMN_MOVED ||
             (wanted & sst_column_bit(dir.column_id)) || dir.offset < dir_end ||
-            dir.size_bytes < OPTIMIZATION(omitted_column_bytes) || dir.size_bytes % 8)
+            dir.size_bytes < OPTIMIZATION(omitted_column_bytes) || dir.size_bytes % 8 ||
+            (dir.flags & ENC_FLAG_PAGED))
             continue;
         omitted->pieces[omitted->count] = (struct sst_piece){dir.offset, dir.size_bytes};
         omitted->positions[omitted->count++] = i;
@@ -241,8 +246,8 @@ uint32_t sst_block_key_end(const struct sst_block *b, uint32_t row)
     if (!b->first)
         return row + 1;
     for (row++; row < b->n_rows && !bit_get(b->first, row);)
-        row++;
-    return row;
+        row += b->first[row / 64] ? 1 : 64 - row % 64;
+    return row < b->n_rows ? row : b->n_rows;
 }
 
 uint32_t sst_block_key_start(const struct sst_block *b, uint32_t row)
@@ -252,26 +257,43 @@ uint32_t sst_block_key_start(const struct sst_block *b, uint32_t row)
     return row;
 }
 
-uint32_t sst_block_seek(const struct sst_block *b, uint32_t from, const struct sst_probe *p,
-                        struct buf *scratch)
+bool sst_block_find(const struct sst_block *b, const struct sst_probe *p, uint32_t *row,
+                    struct buf *scratch)
 {
-    uint32_t lo = from, hi = b->n_rows;
-    /* Leading integers narrow the rows column by column. */
+    uint32_t lo = *row, hi = b->n_rows;
+    /* Leading integers and plain strings narrow the rows column by column. */
     for (uint16_t i = 0; p->decoded && i < p->n_parts && lo < hi; i++) {
         const struct enc_chunk *c = b->key[i];
-        if (c->kind > PHYS_INT64 || c->null_count || p->parts[i].null ||
-            b->keys->parts[i].part.desc)
+        if (c->null_count || p->parts[i].null || b->keys->parts[i].part.desc)
             break;
-        enc_narrow(c, (int64_t)datum_integer(&p->parts[i]), &lo, &hi);
-        if (i + 1 == p->n_parts)
-            return lo;
+        if (c->kind <= PHYS_INT64)
+            enc_narrow(c, (int64_t)datum_integer(&p->parts[i]), &lo, &hi);
+        else if (c->kind == PHYS_BYTES && c->enc == ENC_PLAIN)
+            enc_narrow_bytes(c, &p->parts[i].u.bytes, &lo, &hi);
+        else
+            break;
+        if (i + 1 == p->n_parts) {
+            *row = lo;
+            return lo < hi && p->n_parts == b->keys->n_parts;
+        }
     }
+    bool is_found = false;
     while (lo < hi) {
         uint32_t mid = lo + (hi - lo) / 2;
-        if (sst_block_compare(b, mid, p, scratch) < 0)
+        int cmp = sst_block_compare(b, mid, p, scratch);
+        is_found |= cmp == 0;
+        if (cmp < 0)
             lo = mid + 1;
         else
             hi = mid;
     }
-    return lo;
+    *row = lo;
+    return is_found;
+}
+
+uint32_t sst_block_seek(const struct sst_block *b, uint32_t from, const struct sst_probe *p,
+                        struct buf *scratch)
+{
+    (void)sst_block_find(b, p, &from, scratch);
+    return from;
 }

@@ -11,6 +11,7 @@
  *    it.
  * 3. A block may lack large text columns that no reader has asked for (cached.omitted). Their
  *    chunks have an ID but no encoding. Keys, timestamps and moved keys are always loaded.
+ * 4. A block may lack the heaps of its paged columns (cached.in_pages, sst_page.h).
  */
 #ifndef CAIRN_STORAGE_SST_SST_BLOCK_H
 #define CAIRN_STORAGE_SST_SST_BLOCK_H
@@ -54,6 +55,10 @@ struct sst_block {
     const struct enc_chunk *moved; /* NULL: no column */
     const struct enc_chunk **key;  /* [n_parts] */
     const struct sst_key_schema *keys;
+    bool has_blobs; /* A loaded column refers to a long value. */
+    uint32_t n_pages;
+    const uint8_t *pages;    /* The page directory. */
+    uint8_t *heaps;          /* The heaps that were loaded from pages. */
     uint8_t *data;           /* as read, with its header */
     struct enc_chunk cols[]; /* ascending id */
 };
@@ -107,6 +112,9 @@ int sst_block_compare(const struct sst_block *b, uint32_t row, const struct sst_
 /* First row of [from, n_rows) whose key is >= the probe; n_rows when none. It starts a key. */
 uint32_t sst_block_seek(const struct sst_block *b, uint32_t from, const struct sst_probe *p,
                         struct buf *scratch);
+/* Advances *row as sst_block_seek does, and returns whether that row has the probe's key. */
+bool sst_block_find(const struct sst_block *b, const struct sst_probe *p, uint32_t *row,
+                    struct buf *scratch);
 /* Row behind the last version of the key that `row` belongs to. */
 uint32_t sst_block_key_end(const struct sst_block *b, uint32_t row);
 /* First version of the key that `row` belongs to. */

@@ -11,16 +11,21 @@ static uint32_t probe(uint64_t mixed, int i)
     return (uint32_t)(mixed >> (9 * i)) & 511;
 }
 
-void sst_bloom_write(const uint64_t *hashes, size_t n, struct buf *out)
+static uint32_t count_lines(size_t n)
 {
-    uint32_t lines = (uint32_t)((n * SST_BLOOM_BITS_PER_KEY + 511) / 512);
-    lines = lines ? lines : 1;
-    buf_put_le32(out, lines);
-    buf_put_le32(out, 0);
-    size_t bytes = (size_t)lines * SST_BLOOM_LINE_BYTES;
-    uint8_t *bits = buf_extend(out, bytes);
-    memset(bits, 0, bytes);
+    return n ? (uint32_t)((n * SST_BLOOM_BITS_PER_KEY + 511) / 512) : 1;
+}
+
+static void write_bodies(const uint64_t *hashes, size_t n, uint32_t parts, uint32_t lines,
+                         struct buf *out)
+{
+    size_t bytes = 8 + (size_t)lines * SST_BLOOM_LINE_BYTES;
+    uint8_t *bodies = buf_extend(out, parts * bytes);
+    memset(bodies, 0, parts * bytes);
+    for (uint32_t part = 0; part < parts; part++)
+        store_le32(bodies + part * bytes, lines);
     for (size_t k = 0; k < n; k++) {
+        uint8_t *bits = bodies + sst_bloom_part_of(hashes[k], parts) * bytes + 8;
         uint8_t *line = bits + line_of(hashes[k], lines) * SST_BLOOM_LINE_BYTES;
         uint64_t mixed = hash_u64(hashes[k], 7);
         for (int i = 0; i < SST_BLOOM_PROBES; i++) {
@@ -28,6 +33,21 @@ void sst_bloom_write(const uint64_t *hashes, size_t n, struct buf *out)
             line[bit / 8] |= (uint8_t)(1u << bit % 8);
         }
     }
+}
+
+void sst_bloom_write(const uint64_t *hashes, size_t n, struct buf *out)
+{
+    write_bodies(hashes, n, 1, count_lines(n), out);
+}
+
+uint32_t sst_bloom_part_count(size_t n)
+{
+    return (count_lines(n) + SST_BLOOM_PART_LINES - 1) / SST_BLOOM_PART_LINES;
+}
+
+void sst_bloom_write_parts(const uint64_t *hashes, size_t n, struct buf *out)
+{
+    write_bodies(hashes, n, sst_bloom_part_count(n), SST_BLOOM_PART_LINES, out);
 }
 
 bool sst_bloom_may_have(const uint8_t *body, size_t len, uint64_t hash)

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/crc32c.h"
 #include "base/crypto/encrypted_file.h"
 #include "base/encoding/key.h"
@@ -15,10 +16,13 @@
 #include "storage/sst/sst_block.h"
 #include "storage/sst/sst_bloom.h"
 #include "storage/sst/sst_keys.h"
+#include "storage/sst/sst_page.h"
 
 enum { WRITE_BYTES = 1 << 20, BLOCK_STRETCH = 4 };
 /* A block with fewer rows holds long values, beside which its own cost does not matter. */
 enum { STRETCH_ROWS_MIN = 128 };
+/* Only longer values are ever stored in blob blocks and in pages, respectively. */
+enum { BLOB_BYTES_MIN = 64, WIDE_BYTES_MIN = 16 };
 
 struct zone_column {
     uint32_t column_id;
@@ -43,6 +47,7 @@ struct sst_builder {
     struct buf first_bits, deleted_bits; /* a byte a row of the block */
     bool any_repeat, any_deleted, any_moved;
     size_t block_bytes;
+    size_t wide_bytes; /* The part of block_bytes that will probably be stored in pages. */
     hlc_time block_min_ts, block_max_ts;
     struct buf block_first_key, last_key;
     struct buf index, index_keys;
@@ -56,6 +61,8 @@ struct sst_builder {
     struct sst_compressor compressor;
     struct sst_piece *pieces; /* [n_cols] of the body: its chunks of bytes */
     size_t n_pieces;
+    const struct enc_build **paged; /* The columns of the body whose heaps go into pages. */
+    size_t n_paged;
 };
 
 bool sst_schema_in_key(const struct kv_schema *schema, uint16_t i)
@@ -91,6 +98,7 @@ static void set_up_columns(struct sst_builder *b)
     b->n_cols = (uint16_t)(s->n_columns + 2);
     b->cols = mem_zalloc(b->n_cols, sizeof *b->cols);
     b->pieces = mem_zalloc(b->n_cols, sizeof *b->pieces);
+    b->paged = mem_zalloc(b->n_cols, sizeof *b->paged);
     b->source = mem_zalloc(s->n_columns, sizeof *b->source);
     b->zone_cols = mem_zalloc(s->n_columns, sizeof *b->zone_cols);
     b->in_key = mem_zalloc(s->n_columns, sizeof *b->in_key);
@@ -121,6 +129,11 @@ static void set_up_columns(struct sst_builder *b)
     }
 }
 
+static uint32_t version_of(const struct sst_builder *b)
+{
+    return b->config.with_pages ? SST_VERSION_PAGED : SST_VERSION_FIRST;
+}
+
 int sst_builder_open(struct task *task, const char *path, const struct sst_builder_config *config,
                      struct sst_builder **out, struct err *err)
 {
@@ -139,7 +152,8 @@ int sst_builder_open(struct task *task, const char *path, const struct sst_build
         (struct sst_info){.uid = config->uid, .generation = config->generation, .min_ts = HLC_MAX};
     arena_init(&b->scratch, NULL);
     set_up_columns(b);
-    sst_header_write(config->uid, config->generation, buf_extend(&b->out, SST_HEADER_BYTES));
+    sst_header_write(version_of(b), config->uid, config->generation,
+                     buf_extend(&b->out, SST_HEADER_BYTES));
     *out = b;
     return 0;
 }
@@ -158,6 +172,7 @@ static void free_builder(struct sst_builder *b)
     arena_done(&b->scratch);
     sst_compressor_done(&b->compressor);
     free(b->pieces);
+    free(b->paged);
     free(b->cols);
     free(b->source);
     free(b->zone_cols);
@@ -194,22 +209,21 @@ static struct sst_place place_at(const struct sst_builder *b, size_t at)
 static size_t put_block(struct sst_builder *b, uint8_t type, const uint8_t *body, size_t len,
                         const struct sst_piece *pieces, size_t n_pieces)
 {
-    size_t at = sst_block_begin(&b->out);
-    if (sst_compress(&b->compressor, body, len, pieces, n_pieces, &b->out))
-        sst_block_mark_compressed(&b->out, at);
-    else
-        buf_put(&b->out, body, len);
-    struct sst_place place = place_at(b, at);
-    sst_block_seal(&b->out, at, type, &place);
+    size_t at = b->out.len;
+    sst_block_append(&b->out, place_at(b, 0), type, body, len, &b->compressor, pieces, n_pieces);
     return at;
 }
 
 /* ---- row hashes ---- */
 
-static bool is_long(bool in_key, const struct datum *d)
+/* All versions of a key share a block, which is built and read in memory. Once they overfill it,
+ * much shorter values are stored out of line too. */
+static bool is_long(const struct sst_builder *b, const struct datum *d)
 {
-    return d->kind == PHYS_BYTES && !d->null && !in_key &&
-           d->u.bytes.len > SST_BLOB_THRESHOLD_BYTES;
+    if (d->kind != PHYS_BYTES || d->null || d->u.bytes.len <= BLOB_BYTES_MIN)
+        return false;
+    return d->u.bytes.len > SST_BLOB_THRESHOLD_BYTES ||
+           (b->any_repeat && b->block_bytes > (size_t)OPTIMIZATION(inline_version_bytes));
 }
 
 static uint64_t hash_long(uint32_t column_id, uint64_t len, uint32_t crc)
@@ -219,7 +233,7 @@ static uint64_t hash_long(uint32_t column_id, uint64_t len, uint32_t crc)
 
 static uint64_t hash_bytes_value(uint32_t column_id, const struct bytes_view *v)
 {
-    if (v->len > SST_BLOB_THRESHOLD_BYTES)
+    if (v->len > BLOB_BYTES_MIN)
         return hash_long(column_id, v->len, crc32c(0, view_data(v), v->len));
     return hash_bytes(view_data(v), v->len, column_id);
 }
@@ -349,6 +363,12 @@ static int verify_block(struct sst_builder *b, size_t at, struct err *err)
         block = sst_block_parse(copy, body_len, body, body_len, b->keys);
     else
         free(copy);
+    size_t pages_at = block ? at - sst_pages_size(block) : at;
+    if (pages_at < at &&
+        !sst_pages_load(block, b->out.data + pages_at, place_at(b, pages_at), SST_ALL_COLUMNS)) {
+        block->cached.destroy(&block->cached);
+        block = NULL;
+    }
     if (!block)
         return err_set(err, ERR_DATA_CORRUPTED, "an SST block cannot be read back after encoding");
     if (!b->config.without_hash)
@@ -428,6 +448,21 @@ static void write_dir(uint8_t *at, const struct enc_dir *d)
     store_le32(at + 24, d->count);
 }
 
+/* Returns whether the heap of column `i`, which is encoded as `dir` says, belongs into pages. */
+static bool should_page(const struct sst_builder *b, uint16_t i, const struct enc_dir *dir)
+{
+    enum { HEAP_SHARE = 8 };
+    const struct enc_build *col = &b->cols[i];
+    size_t bytes_min = (size_t)OPTIMIZATION(paged_block_bytes);
+    size_t width_min = col->blob_count ? BLOB_BYTES_MIN : WIDE_BYTES_MIN;
+    return b->config.with_pages && dir->kind == PHYS_BYTES && dir->enc == ENC_PLAIN &&
+           i < b->config.schema->n_columns && !b->in_key[b->source[i]] &&
+           b->block_bytes >= bytes_min && b->block_bytes <= SST_PAGED_BYTES_MAX &&
+           col->heap.len >= bytes_min / HEAP_SHARE &&
+           col->heap.len > width_min * (col->n - col->null_count);
+}
+
+/* Encodes the block's body, and appends its pages to the file. */
 static void encode_body(struct sst_builder *b, struct buf *body, uint32_t n_rows, bool settled)
 {
     uint16_t n_cols = (uint16_t)(b->n_cols - !b->any_moved);
@@ -435,7 +470,6 @@ static void encode_body(struct sst_builder *b, struct buf *body, uint32_t n_rows
     memset(buf_extend(body, (size_t)n_cols * SST_DIR_BYTES), 0, (size_t)n_cols * SST_DIR_BYTES);
     store_le32(body->data, n_rows);
     store_le16(body->data + 4, n_cols);
-    store_le16(body->data + 6, settled ? SST_FLAG_SETTLED : 0);
     store_le64(body->data + 8, b->block_min_ts);
     store_le64(body->data + 16, b->block_max_ts);
     if (b->any_repeat) {
@@ -447,16 +481,24 @@ static void encode_body(struct sst_builder *b, struct buf *body, uint32_t n_rows
         put_bits(body, &b->deleted_bits);
     }
     uint16_t at = 0;
-    b->n_pieces = 0;
+    b->n_pieces = b->n_paged = 0;
     for (uint16_t i = 0; i < b->n_cols; i++) {
         if (b->cols[i].column_id == SST_COLUMN_MOVED && !b->any_moved)
             continue;
         struct enc_dir dir;
         enc_build_finish(&b->cols[i], body, &dir);
-        write_dir(body->data + SST_DATA_HEADER_BYTES + (size_t)at++ * SST_DIR_BYTES, &dir);
-        if (dir.kind == PHYS_BYTES)
+        if (should_page(b, i, &dir)) {
+            enc_build_cut_heap(&b->cols[i], body, &dir);
+            b->paged[b->n_paged++] = &b->cols[i];
+        } else if (dir.kind == PHYS_BYTES) {
             b->pieces[b->n_pieces++] = (struct sst_piece){dir.offset, dir.size_bytes};
+        }
+        write_dir(body->data + SST_DATA_HEADER_BYTES + (size_t)at++ * SST_DIR_BYTES, &dir);
     }
+    store_le16(body->data + 6,
+               (settled ? SST_FLAG_SETTLED : 0) | (b->n_paged ? SST_FLAG_PAGED : 0));
+    if (b->n_paged)
+        sst_pages_write(b->paged, b->n_paged, &b->compressor, place_at(b, 0), &b->out, body);
 }
 
 static void add_index_entry(struct sst_builder *b, size_t at, uint32_t n_rows, bool settled)
@@ -483,7 +525,7 @@ static void reset_block(struct sst_builder *b)
     buf_reset(&b->first_bits);
     buf_reset(&b->deleted_bits);
     b->any_repeat = b->any_deleted = b->any_moved = false;
-    b->block_bytes = 0;
+    b->block_bytes = b->wide_bytes = 0;
 }
 
 static int finish_block(struct task *task, struct sst_builder *b, struct err *err)
@@ -591,10 +633,12 @@ static int write_blob(struct task *task, struct sst_builder *b, const struct dat
     return 0;
 }
 
-static int put_value(struct task *task, struct sst_builder *b, struct enc_build *col, bool in_key,
+static int put_value(struct task *task, struct sst_builder *b, struct enc_build *col,
                      const struct datum *d, struct err *err)
 {
-    if (!is_long(in_key, d)) {
+    if (!is_long(b, d)) {
+        if (!d->null && d->kind == PHYS_BYTES && d->u.bytes.len > WIDE_BYTES_MIN)
+            b->wide_bytes += d->u.bytes.len;
         b->block_bytes += d->null                 ? 0
                           : d->kind == PHYS_BYTES ? d->u.bytes.len + 2u
                                                   : phys_width[d->kind];
@@ -678,13 +722,25 @@ bool sst_builder_has_key(const struct sst_builder *b, const struct sst_row *row)
            key_compare(b->last_key.data, b->last_key.len, row->key, row->key_len) == 0;
 }
 
+/* A lookup reads all narrow columns of a block. If the rows are too wide for a block to hold a
+ * batch anyway, the block ends while its narrow columns are still small. */
+static bool has_enough_wide_rows(const struct sst_builder *b)
+{
+    enum { NARROW_SHARE = 5 };
+    size_t narrow = b->block_bytes - b->wide_bytes, bytes = b->config.block_bytes;
+    return b->config.with_pages && narrow * NARROW_SHARE >= bytes &&
+           narrow * NARROW_SHARE <= b->block_bytes &&
+           b->block_bytes * BATCH_ROWS > BLOCK_STRETCH * bytes * b->first_bits.len;
+}
+
 static bool is_block_full(const struct sst_builder *b)
 {
     size_t rows = b->first_bits.len, bytes = b->config.block_bytes;
     if (rows >= SST_BLOCK_ROWS_MAX || b->block_bytes >= BLOCK_STRETCH * bytes)
         return true;
     bool may_stretch = b->config.for_scans && rows >= STRETCH_ROWS_MIN;
-    return b->block_bytes >= bytes && (!may_stretch || rows % BATCH_ROWS == 0);
+    return b->block_bytes >= bytes &&
+           (!may_stretch || rows % BATCH_ROWS == 0 || has_enough_wide_rows(b));
 }
 
 int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_row *row,
@@ -710,8 +766,7 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
         uint16_t from = b->source[i];
         if (b->in_key[from])
             continue;
-        code =
-            put_value(task, b, &b->cols[i], false, row->deleted ? &none : &row->values[from], err);
+        code = put_value(task, b, &b->cols[i], row->deleted ? &none : &row->values[from], err);
     }
     if (code)
         return code;
@@ -727,6 +782,11 @@ uint64_t sst_builder_bytes(const struct sst_builder *b)
 {
     return b->written + b->out.len + b->block_bytes / 3 + b->hashes.len / 6 + b->index.len +
            b->index_keys.len;
+}
+
+uint32_t sst_builder_blocks(const struct sst_builder *b)
+{
+    return b->n_blocks;
 }
 
 uint64_t sst_builder_rows(const struct sst_builder *b)
@@ -747,8 +807,25 @@ static struct sst_extent seal_block(struct sst_builder *b, size_t at, uint8_t ty
     return (struct sst_extent){place.offset, b->out.len - at};
 }
 
+static struct sst_extent write_filter_parts(struct sst_builder *b)
+{
+    static_assert(SST_BLOCK_HEADER_BYTES + SST_BLOOM_PART_BYTES == SST_FILTER_PART_BYTES, "");
+    struct buf bodies = {0};
+    size_t begin = b->out.len;
+    sst_bloom_write_parts((const uint64_t *)(const void *)b->hashes.data, b->hashes.len / 8,
+                          &bodies);
+    for (size_t at = 0; at < bodies.len; at += SST_BLOOM_PART_BYTES)
+        put_block(b, SST_BLOCK_FILTER, bodies.data + at, SST_BLOOM_PART_BYTES, NULL, 0);
+    buf_done(&bodies);
+    return (struct sst_extent){b->written + begin, b->out.len - begin};
+}
+
 static void write_filter(struct sst_builder *b, struct sst_footer *f)
 {
+    if (b->config.with_pages && sst_bloom_part_count(b->hashes.len / 8) > 1) {
+        f->filter = write_filter_parts(b);
+        return;
+    }
     size_t at = sst_block_begin(&b->out);
     if (!b->config.without_filter)
         sst_bloom_write((const uint64_t *)(const void *)b->hashes.data, b->hashes.len / 8, &b->out);
@@ -823,7 +900,8 @@ static int write_end(struct task *task, struct sst_builder *b, struct err *err)
     int code = finish_block(task, b, err);
     if (code)
         return code;
-    struct sst_footer footer = {.uid = b->config.uid, .generation = b->config.generation};
+    struct sst_footer footer = {
+        .uid = b->config.uid, .version = version_of(b), .generation = b->config.generation};
     write_filter(b, &footer);
     write_zones(b, &footer);
     write_index(b, &footer);

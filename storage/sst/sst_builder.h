@@ -27,6 +27,7 @@ struct sst_builder_config {
     uint32_t block_bytes; /* of unencoded values, about */
     bool for_scans;       /* blocks grow up to fourfold where that makes whole batches of rows */
     enum sst_codec codec; /* of text and long values */
+    bool with_pages;      /* The file gets version 2 of the format. */
     bool without_filter;  /* every key may be in it */
     bool without_hash;    /* nobody compares it */
     bool without_sync;    /* no later start reads it */
@@ -61,6 +62,7 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
 /* Encoded bytes so far and an estimate of what is collected: when to cut the file (only between
  * keys). */
 uint64_t sst_builder_bytes(const struct sst_builder *b);
+uint32_t sst_builder_blocks(const struct sst_builder *b);
 /* The row is another version of the last one's key. */
 bool sst_builder_has_key(const struct sst_builder *b, const struct sst_row *row);
 uint64_t sst_builder_rows(const struct sst_builder *b);

@@ -136,41 +136,52 @@ static bool is_pinned(const struct sst_cached *c)
     return atomic_load_explicit(&c->refs, memory_order_acquire) > 1;
 }
 
-/* One step: something is evicted or moved. False: everything left is pinned. */
-static bool evict_from(struct shard *s, struct list *queue, size_t *tries)
+/* Evicts or moves the oldest entry of the queue. */
+static void evict_from(struct shard *s, struct list *queue)
 {
-    struct list_node *node = list_first(queue);
-    if (!node || (*tries)-- == 0)
-        return false;
-    struct sst_cached *c = container_of(node, struct sst_cached, link);
+    struct sst_cached *c = container_of(list_first(queue), struct sst_cached, link);
     uint8_t was = c->queue;
     if (is_pinned(c) || (was == QUEUE_MAIN && c->hits > 0)) {
         uint8_t hits = c->hits;
         dequeue(s, c);
         enqueue(s, c, was);
         c->hits = hits && !is_pinned(c) ? (uint8_t)(hits - 1) : hits;
-        return true;
+        return;
     }
     if (was == QUEUE_SMALL && c->hits > 0) {
         dequeue(s, c);
         enqueue(s, c, QUEUE_MAIN);
-        return true;
+        return;
     }
     uint64_t hash = hash_place(c->file, c->offset);
     if (was == QUEUE_SMALL)
         s->ghosts[hash % GHOSTS] = (uint32_t)(hash >> 20);
     drop_entry(s, c);
     s->evictions++;
-    return true;
 }
 
+static bool has_unpinned(struct list *queue)
+{
+    list_each(struct sst_cached, c, queue, link)
+    {
+        if (!is_pinned(c))
+            return true;
+    }
+    return false;
+}
+
+/* Only pinned entries may keep a shard above its bound. */
 static void make_room(struct sst_cache *cache, struct shard *s)
 {
-    size_t tries = 4 * s->count + 16;
-    while (s->small_bytes + s->main_bytes > cache->shard_bytes_max) {
-        bool small = s->small_bytes * 10 > cache->shard_bytes_max || list_is_empty(&s->main);
-        if (!evict_from(s, small ? &s->small : &s->main, &tries))
+    for (size_t tries = 6 * s->count;
+         tries && s->small_bytes + s->main_bytes > cache->shard_bytes_max; tries--) {
+        bool small = s->small_bytes * 10 > cache->shard_bytes_max;
+        if (!has_unpinned(small ? &s->small : &s->main))
+            small = !small;
+        struct list *queue = small ? &s->small : &s->main;
+        if (!has_unpinned(queue))
             return;
+        evict_from(s, queue);
     }
 }
 
@@ -198,7 +209,7 @@ struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *tak
     lock_take(&s->lock);
     struct sst_cached **at = find_place(s, hash, take->file, take->offset);
     struct sst_cached *there = *at;
-    if (there && (there->omitted & ~take->omitted)) {
+    if (there && ((there->omitted & ~take->omitted) || (there->in_pages & ~take->in_pages))) {
         drop_entry(s, there);
         at = find_place(s, hash, take->file, take->offset);
     } else if (there) {

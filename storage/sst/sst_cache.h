@@ -30,6 +30,7 @@ struct sst_cached {
     uint64_t offset;
     size_t size_bytes;
     uint64_t omitted;        /* A bit set of the parts of the block that were not loaded. */
+    uint64_t in_pages;       /* A bit set of the parts whose values must be read from pages. */
     struct sst_cached *next; /* hash chain */
     struct list_node link;   /* its queue, newest last */
     struct list_node of_file;

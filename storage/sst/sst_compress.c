@@ -87,14 +87,7 @@ bool sst_compress(struct sst_compressor *c, const uint8_t *body, size_t len,
     return pays;
 }
 
-/* The unread part of a stored piece. */
-struct stored_piece {
-    uint8_t codec;
-    uint32_t len, stored_len;
-    const uint8_t *data;
-};
-
-static bool take_piece(struct buf_reader *in, struct stored_piece *p)
+static bool take_piece(struct buf_reader *in, struct sst_stored_piece *p)
 {
     p->codec = buf_take_u8(in);
     p->len = buf_take_le32(in);
@@ -104,7 +97,7 @@ static bool take_piece(struct buf_reader *in, struct stored_piece *p)
            (p->codec == SST_CODEC_NONE ? p->stored_len == p->len : p->stored_len <= p->len);
 }
 
-static bool expand_piece(const struct stored_piece *p, uint8_t *to)
+static bool expand_piece(const struct sst_stored_piece *p, uint8_t *to)
 {
     if (p->codec == SST_CODEC_ZSTD)
         return ZSTD_decompress(to, p->len, p->data, p->stored_len) == p->len;
@@ -112,12 +105,25 @@ static bool expand_piece(const struct stored_piece *p, uint8_t *to)
                                (int)p->len) == (int)p->len;
 }
 
-/* Reads the next `len` bytes of the body, or skips them if `to` is NULL. They cannot end inside a
- * compressed piece. */
-static bool read_body(struct buf_reader *in, struct stored_piece *p, uint8_t *to, uint32_t len)
+struct sst_body_reader sst_body_reader_of(const uint8_t *stored, size_t len, bool is_compressed)
 {
+    struct sst_body_reader reader = {.in = buf_reader_of(stored, is_compressed ? len : 0)};
+    reader.size_bytes = is_compressed ? buf_take_le32(&reader.in) : (uint32_t)len;
+    if (!is_compressed)
+        reader.piece = (struct sst_stored_piece){.len = (uint32_t)len, .data = stored};
+    return reader;
+}
+
+bool sst_body_is_consumed(const struct sst_body_reader *reader)
+{
+    return !reader->in.bad && !reader->piece.len && !buf_reader_left(&reader->in);
+}
+
+bool sst_body_read(struct sst_body_reader *reader, uint8_t *to, uint32_t len)
+{
+    struct sst_stored_piece *p = &reader->piece;
     for (uint32_t done = 0; done < len;) {
-        if (!p->len && !take_piece(in, p))
+        if (!p->len && !take_piece(&reader->in, p))
             return false;
         uint32_t step = p->len < len - done ? p->len : len - done;
         if (p->codec == SST_CODEC_NONE) {
@@ -136,27 +142,26 @@ static bool read_body(struct buf_reader *in, struct stored_piece *p, uint8_t *to
 uint8_t *sst_decompress(const uint8_t *compressed, size_t len, const struct sst_piece *omitted,
                         size_t n_omitted, size_t *body_len)
 {
-    struct buf_reader in = buf_reader_of(compressed, len);
-    uint32_t size = buf_take_le32(&in), kept = size, end = 0;
+    struct sst_body_reader in = sst_body_reader_of(compressed, len, true);
+    uint32_t size = in.size_bytes, kept = size, end = 0;
     for (size_t i = 0; i < n_omitted; i++) {
         if (omitted[i].offset < end || (uint64_t)omitted[i].offset + omitted[i].size_bytes > size)
             return NULL;
         end = omitted[i].offset + omitted[i].size_bytes;
         kept -= omitted[i].size_bytes;
     }
-    if (in.bad || !kept || size > SST_COMPRESSED_BODY_MAX)
+    if (!kept || size > SST_COMPRESSED_BODY_MAX)
         return NULL;
     uint8_t *body = mem_alloc(kept), *to = body;
-    struct stored_piece piece = {0};
     bool is_valid = true;
     end = 0;
     for (size_t i = 0; is_valid && i < n_omitted; i++) {
-        is_valid = read_body(&in, &piece, to, omitted[i].offset - end) &&
-                   read_body(&in, &piece, NULL, omitted[i].size_bytes);
+        is_valid = sst_body_read(&in, to, omitted[i].offset - end) &&
+                   sst_body_read(&in, NULL, omitted[i].size_bytes);
         to += omitted[i].offset - end;
         end = omitted[i].offset + omitted[i].size_bytes;
     }
-    if (!is_valid || !read_body(&in, &piece, to, size - end) || piece.len || buf_reader_left(&in)) {
+    if (!is_valid || !sst_body_read(&in, to, size - end) || !sst_body_is_consumed(&in)) {
         free(body);
         return NULL;
     }
@@ -167,7 +172,7 @@ uint8_t *sst_decompress(const uint8_t *compressed, size_t len, const struct sst_
 const uint8_t *sst_plain_prefix(const uint8_t *compressed, size_t len, size_t *prefix_len)
 {
     struct buf_reader in = buf_reader_of(compressed, len);
-    struct stored_piece piece;
+    struct sst_stored_piece piece;
     (void)buf_take_le32(&in);
     *prefix_len = take_piece(&in, &piece) && piece.codec == SST_CODEC_NONE ? piece.len : 0;
     return piece.data;

@@ -42,4 +42,20 @@ uint8_t *sst_decompress(const uint8_t *compressed, size_t len, const struct sst_
 /* Returns the leading bytes of the body that are stored uncompressed. There may be none. */
 const uint8_t *sst_plain_prefix(const uint8_t *compressed, size_t len, size_t *prefix_len);
 
+/* Reads a stored body from front to back. */
+struct sst_body_reader {
+    struct buf_reader in;
+    uint32_t size_bytes; /* The uncompressed size that the body claims. */
+    struct sst_stored_piece {
+        uint8_t codec;
+        uint32_t len, stored_len;
+        const uint8_t *data;
+    } piece; /* The unread part of the current piece. */
+};
+struct sst_body_reader sst_body_reader_of(const uint8_t *stored, size_t len, bool is_compressed);
+/* Reads the next `len` bytes of the body, or skips them if `to` is NULL. Returns false if the input
+ * is malformed, or if the bytes end inside a compressed piece. */
+bool sst_body_read(struct sst_body_reader *reader, uint8_t *to, uint32_t len);
+bool sst_body_is_consumed(const struct sst_body_reader *reader);
+
 #endif

@@ -4,54 +4,15 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
-#include "base/crc32c.h"
 #include "base/lock.h"
 #include "base/mem.h"
 #include "base/runtime/wait_event.h"
 #include "storage/sst/sst_bloom.h"
+#include "storage/sst/sst_file_int.h"
+#include "storage/sst/sst_page.h"
 
 /* If more than this waits to be deleted, disk space matters more than the latency of commits. */
 #define PACED_BACKLOG_BYTES_MAX (UINT64_C(8) << 30)
-
-struct sst_store {
-    struct lock lock;
-    struct list open; /* files with a descriptor, least recently used first */
-    uint32_t open_count, open_max;
-    uint64_t fd_epoch; /* Descriptors that were opened in an earlier epoch must be closed. */
-    struct sst_cache *cache;
-    _Atomic uint64_t next_id;
-    _Atomic uint64_t corrupt_blocks, bytes_read;
-    /* The files that one job is closing and deleting. Deleting a large file is slow, so a job for
-     * each would occupy all worker threads, which reads need. */
-    struct list released;
-    uint64_t released_bytes;
-    bool is_releasing;
-    bool is_destroyed; /* That job frees the store when it has finished. */
-};
-
-struct sst_file {
-    _Atomic uint32_t refs;
-    struct sst_store *store;
-    uint64_t id; /* in the cache */
-    char *path;
-    uint64_t size_bytes, uid;
-    uint32_t generation;
-    hlc_time stamp; /* of all rows; 0: as stored */
-    _Atomic bool obsolete;
-    _Atomic uint64_t damaged; /* 1 + offset of what could not be read; 0 = all could */
-
-    /* under the store's lock */
-    struct file *fd;
-    uint32_t fd_users;
-    uint64_t fd_epoch;
-    struct list_node link;
-
-    /* loaded on first touch, published by `keys` (release) */
-    struct lock load_lock;
-    struct sst_footer footer;
-    struct sst_key_schema *_Atomic keys;
-    struct sst_info props; /* keys: malloc'ed */
-};
 
 /* ---- the store ---- */
 
@@ -352,18 +313,21 @@ static int damaged(struct sst_file *f, uint64_t offset, struct err *err)
                    (unsigned long long)offset, f->path);
 }
 
-/* Reads and verifies a block; *data is malloc'ed. */
-static int read_block(struct task *task, struct sst_file *f, struct sst_extent e, uint8_t type,
-                      struct sst_reads *reads, uint8_t **data, const uint8_t **body,
-                      size_t *body_len, struct err *err)
+int sst_file_fail_corrupt(struct sst_file *f, uint64_t offset, struct err *err)
+{
+    return damaged(f, offset, err);
+}
+
+/* Reads an extent into memory that the caller must free. */
+static int read_extent(struct task *task, struct sst_file *f, struct sst_extent e,
+                       struct sst_reads *reads, uint8_t **data, struct err *err)
 {
     if (e.offset > f->size_bytes || e.size > f->size_bytes - e.offset)
         return damaged(f, e.offset, err);
     uint8_t *bytes = mem_alloc(e.size);
     size_t got = 0;
     int code = sst_file_pread(task, f, bytes, e.size, e.offset, &got, err);
-    struct sst_place place = {f->uid, e.offset, f->generation};
-    if (code == 0 && (got != e.size || !sst_block_check(bytes, got, type, &place, body, body_len)))
+    if (code == 0 && got != e.size)
         code = damaged(f, e.offset, err);
     if (code) {
         free(bytes);
@@ -373,6 +337,24 @@ static int read_block(struct task *task, struct sst_file *f, struct sst_extent e
     if (reads) {
         reads->blocks_from_disk++;
         reads->bytes_from_disk += got;
+    }
+    *data = bytes;
+    return 0;
+}
+
+/* Reads and verifies a block; *data is malloc'ed. */
+static int read_block(struct task *task, struct sst_file *f, struct sst_extent e, uint8_t type,
+                      struct sst_reads *reads, uint8_t **data, const uint8_t **body,
+                      size_t *body_len, struct err *err)
+{
+    uint8_t *bytes = NULL;
+    int code = read_extent(task, f, e, reads, &bytes, err);
+    if (code)
+        return code;
+    struct sst_place place = {f->uid, e.offset, f->generation};
+    if (!sst_block_check(bytes, e.size, type, &place, body, body_len)) {
+        free(bytes);
+        return damaged(f, e.offset, err);
     }
     *data = bytes;
     return 0;
@@ -660,54 +642,93 @@ bool sst_zones_get(const struct sst_zones *zones, uint32_t column_id, uint32_t b
     return true;
 }
 
-struct filter {
-    struct sst_cached cached;
-    const uint8_t *body;
-    size_t len;
-    uint8_t *data;
-};
-
-static void destroy_filter(struct sst_cached *cached)
+static void destroy_bytes(struct sst_cached *cached)
 {
-    struct filter *x = container_of(cached, struct filter, cached);
+    struct sst_bytes *x = container_of(cached, struct sst_bytes, cached);
     free(x->data);
     free(x);
+}
+
+int sst_file_bytes(struct task *task, struct sst_file *f, struct sst_extent extent, uint8_t type,
+                   bool uses_cache, struct sst_reads *reads, struct sst_bytes **out,
+                   struct err *err)
+{
+    struct sst_cached *c = uses_cache ? sst_file_cached(f, extent.offset) : NULL;
+    if (!c) {
+        struct sst_bytes *x = mem_zalloc(1, sizeof *x);
+        int code = read_block(task, f, extent, type, reads, &x->data, &x->body, &x->len, err);
+        x->stored_bytes = sst_block_size(x->len);
+        if (code == 0 && !sst_block_expand(&x->data, &x->body, &x->len))
+            code = damaged(f, extent.offset, err);
+        if (code) {
+            destroy_bytes(&x->cached);
+            return code;
+        }
+        x->cached = (struct sst_cached){.refs = 1,
+                                        .file = f->id,
+                                        .offset = extent.offset,
+                                        .size_bytes = sst_block_size(x->len) + sizeof *x,
+                                        .destroy = destroy_bytes};
+        c = uses_cache ? sst_cache_put(f->store->cache, &x->cached) : &x->cached;
+    }
+    if (c->destroy != destroy_bytes) {
+        sst_cached_unref(c);
+        return damaged(f, extent.offset, err);
+    }
+    *out = container_of(c, struct sst_bytes, cached);
+    return 0;
+}
+
+static uint32_t count_filter_parts(const struct sst_footer *footer)
+{
+    bool is_split =
+        footer->version >= SST_VERSION_PAGED && footer->filter.size > SST_FILTER_PART_BYTES;
+    return is_split ? (uint32_t)(footer->filter.size / SST_FILTER_PART_BYTES) : 1;
+}
+
+static struct sst_extent filter_part(const struct sst_footer *footer, uint64_t part)
+{
+    uint64_t size = count_filter_parts(footer) > 1 ? SST_FILTER_PART_BYTES : footer->filter.size;
+    return (struct sst_extent){footer->filter.offset + part * size, size};
+}
+
+static struct sst_extent filter_for(const struct sst_file *f, uint64_t hash)
+{
+    return filter_part(&f->footer, sst_bloom_part_of(hash, count_filter_parts(&f->footer)));
 }
 
 int sst_file_may_have(struct task *task, struct sst_file *f, uint64_t hash, struct sst_reads *reads,
                       bool *may, struct err *err)
 {
+    struct sst_bytes *x = NULL;
     int code = need_footer(task, f, err);
+    if (code == 0)
+        code = sst_file_bytes(task, f, filter_for(f, hash), SST_BLOCK_FILTER, true, reads, &x, err);
     if (code)
         return code;
-    struct sst_cached *c = sst_cache_get(f->store->cache, f->id, f->footer.filter.offset);
-    if (!c) {
-        uint8_t *data = NULL;
-        const uint8_t *body = NULL;
-        size_t len = 0;
-        code =
-            read_block(task, f, f->footer.filter, SST_BLOCK_FILTER, reads, &data, &body, &len, err);
-        if (code)
-            return code;
-        struct filter *x = mem_zalloc(1, sizeof *x);
-        *x = (struct filter){.body = body, .len = len, .data = data};
-        x->cached.destroy = destroy_filter;
-        x->cached.file = f->id;
-        x->cached.offset = f->footer.filter.offset;
-        x->cached.size_bytes = f->footer.filter.size + sizeof *x;
-        c = sst_cache_put(f->store->cache, &x->cached);
-    }
-    struct filter *x = container_of(c, struct filter, cached);
     *may = sst_bloom_may_have(x->body, x->len, hash);
-    sst_cached_unref(c);
+    sst_cached_unref(&x->cached);
     return 0;
 }
 
 /* ---- data blocks ---- */
 
+static int load_pages(struct task *task, struct sst_file *f, struct sst_block *b, sst_columns whole,
+                      struct sst_reads *reads, struct err *err)
+{
+    uint8_t *pages = NULL;
+    struct sst_extent e = {b->cached.offset - sst_pages_size(b), sst_pages_size(b)};
+    int code = read_extent(task, f, e, reads, &pages, err);
+    struct sst_place place = {f->uid, e.offset, f->generation};
+    if (code == 0 && !sst_pages_load(b, pages, place, whole))
+        code = damaged(f, e.offset, err);
+    free(pages);
+    return code;
+}
+
 static int load_block(struct task *task, struct sst_file *f, const struct sst_index_entry *entry,
-                      sst_columns wanted, struct sst_reads *reads, struct sst_block **out,
-                      struct err *err)
+                      sst_columns wanted, sst_columns whole, struct sst_reads *reads,
+                      struct sst_block **out, struct err *err)
 {
     uint8_t *data = NULL;
     const uint8_t *body = NULL;
@@ -730,29 +751,34 @@ static int load_block(struct task *task, struct sst_file *f, const struct sst_in
     atomic_store(&b->cached.refs, 1);
     b->cached.file = f->id;
     b->cached.offset = entry->offset;
-    *out = b;
-    return 0;
+    code = b->cached.in_pages & whole ? load_pages(task, f, b, whole, reads, err) : 0;
+    if (code)
+        sst_cached_unref(&b->cached);
+    else
+        *out = b;
+    return code;
 }
 
 int sst_file_block_uncached(struct task *task, struct sst_file *f,
                             const struct sst_index_entry *entry, struct sst_block **out,
                             struct err *err)
 {
-    return load_block(task, f, entry, SST_ALL_COLUMNS, NULL, out, err);
+    return load_block(task, f, entry, SST_ALL_COLUMNS, SST_ALL_COLUMNS, NULL, out, err);
 }
 
 int sst_file_block(struct task *task, struct sst_file *f, const struct sst_index_entry *entry,
-                   sst_columns wanted, struct sst_reads *reads, struct sst_block **out,
-                   struct err *err)
+                   sst_columns wanted, sst_columns whole, struct sst_reads *reads,
+                   struct sst_block **out, struct err *err)
 {
     struct sst_cached *c = sst_cache_get(f->store->cache, f->id, entry->offset);
     if (reads)
         reads->blocks++;
-    if (!c || (c->omitted & wanted)) {
+    if (!c || (c->omitted & wanted) || (c->in_pages & whole)) {
         wanted |= c ? ~c->omitted : 0; /* Other readers keep their columns. */
+        whole |= c ? ~c->in_pages : 0;
         sst_cached_unref(c);
         struct sst_block *b = NULL;
-        int code = load_block(task, f, entry, wanted, reads, &b, err);
+        int code = load_block(task, f, entry, wanted, whole, reads, &b, err);
         if (code)
             return code;
         c = sst_cache_put(f->store->cache, &b->cached);
@@ -776,9 +802,9 @@ static bool find_version(struct sst_block *b, const void *key, size_t len, hlc_t
     struct sst_probe probe;
     struct buf scratch = {0};
     sst_probe_init(&probe, b->keys, key, len, &arena);
-    uint32_t at = sst_block_seek(b, 0, &probe, &scratch);
+    uint32_t at = 0;
     bool found = false;
-    if (at < b->n_rows && sst_block_compare(b, at, &probe, &scratch) == 0) {
+    if (sst_block_find(b, &probe, &at, &scratch)) {
         uint32_t end = sst_block_key_end(b, at);
         while (at < end && sst_block_ts(b, at) > ts)
             at++;
@@ -808,7 +834,7 @@ int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t 
     if (i < index->n_blocks) {
         struct sst_index_entry e = sst_index_get(index, i);
         if (key_compare(e.first_key, e.first_len, key, len) <= 0 && e.min_ts <= ts)
-            code = sst_file_block(task, f, &e, wanted, reads, &b, err);
+            code = sst_file_block(task, f, &e, wanted, 0, reads, &b, err);
     }
     sst_cached_unref(&index->cached);
     if (code || !b)
@@ -827,9 +853,9 @@ bool sst_file_get_now(struct sst_file *f, const void *key, size_t len, uint64_t 
     *out = (struct sst_found){0};
     if (!atomic_load_explicit(&f->keys, memory_order_acquire))
         return false;
-    struct sst_cached *c = sst_file_cached(f, f->footer.filter.offset);
+    struct sst_cached *c = sst_file_cached(f, filter_for(f, hash).offset);
     if (c) {
-        struct filter *x = container_of(c, struct filter, cached);
+        struct sst_bytes *x = container_of(c, struct sst_bytes, cached);
         bool may = sst_bloom_may_have(x->body, x->len, hash);
         sst_cached_unref(c);
         if (!may)
@@ -859,50 +885,6 @@ bool sst_file_get_now(struct sst_file *f, const void *key, size_t len, uint64_t 
     else
         sst_cached_unref(block);
     return true;
-}
-
-/* ---- long values ---- */
-
-int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref_datum,
-                  struct arena *arena, struct sst_reads *reads, struct bytes_view *out,
-                  struct err *err)
-{
-    struct sst_blob_ref ref;
-    if (!sst_blob_ref_read(view_data(&ref_datum->u.bytes), ref_datum->u.bytes.len, &ref) ||
-        ref.blocks > f->size_bytes / SST_BLOCK_HEADER_BYTES)
-        return damaged(f, 0, err);
-    uint8_t *data = arena_try_alloc(arena, ref.len);
-    if (!data)
-        return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-    uint64_t at = ref.offset, done = 0;
-    uint32_t crc = 0;
-    while (done < ref.len) {
-        uint64_t n = ref.len - done < SST_BLOB_CHUNK_BYTES ? ref.len - done : SST_BLOB_CHUNK_BYTES;
-        /* A block that is compressed is shorter, by how much its header says. */
-        uint64_t left = at < f->size_bytes ? f->size_bytes - at : 0;
-        struct sst_extent e = {at, sst_block_size(n) < left ? sst_block_size(n) : left};
-        uint8_t *block = NULL;
-        const uint8_t *body = NULL;
-        size_t len = 0;
-        int code = read_block(task, f, e, SST_BLOCK_BLOB, reads, &block, &body, &len, err);
-        if (code)
-            return code;
-        e.size = sst_block_size(len);
-        if (!sst_block_expand(&block, &body, &len) || len != n) {
-            free(block);
-            return damaged(f, at, err);
-        }
-        memcpy(data + done, body, n);
-        crc = crc32c(crc, body, n);
-        free(block);
-        task_tick(task, TASK_BYTES(n));
-        done += n;
-        at += e.size;
-    }
-    if (crc != ref.crc)
-        return damaged(f, ref.offset, err);
-    *out = view_of(data, (uint32_t)ref.len);
-    return 0;
 }
 
 /* ---- verification of a whole file ---- */
@@ -952,14 +934,15 @@ static int verify_frame(struct task *task, struct sst_file *f, struct err *err)
 {
     struct sst_footer footer = {0};
     int code = load_footer(task, f, &footer, err);
-    const struct sst_extent extents[] = {footer.props, footer.index, footer.zones, footer.filter};
-    static const uint8_t types[] = {SST_BLOCK_PROPS, SST_BLOCK_INDEX, SST_BLOCK_ZONES,
-                                    SST_BLOCK_FILTER};
-    for (size_t i = 0; i < sizeof types && !code; i++) {
+    const struct sst_extent extents[] = {footer.props, footer.index, footer.zones};
+    static const uint8_t types[] = {SST_BLOCK_PROPS, SST_BLOCK_INDEX, SST_BLOCK_ZONES};
+    for (size_t i = 0; !code && i < sizeof types + count_filter_parts(&footer); i++) {
         uint8_t *data = NULL;
         const uint8_t *body;
         size_t len;
-        code = read_block(task, f, extents[i], types[i], NULL, &data, &body, &len, err);
+        bool is_filter = i >= sizeof types;
+        code = read_block(task, f, is_filter ? filter_part(&footer, i - sizeof types) : extents[i],
+                          is_filter ? SST_BLOCK_FILTER : types[i], NULL, &data, &body, &len, err);
         free(data);
     }
     return code;

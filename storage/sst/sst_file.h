@@ -103,10 +103,11 @@ bool sst_zones_get(const struct sst_zones *zones, uint32_t column_id, uint32_t b
 
 /* ---- blocks ---- */
 
-/* Pinned: sst_cached_unref(&block->cached). The block has at least the `wanted` columns. */
+/* Pinned: sst_cached_unref(&block->cached). The block has at least the `wanted` columns. Those
+ * among them that are not in `whole` may have to be read with sst_file_value. */
 int sst_file_block(struct task *task, struct sst_file *f, const struct sst_index_entry *entry,
-                   sst_columns wanted, struct sst_reads *reads, struct sst_block **out,
-                   struct err *err) MUST_CHECK;
+                   sst_columns wanted, sst_columns whole, struct sst_reads *reads,
+                   struct sst_block **out, struct err *err) MUST_CHECK;
 /* The same with all columns, without leaving traces in the cache: compaction. */
 int sst_file_block_uncached(struct task *task, struct sst_file *f,
                             const struct sst_index_entry *entry, struct sst_block **out,
@@ -132,9 +133,22 @@ int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t 
 bool sst_file_get_now(struct sst_file *f, const void *key, size_t len, uint64_t hash, hlc_time ts,
                       sst_columns wanted, struct sst_found *out);
 
-/* A long value into the arena. ref: what the chunk holds in its place. */
+/* A long value into the arena. ref: what the chunk holds in its place. The cache is bypassed if
+ * `reads` is NULL. */
 int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref,
                   struct arena *arena, struct sst_reads *reads, struct bytes_view *out,
                   struct err *err) MUST_CHECK;
+
+/* Reads single values, and keeps the last page pinned. Initialize it by setting `reads`. */
+struct sst_value_reader {
+    struct sst_reads *reads;
+    struct sst_bytes *page;
+};
+void sst_value_reader_done(struct sst_value_reader *reader);
+/* Returns a value of a block of `f`, wherever it is stored. A value from a page or a blob is copied
+ * into the arena. Any other value borrows from the block. */
+int sst_file_value(struct task *task, struct sst_value_reader *reader, struct sst_file *f,
+                   const struct sst_block *block, const struct enc_chunk *column, uint32_t row,
+                   struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/crc32c.h"
-#include "storage/sst/sst_compress.h"
 
 static const char head_magic[] = "CAIRNSST", tail_magic[] = "CAIRNEND";
 
@@ -34,15 +33,24 @@ void sst_block_seal(struct buf *out, size_t at, uint8_t type, const struct sst_p
         buf_put_u8(out, 0);
 }
 
-void sst_block_mark_compressed(struct buf *out, size_t at)
+void sst_block_append(struct buf *out, struct sst_place origin, uint8_t type, const uint8_t *body,
+                      size_t len, struct sst_compressor *compressor, const struct sst_piece *pieces,
+                      size_t n_pieces)
 {
-    out->data[at + 9] = 1;
+    size_t at = sst_block_begin(out);
+    if (sst_compress(compressor, body, len, pieces, n_pieces, out))
+        out->data[at + 9] = 1;
+    else
+        buf_put(out, body, len);
+    origin.offset += at;
+    sst_block_seal(out, at, type, &origin);
 }
 
 bool sst_block_check(const uint8_t *data, size_t size, uint8_t type, const struct sst_place *place,
                      const uint8_t **body, size_t *body_len)
 {
-    bool may_be_compressed = type == SST_BLOCK_DATA || type == SST_BLOCK_BLOB;
+    bool may_be_compressed =
+        type == SST_BLOCK_DATA || type == SST_BLOCK_BLOB || type == SST_BLOCK_PAGE;
     if (size < SST_BLOCK_HEADER_BYTES || data[8] != type || data[9] > may_be_compressed)
         return false;
     size_t len = load_le32(data + 4);
@@ -70,11 +78,17 @@ bool sst_block_expand(uint8_t **data, const uint8_t **body, size_t *body_len)
     return true;
 }
 
-void sst_header_write(uint64_t uid, uint32_t generation, uint8_t out[SST_HEADER_BYTES])
+static bool is_known_version(uint32_t version)
+{
+    return version == SST_VERSION_FIRST || version == SST_VERSION_PAGED;
+}
+
+void sst_header_write(uint32_t version, uint64_t uid, uint32_t generation,
+                      uint8_t out[SST_HEADER_BYTES])
 {
     memset(out, 0, SST_HEADER_BYTES);
     memcpy(out, head_magic, 8);
-    store_le32(out + 8, SST_VERSION);
+    store_le32(out + 8, version);
     store_le32(out + 12, generation);
     store_le64(out + 16, uid);
     store_le32(out + 60, crc32c(0, out, 60));
@@ -82,7 +96,7 @@ void sst_header_write(uint64_t uid, uint32_t generation, uint8_t out[SST_HEADER_
 
 bool sst_header_read(const uint8_t in[SST_HEADER_BYTES], uint64_t *uid, uint32_t *generation)
 {
-    if (memcmp(in, head_magic, 8) != 0 || load_le32(in + 8) != SST_VERSION ||
+    if (memcmp(in, head_magic, 8) != 0 || !is_known_version(load_le32(in + 8)) ||
         load_le32(in + 60) != crc32c(0, in, 60))
         return false;
     *generation = load_le32(in + 12);
@@ -109,7 +123,7 @@ void sst_footer_write(const struct sst_footer *footer, uint8_t out[SST_FOOTER_BY
     write_extent(out + 32, &footer->index);
     write_extent(out + 48, &footer->props);
     store_le64(out + 64, footer->uid);
-    store_le32(out + 72, SST_VERSION);
+    store_le32(out + 72, footer->version);
     store_le32(out + 76, footer->generation);
     memcpy(out + 80, tail_magic, 8);
     store_le32(out + 92, crc32c(0, out, 92));
@@ -117,7 +131,7 @@ void sst_footer_write(const struct sst_footer *footer, uint8_t out[SST_FOOTER_BY
 
 bool sst_footer_read(const uint8_t in[SST_FOOTER_BYTES], struct sst_footer *footer)
 {
-    if (memcmp(in + 80, tail_magic, 8) != 0 || load_le32(in + 72) != SST_VERSION ||
+    if (memcmp(in + 80, tail_magic, 8) != 0 || !is_known_version(load_le32(in + 72)) ||
         load_le32(in + 92) != crc32c(0, in, 92))
         return false;
     *footer = (struct sst_footer){.filter = read_extent(in),
@@ -125,6 +139,7 @@ bool sst_footer_read(const uint8_t in[SST_FOOTER_BYTES], struct sst_footer *foot
                                   .index = read_extent(in + 32),
                                   .props = read_extent(in + 48),
                                   .uid = load_le64(in + 64),
+                                  .version = load_le32(in + 72),
                                   .generation = load_le32(in + 76)};
     return true;
 }

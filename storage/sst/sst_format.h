@@ -3,26 +3,27 @@
  *
  *     +--------------------------------------------------------------+
  *     | file header, 64 bytes                                        |
- *     | data blocks, blob blocks                                     |
+ *     | data blocks, blob blocks, value pages                        |
  *     | filter block | zones block | index block | properties block  |
  *     | footer, 96 bytes                                             |
  *     +--------------------------------------------------------------+
  *
- * File header:  0 "CAIRNSST"  8 u32 version = 1  12 u32 generation  16 u64 uid  24 zeros
+ * File header:  0 "CAIRNSST"  8 u32 version  12 u32 generation  16 u64 uid  24 zeros
  *               60 u32 crc32c of 0..59
+ * Version 2 adds value pages and partitioned filters to version 1.
  *
  * Every block:
  *      0  u32 crc32c of uid (u64), file offset of the block (u64), generation (u32), bytes 4 .. 16
  *         + body
  *      4  u32 body_bytes
- *      8  u8 type   9 u8 1: the body is compressed (sst_compress.h; data and blob blocks), else 0
+ *      8  u8 type   9 u8 1: the body is compressed (sst_compress.h; data, blobs, pages), else 0
  *     10  u16 0    12 u32 0
  *     16  body as it is stored, zero-padded to 8 (the padding is not summed)
  * uid, not the file's name, is in the checksum: a copy on another node is the same bytes.
  *
  * Data block body (enc.h has the chunks):
  *      0  u32 rows       4  u16 columns
- *      6  u16 flags: 1 settled (one version a key, none deleted)
+ *      6  u16 flags: 1 settled (one version a key, none deleted), 2 has pages (sst_page.h)
  *      8  u64 min ts    16  u64 max ts
  *     24  u32 place of the first-of-key bits, 28 u32 place of the deleted bits (offsets in the
  *         body, 0 = none)
@@ -40,7 +41,8 @@
  *      0 u64 length  8 u64 file offset of the first blob block (the others follow it)
  *     16 u32 blocks  20 u32 crc32c
  *
- * Filter block body: u32 lines, u32 0, lines of 64 bytes (sst_bloom.h).
+ * Filter block body: u32 lines, u32 0, lines of 64 bytes (sst_bloom.h). In version 2, a filter
+ * longer than SST_FILTER_PART_BYTES consists of filter blocks of exactly that size.
  * Zones block body: u32 columns, u32 blocks, then per column u32 id, u8 kind, 3 zeros, and per
  * block of it 40 bytes:
  *      0 u32 nulls  4 u8 flags: 1 has bounds, 2 bounds are values  5 zeros  8 min, 24 max (16 each:
@@ -63,9 +65,12 @@
 
 #include "base/buf.h"
 #include "base/column.h"
+#include "storage/sst/sst_compress.h"
 
 enum {
-    SST_VERSION = 1,
+    SST_VERSION_FIRST = 1,
+    SST_VERSION_PAGED = 2,
+    SST_FILTER_PART_BYTES = 4056,
     SST_HEADER_BYTES = 64,
     SST_FOOTER_BYTES = 96,
     SST_BLOCK_HEADER_BYTES = 16,
@@ -78,6 +83,7 @@ enum {
     SST_ZONE_BYTES = 40,
     SST_ZONE_PREFIX_BYTES = 15,
     SST_FLAG_SETTLED = 1,
+    SST_FLAG_PAGED = 2,
 };
 
 #define SST_COLUMN_TS UINT32_MAX
@@ -90,6 +96,7 @@ enum sst_block_type {
     SST_BLOCK_ZONES,
     SST_BLOCK_INDEX,
     SST_BLOCK_PROPS,
+    SST_BLOCK_PAGE,
     SST_BLOCK_TYPE_COUNT
 };
 
@@ -108,7 +115,7 @@ struct sst_extent {
 struct sst_footer {
     struct sst_extent filter, zones, index, props;
     uint64_t uid;
-    uint32_t generation;
+    uint32_t version, generation;
 };
 
 struct sst_blob_ref {
@@ -124,8 +131,11 @@ size_t sst_block_begin(struct buf *out);
 /* Completes the block that begins at out->data[at]: header, checksum, padding. place->offset:
  * of the block. */
 void sst_block_seal(struct buf *out, size_t at, uint8_t type, const struct sst_place *place);
-/* Before the seal: what was appended behind the header is a compressed body. */
-void sst_block_mark_compressed(struct buf *out, size_t at);
+/* Appends a sealed block, with `pieces` of its body compressed if that saves space. `origin` is the
+ * place of out->data[0]. */
+void sst_block_append(struct buf *out, struct sst_place origin, uint8_t type, const uint8_t *body,
+                      size_t len, struct sst_compressor *compressor, const struct sst_piece *pieces,
+                      size_t n_pieces);
 /* data[0..size): a block read from its place, and perhaps more. False: damaged. *body points into
  * data, and is as it is stored. */
 bool sst_block_check(const uint8_t *data, size_t size, uint8_t type, const struct sst_place *place,
@@ -141,7 +151,8 @@ static inline uint64_t sst_block_size(uint64_t stored_body_len)
     return (SST_BLOCK_HEADER_BYTES + stored_body_len + 7) & ~(uint64_t)7;
 }
 
-void sst_header_write(uint64_t uid, uint32_t generation, uint8_t out[SST_HEADER_BYTES]);
+void sst_header_write(uint32_t version, uint64_t uid, uint32_t generation,
+                      uint8_t out[SST_HEADER_BYTES]);
 bool sst_header_read(const uint8_t in[SST_HEADER_BYTES], uint64_t *uid, uint32_t *generation);
 void sst_footer_write(const struct sst_footer *footer, uint8_t out[SST_FOOTER_BYTES]);
 bool sst_footer_read(const uint8_t in[SST_FOOTER_BYTES], struct sst_footer *footer);

@@ -156,4 +156,15 @@ check 'rows and row versions of format 8' '101|101' "$(sql "$URLS" -c 'SELECT co
 check 'its cluster setting' 750ms "$(sql "$URLS" -c 'SHOW log_min_duration_statement')"
 check 'its extension' 1 "$(sql "$URLS" -c "SELECT calls FROM pg_stat_statements WHERE query LIKE '%FROM versioned'")"
 check 'its default' open "$(sql "$URLS" -c 'INSERT INTO ticket VALUES (102) RETURNING state')"
+stop_cluster
+
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/format9.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'a row of format 9' 'the title of article 4002|word word 4002' "$(sql "$URLS" -c 'SELECT title, body FROM article WHERE id = 4002')"
+check 'its long value' 5000 "$(sql "$URLS" -c 'SELECT length(body) FROM article WHERE id = 77')"
+check 'its pages' '7999|7110' "$(sql "$URLS" -c "SELECT count(*), count(*) FILTER (WHERE body = repeat('word ', id % 40) || id)
+    FROM article WHERE title = 'the title of article ' || id")"
+check 'its filter' '' "$(sql "$URLS" -c 'INSERT INTO article TABLE article ON CONFLICT DO NOTHING RETURNING id')"
 end_rounds

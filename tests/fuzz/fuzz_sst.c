@@ -10,9 +10,10 @@
 #include "storage/sst/sst_block.h"
 #include "storage/sst/sst_bloom.h"
 #include "storage/sst/sst_compress.h"
+#include "storage/sst/sst_page.h"
 #include "tests/fuzz/fuzz_main.h"
 
-enum { COLS = 4, ROWS_MAX = 20000 };
+enum { COLS = 5, PAGED_COLUMN = 11, ROWS_MAX = 20000 };
 
 static struct sst_key_schema *make_keys(void)
 {
@@ -103,7 +104,7 @@ static void check_block(struct sst_block *b, const struct sst_key_schema *keys)
         uint64_t *mask = malloc(((size_t)b->n_rows + 63) / 64 * 8),
                  *scratch = malloc(((size_t)b->n_rows + 63) / 64 * 8);
         for (uint16_t i = 0; i < b->n_cols; i++)
-            if (b->cols[i].enc)
+            if (b->cols[i].enc && !b->cols[i].in_pages)
                 check_column(&b->cols[i], mask, scratch, &arena);
         struct buf key = {0}, bytes = {0};
         sst_block_key(b, b->n_rows / 2, &key);
@@ -123,6 +124,35 @@ static void check_block(struct sst_block *b, const struct sst_key_schema *keys)
         b->cached.destroy(&b->cached);
 }
 
+/* Loads the pages of a block from the end of the input, with checksums that match. */
+static struct sst_block *load_pages(struct sst_block *b, const uint8_t *data, size_t size)
+{
+    const struct enc_chunk *c = b && b->n_pages ? sst_block_column(b, PAGED_COLUMN) : NULL;
+    if (!c || !c->is_paged || b->n_rows > ROWS_MAX ||
+        sst_pages_size(b) > size - 8 * (b->n_pages + (size_t)1))
+        return b;
+    const uint8_t *stored = data + size - 8 * (b->n_pages + (size_t)1) - sst_pages_size(b);
+    struct buf pages = {0};
+    for (uint32_t row = 0; row < b->n_rows; row++) {
+        struct sst_page_slot slot = sst_pages_find(b, c, row);
+        assert((uint64_t)slot.offset + slot.len <= slot.page_len);
+        if (slot.page.offset != pages.len || slot.page.size < SST_BLOCK_HEADER_BYTES ||
+            sst_block_size(load_le32(stored + pages.len + 4)) != slot.page.size)
+            continue;
+        buf_put(&pages, stored + pages.len,
+                SST_BLOCK_HEADER_BYTES + load_le32(stored + pages.len + 4));
+        sst_block_seal(&pages, slot.page.offset, SST_BLOCK_PAGE,
+                       &(struct sst_place){.offset = slot.page.offset});
+    }
+    if (!sst_pages_load(b, pages.len == sst_pages_size(b) ? pages.data : stored,
+                        (struct sst_place){0}, SST_ALL_COLUMNS)) {
+        b->cached.destroy(&b->cached);
+        b = NULL;
+    }
+    buf_done(&pages);
+    return b;
+}
+
 static void check_body(const uint8_t *data, size_t size, const struct sst_key_schema *keys)
 {
     (void)sst_bloom_may_have(data, size, 12345);
@@ -130,14 +160,14 @@ static void check_body(const uint8_t *data, size_t size, const struct sst_key_sc
     (void)sst_blob_ref_read(data, size, &ref);
     uint8_t *copy = malloc(size ? size : 1);
     memcpy(copy, data, size);
-    check_block(sst_block_parse(copy, size, copy, size, keys), keys);
+    check_block(load_pages(sst_block_parse(copy, size, copy, size, keys), data, size), keys);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     size_t len = 0;
     struct err err;
-    if (optimization_configure("omitted_column_bytes=8", &err))
+    if (optimization_configure("omitted_column_bytes=8,value_page_bytes=300", &err))
         abort();
     struct sst_key_schema *keys = make_keys();
     uint8_t *body = sst_decompress(data, size, NULL, 0, &len);
@@ -154,6 +184,12 @@ static void draw_column(struct prng *p, struct enc_build *b, uint32_t i)
     struct datum d = {.kind = b->kind, .dec_scale = -1};
     uint64_t r = b->column_id == 2 ? i / 3 : prng_below(p, 1u << prng_below(p, 20));
     d.null = b->column_id == 9 && prng_below(p, 5) == 0;
+    if (b->column_id == PAGED_COLUMN) {
+        uint32_t words[10] = {i};
+        d.u.bytes = view_of(words, (uint32_t)(4 + r % 37));
+        enc_build_put(b, &d);
+        return;
+    }
     if (b->kind == PHYS_BYTES)
         d.u.bytes = view_of("abcdefghijkl", (uint32_t)(r % 13));
     else if (b->kind == PHYS_INT32)
@@ -170,8 +206,12 @@ static void draw_body(struct prng *p, struct buf *out)
     static const struct {
         uint32_t id;
         uint8_t kind;
-    } cols[COLS] = {
-        {2, PHYS_INT32}, {5, PHYS_BYTES}, {9, PHYS_FLOAT64}, {SST_COLUMN_TS, PHYS_INT64}};
+    } cols[COLS] = {{2, PHYS_INT32},
+                    {5, PHYS_BYTES},
+                    {9, PHYS_FLOAT64},
+                    {PAGED_COLUMN, PHYS_BYTES},
+                    {SST_COLUMN_TS, PHYS_INT64}};
+    struct buf pages = {0}, directory = {0};
     uint32_t n = 1 + (uint32_t)prng_below(p, 300);
     memset(buf_extend(out, SST_DATA_HEADER_BYTES + COLS * SST_DIR_BYTES), 0,
            SST_DATA_HEADER_BYTES + COLS * SST_DIR_BYTES);
@@ -184,6 +224,14 @@ static void draw_body(struct prng *p, struct buf *out)
         for (uint32_t i = 0; i < n; i++)
             draw_column(p, &b, i);
         enc_build_finish(&b, out, &dir);
+        if (b.column_id == PAGED_COLUMN && dir.enc == ENC_PLAIN && prng_below(p, 4)) {
+            struct sst_compressor codec = {.codec = (enum sst_codec)prng_below(p, 3)};
+            enc_build_cut_heap(&b, out, &dir);
+            sst_pages_write(&(const struct enc_build *){&b}, 1, &codec, (struct sst_place){0},
+                            &pages, &directory);
+            store_le16(out->data + 6, SST_FLAG_PAGED);
+            sst_compressor_done(&codec);
+        }
         enc_build_done(&b);
         uint8_t *at = out->data + SST_DATA_HEADER_BYTES + c * SST_DIR_BYTES;
         store_le32(at, dir.column_id);
@@ -197,6 +245,10 @@ static void draw_body(struct prng *p, struct buf *out)
         store_le32(at + 20, dir.null_count);
         store_le32(at + 24, dir.count);
     }
+    buf_put(out, pages.data, pages.len);
+    buf_put(out, directory.data, directory.len);
+    buf_done(&pages);
+    buf_done(&directory);
 }
 
 void fuzz_draw(struct prng *p, struct buf *out)

@@ -297,9 +297,61 @@ static void test_blobs(void **state)
     enc_build_done(&b);
 }
 
+/* Searches ascending values, as integers or as strings, whose gaps are below 2^gap_bits. */
+static void check_search(struct prng *p, uint8_t kind, uint32_t gap_bits)
+{
+    enum { ROWS = 700 };
+    uint64_t values[ROWS];
+    uint8_t text[16] = {0};
+    struct enc_build b;
+    enc_build_init(&b, 3, kind, -1);
+    for (uint32_t i = 0; i < ROWS; i++) {
+        uint64_t gap = prng_below(p, 200) ? 1 + prng_below(p, UINT64_C(1) << gap_bits) : 0;
+        values[i] = i ? values[i - 1] + gap : 5;
+        store_be64(text, values[i]);
+        struct datum d = kind == PHYS_BYTES ? datum_bytes(text, 16) : datum_i64((int64_t)values[i]);
+        enc_build_put(&b, &d);
+    }
+    struct buf out = {0};
+    struct enc_dir dir;
+    struct enc_chunk c;
+    enc_build_finish(&b, &out, &dir);
+    assert_true(enc_open(&c, &dir, out.data, ROWS));
+    for (uint32_t i = 0; i < 3 * ROWS; i++) {
+        uint64_t value = values[i / 3] + i % 3 - 1;
+        uint32_t from = (uint32_t)prng_below(p, 100), to = ROWS - (uint32_t)prng_below(p, 100);
+        uint32_t first = from, end = from;
+        for (uint32_t row = from; row < to; row++) {
+            first += values[row] < value;
+            end += values[row] <= value;
+        }
+        store_be64(text, value);
+        struct bytes_view view = view_of(text, 16);
+        if (kind == PHYS_BYTES)
+            enc_narrow_bytes(&c, &view, &from, &to);
+        else
+            enc_narrow(&c, (int64_t)value, &from, &to);
+        assert_int_equal(from, first);
+        assert_int_equal(to, end);
+    }
+    buf_done(&out);
+    enc_build_done(&b);
+}
+
+static void test_search(void **state)
+{
+    struct prng p;
+    prng_init(&p, 1);
+    for (uint32_t gap_bits = 0; gap_bits < 54; gap_bits += 13) {
+        check_search(&p, PHYS_BYTES, gap_bits);
+        check_search(&p, PHYS_INT64, gap_bits);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_search),
         cmocka_unit_test(test_bitpack),
         cmocka_unit_test(test_columns),
         cmocka_unit_test(test_blobs),

@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include "base/column_dictionary.h"
+#include "base/config/optimization.h"
 #include "base/encoding/key.h"
 #include "base/encoding/row.h"
 #include "base/prng.h"
@@ -310,8 +312,11 @@ static void check_batch(const struct model *m, const struct lsm_scan_spec *spec,
     struct arena arena;
     arena_init(&arena, NULL);
     struct buf key = {0};
-    for (uint32_t c = 0; c < b->n_cols; c++)
+    for (uint32_t c = 0; c < b->n_cols; c++) {
+        if (*at % 2)
+            vec_decode_dictionary(&b->cols[c], BATCH_ROWS, b->arena);
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
+    }
     rt_check(batch_count(b) > 0 && b->n_rows <= BATCH_ROWS);
     for (uint32_t i = 0; i < batch_count(b); i++, ++*at) {
         rt_check(*at < n_want);
@@ -356,6 +361,7 @@ static void run_scan(struct task *task, struct lsm *lsm, const struct model *m,
             check_batch(m, spec, held, want, &at, n_want);
             batch_destroy(held);
         }
+        rt_check(!b || batch_count(b) <= rows_max);
         held = b;
         if (!b)
             break;
@@ -593,9 +599,9 @@ static void open_node(struct task *task, const char *dir, struct env_of *e, stru
                                      .open_files_max = 3};
     if (m->prng.s[0] % 2)
         config.block_bytes_last = 4 << 10;
-    static const _Atomic uint32_t level = LSM_LEVEL_COMPRESSED;
-    if (m->prng.s[0] % 4) /* files of both kinds meet in one tablet */
-        config.level = &level;
+    static const _Atomic uint32_t levels[] = {0, LSM_LEVEL_COMPRESSED, LSM_LEVEL_PAGED,
+                                              LSM_LEVEL_PAGED};
+    config.level = &levels[m->prng.s[1] % 4]; /* files of all kinds meet in one tablet */
     if (m->calm) {
         config.block_bytes_upper = 32 << 10;
         config.block_bytes_last = 256 << 10;
@@ -701,10 +707,21 @@ static void test_model(void **state)
     rt_test_run(body_model, NULL);
 }
 
+static void test_model_with(void **optimizations)
+{
+    struct err err;
+    assert_int_equal(optimization_configure(*optimizations, &err), 0);
+    rt_test_run(body_model, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_model),
+        cmocka_unit_test_prestate(test_model_with, "eager"),
+        cmocka_unit_test_prestate(test_model_with,
+                                  "block_slice_rows=8,block_slice_live_rows=6,"
+                                  "paged_block_bytes=eager,value_page_bytes=300"),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

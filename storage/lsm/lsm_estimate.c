@@ -1,0 +1,29 @@
+/* lsm_estimate.c: estimates the live rows of a tablet without reading it (lsm_count.h). */
+#include "storage/lsm/lsm_int.h"
+
+struct lsm_count lsm_count_sources(const struct lsm *lsm, int64_t *rows)
+{
+    struct lsm_count count = {.versions = lsm->version->rows, .newest_ts = lsm->version->max_ts};
+    *rows = (int64_t)lsm->version->live_keys;
+    for (size_t i = 0; i <= lsm->n_frozen; i++) {
+        const struct memtable *m = i ? lsm->frozen[i - 1] : lsm->mem;
+        count.versions += m->count;
+        count.newest_ts = m->max_ts > count.newest_ts ? m->max_ts : count.newest_ts;
+        *rows += m->added_rows;
+    }
+    return count;
+}
+
+struct lsm_count lsm_count_estimate(const struct lsm *lsm)
+{
+    int64_t rows;
+    struct lsm_count count = lsm_count_sources(lsm, &rows);
+    count.live_rows = rows > (int64_t)lsm->excess_rows ? (uint64_t)rows - lsm->excess_rows : 0;
+    return count;
+}
+
+void lsm_count_add_excess(struct lsm *lsm, int64_t rows)
+{
+    rows += (int64_t)lsm->excess_rows;
+    lsm->excess_rows = rows > 0 ? (uint64_t)rows : 0;
+}

@@ -1,0 +1,21 @@
+/* lsm_purge.h: decides when a tablet is purged of its dead rows.
+ *
+ * A purge flushes the memtable and merges all runs into the last one, in the background. It leaves
+ * the files of the last run alone that it would not change. It starts when scans have wasted more
+ * work than it costs, when the horizon lets it free a quarter of the tablet, or for VACUUM. All
+ * functions run on the tablet's core and never wait.
+ */
+#ifndef CAIRN_STORAGE_LSM_LSM_PURGE_H
+#define CAIRN_STORAGE_LSM_LSM_PURGE_H
+
+#include "storage/lsm/lsm.h"
+
+/* Returns the horizon at which a purge drops all dead rows, or 0 if they are too few for VACUUM. */
+hlc_time lsm_purge_horizon(const struct lsm *lsm);
+/* Starts a purge, unless the tablet has a corrupt file. */
+void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files);
+
+enum lsm_purge_state { LSM_PURGE_DONE, LSM_PURGE_RUNNING, LSM_PURGE_NO_SPACE };
+enum lsm_purge_state lsm_purge_state(const struct lsm *lsm);
+
+#endif

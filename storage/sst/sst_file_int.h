@@ -1,0 +1,64 @@
+/* sst_file_int.h: what the files that implement sst_file.h share. */
+#ifndef CAIRN_STORAGE_SST_SST_FILE_INT_H
+#define CAIRN_STORAGE_SST_SST_FILE_INT_H
+
+#include "base/lock.h"
+#include "storage/sst/sst_file.h"
+
+struct sst_store {
+    struct lock lock;
+    struct list open; /* files with a descriptor, least recently used first */
+    uint32_t open_count, open_max;
+    uint64_t fd_epoch; /* Descriptors that were opened in an earlier epoch must be closed. */
+    struct sst_cache *cache;
+    _Atomic uint64_t next_id;
+    _Atomic uint64_t corrupt_blocks, bytes_read;
+    /* The files that one job is closing and deleting. Deleting a large file is slow, so a job for
+     * each would occupy all worker threads, which reads need. */
+    struct list released;
+    uint64_t released_bytes;
+    bool is_releasing;
+    bool is_destroyed; /* That job frees the store when it has finished. */
+};
+
+struct sst_file {
+    _Atomic uint32_t refs;
+    struct sst_store *store;
+    uint64_t id; /* The file's number in the block cache. */
+    char *path;
+    uint64_t size_bytes, uid;
+    uint32_t generation;
+    hlc_time stamp; /* The timestamp of all rows, or 0 if the stored ones apply. */
+    _Atomic bool obsolete;
+    _Atomic uint64_t damaged; /* The offset of an unreadable block plus 1, or 0. */
+
+    /* The store's lock protects these members. */
+    struct file *fd;
+    uint32_t fd_users;
+    uint64_t fd_epoch;
+    struct list_node link;
+
+    /* These members are loaded on first use. Storing `keys` publishes them. */
+    struct lock load_lock;
+    struct sst_footer footer;
+    struct sst_key_schema *_Atomic keys;
+    struct sst_info props; /* keys: malloc'ed */
+};
+
+/* A cached block that needs no parsing: a filter, a page or a part of a long value. */
+struct sst_bytes {
+    struct sst_cached cached;
+    const uint8_t *body; /* The uncompressed body. */
+    size_t len;
+    uint64_t stored_bytes; /* The size of the block in the file. */
+    uint8_t *data;
+};
+
+/* Returns the pinned block that begins at extent.offset and ends within the extent. */
+int sst_file_bytes(struct task *task, struct sst_file *f, struct sst_extent extent, uint8_t type,
+                   bool uses_cache, struct sst_reads *reads, struct sst_bytes **out,
+                   struct err *err) MUST_CHECK;
+/* Marks the file as corrupt at `offset`, and fails with data_corrupted (XX001). */
+int sst_file_fail_corrupt(struct sst_file *f, uint64_t offset, struct err *err);
+
+#endif

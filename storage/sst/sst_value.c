@@ -1,0 +1,88 @@
+/* sst_value.c: reads the values that are stored outside their data block, in pages or blobs. */
+#include "base/config/optimization.h"
+#include "base/crc32c.h"
+#include "storage/sst/sst_file_int.h"
+#include "storage/sst/sst_page.h"
+
+int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref,
+                  struct arena *arena, struct sst_reads *reads, struct bytes_view *out,
+                  struct err *err)
+{
+    struct sst_blob_ref blob;
+    if (!sst_blob_ref_read(view_data(&ref->u.bytes), ref->u.bytes.len, &blob) ||
+        blob.blocks > f->size_bytes / SST_BLOCK_HEADER_BYTES)
+        return sst_file_fail_corrupt(f, 0, err);
+    uint8_t *data = arena_try_alloc(arena, blob.len);
+    if (!data)
+        return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+    bool uses_cache = reads && blob.len <= (uint64_t)OPTIMIZATION(cached_value_bytes);
+    uint64_t at = blob.offset;
+    uint32_t crc = 0;
+    for (uint64_t done = 0, n; done < blob.len; done += n) {
+        n = blob.len - done < SST_BLOB_CHUNK_BYTES ? blob.len - done : SST_BLOB_CHUNK_BYTES;
+        /* A compressed block is shorter than this extent. Its header has its real size. */
+        uint64_t left = at < f->size_bytes ? f->size_bytes - at : 0;
+        struct sst_extent extent = {at, sst_block_size(n) < left ? sst_block_size(n) : left};
+        struct sst_bytes *part = NULL;
+        int code = sst_file_bytes(task, f, extent, SST_BLOCK_BLOB, uses_cache, reads, &part, err);
+        if (code)
+            return code;
+        bool is_valid = part->len == n;
+        if (is_valid)
+            memcpy(data + done, part->body, n);
+        at += part->stored_bytes;
+        sst_cached_unref(&part->cached);
+        if (!is_valid)
+            return sst_file_fail_corrupt(f, extent.offset, err);
+        crc = crc32c(crc, data + done, n);
+        task_tick(task, TASK_BYTES(n));
+    }
+    if (crc != blob.crc)
+        return sst_file_fail_corrupt(f, blob.offset, err);
+    *out = view_of(data, (uint32_t)blob.len);
+    return 0;
+}
+
+void sst_value_reader_done(struct sst_value_reader *reader)
+{
+    if (reader->page)
+        sst_cached_unref(&reader->page->cached);
+    reader->page = NULL;
+}
+
+static int read_from_page(struct task *task, struct sst_value_reader *reader, struct sst_file *f,
+                          const struct sst_block *block, struct sst_page_slot slot,
+                          struct arena *arena, struct bytes_view *out, struct err *err)
+{
+    slot.page.offset += block->cached.offset - sst_pages_size(block);
+    if (!reader->page || reader->page->cached.file != f->id ||
+        reader->page->cached.offset != slot.page.offset) {
+        sst_value_reader_done(reader);
+        int code = sst_file_bytes(task, f, slot.page, SST_BLOCK_PAGE, true, reader->reads,
+                                  &reader->page, err);
+        if (code)
+            return code;
+    }
+    if (reader->page->len != slot.page_len)
+        return sst_file_fail_corrupt(f, slot.page.offset, err);
+    *out = view_copy(arena, reader->page->body + slot.offset, slot.len);
+    return 0;
+}
+
+int sst_file_value(struct task *task, struct sst_value_reader *reader, struct sst_file *f,
+                   const struct sst_block *block, const struct enc_chunk *column, uint32_t row,
+                   struct arena *arena, struct datum *out, struct err *err)
+{
+    struct datum value = {.kind = PHYS_BYTES, .dec_scale = column->dec_scale};
+    int code = 0;
+    if (!column->in_pages || enc_is_null(column, row))
+        value = enc_get(column, row);
+    else
+        code = read_from_page(task, reader, f, block, sst_pages_find(block, column, row), arena,
+                              &value.u.bytes, err);
+    if (!code && !value.null && enc_is_blob(column, row))
+        code = sst_file_blob(task, f, &value, arena, reader->reads, &value.u.bytes, err);
+    if (!code)
+        *out = value;
+    return code;
+}
