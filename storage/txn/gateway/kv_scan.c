@@ -152,8 +152,8 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
         kv_scan_close(task, scan);
         return code;
     }
-    for (uint32_t i = 0; i < scan->n_streams && scan->n_streams > 1; i++)
-        kv_stream_start(task, &scan->streams[i]);
+    for (uint32_t i = 0; i < scan->n_streams && scan->n_streams > 1 && !scan->merges; i++)
+        kv_stream_start(task, &scan->streams[i], 0);
     *out = scan;
     return 0;
 }
@@ -186,7 +186,8 @@ static int fill_stream(struct task *task, struct kv_stream *s, struct err *err)
     batch_destroy(s->batch);
     s->batch = NULL;
     s->at_row = 0;
-    int code = kv_stream_next(task, s, BATCH_ROWS, &s->batch, err);
+    int code = kv_stream_next(task, s, s->merge_rows, &s->batch, err);
+    s->merge_rows = s->merge_rows < BATCH_ROWS / 2 ? 2 * s->merge_rows : BATCH_ROWS;
     for (uint32_t c = 0; !code && s->batch && c < s->batch->n_cols; c++)
         vec_flatten(&s->batch->cols[c], s->batch->sel, s->batch->n_sel, s->batch->arena);
     return code;
@@ -217,22 +218,64 @@ static void set_rows(struct batch *batch, uint32_t n)
         batch->cols[c].n = n;
 }
 
+static bool precedes(const struct kv_scan *scan, const struct kv_stream *a,
+                     const struct kv_stream *b)
+{
+    int cmp = view_compare(stream_key(scan, a), stream_key(scan, b));
+    return scan->spec->reverse ? cmp > 0 : cmp < 0;
+}
+
+static void sift_down(struct kv_scan *scan, uint32_t at)
+{
+    struct kv_stream **heap = scan->heap, *moved = heap[at];
+    for (uint32_t child; (child = 2 * at + 1) < scan->heap_count; at = child) {
+        child += child + 1 < scan->heap_count && precedes(scan, heap[child + 1], heap[child]);
+        if (!precedes(scan, heap[child], moved))
+            break;
+        heap[at] = heap[child];
+    }
+    heap[at] = moved;
+}
+
+/* Reads the first rows of every stream. Hashing spreads the requested `rows` evenly,
+ * so each stream begins with about its share. A remote one asks for more, to save round trips. */
+static int begin_merge(struct task *task, struct kv_scan *scan, uint32_t rows, struct err *err)
+{
+    enum { REMOTE_SPARE_ROWS = 16 };
+    const struct kv_scan_spec *spec = scan->spec;
+    bool is_short = OPTIMIZATION_CHOOSES(small_merge_requests,
+                                         (rows < BATCH_ROWS || spec->limit_hint == rows) &&
+                                             !(spec->n_spans && spec->spans[0].point));
+    uint32_t share = 1 + (rows + rows / 2) / scan->n_streams;
+    for (uint32_t i = 0; i < scan->n_streams; i++) {
+        scan->streams[i].merge_rows = is_short ? share : BATCH_ROWS;
+        kv_stream_start(task, &scan->streams[i], is_short ? share + REMOTE_SPARE_ROWS : 0);
+    }
+    scan->heap = arena_array(&scan->arena, struct kv_stream *, scan->n_streams);
+    for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
+        int code = fill_stream(task, s, err);
+        if (code)
+            return code;
+        if (s->batch)
+            scan->heap[scan->heap_count++] = s;
+    }
+    for (uint32_t i = scan->heap_count / 2; i-- > 0;)
+        sift_down(scan, i);
+    return 0;
+}
+
 /* The stream with the next row in key order, NULL at the end. */
 static int choose_stream(struct task *task, struct kv_scan *scan, struct kv_stream **best,
                          struct err *err)
 {
     *best = NULL;
-    for (uint32_t i = 0; i < scan->n_streams; i++) {
-        struct kv_stream *s = &scan->streams[i];
-        int code = fill_stream(task, s, err);
-        if (code)
-            return code;
-        if (!s->batch)
-            continue;
-        int cmp = *best ? view_compare(stream_key(scan, s), stream_key(scan, *best)) : 0;
-        if (!*best || (scan->spec->reverse ? cmp > 0 : cmp < 0))
-            *best = s;
-    }
+    int code = scan->heap_count ? fill_stream(task, scan->heap[0], err) : 0;
+    if (code || !scan->heap_count)
+        return code;
+    if (!scan->heap[0]->batch)
+        scan->heap[0] = scan->heap[--scan->heap_count];
+    sift_down(scan, 0);
+    *best = scan->heap_count ? scan->heap[0] : NULL;
     return 0;
 }
 
@@ -240,9 +283,10 @@ static int next_merged(struct task *task, struct kv_scan *scan, uint32_t rows_ma
                        struct batch **out, struct err *err)
 {
     uint32_t rows = rows_max && rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS, n = 0;
+    int code = scan->heap ? 0 : begin_merge(task, scan, rows, err);
     struct batch *batch = make_output(scan, rows);
-    int code = 0;
-    while (n < rows) {
+    size_t bytes_max = batch->arena->total_bytes + (size_t)OPTIMIZATION(batch_value_bytes);
+    while (!code && n < rows && batch->arena->total_bytes < bytes_max) {
         struct kv_stream *s;
         code = choose_stream(task, scan, &s, err);
         if (code || !s)

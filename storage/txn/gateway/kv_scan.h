@@ -50,6 +50,7 @@ struct kv_stream {
     /* merging */
     struct batch *batch;
     uint32_t at_row;
+    uint32_t merge_rows; /* The size of the next batch to ask for. */
 };
 
 struct kv_scan {
@@ -66,10 +67,14 @@ struct kv_scan {
     bool begun; /* kv_scan_next was called */
     uint32_t n_streams, at_stream;
     struct kv_stream *streams;
+    /* A binary heap of the unfinished streams of a merge. Only the first may be out of place. */
+    struct kv_stream **heap;
+    uint32_t heap_count;
     struct kv_scan_stats stats;
 };
 
-void kv_stream_start(struct task *task, struct kv_stream *stream);
+/* Sends the first request of a remote stream, for `rows` rows unless that is 0. */
+void kv_stream_start(struct task *task, struct kv_stream *stream, uint32_t rows);
 /* Pins the rows if the shard is led here (`local`), unless it was opened before. */
 int kv_stream_open(struct task *task, struct kv_stream *stream, struct err *err) MUST_CHECK;
 /* *out NULL at the end. */

@@ -238,12 +238,16 @@ static void start_fetch(struct task *task, struct kv_stream *s)
     task_group_spawn(&s->fetcher, task->cls, "kv_fetch", run_fetch, s);
 }
 
-void kv_stream_start(struct task *task, struct kv_stream *s)
+void kv_stream_start(struct task *task, struct kv_stream *s, uint32_t rows)
 {
     struct txn_group *g = txn_local_group(s->scan->kv, s->group);
     if (s->opened || (g && g->leading) || kv_stream_prefers_follower(s))
         return;
     s->opened = true;
+    if (rows) {
+        s->limit = 0;
+        s->spec.rows_wanted = rows;
+    }
     start_fetch(task, s);
 }
 
@@ -280,7 +284,8 @@ static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
         go_on_behind(s, &s->now.answer);
     if (!s->done && !s->limit && !s->spec.rows_wanted)
         start_fetch(task, s);
-    s->spec.rows_wanted = 0;
+    bool grows = s->scan->merges && s->spec.rows_wanted < BATCH_ROWS / 4;
+    s->spec.rows_wanted = grows ? 4 * s->spec.rows_wanted : 0;
     return 0;
 }
 
