@@ -133,13 +133,25 @@ static void apply_command(struct task *task, struct group *group, const struct r
         p->done(p, GROUP_APPLIED, group->answer.data, group->answer.len);
 }
 
+/* Returns whether the next mark is far enough from the last. Sending the log is cheaper than a Raft
+ * snapshot until it is as large as the group, so the marks of a large group are further apart. A
+ * retention that is configured below the default is exact. */
+static bool is_mark_due(const struct group *group)
+{
+    if (!group->marks_count || group->store->config.log_retain_bytes < STORE_LOG_RETAIN_BYTES)
+        return true;
+    uint32_t last = (group->marks_head + group->marks_count - 1) % GROUP_RETAIN_MARKS;
+    return group->applied_bytes - group->marks[last].bytes >=
+           group_file_bytes(group) / GROUP_RETAIN_MARKS;
+}
+
 /* Where the log can be cut so that a slow follower still finds what it lacks. */
 static void count_applied(struct group *group, const struct raft_entry *entry)
 {
     uint64_t step = group->store->config.log_retain_bytes / GROUP_RETAIN_MARKS;
     uint64_t before = group->applied_bytes / step;
     group->applied_bytes += entry->size_bytes + 64;
-    if (group->applied_bytes / step == before)
+    if (group->applied_bytes / step == before || !is_mark_due(group))
         return;
     if (group->marks_count == GROUP_RETAIN_MARKS) {
         group->marks_head = (group->marks_head + 1) % GROUP_RETAIN_MARKS;

@@ -241,6 +241,7 @@ bool group_discard(struct task *task, struct group *group);
 
 /* ---- group_space.c ---- */
 
+uint64_t group_file_bytes(const struct group *group);
 /* Makes room for the snapshot of that size that `offer` announces. Fails with disk_full (53100) if
  * it cannot. Any core may call it. */
 int group_make_room(struct task *task, struct store *store, const struct store_route_entry *route,

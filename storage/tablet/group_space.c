@@ -32,7 +32,7 @@ struct discard_call {
     bool is_discarded;
 };
 
-static uint64_t count_file_bytes(const struct group *group)
+uint64_t group_file_bytes(const struct group *group)
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < group->n_tablets; i++) {
@@ -56,7 +56,7 @@ static void discard_if_enough(struct task *task, void *arg)
     raft_status(group->raft, &status);
     if (status.role == RAFT_FOLLOWER && status.term == call->offer->term &&
         status.leader == call->offer->from && status.last < call->offer->index &&
-        count_file_bytes(group) >= call->missing_bytes)
+        group_file_bytes(group) >= call->missing_bytes)
         call->is_discarded = group_discard(task, group);
 }
 

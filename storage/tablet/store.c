@@ -14,6 +14,7 @@
 
 enum { PINS_MAX = 32, TURN_NS = 1000000 };
 enum { QUIET_TURNS = 2, QUIET_SHARE = 4096 }; /* of log_bytes_max, in a turn of upkeep */
+enum { COMPACTION_CORES = 4 };                /* One compaction may run for this many cores. */
 enum { ROOM_SHARE = 32 };                     /* of log_bytes_max, between two shrinks for room */
 
 /* ---- port ---- */
@@ -63,6 +64,7 @@ static int open_engines(struct task *task, struct store *store, struct err *err)
         return rc;
     struct lsm_node_config lsm = {.block_cache_bytes = store->config.block_cache_bytes,
                                   .memtable_bytes_max = store->config.memtable_bytes_max,
+                                  .compactions_max = store->runtime->core_count / COMPACTION_CORES,
                                   .level = &store->level,
                                   .on_fatal = fail_from_below,
                                   .fatal_arg = store};
