@@ -1,4 +1,4 @@
-/* kv_replica.h: compares the replicas of a tablet, and repairs one that differs.
+/* kv_replica.h: compares the replicas of a tablet, repairs one that differs, and vacuums them.
  *
  * The leader first closes a timestamp, as it does for a backup, which means that it has applied
  * every write at or below that timestamp. Each replica then applies its Raft log as far as the most
@@ -44,5 +44,18 @@ int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema
  * the tablet. */
 int kv_replica_repair(struct task *task, struct kv *kv, const struct kv_schema *schema,
                       uint16_t shard, node_id node, node_id source, struct err *err) MUST_CHECK;
+
+/* Each kind of work includes the earlier ones. The numbers are sent between nodes. */
+enum kv_maintenance {
+    KV_MAINTAIN_COUNT,   /* Corrects the estimate of the live rows. */
+    KV_MAINTAIN_PURGE,   /* Frees the space of dead rows, if there are many. */
+    KV_MAINTAIN_REWRITE, /* Rewrites all files. */
+};
+/* Does `work` on every replica of a table or index, for a command that started at `began`. Readers
+ * and writers continue. Replicas that are unreachable or run an older release are left out, because
+ * every replica also does this work by itself in time. Fails if it is canceled, or with disk_full
+ * (53100) after the other replicas have finished. */
+int kv_replicas_maintain(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                         enum kv_maintenance work, hlc_time began, struct err *err) MUST_CHECK;
 
 #endif

@@ -6,9 +6,10 @@
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_history.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/group_vacuum.h"
 
 enum { DIGEST_VERSION = 1, CATCH_UP_MS = 20000 };
-enum request_kind { REQUEST_APPLIED = 1, REQUEST_ROWS, REQUEST_REFETCH };
+enum request_kind { REQUEST_APPLIED = 1, REQUEST_ROWS, REQUEST_REFETCH, REQUEST_MAINTAIN };
 
 /* ---- client side ---- */
 
@@ -97,6 +98,20 @@ int replica_refetch(struct task *task, struct store *store, const struct replica
     struct buf request = begin_request(at, REQUEST_REFETCH);
     struct rpc_reply reply;
     buf_put_le32(&request, source);
+    if (send_request(task, store, at->node, &request, &reply, err))
+        return err->code;
+    rpc_reply_done(&reply);
+    return 0;
+}
+
+int replica_maintain(struct task *task, struct store *store, const struct replica_address *at,
+                     uint64_t index, hlc_time ts, enum kv_maintenance work, struct err *err)
+{
+    struct buf request = begin_request(at, REQUEST_MAINTAIN);
+    struct rpc_reply reply;
+    buf_put_le64(&request, index);
+    buf_put_le64(&request, ts);
+    buf_put_u8(&request, (uint8_t)work);
     if (send_request(task, store, at->node, &request, &reply, err))
         return err->code;
     rpc_reply_done(&reply);
@@ -202,6 +217,16 @@ static int serve_rows(struct task *task, struct digest_request *s, struct err *e
     return rc;
 }
 
+static int serve_maintain(struct task *task, struct digest_request *s, struct err *err)
+{
+    uint64_t index = buf_take_le64(&s->in);
+    hlc_time ts = buf_take_le64(&s->in);
+    uint8_t work = buf_take_u8(&s->in);
+    if (s->in.bad || work > KV_MAINTAIN_REWRITE)
+        return fail_malformed(err);
+    return group_vacuum_tablet(task, s->group, s->id, index, ts, (enum kv_maintenance)work, err);
+}
+
 /* Executes a decoded request. Runs on the core that owns the Raft group. */
 static void serve(struct task *task, void *arg)
 {
@@ -211,6 +236,8 @@ static void serve(struct task *task, void *arg)
         buf_put_le64(s->answer, s->group->complete);
     } else if (s->kind == REQUEST_ROWS) {
         s->rc = serve_rows(task, s, s->err);
+    } else if (s->kind == REQUEST_MAINTAIN) {
+        s->rc = serve_maintain(task, s, s->err);
     } else {
         uint32_t source = buf_take_le32(&s->in);
         s->rc = s->in.bad || s->kind != REQUEST_REFETCH
@@ -240,6 +267,10 @@ int group_on_digest(struct task *task, void *ctx, const struct rpc_in *in, struc
     if (!route)
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
     s.group = route->group;
-    core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, serve, &s);
+    struct core *core = store->runtime->cores[route->core];
+    if (s.kind == REQUEST_MAINTAIN)
+        core_call_cancelable(task, core, TASK_BACKGROUND, serve, &s);
+    else
+        core_call(task, core, TASK_BACKGROUND, serve, &s);
     return s.rc;
 }

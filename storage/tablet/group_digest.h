@@ -1,7 +1,7 @@
-/* group_digest.h: asks one replica of a tablet for a checksum of its rows, or to fetch the tablet
- * from another replica.
+/* group_digest.h: asks one replica of a tablet for a checksum of its rows, to fetch the tablet from
+ * another replica, or to do its part of VACUUM and ANALYZE.
  *
- * Both are requests with the method STORE_METHOD_DIGEST. They change no replicated state. A node of
+ * All are requests with the method STORE_METHOD_DIGEST. They change no replicated state. A node of
  * an earlier release answers them with feature_not_supported (0A000).
  *
  *     request := u8 version = 1, u8 kind, u32 group, u64 storage, u16 shard, then by kind
@@ -9,6 +9,7 @@
  *       2 rows      u64 index, u64 ts, after (sized)      answer: u64 rows, u64 checksum,
  *                                                                 u8 is last, last key (sized)
  *       3 refetch   u32 source node                       answer: nothing
+ *       4 maintain  u64 index, u64 ts, u8 work            answer: nothing (from level 13 on)
  *
  * The checksum is the sum of a hash of each row's key and column values. It does not depend on how
  * a replica has flushed, compacted or compressed the rows, or on where its answers end.
@@ -17,6 +18,7 @@
 #define CAIRN_STORAGE_TABLET_GROUP_DIGEST_H
 
 #include "base/rpc/rpc.h"
+#include "storage/kv_replica.h"
 #include "storage/tablet/store.h"
 
 struct replica_address {
@@ -42,6 +44,11 @@ int replica_digest(struct task *task, struct store *store, const struct replica_
 /* Makes the replica replace its files of the tablet with those of the replica on node `source`. */
 int replica_refetch(struct task *task, struct store *store, const struct replica_address *at,
                     uint32_t source, struct err *err) MUST_CHECK;
+/* Makes the replica do `work` once it has applied `index`. The command began at `ts`, which limits
+ * the time for counting and for waiting. Fails with disk_full (53100) if a purge has no room. */
+int replica_maintain(struct task *task, struct store *store, const struct replica_address *at,
+                     uint64_t index, hlc_time ts, enum kv_maintenance work,
+                     struct err *err) MUST_CHECK;
 
 /* Handles a STORE_METHOD_DIGEST request. `ctx` is the struct store_port. */
 int group_on_digest(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,

@@ -49,8 +49,8 @@ struct maintenance {
 /* The options of each maintenance command, including those that later PostgreSQL versions have
  * added. */
 static const struct maintenance vacuum = {
-    "VACUUM", " analyze skip_locked ",
-    " verbose full freeze disable_page_skipping skip_database_stats only_database_stats ",
+    "VACUUM", " analyze full skip_locked ",
+    " verbose freeze disable_page_skipping skip_database_stats only_database_stats ",
     " index_cleanup process_main process_toast truncate parallel buffer_usage_limit "};
 static const struct maintenance analyze = {"ANALYZE", " skip_locked ", " verbose ",
                                            " buffer_usage_limit "};

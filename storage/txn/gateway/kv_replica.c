@@ -1,9 +1,12 @@
-/* kv_replica.c: comparison and repair of the replicas of a tablet (storage/kv_replica.h). */
+/* kv_replica.c: comparison, repair and maintenance of replicas (storage/kv_replica.h). */
 #include "storage/kv_replica.h"
 
 #include "base/config/optimization.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/kv_history.h"
+#include "storage/kv_temp.h"
 #include "storage/tablet/group_digest.h"
+#include "storage/tablet/node_fan_out.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* Ensures that nothing more commits in the shard at or below `ts`, by issuing a backup read at that
@@ -141,4 +144,62 @@ int kv_replica_repair(struct task *task, struct kv *kv, const struct kv_schema *
     err_set(err, ERR_INVALID_PARAMETER_VALUE,
             "nodes %u and %u are not two different replicas of the tablet", node, source);
     return err_hint(err, "\"cairnctl tablet ls\" lists the replicas.");
+}
+
+struct maintenance {
+    struct kv *kv;
+    const struct kv_schema *schema;
+    enum kv_maintenance work;
+    hlc_time began;
+    struct err disk_full;
+};
+
+static bool has_replica(const struct store_route *route, node_id node)
+{
+    for (uint32_t i = 0; i < route->n_replicas; i++)
+        if (route->nodes[i] == node)
+            return true;
+    return false;
+}
+
+static int maintain_node(struct task *task, void *arg, uint32_t node, struct err *err)
+{
+    struct maintenance *m = arg;
+    struct store *store = m->kv->store;
+    if (!store_node_alive(store, node) ||
+        rpc_version_of(m->kv->rpc, node).level < KV_LEVEL_LIVE_DATA)
+        return 0;
+    for (uint32_t shard = 0; shard < m->schema->n_shards; shard++) {
+        struct replica_address at = {.group = kv_group_of(m->kv, m->schema, (uint16_t)shard),
+                                     .storage = m->schema->id,
+                                     .shard = (uint16_t)shard};
+        struct store_route route;
+        struct err why;
+        uint64_t index = 0; /* Without a leader, the replica works on the rows that it has. */
+        if (!store_route(store, at.group, &route) || !has_replica(&route, node))
+            continue;
+        at.node = route.leader_node;
+        if (at.node && at.node != node && store_node_alive(store, at.node))
+            (void)!replica_applied_index(task, store, &at, &index, &why);
+        at.node = node;
+        int rc = replica_maintain(task, store, &at, index, m->began, m->work, &why);
+        if (rc == ERR_DISK_FULL)
+            m->disk_full = why;
+        else if (rc && rc != ERR_UNDEFINED_OBJECT)
+            break;
+    }
+    return task_check(task, err);
+}
+
+int kv_replicas_maintain(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                         enum kv_maintenance work, hlc_time began, struct err *err)
+{
+    struct maintenance m = {.kv = kv, .schema = schema, .work = work, .began = began};
+    if (kv_is_temp(schema->id))
+        return 0;
+    if (node_fan_out(task, "kv_maintain", store_nodes(kv->store), maintain_node, &m, err))
+        return err->code;
+    if (m.disk_full.code)
+        *err = m.disk_full;
+    return m.disk_full.code;
 }

@@ -492,6 +492,22 @@ static hlc_time find_old_traces(struct txn_group *g)
     return g->traces_old;
 }
 
+static void note_dead_rows(void *awaits, uint64_t storage, uint16_t shard, struct lsm *lsm)
+{
+    struct lsm_stats stats;
+    lsm_stats_get(lsm, &stats);
+    *(bool *)awaits |= stats.awaits_horizon;
+}
+
+/* An idle group moves its threshold only as long as that can free space. */
+static bool needs_new_threshold(struct txn_group *g)
+{
+    bool is_needed = group_applied(g->group) != g->gc_applied;
+    if (!is_needed)
+        group_tablet_each(g->group, 0, note_dead_rows, &is_needed);
+    return is_needed;
+}
+
 static void tend_threshold(struct task *task, struct txn_group *g)
 {
     hlc_time traces_old = find_old_traces(g);
@@ -500,7 +516,7 @@ static void tend_threshold(struct task *task, struct txn_group *g)
     struct txn_answer answer;
     struct err err;
     uint8_t status;
-    if (group_applied(g->group) == g->gc_applied ||
+    if (!needs_new_threshold(g) ||
         hlc_micros(threshold) < hlc_micros(group_gc_threshold(g->group)) + GC_STEP_US)
         return;
     txn_command_begin(&command,

@@ -38,7 +38,7 @@ struct index_build {
     bool concurrently;
     /* BUILD_ANALYZE: `after` has the tables' OIDs, u32 each. */
     uint32_t n_analyzed;
-    bool skip_locked, vacuums, analyzes;
+    bool skip_locked, vacuums, analyzes, is_full;
 };
 /* What a step did was lost with its transaction. */
 void ddl_step_back(struct index_build *b);

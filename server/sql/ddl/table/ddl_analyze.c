@@ -3,7 +3,7 @@
  * They are part of the object: committed with the transaction, published to every node, and plans
  * made without them are void. Writers go on meanwhile (SHARE UPDATE EXCLUSIVE).
  *
- * VACUUM takes the same lock and has nothing to do under it: storage cleans up after itself. */
+ * VACUUM takes the same lock, also with FULL, and has every replica compact its files. */
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
@@ -13,6 +13,8 @@
 #include "server/sql/monitor/reset.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/option.h"
+#include "storage/kv_replica.h"
+#include "storage/tablet/store.h"
 
 enum { ANALYZE_ROWS = 30000 };
 
@@ -36,6 +38,27 @@ static int analyze_table(struct ddl *d, const struct cat_object *table, struct e
 static const char *name_work(const struct ddl *d)
 {
     return d->result->build.vacuums ? "vacuum" : "analyze";
+}
+
+/* Corrects the table's row estimate, and for VACUUM frees space in the table and its indexes. */
+static int maintain_replicas(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    const struct index_build *b = &d->result->build;
+    const struct cat_relation *r = table->relation;
+    struct kv *kv = d->s->node->kv;
+    enum kv_maintenance work = !b->vacuums  ? KV_MAINTAIN_COUNT
+                               : b->is_full ? KV_MAINTAIN_REWRITE
+                                            : KV_MAINTAIN_PURGE;
+    hlc_time began = hlc_now(store_hlc(d->s->node->store));
+    int rc = kv_replicas_maintain(d->task, kv, r->schema, work, began, err);
+    for (uint32_t i = 0; !rc && b->vacuums && i < r->n_indexes; i++)
+        if (r->indexes[i].schema && r->indexes[i].schema->id != r->schema->id)
+            rc = kv_replicas_maintain(d->task, kv, r->indexes[i].schema, work, began, err);
+    if (rc != ERR_DISK_FULL)
+        return rc;
+    session_notice(d->s, "WARNING", ERR_DISK_FULL, "could not vacuum all of \"%s\": %s",
+                   table->name, err->message);
+    return 0;
 }
 
 /* One that goes before its turn is passed over. */
@@ -63,6 +86,8 @@ static int lock_and_analyze(struct ddl *d, uint32_t oid, struct err *err)
         return 0;
     }
     table = rc ? NULL : catalog_view_object(d->view, oid);
+    if (table && table->relation->schema && maintain_replicas(d, table, err))
+        return err->code;
     if (table && d->result->build.analyzes) {
         if (analyze_table(d, table, err))
             return err->code;
@@ -146,6 +171,7 @@ int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *e
     ddl_tag(d, stmt->is_vacuum ? "VACUUM" : "ANALYZE");
     d->nowait = b->skip_locked = option_is_on(stmt->options, "skip_locked");
     b->vacuums = stmt->is_vacuum;
+    b->is_full = option_is_on(stmt->options, "full");
     b->analyzes = !stmt->is_vacuum || option_is_on(stmt->options, "analyze");
     buf_reset(&b->after);
     int rc = stmt->is_vacuum ? session_forbid_block(d->s, "VACUUM", err) : 0;
