@@ -49,6 +49,10 @@ ALTER DATABASE shop SET TimeZone = 'Asia/Tokyo';
 ALTER ROLE tenant SET shop.salt = 'it''s';
 ALTER ROLE tenant IN DATABASE shop SET search_path = "$user", app;
 \connect shop
+CREATE EXTENSION hstore;
+CREATE TABLE built_in (at timestamptz CHECK (at::date = '2024-01-02'));
+CREATE INDEX ON built_in ((hstore(ROW(at)) -> 'f1'));
+INSERT INTO built_in VALUES ('2024-01-01 23:00Z');
 CREATE SCHEMA AUTHORIZATION tenant;
 CREATE SCHEMA app AUTHORIZATION tenant;
 SET ROLE tenant;
@@ -75,10 +79,13 @@ CREATE FUNCTION two_ways(x text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT 
 CREATE FUNCTION secret(x text) RETURNS text LANGUAGE sql IMMUTABLE AS $$SELECT x || current_setting('app.secret')$$;
 CREATE FUNCTION borrows(x text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lent(x)';
 CREATE FUNCTION changed(x text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT x';
-CREATE TABLE t (x text);
+CREATE TEXT SEARCH CONFIGURATION gone (COPY = english);
+CREATE TABLE t (x text, language regconfig);
+CREATE INDEX dropped ON t USING gin (to_tsvector(language, x));
 CREATE INDEX ambiguous ON t (two_ways(x));
 CREATE INDEX unset ON t (secret(x));
 CREATE INDEX untrusted ON t (borrows(x));
 CREATE UNIQUE INDEX duplicated ON t (changed(x));
-INSERT INTO t VALUES ('Aa'), ('Bb');
+INSERT INTO t VALUES ('Aa', 'english'), ('Bb', 'gone');
+DROP TEXT SEARCH CONFIGURATION gone;
 CREATE OR REPLACE FUNCTION changed(x text) RETURNS text LANGUAGE sql IMMUTABLE AS $$SELECT ''$$;

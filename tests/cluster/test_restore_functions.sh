@@ -14,10 +14,11 @@ stop_cluster
 mv "$DIR/nodes" "$DIR/source"
 start_cluster "$1"
 ends 0 'restored as of' restore "$DIR/backup"
-check 'warnings' 4 "$(grep -c 'in database "doubtful" was restored as invalid' "$DIR/said")"
+check 'warnings' 5 "$(grep -c 'in database "doubtful" was restored as invalid' "$DIR/said")"
 for database in cairn shop; do
     check "invalid indexes in $database" '' "$(invalid_in $database)"
     check "the check of $database" '[]' "$(problems_in $database)"
+    ends 0 'findings: 0, skipped: 0' check --database $database
 done
 path='SET search_path = app, "Util s", extensions; SET enable_seqscan = off'
 check 'a unique index' 'ERROR:  23505' "$(ask cairn "$path; INSERT INTO member VALUES (3, 'a', 'z')")"
@@ -26,10 +27,10 @@ check 'an index that reads tables' b "$(ask cairn "$path; SELECT name FROM visit
 check 'an index that reads settings' 1 "$(ask shop "SET ROLE tenant; SET shop.salt = 'it''s'; SET enable_seqscan = off;
     SELECT count(*) FROM app.sale WHERE app.day_of(at) = '2024-01-02 it''s shop'")"
 
-check 'the indexes in doubt' 'ambiguous duplicated unset untrusted' "$(invalid_in doubtful)"
+check 'the indexes in doubt' 'ambiguous dropped duplicated unset untrusted' "$(invalid_in doubtful)"
 check 'their table has its rows' Aa "$(ask doubtful "SET search_path = app; SELECT x FROM t WHERE two_ways(x) = 'aa'")"
 check 'REINDEX with the right settings' '' "$(ask doubtful "SET search_path = app, stranger; SET app.secret = 's';
-    DELETE FROM t WHERE x = 'Bb'; REINDEX TABLE t")$(invalid_in doubtful)"
+    DROP INDEX dropped; DELETE FROM t WHERE x = 'Bb'; REINDEX TABLE t")$(invalid_in doubtful)"
 
 ends 0 ': 2 rows' restore "$DIR/backup" --table app.member --as public.before
 check 'the indexes of a single table' '' "$(invalid_in cairn)"

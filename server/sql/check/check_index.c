@@ -205,7 +205,7 @@ static int verify_one(struct check *c, const void *subject, struct err *err)
     return 0;
 }
 
-/* Indexes that run user-defined code are verified one at a time, because each may need other
+/* Indexes that can depend on settings are verified one at a time, because each may need other
  * settings. If the combined scan of the others fails, all are verified one at a time. This
  * identifies the index that caused the failure and still verifies the rest. */
 int check_indexes(struct check *c, struct err *err)
@@ -220,8 +220,9 @@ int check_indexes(struct check *c, struct err *err)
          * them all. */
         if (!wanted[i] && x->primary)
             return 0;
+        bool is_plain = !x->predicate && !index_has_expressions(x);
         combined[i] =
-            wanted[i] && !likely_schemas_are_needed(&c->d, c->table, likely_schemas_part_of(x));
+            wanted[i] && (is_plain || !check_needs_settings(c, likely_schemas_part_of(x)));
     }
     int rc = verify(c, combined, true, err);
     if (rc && !ddl_verify_is_fatal(rc)) {

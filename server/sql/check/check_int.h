@@ -63,9 +63,11 @@ struct check_step {
     const void *subject;
 };
 
-/* Runs the step, and handles its error as check_skip_on_error does. A step that evaluates
- * user-defined code passes if it does so under one of the writers' likely settings, or under those
- * of the session. */
+/* Returns whether the part can run user-defined code, or the table's writers have stored settings
+ * that built-in functions can depend on. */
+bool check_needs_settings(struct check *c, uint32_t part);
+/* Runs the step, and handles its error as check_skip_on_error does. A step that needs settings
+ * passes if it does so under one of the writers' likely settings, or under those of the session. */
 int check_run_step(struct check *c, struct check_step step, struct err *err) MUST_CHECK;
 
 /* ---- check_constraint.c ---- */

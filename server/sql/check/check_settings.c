@@ -20,10 +20,19 @@ static int run_under(struct check *c, struct writer_settings *w, uint32_t path,
     return check_skip_on_error(c, step->name, writer_settings_leave(w, &c->d, rc, err), err);
 }
 
+bool check_needs_settings(struct check *c, uint32_t part)
+{
+    struct writer_settings w;
+    if (likely_schemas_are_needed(&c->d, c->table, part))
+        return true;
+    writer_settings_init(&w, &c->d, c->table, part);
+    return w.stored_count != 0;
+}
+
 int check_run_step(struct check *c, struct check_step step, struct err *err)
 {
     struct writer_settings w = {0};
-    if (!likely_schemas_are_needed(&c->d, c->table, step.part))
+    if (!check_needs_settings(c, step.part))
         return run_under(c, &w, 0, &step, err);
     size_t findings_len = c->findings.len, skipped_len = c->skipped.len;
     uint64_t index_count = c->index_count, constraint_count = c->constraint_count;

@@ -42,6 +42,7 @@ struct target {
 /* An index that is built after all rows have arrived (ddl_restore_index.h). */
 struct late_index {
     uint32_t db_oid, table_oid, position;
+    bool calls_routine;
 };
 
 struct ddl_restore {
@@ -572,7 +573,7 @@ int ddl_restore_rows(struct ddl_restore *r, storage_id id, struct buf_reader *ve
     return rc;
 }
 
-/* Builds the valid secondary indexes of `table`. Those that run user-defined code are marked as
+/* Builds the valid secondary indexes of `table`. Those that evaluate expressions are marked as
  * invalid and queued instead. */
 static int fill_indexes(struct ddl_restore *r, const struct cat_object *table, struct err *err)
 {
@@ -581,8 +582,8 @@ static int fill_indexes(struct ddl_restore *r, const struct cat_object *table, s
         const struct cat_index *x = &table->relation->indexes[i];
         if (x->primary || !x->valid || is_partitioned(table))
             continue;
-        if (calls_routine(&r->d, table, x)) {
-            struct late_index late = {table->db_oid, table->oid, i};
+        if (x->predicate || index_has_expressions(x)) {
+            struct late_index late = {table->db_oid, table->oid, i, calls_routine(&r->d, table, x)};
             buf_put(&r->late_indexes, &late, sizeof late);
             copy = copy ? copy : cat_object_copy(table);
             copy->relation->indexes[i].valid = false;
@@ -594,7 +595,7 @@ static int fill_indexes(struct ddl_restore *r, const struct cat_object *table, s
     return copy ? ddl_put(&r->d, table, copy, err) : 0;
 }
 
-static int fill_late_indexes(struct ddl_restore *r, struct err *err)
+static int fill_late_indexes(struct ddl_restore *r, bool with_routines, struct err *err)
 {
     struct session *s = r->d.s;
     char own_name[sizeof s->database];
@@ -603,6 +604,8 @@ static int fill_late_indexes(struct ddl_restore *r, struct err *err)
     memcpy(own_name, s->database, sizeof own_name);
     for (size_t at = 0; !rc && at < r->late_indexes.len; at += sizeof late) {
         memcpy(&late, r->late_indexes.data + at, sizeof late);
+        if (late.calls_routine != with_routines)
+            continue;
         const struct cat_object *db = catalog_view_object(r->d.view, late.db_oid);
         (void)snprintf(s->database, sizeof s->database, "%s", db ? db->name : "");
         rc = ddl_switch_database(&r->d, late.db_oid, err);
@@ -625,8 +628,9 @@ int ddl_restore_index(struct ddl_restore *r, storage_id id, struct err *err)
         return fail_rows(id, "were not expected", err);
     if (t->table && !(rc = ddl_switch_database(&r->d, t->table->db_oid, err)))
         rc = fill_indexes(r, t->table, err);
-    if (!rc && !r->targets.count)
-        rc = fill_late_indexes(r, err);
+    /* Routines run last, so that their queries can use the other indexes. */
+    if (!rc && !r->targets.count && !(rc = fill_late_indexes(r, false, err)))
+        rc = fill_late_indexes(r, true, err);
     int back = ddl_switch_database(&r->d, own, rc ? &later : err);
     return rc ? rc : back;
 }

@@ -1,11 +1,11 @@
-/* ddl_restore_index.h: builds a restored index whose expressions run user-defined code.
+/* ddl_restore_index.h: builds a restored index that has expressions or a predicate.
  *
- * A backup has no index entries, and such code can read other tables and depend on settings. The
+ * A backup has no index entries, and functions can read other tables and depend on settings. The
  * index is therefore stored as invalid, so that no query reads it. It is built after all rows have
  * arrived, under the settings of rows/writer_settings.h.
  *
  * The index becomes valid if a search path works, and no other likely path gives other entries.
- * Otherwise it stays invalid, and the client gets a warning. User-defined code can thus not prevent
+ * Otherwise it stays invalid, and the client gets a warning. An expression can thus not prevent
  * the restore of the rows.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_RESTORE_INDEX_H
