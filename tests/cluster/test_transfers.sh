@@ -91,6 +91,7 @@ for mode in ${TRANSFER_MODES:-healthy faults}; do
     set --
     for n in $nodes; do set -- "$@" "$(node_url "$n" | sed "s#[^/]*\$#$mode?sslmode=disable#")"; done
     "$BUILD/tests/cluster/transfers" "$expects" "$@" &
+    # shellcheck disable=SC2034 # stop_load uses it.
     LOAD_PID=$!
     "$pass_time" "${TRANSFER_SECONDS:-3}"
     stop_load

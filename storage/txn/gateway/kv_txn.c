@@ -366,8 +366,8 @@ static void keep_opened(struct kv_txn *txn, const struct opening *openings, uint
         const struct buf *ids = &openings[i].pending;
         if (ids->len == 1 && !all) {
             /* The leader had too many to name, so its group does not count as opened. An entry
-             * without a transaction records that the snapshot is not final (R16). */
-            pending[txn->n_pending++] = (struct kv_pending){.group = openings[i].group};
+             * for no group, which leaders ignore, marks the snapshot as not final (R16). */
+            pending[txn->n_pending++] = (struct kv_pending){0};
             continue;
         }
         opened[n_opened++] = openings[i].group;
