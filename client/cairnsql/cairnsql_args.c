@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
+
 static char escape_of(char c)
 {
     static const char from[] = "nrtbf";
@@ -107,7 +109,7 @@ char *cairnsql_take_rest(struct cairnsql_args *args)
 {
     while (isspace((unsigned char)args->line[args->at]))
         args->at++;
-    char *text = strdup(args->line + args->at);
+    char *text = mem_strdup(args->line + args->at);
     args->at += strlen(text);
     size_t len = strlen(text);
     while (len && isspace((unsigned char)text[len - 1]))

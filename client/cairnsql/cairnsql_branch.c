@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "client/cairnsql/cairnsql_args.h"
 
 bool cairnsql_branch_active(const struct cairnsql *shell)
@@ -41,7 +42,7 @@ static void drop_typed(struct cairnsql *shell, const struct cairnsql_branch *b)
 enum cairnsql_meta cairnsql_meta_if(struct cairnsql *shell, struct cairnsql_args *args)
 {
     bool active = cairnsql_branch_active(shell);
-    struct cairnsql_branch *b = calloc(1, sizeof *b);
+    struct cairnsql_branch *b = mem_zalloc(1, sizeof *b);
     b->query_len = shell->query.len;
     b->paren_depth = shell->split.paren_depth;
     b->state = !active                                          ? BRANCH_DONE

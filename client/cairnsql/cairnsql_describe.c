@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "client/cairnsql/cairnsql.h"
 
 /* ---- patterns ---- */
@@ -28,7 +29,7 @@ static void put_literal(struct buf *sql, const char *text, size_t len, bool like
  * outside quotes. */
 static char *fold_part(const char *text, size_t len, bool *wild)
 {
-    char *out = malloc(len + 1);
+    char *out = mem_alloc(len + 1);
     size_t n = 0;
     bool inside = false;
     *wild = false;

@@ -70,7 +70,7 @@ static void print_help(const char *progname)
 
 static void set_pair(struct cairnsql *shell, const char *pair)
 {
-    char *name = strdup(pair);
+    char *name = mem_strdup(pair);
     char *equals = strchr(name, '=');
     if (equals)
         *equals = 0;

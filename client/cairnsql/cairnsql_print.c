@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/control_character.h"
+#include "base/mem.h"
 
 /* A cell as it is shown: its lines, each with its width. */
 struct line {
@@ -31,10 +32,8 @@ struct grid {
 
 static void add_line(struct cell *cell, struct buf *text, int width)
 {
-    cell->lines = realloc(cell->lines, (size_t)(cell->count + 1) * sizeof *cell->lines);
-    if (!cell->lines)
-        abort();
-    cell->lines[cell->count++] = (struct line){strdup(buf_text(text)), width};
+    cell->lines = mem_resize(cell->lines, (size_t)(cell->count + 1) * sizeof *cell->lines);
+    cell->lines[cell->count++] = (struct line){mem_strdup(buf_text(text)), width};
     buf_reset(text);
 }
 
@@ -566,9 +565,9 @@ void cairnsql_print_result(FILE *out, const PGresult *result, const char *title,
 {
     int columns = PQnfields(result);
     int rows = PQntuples(result);
-    const char **headers = calloc((size_t)columns + 1, sizeof *headers);
-    const char **cells = calloc((size_t)columns * (size_t)rows + 1, sizeof *cells);
-    bool *right = calloc((size_t)columns + 1, sizeof *right);
+    const char **headers = mem_zalloc((size_t)columns + 1, sizeof *headers);
+    const char **cells = mem_zalloc((size_t)columns * (size_t)rows + 1, sizeof *cells);
+    bool *right = mem_zalloc((size_t)columns + 1, sizeof *right);
     for (int c = 0; c < columns; c++) {
         headers[c] = PQfname(result, c);
         right[c] = is_number(PQftype(result, c));

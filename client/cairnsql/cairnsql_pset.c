@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/mem.h"
 #include "client/cairnsql/cairnsql_args.h"
 
 static const char *const format_names[] = {"aligned", "unaligned", "csv",
@@ -11,7 +12,7 @@ static const char *const format_names[] = {"aligned", "unaligned", "csv",
 static void replace_text(char **text, const char *value)
 {
     free(*text);
-    *text = value ? strdup(value) : NULL;
+    *text = value ? mem_strdup(value) : NULL;
 }
 
 static const char *or_empty(const char *text)
