@@ -354,11 +354,13 @@ struct kv_lock_request {
     uint8_t wait;
     /* the key alone; every node has to know that (kv_table_locks_check_version) */
     bool without_row;
-    bool same_row;    /* a row that was deleted or moved is GONE or MOVED even if its key is back */
+    bool same_row; /* a row that was deleted or moved is GONE or MOVED even if its key is back */
     uint32_t n_rows;
     const struct bytes_view *keys;
     const uint32_t *column_ids; /* columns answered for CHANGED rows */
     uint16_t n_columns;
+    /* A row that a later statement of this transaction has written is SKIPPED. */
+    bool skips_rewritten;
 };
 /* results[i]: OK (locked; the version read->read_ts saw is the latest), CHANGED (locked; `changed`
  * holds, row i, the latest committed version), GONE (deleted since), MOVED (key changed; `changed`

@@ -121,6 +121,9 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
     }
     if (m == 0)
         return 0;
+    /* As in PostgreSQL, FOR UPDATE does not return a version that its own transaction has
+     * replaced. */
+    bool is_query = l->table && l->x->plan->head->command == PLAN_SELECT;
     struct kv_read read = l->x->read;
     if (l->mode == KV_LOCK_KEY_SHARE)
         read.isolation = KV_READ_COMMITTED;
@@ -129,6 +132,7 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
                                       .mode = l->mode,
                                       .wait = l->wait,
                                       .same_row = true,
+                                      .skips_rewritten = is_query,
                                       .n_rows = m,
                                       .keys = keys,
                                       .column_ids = l->ids,

@@ -127,6 +127,9 @@ enum txn_call_flags {
     /* UNLOCK: the answer ends with one more byte, which is 1 if no write from the savepoint on is
      * left at the leader. */
     TXN_CALL_ASKS_REMOVED = 2,
+    /* LOCK: the body ends with the statement's sequence number (u32), for
+     * kv_lock_request.skips_rewritten. */
+    TXN_CALL_SKIPS_REWRITTEN = 0x20,
     /* LOCK: n_rows is 0, and pairs of shard and key follow it. The answer has a byte for each pair,
      * which is 1 if another transaction has written the row. Earlier releases answer nothing. */
     TXN_CALL_FINDS_WRITERS = 0x40,

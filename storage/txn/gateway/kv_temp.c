@@ -135,7 +135,11 @@ int kv_temp_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_req
         bool has = true;
         if (!request->without_row && temp_rows_has(task, &t->rows, &request->keys[i], &has, err))
             return err->code;
-        results[i] = has ? KV_ROW_OK : KV_ROW_GONE;
+        bool skips = has && request->skips_rewritten;
+        if (skips && temp_rows_is_rewritten(task, &t->rows, &request->keys[i],
+                                            request->read->read_seq, &skips, err))
+            return err->code;
+        results[i] = skips ? KV_ROW_SKIPPED : has ? KV_ROW_OK : KV_ROW_GONE;
         task_tick(task, 3);
     }
     return 0;

@@ -454,7 +454,9 @@ static int lock_share(struct task *task, const struct share_work *work, const st
     const struct kv_lock_request *request = work->request;
     struct buf body = {0};
     struct txn_result result = {0};
-    if (kv_lock_ahead_answer(txn, request, share->rows, share->n, &body)) {
+    bool skips_rewritten =
+        request->skips_rewritten && txn->used_seq > request->read->read_seq && kv_txn_wrote(txn);
+    if (!skips_rewritten && kv_lock_ahead_answer(txn, request, share->rows, share->n, &body)) {
         int code = take_answers(work, share, &body, err);
         buf_done(&body);
         return code;
@@ -473,6 +475,10 @@ static int lock_share(struct task *task, const struct share_work *work, const st
     uint16_t flags =
         kv_lock_flags(txn, request->read, share->group, request->schema, request->mode) |
         (request->same_row ? TXN_CALL_SAME_ROW : 0);
+    if (skips_rewritten) {
+        flags |= TXN_CALL_SKIPS_REWRITTEN;
+        buf_put_le32(&body, request->read->read_seq);
+    }
     int code =
         kv_txn_request(task, txn, part, TXN_OP_LOCK, flags, &body, request->read, &result, err);
     if (!code)

@@ -104,6 +104,27 @@ int temp_rows_has(struct task *task, const struct temp_rows *r, const struct byt
     return code;
 }
 
+int temp_rows_is_rewritten(struct task *task, const struct temp_rows *r,
+                           const struct bytes_view *key, uint32_t seq, bool *is_rewritten,
+                           struct err *err)
+{
+    hlc_time then_ts = temp_rows_read_ts(r, seq + 1), now_ts = temp_rows_read_ts(r, UINT32_MAX);
+    struct lsm_version_info info = {0};
+    struct buf then = {.task = task}, now = {.task = task};
+    int code = then_ts == now_ts ? 0
+                                 : lsm_get(task, r->form->lsm, view_data(key), key->len, now_ts,
+                                           &info, &now, err);
+    *is_rewritten = !code && info.found && info.ts > then_ts;
+    if (*is_rewritten && info.ts <= r->cover_ts) {
+        code = lsm_get(task, r->form->lsm, view_data(key), key->len, then_ts, &info, &then, err);
+        *is_rewritten =
+            then.len != now.len || (now.len && memcmp(then.data, now.data, now.len) != 0);
+    }
+    buf_done(&then);
+    buf_done(&now);
+    return code;
+}
+
 /* ---- overwriting rolled-back versions ---- */
 
 /* Writes a version of the key at `ts` that restores the value, or the absence, that it had at

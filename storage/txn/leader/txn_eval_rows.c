@@ -24,6 +24,7 @@ struct serving {
     struct txn_claim claim;
     struct txn_claim_row *claimed; /* the row at hand, if it is of the claim */
     uint32_t unclaimed;            /* rows to go before a claim is tried again */
+    uint32_t own_seq;              /* When the transaction last wrote the row at hand, if it has. */
 };
 
 /* After a wait: whoever ended the transaction meanwhile freed it. */
@@ -132,6 +133,7 @@ static int lock_row(struct serving *s, uint16_t shard, const uint8_t *key, uint3
         at->writer == s->txn ? lock_value_seen(at, UINT32_MAX, s->call->voided, s->call->n_void)
                              : NULL;
     *own_op = own ? own->op : spilled.op;
+    s->own_seq = own ? own->seq : spilled.seq;
     return 0;
 }
 
@@ -190,6 +192,7 @@ static int find_own(struct serving *s, uint8_t *own_op, struct err *err)
         code = txn_spill_find(s->task, s->g, &s->call->txn, s->call->voided, s->call->n_void,
                               s->storage, row->shard, row->key, row->key_len, &row->own, err);
     *own_op = row->own.op;
+    s->own_seq = row->own.seq;
     if (code || !row->own.waited)
         return code;
     s->lsm_known = false;
@@ -659,6 +662,16 @@ static int judge_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     return 0;
 }
 
+/* Returns whether the request asks to skip the row at hand, which the transaction has written. */
+static bool skips_own_row(const struct serving *s)
+{
+    const struct txn_call *call = s->call;
+    if (!(call->flags & TXN_CALL_SKIPS_REWRITTEN) || call->body_len < 4)
+        return false;
+    struct buf_reader tail = buf_reader_of((const uint8_t *)call->body + call->body_len - 4, 4);
+    return s->own_seq > buf_take_le32(&tail);
+}
+
 /* What the locked row has become since the statement read it. */
 static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                      struct buf *bytes, uint8_t *answer, struct err *err)
@@ -667,7 +680,9 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     if (s->call->flags & TXN_CALL_KEY_LISTS)
         return judge_key(s, own, key, key_len, bytes, answer, err);
     if (own) {
-        *answer = own == LOCK_OP_DELETE ? KV_ROW_GONE : KV_ROW_OK;
+        *answer = own == LOCK_OP_DELETE ? KV_ROW_GONE
+                  : skips_own_row(s)    ? KV_ROW_SKIPPED
+                                        : KV_ROW_OK;
         return 0;
     }
     int code = find_newest(s, key, key_len, &info, NULL, err);

@@ -86,6 +86,7 @@ struct txn_spill_lock {
     uint8_t mode;
     /* The enum lock_op of the newest version that was not rolled back, or LOCK_OP_NONE. */
     uint8_t op;
+    uint32_t seq;   /* The sequence number under which `op` was written. */
     uint32_t since; /* The sequence number of the statement that locked the row. */
     bool waited;    /* Whether the lookup may have waited, so that other state may have changed. */
 };
