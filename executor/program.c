@@ -21,6 +21,8 @@ int program_open(struct exec *x, plan_off at, struct program *out, struct err *e
     if (rc)
         return rc;
     out->traits = info.traits;
+    if ((info.traits & EXPR_HAS_VOLATILE) && x->env.host && x->env.host->is_seeded)
+        out->traits |= EXPR_IN_TURN | EXPR_TURNS;
     x->sees_writes |= (info.traits & EXPR_SEES_WRITES) != 0;
     x->has_impure |= !program_pure(out);
     if (info.traits & EXPR_HAS_OUTER)

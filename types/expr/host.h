@@ -32,8 +32,8 @@ struct expr_host {
     int64_t stmt_now_us; /* statement start, us since 2000-01-01 UTC */
     /* Wall clock now, us since 2000-01-01 UTC. */
     int64_t (*clock_now)(struct expr_host *host);
-    uint64_t (*random_u64)(
-        struct expr_host *host); /* uniform; the session's generator (setseed seeds it) */
+    /* Returns uniform random bits. If `obeys_seed` is set, setseed makes them repeatable. */
+    uint64_t (*random_u64)(struct expr_host *host, bool obeys_seed);
     /* Answers one row. args may be null only for functions that are not strict. out->kind is preset
      * to the result type's. */
     int (*call)(struct expr_host *host, enum host_func func, const struct datum *args,
@@ -45,6 +45,7 @@ struct expr_host {
     func_kernel routine;
     uint32_t
         rows_ahead; /* during wait_call: calls of this batch still to come, this one included */
+    bool is_seeded; /* The session has called setseed, so the order of random() calls shows. */
     void *ctx;      /* the implementer's */
 };
 

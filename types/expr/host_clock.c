@@ -59,7 +59,7 @@ KERNEL(drandom)
         return no_host(call, err);
     for (uint32_t i = 0; i < call->n; i++)
         out_f64(call, call_row(call, i),
-                (double)(call->host->random_u64(call->host) >> 11) * 0x1p-53);
+                (double)(call->host->random_u64(call->host, true) >> 11) * 0x1p-53);
     return 0;
 }
 
@@ -68,8 +68,8 @@ KERNEL(gen_random_uuid)
     if (!call->host || !call->host->random_u64)
         return no_host(call, err);
     for (uint32_t i = 0; i < call->n; i++) {
-        uint64_t words[2] = {call->host->random_u64(call->host),
-                             call->host->random_u64(call->host)};
+        uint64_t words[2] = {call->host->random_u64(call->host, false),
+                             call->host->random_u64(call->host, false)};
         uint8_t uuid[16];
         memcpy(uuid, words, sizeof uuid);
         uuid[6] = (uint8_t)((uuid[6] & 0x0f) | 0x40); /* version 4, variant 1 */

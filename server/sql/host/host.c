@@ -17,6 +17,7 @@
 #include "server/sql/host/sequence.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/session/session_random.h"
 #include "server/sql/session/session_snapshot.h"
 #include "server/sql/session/session_txid.h"
 #include "types/type/array.h"
@@ -110,8 +111,7 @@ static int answer_setseed(struct host_answer *a, struct err *err)
                                      "setseed parameter NaN is out of allowed range [-1,1]")
                            : err_set(err, ERR_INVALID_PARAMETER_VALUE,
                                      "setseed parameter %g is out of allowed range [-1,1]", seed);
-    s->random_seeded = true;
-    prng_init(&s->random, (uint64_t)(int64_t)(seed * 1e15));
+    session_random_seed(s, seed);
     a->out->null = false;
     a->out->u.bytes = view_copy(a->arena, "", 0); /* void */
     return 0;
@@ -463,10 +463,9 @@ static int64_t clock_now(struct expr_host *host)
     return session_clock(((struct session_host *)host)->session);
 }
 
-static uint64_t random_u64(struct expr_host *host)
+static uint64_t random_u64(struct expr_host *host, bool obeys_seed)
 {
-    struct session *s = ((struct session_host *)host)->session;
-    return prng_next(&s->random);
+    return session_random_next(((struct session_host *)host)->session, obeys_seed);
 }
 
 void session_host_init(struct session_host *h, struct session *s, const struct catalog_view *view,
@@ -480,6 +479,7 @@ void session_host_init(struct session_host *h, struct session *s, const struct c
     h->host.stmt_now_us = statement_us;
     h->host.clock_now = clock_now;
     h->host.random_u64 = random_u64;
+    h->host.is_seeded = s->random_seeded;
     h->host.call = host_call;
     h->host.wait_call = wait_call;
     h->host.routine = s->above ? s->above->call_routine : NULL;

@@ -8,6 +8,7 @@
 #include "planner/catalog/cluster_setting.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/session/session.h"
+#include "server/sql/session/session_random.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/transaction_timeout.h"
 
@@ -98,9 +99,7 @@ int setting_set(struct session *s, const char *name, const char *text, bool loca
         char plain[SETTING_TEXT_MAX];
         if (text && setting_check(&seed, text, plain, err))
             return err->code;
-        double scaled = strtod(text ? text : "0", NULL) * 9007199254740992.0;
-        prng_init(&s->random, (uint64_t)(int64_t)scaled);
-        s->random_seeded = true;
+        session_random_seed(s, strtod(text ? text : "0", NULL));
         return 0;
     }
     if (session_need_setting(s, name, err) || session_setting_set(s, name, text, local, err))

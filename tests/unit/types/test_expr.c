@@ -44,7 +44,7 @@ static int count_call(struct task *task, struct expr_host *host, enum host_func 
     return 0;
 }
 
-static uint64_t next_random(struct expr_host *host)
+static uint64_t next_random(struct expr_host *host, bool obeys_seed)
 {
     struct fixture *f = host->ctx;
     f->random += 0x4000000000000000;

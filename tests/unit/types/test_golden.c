@@ -29,7 +29,7 @@ static int64_t fixed_clock(struct expr_host *host)
 {
     return 0;
 }
-static uint64_t fixed_random(struct expr_host *host)
+static uint64_t fixed_random(struct expr_host *host, bool obeys_seed)
 {
     return 42;
 }
