@@ -1,6 +1,7 @@
 /* partitioned_write.c: plans INSERT, UPDATE and DELETE on a partitioned table. */
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/hashmap.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_lookup.h"
@@ -446,7 +447,7 @@ static struct pnode *compute_rows(struct writing *w, struct query *q, struct pno
 static bool may_set_key(struct writing *w, uint32_t function_oid, const struct columns *key)
 {
     const struct cat_object *function = catalog_view_object(w->p->b->view, function_oid);
-    bool may_set = false;
+    bool may_set = !OPTIMIZATION(trigger_key_analysis);
     if (function)
         bind_use(w->p->b, function_oid, 0);
     for (uint32_t i = 0; !may_set && i < key->n; i++) {
