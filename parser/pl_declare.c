@@ -116,14 +116,11 @@ static void read_variable(struct pl_reader *r, const char *name)
     var->constant = pl_take(r, "constant");
     read_type(r, var, "; collate not = := default");
     if (pl_take(r, "collate")) {
-        const struct pl_token *at = pl_peek(r, 0);
-        const char *collation = pl_name(r);
-        if (pl_take(r, "."))
-            collation = pl_name(r);
-        if (strcmp(collation, "C") != 0 && strcmp(collation, "POSIX") != 0 &&
-            strcmp(collation, "default") != 0)
-            pl_fail(r, at, ERR_FEATURE_NOT_SUPPORTED, "collation \"%s\" is not supported",
-                    collation);
+        var->collation = pl_name(r);
+        if (pl_take(r, ".")) {
+            var->collation_schema = var->collation;
+            var->collation = pl_name(r);
+        }
     }
     const struct pl_token *not_null = pl_peek(r, 0);
     var->not_null = pl_take(r, "not");

@@ -46,6 +46,16 @@ static void prune(struct planner *p, struct query *q)
     } while (drop_unused_columns(p) || remove_useless_left_joins(p));
 }
 
+static void describe_result(const struct binder *b, struct query *q)
+{
+    bool selects = q->command == PLAN_SELECT;
+    struct target *targets = selects ? q->targets : q->returning;
+    for (uint32_t i = 0; i < (selects ? q->n_targets : q->n_returning); i++) {
+        targets[i].domain = bind_domain_of(b, targets[i].expr);
+        targets[i].collation = targets[i].expr->collation;
+    }
+}
+
 struct plan_args {
     struct binder *b;
     struct query *q;
@@ -65,6 +75,7 @@ static int plan_here(void *arg)
         p.opt->judge->choice = (struct cost_choice){0};
         p.opt->judge->taken = (struct plan_guide){0};
     }
+    describe_result(b, q);
     int rc = bind_access_check_all(b, err);
     if (rc == 0)
         rc = bind_check_rels(b, err);

@@ -2,6 +2,7 @@
  * arguments of CALL. */
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/coerce_user.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/routine_def.h"
 
@@ -30,7 +31,8 @@ static bool is_bare(const struct ast_select_stmt *select)
 }
 
 int plan_expression(const struct ast_node *select, const struct planner_options *options,
-                    struct arena *arena, struct expr **out, const char **name, struct err *err)
+                    struct arena *arena, struct expr **out, struct routine_column *column,
+                    struct err *err)
 {
     enum { NEEDS_PLAN = EXPR_HAS_SUBQUERY | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF };
     struct binder b;
@@ -43,7 +45,9 @@ int plan_expression(const struct ast_node *select, const struct planner_options 
     if (rc || q->n_targets != 1 || (expr_traits(q->targets[0].expr) & NEEDS_PLAN) ||
         locks_relation(&b) || b.refusal)
         return rc;
-    *name = q->targets[0].name;
+    const struct expr *e = q->targets[0].expr;
+    *column = (struct routine_column){q->targets[0].name, e->type, e->typmod, bind_domain_of(&b, e),
+                                      e->collation};
     return expr_fold(arena, q->targets[0].expr, options->env, false, out, err);
 }
 

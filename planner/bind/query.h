@@ -102,6 +102,7 @@ struct target {
     bool is_group_key;  /* an item of a GROUP BY with grouping sets means this target */
     uint32_t table_oid; /* of a plain column */
     int32_t attnum;
+    uint32_t domain, collation; /* Set for a statement's result, before rewriting loses them. */
 };
 
 struct sort_item {
@@ -228,7 +229,7 @@ struct query {
     struct query_step *steps;
     bool in_with; /* its rows do not count for the command tag */
     bool shares;  /* the statement writes in more places than this one */
-    bool leaves;  /* a DELETE of rows that go to another partition */
+    bool leaves;  /* a DELETE of rows that go to another partition, or an UPDATE of rows that may */
 };
 
 struct plan_list_u32 {

@@ -47,10 +47,10 @@ static inline const struct planner_variable *variable_of_param(const struct plan
     return NULL;
 }
 
-/* Binds a SELECT of a single value as an expression, and returns the name of its column in *name.
+/* Binds a SELECT of a single value as an expression, and describes its column in *column.
  * Sets *out to NULL if the statement needs a plan. */
 int plan_expression(const struct ast_node *select, const struct planner_options *options,
-                    struct arena *arena, struct expr **out, const char **name,
+                    struct arena *arena, struct expr **out, struct routine_column *column,
                     struct err *err) MUST_CHECK;
 /* Builds an expression that converts parameter 0 from type `from` to type `to`. It uses the
  * assignment cast, or converts through text if there is no such cast. */

@@ -379,7 +379,7 @@ int plan_check(const struct plan *plan, struct err *err)
         c.head->n_ops > UINT16_MAX + 1u || c.head->n_pipelines > UINT16_MAX + 1u ||
         !has_list(&c, c.head->depends) || !has_list(&c, c.head->locks) ||
         c.head->locks.n != c.head->depends.n || !has_list(&c, c.head->params) ||
-        !has_structs(&c, c.head->columns, sizeof(struct plan_result_column)))
+        !has_structs(&c, c.head->columns, offsetof(struct plan_result_column, domain)))
         return bad(&c, "a header table is out of bounds");
     for (uint32_t i = 0; i < c.head->schemas.n; i++) {
         const struct plan_bytes *b =

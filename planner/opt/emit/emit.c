@@ -824,7 +824,9 @@ static struct plan_list emit_result_columns(struct planner *p, const struct targ
                                        .type_oid = targets[i].expr->type,
                                        .typmod = targets[i].expr->typmod,
                                        .table_oid = targets[i].table_oid,
-                                       .attnum = targets[i].attnum};
+                                       .attnum = targets[i].attnum,
+                                       .domain = targets[i].domain,
+                                       .collation = targets[i].collation};
         items[count++] = plan_put(&p->pb, &c, sizeof c);
     }
     return plan_put_list(&p->pb, items, count);

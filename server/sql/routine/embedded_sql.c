@@ -81,6 +81,7 @@ static void add_variable(struct variable_search *variable_search, const struct a
     *v = (struct planner_variable){.names = names, .param = param, .typmod = value->typmod};
     /* A row variable is not checked against its domain, so it must not pass for a value of it. */
     v->domain = part->is_row ? 0 : part->domain;
+    v->collation = field < 0 ? slot->collation : slot->shape->columns[field].collation;
     if (field < 0 && slot->shape) {
         v->n_fields = slot->shape->n;
         v->fields = slot->shape->columns;
@@ -209,7 +210,7 @@ static int compile(struct frame *f, struct site *site, struct err *err)
     bool computes = compute_open(f->task);
     bool reads_clock = false;
     f->host.host.env.read_now = &reads_clock;
-    int rc = plan_expression(pr->node, &options, &pr->arena, &site->expr, &site->name, err);
+    int rc = plan_expression(pr->node, &options, &pr->arena, &site->expr, &site->column, err);
     f->host.host.env.read_now = NULL;
     /* A constant such as 'now' keeps its value for the session, but a proxy serves many. */
     if (!rc && reads_clock)

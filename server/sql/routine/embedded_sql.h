@@ -57,7 +57,7 @@ struct site {
     /* The remaining fields describe the compiled expression in `formula`. */
     struct expr *expr;
     struct expr_input *inputs;
-    const char *name; /* The name of the result column. */
+    struct routine_column column; /* The result column. */
 };
 
 static inline bool site_is_ready(const struct frame *f, const struct site *site)

@@ -257,11 +257,10 @@ static int run_row(struct frame *f, struct sink *sink, const struct row *row, st
     return rc;
 }
 
-/* Runs a FOR loop over a query. A query cannot outlive its transaction, so if the body may commit,
- * the query runs to completion before the first iteration. */
 static int run_for_rows(struct frame *f, const struct pl_stmt *loop, struct err *err)
 {
-    struct sink sink = {run_row, loop, .at_once = f->may_commit && f->routine->pl.may_commit};
+    struct sink sink = {run_row, loop, .is_loop = true,
+                        .may_commit = f->may_commit && f->routine->pl.may_commit};
     if (run_query(f, &loop->query, &sink, err))
         return err->code;
     if (!sink.has_rows)

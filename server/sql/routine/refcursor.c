@@ -41,10 +41,7 @@ static int choose_name(struct frame *f, uint32_t var, const char **name, struct 
         return portal_find(f->s, *name)
                    ? err_set(err, ERR_DUPLICATE_CURSOR, "cursor \"%s\" already in use", *name)
                    : 0;
-    do
-        *name = arena_printf(&f->scratch, "<unnamed portal %llu>",
-                             (unsigned long long)++f->s->routines->portal_count);
-    while (portal_find(f->s, *name));
+    *name = make_cursor_name(f);
     return 0;
 }
 

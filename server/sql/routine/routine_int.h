@@ -42,13 +42,14 @@ struct shape {
     uint32_t type; /* A named row type, or the generic type record. */
     uint32_t n;
     struct routine_column *columns;
-    uint32_t *domains; /* The domain of each column, or NULL if no column has one. */
 };
 
 struct slot {
     /* The current value. For a row variable, only its type and null flag are used. */
     struct value value;
     uint32_t domain; /* The domain whose constraints a value must satisfy, or 0. */
+    uint32_t
+        collation; /* The variable's collation, or 0. Those of fields are in their row's shape. */
     bool is_row;
     /* True if the variable was declared with a row type. Otherwise it takes the shape of each value
      * assigned to it. */
@@ -355,8 +356,8 @@ struct sink {
     int (*row)(struct frame *f, struct sink *sink, const struct row *row, struct err *err);
     const struct pl_stmt *stmt;
     uint64_t rows_max; /* The most rows to fetch from a SELECT, or 0 for all. */
-    /* True if the statement must run to completion before its first row is delivered. */
-    bool at_once;
+    bool is_loop;      /* True for a FOR loop, which may stop before the last row. */
+    bool may_commit;   /* True if `row` may end the transaction. */
     bool stop, prints_parameters;
     /* The remaining fields are results. */
     uint64_t rows, row_count;
@@ -371,6 +372,8 @@ int run_query(struct frame *f, const struct pl_query *query, struct sink *sink,
               struct err *err) MUST_CHECK;
 int evaluate(struct frame *f, const struct pl_sql *sql, struct value *out,
              struct err *err) MUST_CHECK;
+/* Returns an unused name for a portal, in frame.scratch. */
+const char *make_cursor_name(struct frame *f);
 /* Binds a query and its parameters to the portal, and opens the portal. */
 int open_query(struct frame *f, const struct pl_query *query, struct portal *p,
                struct err *err) MUST_CHECK;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "planner/bind/bind_dml.h"
 #include "server/sql/routine/embedded_sql.h"
 #include "server/sql/routine/extra_checks.h"
 
@@ -26,7 +27,8 @@ static struct routine_column *columns_of(const struct result_shape *shape, struc
     struct routine_column *columns = arena_array(arena, struct routine_column, shape->n + 1);
     for (uint32_t i = 0; i < shape->n; i++) {
         const struct result_column *c = &shape->columns[i];
-        columns[i] = (struct routine_column){arena_strdup(arena, c->name), c->type_oid, c->typmod};
+        columns[i] = (struct routine_column){arena_strdup(arena, c->name), c->type_oid, c->typmod,
+                                             c->domain, c->collation};
     }
     return columns;
 }
@@ -220,16 +222,90 @@ static void make_portal(struct frame *f, struct portal *p, struct prepared *pr,
     portal_set_params(f->s, p, values, pr->n_types);
 }
 
+const char *make_cursor_name(struct frame *f)
+{
+    const char *name;
+    do
+        name = arena_printf(&f->scratch, "<unnamed portal %llu>",
+                            (unsigned long long)++f->s->routines->portal_count);
+    while (portal_find(f->s, name));
+    return name;
+}
+
+/* Returns whether computing a row of the query has an effect, such as a lock. A query that cannot
+ * be planned reports its error when it runs. */
+static bool has_effects(struct frame *f, struct prepared *pr)
+{
+    struct cached_plan *plan;
+    struct err later;
+    if (frame_sync(f, &later) || plan_get(f->task, f->s, pr, &plan, &later))
+        return true;
+    bool has_any = (plan->flags & PLAN_VOLATILE) || !(plan->flags & PLAN_READ_ONLY);
+    cached_plan_unref(plan);
+    return has_any;
+}
+
+/* Computes the next `count` rows of a loop's query, and only then runs the loop's body for them. */
+static int run_step(struct delivery *d, uint64_t count, bool *is_done, struct err *err)
+{
+    struct task *task = d->f->task;
+    struct session *s = d->f->s;
+    struct portal *p = d->portal, *buffer;
+    portal_create_internal(s, NULL, &buffer);
+    buffer->stores = true;
+    struct row_target ahead = {.each = portal_keep, .ctx = buffer, .rows_max = count};
+    int rc = portal_run_retrying(task, s, p, &ahead, false, err);
+    *is_done = ahead.done;
+    struct portal *caller = p->caller = s->running;
+    /* The body must not alter a table that the query is reading. */
+    if (!d->sink->may_commit)
+        s->running = p;
+    if (!rc)
+        rc = portal_run(task, s, buffer, &d->target, err);
+    s->running = caller;
+    portal_drop(task, s, buffer);
+    return rc;
+}
+
+/* Runs a FOR loop over a query with effects, which must be no further ahead of the loop's body than
+ * in PostgreSQL. If the body commits, the remaining rows are stored as for a cursor WITH HOLD. */
+static int run_in_steps(struct frame *f, struct prepared *pr, const struct datum *values,
+                        struct sink *sink, struct err *err)
+{
+    enum { FIRST_ROWS = 10, NEXT_ROWS = 50 };
+    struct portal *p;
+    struct delivery d;
+    if (!sink->may_commit)
+        portal_create_internal(f->s, NULL, &p);
+    else if (portal_create(f->task, f->s, make_cursor_name(f), &p, err))
+        return err->code;
+    p->pinned = p->hold = sink->may_commit;
+    p->snapshot.must_be_final = true;
+    make_portal(f, p, pr, values);
+    begin_delivery(&d, f, p, sink);
+    f->running = pr->whole;
+    int rc = 0;
+    for (bool is_done = false; !rc && !is_done;)
+        rc = run_step(&d, f->may_commit ? 1 : sink->rows ? NEXT_ROWS : FIRST_ROWS, &is_done, err);
+    rc = end_delivery(&d, pr->whole, rc, err);
+    portal_drop(f->task, f->s, p);
+    return rc;
+}
+
 static int run_planned(struct frame *f, struct prepared *pr, const struct datum *values,
                        struct sink *sink, struct err *err)
 {
+    bool selects = ast_is(select_stmt, pr->node) && !bind_writes_in_with(pr->node);
+    if (sink->is_loop && selects && has_effects(f, pr))
+        return run_in_steps(f, pr, values, sink, err);
     struct portal *p;
     struct delivery d;
     portal_create_internal(f->s, NULL, &p);
     make_portal(f, p, pr, values);
     begin_delivery(&d, f, p, sink);
-    bool selects = ast_is(select_stmt, pr->node) && !ast_to(select_stmt, pr->node)->with;
-    p->stores = sink->at_once || (sink->row && !selects);
+    /* A query cannot outlive its transaction, so it runs to completion if the receiver may
+     * commit. */
+    p->stores = sink->may_commit || (sink->row && !selects);
     p->snapshot.must_be_final =
         selects && sink->row && ast_count(ast_to(select_stmt, pr->node)->locking);
     d.target.rows_max = selects ? sink->rows_max : 0;
@@ -259,28 +335,36 @@ static int check_command(const struct frame *f, const struct ast_node *node, boo
     return 0;
 }
 
+/* Runs a utility command, and stores the rows that it returns in the portal u->keeps. */
+static int store_command(struct frame *f, struct prepared *pr, const struct datum *values,
+                         struct utility_run *u, struct err *err)
+{
+    struct session *s = f->s;
+    struct portal *p = u->keeps;
+    struct statement_params params = {pr->n_types, pr->types, values, pr->variables};
+    u->s = s;
+    u->node = ast_copy(&p->arena, pr->node);
+    u->text = pr->whole;
+    u->len = pr->whole_len;
+    u->shape = &p->shape;
+    s->params = pr->n_types ? &params : NULL;
+    int rc = s->above->routines->command(f->task, u, err);
+    s->params = NULL;
+    p->stores = true;
+    return rc ? rc : frame_refresh(f, err);
+}
+
 static int run_command(struct frame *f, struct prepared *pr, const struct datum *values,
                        struct sink *sink, struct err *err)
 {
     struct session *s = f->s;
     struct portal *p;
     struct delivery d;
-    struct statement_params params = {pr->n_types, pr->types, values, pr->variables};
     portal_create_internal(s, NULL, &p);
     begin_delivery(&d, f, p, sink);
-    struct utility_run u = {.s = s,
-                            .node = ast_copy(&p->arena, pr->node),
-                            .text = pr->whole,
-                            .len = pr->whole_len,
-                            .shape = &p->shape,
-                            .keeps = p};
+    struct utility_run u = {.keeps = p};
     f->running = pr->whole;
-    s->params = pr->n_types ? &params : NULL;
-    int rc = s->above->routines->command(f->task, &u, err);
-    s->params = NULL;
-    p->stores = true;
-    if (!rc)
-        rc = frame_refresh(f, err);
+    int rc = store_command(f, pr, values, &u, err);
     if (!rc)
         rc = portal_run(f->task, s, p, &d.target, err);
     rc = end_delivery(&d, pr->whole, rc, err);
@@ -318,7 +402,8 @@ static int run_formula(struct frame *f, const struct site *site, struct sink *si
         return rc;
     struct routine_column *column = arena_new(&f->scratch, struct routine_column);
     struct datum *kept = arena_memdup(&f->scratch, &value.datum, sizeof value.datum);
-    *column = (struct routine_column){site->name, value.type, value.typmod};
+    *column = (struct routine_column){site->column.name, value.type, value.typmod,
+                                      site->column.domain, site->column.collation};
     sink->first = (struct row){1, column, kept};
     sink->rows = sink->row_count = 1;
     sink->has_rows = true;
@@ -456,17 +541,41 @@ int evaluate(struct frame *f, const struct pl_sql *sql, struct value *out, struc
     return evaluate_site(f, site, out, err);
 }
 
+static int refuse_cursor(const struct frame *f, const struct ast_node *node, struct err *err)
+{
+    return err_set(err, ERR_INVALID_CURSOR_DEFINITION, "cannot open %s query as cursor",
+                   ast_is(execute_stmt, node) ? "EXECUTE" : f->s->above->routines->tag(node));
+}
+
+/* Opens a cursor over the stored result of a utility command. */
+static int open_command(struct frame *f, struct prepared *pr, const struct datum *values,
+                        struct portal *p, struct err *err)
+{
+    const struct ast_node *node = pr->node;
+    if (!ast_is(execute_stmt, node) && !ast_is(explain_stmt, node) && !ast_is(fetch_stmt, node) &&
+        !ast_is(variable_show_stmt, node) && !ast_is(call_stmt, node))
+        return refuse_cursor(f, node, err);
+    p->query = arena_strdup(&p->arena, pr->whole);
+    p->state = PORTAL_FAILED; /* The command must not fetch from its own cursor. */
+    if (check_read_only(f, node, err) ||
+        store_command(f, pr, values, &(struct utility_run){.keeps = p}, err)) {
+        err->position = 0;
+        return err->code;
+    }
+    p->state = PORTAL_DONE;
+    return p->shape.has_rows ? 0 : refuse_cursor(f, node, err);
+}
+
 static int open_prepared(struct frame *f, struct prepared *pr, const struct datum *values,
                          struct portal *p, struct err *err)
 {
     if (!pr->plannable)
-        return err_set(err, ERR_INVALID_CURSOR_DEFINITION, "cannot open %s query as cursor",
-                       f->s->above->routines->tag(pr->node));
+        return open_command(f, pr, values, p, err);
     make_portal(f, p, pr, values);
     p->query = pr->whole;
     p->stores |= !ast_is(select_stmt, pr->node);
     if (!check_read_only(f, pr->node, err) && !portal_open_waiting(f->task, f->s, p, err))
-        return 0;
+        return p->shape.has_rows ? 0 : refuse_cursor(f, pr->node, err);
     err->position = 0;
     return err->code;
 }
@@ -498,7 +607,7 @@ int fetch_rows(struct frame *f, struct portal *p, uint8_t direction, int64_t cou
 {
     struct delivery d;
     begin_delivery(&d, f, p, sink);
-    if (!p->plan)
+    if (!p->plan && !p->is_cursor)
         return portal_refuse(p, err);
     int rc = p->state == PORTAL_NEW ? portal_open_waiting(f->task, f->s, p, err) : 0;
     if (!rc)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "planner/catalog/collation.h"
 #include "server/sql/routine/routine_int.h"
 #include "types/type/record.h"
 
@@ -292,6 +293,11 @@ int slot_declare(struct frame *f, struct slot *slot, uint32_t declared, int32_t 
     f->epoch++;
     uint32_t type = catalog_type_base(&f->s->view, declared, &typmod);
     set_type(slot, type, typmod, type == declared ? 0 : declared);
+    const struct cat_object *domain = catalog_domain(&f->s->view, slot->domain);
+    /* As in PostgreSQL, all variables take the collation of the call's arguments. */
+    slot->collation = f->routine->call.collation;
+    if (!slot->collation && domain)
+        slot->collation = domain->type->base.collation;
     if (slot->table) {
         array_table_forget(slot->table);
     } else if (array_element_type(type)) {
@@ -338,6 +344,7 @@ static int declare_as_column(struct frame *f, struct slot *slot, const struct as
                        name, table->name);
     int rc = slot_declare(f, slot, c->type_oid, c->typmod, err);
     slot->domain = c->domain_oid;
+    slot->collation = c->collation;
     return rc;
 }
 
@@ -353,10 +360,12 @@ static int declare_as_var(struct frame *f, struct slot *slot, const struct pl_va
         return declare_as_column(
             f, slot, ast_name_list(&f->scratch, table, ast_string_at(var->names, 0)), err);
     }
+    uint32_t collation = field < 0 ? of->collation : of->shape->columns[field].collation;
     if (field >= 0)
         of = &of->fields[field];
     int rc = slot_declare(f, slot, of->value.type, of->value.typmod, err);
     slot->domain = of->domain;
+    slot->collation = collation;
     if (!rc && of->keeps_shape) {
         slot_declare_row(f, slot, of->shape);
         slot->keeps_shape = true;
@@ -418,6 +427,17 @@ static const struct shape *shape_of_result(struct frame *f)
     return shape_of(f, TYPE_RECORD, columns, call->n_columns);
 }
 
+static int declare_collation(struct frame *f, struct slot *slot, const struct pl_var *var,
+                             struct err *err)
+{
+    const struct type_info *info = type_info(slot->value.type);
+    if (!info || !info->collation)
+        return err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
+                       type_name(slot->value.type, &f->scratch));
+    return collation_find(&f->s->view, var->collation_schema, var->collation, &slot->collation,
+                          err);
+}
+
 int slots_declare(struct frame *f, struct err *err)
 {
     const struct routine *r = f->routine;
@@ -433,8 +453,11 @@ int slots_declare(struct frame *f, struct err *err)
         slot_declare_row(f, result, shape_of_result(f));
         result->keeps_shape = true;
     }
-    for (uint32_t i = r->pl.result_var + 1; i < r->pl.n_vars && !rc; i++)
+    for (uint32_t i = r->pl.result_var + 1; i < r->pl.n_vars && !rc; i++) {
         rc = declare_var(f, &f->slots[i], &r->pl.vars[i], err);
+        if (!rc && r->pl.vars[i].collation)
+            rc = declare_collation(f, &f->slots[i], &r->pl.vars[i], err);
+    }
     f->typed_key = rc ? 0 : f->key;
     return rc;
 }

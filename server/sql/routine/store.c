@@ -189,6 +189,24 @@ static inline bool put_dense(struct frame *f, const struct store *store)
     return true;
 }
 
+/* Assigns the value of `site`. A record that comes straight from a variable keeps the domains and
+ * collations of its fields, which the value itself does not hold. */
+static int assign_value(struct frame *f, const struct pl_target *target, const struct site *site,
+                        const struct value *value, struct err *err)
+{
+    struct slot *slot = &f->slots[target->var];
+    if (value->type != TYPE_RECORD || value->datum.null || target->steps || !slot->is_row ||
+        !site->formula || site->expr->op != EXPR_PARAM)
+        return target_assign(f, target, value, err);
+    const struct site_param *source = &site->params[site->expr->index];
+    struct row row;
+    if (record_to_row(f, &value->datum, &row, err))
+        return err->code;
+    if (source->field < 0 && source->shape && source->shape->n == row.n)
+        row.columns = source->shape->columns;
+    return slot_assign_row(f, slot, &row, err);
+}
+
 int store_slowly(struct frame *f, const struct pl_target *target, const struct pl_sql *sql,
                  struct err *err)
 {
@@ -203,7 +221,7 @@ int store_slowly(struct frame *f, const struct pl_target *target, const struct p
         return err->code;
     if (store->way_now == GENERAL || (store->way == ADD_ELEMENT && !slot_is_list(store->slot))) {
         int rc = evaluate_site(f, site, &value, err);
-        return rc ? rc : target_assign(f, target, &value, err);
+        return rc ? rc : assign_value(f, target, site, &value, err);
     }
     const struct formula *formula = store->formula;
     int rc = formula->word ? formula_value(f, formula, &value, err) : formula_run(f, formula, err);

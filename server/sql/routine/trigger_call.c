@@ -44,7 +44,8 @@ static int is_quiet(void *session, struct task *task, uint32_t trigger_oid, bool
         return rc;
     *quiet = !r->pl.has_queries && (!r->pl.called || !r->object->function->n_settings);
     for (uint32_t i = 0; *quiet && i < ast_count(r->pl.called); i++)
-        *quiet = !routine_find(&s->view, 0, ast_string_at(r->pl.called, i), NULL, &callee);
+        *quiet = strcmp(ast_string_at(r->pl.called, i), "set_config") != 0 &&
+                 !routine_find(&s->view, 0, ast_string_at(r->pl.called, i), NULL, &callee);
     routine_unref(r);
     return 0;
 }

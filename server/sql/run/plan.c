@@ -41,7 +41,9 @@ static void fill_shape(const struct plan *plan, struct cached_plan *p)
                                    .type_oid = c->type_oid,
                                    .typmod = c->typmod,
                                    .table_oid = c->table_oid,
-                                   .attnum = c->attnum};
+                                   .attnum = c->attnum,
+                                   .domain = c->domain,
+                                   .collation = c->collation};
     }
     for (; p->shape.n && !*p->shape.columns[p->shape.n - 1].name; p->shape.n--)
         p->n_keys++;

@@ -11,7 +11,8 @@ struct result_column {
     int32_t typmod;
     uint32_t table_oid;
     int32_t attnum;
-    int16_t format; /* The wire format, which is 0 for text and 1 for binary. */
+    int16_t format;             /* The wire format, which is 0 for text and 1 for binary. */
+    uint32_t domain, collation; /* For record variables. Each may be 0. */
 };
 struct result_shape {
     /* True if the statement returns rows, even rows without columns as in SELECT FROM t. */

@@ -100,7 +100,7 @@ int cursor_fetch(struct task *task, struct utility_run *u, const struct ast_fetc
     struct portal *p = portal_find(s, stmt->name);
     if (!p)
         return err_set(err, ERR_INVALID_CURSOR_NAME, "cursor \"%s\" does not exist", stmt->name);
-    if (!p->plan) /* a Bind message's, of a command; perhaps this one */
+    if (!p->plan && !p->is_cursor) /* a Bind message's, of a command; perhaps this one */
         return portal_refuse(p, err);
     /* One that a Bind message made is not open yet. */
     int rc = p->state == PORTAL_NEW ? portal_open_waiting(task, s, p, err) : 0;
