@@ -846,6 +846,8 @@ static bool has_stretch(struct lsm_scan *scan, const struct scan_source *s,
                         const struct limit *limit)
 {
     scan->keys_alone = s == scan->last_first && !limit->tie ? scan->keys_alone + 1 : 0;
+    if (!scan->last_first)
+        scan->keys_alone = KEYS_ALONE;
     scan->last_first = s;
     return !s->mem && !limit->tie &&
            (!s->block || !limit->of_source || scan->keys_alone >= KEYS_ALONE);

@@ -14,6 +14,7 @@
 #include "base/encoding/key.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
+#include "storage/kv_scan_fill.h"
 
 enum { FILL_ROWS = BATCH_ROWS };
 
@@ -82,6 +83,7 @@ static int scan_rows(struct ddl *d, const struct kv_schema *schema, const struct
     int rc = kv_scan_open(d->task, d->s->node->kv, d->txn, read, &spec, &scan, err);
     if (rc)
         return rc;
+    kv_scan_fill_batches(scan);
     rc = kv_scan_next(d->task, scan, FILL_ROWS, rows, err);
     kv_scan_close(d->task, scan);
     return rc;

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/kv_scan_fill.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
@@ -247,9 +248,11 @@ static int begin_merge(struct task *task, struct kv_scan *scan, uint32_t rows, s
                                          (rows < BATCH_ROWS || spec->limit_hint == rows) &&
                                              !(spec->n_spans && spec->spans[0].point));
     uint32_t share = 1 + (rows + rows / 2) / scan->n_streams;
+    share = share < rows ? share : rows;
     for (uint32_t i = 0; i < scan->n_streams; i++) {
         scan->streams[i].merge_rows = is_short ? share : BATCH_ROWS;
-        kv_stream_start(task, &scan->streams[i], is_short ? share + REMOTE_SPARE_ROWS : 0);
+        if (scan->n_streams > 1)
+            kv_stream_start(task, &scan->streams[i], is_short ? share + REMOTE_SPARE_ROWS : 0);
     }
     scan->heap = arena_array(&scan->arena, struct kv_stream *, scan->n_streams);
     for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
@@ -305,6 +308,12 @@ static int next_merged(struct task *task, struct kv_scan *scan, uint32_t rows_ma
     }
     *out = batch;
     return code;
+}
+
+void kv_scan_fill_batches(struct kv_scan *scan)
+{
+    assert(scan->spec->ordered && scan->with_key && !scan->begun);
+    scan->merges = scan->n_streams > 0;
 }
 
 /* ---- locking -------------------------------------------------------------------------------- */
