@@ -2,6 +2,9 @@
 # Runs the transcripts in scenes/ with tests/sql/iso.c. They use sessions on several nodes while
 # nodes are paused, killed and restarted. iso calls this script for each node command, which is
 # `sleep SECONDS`, or pause, resume, kill or start with a node number.
+#
+# With REMOTE=1, the node of the session under test leads nothing when a scene starts, and the
+# tables have five tablets and scattered updates.
 . "$(dirname "$0")/common.sh"
 if [ -n "${SCENE_DIR:-}" ]; then
     trap - EXIT # The cluster belongs to the calling script, so do not stop it on exit.
@@ -20,15 +23,21 @@ if [ -n "${SCENE_DIR:-}" ]; then
     esac
     exit
 fi
+use_ram_disk
+[ -z "${REMOTE:-}" ] || export SETTINGS='rebalance_delay = -1'
 start_cluster "$1"
 for scene in tests/cluster/scenes/${SCENE:-*}.iso; do
+    case $scene in
     # These scenes kill node 3 during a transaction, which would fail if that node were its leader.
-    case $scene in *_behind_restart.iso)
-        eventually status node drain 3 --wait
-        eventually status node recommission 3
-        ;;
+    *_behind_restart.iso) follower=3 ;;
+    *_behind_pause.iso) follower=${REMOTE:+3} ;;
+    *) follower=${REMOTE:+1} ;;
     esac
-    SCENE_DIR=$DIR SCENE_BUILD=$1 "$1/tests/sql/iso" --nodes "$0" --url "$URLS" "$scene" >"$DIR/said"
+    if [ -n "$follower" ]; then
+        eventually status node drain "$follower" --wait
+        eventually status node recommission "$follower"
+    fi
+    SCENE_DIR=$DIR SCENE_BUILD=$1 "$1/tests/sql/iso" ${REMOTE:+--tablets 5} --nodes "$0" --url "$URLS" "$scene" >"$DIR/said"
     round_is "$(basename "$scene"): $(cat "$DIR/said")" $?
     wait_healthy || exit 1
 done

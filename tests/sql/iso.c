@@ -164,6 +164,8 @@ struct runner {
     bool record;
     const char *nodes; /* whom orders to the nodes are given */
     int tablet_count;
+    bool is_spread;                      /* --tablets applies to the current file. */
+    bool is_unordered[ISO_SESSIONS_MAX]; /* The session's rows may come in any order. */
     long scattered_rows;
     int passed, failed;
     const char *file;
@@ -191,7 +193,7 @@ static bool is_right(const char *want, const char *got)
 
 static void compare(struct runner *r, const char *step, const char *want, const char *got)
 {
-    if (is_right(want, got)) {
+    if (is_right(want, got) || (r->is_unordered[step[0] - 'a'] && iso_has_same_lines(want, got))) {
         r->passed++;
         return;
     }
@@ -227,7 +229,9 @@ static void run_step(struct runner *r, const char *line, const char *want)
         return;
     }
     if (line[1] == '>') {
-        char *sql = iso_add_tablets(text, r->tablet_count);
+        char *sql = iso_add_tablets(text, r->is_spread ? r->tablet_count : 0);
+        r->is_unordered[session] = r->is_spread && !strstr(sql, "ORDER BY") &&
+                                   !strstr(sql, "FETCH") && !strchr(sql, ';');
         iso_send(&r->server, session, sql);
         free(sql);
     } else if (!r->server.busy[session]) {
@@ -242,7 +246,7 @@ static void run_step(struct runner *r, const char *line, const char *want)
     } else {
         compare(r, line, want, got ? got : "waits\n");
     }
-    if (r->tablet_count && got && !strstr(got, "ERROR "))
+    if (r->is_spread && got && !strstr(got, "ERROR "))
         r->scattered_rows += iso_scatter_updates(&r->server, text);
     free(got);
 }
@@ -287,6 +291,7 @@ static void run_file(struct runner *r, const char *path)
 {
     char *data = read_file(path), *rest = data;
     r->file = path;
+    r->is_spread = r->tablet_count && !strstr(data, "\n# Fresh tables: ");
     r->out = r->record ? fopen(path, "w") : NULL;
     while (*rest) {
         char *line = rest, *end = strchr(rest, '\n');

@@ -37,6 +37,8 @@ char *iso_add_tablets(const char *sql, int tablet_count);
  * Does nothing while a session is in a transaction. Returns the number of updated rows, and exits
  * the program on an error. */
 long iso_scatter_updates(const struct iso_server *s, const char *sql);
+/* Returns whether two answers differ at most in the order of their lines. */
+bool iso_has_same_lines(const char *want, const char *got);
 
 /* Random steps on two servers at once; their answers must be the same. True: they were. */
 bool iso_random(struct iso_server *one, struct iso_server *other, unsigned seed, bool verbose);

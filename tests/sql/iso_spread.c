@@ -3,6 +3,10 @@
  * With `iso --tablets N`, each table that a step creates gets N tablets. After a step has inserted
  * rows, a separate session gives about half of the table's rows a second version with the same
  * values. Neither change affects a right answer, except for the order of unordered rows.
+ * VACUUM first moves the old versions to table files.
+ *
+ * A transcript that depends on the order of a scan has a line "# Fresh tables: REASON". Its tables
+ * stay as they are.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,4 +95,21 @@ long iso_scatter_updates(const struct iso_server *s, const char *sql)
     PQclear(tables);
     PQfinish(c);
     return row_count;
+}
+
+/* Returns how often the line at `line` occurs in `text`. All lines end with a newline. */
+static int count_line(const char *text, const char *line)
+{
+    int count = 0;
+    for (const char *end; (end = strchr(text, '\n')); text = end + 1)
+        count += strncmp(text, line, (size_t)(end + 1 - text)) == 0;
+    return count;
+}
+
+bool iso_has_same_lines(const char *want, const char *got)
+{
+    for (const char *line = got, *end; (end = strchr(line, '\n')); line = end + 1)
+        if (count_line(want, line) != count_line(got, line))
+            return false;
+    return strlen(want) == strlen(got);
 }
