@@ -25,9 +25,11 @@ HARDEN := -fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fPIE
 # Results, hashes and stored bytes must be the same on every architecture. Without these options,
 # aarch64 fuses multiplications with additions and has an unsigned plain char.
 SEMANTICS := -ffp-contract=off -fno-strict-aliasing -fsigned-char
+# How the sources are read. The analyzer and the linters get these options from `make source-flags`.
+SOURCE_FLAGS := -std=gnu11 -D_GNU_SOURCE -I. -I$(B)/gen
 # This variable is expanded late, because the variants below change OPT and HARDEN.
-CFLAGS_ALL = -std=gnu11 -D_GNU_SOURCE $(DEBUG_INFO) $(OPT) $(WARN) $(HARDEN) $(SEMANTICS) \
-              -fno-omit-frame-pointer -I. -I$(B)/gen -MMD -MP $(CFLAGS)
+CFLAGS_ALL = $(SOURCE_FLAGS) $(DEBUG_INFO) $(OPT) $(WARN) $(HARDEN) $(SEMANTICS) \
+              -fno-omit-frame-pointer -MMD -MP $(CFLAGS)
 LDFLAGS_ALL := -pie -Wl,-z,relro,-z,now,--build-id=sha1 $(LDFLAGS)
 ALLOCATOR := -ljemalloc
 ifeq ($(VARIANT),asan)
@@ -158,6 +160,22 @@ test test-long:
 	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 test-programs
 	@tests/run.sh $(if $(filter test,$@),--short,--long) $(B)
 test-programs: all $(UNIT_BIN) $(TEST_PROGRAMS)
+# Upgrades a cluster under load from the previous release, which is built from the history.
+# PREVIOUS_BUILD can name a directory that already has that release's cairnd.
+PREVIOUS_RELEASE := 989bf026a9e738531dd4ec94322e4e8b524fee08
+PREVIOUS_BUILD ?= build/releases/$(PREVIOUS_RELEASE)
+.PHONY: upgrade-test previous-release source-flags
+upgrade-test:
+	@deploy/deps.sh build test
+	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 all previous-release \
+		$(B)/tests/cluster/load $(B)/tests/cluster/lists
+	@PREVIOUS_BUILD='$(PREVIOUS_BUILD)' tests/run.sh --upgrade $(B)
+previous-release: $(PREVIOUS_BUILD)/cairnd
+build/releases/%/cairnd:
+	@echo "  BUILD $@"
+	@tests/cluster/build_release.sh $* $(@D)
+source-flags:
+	@echo $(SOURCE_FLAGS) -I/usr/include/postgresql $(CFLAGS)
 check:
 	@$(MAKE) --no-print-directory WERROR=1 all unit
 	@tests/run.sh $(B) unit/
@@ -209,9 +227,10 @@ help:
 	@echo 'make deb             build a Debian package in build/dist/'
 	@echo 'make dist            build a source archive and a relocatable binary archive in build/dist/'
 	@echo 'make package-test    install, use and upgrade the packages in containers with systemd'
-	@echo 'make test            build and run the tests of every feature; JOBS=N runs N tests at once'
+	@echo 'make test            build and run the tests of every feature; JOBS=1 runs one test at a time'
 	@echo 'make test-long       run the static analyzer, the linters and the slow tests'
-	@echo 'make test-programs   build all tests, for use with tests/run.sh build PATTERN'
+	@echo 'make upgrade-test    upgrade a cluster under load from the previous release, or from PREVIOUS_BUILD=DIR'
+	@echo 'make test-programs   build all tests, for use with tests/run.sh build PATTERN...'
 	@echo 'make check           run only the unit tests'
 	@echo 'make asan, tsan      run the unit tests under AddressSanitizer or ThreadSanitizer'
 	@echo 'make sanitize        run the SQL tests and some cluster scripts under both sanitizers'

@@ -1,13 +1,15 @@
 #!/bin/sh
 # run.sh runs the tests, prints the count of each suite, and ends with "N passed, N failed".
 #
-#   tests/run.sh [LIST] BUILD_DIR [PATTERN]
+#   tests/run.sh [LIST] BUILD_DIR [PATTERN...]
 #
-# Only tests whose name contains PATTERN run. LIST is --short (make test), --long (make test-long),
+# With patterns, only the tests whose name contains one of them run. LIST is --short (make test),
+# --long (make test-long, which consists of --static and --slow), --upgrade (make upgrade-test),
 # --sanitizers (make sanitize) or --coverage (make coverage). Without it, the tests come from both the
 # short and the long list.
 #
-#   JOBS           the number of tests that run at once (the number of processors, at most 8)
+#   JOBS           the number of processors to keep busy (all, but at most 8); see the kinds below
+#   CI=true        makes each skip a failure
 #   TEST_TIMEOUT   the seconds after which a test fails (900); a background test gets four times that
 #   DRY_RUN=1      prints the selected tests and runs nothing
 #   TEST_LISTS     a file to read instead of tests/suite.sh, for the test of this script
@@ -15,16 +17,21 @@
 # Each case of a cmocka program counts as one test. Any other command either prints its own line
 # "N passed, N failed", or counts as one test by its exit status. The output of a test is printed
 # only if it fails, and then in one piece.
+#
+# A test prints "SKIPPED: reason" for each part that it could not run, and "RETRIED: reason" for each
+# retry after a failure. The summary repeats and counts these lines, and cmocka's skipped cases.
 set -u
-USAGE='usage: tests/run.sh [--short | --long | --sanitizers | --coverage] BUILD_DIR [PATTERN]'
+USAGE='usage: tests/run.sh [--short | --long | --static | --slow | --upgrade | --sanitizers | --coverage]
+                    BUILD_DIR [PATTERN...]'
 LISTS='short long'
 case ${1:-} in
---short | --long | --sanitizers | --coverage) LISTS=${1#--} && shift ;;
+--short | --long | --static | --slow | --upgrade | --sanitizers | --coverage) LISTS=${1#--} && shift ;;
 -*) echo "$USAGE" >&2 && exit 2 ;;
 esac
 # shellcheck disable=SC2034 # The lists use B.
 B=${1:?$USAGE}
-PATTERN=${2:-}
+shift
+[ $# -gt 0 ] || set -- ''
 : "${TEST_TIMEOUT:=900}" "${JOBS:=$(nproc | awk '{ print ($1 > 8 ? 8 : $1) }')}"
 case $JOBS in
 *[!0-9]* | 0*) echo "tests/run.sh: JOBS must be a positive number, not '$JOBS'" >&2 && exit 2 ;;
@@ -36,15 +43,19 @@ trap 'rm -rf "$TMP"' EXIT
 
 # A list calls `suite TITLE` and then, for each test of that suite, one of these with NAME COMMAND...:
 #
-#   shared       The test runs beside up to JOBS - 1 other shared tests.
-#   alone        The test is sensitive to load or changes what others use. It runs after the shared
-#                tests, and only background tests run beside it.
+#   shared       The test tolerates a busy machine. JOBS shared tests run at once. When the sensitive
+#                tests have ended, JOBS / 2 further shared tests take their place.
+#   sensitive    The test mostly waits, but its nodes must get a processor promptly. JOBS sensitive
+#                tests run beside the shared ones, at a higher priority. With JOBS=1 they run first.
+#   alone        The test needs the whole machine or changes what others use. It runs after the
+#                shared tests, and only background tests run beside it.
 #   background   The result does not depend on real time. The test runs at the lowest priority, in
 #                the processor time that the other tests leave.
 #
 # Tests of one kind start in the order of the list.
 suite() { suite_title=$1; }
 shared() { enqueue shared "$@"; }
+sensitive() { enqueue sensitive "$@"; }
 alone() { enqueue alone "$@"; }
 background() { enqueue background "$@"; }
 
@@ -54,14 +65,15 @@ selected=0
 enqueue() {
     queue=$1
     shift
-    case $1 in *"$PATTERN"*) ;; *) return 0 ;; esac
+    echo "$1" | grep -Ff "$TMP/patterns" >>"$TMP/names" || return 0
     selected=$((selected + 1))
     printf '%s\n' "$suite_title" "$@" >"$TMP/$selected.test"
     echo "$selected" >>"$TMP/$queue"
     [ -z "${DRY_RUN:-}" ] || printf '%-10s  %-44s  %s\n' "$queue" "$1" "$suite_title"
 }
 
-touch "$TMP/shared" "$TMP/alone" "$TMP/background"
+printf '%s\n' "$@" >"$TMP/patterns"
+touch "$TMP/shared" "$TMP/sensitive" "$TMP/alone" "$TMP/background"
 # shellcheck source=tests/suite.sh
 . "${TEST_LISTS:-tests/suite.sh}"
 # shellcheck source=tests/sanitizer_suite.sh
@@ -69,10 +81,11 @@ touch "$TMP/shared" "$TMP/alone" "$TMP/background"
 for list in $LISTS; do
     "list_$list"
 done
-if [ "$selected" -eq 0 ]; then
-    echo "tests/run.sh: no test has '$PATTERN' in its name; DRY_RUN=1 lists the names" >&2
+for pattern; do
+    grep -qF -e "$pattern" "$TMP/names" && continue
+    echo "tests/run.sh: no test has '$pattern' in its name; DRY_RUN=1 lists the names" >&2
     exit 2
-fi
+done
 [ -z "${DRY_RUN:-}" ] || exit 0
 
 # ---- Running tests ----
@@ -109,7 +122,15 @@ run_test() {
     children=
     seconds=$(($(date +%s) - began))
     count "$status" "$files.out"
-    if [ "$bad" -eq 0 ]; then
+    {
+        sed -n 's/^\[  SKIPPED \] \([a-z]\)/SKIPPED: \1/p' "$files.out" | sort -u
+        grep -aE '^(SKIPPED|RETRIED): ' "$files.out"
+    } | awk -v name="$name" '{ $1 = tolower($1) " " name ":"; print }' >"$files.notes"
+    skips=$(grep -ac '^skipped: ' "$files.notes")
+    [ "${CI:-}" != true ] || bad=$((bad + skips))
+    if [ "$bad" -eq 0 ] && [ "$skips" -gt 0 ]; then
+        echo "skip  $name ($ok, $seconds s)"
+    elif [ "$bad" -eq 0 ]; then
         echo "ok    $name ($ok, $seconds s)"
     else
         echo "FAIL  $name (exit status $status, $seconds s)"
@@ -162,24 +183,32 @@ start_workers() {
 }
 
 forward_signals
-priority=0
-[ ! -s "$TMP/shared" ] && [ ! -s "$TMP/alone" ] || priority=19
-start_workers "$JOBS" background nice -n "$priority" timeout -k 60 $((4 * TEST_TIMEOUT))
-start_workers "$JOBS" shared timeout -k 60 "$TEST_TIMEOUT"
+lowest='' niceness=0
+[ "$(wc -l <"$TMP/background")" -eq "$selected" ] || lowest=tests/when_idle.sh
+[ ! -s "$TMP/sensitive" ] || niceness=5
+start_workers "$JOBS" background $lowest timeout -k 60 $((4 * TEST_TIMEOUT))
+start_shared() { start_workers "$1" shared nice -n "$niceness" timeout -k 60 "$TEST_TIMEOUT"; }
+start_shared $((JOBS > 1 ? JOBS : 0))
+first_workers=$started
+start_workers "$JOBS" sensitive timeout -k 60 "$TEST_TIMEOUT"
 # shellcheck disable=SC2086
 wait $started
+start_shared $((JOBS == 1 ? 1 : niceness ? JOBS / 2 : 0))
+# shellcheck disable=SC2086
+wait $first_workers $started
 start_workers 1 alone timeout -k 60 "$TEST_TIMEOUT"
 wait
 
 # ---- The summary ----
 
+cat "$TMP"/*.notes >"$TMP/notes"
 # A test without a result, for example because its worker was killed, counts as failed.
 for number in $(seq "$selected"); do
     { read -r suite_title && read -r name; } <"$TMP/$number.test"
     ok=0 bad=1
     [ ! -s "$TMP/$number.result" ] || read -r ok bad <"$TMP/$number.result"
     printf '%s\t%s\t%s\t%s\n' "$suite_title" "$name" "$ok" "$bad"
-done | awk -F '\t' '
+done | awk -F '\t' -v notes="$TMP/notes" '
     !($1 in ok) { titles[++count] = $1 }
     { ok[$1] += $3; bad[$1] += $4; passed += $3; failed += $4 }
     $4 > 0 { failures = failures "failed: " $2 "\n" }
@@ -187,6 +216,11 @@ done | awk -F '\t' '
         print ""
         for (i = 1; i <= count; i++)
             printf "suite %-48s %6d passed, %d failed\n", titles[i], ok[titles[i]], bad[titles[i]]
-        printf "%s%d passed, %d failed\n", failures, passed, failed
+        while ((getline note <notes) > 0) {
+            print note
+            if (note ~ /^skipped/) skipped++; else retried++
+        }
+        printf "%s%d skipped, %d retried\n", failures, skipped, retried
+        printf "%d passed, %d failed\n", passed, failed
         exit (failed > 0)
     }'

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # suite.sh lists the tests of `make test` and `make test-long`. run.sh reads it, and explains the
-# commands suite, shared, alone and background.
+# commands suite, shared, sensitive, alone and background.
 #
 # A new tests/unit/*/test_*.c or tests/cluster/test_*.sh needs no entry here. It becomes a shared
 # test of `make test`.
@@ -45,10 +45,7 @@ list_short() {
     background tidy/words tests/tidy/words.sh
     background tidy/build tests/tidy/build_test.sh
     shared tidy/runner tests/tidy/runner_test.sh
-    # The runner prints only the name of a test that does not fail.
-    skipped=:SKIPPED_FOR_LACK_OF_HELM_OR_KUBECTL_CONVERT
-    if (PATH=build/conda/bin:$PATH && command -v helm && command -v kubectl-convert) >/dev/null; then skipped=; fi
-    shared "kubernetes/chart$skipped" tests/kubernetes/chart_test.sh "$B"
+    shared kubernetes/chart tests/kubernetes/chart_test.sh "$B"
 }
 
 list_sql_files() {
@@ -57,34 +54,38 @@ list_sql_files() {
     script shared walls TABLETS=3
     script shared drivers
     script shared index_plans
-    script alone isolation
+    script sensitive isolation
     script alone large_value TABLETS=3
 
     suite "$REPEATED_SUITE"
     script shared walls:one_tablet TABLETS=1
+    script sensitive isolation_remote
 }
 
 list_cluster_scripts() {
     suite 'cluster scripts'
     script shared generated SEEDS=1..1
+    script sensitive scenes:remote REMOTE=1
     for path in tests/cluster/test_*.sh; do
         name=${path#*/test_}
         name=${name%.sh}
         case $name in
         # These are listed above.
-        postgres | walls | drivers | index_plans | isolation | large_value | generated) ;;
-        # These are in list_long.
+        postgres | walls | drivers | index_plans | isolation | isolation_remote | large_value | generated) ;;
+        # These are in list_slow.
         changing_tables | cores | flips | late_start | no_room | rebalance) ;;
-        # These mount file systems, create namespaces, or may link the programs again.
-        full_disk | install | machines | status) script alone "$name" ;;
-        # These expect that no leader changes unless the script causes it.
-        colocation | console_incidents | follower_reads | group_recovery | leader_check | leaders | lost_group | members | pause | rolling_restart | stall | tablets | zones)
-            script alone "$name"
+        # This one may link the programs again.
+        install) script alone "$name" ;;
+        # These depend on how fast a statement runs.
+        admission | cost_model | greedy) script alone "$name" ;;
+        # These expect that no leader changes and no node seems slow unless the script causes it.
+        colocation | console_incidents | follower_reads | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | stall | tablets | zones)
+            script sensitive "$name"
             ;;
-        # These depend on how soon a statement starts to wait, or on how fast it runs.
-        admission | cost_model | greedy | scenes | sequence_loans | temporary)
-            script alone "$name"
-            ;;
+        # These mount file systems and check what the nodes report about their disks.
+        full_disk | status) script alone "$name" ;;
+        # These depend on how soon a statement starts to wait.
+        scenes | sequence_loans | temporary) script sensitive "$name" ;;
         *) script shared "$name" ;;
         esac
     done
@@ -150,32 +151,46 @@ list_simulations() {
 
 # ---- make test-long ----
 
-# The background tests of this list keep all processors busy, so running its other tests side by
-# side would save no time.
 list_long() {
+    list_static
+    list_slow
+}
+
+list_static() {
     suite 'static analysis (source files)'
     background tidy/analyser tests/tidy/analyse.sh "$B"
     background tidy/lint tests/tidy/lint.sh "$B"
     background bench/check tests/bench/check.sh
+    background tidy/analyser_test tests/tidy/analyse_test.sh
+}
 
+list_slow() {
     suite simulations
     background sim/bugs tests/sim/bugs.sh "$B" named
     simulation raft:more_seeds raft --seeds 501..2000
 
     suite "$REPEATED_SUITE"
-    script alone postgres:one_tablet TABLETS=1
+    script shared postgres:one_tablet TABLETS=1
     script alone large_value:one_tablet TABLETS=1
     script alone cores
 
     suite 'SQL files, repeated in optimization modes'
-    alone modes/eager tests/cluster/modes.sh "$B" eager
-    alone modes/off_retry tests/cluster/modes.sh "$B" off,retry
+    sensitive modes/eager tests/cluster/modes.sh "$B" eager
+    sensitive modes/off_retry tests/cluster/modes.sh "$B" off,retry
 
     suite 'cluster scripts'
-    script alone generated:more_seeds SEEDS=2..6
-    for name in changing_tables flips late_start no_room rebalance; do
+    script shared generated:more_seeds SEEDS=2..6
+    script shared late_start
+    for name in changing_tables flips no_room rebalance; do
         script alone "$name"
     done
+}
+
+# ---- make upgrade-test ----
+
+list_upgrade() {
+    suite 'upgrade from the previous release'
+    alone cluster/upgrade.sh tests/cluster/upgrade.sh "$B" "${PREVIOUS_BUILD:?}"
 }
 
 # ---- make coverage ----

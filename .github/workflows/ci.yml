@@ -8,6 +8,11 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
+    # Together, these jobs run the same tests as .ci/run.
+    strategy:
+      fail-fast: false
+      matrix:
+        targets: [demo test, test-long, sanitize, upgrade-test]
     timeout-minutes: 90
     # The recorded answers of the tests depend on Debian 12's ICU and time zone data.
     # Some cluster tests create network and mount namespaces.
@@ -17,4 +22,6 @@ jobs:
     steps:
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v4
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && .ci/run
+        with:
+          fetch-depth: 0 # The previous release is built from the history.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && make ${{ matrix.targets }} </dev/null

@@ -1,36 +1,54 @@
 #!/bin/sh
 # analyse.sh runs gcc's static analyzer on the server and client sources, but not on the tests.
 #
-#   tests/tidy/analyse.sh BUILD_DIR [--write]
+#   tests/tidy/analyse.sh BUILD_DIR [--write | FILE...]
 #
 # analysed.txt is the baseline of known warnings, as file, check and count. Most concern pointers
 # that the callers guarantee to be valid. In base/simd, the analyzer mistakes the logarithm of a
-# vector's lane count for its precision. Any additional warning is a failure. --write regenerates
-# the baseline. The script ends with "N passed, N failed".
+# vector's lane count for its precision. Any additional warning is a failure, and so is a file
+# that does not compile. --write regenerates the baseline. The script ends with
+# "N passed, N failed".
 set -u
-B=${1:?usage: tests/tidy/analyse.sh BUILD_DIR [--write]}
+B=${1:?usage: tests/tidy/analyse.sh BUILD_DIR [--write | FILE...]}
+shift
 KNOWN=tests/tidy/analysed.txt
 OUT=$(mktemp -d)
 trap 'rm -rf "$OUT"' EXIT
 export B OUT
 
-find base types parser raft storage planner executor server client -name '*.c' | LC_ALL=C sort >"$OUT/files"
+. tests/tidy/cache.sh
+open_cache "$(gcc --version; cat "$0")"
+
+case ${1:---write} in
+--write) find base types parser raft storage planner executor server client -name '*.c' | LC_ALL=C sort ;;
+*) printf '%s\n' "$@" ;;
+esac >"$OUT/files"
+: >"$OUT/broken"
 # Analyze each file separately, within gcc's own limits so that no file takes minutes.
-xargs -P "$(nproc)" -I '{}' sh -c '
-    f={}
-    gcc -fanalyzer -std=gnu11 -D_GNU_SOURCE -O1 -I. "-I$B/gen" -c -o /dev/null "$f" 2>&1 |
-        grep "warning:" >"$OUT/$(echo "$f" | tr / +).said"' <"$OUT/files"
+xargs -P "$(nproc)" -n 1 sh -c '
+    . tests/tidy/cache.sh
+    said=$OUT/$(echo "$0" | tr / +).said entry=$(cache_entry "$0")
+    if [ -e "$entry" ]; then
+        cp "$entry" "$said"
+    elif LC_ALL=C gcc -fanalyzer $FLAGS -O1 -S -o /dev/null "$0" 2>"$said.all"; then
+        grep "warning:" "$said.all" >"$said"
+        cp "$said" "$entry.$$" && mv "$entry.$$" "$entry"
+    else
+        echo "$0" >>"$OUT/broken"
+        mv "$said.all" "$said"
+    fi' <"$OUT/files" || exit 1
 for said in "$OUT"/*.said; do
     file=$(basename "$said" .said | tr + /)
     sed -n 's/.*\[-W\([^]]*\)\]$/\1/p' "$said" | sort | uniq -c | awk -v f="$file" '{ print f, $2, $1 }'
 done | LC_ALL=C sort >"$OUT/found"
-if [ "${2:-}" = --write ]; then
+if [ "${1:-}" = --write ] && [ ! -s "$OUT/broken" ]; then
     cp "$OUT/found" "$KNOWN"
     exit
 fi
-awk 'NR == FNR { known[$1 " " $2] = $3; next } $3 > known[$1 " " $2] + 0 { print $1 }' "$KNOWN" "$OUT/found" | sort -u >"$OUT/bad"
+awk 'NR == FNR { known[$1 " " $2] = $3; next } $3 > known[$1 " " $2] + 0 { print $1 }' "$KNOWN" "$OUT/found" |
+    sort -u - "$OUT/broken" >"$OUT/bad"
 while read -r file; do
-    echo "$file: more than analysed.txt knows:"
+    echo "$file does not compile, or has more warnings than analysed.txt allows:"
     sort -u "$OUT/$(echo "$file" | tr / +).said"
 done <"$OUT/bad"
 bad=$(wc -l <"$OUT/bad")

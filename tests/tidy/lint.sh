@@ -3,9 +3,8 @@
 #
 #   tests/tidy/lint.sh BUILD_DIR [FILE...]
 #
-# older.txt names the files that predate the linters. They are exempt, even if they move to another
-# folder. A name must be removed from the list when its file is deleted. The script ends with "N
-# passed, N failed".
+# older.txt has the paths of the files that predate the linters, which are exempt. When such a file
+# moves or is deleted, its line must follow. The script ends with "N passed, N failed".
 set -u
 B=${1:?usage: tests/tidy/lint.sh BUILD_DIR [FILE...]}
 shift
@@ -13,6 +12,8 @@ OLDER=tests/tidy/older.txt
 OUT=$(mktemp -d)
 trap 'rm -rf "$OUT"' EXIT
 export B OUT
+. tests/tidy/cache.sh
+open_cache "$(clang-tidy --version; clang-format --version; shellcheck --version; cat .clang-tidy .clang-format "$0")"
 
 list() {
     find .ci base client deploy executor parser planner raft server storage tests tools types \
@@ -23,30 +24,36 @@ if [ $# -gt 0 ]; then
     printf '%s\n' "$@" >"$OUT/files"
 else
     list >"$OUT/tree"
-    sed 's|.*/||' "$OUT/tree" | LC_ALL=C sort -u >"$OUT/names"
-    LC_ALL=C comm -13 "$OUT/names" "$OLDER" >"$OUT/gone"
-    awk 'NR == FNR { old[$0]; next } { n = $0; sub(".*/", "", n) } !(n in old)' "$OLDER" "$OUT/tree" >"$OUT/files"
+    grep -vxFf "$OUT/tree" "$OLDER" >"$OUT/gone"
+    grep -vxFf "$OLDER" "$OUT/tree" >"$OUT/files"
 fi
 
 # The linters take long to start, so they get several files at a time. If they find something, they
 # check those files again one by one.
 cat >"$OUT/batch" <<'EOF'
+. tests/tidy/cache.sh
 lint() {
     case $1 in
     *.sh) shellcheck -S warning "$@" ;;
-    *) clang-format --dry-run -Werror "$@" && clang-tidy --quiet "$@" -- -xc -std=gnu11 -D_GNU_SOURCE -I. "-I$B/gen" \
-        -I/usr/include/postgresql ;;
+    *) clang-format --dry-run -Werror "$@" && clang-tidy --quiet "$@" -- -xc $FLAGS ;;
     esac
 }
-[ $# -gt 1 ] && lint "$@" >/dev/null 2>&1 && exit
+entries=
 for f; do
-    said=$OUT/$(echo "$f" | tr / +).said
-    lint "$f" >"$said" 2>&1 && rm -f "$said"
+    shift
+    entry=$(cache_entry "$f")
+    [ -e "$entry" ] || { set -- "$@" "$f" && entries="$entries $entry"; }
+done
+[ $# -gt 1 ] && lint "$@" >/dev/null 2>&1 && exec touch $entries
+for entry in $entries; do
+    said=$OUT/$(echo "$1" | tr / +).said
+    lint "$1" >"$said" 2>&1 && mv "$said" "$entry"
+    shift
 done
 EOF
-grep -v '\.sh$' "$OUT/files" | xargs -r -P "$(nproc)" -n 16 sh "$OUT/batch"
+grep -v '\.sh$' "$OUT/files" | xargs -r -P "$(nproc)" -n 16 sh "$OUT/batch" || exit 1
 # Given several scripts, shellcheck would follow their references to each other.
-grep '\.sh$' "$OUT/files" | xargs -r -P "$(nproc)" -n 1 sh "$OUT/batch"
+grep '\.sh$' "$OUT/files" | xargs -r -P "$(nproc)" -n 1 sh "$OUT/batch" || exit 1
 
 bad=0
 for said in "$OUT"/*.said; do

@@ -1,8 +1,9 @@
 #!/bin/sh
-# runner_test.sh checks tests/run.sh on lists of made-up tests, and the port reservation of
-# tests/cluster/common.sh. It ends with "N passed, N failed".
+# runner_test.sh checks tests/run.sh on lists of made-up tests, and the retries and the port
+# reservation of tests/cluster/common.sh. It ends with "N passed, N failed".
 . "$(dirname "$0")/../cluster/common.sh"
 DIR=$(mktemp -d)
+unset CI
 export DIR JOBS=2 TEST_LISTS="$DIR/lists" TEST_TIMEOUT=120
 
 # The two tests named "meet" each wait for the other, so they pass only if they run at once.
@@ -12,7 +13,7 @@ list_short() {
     suite first
     alone good/after test -e "$DIR/a.done" -a -e "$DIR/b.done"
     shared good/meet_a sh -c "$meet" a b
-    shared good/meet_b sh -c "$meet" b a
+    sensitive good/meet_b sh -c "$meet" b a
     suite second
     background good/counted echo '5 passed, 0 failed'
     shared bad/counted printf '%s\n' 'the reason' '2 passed, 3 failed'
@@ -22,14 +23,17 @@ list_short() {
 list_long() {
     suite first
     shared good/long true
+    shared noted/script printf '%s\n' 'RETRIED: why' 'RETRIED: why' 'SKIPPED: no tool' '0 passed, 0 failed'
+    shared noted/unit printf '%s\n' '[       OK ] a' '[  SKIPPED ] b' '[  SKIPPED ] 1 test(s)' '[  SKIPPED ] b'
     shared endless sh -c 'echo $$ >"$DIR/pid"; exec sleep 600'
 }
 END
 
-# summary ARGUMENT... prints the runner's exit status and what follows the results of the tests.
+# summary ARGUMENT... prints the runner's exit status and what follows the results of the tests. It
+# omits the numbers of skips and retries if both are zero.
 summary() {
     tests/run.sh "$@" >"$DIR/out" 2>&1
-    echo "$?|$(sed '1,/^$/d' "$DIR/out" | tr -s ' ' | paste -sd '|' -)"
+    echo "$?|$(sed '1,/^$/d' "$DIR/out" | grep -vx '0 skipped, 0 retried' | tr -s ' ' | paste -sd '|' -)"
 }
 
 check 'both lists' \
@@ -41,6 +45,14 @@ check 'failures' "1|suite second 3 passed, 5 failed|$names|3 passed, 5 failed" "
 check 'the output follows its test' '      the reason' \
     "$(grep -A 1 '^FAIL  bad/counted' "$DIR/out" | tail -n 1)"
 check 'a pattern that matches nothing' '2|' "$(summary build nothing)"
+check 'one of two patterns matches nothing' '2|' "$(summary build good/long nothing)"
+check 'several patterns, one at a time' '6 passed, 0 failed' \
+    "$(JOBS=1 summary build good/long good/counted d/long | sed 's/.*|//')"
+notes='retried: noted/script: why|retried: noted/script: why|skipped: noted/script: no tool|skipped: noted/unit: b'
+check 'skips and retries' "0|suite first 1 passed, 0 failed|$notes|2 skipped, 2 retried|1 passed, 0 failed" \
+    "$(summary build noted/)"
+check 'a skipped test is not ok' 2 "$(grep -c '^skip  noted/' "$DIR/out")"
+check 'a skip fails in CI' '1|1 passed, 2 failed' "$(CI=true summary build noted/ | sed 's/|.*|/|/')"
 check 'a timeout' '1|suite first 0 passed, 1 failed|failed: endless|0 passed, 1 failed' \
     "$(TEST_TIMEOUT=1 summary build endless)"
 
@@ -52,6 +64,12 @@ kill "$runner"
 wait "$runner"
 check 'a signal ends the runner and its test' '1 ended' \
     "$? $([ -e "/proc/$(cat "$DIR/pid")" ] || echo ended)"
+
+echo 'event=group_leads' >"$DIR/n1.log"
+note_leaders
+check 'no retry without a new leader' 1 "$(sleep() { :; }; may_retry first; echo $?; print_retries)"
+echo 'event=group_leads' >>"$DIR/n1.log"
+check 'a retry after an election' 'RETRIED: second, after a change of leader' "$(may_retry second && print_retries)"
 
 # Eight scripts start their search at the same block, and hold their ports until all have some.
 : >"$DIR/ports"

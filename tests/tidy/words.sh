@@ -10,8 +10,7 @@ WORDS='steward|roster|lull|annex|heirs?|upkeep|mended|anew|nobody|somebody|its k
 find README.md CONTRIBUTING.md docs base client deploy executor parser planner raft server storage \
     tests tools types \( -name '*.c' -o -name '*.h' -o -name '*.md' \) \
     ! -path 'tests/tidy/bad/*' ! -name glossary.md | LC_ALL=C sort |
-    awk 'NR == FNR { older[$0]; next } { name = $0; sub(".*/", "", name) } !(name in older)' \
-        tests/tidy/older.txt - |
+    grep -vxFf tests/tidy/older.txt |
     xargs awk -v words="$WORDS" '
         FNR == 1 { in_comment = in_example = 0 }
         FILENAME ~ /\.md$/ {

@@ -4,8 +4,8 @@
 
 #include "base/sort.h"
 
-/* sort_stable that gives way (base/runtime/compute.h). When the statement is over it leaves the
- * items in any order. */
+/* Sorts like sort_stable, but yields (base/runtime/compute.h). If the statement ends meanwhile, the
+ * items are left in any order. */
 void sort_items(void *items, size_t n, size_t size, sort_compare_fn *compare, void *ctx);
 
 #endif

@@ -1,0 +1,18 @@
+#!/bin/sh
+# build_release.sh COMMIT DIRECTORY builds DIRECTORY/cairnd from a commit of this repository, for
+# upgrade.sh. The program is not optimized, because that would take several times as long.
+set -eu
+[ $# -eq 2 ] || { echo "usage: $0 COMMIT DIRECTORY" >&2; exit 2; }
+if ! git cat-file -e "$1" && ! { git fetch -q --unshallow && git cat-file -e "$1"; }; then
+    echo "$0: the history lacks commit $1; set PREVIOUS_BUILD to a directory with its cairnd" >&2
+    exit 1
+fi
+tree=$(mktemp -d)
+trap 'rm -rf "$tree"' EXIT
+trap 'exit 1' INT TERM
+git archive "$1" | tar -x -C "$tree"
+unset MAKEFLAGS MFLAGS WERROR VARIANT
+# The two lists name the objects that are optimized regardless of OPT.
+make -s -C "$tree" -j"$(nproc)" OPT=-O0 DEBUG_INFO= WARN=-w KERNEL_OBJ= SIMD_OBJ= build/cairnd >/dev/null
+mkdir -p "$2"
+mv "$tree/build/cairnd" "$2/"
