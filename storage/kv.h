@@ -354,7 +354,7 @@ struct kv_lock_request {
     uint8_t wait;
     /* the key alone; every node has to know that (kv_table_locks_check_version) */
     bool without_row;
-    bool same_row; /* a row that was deleted or moved is GONE or MOVED even if its key is back */
+    bool same_row;    /* a row that was deleted or moved is GONE or MOVED even if its key is back */
     uint32_t n_rows;
     const struct bytes_view *keys;
     const uint32_t *column_ids; /* columns answered for CHANGED rows */

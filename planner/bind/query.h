@@ -75,7 +75,7 @@ struct rel {
     bool takes_writes; /* a view that is written by its triggers or rules: it stays a subquery */
     /* Its rows are deleted to move to another partition of this table, or NULL. */
     const struct cat_object *left_within;
-    bool routed; /* a partition that is written for a statement about its parent */
+    bool routed;       /* a partition that is written for a statement about its parent */
     const struct cat_object *whole; /* that parent, if its triggers want to see the rows */
 };
 

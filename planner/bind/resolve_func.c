@@ -655,7 +655,7 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
 }
 
 bool resolve_has_user_defined_oper(struct binder *b, const char *name, struct expr *left,
-                                   struct expr *right)
+                            struct expr *right)
 {
     const struct stored_func *all = b->view_depth ? NULL : bind_find_routines(b, NULL, name);
     struct expr *both[2] = {left, right};

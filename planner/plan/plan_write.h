@@ -31,7 +31,7 @@ struct plan_target_index {
     struct plan_list inputs;
     struct plan_list expr_texts; /* of a unique one, beside exprs: for errors */
     struct plan_list items; /* inverted: offsets of struct plan_item_source; exprs has every key */
-    plan_off exclusion;     /* struct plan_exclusion; 0 = none */
+    plan_off exclusion; /* struct plan_exclusion; 0 = none */
 };
 
 struct plan_item_source {
@@ -48,8 +48,8 @@ enum plan_check_kind {
     PLAN_CHECK_POLICY_UPDATE,
 };
 struct plan_check {
-    uint8_t kind;     /* enum plan_check_kind */
-    plan_off name;    /* of the constraint or the view */
+    uint8_t kind;  /* enum plan_check_kind */
+    plan_off name; /* of the constraint or the view */
     plan_off program; /* over the full row: false fails */
 };
 
@@ -70,10 +70,10 @@ struct plan_foreign_key {
     bool reverse;
     bool match_full;
     bool deferrable;
-    bool restricts;    /* reverse: no other row may stand in for the one whose key goes */
+    bool restricts;  /* reverse: no other row may stand in for the one whose key goes */
     bool follows_move; /* reverse: a row that moves to another partition counts as updated */
-    char action;       /* reverse: 'c' CASCADE, 'n' SET NULL, 'd' SET DEFAULT; 0 = none */
-    uint16_t schema;   /* the storage searched: the parent's key, or the child's index or table */
+    char action;     /* reverse: 'c' CASCADE, 'n' SET NULL, 'd' SET DEFAULT; 0 = none */
+    uint16_t schema; /* the storage searched: the parent's key, or the child's index or table */
     struct plan_list columns;       /* full-row positions of this side */
     struct plan_list places;        /* their places in the constraint, pairwise */
     struct plan_list key;           /* plan_key_part of the searched storage (leading parts used) */
@@ -120,7 +120,7 @@ struct plan_target {
     struct plan_list checks;       /* offsets of struct plan_check */
     struct plan_list foreign_keys; /* offsets of struct plan_foreign_key, in firing order */
     bool hidden_rowid;
-    plan_off distribution;      /* struct plan_key_part that gives new row IDs their bucket, or 0 */
+    plan_off distribution; /* struct plan_key_part that gives new row IDs their bucket, or 0 */
     struct plan_list generated; /* offsets of struct plan_generated */
     struct plan_list triggers;  /* offsets of struct plan_trigger, in the order of their names */
     /* The statement names a table above this one, whose transition tables get the rows too: where

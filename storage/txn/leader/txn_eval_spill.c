@@ -38,14 +38,14 @@ static void put_version(struct spilling *s, const struct lock_holder *h,
     buf_reset(&s->key);
     buf_put(&s->key, h->row->key, h->row->key_len);
     txn_spill_entry_put(e, &(struct txn_spilled_row){.storage = space->storage,
-                                                     .shard = space->shard,
-                                                     .key = s->key.data,
-                                                     .key_len = h->row->key_len,
-                                                     .data = value->data,
-                                                     .data_len = value->len,
-                                                     .op = value->op,
-                                                     .version = {value->seq, h->seq, h->mode},
-                                                     .is_first = is_only && !h->again});
+                                                 .shard = space->shard,
+                                                 .key = s->key.data,
+                                                 .key_len = h->row->key_len,
+                                                 .data = value->data,
+                                                 .data_len = value->len,
+                                                 .op = value->op,
+                                                 .version = {value->seq, h->seq, h->mode},
+                                                 .is_first = is_only && !h->again});
     if (e->command.len > BUF_LONG) /* from there on growing gives way too, however little is put */
         look_again(s);
 }
@@ -195,8 +195,8 @@ static int find_beside(struct task *task, struct finding *f, const struct buf *k
             break;
         assert(info.ts <= below); /* each turn goes further back */
         struct txn_ingest_version version = {.seq = txn_spill_row_seq(row.data, row.len),
-                                             .since = txn_spill_row_since(row.data, row.len),
-                                             .mode = (uint8_t)(what.u.i64 >> 8)};
+                                            .since = txn_spill_row_since(row.data, row.len),
+                                            .mode = (uint8_t)(what.u.i64 >> 8)};
         take_version(f, version, (uint8_t)what.u.i64);
     }
     buf_done(&row);
@@ -222,8 +222,8 @@ static int find_annexed(struct task *task, struct finding *f, uint64_t storage, 
 
 int txn_spill_find(struct task *task, struct txn_group *g, const struct kv_txn_id *id,
                    const struct kv_seq_range *voided, uint16_t n_void, uint64_t storage,
-                   uint16_t shard, const uint8_t *key, uint32_t key_len, struct txn_spill_lock *out,
-                   struct err *err)
+                   uint16_t shard, const uint8_t *key, uint32_t key_len,
+                   struct txn_spill_lock *out, struct err *err)
 {
     const struct lock_txn *txn = lock_table_txn(&g->locks, id);
     struct lsm *lsm = txn && txn->spill ? group_tablet(g->group, txn->spill, 0) : NULL;
