@@ -5,7 +5,7 @@
 # Then it checks consistency.
 #
 #   cluster.sh [-k "WORKLOADS"] [-t "TARGETS"] [-c "CLIENTS"] [-T SECONDS] [-r RUNS] [-w SECONDS]
-#              [-d MICROSECONDS] [-m MODE] [-b SCALE] [-W WAREHOUSES] [-S] [-p PORT] [-o DIR]
+#              [-d MICROSECONDS] [-m MODE] [-b SCALE] [-W WAREHOUSES] [-S] [-s TABLETS] [-1] [-p PORT] [-o DIR]
 #
 #   -k  any of: tpcb select serial tpcc (all)
 #   -t  any of: pg-sync leader other all (all four); `all` needs at least three clients
@@ -15,6 +15,8 @@
 #   -m  pgbench's query mode (simple for tpcc, and prepared for the others)
 #   -b  pgbench scale (10)             -W  TPC-C warehouses (4)
 #   -S  small warehouses: 2,000 items and 60 customers in a district, instead of 100,000 and 3,000
+#   -s  reshards each of Cairn's tables into this many tablets after the load
+#   -1  compares one node with PostgreSQL without standbys; use it with -t "pg-sync leader"
 #   -p  the servers use ports from PORT to PORT+310 (7632)
 #   -o  output directory for the measurements, report.txt and the log (BENCH_DIR)
 #
@@ -25,13 +27,14 @@ set -u
 TPCC=$HERE/tpcc
 . "$TPCC/lib.sh"
 KINDS="tpcb select serial tpcc" TARGETS="pg-sync leader other all" CLIENTS="1 8 32" SECS=10 RUNS=5 WARMUP=10
-DELAY=0 MODE='' BANK=10 WAREHOUSES=4 ITEMS=100000 CUSTOMERS=3000 BASE=7632 OUT=$BENCH_DIR
+NODES=3 TABLETS='' DELAY=0 MODE='' BANK=10 WAREHOUSES=4 ITEMS=100000 CUSTOMERS=3000 BASE=7632 OUT=$BENCH_DIR
 export WAREHOUSES ITEMS CUSTOMERS
-while getopts k:t:c:T:r:w:d:m:b:W:Sp:o: o; do case $o in
+while getopts k:t:c:T:r:w:d:m:b:W:Ss:1p:o: o; do case $o in
     k) KINDS=$OPTARG ;; t) TARGETS=$OPTARG ;; c) CLIENTS=$OPTARG ;; T) SECS=$OPTARG ;; r) RUNS=$OPTARG ;;
     w) WARMUP=$OPTARG ;; d) DELAY=$OPTARG ;; m) MODE=$OPTARG ;; b) BANK=$OPTARG ;; W) WAREHOUSES=$OPTARG ;;
     S) ITEMS=2000 CUSTOMERS=60 ;; p) BASE=$OPTARG ;; o) OUT=$OPTARG ;;
-    *) sed -n '2,21p' "$0"; exit 2 ;;
+    s) TABLETS=$OPTARG ;; 1) NODES=1 ;;
+    *) sed -n '2,24p' "$0"; exit 2 ;;
 esac; done
 CAIRND=${CAIRND:-$BIN/../../cairnd} PEER_PORT=$((BASE + 300)) cairn_pid='' relay_pid='' bad=0
 PG_URL="postgresql://postgres@127.0.0.1:$PEER_PORT/postgres"
@@ -60,7 +63,7 @@ nodes_listen() { [ "$(ss -Hltn "sport >= :$((BASE + 100)) and sport <= :$((BASE 
 
 start_cairn() {
     echo "${SETTINGS:-}" >"$RUN/settings"
-    set -- "$CAIRND" demo --nodes 3 --dir "$RUN/cairn" --sql-port "$BASE" --no-shell --insecure --settings "$RUN/settings"
+    set -- "$CAIRND" demo --nodes "$NODES" --dir "$RUN/cairn" --sql-port "$BASE" --no-shell --insecure --settings "$RUN/settings"
     [ "$DELAY" = 0 ] || set -- env LD_PRELOAD="$BIN/relay_connect.so" RELAY_PORTS="$((BASE + 100)) $((BASE + 102)) 10" "$@"
     "$@" >"$OUT/cairn.log" 2>&1 &
     cairn_pid=$!
@@ -173,10 +176,14 @@ echo "INSERT INTO serial_rows (client, note) VALUES (:client_id, 'a row with a s
 start_cairn
 servers=$(node_url 1)
 if has "$TARGETS" pg-sync; then
-    "$HERE/pg_peer.sh" start 2 && "$HERE/pg_peer.sh" sync on || fail "PostgreSQL does not start"
+    "$HERE/pg_peer.sh" start $((NODES - 1)) || fail "PostgreSQL does not start"
+    [ "$NODES" = 1 ] || "$HERE/pg_peer.sh" sync on || fail "PostgreSQL's standbys do not confirm commits"
     servers="$servers $PG_URL"
 fi
 for url in $servers; do note "loading $url"; load "$url"; done
+for table in ${TABLETS:+$(ask "$(node_url 1)" "SELECT tablename FROM pg_tables WHERE schemaname = 'public'")}; do
+    ask "$(node_url 1)" "ALTER TABLE $table SET (tablets = $TABLETS)" || fail "$table was not resharded"
+done
 
 # The targets alternate within each run, so that other load affects them equally.
 for kind in $KINDS; do for clients in $CLIENTS; do for run in $(seq "$RUNS"); do
