@@ -44,6 +44,13 @@ CREATE FUNCTION points_of(x text) RETURNS int LANGUAGE sql IMMUTABLE AS
 CREATE INDEX ON visit (points_of(name));
 INSERT INTO visit VALUES ('a'), ('b');
 
+-- A check must not call a closer match that was created after the constraint.
+CREATE FUNCTION is_fine(anyelement) RETURNS bool LANGUAGE sql IMMUTABLE AS 'SELECT true';
+CREATE TABLE rivaled (v varchar CHECK (is_fine(v))) PARTITION BY LIST (is_fine(v));
+CREATE TABLE rivaled_part PARTITION OF rivaled FOR VALUES IN (true);
+INSERT INTO rivaled VALUES ('a');
+CREATE FUNCTION is_fine(varchar) RETURNS bool LANGUAGE sql IMMUTABLE AS 'SELECT false';
+
 -- Stored settings decide, although the function's own schema has the name too.
 ALTER DATABASE shop SET TimeZone = 'Asia/Tokyo';
 ALTER ROLE tenant SET shop.salt = 'it''s';

@@ -407,10 +407,10 @@ static struct ast_list *name_built_in(struct unmark_args *a, struct ast_list *na
 
 /* Returns true if a printed call must keep the routine's OID instead of only its name. That applies
  * to SQL that the server itself will parse again, if the name could resolve to a better-matching
- * routine of another owner. */
+ * routine of another owner. With a trusted view, no other overload may take its place either. */
 static bool stays_pinned(const struct unmark_args *a, const struct cat_object *routine)
 {
-    return !a->view->env && search_path_has_rival(a->view, routine);
+    return !a->view->env && (a->view->is_trusted || search_path_has_rival(a->view, routine));
 }
 
 static void name_routine(struct unmark_args *a, struct ast_func_call *call)

@@ -1,16 +1,21 @@
 /* check_constraint.c: verifies CHECK constraints, foreign keys and partition bounds. Each is
  * verified by one query that counts the violating rows. The repair command uses the same condition
  * as that query. */
+#include "planner/canonical/canonical.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/check/check_int.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/run_as_owner.h"
 
-int check_put_expression(struct check *c, const char *stored, uint32_t table_oid, struct buf *out,
-                         struct err *err)
+int check_put_expression(struct check *c, enum check_text form, const char *stored,
+                         uint32_t table_oid, struct buf *out, struct err *err)
 {
     struct catalog_view view = *c->d.view;
+    if (form == CHECK_TEXT_QUERY) {
+        view.is_trusted = true;
+        return system_def_expr(&view, stored, table_oid, out, err);
+    }
     struct session_host host;
     view.n_search_path = 0;
     session_host_init(&host, c->d.s, &view, 0);
@@ -20,6 +25,7 @@ int check_put_expression(struct check *c, const char *stored, uint32_t table_oid
     env.names = host.host.env.names;
     env.names_ctx = host.host.env.names_ctx;
     view.env = &env;
+    view.analyzer = &canonical_analyzer;
     return system_def_expr(&view, stored, table_oid, out, err);
 }
 
@@ -89,23 +95,37 @@ static int put_orphan_condition(struct check *c, const struct cat_constraint *ke
     return 0;
 }
 
+/* Sets *condition to a condition that is true for the rows that violate the constraint. */
+static int print_violation(struct check *c, enum check_text form,
+                           const struct cat_constraint *constraint, const char **condition,
+                           struct err *err)
+{
+    bool is_key = constraint->kind == 'f';
+    struct buf text = {0};
+    buf_put_text(&text, is_key ? "" : "NOT (");
+    int rc = is_key
+                 ? put_orphan_condition(c, constraint, &text, err)
+                 : check_put_expression(c, form, constraint->check_expr, c->table->oid, &text, err);
+    buf_put_text(&text, is_key ? "" : ")");
+    *condition = check_take_text(c, &text);
+    return rc;
+}
+
 static int check_one(struct check *c, const void *subject, struct err *err)
 {
     const struct cat_constraint *constraint = subject;
     bool is_key = constraint->kind == 'f';
-    struct buf text = {0};
+    const char *condition;
     uint64_t count = 0;
     check_progress(c, "constraint %s", constraint->name);
-    buf_put_text(&text, is_key ? "" : "NOT (");
-    int rc = is_key ? put_orphan_condition(c, constraint, &text, err)
-                    : check_put_expression(c, constraint->check_expr, c->table->oid, &text, err);
-    buf_put_text(&text, is_key ? "" : ")");
-    const char *condition = check_take_text(c, &text);
-    if (rc || (rc = check_count_rows(c, condition, &count, err)))
-        return rc;
+    if (print_violation(c, CHECK_TEXT_QUERY, constraint, &condition, err) ||
+        check_count_rows(c, condition, &count, err))
+        return err->code;
     c->constraint_count++;
     if (!count)
         return 0;
+    if (print_violation(c, CHECK_TEXT_REPAIR, constraint, &condition, err))
+        return err->code;
     const char *what = arena_printf(c->d.arena, "rows that violate %s constraint %s: %llu",
                                     is_key ? "foreign key" : "check",
                                     check_quote(c, constraint->name), (unsigned long long)count);
@@ -133,30 +153,44 @@ static const char *move_rows(struct check *c, const struct cat_object *root, con
                         check_qualify(c, root->namespace_oid, root->name), columns);
 }
 
-static int check_bounds(struct check *c, const void *partition, struct err *err)
+/* Sets *condition to a condition that is true for the rows outside the current table's bounds. */
+static int print_outside(struct check *c, enum check_text form, const char **condition,
+                         struct err *err)
 {
-    const struct cat_object *below = partition, *parent;
+    const struct cat_object *below = c->table, *parent;
     struct buf text = {0};
-    uint64_t count = 0;
     int rc = 0;
-    check_progress(c, "partition bounds");
     for (; !rc && (parent = partition_parent(c->d.view, below)); below = parent) {
         struct buf stored = {0};
         partition_put_condition(c->d.view, parent, &below->relation->partition_bound, &stored);
         buf_put_text(&text, text.len ? " OR NOT (" : "NOT (");
-        rc = check_put_expression(c, check_take_text(c, &stored), parent->oid, &text, err);
+        rc = check_put_expression(c, form, check_take_text(c, &stored), parent->oid, &text, err);
         buf_put_text(&text, ")");
     }
-    const char *condition = check_take_text(c, &text);
-    if (rc || (rc = check_count_rows(c, condition, &count, err)))
-        return rc;
+    *condition = check_take_text(c, &text);
+    return rc;
+}
+
+static int check_bounds(struct check *c, const void *partition, struct err *err)
+{
+    const struct cat_object *root = partition, *parent;
+    const char *condition;
+    uint64_t count = 0;
+    check_progress(c, "partition bounds");
+    if (print_outside(c, CHECK_TEXT_QUERY, &condition, err) ||
+        check_count_rows(c, condition, &count, err))
+        return err->code;
     c->constraint_count++;
     if (!count)
         return 0;
+    if (print_outside(c, CHECK_TEXT_REPAIR, &condition, err))
+        return err->code;
+    while ((parent = partition_parent(c->d.view, root)))
+        root = parent;
     const char *what = arena_printf(c->d.arena, "rows outside the bounds of the partition: %llu",
                                     (unsigned long long)count);
     check_add_finding(c, (struct finding){"partition", c->table->name, what,
-                                          check_as_owner(c, move_rows(c, below, condition))});
+                                          check_as_owner(c, move_rows(c, root, condition))});
     return 0;
 }
 

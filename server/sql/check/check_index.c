@@ -22,14 +22,14 @@ static const char *reindex_command(struct check *c, const struct cat_index *x)
 
 /* ---- rows that conflict ---- */
 
-static int put_key(struct check *c, const struct cat_key_part *key, struct buf *out,
-                   struct err *err)
+static int put_key(struct check *c, enum check_text form, const struct cat_key_part *key,
+                   struct buf *out, struct err *err)
 {
     struct collation collation;
     buf_put_text(out, "(");
     if (key->attnum)
         system_def_name(out, cat_column_at(c->table->relation, key->attnum)->name);
-    else if (check_put_expression(c, key->expr, c->table->oid, out, err))
+    else if (check_put_expression(c, form, key->expr, c->table->oid, out, err))
         return err->code;
     buf_put_text(out, ")");
     if (collation_orders_key(key) && collation_get(c->d.view, key->collation, &collation))
@@ -39,30 +39,30 @@ static int put_key(struct check *c, const struct cat_key_part *key, struct buf *
 
 /* Appends a subquery that returns the ctid and the index key of every row. OFFSET 0 keeps the
  * planner from relying on the suspect index. */
-static int put_keys_query(struct check *c, const struct cat_index *x, struct buf *out,
-                          struct err *err)
+static int put_keys_query(struct check *c, enum check_text form, const struct cat_index *x,
+                          struct buf *out, struct err *err)
 {
     int rc = 0;
     buf_put_text(out, "(SELECT ctid AS id");
     for (uint32_t k = 0; !rc && k < x->n_keys; k++) {
         buf_put_text(out, ", ");
-        rc = put_key(c, &x->keys[k], out, err);
+        rc = put_key(c, form, &x->keys[k], out, err);
         buf_printf(out, " AS k%u", k + 1);
     }
     buf_printf(out, " FROM ONLY %s%s", c->table_name, x->predicate ? " WHERE " : "");
     if (!rc && x->predicate)
-        rc = check_put_expression(c, x->predicate, c->table->oid, out, err);
+        rc = check_put_expression(c, form, x->predicate, c->table->oid, out, err);
     buf_put_text(out, " OFFSET 0)");
     return rc;
 }
 
 /* Appends a condition that is true for each row whose key conflicts with that of an earlier row in
  * ctid order. */
-static int put_conflict_condition(struct check *c, const struct cat_index *x, struct buf *out,
-                                  struct err *err)
+static int put_conflict_condition(struct check *c, enum check_text form, const struct cat_index *x,
+                                  struct buf *out, struct err *err)
 {
     struct buf text = {0};
-    int rc = put_keys_query(c, x, &text, err);
+    int rc = put_keys_query(c, form, x, &text, err);
     const char *keys = check_take_text(c, &text);
     buf_printf(out, "ctid IN (SELECT a.id FROM %s a WHERE EXISTS ", keys);
     buf_printf(out, "(SELECT FROM %s b WHERE b.id < a.id", keys);
@@ -85,9 +85,13 @@ static int check_conflicts(struct check *c, const struct cat_index *x, struct er
     const struct cat_relation *r = c->table->relation;
     struct buf text = {0};
     uint64_t count = 0;
-    int rc = put_conflict_condition(c, x, &text, err);
+    int rc = put_conflict_condition(c, CHECK_TEXT_QUERY, x, &text, err);
     const char *condition = check_take_text(c, &text);
     if (rc || (rc = check_count_rows(c, condition, &count, err)) || !count)
+        return rc;
+    rc = put_conflict_condition(c, CHECK_TEXT_REPAIR, x, &text, err);
+    condition = check_take_text(c, &text);
+    if (rc)
         return rc;
     bool is_unique = index_is_unique(r, x);
     const char *what = arena_printf(c->d.arena, "rows that conflict with another under %s %s: %llu",

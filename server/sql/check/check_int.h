@@ -72,9 +72,13 @@ int check_run_step(struct check *c, struct check_step step, struct err *err) MUS
 
 /* ---- check_constraint.c ---- */
 
+/* A query of the check refers to functions and operators by OID, so that it cannot call a closer
+ * match that was created later. A repair command has names and casts, as in a dump. */
+enum check_text { CHECK_TEXT_QUERY, CHECK_TEXT_REPAIR };
+
 /* Prints a stored expression over `table_oid` so that it does not depend on the search path. */
-int check_put_expression(struct check *c, const char *stored, uint32_t table_oid, struct buf *out,
-                         struct err *err) MUST_CHECK;
+int check_put_expression(struct check *c, enum check_text form, const char *stored,
+                         uint32_t table_oid, struct buf *out, struct err *err) MUST_CHECK;
 /* Counts the rows of the current table that satisfy `condition`, in which the table has the alias
  * c. The query runs as the table's owner and uses no secondary indexes. */
 int check_count_rows(struct check *c, const char *condition, uint64_t *count,
