@@ -62,7 +62,7 @@ static bool is_datetime_call(const struct expr *e)
     const struct func_info *f = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
     if (!f || f->volatility != 's' || (f->flags & (FUNC_HOST | FUNC_WAITS)))
         return false;
-    /* A polymorphic function may print an interval, whose style a fragment does not know. */
+    /* A polymorphic function may print an interval, which depends on another setting. */
     bool prints_interval = false;
     bool has_datetime = false;
     for (uint32_t i = 0; i < e->n_args; i++) {
