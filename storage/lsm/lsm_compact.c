@@ -172,8 +172,6 @@ static void install_output(struct lsm *lsm, struct compact_job *job)
     int64_t counted = (int64_t)lsm->version->live_keys;
     lsm_install(lsm, lsm_version_edit(lsm->version, add, job->out.n_files, remove, job->n_inputs));
     lsm_count_add_excess(lsm, (int64_t)lsm->version->live_keys - counted);
-    if (lsm->version->n_runs <= 1 && job->merge.n_sources > 1)
-        lsm->excess_rows = 0;
     for (size_t i = 0; i < job->out.n_files; i++)
         lsm_file_unref(add[i]);
     free(add);

@@ -40,7 +40,7 @@ static void scan_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uin
         if (!batch) {
             *live_rows = rows;
             if (lsm->version == snapshot->version)
-                lsm->excess_rows = counted > (int64_t)rows ? (uint64_t)counted - rows : 0;
+                lsm->excess_rows = counted - (int64_t)rows;
             break;
         }
         rows += batch_count(batch);

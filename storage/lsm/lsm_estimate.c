@@ -18,12 +18,17 @@ struct lsm_count lsm_count_estimate(const struct lsm *lsm)
 {
     int64_t rows;
     struct lsm_count count = lsm_count_sources(lsm, &rows);
-    count.live_rows = rows > (int64_t)lsm->excess_rows ? (uint64_t)rows - lsm->excess_rows : 0;
+    uint64_t live_rows = rows > lsm->excess_rows ? (uint64_t)(rows - lsm->excess_rows) : 0;
+    count.live_rows = live_rows < count.versions ? live_rows : count.versions;
     return count;
 }
 
 void lsm_count_add_excess(struct lsm *lsm, int64_t rows)
 {
-    rows += (int64_t)lsm->excess_rows;
-    lsm->excess_rows = rows > 0 ? (uint64_t)rows : 0;
+    /* A merge that removes more than the known excess has found updates, so the estimate falls. */
+    int64_t least = lsm->excess_rows < 0 ? lsm->excess_rows : 0;
+    lsm->excess_rows = lsm->excess_rows + rows > least ? lsm->excess_rows + rows : least;
+    /* A single run counts its rows exactly. A leftover excess would ask for purges forever. */
+    if (lsm->version->n_runs <= 1)
+        lsm->excess_rows = 0;
 }

@@ -112,7 +112,7 @@ struct lsm {
     bool purges_all_files; /* The purge also rewrites files that it would not change. */
     hlc_time reclaim_ts;   /* A purge is due once the horizon reaches it. 0 if none is planned. */
     uint64_t versions_at_horizon; /* The stored versions when the horizon last moved. */
-    uint64_t excess_rows; /* The rows that files and memtables are known to count twice. */
+    int64_t excess_rows; /* The known error of the rows that files and memtables count. */
     uint8_t purge_backoff; /* The next purge waits for 2^purge_backoff times the usual work. */
     bool editing; /* the manifest has a compaction's edit, and `version` not yet */
     uint32_t background;        /* fibers of ours */
@@ -187,7 +187,8 @@ void lsm_background_done(struct lsm *lsm);
 struct lsm_count lsm_count_sources(const struct lsm *lsm, int64_t *rows);
 /* Returns the stored versions, the newest timestamp and the estimated live rows. */
 struct lsm_count lsm_count_estimate(const struct lsm *lsm);
-/* Keeps the estimate constant although `rows` more are counted, which may be negative. */
+/* Adjusts the estimate after a flush or compaction, whose output counts `rows` more than its input.
+ * `rows` may be negative. */
 void lsm_count_add_excess(struct lsm *lsm, int64_t rows);
 
 /* ---- lsm_purge.c ---- */

@@ -5,8 +5,10 @@
  * each inserted row, and stores the patched values.
  */
 #include <assert.h>
+#include <stdlib.h>
 
 #include "base/column_dictionary.h"
+#include "base/mem.h"
 #include "storage/lsm/lsm_scan_int.h"
 
 enum { ADDED_ENTRIES_MAX = 16 };
@@ -91,16 +93,37 @@ static uint64_t *splice_bits(const struct scan_patches *patches, const uint64_t 
     return out;
 }
 
+/* Returns memory for all rows of the patched slice. `out` has room for only v->n values, which are
+ * fewer if the batch was truncated. */
+static void *begin_decoding(const struct vec *v, void *out, size_t width)
+{
+    const struct patched_column *column = v->enc;
+    size_t row_count = column->base.n + column->patches->insert_count;
+    assert(v->n <= row_count);
+    return v->n < row_count ? mem_zalloc(row_count, width) : out;
+}
+
+static void end_decoding(const struct vec *v, void *take_rows, void *out, size_t width)
+{
+    if (take_rows == out)
+        return;
+    memcpy(out, take_rows, v->n * width);
+    free(take_rows);
+}
+
 static void decode_column(const struct vec *v, const uint16_t *sel, uint32_t n_sel, void *data,
                           struct arena *arena)
 {
     const struct patched_column *column = v->enc;
     const struct vec *base = &column->base;
+    size_t width = phys_width[v->kind];
+    void *rows = begin_decoding(v, data, width);
     if (base->form == VEC_FLAT)
-        memcpy(data, base->data, (size_t)base->n * phys_width[v->kind]);
+        memcpy(rows, base->data, base->n * width);
     else
-        base->codec->decode(base, column->patches->insert_count ? NULL : sel, n_sel, data, arena);
-    splice(column->patches, data, base->n, column->values->data, phys_width[v->kind]);
+        base->codec->decode(base, column->patches->insert_count ? NULL : sel, n_sel, rows, arena);
+    splice(column->patches, rows, base->n, column->values->data, width);
+    end_decoding(v, rows, data, width);
 }
 
 static const struct vec_codec patched_codec = {.decode = decode_column};
@@ -109,10 +132,12 @@ static void decode_dictionary(const struct vec *v, void *entries, uint16_t *code
 {
     const struct patched_column *column = v->enc;
     const struct vec *base = &column->base;
-    ((const struct encoded_dictionary *)base->dict)->decode(base, entries, codes);
+    uint16_t *rows = begin_decoding(v, codes, sizeof *codes);
+    ((const struct encoded_dictionary *)base->dict)->decode(base, entries, rows);
     memcpy((struct bytes_view *)entries + base->dict->n, column->added,
            (v->dict->n - base->dict->n) * sizeof *column->added);
-    splice(column->patches, codes, base->n, column->codes, sizeof *codes);
+    splice(column->patches, rows, base->n, column->codes, sizeof *codes);
+    end_decoding(v, rows, codes, sizeof *codes);
 }
 
 /* Returns the code of a value in the chunk's sorted dictionary, or the number of its entries. */

@@ -688,7 +688,7 @@ static void note_row(struct sst_builder *b, const struct sst_row *row, bool repe
     b->block_max_ts = row->ts > b->block_max_ts ? row->ts : b->block_max_ts;
     if (b->info.row_count++ == 0)
         buf_put(&b->min_key, row->key, row->key_len);
-    b->info.delete_count += row->deleted;
+    b->info.delete_count += row->deleted && !repeat;
     b->info.min_ts = row->ts < b->info.min_ts ? row->ts : b->info.min_ts;
     b->info.max_ts = row->ts > b->info.max_ts ? row->ts : b->info.max_ts;
     if (!repeat) {
@@ -863,7 +863,8 @@ static void write_index(struct sst_builder *b, struct sst_footer *f)
 
 /* Properties: varint rows, keys, deletes, raw bytes; u64 min ts, max ts; sized min key, max
  * key; varint columns, each id, kind, dec_scale + 1; varint key parts, each column id, flags (1
- * desc, 2 nulls first), kind, dec_scale + 1. */
+ * desc, 2 nulls first), kind, dec_scale + 1. `deletes` counts the keys whose newest version is a
+ * tombstone. Files of earlier releases count all tombstones there. */
 static void write_props(struct sst_builder *b, struct sst_footer *f)
 {
     const struct kv_schema *s = b->config.schema;

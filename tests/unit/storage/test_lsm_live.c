@@ -96,8 +96,19 @@ static struct lsm_stats load(struct tablet *t, int64_t rows, uint32_t len)
     return await_background(t);
 }
 
+/* The executor truncates a batch by lowering the length of its vectors. */
+static void check_truncated(struct vec ids, struct arena *arena)
+{
+    int64_t first = vec_datum(&ids, 0).u.i64, *decoded = arena_array(arena, int64_t, BATCH_ROWS);
+    ids.n = 1;
+    ids.codec->decode(&ids, NULL, 0, decoded, arena);
+    rt_check(decoded[0] == first && decoded[1] == 0);
+}
+
 static void check_batch(struct batch *b, int64_t *last_id)
 {
+    if (b->cols[0].form == VEC_ENCODED)
+        check_truncated(b->cols[0], b->arena);
     for (uint32_t c = 0; c < b->n_cols; c++)
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     for (uint32_t i = 0; i < batch_count(b); i++) {
@@ -254,6 +265,33 @@ static void estimate_counts_live_rows(struct tablet *t)
     rt_check(live == 401 && await_background(t).rows_est == 401 && flush(t).rows_est == 401);
 }
 
+static void reloaded_rows_are_live(struct tablet *t)
+{
+    lsm_horizon_set(t->lsm, ++t->now);
+    for (int round = 0; round < 3; round++)
+        for (int64_t id = 0; id < 10000; id++)
+            write_row(t, id, round == 1 ? 0 : WIDE_BYTES);
+    rt_check(flush(t).rows_est == 10000);
+    for (int round = 0; round < 3; round++) {
+        lsm_horizon_set(t->lsm, ++t->now);
+        struct lsm_stats stats = await_background(t);
+        rt_check(stats.rows_est == 10000 && stats.compactions == 1 && !stats.awaits_horizon);
+    }
+}
+
+/* A transaction that deletes its own new rows leaves such tombstones. */
+static void tombstones_without_rows_are_not_subtracted(struct tablet *t)
+{
+    uint64_t live, dead;
+    for (int64_t id = 0; id < 2000; id++)
+        write_row(t, id, id % 2 ? 0 : 8);
+    rt_check(flush(t).rows_est == 1000);
+    for (int64_t id = 2000; id < 3000; id++)
+        write_row(t, id, 0);
+    lsm_count_rows(t->task, t->lsm, UINT64_MAX, &live, &dead);
+    rt_check(live == 1000 && await_background(t).rows_est == 1000 && flush(t).rows_est == 1000);
+}
+
 static void small_flushes_are_rewritten_rarely(struct tablet *t)
 {
     struct lsm_stats before = load(t, ROWS, WIDE_BYTES), after;
@@ -308,6 +346,8 @@ int main(void)
         TABLET_TEST(hold_delays_a_flush),
         TABLET_TEST(horizon_frees_deleted_rows),
         TABLET_TEST(estimate_counts_live_rows),
+        TABLET_TEST(reloaded_rows_are_live),
+        TABLET_TEST(tombstones_without_rows_are_not_subtracted),
         TABLET_TEST(small_flushes_are_rewritten_rarely),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

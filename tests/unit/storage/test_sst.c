@@ -135,7 +135,8 @@ static void body_points(struct task *task, void *arg)
     struct built b;
     struct datum text = datum_bytes("a text of medium size for the column", 36);
     build(task, &b, 3000, &text, SST_CODEC_NONE);
-    rt_check(b.info.row_count == 3600 && b.info.key_count == 3000 && b.info.delete_count == 300);
+    rt_check(b.info.row_count == 3600 && b.info.key_count == 3000);
+    rt_check(b.info.delete_count == 0); /* Every tombstone has a newer version. */
     rt_check(b.info.min_ts == 10 && b.info.max_ts == 30);
     int64_t got;
     for (int i = 0; i < 3000; i++)
