@@ -45,6 +45,11 @@ int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema
 int kv_replica_repair(struct task *task, struct kv *kv, const struct kv_schema *schema,
                       uint16_t shard, node_id node, node_id source, struct err *err) MUST_CHECK;
 
+/* Waits until the leaders' tablets of a table or index contain all committed changes. The rows of a
+ * large transaction arrive there only after its commit has been acknowledged. */
+int kv_replicas_await_commits(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                              struct err *err) MUST_CHECK;
+
 /* Each kind of work includes the earlier ones. The numbers are sent between nodes. */
 enum kv_maintenance {
     KV_MAINTAIN_COUNT,   /* Corrects the estimate of the live rows. */

@@ -146,6 +146,21 @@ int kv_replica_repair(struct task *task, struct kv *kv, const struct kv_schema *
     return err_hint(err, "\"cairnctl tablet ls\" lists the replicas.");
 }
 
+int kv_replicas_await_commits(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                              struct err *err)
+{
+    if (kv_is_temp(schema->id))
+        return 0;
+    struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
+    struct kv_txn *keeper = kv_txn_begin(kv, &options);
+    hlc_time ts = hlc_now(kv->hlc);
+    int rc = 0;
+    for (uint32_t shard = 0; !rc && shard < schema->n_shards; shard++)
+        rc = close_timestamp(task, keeper, schema, (uint16_t)shard, ts, err);
+    kv_abort(task, keeper);
+    return rc;
+}
+
 struct maintenance {
     struct kv *kv;
     const struct kv_schema *schema;

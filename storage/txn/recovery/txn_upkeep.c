@@ -499,11 +499,14 @@ static void note_dead_rows(void *awaits, uint64_t storage, uint16_t shard, struc
     *(bool *)awaits |= stats.awaits_horizon;
 }
 
-/* An idle group moves its threshold only as long as that can free space. */
-static bool needs_new_threshold(struct txn_group *g)
+/* An idle group moves its threshold only as long as that can free space. Any step is then worth
+ * taking, because the snapshot of a waiting VACUUM may be just above the dead rows. */
+static bool needs_new_threshold(struct txn_group *g, hlc_time threshold)
 {
-    bool is_needed = group_applied(g->group) != g->gc_applied;
-    if (!is_needed)
+    hlc_time current = group_gc_threshold(g->group);
+    bool is_needed = group_applied(g->group) != g->gc_applied &&
+                     hlc_micros(threshold) >= hlc_micros(current) + GC_STEP_US;
+    if (!is_needed && threshold > current)
         group_tablet_each(g->group, 0, note_dead_rows, &is_needed);
     return is_needed;
 }
@@ -516,8 +519,7 @@ static void tend_threshold(struct task *task, struct txn_group *g)
     struct txn_answer answer;
     struct err err;
     uint8_t status;
-    if (!needs_new_threshold(g) ||
-        hlc_micros(threshold) < hlc_micros(group_gc_threshold(g->group)) + GC_STEP_US)
+    if (!needs_new_threshold(g, threshold))
         return;
     txn_command_begin(&command,
                       &(struct txn_command){.kind = TXN_GC, .ts = threshold, .stamp = traces_old},

@@ -40,6 +40,15 @@ static const char *name_work(const struct ddl *d)
     return d->result->build.vacuums ? "vacuum" : "analyze";
 }
 
+static int await_commits(struct ddl *d, const struct cat_relation *r, struct err *err)
+{
+    int rc = kv_replicas_await_commits(d->task, d->s->node->kv, r->schema, err);
+    for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
+        if (r->indexes[i].schema && r->indexes[i].schema->id != r->schema->id)
+            rc = kv_replicas_await_commits(d->task, d->s->node->kv, r->indexes[i].schema, err);
+    return rc;
+}
+
 /* Corrects the table's row estimate, and for VACUUM frees space in the table and its indexes. */
 static int maintain_replicas(struct ddl *d, const struct cat_object *table, struct err *err)
 {
@@ -49,6 +58,8 @@ static int maintain_replicas(struct ddl *d, const struct cat_object *table, stru
     enum kv_maintenance work = !b->vacuums  ? KV_MAINTAIN_COUNT
                                : b->is_full ? KV_MAINTAIN_REWRITE
                                             : KV_MAINTAIN_PURGE;
+    if (b->vacuums && await_commits(d, r, err))
+        return err->code;
     hlc_time began = hlc_now(store_hlc(d->s->node->store));
     int rc = kv_replicas_maintain(d->task, kv, r->schema, work, began, err);
     for (uint32_t i = 0; !rc && b->vacuums && i < r->n_indexes; i++)
