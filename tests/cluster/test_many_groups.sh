@@ -3,6 +3,7 @@
 # then takes over its share of the groups, several at a time, and no table is copied.
 OPTIMIZATIONS=${OPTIMIZATIONS:-normal},many_groups_bytes=eager
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1 # Leaders that stay with their clients would not be spread evenly.
 SETTINGS='rebalance_delay = 100
 tablet_size_max = 1MB' start_cluster "$1"
 make_tables

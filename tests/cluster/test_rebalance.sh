@@ -3,6 +3,7 @@
 # tables are resharded onto the new groups only on request, and no statement fails. Then all nodes
 # restart, and two leave.
 . "$(dirname "$0")/common.sh"
+export FIXED_LEADERS=1 # Leaders that stay with their clients would not be spread evenly.
 # Balancing by load takes precedence over equal counts, and depends on the speed of the machine.
 OPTIMIZATIONS=normal,balance_load_requests=off SETTINGS='rebalance_delay = -1
 tablet_size_max = 0' start_cluster "$1"
