@@ -32,7 +32,7 @@ static const char common_settings[] =
 static const char *const own_settings[] = {
     /* Keepalives release the import's lock if this machine is lost. As a replica, the session fires
      * no event triggers, whose writes would look like those of a client after the switch. The short
-     * deadlock_timeout makes autovacuum give way to a cutover. */
+     * deadlock_timeout makes autovacuum yield to a cutover. */
     [MIGRATE_SOURCE] = "SET synchronous_commit = local; SET max_parallel_workers_per_gather = 0;"
                        "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5;"
                        "SELECT set_config('session_replication_role', 'replica', false),"
