@@ -64,7 +64,7 @@ list_sql_files() {
 
 list_cluster_scripts() {
     suite 'cluster scripts'
-    script shared generated SEEDS=1..1
+    script shared generated SEEDS=1..1 FIXED_LEADERS=1
     script sensitive scenes:remote REMOTE=1
     for path in tests/cluster/test_*.sh; do
         name=${path#*/test_}
@@ -179,7 +179,7 @@ list_slow() {
     sensitive modes/off_retry tests/cluster/modes.sh "$B" off,retry
 
     suite 'cluster scripts'
-    script shared generated:more_seeds SEEDS=2..6
+    script shared generated:more_seeds SEEDS=2..6 FIXED_LEADERS=1
     script shared late_start
     for name in changing_tables flips no_room rebalance; do
         script alone "$name"
