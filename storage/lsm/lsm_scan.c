@@ -492,6 +492,7 @@ static bool has_newer_version(const struct lsm_scan *scan, const struct sst_bloc
 static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *slice, uint32_t row,
                      uint32_t end, struct err *err)
 {
+    enum { PATCH_WEIGHT = 4 }; /* A patch takes as long as this many merged keys. */
     const struct scan_source *s = slice->source;
     struct scan_row best = {0};
     hlc_time best_ts = 0;
@@ -504,11 +505,8 @@ static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *sli
         bit_clear(slice->live, k);
     if (slice->is_gathered)
         append_live(scan, slice, row);
-    /* Patches are cheap enough that only a tablet without recent writes is purged early. */
-    if (!scan->sources[0].mem && row - slice->done < OPTIMIZATION(block_slice_rows))
-        scan->interleaved_rows += row - slice->done;
     slice->done = end;
-    scan->skipped_keys++;
+    scan->skipped_keys += PATCH_WEIGHT;
     uint32_t pending = scan->n_pending;
     code = take_version(task, scan, &best, err);
     if (scan->n_pending > pending && !slice->is_gathered) {
@@ -566,6 +564,10 @@ static int patch_slice(struct task *task, struct lsm_scan *scan, struct slice *s
     slice->n = cut_slice(s->block, s->row, s->row + slice->n,
                          slice->rows_max - slice->patches.insert_count);
     assert(slice->n > 0 && slice->n >= slice->done);
+    /* Only dense patches in a tablet without recent writes justify an early purge. */
+    enum { DENSE_SHARE = 32 };
+    if (!scan->sources[0].mem && keys * DENSE_SHARE >= slice->n)
+        scan->interleaved_rows += slice->n;
     if (task->core)
         task_tick(task, 4 * keys);
     return code;

@@ -3,6 +3,8 @@
 #include "base/mem.h"
 #include "storage/lsm/lsm_scan_int.h"
 
+enum { CACHE_LINE_BYTES = 64, PREFETCHED_BYTES = 4 * CACHE_LINE_BYTES };
+
 static void drop_block(struct scan_source *s)
 {
     if (s->block)
@@ -293,6 +295,10 @@ int scan_source_next(struct task *task, struct lsm_scan *scan, struct scan_sourc
             n = steps == STEPS_MAX ? memtable_seek(s->mem, s->key, s->key_len, 0)
                                    : mem_node_next(n);
         s->node = n;
+        /* Neighbors in key order are far apart in memory, so the next one is requested early. */
+        const char *ahead = n ? (const char *)mem_node_next(n) : NULL;
+        for (size_t at = 0; ahead && at < PREFETCHED_BYTES; at += CACHE_LINE_BYTES)
+            __builtin_prefetch(ahead + at);
     }
     set_mem_key(s);
     return 0;

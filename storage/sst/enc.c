@@ -670,6 +670,12 @@ static void narrow_runs(const struct enc_chunk *c, int64_t value, uint32_t *from
     *to = last < *from ? *from : last > *to ? *to : last;
 }
 
+static int64_t get_integer(const struct enc_chunk *c, uint32_t row)
+{
+    struct datum d = enc_get(c, row);
+    return (int64_t)datum_integer(&d);
+}
+
 /* The first row whose value is greater, or with `or_equal` not less. */
 static uint32_t seek_row(const struct enc_chunk *c, int64_t value, bool or_equal, uint32_t from,
                          uint32_t to)
@@ -679,12 +685,52 @@ static uint32_t seek_row(const struct enc_chunk *c, int64_t value, bool or_equal
         for (uint32_t k = 1; packed && step % 3 == 0 && to - from > 32 && k < 8; k++)
             enc_prefetch(c, from + (to - from) * k / 8);
         uint32_t mid = from + (to - from) / 2;
-        struct datum d = packed ? datum_i64((int64_t)packed_word(c, mid)) : enc_get(c, mid);
-        bool before = or_equal ? datum_integer(&d) < value : datum_integer(&d) <= value;
+        int64_t there = packed ? (int64_t)packed_word(c, mid) : get_integer(c, mid);
+        bool before = or_equal ? there < value : there <= value;
         from = before ? mid + 1 : from;
         to = before ? to : mid;
     }
     return from;
+}
+
+#define SIGN_BIT (UINT64_C(1) << 63)
+
+/* Returns a word that orders like the row: a packed integer, or the start of a string. */
+INLINED uint64_t ordered_word(const struct enc_chunk *c, uint32_t row)
+{
+    return c->kind == PHYS_BYTES ? load_be64(c->values + (size_t)row * c->count)
+                                 : packed_word(c, row) ^ SIGN_BIT;
+}
+
+/* Serial numbers and UUIDs are spread evenly, so a value predicts its row. This moves *from and *to
+ * close to the first row that is not less than the value, whose ordered word is `wanted`. */
+static void narrow_by_guess(const struct enc_chunk *c, uint64_t wanted, uint32_t *from,
+                            uint32_t *to)
+{
+    enum { ROWS_MIN = 32, GUESSES = 2 };
+    if (*to - *from < ROWS_MIN)
+        return;
+    uint64_t word = ordered_word(c, *from), last = ordered_word(c, *to - 1);
+    if (wanted <= word || wanted >= last)
+        return;
+    double rows_per_unit = (double)(*to - 1 - *from) / (double)(last - word);
+    uint32_t row = *from;
+    for (int i = 0; i < GUESSES && word != wanted; i++) {
+        double guess = row + (double)(int64_t)(wanted - word) * rows_per_unit;
+        row = guess <= *from ? *from : guess >= *to - 1 ? *to - 1 : (uint32_t)guess;
+        word = ordered_word(c, row);
+    }
+    /* A string with an equal word may be on either side, so each side is searched by itself. */
+    for (uint32_t step = 1; step <= row - *from && word >= wanted; step *= 4) {
+        if (ordered_word(c, row - step) < wanted)
+            *from = row - step + 1;
+    }
+    for (uint32_t step = 1; step < *to - row && word <= wanted; step *= 4) {
+        if (ordered_word(c, row + step) > wanted)
+            *to = row + step;
+    }
+    *from = word < wanted ? row + 1 : *from;
+    *to = word > wanted ? row : *to;
 }
 
 void enc_narrow(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32_t *to)
@@ -694,18 +740,12 @@ void enc_narrow(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32
         narrow_runs(c, value, from, to);
         return;
     }
-    /* Keys are often consecutive numbers, and the value then gives its row. */
-    uint64_t row = (uint64_t)value - (uint64_t)c->base;
-    if (c->enc == ENC_FOR && row > *from && row < *to && row + 1 < *to &&
-        (int64_t)packed_word(c, (uint32_t)row) == value &&
-        (int64_t)packed_word(c, (uint32_t)row - 1) < value &&
-        (int64_t)packed_word(c, (uint32_t)row + 1) > value) {
-        *from = (uint32_t)row;
-        *to = *from + 1;
-        return;
-    }
-    *from = seek_row(c, value, true, *from, *to);
+    uint32_t bound = *to;
+    if (c->enc == ENC_FOR || c->enc == ENC_DICT)
+        narrow_by_guess(c, (uint64_t)value ^ SIGN_BIT, from, &bound);
+    *from = seek_row(c, value, true, *from, bound);
     uint32_t near = *to - *from < NEAR_ROWS ? *to : *from + NEAR_ROWS;
+    near = bound < *to && bound >= *from ? bound + 1 : near;
     uint32_t end = seek_row(c, value, false, *from, near);
     *to = end < near ? end : seek_row(c, value, false, near, *to);
 }
@@ -734,39 +774,13 @@ static uint32_t seek_string(const struct enc_chunk *c, const struct bytes_view *
     return from;
 }
 
-/* Returns the first row that is not less than the value. Strings of one length, such as UUIDs, are
- * often spread evenly. Their first bytes then predict the row, which saves most cache misses. */
-static uint32_t seek_by_guess(const struct enc_chunk *c, const struct bytes_view *value,
-                              uint32_t from, uint32_t to)
-{
-    enum { ROWS_MIN = 32, GUESSES = 2 };
-    if (c->width || c->count < 8 || value->len < 8 || to - from < ROWS_MIN)
-        return seek_string(c, value, 0, from, to);
-    uint64_t wanted = load_be64(view_data(value));
-    uint64_t first = load_be64(c->values + (size_t)from * c->count);
-    uint64_t last = load_be64(c->values + (size_t)(to - 1) * c->count);
-    if (wanted <= first || wanted >= last)
-        return seek_string(c, value, 0, from, to);
-    double rows_per_unit = (double)(to - from) / (double)(last - first);
-    uint32_t row = from;
-    for (int i = 0; i < GUESSES; i++) {
-        int64_t distance = (int64_t)(wanted - load_be64(c->values + (size_t)row * c->count));
-        double guess = row + (double)distance * rows_per_unit;
-        row = guess <= from ? from : guess >= to - 1 ? to - 1 : (uint32_t)guess;
-    }
-    for (uint32_t step = 2; row >= from && row < to; step *= 4) {
-        bool before = compare_string(c, row, value) < 0;
-        from = before ? row + 1 : from;
-        to = before ? to : row;
-        row = before ? row + step : row - step;
-    }
-    return seek_string(c, value, 0, from, to);
-}
-
 void enc_narrow_bytes(const struct enc_chunk *c, const struct bytes_view *value, uint32_t *from,
                       uint32_t *to)
 {
-    *from = seek_by_guess(c, value, *from, *to);
+    uint32_t bound = *to;
+    if (!c->width && c->count >= 8 && value->len >= 8)
+        narrow_by_guess(c, load_be64(view_data(value)), from, &bound);
+    *from = seek_string(c, value, 0, *from, bound);
     uint32_t near = *to - *from < 2 ? *to : *from + 2;
     uint32_t end = seek_string(c, value, 1, *from, near);
     *to = end < near ? end : seek_string(c, value, 1, near, *to);
