@@ -79,7 +79,7 @@ list_cluster_scripts() {
         # These depend on how fast a statement runs.
         admission | cost_model | greedy) script alone "$name" ;;
         # These expect that no leader changes and no node seems slow unless the script causes it.
-        colocation | console_incidents | follower_reads | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | stall | tablets | zones)
+        colocation | console_incidents | follower_reads | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | stall | tablets | transfers | zones)
             script sensitive "$name"
             ;;
         # These mount file systems and check what the nodes report about their disks.
@@ -137,6 +137,7 @@ list_simulations() {
     simulation cluster_lists cluster --seeds 1..4 --lists
     simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager
     simulation cluster_recovery cluster --seeds 1..12 --recovery
+    simulation cluster_freeze cluster --seeds 1..1 --freeze
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_scale cluster --scale 12,24
     simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \
