@@ -80,6 +80,25 @@ static int plan_subquery(struct planner *p, const struct rel *rel, struct unit *
     return rc;
 }
 
+/* A volatile function in FROM that reads no outer value is called once. Returns its scan behind a
+ * spool if the statement has a correlated subquery or a WITH query, which may start it again. */
+static struct pnode *keep_function_rows(struct planner *p, const struct rel *rel,
+                                        struct pnode *scan)
+{
+    uint32_t traits = func_info(rel->func)->volatility == 'v' ? EXPR_HAS_VOLATILE : 0;
+    for (uint32_t i = 0; i < rel->n_args; i++)
+        traits |= expr_traits(rel->args[i]);
+    if (!(traits & EXPR_HAS_VOLATILE) || (traits & (EXPR_HAS_OUTER | EXPR_HAS_SUBQUERY)) ||
+        !(p->b->n_outer || p->b->n_ctes))
+        return scan;
+    struct pnode *reader = node_new(p, PLAN_OP_CTE_SCAN, NULL, NULL);
+    reader->slot = p->b->n_ctes++;
+    reader->rows = scan->rows;
+    node_outs(p, reader, scan->outs, scan->n_outs);
+    node_price(p, reader);
+    return plan_spool(p, reader->slot, scan, NULL, reader);
+}
+
 static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, uint32_t n_order, struct unit *out,
                      struct err *err)
@@ -144,6 +163,8 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
     node_rename(p, n, outs, n_outs);
     if (rel->kind != REL_SUBQUERY)
         node_price(p, n);
+    if (rel->kind == REL_FUNCTION && rel->func)
+        n = keep_function_rows(p, rel, n);
     out->node = node_filter(p, n, out->terms, out->n_terms);
     return 0;
 }

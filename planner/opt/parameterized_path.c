@@ -19,6 +19,12 @@ static uint32_t count_arms(const struct planner *p, const struct query *q, uint3
         n += count_arms(p, q->arms[i], depth + 1);
     if (q->set)
         return n;
+    struct query rest = *q;
+    rest.where = NULL;
+    rest.having = NULL;
+    if ((query_traits(p->b, &rest) & EXPR_HAS_SUBQUERY) || !may_copy_expr(q->where) ||
+        !may_copy_expr(q->having))
+        return NEVER;
     while (from && !from->is_leaf && !from->right)
         from = from->left;
     const struct rel *rel = from && from->is_leaf ? p->b->rels[from->rel] : NULL;
@@ -32,8 +38,7 @@ uint32_t count_parameterized_tables(const struct planner *p, const struct rel *r
         return 0;
     if (rel->kind == REL_TABLE && rel->object->relation->system)
         return system_table_has_keys(rel->object->oid);
-    if (rel->kind == REL_SUBQUERY &&
-        !(query_traits(p->b, rel->query) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)))
+    if (rel->kind == REL_SUBQUERY && !(query_traits(p->b, rel->query) & EXPR_HAS_VOLATILE))
         n = count_arms(p, rel->query, 0);
     for (const struct partition_node *part = rel->read; part && n <= TABLES_MAX; part = part->next)
         n++;

@@ -31,8 +31,8 @@ static bool find_oid(const struct expr *e, void *arg, bool *stop)
 }
 
 /* Divides the conditions into those evaluated in each partition and those evaluated above the
- * Append. Conditions with subqueries go above, so that a subquery runs once and not once per
- * partition. */
+ * Append. A subquery with arguments goes above, because each partition would get its own copy.
+ * One without arguments is shared, and can serve as the key of each partition's index. */
 static void classify_terms(struct scan *s, struct expr **terms, uint32_t n)
 {
     s->terms = arena_array(s->p->arena, struct expr *, n + 1);
@@ -41,8 +41,7 @@ static void classify_terms(struct scan *s, struct expr **terms, uint32_t n)
         const struct rel *without_oid = s->rel;
         expr_walk(terms[i], find_oid, &without_oid);
         bool may_overtake = !s->n_above || term_may_run_early(s->p->b, terms[i]);
-        if (without_oid && may_overtake &&
-            !(expr_traits(terms[i]) & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE)))
+        if (without_oid && may_overtake && may_copy_expr(terms[i]))
             s->terms[s->n_terms++] = terms[i];
         else
             s->above[s->n_above++] = terms[i];

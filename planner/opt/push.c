@@ -117,9 +117,8 @@ int push_terms(struct planner *p, const struct rel *rel, struct expr ***terms, u
     for (uint32_t i = 0; i < *n; i++) {
         struct expr *term = (*terms)[i];
         struct relset s = relset_of(term);
-        bool moves = is_enabled && !relset_empty(&s) &&
-                     !(expr_traits(term) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) &&
-                     term_goes_in(rel->query, rel->number, term, false);
+        bool moves = is_enabled && !relset_empty(&s) && !(expr_traits(term) & EXPR_HAS_VOLATILE) &&
+                     may_copy_expr(term) && term_goes_in(rel->query, rel->number, term, false);
         int rc = moves ? push_term(p, rel->query, rel->number, term, err) : 0;
         if (rc)
             return rc;
@@ -143,8 +142,8 @@ void lower_having(struct planner *p, struct query *q)
     if (q->where)
         moved[n_moved++] = q->where;
     for (uint32_t i = 0; i < n; i++) {
-        bool stays = expr_traits(terms[i]) &
-                     (EXPR_HAS_AGG | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_HAS_SRF);
+        bool stays =
+            (expr_traits(terms[i]) & (EXPR_HAS_AGG | EXPR_HAS_SRF)) || !may_copy_expr(terms[i]);
         if (stays)
             terms[kept++] = terms[i];
         else

@@ -225,7 +225,7 @@ static bool targets_allow(const struct query *q, bool plain_columns)
     for (uint32_t i = 0; i < q->n_targets; i++) {
         const struct expr *e = q->targets[i].expr;
         uint32_t traits = expr_traits(e);
-        if (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_HAS_SRF))
+        if ((traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF)) || !may_copy_expr(e))
             return false;
         if (plain_columns && e->op != EXPR_COLUMN)
             return false;

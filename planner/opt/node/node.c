@@ -104,6 +104,23 @@ bool is_row_independent(const struct expr *e)
     return !found;
 }
 
+static bool find_unshared(const struct expr *e, void *found, bool *stop)
+{
+    const struct func_info *f = e->func ? func_info(e->func) : NULL;
+    *stop = e->op == EXPR_SUBQUERY ? e->n_args || (e->sub & EXPR_SUB_VARIES)
+                                   : f && f->volatility == 'v';
+    *(bool *)found |= *stop;
+    return true;
+}
+
+bool may_copy_expr(const struct expr *e)
+{
+    bool found = false;
+    if (e)
+        expr_walk(e, find_unshared, &found);
+    return !found;
+}
+
 /* With grouping sets, a subquery or a call may be a key, which is null in some of the rows. */
 static bool is_one_time_term(const struct pnode *child, const struct expr *term)
 {
@@ -127,8 +144,8 @@ struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t
         uint32_t at = i;
         if (n > 1)
             expr_walk(terms[i], count_call, &cost);
-        if (n > 1 && is_row_independent(terms[i])) /* These come first, the cheapest leading. */
-            cost = is_for_all(terms[i]) ? -2 : -1 / (1 + cost);
+        if (n > 1 && is_row_independent(terms[i])) /* These come first, in the order written. */
+            cost = term_is_leakproof(terms[i]) ? -2 : -1;
         bool may_overtake = term_may_run_early(p->b, terms[i]);
         for (; may_overtake && at && costs[at - 1] > cost; at--) {
             costs[at] = costs[at - 1];

@@ -229,6 +229,9 @@ bool is_for_all(const struct expr *e);
 /* Returns whether `e` has one value for all rows of its query. Unlike is_for_all, this accepts
  * stable routines and all subqueries that do not read the row, even volatile ones. */
 bool is_row_independent(const struct expr *e);
+/* Returns whether `e`, which may be NULL, can stand in several places of a plan. It then makes no
+ * volatile call itself, and each of its subqueries has one value for the whole statement. */
+bool may_copy_expr(const struct expr *e);
 /* Returns whether `n` is a FILTER that is tested once, before its child runs. */
 bool is_one_time_filter(const struct pnode *n);
 struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t n);
