@@ -9,6 +9,7 @@
  *       [--sessions]        runs schedules of two sessions (rand_session.c)
  *       [--templates]       copies databases with user-defined types (rand_template.c)
  *       [--collations]      uses collated keys, and runs --reopen in between (rand_collation.c)
+ *       [--subqueries]      counts the runs of subqueries, also in dead branches (rand_subquery.c)
  *       [--no-reduce]       stops at the first difference and prints its script unshortened
  *       [--reopen COMMAND]  after each seed: a command that restarts Cairn; tables must be the same
  *       [--set SQL]         sent to Cairn first, on every connection
@@ -51,7 +52,7 @@ struct runner {
     bool prepared, verbose;
     bool changes, no_reduce;
     const struct rand_grammar *grammar; /* NULL for the queries of rand_query.c. */
-    char *script[SCRIPT_MAX]; /* what changed something since the seed's begin; marked */
+    char *script[SCRIPT_MAX];           /* what changed something since the seed's begin; marked */
     int n_script;
     int same, errors, late, different, statements, transactions;
     struct refusal refusals[REFUSALS_MAX];
@@ -195,9 +196,10 @@ static PGresult *send_statement(struct runner *r, PGconn *c, const struct rand_s
 /* PostgreSQL knows no tablets. */
 static void hide_tablets(char *sql)
 {
-    char *with = strstr(sql, " WITH (tablets");
-    if (with)
-        *with = 0;
+    for (char *with; (with = strstr(sql, " WITH (tablets"));) {
+        const char *rest = strchr(with, ')') + 1;
+        memmove(with, rest, strlen(rest) + 1);
+    }
 }
 
 static bool has_groups(const char *sql)
@@ -792,7 +794,7 @@ int main(int argc, char **argv)
     if (!(url || write) || !(against || r.changes) || to < from || (r.grammar && r.prepared)) {
         fprintf(stderr, "usage: rand --seeds A..B --url URL[,URL...] --against URL [--statements N]"
                         " [--prepared | --changes | --features | --sessions | --templates |"
-                        " --collations] [--reopen COMMAND] [--set SQL] [--no-reduce]"
+                        " --collations | --subqueries] [--reopen COMMAND] [--set SQL] [--no-reduce]"
                         " [--verbose]\n");
         return 2;
     }

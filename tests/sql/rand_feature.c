@@ -44,6 +44,7 @@ static const struct rand_rule rules[] = {
                "CREATE TABLE t1_a PARTITION OF t1 FOR VALUES FROM (MINVALUE) TO ({5-40}); "
                "CREATE TABLE t1_b PARTITION OF t1 DEFAULT")},
     {"t2", ANY("CREATE TABLE t2 (k int PRIMARY KEY, " COLUMNS ")",
+               "CREATE TABLE t2 (k int PRIMARY KEY, " COLUMNS ") WITH (tablets = 4)",
                "CREATE TABLE t2 (k int PRIMARY KEY, " COLUMNS ") PARTITION BY LIST (k); "
                "CREATE TABLE t2_a PARTITION OF t2 FOR VALUES IN (1, 3, 5, 8, 13, 21); "
                "CREATE TABLE t2_b PARTITION OF t2 DEFAULT")},
@@ -251,6 +252,7 @@ static const char *const schema[] = {
     "INSERT INTO t1 SELECT g, " ROW_OF_G " FROM generate_series(1, {9-30}) g",
     "INSERT INTO t2 SELECT g, " ROW_OF_G " FROM generate_series(1, {6-30}) g",
     "INSERT INTO t3 SELECT g % 20, " ROW_OF_G " FROM generate_series(1, {size}) g",
+    "UPDATE t1 SET v = v WHERE k % 4 = 0; UPDATE t2 SET v = v WHERE k % 3 = 0",
     "{foreign_key}",
     POLICY("t1") "; " POLICY("t2") "; " POLICY("t3") "; GRANT ALL ON t1, t2, t3, t4 TO rand_user",
     "{index}",

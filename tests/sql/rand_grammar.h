@@ -31,7 +31,8 @@ struct rand_grammar {
     const char *(*choose)(struct rand_gen *g);
 };
 
-extern const struct rand_grammar rand_features, rand_sessions, rand_templates, rand_collations;
+extern const struct rand_grammar rand_features, rand_sessions, rand_templates, rand_collations,
+    rand_subqueries;
 
 /* Returns the grammar that a command-line option selects, or NULL. */
 const struct rand_grammar *rand_grammar_find(const char *option);

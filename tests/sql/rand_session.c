@@ -11,7 +11,7 @@
 
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): long statements span several literals. */
 static const struct rand_rule rules[] = {
-    {"storage", ANY("", "", " WITH (tablets = 3)")},
+    {"storage", ANY("", " WITH (tablets = 3)", " WITH (tablets = 6)")},
     {"key", ANY("{1-4}")},
     {"rows", ANY("k = {key}", "k = {key}", "k <= {2-6}", "k IN ({key}, {key})",
                  "k < 9 AND v % 2 = {0-1}", "k < 9 AND w < {2-6}")},
@@ -82,6 +82,7 @@ static const char *const schema[] = {
     "INSERT INTO t1 SELECT " ROW_OF_G " FROM generate_series(1, {20-600}) g",
     "INSERT INTO t2 SELECT " ROW_OF_G " FROM generate_series(1, {20-600}) g",
     "INSERT INTO t3 SELECT " ROW_OF_G " FROM generate_series(1, {20-600}) g",
+    "UPDATE t1 SET v = v WHERE k % 7 = 0; UPDATE t2 SET v = v WHERE k % 5 = 0",
     "CREATE INDEX ON $1 {index}",
     "ANALYZE t1, t2, t3, t4",
     NULL,

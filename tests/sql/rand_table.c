@@ -64,7 +64,7 @@ static void create_table(struct rand_gen *g, int number)
         fputs(", z int GENERATED ALWAYS AS (coalesce(a, 0) + 1) STORED", g->out);
     else if (t->generated)
         fputs(", z int GENERATED ALWAYS AS ((a IS NULL)::int) STORED", g->out);
-    fprintf(g->out, ") WITH (tablets = %u)", 1 + rand_draw(g, 3));
+    fprintf(g->out, ") WITH (tablets = %u)", 1 + rand_draw(g, 6));
 }
 
 static void put_columns(struct rand_gen *g, const struct rand_table *t)
@@ -304,7 +304,7 @@ char *rand_schema(struct rand_gen *g, int i)
     if (i == 0)
         g->n_tables = 2 + (int)rand_draw(g, RAND_TABLES_MAX - 1);
     int n = g->n_tables, step = i ? (i - 1) / n : 0;
-    if (step == 5)
+    if (step == 6)
         return NULL;
     FILE *out = start(g, &text);
     struct rand_table *t = &g->tables[i ? (i - 1) % n : 0];
@@ -319,6 +319,8 @@ char *rand_schema(struct rand_gen *g, int i)
                 t->types[2] && rand_chance(g, 50) ? ", b DESC" : "");
     else if (step == 3 && strchr("il", t->types[0]))
         grow_table(g, t);
+    else if (step == 5) /* Rows all over the table get a second version. */
+        fprintf(out, "UPDATE %s SET a = a WHERE md5(k::text) < '5'", t->name);
     else
         put_update(g, t);
     fclose(out);
