@@ -19,7 +19,8 @@ static bool add_copy(const struct expr *e, void *arg, bool *stop)
     struct sharing *s = arg;
     if (e->op != EXPR_SUBQUERY)
         return true;
-    s->copies = bind_grow(s->p->b, s->copies, s->copy_count, &s->copy_capacity, sizeof *s->copies);
+    s->copies =
+        bind_grow(s->p->b, s->copies, s->copy_count, &s->copy_capacity, sizeof(struct expr *));
     s->copies[s->copy_count++] = (struct expr *)e;
     return true;
 }
