@@ -16,17 +16,17 @@
 
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): long statements span several literals. */
 static const struct rand_rule rules[] = {
-    {"with", ANY("WITH numbered AS (SELECT nextval('unused')::int AS n), ticked AS (SELECT tick(0) "
-                 "AS n), broken AS MATERIALIZED (SELECT 1 / (k - k) AS n FROM $2)")},
+    /* A volatile routine here would keep all subqueries of the statement out of fragments. */
+    {"with", ANY("WITH numbered AS (SELECT nextval('unused')::int AS n), "
+                 "broken AS MATERIALIZED (SELECT 1 / (k - k) AS n FROM $2)")},
     {"failure",
      ANY("(SELECT k FROM $2)", "(SELECT 1 / min(k - k) FROM $2)", "(SELECT max(n) FROM broken)",
          "(SELECT min(-k)::positive FROM $2)", "(SELECT fail(max(k)) FROM $2)")},
-    {"trap", ANY("{failure}", "{failure}", "(SELECT n FROM numbered)", "(SELECT n FROM ticked)",
-                 "(SELECT tick(0))", "cardinality(ARRAY(SELECT {trap} FROM $2))",
+    {"trap", ANY("{failure}", "{failure}", "(SELECT n FROM numbered)", "(SELECT tick(0))",
+                 "cardinality(ARRAY(SELECT {trap} FROM $2))",
                  "(EXISTS (SELECT FROM $2 WHERE w < {trap}))::int")},
     /* These call no routine themselves, so the operator that has them can run on other nodes. */
-    {"remote_trap", ANY("(SELECT n FROM numbered)", "(SELECT n FROM ticked)",
-                        "(SELECT min(-k)::positive FROM $2)")},
+    {"remote_trap", ANY("(SELECT n FROM numbered)", "(SELECT min(-k)::positive FROM $2)")},
     {"plain", ANY("(SELECT max(w) FROM $2)", "(SELECT v FROM $2 WHERE k = {1-50})",
                   "(SELECT count(*)::int FROM $2 x WHERE v < {plain})",
                   "(ARRAY(SELECT w FROM $2 ORDER BY k))[x.k]")},
