@@ -24,6 +24,7 @@
 #include "executor/write/index_delete_batch.h"
 #include "executor/write/lock_recheck.h"
 #include "executor/write/trigger.h"
+#include "executor/write/update_lock.h"
 #include "executor/write/write_all.h"
 #include "executor/write/writers.h"
 #include "types/type/type.h"
@@ -234,6 +235,8 @@ static int write_locked(struct modify_op *m, struct batch *old, struct batch *ne
         return err->code;
     if (!m->update)
         return target_remove(t, old, m->plan->role.leaves ? keys_of(m, old) : NULL, err);
+    if (m->plan->key_changes && update_lock_raise(t, &m->lock, old, new_rows, err))
+        return err->code;
     if (!m->postpones)
         return target_replace(t, old, new_rows, err);
     if (target_replace_old(t, old, new_rows, err) ||
@@ -291,6 +294,9 @@ static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
     int rc = m->deleted || may_write_at_once(m, rows) ? write_at_once(m, rows, live, err) : 0;
     if (rc || !memchr(live, 1, rows->n_rows))
         return rc;
+    if (m->plan->key_changes &&
+        update_lock_predict(&m->target, m->set, m->plan->set.n, rows, live, &m->lock, err))
+        return err->code;
     rc = relock_rows(&m->lock, rows, live, changed, err);
     if (rc == 0)
         rc = relock_recheck(x, &m->recheck, rows, live, changed, err);
@@ -395,7 +401,8 @@ static int read_input(struct modify_op *m, struct err *err)
     m->streams = m->writes_each && m->op.child[0]->in_turn;
     target_limit_announcements(&m->target, m->set, m->plan->set.n);
     target_limit_announcements(&m->target, &m->recheck, 1);
-    if (!m->plan->role.shares)
+    /* The scan cannot lock a row whose values decide the mode (update_lock.h). */
+    if (!m->plan->role.shares && (!m->plan->key_changes || triggers_precede_changes(&m->target)))
         scan_expect_locks(m->op.child[0], m->lock.schema, m->lock.mode, m->lock.wait,
                           !m->writes_each && !m->op.by_row && !m->target.triggers);
     if (rc || m->streams)
