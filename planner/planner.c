@@ -51,7 +51,7 @@ static void describe_result(const struct binder *b, struct query *q)
     bool selects = q->command == PLAN_SELECT;
     struct target *targets = selects ? q->targets : q->returning;
     for (uint32_t i = 0; i < (selects ? q->n_targets : q->n_returning); i++) {
-        targets[i].domain = bind_domain_of(b, targets[i].expr);
+        targets[i].domain = bind_domain_of_output(b, q, i);
         targets[i].collation = targets[i].expr->collation;
     }
 }

@@ -232,3 +232,15 @@ uint32_t bind_domain_of(const struct binder *b, const struct expr *e)
     intmap_done(&s.visited);
     return domain;
 }
+
+uint32_t bind_domain_of_output(const struct binder *b, const struct query *q, uint32_t column)
+{
+    if (!q->set)
+        return bind_domain_of(b,
+                              (q->command == PLAN_SELECT ? q->targets : q->returning)[column].expr);
+    struct search s = {.b = b};
+    intmap_init(&s.visited);
+    uint32_t domain = find_output_domain(&s, q, column);
+    intmap_done(&s.visited);
+    return domain;
+}

@@ -506,6 +506,9 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
         q->targets[i] =
             (struct target){.name = fn->columns[i].name, .expr = rel_column_expr(b, fn, i)};
     *out = show_function(b, q, n_outs ? NULL : e, alias);
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        if (collate_expr(b, q->targets[i].expr, err))
+            return err->code;
     return rename_columns(b, *out, f->alias, err);
 }
 

@@ -337,7 +337,7 @@ int bind_view_query(const struct planner_options *options, const struct ast_node
                                  .name = q->targets[i].name,
                                  .type_oid = q->targets[i].expr->type,
                                  .typmod = q->targets[i].expr->typmod,
-                                 .domain_oid = bind_domain_of(&b, q->targets[i].expr),
+                                 .domain_oid = bind_domain_of_output(&b, q, i),
                                  .collation = q->targets[i].expr->collation};
     }
     *depends = b.depends;

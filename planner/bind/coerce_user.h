@@ -17,6 +17,8 @@ int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coer
 /* Returns the domain, or array of a domain, that `e` is known to belong to, or 0 if there is none.
  */
 uint32_t bind_domain_of(const struct binder *b, const struct expr *e);
+/* Returns the domain of a column in the result of the statement `q`, or 0 if it has none. */
+uint32_t bind_domain_of_output(const struct binder *b, const struct query *q, uint32_t column);
 /* If `call` is pg_typeof() of a domain value, returns the domain as a constant. Otherwise returns
  * `call` unchanged. */
 struct expr *bind_domain_typeof(struct binder *b, struct expr *call);

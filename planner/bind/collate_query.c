@@ -274,6 +274,10 @@ static int order_rows(struct binder *b, struct query **query, struct err *err)
 int collate_query(struct binder *b, struct query **query, struct err *err)
 {
     struct query *q = *query;
+    /* The fields that a star has expanded may be the first expressions with a collation. */
+    for (uint32_t i = 0; !b->collates && i < q->n_targets; i++)
+        if (collate_expr(b, q->targets[i].expr, err))
+            return err->code;
     if (!b->collates)
         return 0;
     bool unique = q->set ? q->set != SET_UNION_ALL : q->distinct && !q->n_distinct_on;

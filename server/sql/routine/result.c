@@ -151,6 +151,10 @@ static int put_row(struct frame *f, const struct row *row, bool whole, struct er
     const struct routine_column *c = row->columns;
     if (!whole)
         return slot_assign_row(f, result, row, err);
+    /* As in PostgreSQL, a value of the same domain is not checked, even a null from an outer
+     * join. */
+    if (c->domain && c->domain == result->domain && !result->is_row)
+        return slot_put(f, result, row->values, err);
     return slot_assign(f, result, &(struct value){row->values[0], c->type, c->typmod}, err);
 }
 
