@@ -11,6 +11,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/table_function.h"
+#include "planner/bind/variable.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
@@ -506,7 +507,8 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
         q->targets[i] =
             (struct target){.name = fn->columns[i].name, .expr = rel_column_expr(b, fn, i)};
     *out = show_function(b, q, n_outs ? NULL : e, alias);
-    for (uint32_t i = 0; i < q->n_targets; i++)
+    bool is_older = variables_are_older(b->opt->variables, b->view_depth);
+    for (uint32_t i = 0; !is_older && i < q->n_targets; i++)
         if (collate_expr(b, q->targets[i].expr, err))
             return err->code;
     return rename_columns(b, *out, f->alias, err);

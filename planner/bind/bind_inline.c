@@ -88,7 +88,10 @@ static struct planner_variables *describe_params(struct binder *b, const struct 
 {
     struct planner_variables *all = arena_new(b->arena, struct planner_variables);
     struct routine_call call;
-    all->n = routine_call_of(e, b->arena, &call) ? call.n_params : 0;
+    if (!routine_call_of(e, b->arena, &call))
+        return all;
+    all->is_of_older_routine = !catalog_view_object(b->view, call.oid)->function->has_full_types;
+    all->n = all->is_of_older_routine ? 0 : call.n_params;
     all->items = arena_array(b->arena, struct planner_variable, all->n + 1);
     for (uint32_t i = 0; i < all->n; i++) {
         all->items[i].param = i;
@@ -201,9 +204,12 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);
     spread_collation(b, *call);
-    if (expr_rewrite(b->arena, body, put_argument, *call, call, err))
+    if (expr_rewrite(b->arena, body, put_argument, *call, &body, err))
         return err->code;
-    *call = bind_as_base(b, *call);
+    /* The body may need a waiver (collate_is_waived), which only a real call gets. */
+    struct err refused;
+    if (!collate_expr(b, body, &refused))
+        *call = bind_as_base(b, body);
     return 0;
 }
 

@@ -103,7 +103,8 @@ static int encode_call(struct binder *b, struct routine_call *call, struct expr 
     for (uint32_t i = 1; i < e->n_args; i++)
         if (collate_expr(b, e->args[i], err) || collate_merge(b, &common, e->args[i], err))
             return err->code;
-    call->collation = common.derivation > COLLATE_NONE ? common.oid : 0;
+    bool takes_one = catalog_view_object(b->view, call->oid)->function->has_full_types;
+    call->collation = takes_one && common.derivation > COLLATE_NONE ? common.oid : 0;
     struct datum bytes = routine_call_encode(call, b->arena);
     e->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
     return 0;

@@ -213,11 +213,24 @@ static bool matters(const struct binder *b, uint32_t collation, bool equality_on
                          : collation_is_icu(collation);
 }
 
+/* Returns true if `wrap` would refuse one of the operands, and their collation is waived. */
+static bool stay_unwrapped(struct binder *b, struct expr *const *operands, uint32_t n,
+                           uint32_t collation)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (!collator_takes(collate_bare(operands[i])->type))
+            return collate_is_waived(b, operands, n, collation);
+    return false;
+}
+
 int collate_key(struct binder *b, struct expr **e, bool equality_only, struct err *err)
 {
     if (collate_expr(b, *e, err) || collate_check_key(b, *e, err))
         return err->code;
-    return matters(b, (*e)->collation, equality_only) ? wrap(b, e, (*e)->collation, err) : 0;
+    uint32_t collation = (*e)->collation;
+    if (!matters(b, collation, equality_only) || stay_unwrapped(b, e, 1, collation))
+        return 0;
+    return wrap(b, e, collation, err);
 }
 
 struct expr *collate_text_of(struct binder *b, struct expr *value, const struct expr *like)
@@ -309,6 +322,9 @@ static int apply_comparison(struct binder *b, struct expr *e, uint32_t collation
     const char *name = oper_info(e->oper)->name;
     if (!matters(b, collation, is_among(name, "= <>")))
         return 0;
+    bool takes_items = e->op == EXPR_ANY_ARRAY && collator_takes(collate_bare(e->args[0])->type);
+    if (!takes_items && stay_unwrapped(b, e->args, e->n_args, collation))
+        return 0;
     take_operator(e, name);
     if (e->op != EXPR_ANY_ARRAY)
         return wrap_args(b, e, collation, err);
@@ -332,11 +348,15 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
     if (use == USE_COMPARES)
         return apply_comparison(b, e, collation, err);
     if (use == USE_PICKS) {
+        if (stay_unwrapped(b, e->args, 1, collation))
+            return 0;
         e->func = strcmp(f->name, "min") == 0 ? FUNC_COLLATED_MIN : FUNC_COLLATED_MAX;
         return pick_collated(b, e, collation, err);
     }
     if (loose && (use == USE_SEARCHES || use == USE_FOLDS))
-        return reject_nondeterministic(b, e, "patterns and substring searches", err);
+        return collate_is_waived(b, e->args, e->n_args, collation)
+                   ? 0
+                   : reject_nondeterministic(b, e, "patterns and substring searches", err);
     if (use == USE_FOLDS && e->op == EXPR_FUNC) {
         for (uint32_t i = 0; i < e->n_args; i++)
             e->args[i] = change_case(b, e->args[i], collation, COLLATOR_LOWER);
@@ -358,7 +378,8 @@ static int hash_keys(struct binder *b, struct expr *e, struct err *err)
 {
     for (struct expr **arg = e->args; arg < e->args + e->n_args; arg++) {
         uint32_t collation = (*arg)->collation;
-        if (!collation_is_nondeterministic(b->view, collation))
+        if (!collation_is_nondeterministic(b->view, collation) ||
+            stay_unwrapped(b, arg, 1, collation))
             continue;
         if (!collator_takes((*arg)->type))
             return reject_nondeterministic(b, e, "hashing arrays", err);
@@ -397,7 +418,10 @@ static int apply_to_aggregate(struct binder *b, struct expr *e, struct err *err)
         if (!collation_is_nondeterministic(b->view, e->args[i]->collation) ||
             is_among(name, "min max"))
             continue;
-        if (strcmp(name, "count") != 0)
+        bool counts = strcmp(name, "count") == 0;
+        if (!counts && collate_is_waived(b, &e->args[i], 1, e->args[i]->collation))
+            continue;
+        if (!counts)
             return reject_nondeterministic(b, e, "DISTINCT in aggregates other than count", err);
         if (collate_key(b, &e->args[i], true, err))
             return err->code;
@@ -414,7 +438,8 @@ static int apply_to_rows(struct binder *b, struct expr *e, struct err *err)
             return err->code;
         if (pair.derivation > COLLATE_NONE && !pair.oid)
             return report_undecided(b, e, err);
-        if (collation_is_icu(pair.oid) &&
+        struct expr *both[] = {e->args[i], e->args[half + i]};
+        if (collation_is_icu(pair.oid) && !stay_unwrapped(b, both, 2, pair.oid) &&
             (wrap(b, &e->args[i], pair.oid, err) || wrap(b, &e->args[half + i], pair.oid, err)))
             return err->code;
     }
@@ -446,7 +471,8 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
     if (e->agg && apply_to_aggregate(b, e, err))
         return err->code;
     /* mode must count the strings that are equal under the collation together. */
-    if (e->agg && f && strcmp(f->name, "cairn_sorted_value") == 0 && matters(b, in.oid, true))
+    if (e->agg && f && strcmp(f->name, "cairn_sorted_value") == 0 && matters(b, in.oid, true) &&
+        !stay_unwrapped(b, e->args, 1, in.oid))
         return pick_collated(b, e, in.oid, err);
     if (in.derivation <= COLLATE_NONE || !(orders || equates || use))
         return 0;
@@ -456,6 +482,8 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         return 0;
     if (use)
         return apply_to_call(b, e, f, use, in.oid, err);
+    if (stay_unwrapped(b, e->args, e->n_args, in.oid))
+        return 0;
     if (equates)
         take_operator(e, "=");
     return orders || e->op == EXPR_NULLIF ? pick_collated(b, e, in.oid, err)

@@ -78,6 +78,13 @@ struct expr *collate_bare(struct expr *text);
  * `like`. */
 struct expr *collate_text_of(struct binder *b, struct expr *value, const struct expr *like);
 
+/* ---- unsupported operations (collate_waiver.c) ---- */
+/* Returns true if an operation that is not supported under `collation` uses the default collation
+ * instead of failing. It does if its operands have the collation only from variables or from the
+ * fields of computed rows. These had none before cluster version 13, so programs rely on this. */
+bool collate_is_waived(struct binder *b, struct expr *const *operands, uint32_t n,
+                       uint32_t collation);
+
 /* ---- queries (collate_query.c) ---- */
 /* Applies collations to the sorting, grouping, DISTINCT, window and set operation clauses of a
  * fully bound query. May replace *q with a new query that wraps it. */

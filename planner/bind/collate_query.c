@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/bind/collate.h"
+#include "planner/bind/variable.h"
 
 /* ---- wrapping a query in another ---- */
 
@@ -106,9 +107,20 @@ static int merge_arm_collations(struct binder *b, struct query *q, struct err *e
 
 /* ---- nondeterministic collations ---- */
 
+static bool is_waived_in_arms(struct binder *b, const struct query *q, uint32_t c,
+                              uint32_t collation)
+{
+    struct expr **operands = arena_array(b->arena, struct expr *, q->n_arms);
+    for (uint32_t i = 0; i < q->n_arms; i++)
+        operands[i] = q->arms[i]->targets[c].expr;
+    return collate_is_waived(b, operands, q->n_arms, collation);
+}
+
 static int key_column_of_arms(struct binder *b, struct query *q, uint32_t c, struct err *err)
 {
     struct expr *column = q->targets[c].expr;
+    if (!collator_takes(column->type) && is_waived_in_arms(b, q, c, column->collation))
+        return 0;
     for (uint32_t i = 0; i < q->n_arms; i++) {
         struct expr **e = &q->arms[i]->targets[c].expr;
         (*e)->collation = column->collation;
@@ -275,7 +287,8 @@ int collate_query(struct binder *b, struct query **query, struct err *err)
 {
     struct query *q = *query;
     /* The fields that a star has expanded may be the first expressions with a collation. */
-    for (uint32_t i = 0; !b->collates && i < q->n_targets; i++)
+    bool is_older = variables_are_older(b->opt->variables, b->view_depth);
+    for (uint32_t i = 0; !is_older && !b->collates && i < q->n_targets; i++)
         if (collate_expr(b, q->targets[i].expr, err))
             return err->code;
     if (!b->collates)
@@ -310,7 +323,8 @@ int collate_recursion(struct binder *b, const struct cte *cte, const struct quer
             return err_hint(err, "Use the COLLATE clause to set the collation of the "
                                  "non-recursive term.");
         }
-        if (q->set == SET_UNION && collation_is_nondeterministic(b->view, first->collation))
+        if (q->set == SET_UNION && collation_is_nondeterministic(b->view, first->collation) &&
+            !is_waived_in_arms(b, q, c, first->collation))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "nondeterministic collations are not supported for a recursive UNION");
     }

@@ -9,6 +9,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/resolve_int.h"
+#include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/search_path.h"
@@ -122,7 +123,8 @@ static void prefer_domains(const struct binder *b, struct choice *choice,
     uint32_t types[ARGS_MAX], kept = 0;
     for (uint32_t i = 0; i < choice->n; i++) {
         const struct candidate *c = &choice->items[i];
-        if (!c->declared)
+        /* Stored text names an operator on a domain by its OID (see spell_place). */
+        if (!c->declared || (b->view_depth && c->func->kind == 'o'))
             continue;
         list_declared(b, call, c->func->kind == 'o', types);
         if (memcmp(c->declared, types, call->n * sizeof *types) == 0)
@@ -151,7 +153,7 @@ static void add_func(struct binder *b, struct choice *choice, const struct func_
         return;
     }
     c.n_defaults = f->n_args > call->n ? f->n_args - call->n : 0;
-    if (bind_stored_func(f))
+    if (bind_stored_func(f) && !variables_are_older(b->opt->variables, b->view_depth))
         declare_domains(b, &c, call->n);
     if (!bind_stored_func(f) || takes_place(b, choice, &c, call->n))
         choice->items[choice->n++] = c;
@@ -528,8 +530,12 @@ int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
 
 /* ---- users' operators ---- */
 
-static bool takes(const struct stored_func *f, uint32_t n_args, uint32_t left, uint32_t right)
+static bool takes(const struct binder *b, const struct stored_func *f, uint32_t n_args,
+                  uint32_t left, uint32_t right)
 {
+    const uint32_t *bases = f->info.args;
+    if (variables_are_older(b->opt->variables, b->view_depth))
+        return f->info.n_args == n_args && bases[0] == left && bases[n_args - 1] == right;
     const struct cat_param *params = f->object->function->params;
     return f->info.n_args == n_args && params[0].type == left && params[n_args - 1].type == right;
 }
@@ -538,7 +544,7 @@ static bool hides_compiled(const struct binder *b, const struct stored_func *all
                            const struct oper_info *o)
 {
     for (; all && o; all = all->next)
-        if (takes(all, o->left ? 2 : 1, o->left ? o->left : o->right, o->right) &&
+        if (takes(b, all, o->left ? 2 : 1, o->left ? o->left : o->right, o->right) &&
             search_path_precedes(b->view, all->object->namespace_oid,
                                  catalog_builtin_schema(b->view, o->oid)))
             return true;
@@ -552,7 +558,7 @@ static bool has_exact(const struct binder *b, const struct stored_func *all,
     list_declared(b, args, true, declared);
     bool has_domain = catalog_domain(b->view, declared[0]) || catalog_domain(b->view, declared[1]);
     for (const struct stored_func *f = all; has_domain && f; f = f->next)
-        if (takes(f, args->n, declared[0], declared[args->n - 1]))
+        if (takes(b, f, args->n, declared[0], declared[args->n - 1]))
             return true;
     uint32_t left = args->items[0]->type, right = args->items[args->n - 1]->type;
     left = left == TYPE_UNKNOWN ? right : left;
@@ -561,7 +567,7 @@ static bool has_exact(const struct binder *b, const struct stored_func *all,
     if (compiled)
         return hides_compiled(b, all, compiled);
     for (; all; all = all->next)
-        if (takes(all, args->n, left, right))
+        if (takes(b, all, args->n, left, right))
             return true;
     return false;
 }

@@ -35,7 +35,15 @@ struct planner_variables {
     /* These decide the meaning of a name that is both a variable and a column. If neither is set,
      * such a name fails with ambiguous_column (42702). */
     bool prefer_variable, prefer_column;
+    bool is_of_older_routine; /* True if the routine lacks cat_function.has_full_types. */
 };
+
+/* Returns true if the text being bound is the body of a routine without has_full_types, and not a
+ * stored definition that the body uses. `all` may be NULL. */
+static inline bool variables_are_older(const struct planner_variables *all, uint32_t view_depth)
+{
+    return all && all->is_of_older_routine && !view_depth;
+}
 
 /* Returns the variable that is passed as parameter `param`, or NULL. `all` may be NULL. */
 static inline const struct planner_variable *variable_of_param(const struct planner_variables *all,

@@ -45,6 +45,9 @@ struct cat_function {
     bool strict, returns_set, security_definer, leakproof;
     /* True if the body was written as RETURN or BEGIN ATOMIC instead of as a string. */
     bool sql_body;
+    /* True if the routine was created at cluster version 13 or later. The variables of an older one
+     * have neither collations nor domains, because stored data may depend on its results. */
+    bool has_full_types;
     uint32_t language;
     uint32_t result;
     float cost, rows;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "planner/catalog/collation.h"
 #include "server/sql/session/session_forward.h"
 
 struct variable_search {
@@ -82,6 +83,12 @@ static void add_variable(struct variable_search *variable_search, const struct a
     /* A row variable is not checked against its domain, so it must not pass for a value of it. */
     v->domain = part->is_row ? 0 : part->domain;
     v->collation = field < 0 ? slot->collation : slot->shape->columns[field].collation;
+    if (variable_search->variables->is_of_older_routine) {
+        v->domain = 0;
+        /* Only CREATE OR REPLACE can have given such a routine an ICU collation in a DECLARE. */
+        if (!variable_search->f->routine->pl.vars[var].collation || !collation_is_icu(v->collation))
+            v->collation = 0;
+    }
     if (field < 0 && slot->shape) {
         v->n_fields = slot->shape->n;
         v->fields = slot->shape->columns;
@@ -155,6 +162,7 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     uint32_t most = variable_search.capacity + variable_search.highest + 3;
     variables->items = arena_array(&pr->arena, struct planner_variable, most);
     uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
+    variables->is_of_older_routine = frame_is_older(f);
     variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
     variables->prefer_column = conflict == PL_CONFLICT_COLUMN;
     site->params = arena_array(&pr->arena, struct site_param, most);
@@ -174,6 +182,8 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
         for (uint32_t i = 0; i < v->n_fields; i++) {
             fields[i] = v->fields[i];
             fields[i].name = arena_strdup(&pr->arena, v->fields[i].name);
+            if (variables->is_of_older_routine)
+                fields[i].domain = fields[i].collation = 0;
         }
         v->fields = fields;
     }

@@ -465,8 +465,11 @@ static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
     pr->plannable = statement_is_plannable(from->node);
     prepared_set_types(pr, d->types, d->n + 2);
     pr->n_types = d->n;
-    if (f->tables[0].name || f->tables[1].name) {
+    /* An index may depend on how an older function's statements are bound. */
+    bool keeps_meaning = frame_is_older(f) && f->routine->object->function->volatility == 'i';
+    if (f->tables[0].name || f->tables[1].name || keeps_meaning) {
         struct planner_variables *variables = arena_new(&pr->arena, struct planner_variables);
+        variables->is_of_older_routine = frame_is_older(f);
         site_add_tables(f, pr, variables);
         for (int k = 0; k < 2; k++)
             if (variables->tables[k].name)

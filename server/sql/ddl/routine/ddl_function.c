@@ -6,6 +6,8 @@
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
 #include "types/type/array.h"
 
 enum { INPUTS_MAX = 100, PARAMS_MAX = 1600 };
@@ -421,6 +423,17 @@ const char *ddl_function_tag(const struct ast_create_function_stmt *stmt)
                                 : "CREATE FUNCTION";
 }
 
+/* Decides has_full_types for `f`, which replaces `old` unless that is NULL. All nodes must evaluate
+ * a routine alike, and running the same CREATE OR REPLACE again must not invalidate an index. */
+static bool gets_full_types(const struct ddl *d, const struct cat_function *f,
+                            const struct cat_object *old)
+{
+    struct store *store = d->s->node->store;
+    if (old && f->kind == 'f' && f->result != TYPE_TRIGGER)
+        return old->function->has_full_types;
+    return !store || store_level(store) >= KV_LEVEL_LIVE_DATA;
+}
+
 static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
                   struct cat_object *routine, const struct cat_object **old, struct err *err)
 {
@@ -436,6 +449,7 @@ static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
     if (ddl_namespace_for(d, &place, &routine->namespace_oid, err) ||
         read_all(d, stmt, routine, err) || find_replaced(d, routine, stmt->replace, old, err))
         return err->code;
+    f->has_full_types = gets_full_types(d, f, *old);
     if (!*old)
         return ddl_oid_in(d, routine->namespace_oid, &routine->oid, err);
     routine->oid = (*old)->oid;

@@ -1,0 +1,43 @@
+#!/bin/sh
+# The definitions that cluster version 12 stored (stores/routines.sql) keep their meaning, although
+# newer routines follow collations and domains.
+. "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/findings.sh"
+DIR=$(mktemp -d)
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf tests/cluster/stores/routines.tar.gz -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+
+try() { q "BEGIN; $1; ROLLBACK"; }
+replace() { q "$(q "SELECT pg_get_functiondef('$1'::regproc)")"; }
+create_and_call() {
+    q "CREATE FUNCTION $1(a text) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN a < ''a''; END'; SELECT $1(w) FROM part"
+}
+is_unchanged() {
+    check "$1: uniqueness" 1 "$(try "INSERT INTO word VALUES ('I')" | grep -c 'duplicate key')"
+    check "$1: indexed values" 'i|Ii' "$(q "SELECT fold(w), inlined(w, 'I') FROM word")"
+    check "$1: a check and a generated column" ii "$(try "INSERT INTO word VALUES ('II') RETURNING folded")"
+    check "$1: a partition key" 2 "$(try "INSERT INTO part VALUES ('Z'); SELECT count(*) FROM part_early")"
+    check "$1: operators in a view and in routines" '2|1|-1|2212|2' "$(q 'TABLE sums')"
+    check "$1: operators in a table" 4 "$(try 'INSERT INTO game VALUES (2) RETURNING twice')"
+    check "$1: a trigger" tf "$(try "INSERT INTO person VALUES ('a@b') RETURNING note")"
+    check "$1: findings" '' "$(findings)"
+}
+
+is_unchanged 'after the upgrade'
+check 'a routine that an older node might run' t "$(create_and_call unfinalized)"
+check 'finalizing' 0 "$(ctl upgrade finalize --wait | cut -c 1)"
+check 'a new routine' f "$(create_and_call finalized)"
+check 'replacing and altering' '' "$(replace fold; q 'ALTER FUNCTION early STRICT')"
+check 'a copy of a table' 4 "$(try 'CREATE TABLE copy (LIKE game INCLUDING ALL); INSERT INTO copy VALUES (2) RETURNING twice')"
+ends 0 'whole as of' backup create "$DIR/backup" --pace 100
+is_unchanged 'after finalizing'
+
+stop_cluster
+rm -r "$DIR/nodes"
+NODES=1 start_cluster "$1"
+ends 0 'restored' restore "$DIR/backup"
+is_unchanged 'after a restore'
+check 'both kinds are restored' 't|f' "$(q 'SELECT unfinalized(w), finalized(w) FROM part')"
+check 'a replaced trigger function' tt "$(replace annotate; try "INSERT INTO person VALUES ('a@b') RETURNING note")"
+end_rounds
