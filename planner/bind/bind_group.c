@@ -341,6 +341,41 @@ static void test_presence_by_columns(struct binder *b, struct query *q, struct e
     row->args[0] = expr_and(b->arena, terms, rel->n_visible);
 }
 
+static bool check_grouped(const struct expr *e, void *arg, bool *stop);
+
+/* Returns the longest key whose terms are those of the AND or OR `e` from position `at` on. */
+static struct expr *find_flattened_key(const struct query *q, const struct expr *e, uint32_t at)
+{
+    struct expr *longest = NULL;
+    for (uint32_t i = 0; i < q->n_group; i++) {
+        struct expr *key = q->group[i];
+        bool is_equal = key->op == e->op && key->n_args <= e->n_args - at;
+        for (uint32_t k = 0; is_equal && k < key->n_args; k++)
+            is_equal = expr_equal(key->args[k], e->args[at + k]);
+        if (is_equal && (!longest || key->n_args > longest->n_args))
+            longest = key;
+    }
+    return longest;
+}
+
+/* An AND or OR absorbs the terms of a key with the same operator. This puts the key together again
+ * unless each term is grouped, and wraps it so that later steps cannot flatten it. */
+static void restore_flattened_keys(struct binder *b, struct query *q, struct expr *e)
+{
+    for (uint32_t at = 0; at < e->n_args; at++) {
+        struct expr *key = find_flattened_key(q, e, at);
+        struct group_check terms = {b, q, NULL};
+        for (uint32_t k = 0; key && !terms.bad && k < key->n_args; k++)
+            expr_walk(e->args[at + k], check_grouped, &terms);
+        if (!terms.bad)
+            continue;
+        e->n_args -= key->n_args - 1;
+        e->args[at] = make_distinct_key(b, key);
+        memmove(e->args + at + 1, e->args + at + key->n_args,
+                (e->n_args - at - 1) * sizeof *e->args);
+    }
+}
+
 static bool check_grouped(const struct expr *e, void *arg, bool *stop)
 {
     struct group_check *c = arg;
@@ -349,6 +384,8 @@ static bool check_grouped(const struct expr *e, void *arg, bool *stop)
             return false;
     if (e->op == EXPR_AGG || e->op == EXPR_GROUPING)
         return false;
+    if (e->op == EXPR_AND || e->op == EXPR_OR)
+        restore_flattened_keys(c->b, c->q, (struct expr *)e);
     if (e->op == EXPR_CASE && e->sub)
         test_presence_by_columns(c->b, c->q, (struct expr *)e);
     if (e->op == EXPR_COLUMN) {
