@@ -15,7 +15,7 @@
 
 /* The user's objects come first. Columns are in the order of their table. The shell sends this
  * query unasked and to any server, even PostgreSQL, so every name in it is qualified. */
-static const char query[] =
+static const char query[] = CAIRNSQL_NO_TIMEOUTS
     "WITH r AS (SELECT oid, relnamespace AS ns, relname" AS_TEXT " AS rel, relkind,"
     "  pg_catalog.pg_table_is_visible(oid) AS visible FROM pg_catalog.pg_class"
     "  WHERE relkind" DIFFERS "ALL ('{c,t}')), "
@@ -70,6 +70,7 @@ void cairnsql_names_request(struct cairnsql_names *names, PGconn *conn, int age_
         (names->requested_at && time(NULL) - names->requested_at <= age_max_s))
         return;
     names->requested_at = time(NULL);
+    names->retries_left = CAIRNSQL_CANCEL_RETRIES;
     names->is_loading = PQsendQuery(conn, query);
     if (!names->is_loading)
         note_problem(names, PQerrorMessage(conn));
@@ -102,9 +103,14 @@ void cairnsql_names_receive(struct cairnsql_names *names, PGconn *conn, int time
             if (poll(&(struct pollfd){PQsocket(conn), POLLIN}, 1, timeout_ms) <= 0)
                 return;
         PGresult *result = PQgetResult(conn);
-        names->is_loading = result != NULL;
-        if (result)
+        names->is_loading = result || (names->was_canceled && names->retries_left-- > 0 &&
+                                       PQsendQuery(conn, query));
+        names->was_canceled = cairnsql_is_canceled(result);
+        /* The results of CAIRNSQL_NO_TIMEOUTS have at most one column. */
+        if (result && (PQnfields(result) > 1 || PQresultStatus(result) == PGRES_FATAL_ERROR))
             store_result(names, result);
+        else
+            PQclear(result);
     }
 }
 

@@ -9,7 +9,25 @@
 
 #include <libpq-fe.h>
 #include <stdbool.h>
+#include <string.h>
 #include <time.h>
+
+/* These statements turn the user's time limits off until the transaction ends. Not every server has
+ * transaction_timeout. */
+#define CAIRNSQL_NO_TIMEOUTS                                                                       \
+    "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0;"                                 \
+    "SET LOCAL idle_in_transaction_session_timeout = 0;"                                           \
+    "SELECT pg_catalog.set_config('transaction_timeout', '0', true)"                               \
+    " WHERE pg_catalog.current_setting('transaction_timeout', true) IS NOT NULL;"
+
+/* A very short limit can cancel even the statement that turns it off, which is then sent again. */
+enum { CAIRNSQL_CANCEL_RETRIES = 3 };
+
+static inline bool cairnsql_is_canceled(const PGresult *result)
+{
+    const char *sqlstate = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    return sqlstate && strcmp(sqlstate, "57014") == 0;
+}
 
 /* All identifiers are quoted where SQL needs it. */
 struct cairnsql_name {
@@ -27,6 +45,8 @@ struct cairnsql_names {
     struct cairnsql_name *items;
     int count;
     time_t requested_at; /* 0 if the cache is known to be out of date. */
+    int retries_left;
+    bool was_canceled;
     bool is_loading;
     char problem[200]; /* Why the last load failed, or empty. */
 };

@@ -58,6 +58,27 @@ static bool check_connection(struct cairnsql *shell)
     return back;
 }
 
+/* Inside the user's transaction, the query keeps the limits of that transaction. */
+static PGresult *run_without_timeouts(PGconn *conn, const char *sql)
+{
+    if (PQtransactionStatus(conn) != PQTRANS_IDLE)
+        return PQexec(conn, sql);
+    PGresult *result = PQexec(conn, "BEGIN;" CAIRNSQL_NO_TIMEOUTS);
+    for (int i = 0; i < CAIRNSQL_CANCEL_RETRIES && cairnsql_is_canceled(result); i++) {
+        PQclear(result);
+        result = PQexec(conn, PQtransactionStatus(conn) == PQTRANS_IDLE
+                                  ? "BEGIN;" CAIRNSQL_NO_TIMEOUTS
+                                  : "ROLLBACK; BEGIN;" CAIRNSQL_NO_TIMEOUTS);
+    }
+    if (PQresultStatus(result) == PGRES_TUPLES_OK) {
+        PQclear(result);
+        result = PQexec(conn, sql);
+    }
+    if (PQstatus(conn) == CONNECTION_OK && PQtransactionStatus(conn) != PQTRANS_IDLE)
+        PQclear(PQexec(conn, "COMMIT"));
+    return result;
+}
+
 PGresult *cairnsql_ask(struct cairnsql *shell, const char *sql)
 {
     if (cairnsql_var_bool(&shell->vars, "ECHO_HIDDEN"))
@@ -66,7 +87,7 @@ PGresult *cairnsql_ask(struct cairnsql *shell, const char *sql)
     struct buf marked = {0};
     int word_len = (int)strcspn(sql, " ");
     buf_printf(&marked, "%.*s" BUILTIN_NAMES "%s", word_len, sql, sql + word_len);
-    PGresult *result = PQexec(shell->conn, buf_text(&marked));
+    PGresult *result = run_without_timeouts(shell->conn, buf_text(&marked));
     buf_done(&marked);
     cairnsql_busy(false);
     if (PQresultStatus(result) == PGRES_TUPLES_OK)

@@ -141,6 +141,19 @@ press Tab
 sees 'it is completed' '\\d scratch~'
 press C-c
 
+next_scene 'a time limit'
+run 'create temp table limited (); set statement_timeout = 1;'
+sees 'it is set' "SET~$prompt"
+write '\d limi'
+press Tab
+sees 'completion ignores it' '\\d limited~'
+press Enter
+sees 'a backslash command ignores it' "Column.*~$prompt"
+run 'select pg_sleep(60);'
+sees 'it still applies to the user' "statement timeout~$prompt"
+run '\c'
+sees 'a new session has no limit' "connected.*~$prompt"
+
 next_scene 'editing a function'
 run '\ef answer'
 sees 'the definition is in the buffer' 'cairn-#~*$'
