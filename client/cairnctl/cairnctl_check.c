@@ -18,6 +18,11 @@
 enum { TABLES, ROWS, INDEXES, CONSTRAINTS, TABLETS, COUNTER_COUNT };
 static const char *const counter_names[] = {"tables", "rows", "indexes", "constraints", "tablets"};
 
+/* A node of an older version applies the role and the isolation level that a database's owner has
+ * stored. Under that role, the check would leave out the catalog and the tables of other owners. */
+static const char check_options[] =
+    TOOL_SESSION_ADMINISTRATIVE " -c role=none -c default_transaction_isolation=read\\ committed";
+
 struct checking {
     const char *url, *database;
     bool json, plain, quiet;
@@ -223,7 +228,7 @@ static enum ctl_exit check_database(struct checking *c, const char *database)
     /* This query returns no row if the table was dropped after it was listed. */
     static const char one[] = "SELECT cairn_check(oid::regclass) FROM pg_class WHERE oid = $1";
     PGresult *tables = NULL;
-    enum ctl_exit status = connect_database(c, database, TOOL_SESSION_ADMINISTRATIVE);
+    enum ctl_exit status = connect_database(c, database, check_options);
     if (status == CTL_DONE)
         status = run_check(c, "SELECT cairn_check_catalog()", NULL);
     if (status == CTL_DONE)
@@ -254,7 +259,7 @@ static enum ctl_exit check_cluster(struct checking *c)
                                "WHERE datname <> 'template0' "
                                "AND has_database_privilege(oid, 'CONNECT') ORDER BY 1";
     PGresult *databases = NULL;
-    enum ctl_exit status = connect_database(c, NULL, TOOL_SESSION_ADMINISTRATIVE);
+    enum ctl_exit status = connect_database(c, NULL, check_options);
     if (status == CTL_DONE)
         status = ask(c, list, NULL, &databases);
     for (int i = 0; status == CTL_DONE && i < PQntuples(databases); i++) {
@@ -283,7 +288,7 @@ static enum ctl_exit check_named_tables(struct checking *c)
         PQclear(r);
     }
     if (status == CTL_DONE)
-        status = connect_database(c, c->database, TOOL_SESSION_ADMINISTRATIVE);
+        status = connect_database(c, c->database, check_options);
     for (int i = 0; status == CTL_DONE && i < c->table_count; i++) {
         char text[300];
         (void)snprintf(text, sizeof text, "table %d of %d: %s", i + 1, c->table_count,

@@ -17,6 +17,10 @@ rm -r "$DIR/nodes"
 start_cluster "$old"
 old_level=$(level) || exit 1
 export BUILD="$new"
+sql "$(node_url 1)" -c 'CREATE ROLE own' -c 'CREATE DATABASE owned OWNER own' \
+    -c 'ALTER DATABASE owned SET role = own' || exit 1
+check_owned() { "$1/cairnctl" check --quiet --database owned --url "$(node_http 1)" 2>&1; }
+check "a database's stored role does not narrow the check" "$(check_owned "$old")" "$(check_owned "$new")"
 # These rows reach table files of the old format, and each mix of versions updates some of them.
 sql "$(node_url 1)" -c 'CREATE TABLE kept (id int PRIMARY KEY, n int, note text) WITH (tablets = 6)' \
     -c 'INSERT INTO kept SELECT i, 0, repeat(md5(i::text), 8) FROM generate_series(1, 5000) i' || exit 1
