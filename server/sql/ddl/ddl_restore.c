@@ -610,7 +610,7 @@ static int fill_late_indexes(struct ddl_restore *r, bool with_routines, struct e
         (void)snprintf(s->database, sizeof s->database, "%s", db ? db->name : "");
         rc = ddl_switch_database(&r->d, late.db_oid, err);
         if (!rc)
-            rc = ddl_restore_index_build(&r->d, late.table_oid, late.position, err);
+            rc = ddl_restore_index_build(&r->d, late.db_oid, late.table_oid, late.position, err);
     }
     memcpy(s->database, own_name, sizeof own_name);
     return rc;

@@ -72,31 +72,33 @@ static int try_paths(struct build *b, struct err *err)
     return 0;
 }
 
-static void warn_invalid(const struct build *b)
+static void warn_invalid(const struct build *b, const char *verb)
 {
+    const struct cat_object *db = catalog_view_object(b->d->view, b->table->db_oid);
     struct err warning;
-    err_set(&warning, ERR_WARNING, "index \"%s.%s\" in database \"%s\" was restored as invalid: %s",
+    err_set(&warning, ERR_WARNING, "index \"%s.%s\" in database \"%s\" was %s as invalid: %s",
             catalog_view_namespace_name(b->d->view, b->table->namespace_oid), b->index->name,
-            b->d->s->database, b->reason.message);
+            db ? db->name : "", verb, b->reason.message);
     err_detail(&warning, "Queries do not use the index, and it may not enforce its constraint.");
     err_hint(&warning, "Run REINDEX INDEX in a session that has the application's settings.");
     session_notice_err(b->d->s, "WARNING", &warning);
 }
 
-int ddl_restore_index_build(struct ddl *d, uint32_t table_oid, uint32_t position, struct err *err)
+int ddl_restore_index_build(struct ddl *d, uint32_t origin_oid, uint32_t table_oid,
+                            uint32_t position, struct err *err)
 {
     const struct cat_object *old = catalog_view_object(d->view, table_oid);
     assert(old && position < old->relation->n_indexes && !old->relation->indexes[position].valid);
     struct build b = {.d = d, .table = cat_object_copy(old)};
     b.index = &b.table->relation->indexes[position];
     b.index->valid = true;
-    writer_settings_init(&b.settings, d, old, likely_schemas_part_of(b.index));
+    writer_settings_init_from(&b.settings, d, origin_oid, old, likely_schemas_part_of(b.index));
     if (try_paths(&b, err)) {
         cat_object_unref(b.table);
         return err->code;
     }
     b.index->valid = !b.reason.code;
     if (!b.index->valid)
-        warn_invalid(&b);
+        warn_invalid(&b, origin_oid == b.table->db_oid ? "restored" : "copied");
     return ddl_put(d, old, b.table, err);
 }

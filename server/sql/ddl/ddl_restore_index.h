@@ -14,8 +14,9 @@
 #include "server/sql/ddl/common/ddl_int.h"
 
 /* Builds the index at `position` of a table in the session's database. Fails only with errors that
- * concern the whole transaction. */
-MUST_CHECK int ddl_restore_index_build(struct ddl *d, uint32_t table_oid, uint32_t position,
-                                       struct err *err);
+ * concern the whole transaction. The stored settings are those of the database `origin_oid`, which
+ * is the template if the table is a copy. */
+MUST_CHECK int ddl_restore_index_build(struct ddl *d, uint32_t origin_oid, uint32_t table_oid,
+                                       uint32_t position, struct err *err);
 
 #endif

@@ -5,10 +5,14 @@
 #include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/index_kind.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/role.h"
 #include "server/sql/catalog/session_catalog.h"
+#include "server/sql/ddl/ddl_restore_index.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
+#include "server/sql/ddl/rows/likely_schemas.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/host/sequence_draw.h"
 #include "storage/kv_statement_snapshot.h"
@@ -178,6 +182,43 @@ static int copy_sequence(struct ddl *d, const struct pair *pair, struct err *err
     return rc ? rc : row_update_end(d->task, &u, values, &again, err);
 }
 
+/* An index that runs user-defined code may need settings and the rows of other tables. It stays
+ * invalid until all rows are copied, and is then built as in a restore. */
+static int postpone_indexes(struct ddl *d, struct pair *pair, struct err *err)
+{
+    const struct cat_relation *r = pair->to->relation;
+    struct cat_object *copy = NULL;
+    for (uint32_t i = 0; r && r->schema && i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        if (!x->valid || !(x->predicate || index_has_expressions(x)) || is_partitioned(pair->to) ||
+            !likely_schemas_are_needed(d, pair->to, likely_schemas_part_of(x)))
+            continue;
+        copy = copy ? copy : cat_object_copy(pair->to);
+        copy->relation->indexes[i].valid = false;
+    }
+    if (!copy)
+        return 0;
+    int rc = ddl_put(d, pair->to, cat_object_ref(copy), err);
+    cat_object_unref(pair->to);
+    pair->to = copy;
+    return rc;
+}
+
+static bool is_postponed(const struct pair *pair, uint32_t position)
+{
+    return pair->from->relation->indexes[position].valid &&
+           !pair->to->relation->indexes[position].valid;
+}
+
+static int build_postponed(struct ddl *d, const struct pair *pair, struct err *err)
+{
+    for (uint32_t i = 0; pair->to->relation && i < pair->to->relation->n_indexes; i++)
+        if (is_postponed(pair, i) &&
+            ddl_restore_index_build(d, pair->from->db_oid, pair->to->oid, i, err))
+            return err->code;
+    return 0;
+}
+
 static int copy_contents(struct copying *c, const struct pair *pair, struct err *err)
 {
     const struct cat_relation *from = pair->from->relation;
@@ -186,7 +227,15 @@ static int copy_contents(struct copying *c, const struct pair *pair, struct err 
     if (!from || !from->schema)
         return 0;
     struct kv_read read = kv_read_now(c->d->txn, &c->read);
-    return ddl_copy_rows(c->d, from, pair->to, &read, &c->numbers, err);
+    struct cat_object *table = cat_object_copy(pair->to);
+    struct cat_relation *r = table->relation;
+    r->n_indexes = 0;
+    for (uint32_t i = 0; i < from->n_indexes; i++)
+        if (!is_postponed(pair, i))
+            r->indexes[r->n_indexes++] = r->indexes[i];
+    int rc = ddl_copy_rows(c->d, from, table, &read, &c->numbers, err);
+    cat_object_unref(table);
+    return rc;
 }
 
 int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct err *err)
@@ -213,7 +262,11 @@ int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct 
         if (!c.pairs[i].to)
             rc = put_copy(&c, &c.pairs[i], err);
     for (uint32_t i = 0; i < c.n && !rc; i++)
+        rc = postpone_indexes(d, &c.pairs[i], err);
+    for (uint32_t i = 0; i < c.n && !rc; i++)
         rc = copy_contents(&c, &c.pairs[i], err);
+    for (uint32_t i = 0; i < c.n && !rc; i++)
+        rc = build_postponed(d, &c.pairs[i], err);
     int back = ddl_switch_database(d, own, rc ? &later : err);
     for (uint32_t i = 0; i < c.n; i++) {
         cat_object_unref(c.pairs[i].from);

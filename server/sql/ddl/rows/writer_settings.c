@@ -91,7 +91,13 @@ static void add_path(struct writer_settings *w, const char *path)
 void writer_settings_init(struct writer_settings *w, struct ddl *d, const struct cat_object *table,
                           uint32_t part)
 {
-    const struct cat_object *db = catalog_view_object(d->view, table->db_oid);
+    writer_settings_init_from(w, d, table->db_oid, table, part);
+}
+
+void writer_settings_init_from(struct writer_settings *w, struct ddl *d, uint32_t db_oid,
+                               const struct cat_object *table, uint32_t part)
+{
+    const struct cat_object *db = catalog_view_object(d->view, db_oid);
     const struct cat_object *role = catalog_view_object(d->view, table->owner);
     const char *owner = role_name(d->view, table->owner);
     uint32_t room = (db ? db->n_settings : 0) + (role ? role->n_settings : 0);
@@ -102,7 +108,7 @@ void writer_settings_init(struct writer_settings *w, struct ddl *d, const struct
                !role_is_superuser(d->view, table->owner) ||
                    (db && role_is_superuser(d->view, db->owner)));
     add_stored(w, role, 0, true);
-    add_stored(w, role, table->db_oid, true);
+    add_stored(w, role, db_oid, true);
     w->login_path = build_path(d, owner, w->login_path, &(struct likely_schemas){0}, false);
     struct likely_schemas schemas = likely_schemas_find(d, table, part);
     if (w->is_path_stored || !schemas.own_count)

@@ -27,6 +27,9 @@ struct writer_settings {
 /* Fills *w from the arena of `d`. likely_schemas.h explains `part`. */
 void writer_settings_init(struct writer_settings *w, struct ddl *d, const struct cat_object *table,
                           uint32_t part);
+/* Does the same for a copy of a table whose writers worked in the database `db_oid`. */
+void writer_settings_init_from(struct writer_settings *w, struct ddl *d, uint32_t db_oid,
+                               const struct cat_object *table, uint32_t part);
 /* Gives the session these settings, with the search path number `path`. The caller must call
  * writer_settings_leave afterwards, even if this function fails. */
 MUST_CHECK int writer_settings_enter(struct writer_settings *w, struct ddl *d, uint32_t path,
