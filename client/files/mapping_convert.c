@@ -129,6 +129,21 @@ static void note_rounding(const struct mapping *m, struct mapping_column *c, str
                     c->scale, err_shown(f.len), f.text);
 }
 
+/* Notes a time whose seconds have more decimal places than any type keeps. */
+static void note_rounded_seconds(const struct mapping *m, struct mapping_column *c, struct field f)
+{
+    enum { PLACES_MAX = 6 };
+    const char *end = f.text + f.len, *at = memchr(f.text, ':', f.len);
+    while (at && at < end && (*at == ':' || isdigit((uint8_t)*at)))
+        at++;
+    if (!at || at == end || (*at != '.' && *at != ','))
+        return;
+    for (size_t place = 1; ++at < end && isdigit((uint8_t)*at); place++)
+        if (place > PLACES_MAX && *at != '0' && is_first_loss(c, SPELLING_FRACTION))
+            source_note(m->source, "Column \"%s\" keeps at most microseconds, which rounds %.*s.",
+                        c->name, err_shown(f.len), f.text);
+}
+
 /* Notes what the column's type makes of a time. Rejects the row, and returns false, for a span. */
 static bool check_time(struct mapping *m, struct mapping_column *c, enum mapping_kind kind,
                        struct field f)
@@ -141,6 +156,8 @@ static bool check_time(struct mapping *m, struct mapping_column *c, enum mapping
         reject(m, c, f, "may be a span of time; if it ends with a zone, write that as in -0500");
         return false;
     }
+    if (kind != MAPPING_DATE)
+        note_rounded_seconds(m, c, f);
     if (keeps_zones && is_first_loss(c, flags & SPELLING_SPAN))
         source_note(s, "In column \"%s\", the end of \"%.*s\" is read as a time zone.", c->name,
                     err_shown(f.len), f.text);

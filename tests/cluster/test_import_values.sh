@@ -64,6 +64,10 @@ loads 'a money, b money[], c numrange, d daterange, e date[]' \
     'a;b;c;d;e\n12,50 $;{"1,5 $"};["1,5",1.250);[01/02/2024,);[0:1]={01/02/2024,NULL}\n' --decimal comma --date-order dmy
 loads 'a money, b numeric(3,1)' '($1,250.00,1.3)($12.50,)' 'a,b\n"$1,250",1.25\n"12,50 $",\n'
 says 'rounds 1.25'
+loads '' '(2020-01-01 10:00:00.123457)' 'a\n2020-01-01 10:00:00.123456789\n'
+says 'rounds 2020-01-01 10:00:00.123456789'
+loads 'a time' '(10:00:00.123456)(11:00:00)' 'a\n10:00:00.123456000\n11:00:00.0000001\n'
+says 'rounds 11:00:00.0000001'
 stops 'a date[]' ambiguous 'a\n{01/02/2024}\n'
 stops 'a numeric[], b int' 'quote each element' 'a;b\n{1,5};1\n' --decimal comma
 tool export --query "SELECT now() AS a, now() AS b" "$DIR/times.parquet"
