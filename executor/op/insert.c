@@ -317,7 +317,7 @@ static int replace_existing(struct insert_op *ins, struct batch *old, const stru
     if (rc || !live)
         return rc;
     (void)touch_key(ins, *key, true, old->arena);
-    rc = target_complete(t, new_row, err);
+    rc = target_complete_upsert(t, new_row, err);
     if (rc == 0)
         rc = target_check_untouched(t, old, key, "updated", err);
     if (rc == 0)

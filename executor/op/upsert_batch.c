@@ -355,7 +355,7 @@ static int compute_updates(struct attempt *a, struct err *err)
     if (!rc)
         a->result->new_rows = batch_slice(a->x, &values, 0, a->n_existing);
     batch_destroy(pairs);
-    return rc ? rc : target_complete(a->target, a->result->new_rows, err);
+    return rc ? rc : target_complete_upsert(a->target, a->result->new_rows, err);
 }
 
 /* An update that changes a unique key could change the outcome for another row of the batch. */

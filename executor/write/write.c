@@ -294,6 +294,18 @@ int target_complete(struct target *t, struct batch *rows, struct err *err)
     return rc ? rc : target_check_views(t, rows, err);
 }
 
+int target_complete_upsert(struct target *t, struct batch *rows, struct err *err)
+{
+    int rc = run_checks(t, rows, rows->n_rows, 1 << PLAN_CHECK_PARTITION, err);
+    if (rc != ERR_CHECK_VIOLATION || *err->constraint_name)
+        return rc ? rc : target_complete(t, rows, err);
+    err_clear(err);
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "invalid ON UPDATE specification");
+    err_detail(err,
+               "The result tuple would appear in a different partition than the original tuple.");
+    return err->code;
+}
+
 /* ---- keys and values ---- */
 
 /* Returns the hidden ID for a new row. `key` is scratch space. */

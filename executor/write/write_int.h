@@ -57,6 +57,8 @@ int target_complete(struct target *t, struct batch *rows, struct err *err);
 /* Its two steps. A view's CHECK OPTION is not asked of a row that ON CONFLICT keeps out. */
 int target_propose(struct target *t, struct batch *rows, struct err *err);
 int target_check_views(struct target *t, struct batch *rows, struct err *err);
+/* Works like target_complete for ON CONFLICT DO UPDATE, whose rows cannot leave their partition. */
+int target_complete_upsert(struct target *t, struct batch *rows, struct err *err);
 /* Storage copies a long value several times on its way to disk, where nobody can refuse it any
  * more: what the system does not have is refused here. */
 int target_ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_t n_rows,
