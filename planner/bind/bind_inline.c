@@ -194,7 +194,7 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     const struct cat_function *f = function->function;
     struct binder inner;
     if (!OPTIMIZATION(function_inlining) || !is_plain(f) || strlen(f->source) > SOURCE_BYTES_MAX ||
-        b->records_refs || catalog_domain(b->view, f->result) || type_is_record((*call)->type) ||
+        b->records_refs || bind_domain_of(b, *call) || type_is_record((*call)->type) ||
         (*call)->type == TYPE_VOID)
         return 0;
     const struct ast_node *value = read_body(b, function);

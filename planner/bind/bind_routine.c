@@ -82,14 +82,40 @@ void bind_pin_routine(struct binder *b, const struct stored_func *func,
         ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", func->object->oid), name);
 }
 
+static bool is_any_element(uint32_t declared)
+{
+    return declared == TYPE_ANYELEMENT || declared == TYPE_ANYNONARRAY ||
+           declared == TYPE_ANYCOMPATIBLE || declared == TYPE_ANYCOMPATIBLENONARRAY;
+}
+
+/* An element type resolves to a domain if all arguments of its family are values of that domain. */
+static uint32_t resolve_type(const struct binder *b, const struct stored_func *func,
+                             struct expr *const *args, uint32_t declared)
+{
+    const struct func_info *info = &func->info;
+    uint32_t base = resolve_polymorphic(info->args, args, info->n_args, declared), common = 0;
+    if (!is_any_element(declared) || !func->object->function->has_full_types)
+        return base;
+    for (uint32_t i = 0; i < info->n_args; i++) {
+        if (!routine_type_is_polymorphic(info->args[i]) ||
+            resolve_is_exact_family(info->args[i]) != resolve_is_exact_family(declared))
+            continue;
+        uint32_t domain = is_any_element(info->args[i]) ? bind_domain_of(b, args[i]) : 0;
+        if (!domain || (common && common != domain))
+            return base;
+        common = domain;
+    }
+    return common ? common : base;
+}
+
 static struct routine_call resolve_types(struct binder *b, const struct stored_func *func,
                                          struct expr *const *args)
 {
     const struct func_info *info = &func->info;
     struct routine_call call = routine_call_declared(func->object, b->arena);
-    call.result = resolve_polymorphic(info->args, args, info->n_args, call.result);
+    call.result = resolve_type(b, func, args, call.result);
     for (uint32_t i = 0; i < call.n_params; i++)
-        call.types[i] = resolve_polymorphic(info->args, args, info->n_args, call.types[i]);
+        call.types[i] = resolve_type(b, func, args, call.types[i]);
     for (struct routine_column *c = call.columns; c < call.columns + call.n_columns; c++)
         c->type = catalog_type_base(
             b->view, resolve_polymorphic(info->args, args, info->n_args, c->type), &c->typmod);
@@ -136,7 +162,8 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
             continue;
         e->args[n + 1] = args[n];
         n++;
-        if (cat_param_is_input(&f->params[i]) && catalog_domain(b->view, call.types[i]) &&
+        if (cat_param_is_input(&f->params[i]) && !is_any_element(f->params[i].type) &&
+            catalog_domain(b->view, call.types[i]) &&
             coerce_to(b, e->args[n], call.types[i], -1, COERCE_IMPLICIT, &e->args[n], err))
             return err->code;
     }
