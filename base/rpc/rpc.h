@@ -76,7 +76,8 @@ struct rpc_version {
  * reads on followers; 11: node numbers above 64 and their generations, recovery of a single group,
  * partial backups, snapshots that open groups on first use, sparse heartbeats, resumed transfers,
  * and resharding that keeps row versions; 12: cluster-wide settings, statistics and scheduled
- * backups; 13: table files with value pages and partitioned filters, and VACUUM on all replicas */
+ * backups; 13: table files with value pages and partitioned filters, VACUUM on all replicas, and
+ * routines that see the collations and domains of their arguments */
 enum { RPC_LEVEL = 13 };
 
 struct rpc_config {

@@ -306,6 +306,17 @@ static void run_file(struct runner *r, const char *path)
     free(data);
 }
 
+/* A session keeps its temporary schema, which the catalog queries of the next file would see. */
+static void leave_temporary_schemas(struct runner *r)
+{
+    for (int c = 0; c < r->n_conns; c++) {
+        PGresult *found = PQexec(r->conns[c], "SELECT WHERE pg_catalog.pg_my_temp_schema() <> 0");
+        if (PQntuples(found))
+            PQreset(r->conns[c]);
+        PQclear(found);
+    }
+}
+
 static void drop_notice(void *arg, const char *message)
 {
     (void)arg;
@@ -344,8 +355,11 @@ int main(int argc, char **argv)
                 "usage: slt [--tablets N] [--mode MODE] [--record] --url URL[,URL...] FILE...\n");
         return 2;
     }
-    for (; i < argc; i++)
+    for (; i < argc; i++) {
         run_file(&r, argv[i]);
+        if (i + 1 < argc)
+            leave_temporary_schemas(&r);
+    }
     for (int c = 0; c < r.n_conns; c++)
         PQfinish(r.conns[c]);
     printf("%d passed, %d failed\n", r.passed, r.failed);
