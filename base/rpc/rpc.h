@@ -99,6 +99,7 @@ struct rpc_in {
     const uint8_t *payload;
     size_t payload_len;
     mono_ns deadline; /* the caller's, on our clock */
+    bool is_early_copy; /* An injected duplicate whose original is not answered yet. */
 };
 
 /* What a handler answers. Both are freed after sending. */

@@ -58,6 +58,8 @@ static void replay_call(struct task *task, const struct rpc_conn *conn,
 {
     struct rpc_in in;
     rpc_in_fill(&in, &frame->header, frame->bytes, conn->remote, task->core);
+    in.is_early_copy =
+        frame->header.kind == RPC_REQUEST && intmap_get(&conn->services, frame->header.corr);
     mono_ns end = env_mono_ns(task->env) + COPY_LIFE_MS * MS;
     task_deadline_set(task, in.deadline < end ? in.deadline : end, ERR_QUERY_CANCELED,
                       "canceling request because its caller disconnected");

@@ -154,7 +154,8 @@ static int serve_call(struct task *task, void *ctx, const struct rpc_in *in, str
     arena_init(&arena, NULL);
     err_clear(&failed);
     int code = txn_call_decode(in->msg, in->msg_len, env_mono_ns(kv->env), &arena, &call, err);
-    if (!code) {
+    /* A gateway never repeats a bulk request (L6), so no copy can overtake the one that counts. */
+    if (!code && !(in->is_early_copy && call.op == TXN_OP_BULK)) {
         if (in->payload_len) {
             call.body = in->payload;
             call.body_len = in->payload_len;
