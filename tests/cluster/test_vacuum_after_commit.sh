@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests that VACUUM covers a large transaction that has just committed, whose rows are still on their
+# Tests that VACUUM and ANALYZE cover a large transaction that has just committed, whose rows are still on their
 # way into the tablet.
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
@@ -17,4 +17,6 @@ run -c 'CREATE TABLE post (id int PRIMARY KEY, body text)' \
     -c 'VACUUM FULL post' || exit 1
 check 'VACUUM right after a large DELETE' '10|0' "$(run -c 'DELETE FROM post WHERE id > 10' \
     -c 'VACUUM post' -c "SELECT n_live_tup, n_dead_tup FROM pg_stat_user_tables WHERE relname = 'post'")"
+check 'ANALYZE right after a large INSERT' 30000 "$(run -c "INSERT INTO post SELECT g, 'new' FROM generate_series(11, 30000) g" \
+    -c 'ANALYZE post' -c "SELECT reltuples FROM pg_class WHERE relname = 'post'")"
 end_rounds

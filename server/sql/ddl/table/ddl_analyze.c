@@ -43,7 +43,7 @@ static const char *name_work(const struct ddl *d)
 static int await_commits(struct ddl *d, const struct cat_relation *r, struct err *err)
 {
     int rc = kv_replicas_await_commits(d->task, d->s->node->kv, r->schema, err);
-    for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
+    for (uint32_t i = 0; !rc && d->result->build.vacuums && i < r->n_indexes; i++)
         if (r->indexes[i].schema && r->indexes[i].schema->id != r->schema->id)
             rc = kv_replicas_await_commits(d->task, d->s->node->kv, r->indexes[i].schema, err);
     return rc;
@@ -58,7 +58,9 @@ static int maintain_replicas(struct ddl *d, const struct cat_object *table, stru
     enum kv_maintenance work = !b->vacuums  ? KV_MAINTAIN_COUNT
                                : b->is_full ? KV_MAINTAIN_REWRITE
                                             : KV_MAINTAIN_PURGE;
-    if (b->vacuums && await_commits(d, r, err))
+    /* Within a longer transaction, the table may not exist for other transactions yet. */
+    bool is_alone = d->s->txn.block == TXN_NONE && !d->s->txn.pipelined && !d->s->routine_depth;
+    if ((b->vacuums || is_alone) && await_commits(d, r, err))
         return err->code;
     hlc_time began = hlc_now(store_hlc(d->s->node->store));
     int rc = kv_replicas_maintain(d->task, kv, r->schema, work, began, err);
