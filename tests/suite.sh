@@ -58,7 +58,6 @@ list_sql_files() {
     script alone large_value TABLETS=3
 
     suite "$REPEATED_SUITE"
-    script shared walls:one_tablet TABLETS=1
     script sensitive isolation_remote
 }
 
@@ -114,9 +113,9 @@ list_fuzzers() {
 list_simulations() {
     suite simulations
     simulation raft raft --seeds 1..500
-    simulation store store --seeds 1..20
+    simulation store store --seeds 1..6
     simulation store_scenes store --scenes 2
-    simulation engine engine --seeds 1..40
+    simulation engine engine --seeds 1..15
     simulation engine_every engine --every 16
     simulation kv kv --seeds 1..200
     simulation kv_late_request kv --seeds 3678..3678
@@ -126,7 +125,7 @@ list_simulations() {
     simulation kv_clock_service kv --seeds 1..20 --lazy --nodes 5 --ms 8000
     simulation kv_stack_followers kv_stack --seeds 1..4 --followers
     simulation kv_stack kv_stack --seeds 1..10
-    simulation cluster cluster --seeds 1..20
+    simulation cluster cluster --seeds 1..8
     simulation cluster_everything cluster --seeds 1..10 --everything
     simulation cluster_resharding cluster --seeds 1..2 --changes tablets
     simulation cluster_big cluster --seeds 1..3 --big --everything
@@ -169,9 +168,13 @@ list_slow() {
     suite simulations
     background sim/bugs tests/sim/bugs.sh "$B" named
     simulation raft:more_seeds raft --seeds 501..2000
+    simulation store:more_seeds store --seeds 7..20
+    simulation engine:more_seeds engine --seeds 16..40
+    simulation cluster:more_seeds cluster --seeds 9..20
 
     suite "$REPEATED_SUITE"
     script shared postgres:one_tablet TABLETS=1
+    script shared walls:one_tablet TABLETS=1
     script alone large_value:one_tablet TABLETS=1
     script alone cores
 
