@@ -161,7 +161,7 @@ test test-long:
 	@tests/run.sh $(if $(filter test,$@),--short,--long) $(B)
 test-programs: all $(UNIT_BIN) $(TEST_PROGRAMS)
 # Upgrades a cluster under load from the previous release, which is built from the history.
-# PREVIOUS_BUILD can name a directory that already has that release's cairnd.
+# PREVIOUS_BUILD can name a directory that already has that release's cairnd and cairnctl.
 PREVIOUS_RELEASE := 989bf026a9e738531dd4ec94322e4e8b524fee08
 PREVIOUS_BUILD ?= build/releases/$(PREVIOUS_RELEASE)
 .PHONY: upgrade-test previous-release source-flags

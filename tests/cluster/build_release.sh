@@ -1,10 +1,10 @@
 #!/bin/sh
-# build_release.sh COMMIT DIRECTORY builds DIRECTORY/cairnd from a commit of this repository, for
-# upgrade.sh. The program is not optimized, because that would take several times as long.
+# build_release.sh COMMIT DIRECTORY builds cairnd and cairnctl from a commit of this repository, for
+# upgrade.sh. The programs are not optimized, because that would take several times as long.
 set -eu
 [ $# -eq 2 ] || { echo "usage: $0 COMMIT DIRECTORY" >&2; exit 2; }
 if ! git cat-file -e "$1" && ! { git fetch -q --unshallow && git cat-file -e "$1"; }; then
-    echo "$0: the history lacks commit $1; set PREVIOUS_BUILD to a directory with its cairnd" >&2
+    echo "$0: the history lacks commit $1; set PREVIOUS_BUILD to a directory with its programs" >&2
     exit 1
 fi
 tree=$(mktemp -d)
@@ -13,6 +13,7 @@ trap 'exit 1' INT TERM
 git archive "$1" | tar -x -C "$tree"
 unset MAKEFLAGS MFLAGS WERROR VARIANT
 # The two lists name the objects that are optimized regardless of OPT.
-make -s -C "$tree" -j"$(nproc)" OPT=-O0 DEBUG_INFO= WARN=-w KERNEL_OBJ= SIMD_OBJ= build/cairnd >/dev/null
+make -s -C "$tree" -j"$(nproc)" OPT=-O0 DEBUG_INFO= WARN=-w KERNEL_OBJ= SIMD_OBJ= \
+    build/cairnd build/cairnctl >/dev/null
 mkdir -p "$2"
-mv "$tree/build/cairnd" "$2/"
+mv "$tree/build/cairnctl" "$tree/build/cairnd" "$2/"
