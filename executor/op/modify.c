@@ -269,6 +269,7 @@ static int test_partition(struct target *t, struct batch *row, bool *fits, struc
 static int pass_on_leaving(struct modify_op *m, struct batch *old, struct batch *new_row,
                            bool *stays, struct err *err)
 {
+    assert(new_row); /* Only an UPDATE moves rows. */
     if (bug_if(old->n_rows != 1, err) || test_partition(&m->target, new_row, stays, err))
         return err->code;
     if (*stays) {

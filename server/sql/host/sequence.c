@@ -451,11 +451,11 @@ int sequence_lastval(struct session *s, const struct catalog_view *view, int64_t
                      struct err *err)
 {
     struct session_sequences *m = s->sequences;
-    if (!m || !m->last_oid || !find_memory(s, m->last_oid)->has_last ||
-        !catalog_view_object(view, m->last_oid))
+    const struct seq_memory *memory = m && m->last_oid ? find_memory(s, m->last_oid) : NULL;
+    if (!memory || !memory->has_last || !catalog_view_object(view, m->last_oid))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "lastval is not yet defined in this session");
-    *value = find_memory(s, m->last_oid)->last;
+    *value = memory->last;
     return 0;
 }
 

@@ -367,6 +367,7 @@ static void keep_opened(struct kv_txn *txn, const struct opening *openings, uint
         if (ids->len == 1 && !all) {
             /* The leader had too many to name, so its group does not count as opened. An entry
              * for no group, which leaders ignore, marks the snapshot as not final (R16). */
+            assert(pending);
             pending[txn->n_pending++] = (struct kv_pending){0};
             continue;
         }
