@@ -12,6 +12,7 @@
  * An UPDATE with plan_role.leaves gets one row at a time. If the row no longer fits its partition
  * after the BEFORE triggers, it is returned unwritten, with false in its last carried column.
  */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
