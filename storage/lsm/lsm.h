@@ -13,8 +13,8 @@
  * it. What happens to the tablet meanwhile (flush, compaction, drop) does not disturb it.
  *
  * A scan gives batches. Where one run alone covers a key span and its block is settled (one
- * version a key, nothing deleted, all older than the timestamp) the columns are handed out as they
- * lie in the block, encoded, after tests have been evaluated on the encoded form. Scattered rows of
+ * version a key, nothing deleted, all older than the timestamp) the columns are returned in their
+ * stored encoding, after filters have been evaluated on the encoded form. Scattered rows of
  * other sources are patched into such a batch. Where sources alternate, keys are merged row by row.
  *
  * Invariants

@@ -376,7 +376,7 @@ static const struct enc_chunk *find_chunk(const struct sst_block *block, uint32_
     return c;
 }
 
-/* Of the rows that lie in blocks, except for values in pages. */
+/* Gathers one column of the rows that come from blocks, except for values stored in pages. */
 static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t column,
                          const uint32_t *rows, struct batch *b, struct err *err)
 {
