@@ -249,6 +249,7 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
         lsm->purge_wanted = false;
     job.gc = (struct lsm_gc){.horizon = atomic_load(&lsm->horizon),
                              .bottom = is_bottom(job.version, pick)};
+    job.merge.horizon = job.gc.horizon;
     uint64_t run = pick->into_last ? 0 : job.version->runs[pick->first_run].id;
     bool large = !run || job.bytes_in >= lsm->node->config.memtable_bytes_one;
     lsm_out_init(&job.out, lsm->node, job.schema->schema, large, run);

@@ -68,7 +68,7 @@ static int load_block(struct walk *w, struct source *s, struct err *err)
         if (!s->index) {
             if (sst_file_index(w->task, f->sst, NULL, &s->index, err))
                 return err->code;
-            s->block_at = sst_index_seek(s->index, r->after, r->after_len);
+            s->block_at = sst_index_seek_version(s->index, r->after, r->after_len, r->after_ts);
         }
         while (s->block_at < s->index->n_blocks) {
             struct sst_index_entry e = sst_index_get(s->index, s->block_at++);

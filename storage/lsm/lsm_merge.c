@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 
 void lsm_merge_init(struct lsm_merge *m, const struct kv_schema *schema, size_t n_sources)
@@ -90,6 +91,7 @@ static int load_block(struct task *task, struct lsm_merge *m, struct lsm_merge_s
                 return code;
             decode_block(m, s);
             s->row = 0;
+            s->chain_continues = e.flags & SST_FLAG_CONTINUES;
             return 0;
         }
         drop_index(s);
@@ -97,6 +99,16 @@ static int load_block(struct task *task, struct lsm_merge *m, struct lsm_merge_s
     }
     s->ended = true;
     return 0;
+}
+
+/* Returns whether many versions of the key that begins at the current row must be kept. */
+static bool keeps_many_versions(const struct lsm_merge *m, const struct lsm_merge_source *s)
+{
+    if (s->chain_continues)
+        return s->block->min_ts > m->horizon;
+    uint64_t last = s->row + (uint64_t)OPTIMIZATION(version_chain_rows) - 1;
+    return last < s->block->n_rows && s->flat_ts[last] > m->horizon &&
+           last < sst_block_key_end(s->block, s->row);
 }
 
 /* Makes the source's next row current. */
@@ -113,6 +125,7 @@ static int advance(struct task *task, struct lsm_merge *m, struct lsm_merge_sour
     if (sst_block_is_first(s->block, s->row)) {
         buf_reset(&s->key);
         sst_block_key(s->block, s->row, &s->key);
+        s->has_many_versions = keeps_many_versions(m, s);
     }
     s->ts = s->flat_ts[s->row];
     return 0;
@@ -174,6 +187,14 @@ static int fill_values(struct task *task, struct lsm_merge *m, struct lsm_merge_
     return 0;
 }
 
+static bool has_many_versions(const struct lsm_merge *m, const struct buf *key)
+{
+    for (const struct lsm_merge_source *s = m->sources; s < m->sources + m->n_sources; s++)
+        if (s->has_many_versions && key_compare(s->key.data, s->key.len, key->data, key->len) == 0)
+            return true;
+    return false;
+}
+
 static int give_row(struct task *task, struct lsm_merge *m, struct lsm_merge_source *s,
                     struct sst_row *row, struct err *err)
 {
@@ -181,7 +202,8 @@ static int give_row(struct task *task, struct lsm_merge *m, struct lsm_merge_sou
                             .key_len = (uint32_t)s->key.len,
                             .ts = s->ts,
                             .deleted = sst_block_is_deleted(s->block, s->row),
-                            .values = m->values};
+                            .values = m->values,
+                            .has_many_versions = has_many_versions(m, &s->key)};
     if (row->deleted && s->block->moved) {
         struct datum moved = enc_get(s->block->moved, s->row);
         if (!moved.null) {

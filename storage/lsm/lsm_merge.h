@@ -18,6 +18,8 @@ struct lsm_merge_source {
     struct sst_block *block;
     uint32_t row;
     bool ended;
+    bool chain_continues;   /* The next block has more versions of the current key. */
+    bool has_many_versions; /* Many versions of the current key are above the horizon. */
     struct buf key;
     hlc_time ts;
     const struct enc_chunk **chunks; /* of the block, one per schema column; NULL = absent */
@@ -28,6 +30,7 @@ struct lsm_merge_source {
 
 struct lsm_merge {
     const struct kv_schema *schema;
+    hlc_time horizon;
     bool *in_key; /* [schema columns] */
     struct lsm_merge_source *sources;
     size_t n_sources;

@@ -137,7 +137,7 @@ int lsm_snapshot_split(struct task *task, struct lsm_snapshot *snapshot, const s
                 return code;
             for (uint32_t k = 0; k < index->n_blocks; k++) {
                 struct sst_index_entry e = sst_index_get(index, k);
-                if (!in_span(span, e.first_key, e.first_len))
+                if ((e.flags & SST_FLAG_CONTINUES) || !in_span(span, e.first_key, e.first_len))
                     continue;
                 if (pass == 0) {
                     total += e.size;

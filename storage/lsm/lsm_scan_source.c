@@ -57,6 +57,28 @@ static int open_file_index(struct task *task, struct lsm_scan *scan, struct scan
     return code;
 }
 
+/* If block_at is part of a version chain, this moves it to the chain's block for `ts`. A scan reads
+ * only that block, so it meets each key in one block of a run. */
+static void choose_in_chain(struct scan_source *s, hlc_time ts)
+{
+    struct sst_index_entry e = sst_index_get(s->index, s->block_at);
+    if (e.flags & SST_FLAG_CHAIN)
+        s->block_at = sst_index_seek_version(s->index, e.last_key, e.last_len, ts);
+}
+
+/* Reports an upper bound of the uncertain versions in the blocks of the chain before block_at. */
+static void note_uncertain_chain(struct lsm_scan *scan, const struct scan_source *s,
+                                 const struct sst_index_entry *e)
+{
+    hlc_time limit = scan->spec.uncertain_limit;
+    uint32_t at = sst_index_seek_version(s->index, e->last_key, e->last_len, limit);
+    if (at >= s->block_at)
+        return;
+    hlc_time newest = sst_index_get(s->index, at).max_ts;
+    newest = newest < limit ? newest : limit;
+    scan->uncertain = newest > scan->uncertain ? newest : scan->uncertain;
+}
+
 /* The cursor stands at an edge of block_at, which is not loaded: its key is known from the
  * index. */
 static void stand_at_edge(struct lsm_scan *scan, struct scan_source *s)
@@ -64,6 +86,7 @@ static void stand_at_edge(struct lsm_scan *scan, struct scan_source *s)
     struct sst_index_entry e = sst_index_get(s->index, s->block_at);
     s->key = scan->spec.reverse ? e.last_key : e.first_key;
     s->key_len = scan->spec.reverse ? e.last_len : e.first_len;
+    choose_in_chain(s, scan->spec.ts);
 }
 
 /* On to the next block in the scan's direction; across files. */
@@ -72,6 +95,7 @@ static int next_block(struct task *task, struct lsm_scan *scan, struct scan_sour
 {
     bool reverse = scan->spec.reverse;
     drop_block(s);
+    choose_in_chain(s, reverse ? HLC_MAX : 0);
     if (reverse ? s->block_at > 0 : s->block_at + 1 < s->index->n_blocks) {
         s->block_at += reverse ? UINT32_MAX : 1;
         stand_at_edge(scan, s);
@@ -107,6 +131,8 @@ int scan_source_load(struct task *task, struct lsm_scan *scan, struct scan_sourc
                               &scan->reads, &s->block, err);
     if (code)
         return code;
+    if (e.flags & SST_FLAG_CHAIN)
+        note_uncertain_chain(scan, s, &e);
     s->mask_ready = false;
     s->row = scan->spec.reverse ? sst_block_key_start(s->block, s->block->n_rows - 1) : 0;
     return 0;
@@ -309,6 +335,8 @@ int scan_source_next(struct task *task, struct lsm_scan *scan, struct scan_sourc
 bool scan_block_pruned(struct lsm_scan *scan, struct scan_source *s)
 {
     struct sst_index_entry e = sst_index_get(s->index, s->block_at);
+    if (e.flags & SST_FLAG_CHAIN)
+        return false; /* Other blocks of the chain may have uncertain versions. */
     for (uint16_t i = 0; i < scan->spec.n_tests; i++) {
         uint32_t nulls = 0;
         bool has = false;

@@ -46,6 +46,7 @@ struct sst_builder {
     bool *in_key;                        /* [schema columns] */
     struct buf first_bits, deleted_bits; /* a byte a row of the block */
     bool any_repeat, any_deleted, any_moved;
+    uint32_t chain_flags; /* SST_FLAG_CHAIN and SST_FLAG_CONTINUES for the current block. */
     size_t block_bytes;
     size_t wide_bytes; /* The part of block_bytes that will probably be stored in pages. */
     hlc_time block_min_ts, block_max_ts;
@@ -509,7 +510,7 @@ static void add_index_entry(struct sst_builder *b, size_t at, uint32_t n_rows, b
     store_le32(e + 12, n_rows);
     store_le64(e + 16, b->block_min_ts);
     store_le64(e + 24, b->block_max_ts);
-    store_le32(e + 32, settled ? SST_FLAG_SETTLED : 0);
+    store_le32(e + 32, (settled ? SST_FLAG_SETTLED : 0) | b->chain_flags);
     store_le32(e + 36, (uint32_t)b->index_keys.len); /* made absolute at the end */
     store_le32(e + 40, (uint32_t)b->block_first_key.len);
     store_le32(e + 44, (uint32_t)b->last_key.len);
@@ -675,7 +676,7 @@ static int put_key_columns(struct sst_builder *b, const struct sst_row *row, str
 
 static void note_row(struct sst_builder *b, const struct sst_row *row, bool repeat)
 {
-    buf_put_u8(&b->first_bits, !repeat);
+    buf_put_u8(&b->first_bits, !repeat || !b->first_bits.len);
     buf_put_u8(&b->deleted_bits, row->deleted);
     b->any_repeat |= repeat;
     b->any_deleted |= row->deleted;
@@ -743,6 +744,21 @@ static bool is_block_full(const struct sst_builder *b)
            (!may_stretch || rows % BATCH_ROWS == 0 || has_enough_wide_rows(b));
 }
 
+static int finish_block_before(struct task *task, struct sst_builder *b, const struct sst_row *row,
+                               bool repeat, struct err *err)
+{
+    bool is_chain = repeat ? b->chain_flags != 0 : row->has_many_versions && b->config.with_pages;
+    bool ends = is_chain || b->chain_flags || (!repeat && is_block_full(b));
+    if (repeat && is_chain)
+        ends = is_block_full(b) || b->first_bits.len >= (uint64_t)OPTIMIZATION(version_chain_rows);
+    if (!ends)
+        return 0;
+    b->chain_flags |= repeat ? SST_FLAG_CONTINUES : 0;
+    int code = finish_block(task, b, err);
+    b->chain_flags = is_chain ? SST_FLAG_CHAIN : 0;
+    return code;
+}
+
 int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_row *row,
                     struct err *err)
 {
@@ -752,11 +768,8 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
                     : -1;
     bool repeat = order == 0;
     assert(order <= 0);
-    if (!repeat && is_block_full(b)) {
-        int code = finish_block(task, b, err);
-        if (code)
-            return code;
-    }
+    if (finish_block_before(task, b, row, repeat, err))
+        return err->code;
     static const struct datum none = {.kind = PHYS_BOOL, .null = true}; /* of any kind */
     size_t before = b->block_bytes;
     if (b->scratch.total_bytes)

@@ -43,6 +43,7 @@ struct sst_row {
     const struct datum *
         /* one per schema column in its order; those of the key are ignored. NULL: deleted */
         values;
+    bool has_many_versions; /* If a key's first row has this set, the key gets a version chain. */
 };
 
 /* What the finished file is. Keys in the arena given to finish. */

@@ -486,6 +486,8 @@ static bool check_index(const struct sst_file *f, const uint8_t *body, size_t le
         uint64_t place = load_le32(e + 36), first = load_le32(e + 40), last = load_le32(e + 44);
         if (place + first + last > len || load_le64(e) > f->size_bytes || load_le32(e + 12) == 0)
             return false;
+        if (i + 1 == *n && (load_le32(e + 32) & SST_FLAG_CONTINUES))
+            return false;
     }
     return true;
 }
@@ -541,18 +543,25 @@ struct sst_index_entry sst_index_get(const struct sst_index *index, uint32_t i)
     return x;
 }
 
-uint32_t sst_index_seek(const struct sst_index *index, const void *key, size_t len)
+uint32_t sst_index_seek_version(const struct sst_index *index, const void *key, size_t len,
+                                hlc_time ts)
 {
     uint32_t lo = 0, hi = index->n_blocks;
     while (lo < hi) {
         uint32_t mid = lo + (hi - lo) / 2;
         struct sst_index_entry e = sst_index_get(index, mid);
-        if (key_compare(e.last_key, e.last_len, key, len) < 0)
+        int cmp = key_compare(e.last_key, e.last_len, key, len);
+        if (cmp < 0 || (cmp == 0 && (e.flags & SST_FLAG_CONTINUES) && e.min_ts > ts))
             lo = mid + 1;
         else
             hi = mid;
     }
     return lo;
+}
+
+uint32_t sst_index_seek(const struct sst_index *index, const void *key, size_t len)
+{
+    return sst_index_seek_version(index, key, len, HLC_MAX);
 }
 
 static void destroy_zones(struct sst_cached *cached)
@@ -711,6 +720,17 @@ int sst_file_may_have(struct task *task, struct sst_file *f, uint64_t hash, stru
     return 0;
 }
 
+bool sst_file_may_have_now(struct sst_file *f, uint64_t hash)
+{
+    struct sst_cached *c = sst_file_cached(f, filter_for(f, hash).offset);
+    if (!c)
+        return true;
+    struct sst_bytes *x = container_of(c, struct sst_bytes, cached);
+    bool may = sst_bloom_may_have(x->body, x->len, hash);
+    sst_cached_unref(c);
+    return may;
+}
+
 /* ---- data blocks ---- */
 
 static int load_pages(struct task *task, struct sst_file *f, struct sst_block *b, sst_columns whole,
@@ -790,101 +810,6 @@ int sst_file_block(struct task *task, struct sst_file *f, const struct sst_index
 struct sst_cached *sst_file_cached(struct sst_file *f, uint64_t offset)
 {
     return sst_cache_get(f->store->cache, f->id, offset);
-}
-
-/* ---- points ---- */
-
-static bool find_version(struct sst_block *b, const void *key, size_t len, hlc_time ts,
-                         uint32_t *row)
-{
-    struct arena arena;
-    arena_init(&arena, NULL);
-    struct sst_probe probe;
-    struct buf scratch = {0};
-    sst_probe_init(&probe, b->keys, key, len, &arena);
-    uint32_t at = 0;
-    bool found = false;
-    if (sst_block_find(b, &probe, &at, &scratch)) {
-        uint32_t end = sst_block_key_end(b, at);
-        while (at < end && sst_block_ts(b, at) > ts)
-            at++;
-        found = at < end;
-    }
-    buf_done(&scratch);
-    arena_done(&arena);
-    *row = at;
-    return found;
-}
-
-int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t len, uint64_t hash,
-                 hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct sst_found *out,
-                 struct err *err)
-{
-    *out = (struct sst_found){0};
-    bool may = false;
-    int code = sst_file_may_have(task, f, hash, reads, &may, err);
-    if (code || !may)
-        return code;
-    struct sst_index *index = NULL;
-    code = sst_file_index(task, f, reads, &index, err);
-    if (code)
-        return code;
-    uint32_t i = sst_index_seek(index, key, len);
-    struct sst_block *b = NULL;
-    if (i < index->n_blocks) {
-        struct sst_index_entry e = sst_index_get(index, i);
-        if (key_compare(e.first_key, e.first_len, key, len) <= 0 && e.min_ts <= ts)
-            code = sst_file_block(task, f, &e, wanted, 0, reads, &b, err);
-    }
-    sst_cached_unref(&index->cached);
-    if (code || !b)
-        return code;
-    uint32_t row = 0;
-    if (find_version(b, key, len, ts, &row))
-        *out = (struct sst_found){b, row};
-    else
-        sst_cached_unref(&b->cached);
-    return 0;
-}
-
-bool sst_file_get_now(struct sst_file *f, const void *key, size_t len, uint64_t hash, hlc_time ts,
-                      sst_columns wanted, struct sst_found *out)
-{
-    *out = (struct sst_found){0};
-    if (!atomic_load_explicit(&f->keys, memory_order_acquire))
-        return false;
-    struct sst_cached *c = sst_file_cached(f, filter_for(f, hash).offset);
-    if (c) {
-        struct sst_bytes *x = container_of(c, struct sst_bytes, cached);
-        bool may = sst_bloom_may_have(x->body, x->len, hash);
-        sst_cached_unref(c);
-        if (!may)
-            return true;
-    }
-    c = sst_file_cached(f, f->footer.index.offset);
-    if (!c)
-        return false;
-    struct sst_index *index = container_of(c, struct sst_index, cached);
-    uint32_t i = sst_index_seek(index, key, len);
-    bool none = i >= index->n_blocks;
-    struct sst_cached *block = NULL;
-    if (!none) {
-        struct sst_index_entry e = sst_index_get(index, i);
-        none = key_compare(e.first_key, e.first_len, key, len) > 0 || e.min_ts > ts;
-        block = none ? NULL : sst_file_cached(f, e.offset);
-    }
-    sst_cached_unref(c);
-    if (!block || (block->omitted & wanted)) {
-        sst_cached_unref(block);
-        return none;
-    }
-    struct sst_block *b = container_of(block, struct sst_block, cached);
-    uint32_t row = 0;
-    if (find_version(b, key, len, ts, &row))
-        *out = (struct sst_found){b, row};
-    else
-        sst_cached_unref(block);
-    return true;
 }
 
 /* ---- verification of a whole file ---- */

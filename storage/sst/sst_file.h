@@ -85,6 +85,10 @@ int sst_file_index(struct task *task, struct sst_file *f, struct sst_reads *read
 struct sst_index_entry sst_index_get(const struct sst_index *index, uint32_t i);
 /* First block whose last key is >= key; n_blocks when none. */
 uint32_t sst_index_seek(const struct sst_index *index, const void *key, size_t len);
+/* The same, but within a version chain it returns the block with the version that is visible at
+ * `ts`, or the chain's last block if there is no such version. */
+uint32_t sst_index_seek_version(const struct sst_index *index, const void *key, size_t len,
+                                hlc_time ts);
 
 /* ---- zone maps ---- */
 

@@ -30,7 +30,8 @@ struct sst_file {
     uint32_t generation;
     hlc_time stamp; /* The timestamp of all rows, or 0 if the stored ones apply. */
     _Atomic bool obsolete;
-    _Atomic uint64_t damaged; /* The offset of an unreadable block plus 1, or 0. */
+    _Atomic uint64_t damaged;          /* The offset of an unreadable block plus 1, or 0. */
+    _Atomic uint32_t consecutive_hits; /* The number of lookups in a row that found their key. */
 
     /* The store's lock protects these members. */
     struct file *fd;
@@ -58,6 +59,10 @@ struct sst_bytes {
 int sst_file_bytes(struct task *task, struct sst_file *f, struct sst_extent extent, uint8_t type,
                    bool uses_cache, struct sst_reads *reads, struct sst_bytes **out,
                    struct err *err) MUST_CHECK;
+/* Returns whether a lookup should consult the Bloom filter. */
+bool sst_file_needs_filter(const struct sst_file *f);
+/* Returns false if a cached part of the filter excludes the key. The footer must be loaded. */
+bool sst_file_may_have_now(struct sst_file *f, uint64_t hash);
 /* Marks the file as corrupt at `offset`, and fails with data_corrupted (XX001). */
 int sst_file_fail_corrupt(struct sst_file *f, uint64_t offset, struct err *err);
 

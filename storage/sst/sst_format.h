@@ -10,7 +10,7 @@
  *
  * File header:  0 "CAIRNSST"  8 u32 version  12 u32 generation  16 u64 uid  24 zeros
  *               60 u32 crc32c of 0..59
- * Version 2 adds value pages and partitioned filters to version 1.
+ * Version 2 adds value pages, partitioned filters and version chains to version 1.
  *
  * Every block:
  *      0  u32 crc32c of uid (u64), file offset of the block (u64), generation (u32), bytes 4 .. 16
@@ -35,6 +35,7 @@
  *     Rows stand in key order, versions of a key newest first; all versions of a key lie in one
  *     block. SST_COLUMN_TS holds the commit timestamps, SST_COLUMN_MOVED the key a deleted row
  *     moved to (if any did).
+ *     The exception is a version chain: consecutive blocks that hold versions of one key only.
  *
  * Blob block body: up to 256 KiB of one long value. A chunk holds a reference of 24 bytes in its
  * place:
@@ -49,7 +50,7 @@
  *      integers as int128, float bits; bytes: u8 length, 15 bytes)
  * Index block body: u32 blocks, u32 0, then 48 bytes a data block, then the keys:
  *      0 u64 offset  8 u32 size with header  12 u32 rows  16 u64 min ts  24 u64 max ts
- *     32 u32 flags
+ *     32 u32 flags: 1 settled, 4 part of a version chain, 8 the chain continues in the next block
  *     36 u32 place of its first key, followed by its last
  *     40 u32 length of the first  44 u32 of the last
  * Properties body: see sst_builder.c (varints; columns, key parts, totals).
@@ -84,6 +85,8 @@ enum {
     SST_ZONE_PREFIX_BYTES = 15,
     SST_FLAG_SETTLED = 1,
     SST_FLAG_PAGED = 2,
+    SST_FLAG_CHAIN = 4,
+    SST_FLAG_CONTINUES = 8,
 };
 
 #define SST_COLUMN_TS UINT32_MAX

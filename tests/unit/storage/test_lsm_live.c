@@ -225,6 +225,29 @@ static void versions_of_one_row_leave_the_block(struct tablet *t)
     rt_check(scan(t, 2, NULL, 0).cache_bytes_max < 6 << 20);
 }
 
+static void any_version_of_a_hot_row_is_a_small_read(struct tablet *t)
+{
+    enum { VERSIONS = 150000, STEP = VERSIONS / 7 };
+    for (int i = 0; i < VERSIONS; i++)
+        write_row(t, 2, 12);
+    load(t, 3, 12);
+    rt_check(scan(t, 2, NULL, 0).stats.rows_out == 3);
+    for (t->now = 1; t->now < VERSIONS; t->now += STEP) {
+        struct kv_scan_stats stats = scan(t, 2, NULL, 0).stats;
+        rt_check(stats.rows_out == 1 && stats.bytes_from_disk <= 65536);
+        rt_check(look_up(t, 2, 0, 1).cache_bytes_max < 1 << 20);
+    }
+}
+
+static void lookups_that_always_hit_read_no_filter(struct tablet *t)
+{
+    load(t, ROWS, WIDE_BYTES);
+    for (int i = 0; i < 100; i++)
+        look_up(t, 0, 0, 1);
+    for (int64_t id = ROWS / 10; id < ROWS; id += ROWS / 10)
+        rt_check(look_up(t, id, 0, 1).stats.blocks_from_disk == 2);
+}
+
 static void hold_delays_a_flush(struct tablet *t)
 {
     lsm_hold(t->lsm, true);
@@ -343,6 +366,8 @@ int main(void)
         TABLET_TEST(long_values_end_a_batch),
         TABLET_TEST(changed_rows_stay_columnar),
         TABLET_TEST(versions_of_one_row_leave_the_block),
+        TABLET_TEST(any_version_of_a_hot_row_is_a_small_read),
+        TABLET_TEST(lookups_that_always_hit_read_no_filter),
         TABLET_TEST(hold_delays_a_flush),
         TABLET_TEST(horizon_frees_deleted_rows),
         TABLET_TEST(estimate_counts_live_rows),
