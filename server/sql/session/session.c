@@ -170,10 +170,14 @@ int session_unsupported(struct err *err, const char *what)
 
 static void show_text(struct session *s, const char *text, size_t len)
 {
+    s->has_syntax_error = false;
+    /* Bind and Execute bring the same text, which need not be searched again. */
+    if (!s->has_password && len < sizeof s->statement_text && !s->statement_text[len] &&
+        memcmp(s->statement_text, text, len) == 0)
+        return;
     size_t n = utf8_cut(text, len, sizeof s->statement_text - 1);
     memcpy(s->statement_text, text, n);
     s->statement_text[n] = 0;
-    s->has_syntax_error = false;
     s->has_password = password_text_is_secret(text, len);
     if (s->has_password)
         password_text_hide(s->statement_text);
