@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <lz4.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <zstd.h>
 
@@ -12,8 +13,13 @@
 enum {
     PIECE_HEADER_BYTES = 9,
     ZSTD_LEVEL = 1,
+    IDLE_CONTEXTS_MAX = 64,
     /* Compression must save at least one eighth of the size to be worth the decompression time. */
     GAIN_SHARE = 8,
+    /* Zstandard builds its tables for each piece. For a small piece, which a lookup of one row
+     * reads, that takes as long as the disk read, so it must save a third. */
+    SMALL_PIECE_BYTES = 16384,
+    SMALL_PIECE_GAIN_SHARE = 3,
 };
 
 void sst_compressor_done(struct sst_compressor *c)
@@ -52,7 +58,8 @@ static size_t run_codec(struct sst_compressor *c, const uint8_t *data, size_t le
 static bool put_compressed(struct sst_compressor *c, const uint8_t *data, size_t len,
                            struct buf *out)
 {
-    size_t at = out->len, room = len - len / GAIN_SHARE;
+    bool is_slow = c->codec == SST_CODEC_ZSTD && len < SMALL_PIECE_BYTES;
+    size_t at = out->len, room = len - len / (is_slow ? SMALL_PIECE_GAIN_SHARE : GAIN_SHARE);
     uint8_t *to = buf_extend(out, PIECE_HEADER_BYTES + room);
     size_t stored = run_codec(c, data, len, to + PIECE_HEADER_BYTES, room);
     write_header(to, c->codec, len, stored);
@@ -97,10 +104,30 @@ static bool take_piece(struct buf_reader *in, struct sst_stored_piece *p)
            (p->codec == SST_CODEC_NONE ? p->stored_len == p->len : p->stored_len <= p->len);
 }
 
+/* Creating a Zstandard context takes longer than decompressing a page, so idle ones are kept. There
+ * are never more of them than threads that have decompressed at the same time. */
+static ZSTD_DCtx *_Atomic idle_contexts[IDLE_CONTEXTS_MAX];
+
+static bool expand_zstd(const struct sst_stored_piece *p, uint8_t *to)
+{
+    ZSTD_DCtx *context = NULL;
+    for (size_t i = 0; i < IDLE_CONTEXTS_MAX && !context; i++)
+        context = atomic_load(&idle_contexts[i]) ? atomic_exchange(&idle_contexts[i], NULL) : NULL;
+    if (!context)
+        context = ZSTD_createDCtx();
+    assert(context);
+    size_t len = ZSTD_decompressDCtx(context, to, p->len, p->data, p->stored_len);
+    for (size_t i = 0; i < IDLE_CONTEXTS_MAX && context; i++)
+        if (!atomic_load(&idle_contexts[i]))
+            context = atomic_exchange(&idle_contexts[i], context);
+    ZSTD_freeDCtx(context);
+    return len == p->len;
+}
+
 static bool expand_piece(const struct sst_stored_piece *p, uint8_t *to)
 {
     if (p->codec == SST_CODEC_ZSTD)
-        return ZSTD_decompress(to, p->len, p->data, p->stored_len) == p->len;
+        return expand_zstd(p, to);
     return LZ4_decompress_safe((const char *)p->data, (char *)to, (int)p->stored_len,
                                (int)p->len) == (int)p->len;
 }
