@@ -23,7 +23,10 @@ struct agg_state_isum {
  * the next value. */
 struct agg_nsum {
     int128 sum;
-    struct bytes_view wide; /* num bytes; len 0 = nothing */
+    struct {
+        uint8_t *data;
+        uint32_t len, cap;
+    } wide; /* num bytes, which the next sum overwrites; len 0 = nothing */
     int64_t n;
     int16_t scale;     /* of sum */
     int16_t scale_max; /* display scale of the result */

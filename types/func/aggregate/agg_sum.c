@@ -147,6 +147,22 @@ static int128 pow10_of(int32_t k)
     return v;
 }
 
+static struct datum load_wide(const struct agg_nsum *s)
+{
+    return (struct datum){
+        .kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = view_of(s->wide.data, s->wide.len)};
+}
+
+static void store_wide(struct agg_nsum *s, struct bytes_view value, struct arena *arena)
+{
+    if (value.len > s->wide.cap) {
+        s->wide.cap = value.len + value.len / 2;
+        s->wide.data = arena_alloc(arena, s->wide.cap);
+    }
+    memcpy(s->wide.data, view_data(&value), value.len);
+    s->wide.len = value.len;
+}
+
 static void add_wide(struct agg_nsum *s, const struct numeric *value, struct arena *arena,
                      struct err *err, int *rc)
 {
@@ -154,14 +170,14 @@ static void add_wide(struct agg_nsum *s, const struct numeric *value, struct are
     arena_init(&scratch, NULL);
     struct numeric sum = {0};
     if (s->wide.len) {
-        struct datum d = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = s->wide};
+        struct datum d = load_wide(s);
         numeric_open(&d, &scratch, &sum);
         *rc = numeric_add(&sum, value, false, &scratch, &sum, err);
     } else {
         sum = *value;
     }
     if (*rc == 0)
-        s->wide = numeric_close_num(&sum, arena).u.bytes;
+        store_wide(s, numeric_close_num(&sum, &scratch).u.bytes, arena);
     arena_done(&scratch);
 }
 
@@ -288,7 +304,7 @@ static int nsum_value(const struct agg_nsum *s, struct arena *arena, struct nume
     }
     struct numeric v = numeric_of_i128(s->sum, s->scale, arena);
     if (s->wide.len) {
-        struct datum d = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = s->wide};
+        struct datum d = load_wide(s);
         struct numeric wide;
         numeric_open(&d, arena, &wide);
         int rc = numeric_add(&wide, &v, false, arena, &v, err);
@@ -306,7 +322,7 @@ static void put_nsum(const struct agg_nsum *s, struct buf *out)
     buf_put_varint(out, (uint32_t)s->scale);
     buf_put_varint(out, (uint32_t)s->scale_max);
     buf_put_u8(out, (uint8_t)(s->nan | s->inf << 1 | s->neg_inf << 2));
-    buf_put_sized(out, view_data(&s->wide), s->wide.len);
+    buf_put_sized(out, s->wide.len ? s->wide.data : (const uint8_t *)"", s->wide.len);
 }
 
 static int take_nsum(struct agg_nsum *s, struct buf_reader *r, struct arena *arena, struct err *err)
@@ -503,9 +519,9 @@ static bool put_short_sums(uint8_t *const *states, uint32_t at, uint32_t n, stru
             vec_set_null(out, i, arena);
             continue;
         }
-        if (s->wide.len || s->nan || s->inf || s->neg_inf ||
-            s->scale != s->scale_max || s->scale > NUMERIC_DEC64_DIGITS || s->sum <= -limit ||
-            s->sum >= limit || (out->dec_scale >= 0 && s->scale != out->dec_scale))
+        if (s->wide.len || s->nan || s->inf || s->neg_inf || s->scale != s->scale_max ||
+            s->scale > NUMERIC_DEC64_DIGITS || s->sum <= -limit || s->sum >= limit ||
+            (out->dec_scale >= 0 && s->scale != out->dec_scale))
             return false;
         out->dec_scale = s->scale;
         ((int64_t *)out->data)[i] = (int64_t)s->sum;
