@@ -139,6 +139,17 @@ int spill_next(struct spill *s, struct batch **out, struct err *err)
     return rc;
 }
 
+void spill_rewind(struct spill *s)
+{
+    if (!s || !s->reading)
+        return;
+    s->taken = 0;
+    if (s->file && s->buf.len != s->read) { /* The buffer has lost the start of the file. */
+        buf_reset(&s->buf);
+        s->read = 0;
+    }
+}
+
 uint64_t spill_offset(const struct spill *s)
 {
     return s->size + s->buf.len;

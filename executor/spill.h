@@ -1,6 +1,6 @@
 /* spill.h: rows an operator has no memory for, in files of the store's temporary directory.
  *
- * A spill is a list of batches, written once and read once, in order. It is a file of its own from
+ * A spill is a list of batches, written once and then read in order. It is a file of its own from
  * the first 64 KiB on; less stays in memory. Records are a length (u32, little endian) and
  * batch_codec's bytes. Nothing of it outlives the process that wrote it: there is no version and no
  * checksum, the files are never synced, and spill_space_open removes what a crash left.
@@ -13,7 +13,7 @@
  * Operators that work key by key put off the rows they have no room for: spill_parts is a file for
  * each value of some bits of the keys' hash, read one after the other when the input is through. A
  * part that is too large again is cut by the next bits, down to SPILL_LEVEL_MAX: what is left then
- * is one key's, and must fit.
+ * is one key's. A join reads it in blocks, and for other operators it must fit.
  */
 #ifndef CAIRN_EXECUTOR_SPILL_H
 #define CAIRN_EXECUTOR_SPILL_H
@@ -47,6 +47,8 @@ struct spill *spill_create(struct exec *x);
 int spill_put(struct spill *s, struct batch *b, struct err *err) MUST_CHECK;
 /* The first call ends the writing. *out = NULL at the end; batches are the caller's. */
 int spill_next(struct spill *s, struct batch **out, struct err *err) MUST_CHECK;
+/* Makes spill_next start again with the first batch. Does nothing if `s` is NULL. */
+void spill_rewind(struct spill *s);
 /* Returns the offset at which spill_put will store the next batch. */
 uint64_t spill_offset(const struct spill *s);
 /* Reads the batch that was stored from offset `start` to `end`, any number of times and between

@@ -189,6 +189,16 @@ static struct memo *memo_of(struct exec *x, struct exec_subplan *s, uint32_t n_a
     return s->memo;
 }
 
+/* Returns whether the cache may take another result. It always takes the first. */
+static bool has_room(const struct memo *m)
+{
+    enum { MEMORY_SHARE = 8 };
+    uint64_t bytes = m->arena.total_bytes + m->table.charged_bytes;
+    return !m->table.n || (m->table.n < OPTIMIZATION(subquery_memo_entries) &&
+                           bytes < (uint64_t)OPTIMIZATION(subquery_memo_bytes) &&
+                           bytes < mem_room(m->arena.account) / MEMORY_SHARE);
+}
+
 /* Returns true if the cache is full and its hit rate is too low to justify the lookups. */
 static bool is_useless(const struct memo *m)
 {
@@ -429,7 +439,7 @@ static int eval_cached(struct exec *x, struct exec_subplan *s, const struct aski
                          : NULL;
     uint32_t entry = UINT32_MAX;
     if (m) {
-        bool added, room = m->table.n < OPTIMIZATION(subquery_memo_entries);
+        bool added, room = has_room(m);
         entry = row_table_find(&m->table, a->args, row_of(s, a, i), a->hashes[i], room, &added);
         m->asked += !room;
         m->known += !room && entry != UINT32_MAX;

@@ -9,11 +9,10 @@
  * A hash join that drops left rows without a partner tells the scans below what keys it has
  * (key_filter.h), and with none it does not read its left side.
  *
- * When the right side of a hash join is more than the statement's memory holds, both sides are cut
- * into parts by their keys' hash (../spill.h), and each pair of parts is joined by itself. Where
- * the left side's order is to be kept, its rows take their number along as one more column; what a
- * pair of parts gives is then a sorted run, and the runs are merged (../runs.h).
+ * join_spill.c handles a right side that does not fit into memory.
  */
+#include "executor/op/join_int.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,49 +22,12 @@
 #include "base/simd/simd.h"
 #include "executor/exec_int.h"
 #include "executor/fragment.h"
-#include "executor/op/join_table.h"
 #include "executor/op/scan.h"
 #include "executor/parallel.h"
 #include "executor/runs.h"
 #include "executor/spill.h"
 
-enum { LEFT = 0, RIGHT = 1 };
 enum { WARM_CHAINS = 32, WARM_LINKS = 32 };
-#define NO_ROW KEY_NONE
-
-struct pairs {
-    uint32_t *left;  /* live row numbers */
-    uint32_t *right; /* build rows; NO_ROW = null-extended */
-    uint32_t n;
-};
-
-struct join_op {
-    struct op op;
-    uint8_t type;
-    bool null_aware, hash, keeps_order;
-    uint32_t n_keys, n_cols[2];
-    const uint32_t *cols[2];
-    const struct plan_col *declared[2];
-    struct program residual;
-    bool *needed; /* by column of a pair: the residual or the consumer reads it */
-    /* build side */
-    bool built, has_right_failed;
-    struct join_table *table;     /* in a lane: the original's */
-    bool has_null_key, has_right; /* of the whole right side */
-    struct spill_parts parts[2];
-    struct runs *runs; /* keeps_order: made when first cut */
-    uint64_t n_numbered;
-    uint32_t marks_at; /* build rows from here on are still to be given, or not, by their mark */
-    /* probe side */
-    struct batch *left;
-    uint32_t *cursors; /* by live left row: its next candidate */
-    bool *matched;     /* likewise */
-    uint32_t at;       /* live rows before it have no candidates left */
-    uint32_t tries;    /* SEMI, ANTI: candidates of a row that are looked at together */
-    bool left_done;
-    struct pairs pairs;
-    struct arena probe;
-};
 
 static bool gives_left(const struct join_op *j)
 {
@@ -98,99 +60,6 @@ static bool has_null_key(const struct join_op *j, int side, const struct batch *
     return false;
 }
 
-/* From the child, or from the part at hand. */
-static int pull_side(struct join_op *j, int side, uint32_t rows_max, struct batch **out,
-                     struct err *err)
-{
-    struct spill_part *part = &j->parts[side].now;
-    *out = NULL;
-    if (part->level)
-        return part->file ? spill_next(part->file, out, err) : 0;
-    int rc = op_next(j->op.child[side], rows_max, out, err);
-    j->has_right_failed = rc && side == RIGHT;
-    return rc;
-}
-
-/* ---- parts ---- */
-
-/* Do the left rows at hand end with their number? */
-static bool is_numbered(const struct join_op *j)
-{
-    return j->keeps_order && j->parts[LEFT].now.level;
-}
-
-static void number_rows(struct join_op *j, struct batch *b)
-{
-    struct vec *cols = arena_array(b->arena, struct vec, b->n_cols + 1);
-    memcpy(cols, b->cols, b->n_cols * sizeof *cols);
-    b->cols = cols;
-    struct vec *numbers = &cols[b->n_cols++];
-    vec_alloc(numbers, PHYS_BYTES, b->n_rows, b->arena);
-    for (uint32_t i = 0; i < batch_count(b); i++) {
-        uint8_t key[sizeof j->n_numbered];
-        store_be64(key, j->n_numbered++);
-        ((struct bytes_view *)numbers->data)[batch_row(b, i)] =
-            view_copy(b->arena, key, sizeof key);
-    }
-}
-
-static int put_off(struct join_op *j, int side, struct batch *take_batch, struct err *err)
-{
-    struct key_rows keys;
-    if (side == LEFT && j->keeps_order && !is_numbered(j))
-        number_rows(j, take_batch);
-    int rc = key_rows_of(&j->table->codec, take_batch, j->cols[side], &keys, err);
-    if (!rc) {
-        j->has_null_key |= side == RIGHT && keys.null;
-        rc = spill_parts_put(&j->parts[side], j->op.x, take_batch, keys.hashes, NULL, keys.n, err);
-    }
-    batch_destroy(take_batch);
-    return rc;
-}
-
-static int put_off_rest(struct join_op *j, int side, struct err *err)
-{
-    for (;;) {
-        struct batch *b;
-        int rc = pull_side(j, side, BATCH_ROWS, &b, err);
-        if (rc || !b)
-            return rc;
-        rc = put_off(j, side, b, err);
-        if (rc)
-            return rc;
-    }
-}
-
-static bool must_cut(const struct join_op *j)
-{
-    const struct exec *x = j->op.x;
-    uint32_t level = j->parts[RIGHT].now.level;
-    if (!j->hash || level == SPILL_LEVEL_MAX ||
-        (level && OPTIMIZATION(operator_memory_bytes) < OPTIMIZATION_NEVER))
-        return false;
-    return spill_wanted(x, join_table_bytes(j->table), join_table_growth(j->table));
-}
-
-/* Everything goes to parts: what is in the table, then the rest of both sides. */
-static int cut_sides(struct join_op *j, struct err *err)
-{
-    const struct row_store *rows = &j->table->rows;
-    int rc = 0;
-    for (uint32_t first = 0; first < rows->n && !rc; first += BATCH_ROWS) {
-        uint32_t n = rows->n - first < BATCH_ROWS ? rows->n - first : BATCH_ROWS;
-        rc = put_off(j, RIGHT, row_store_batch(rows, first, n, false, j->op.x->env.account), err);
-    }
-    join_table_clear(j->table);
-    if (!rc)
-        rc = put_off_rest(j, RIGHT, err);
-    if (!rc)
-        rc = put_off_rest(j, LEFT, err);
-    for (int side = LEFT; side <= RIGHT && !rc; side++)
-        j->op.actual.spilled_bytes += spill_parts_end(&j->parts[side], true);
-    j->left_done = true;
-    return rc;
-}
-
 /* ---- build ---- */
 
 static int check_memory(struct join_op *j, struct err *err)
@@ -204,14 +73,14 @@ static int fill_table(struct join_op *j, struct err *err)
 {
     for (;;) {
         struct batch *b;
-        int rc = pull_side(j, RIGHT, BATCH_ROWS, &b, err);
+        int rc = join_pull(j, RIGHT, BATCH_ROWS, &b, err);
         if (rc || !b)
             return rc;
         j->has_right = true;
         row_store_add(&j->table->rows, b, NULL);
         batch_destroy(b);
-        if (must_cut(j))
-            return cut_sides(j, err);
+        if (join_is_full(j))
+            return join_spill(j, err);
         rc = check_memory(j, err);
         if (rc)
             return rc;
@@ -271,7 +140,7 @@ static int fail_unless_left_is_empty(struct join_op *j, struct err *err)
         return err->code;
     struct err left_err = {0};
     struct batch *b;
-    int rc = pull_side(j, LEFT, 1, &b, &left_err);
+    int rc = join_pull(j, LEFT, 1, &b, &left_err);
     if (rc && !fragment_may_defer_error(rc))
         *err = left_err;
     if (rc || b) {
@@ -280,7 +149,7 @@ static int fail_unless_left_is_empty(struct join_op *j, struct err *err)
     }
     err_clear(err);
     join_table_clear(j->table);
-    spill_parts_drop(&j->parts[RIGHT]);
+    join_drop_files(j);
     j->left_done = true;
     return 0;
 }
@@ -301,7 +170,7 @@ static int build(struct join_op *j, struct err *err)
     j->has_null_key |= j->table->has_null_key;
     if (join_table_bytes(j->table) > j->op.actual.memory_bytes)
         j->op.actual.memory_bytes = join_table_bytes(j->table);
-    if (!drops_left(j) || j->left_done)
+    if (!drops_left(j) || j->left_done || j->right_file)
         return 0;
     if (!j->table->rows.n)
         j->left_done = !left->in_turn && (j->hash || left->pure);
@@ -315,7 +184,7 @@ static int build_for_lanes(struct op *op, bool *shared, struct err *err)
     struct join_op *j = (struct join_op *)op;
     int rc = j->built ? 0 : build(j, err);
     op->actual.executed = true;
-    *shared = !rc && !j->left_done;
+    *shared = !rc && !j->left_done && !j->right_file;
     return rc;
 }
 
@@ -350,10 +219,19 @@ static int begin_left(struct join_op *j, struct batch *take_batch, struct err *e
     j->pairs = (struct pairs){0};
     j->at = 0;
     j->tries = 1;
-    int rc = join_table_find(j->table, j->left, j->cols[LEFT], j->cursors, err);
-    if (!rc && drops_left(j))
+    if (j->right_file) {
+        spill_rewind(j->right_file);
+        j->at = live;
+        j->blocks.has_more = true;
+        return 0;
+    }
+    if (join_table_find(j->table, j->left, j->cols[LEFT], j->cursors, err))
+        return err->code;
+    if (j->blocks.index)
+        join_recall_matches(j);
+    if (drops_left(j))
         drop_lonely(j);
-    return rc;
+    return 0;
 }
 
 static struct batch *take_left(struct join_op *j)
@@ -366,8 +244,8 @@ static struct batch *take_left(struct join_op *j)
 static int load_left(struct join_op *j, uint32_t rows_max, struct err *err)
 {
     struct batch *b;
-    int rc = pull_side(j, LEFT, gives_right(j) ? BATCH_ROWS : op_want(j->op.child[LEFT], rows_max),
-                       &b, err);
+    uint32_t wanted = gives_right(j) ? BATCH_ROWS : op_want(j->op.child[LEFT], rows_max);
+    int rc = join_pull(j, LEFT, j->right_file && !gives_left(j) ? 1 : wanted, &b, err);
     j->left_done = !rc && !b;
     return rc || !b ? rc : begin_left(j, b, err);
 }
@@ -420,7 +298,8 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
         uint32_t row = j->cursors[at];
         if (warms && at % WARM_CHAINS == 0)
             warm_chains(table, j->cursors + at, live - at);
-        if (row == NO_ROW && j->keeps_order && j->type == PLAN_JOIN_LEFT) {
+        if (row == NO_ROW && j->keeps_order && j->type == PLAN_JOIN_LEFT && !j->blocks.has_more &&
+            !j->matched[at]) {
             if (n == max)
                 break;
             p->left[n] = at;
@@ -506,7 +385,7 @@ static void gather_right(struct join_op *j, const uint32_t *rows, uint32_t n, st
 static struct batch *make_batch(struct join_op *j, const struct pairs *p)
 {
     uint32_t n_cols = j->n_cols[LEFT] + j->n_cols[RIGHT];
-    struct batch *b = batch_for(j->op.x, n_cols + is_numbered(j)), *left = j->left;
+    struct batch *b = batch_for(j->op.x, n_cols + join_is_numbered(j)), *left = j->left;
     uint32_t *rows = arena_alloc(b->arena, p->n * sizeof *rows);
     bool leaves = !gives_left(j) && !gives_right(j); /* and so outlives the left batch */
     b->n_rows = p->n;
@@ -521,7 +400,7 @@ static struct batch *make_batch(struct join_op *j, const struct pairs *p)
         vec_gather(&b->cols[c], &left->cols[c], rows, p->n, leaves, b->arena);
     }
     gather_right(j, p->right, p->n, b->cols + j->n_cols[LEFT], b->arena);
-    if (left && is_numbered(j))
+    if (left && join_is_numbered(j))
         vec_gather(&b->cols[n_cols], &left->cols[j->n_cols[LEFT]], rows, p->n, leaves, b->arena);
     return b;
 }
@@ -572,7 +451,7 @@ static void match_by_keys(struct join_op *j)
 {
     uint32_t live = batch_count(j->left);
     for (uint32_t i = 0; gives_left(j) && i < live; i++)
-        j->matched[i] = j->cursors[i] != NO_ROW;
+        j->matched[i] |= j->cursors[i] != NO_ROW;
     for (uint32_t i = 0, marked = 0; gives_right(j) && i < live; i++) {
         uint32_t row = j->cursors[i];
         for (; row != NO_ROW && !join_table_is_marked(j->table, row); marked++) {
@@ -590,7 +469,8 @@ static void match_by_keys(struct join_op *j)
 static bool may_extend(const struct join_op *j, uint32_t rows_max)
 {
     uint32_t live = batch_count(j->left);
-    if (j->table->next || j->at || is_numbered(j) || live < j->left->n_rows / 2)
+    if (j->table->next || j->at || join_is_numbered(j) || live < j->left->n_rows / 2 ||
+        j->blocks.index || j->blocks.has_more)
         return false;
     if (j->type == PLAN_JOIN_INNER)
         return !j->residual.exec || j->op.pure || live <= rows_max;
@@ -618,7 +498,7 @@ static int extend_left(struct join_op *j, struct batch **out, struct err *err)
  * of the left batch remain, they are moved together, so that the batch can be extended. */
 static void compact_left(struct join_op *j)
 {
-    if (j->type == PLAN_JOIN_INNER && !j->table->next && !j->at && !is_numbered(j) &&
+    if (j->type == PLAN_JOIN_INNER && !j->table->next && !j->at && !join_is_numbered(j) &&
         OPTIMIZATION_CHOOSES(sparse_batch_compaction, batch_count(j->left) < j->left->n_rows / 2))
         batch_close_gaps(j->left);
 }
@@ -702,11 +582,13 @@ static void select_left(struct join_op *j)
 static struct batch *finish_left(struct join_op *j)
 {
     struct batch *out = NULL;
-    if (gives_left(j)) {
+    if (j->blocks.index || j->blocks.has_more)
+        join_remember_matches(j);
+    if (j->type == PLAN_JOIN_SEMI || (gives_left(j) && !j->blocks.has_more)) {
         select_left(j);
         return take_left(j);
     }
-    if (!drops_left(j)) {
+    if (!drops_left(j) && !j->blocks.has_more) {
         struct pairs *p = start_pairs(j);
         for (uint32_t i = 0; i < batch_count(j->left); i++) {
             p->left[p->n] = i;
@@ -754,7 +636,7 @@ static void clear_table(struct join_op *j)
 
 static bool next_part(struct join_op *j)
 {
-    if (!spill_parts_next(&j->parts[LEFT]) || !spill_parts_next(&j->parts[RIGHT]))
+    if (!join_advance(j))
         return false;
     clear_table(j);
     return true;
@@ -770,6 +652,8 @@ static int next_of_part(struct join_op *j, uint32_t rows_max, struct batch **out
             rc = build(j, err);
         else if (j->left && j->at < batch_count(j->left))
             rc = match_left(j, rows_max, out, err);
+        else if (j->left && j->right_file && j->blocks.has_more)
+            rc = join_read_right_file(j, err);
         else if (j->left)
             *out = finish_left(j);
         else if (!j->left_done && gives_right(j) && !op->child[LEFT]->lanes_tried)
@@ -830,7 +714,7 @@ static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struc
     struct join_op *j = (struct join_op *)op;
     int rc = 0;
     while (!rc && !*out) {
-        if (is_numbered(j))
+        if (join_is_numbered(j))
             return runs_next(j->runs, rows_max, false, out, err);
         rc = next_of_part(j, rows_max, out, err);
         if (rc || *out)
@@ -852,8 +736,7 @@ static void rewind_join(struct op *op)
         return;
     }
     clear_table(j);
-    spill_parts_drop(&j->parts[LEFT]);
-    spill_parts_drop(&j->parts[RIGHT]);
+    join_drop_files(j);
     if (j->runs)
         runs_clear(j->runs);
     j->has_null_key = j->has_right = false;

@@ -2,6 +2,10 @@
  * come back with the ordinal of the span they belong to and are put beside their outer rows, in the
  * outer rows' order.
  *
+ * If the answers take too much memory, the request is abandoned and the outer batch is answered in
+ * smaller portions. The answers of a single outer row are read in pages, in key order. Each page is
+ * a scan of its own, because a parallel worker cannot keep a scan open between its rounds.
+ *
  * When far more rows have come than expected, and looking them up has cost about what reading the
  * whole table would, the join reads it once and continues as a hash join (lookup_hash.h). */
 #include <stdlib.h>
@@ -18,7 +22,20 @@
 #include "executor/rows/row_store.h"
 #include "types/type/type.h"
 
-enum { JOINED_BYTES_MAX = 256 << 10 };
+enum { JOINED_BYTES_MAX = 256 << 10, FIRST_PAGE_ROWS = 256, ANSWER_BYTES_MIN = 64 << 10 };
+
+/* The outer rows from lookup_op.at to `end`, whose answers are in memory. */
+struct portion {
+    uint32_t end;
+    uint32_t rows_max;  /* The most outer rows that the next portion may have. */
+    uint64_t bytes_max; /* The memory for the answers. */
+    bool is_too_large;  /* The request was abandoned. */
+    bool *is_paged;     /* For each outer row, whether it has too many answers. May be NULL. */
+    uint32_t page_rows; /* The size of the current page, or 0 if the request is not for a page. */
+    bool has_next_page;
+    struct buf page_start, last_key;
+    struct arena arena;
+};
 
 struct lookup_op {
     struct op op;
@@ -36,6 +53,9 @@ struct lookup_op {
     uint32_t n_found;
     int32_t *ordinal; /* by live outer row; -1: a null key */
     bool *matched;
+    struct want *wants; /* The keys of the outer rows, apart from nulls. */
+    uint32_t n_wants;
+    struct portion portion;
     uint32_t at, cursor;
     bool row_started, left_done;
     uint64_t taken;                  /* outer rows, since it was started */
@@ -96,9 +116,9 @@ static int make_keys(struct lookup_op *l, const struct vec *values, struct want 
 }
 
 static struct kv_span *make_spans(struct lookup_op *l, struct want *wants, uint32_t n,
-                                  uint32_t *n_spans)
+                                  struct arena *arena, uint32_t *n_spans)
 {
-    struct kv_span *spans = arena_array(&l->arena, struct kv_span, n + 1);
+    struct kv_span *spans = arena_array(arena, struct kv_span, n + 1);
     bool point = l->n_keys == l->plan->key.n;
     sort_stable(wants, n, sizeof *wants, compare_wants, NULL, NULL);
     *n_spans = 0;
@@ -111,7 +131,7 @@ static struct kv_span *make_spans(struct lookup_op *l, struct want *wants, uint3
                 buf_init(&end);
                 buf_put(&end, wants[i].key, wants[i].len);
                 if (key_prefix_end(&end)) {
-                    s->end = arena_memdup(&l->arena, end.data, end.len);
+                    s->end = arena_memdup(arena, end.data, end.len);
                     s->end_len = (uint32_t)end.len;
                 }
                 buf_done(&end);
@@ -122,28 +142,45 @@ static struct kv_span *make_spans(struct lookup_op *l, struct want *wants, uint3
     return spans;
 }
 
+/* Remembers where a page has got to. The key is the column before the ordinal. */
+static void note_last_key(struct portion *p, struct batch *b)
+{
+    struct vec *keys = &b->cols[b->n_cols - 2];
+    vec_flatten(keys, b->sel, b->n_sel, b->arena);
+    struct datum key = vec_datum(keys, batch_row(b, batch_count(b) - 1));
+    buf_reset(&p->last_key);
+    buf_put(&p->last_key, view_data(&key.u.bytes), key.u.bytes.len);
+}
+
 static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
-                           struct batch_list *out, struct err *err)
+                           struct arena *arena, struct batch_list *out, struct err *err)
 {
     struct exec *x = l->op.x;
     struct kv_scan *scan;
     struct key_ranges near;
     /* Under SERIALIZABLE the rows between would count as read. */
-    bool by_runs = x->read.isolation != KV_SERIALIZABLE && key_ranges_init(&near, spec, &l->arena);
+    bool by_runs = x->read.isolation != KV_SERIALIZABLE && key_ranges_init(&near, spec, arena);
     int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, by_runs ? &near.spec : spec,
                           &scan, err);
     if (rc)
         return rc;
-    for (;;) {
+    while (!l->portion.is_too_large && (!spec->limit_hint || out->rows < spec->limit_hint)) {
         struct batch *b;
-        rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &b, err);
+        uint64_t rest = spec->limit_hint ? spec->limit_hint - out->rows : BATCH_ROWS;
+        rc = kv_scan_next(x->env.task, scan, rest < BATCH_ROWS ? (uint32_t)rest : BATCH_ROWS, &b,
+                          err);
         if (rc || !b)
             break;
         if (by_runs)
             key_ranges_filter_batch(&near, b);
         if (out == &l->found) /* an index's entry and the row it leads to are one */
             l->op.actual.scanned += batch_count(b);
-        rc = batch_count(b) ? batch_list_add(x, out, b, "a lookup join", err) : 0;
+        if (spec->limit_hint && batch_count(b))
+            note_last_key(&l->portion, b);
+        if (batch_count(b) && out->bytes > l->portion.bytes_max)
+            l->portion.is_too_large = true;
+        else if (batch_count(b))
+            rc = batch_list_add(x, out, b, "a lookup join", err);
         batch_destroy(b);
         if (rc)
             break;
@@ -196,7 +233,7 @@ static int follow_entries(struct lookup_op *l, const struct batch *entries, stru
     spec.spans = spans;
     spec.n_spans = entries->n_rows;
     if (!rc && spec.n_spans)
-        rc = collect_answers(l, &spec, &l->found, err);
+        rc = collect_answers(l, &spec, entries->arena, &l->found, err);
     for (uint32_t b = first; b < l->found.n; b++) {
         const struct batch *rows = l->found.batches[b];
         int32_t *own = rows->cols[rows->n_cols - 1].data;
@@ -206,8 +243,24 @@ static int follow_entries(struct lookup_op *l, const struct batch *entries, stru
     return rc;
 }
 
+/* If one key has most of the rows of an abandoned request, its outer rows will use pages. */
+static void find_common_key(struct lookup_op *l, const struct batch_list *rows, uint32_t n_spans)
+{
+    struct portion *p = &l->portion;
+    uint32_t *counts = arena_array(&p->arena, uint32_t, n_spans);
+    for (uint32_t b = 0; b < rows->n; b++) {
+        const struct batch *batch = rows->batches[b];
+        for (uint32_t i = 0; i < batch->n_rows; i++)
+            counts[((const int32_t *)batch->cols[batch->n_cols - 1].data)[i]]++;
+    }
+    if (!p->is_paged)
+        p->is_paged = arena_array(&l->arena, bool, batch_count(l->left));
+    for (uint32_t i = l->at; i < p->end; i++)
+        p->is_paged[i] |= l->ordinal[i] >= 0 && counts[l->ordinal[i]] > rows->rows / 2;
+}
+
 static int find_rows(struct lookup_op *l, const struct kv_span *spans, uint32_t n_spans,
-                     struct err *err)
+                     struct arena *arena, struct err *err)
 {
     bool through = l->plan->table_key.n > 0;
     struct batch_list entries = {0};
@@ -217,23 +270,31 @@ static int find_rows(struct lookup_op *l, const struct kv_span *spans, uint32_t 
     spec.spans = spans;
     spec.n_spans = n_spans;
     l->op.actual.asked += n_spans;
-    int rc = collect_answers(l, &spec, through ? &entries : &l->found, err);
-    for (uint32_t b = 0; b < entries.n && !rc; b++)
+    struct portion *p = &l->portion;
+    struct batch_list *rows = through ? &entries : &l->found;
+    spec.limit_hint = p->page_rows;
+    spec.ordered = p->page_rows > 0;
+    spec.with_key |= spec.ordered;
+    int rc = collect_answers(l, &spec, arena, rows, err);
+    p->has_next_page = p->page_rows && rows->rows >= p->page_rows;
+    for (uint32_t b = 0; b < entries.n && !rc && !p->is_too_large; b++)
         rc = follow_entries(l, entries.batches[b], err);
+    if (!rc && p->is_too_large)
+        find_common_key(l, rows, n_spans);
     batch_list_clear(&entries);
     return rc;
 }
 
 /* Chains answers by span ordinal, in the order they came. */
-static void chain_answers(struct lookup_op *l, uint32_t n_spans)
+static void chain_answers(struct lookup_op *l, uint32_t n_spans, struct arena *arena)
 {
     uint32_t total = (uint32_t)l->found.rows;
-    l->first = arena_alloc(&l->arena, (n_spans + 1) * sizeof *l->first);
-    uint32_t *last = arena_alloc(&l->arena, (n_spans + 1) * sizeof *last);
+    l->first = arena_alloc(arena, (n_spans + 1) * sizeof *l->first);
+    uint32_t *last = arena_alloc(arena, (n_spans + 1) * sizeof *last);
     memset(l->first, 0xff, (n_spans + 1) * sizeof *l->first);
-    l->next = arena_alloc(&l->arena, (total + 1) * sizeof *l->next);
-    l->batch_of = arena_alloc(&l->arena, (total + 1) * sizeof *l->batch_of);
-    l->row_of = arena_alloc(&l->arena, (total + 1) * sizeof *l->row_of);
+    l->next = arena_alloc(arena, (total + 1) * sizeof *l->next);
+    l->batch_of = arena_alloc(arena, (total + 1) * sizeof *l->batch_of);
+    l->row_of = arena_alloc(arena, (total + 1) * sizeof *l->row_of);
     l->n_found = 0;
     for (uint32_t b = 0; b < l->found.n; b++) {
         const struct batch *batch = l->found.batches[b];
@@ -251,6 +312,109 @@ static void chain_answers(struct lookup_op *l, uint32_t n_spans)
             last[s] = f;
         }
     }
+}
+
+/* ---- portions and pages ---- */
+
+static void drop_answers(struct lookup_op *l)
+{
+    batch_list_clear(&l->found);
+    arena_reset(&l->portion.arena);
+    l->portion.is_too_large = l->portion.has_next_page = false;
+}
+
+static uint64_t limit_answer_bytes(const struct lookup_op *l)
+{
+    enum { MEMORY_SHARE = 8, LIMIT_SHARE = 16 };
+    uint64_t most = (uint64_t)OPTIMIZATION(lookup_join_bytes);
+    uint64_t share = mem_room(l->op.x->env.account) / MEMORY_SHARE;
+    share = share > ANSWER_BYTES_MIN ? share : ANSWER_BYTES_MIN;
+    most = l->op.rows_expected ? most / LIMIT_SHARE : most;
+    return share < most ? share : most;
+}
+
+/* Requests the answers of the current portion or page. Sets is_too_large if they do not fit. */
+static int request_answers(struct lookup_op *l, struct err *err)
+{
+    struct portion *p = &l->portion;
+    struct arena *arena = &l->arena;
+    struct want *wants = l->wants;
+    uint32_t n = l->n_wants, n_spans;
+    drop_answers(l);
+    if (p->page_rows || p->end - l->at < batch_count(l->left)) {
+        arena = &p->arena;
+        wants = arena_array(arena, struct want, p->end - l->at);
+        n = 0;
+        for (uint32_t i = 0; i < l->n_wants; i++)
+            if (l->wants[i].row >= l->at && l->wants[i].row < p->end)
+                wants[n++] = l->wants[i];
+    }
+    struct kv_span *spans = make_spans(l, wants, n, arena, &n_spans);
+    if (p->page_start.len) {
+        spans->start = p->page_start.data;
+        spans->start_len = (uint32_t)p->page_start.len;
+        if (spans->end &&
+            key_compare(spans->start, spans->start_len, spans->end, spans->end_len) >= 0)
+            n_spans = 0;
+    }
+    p->bytes_max = limit_answer_bytes(l);
+    if (n_spans && find_rows(l, spans, n_spans, arena, err))
+        return err->code;
+    if (!p->is_too_large)
+        chain_answers(l, n_spans, arena);
+    return compute_check(0, err);
+}
+
+/* A page of one row always fits, because a request accepts its first batch. */
+static int read_page(struct lookup_op *l, struct err *err)
+{
+    struct portion *p = &l->portion;
+    int rc;
+    while (!(rc = request_answers(l, err)) && p->is_too_large)
+        p->page_rows = (p->page_rows + 3) / 4;
+    p->has_next_page = !rc && p->has_next_page && key_prefix_end(&p->last_key);
+    return rc;
+}
+
+static int read_next_page(struct lookup_op *l, struct err *err)
+{
+    struct portion *p = &l->portion;
+    uint32_t row = p->end - 1;
+    l->matched[row] |= !l->residual.exec && l->n_found;
+    if (l->matched[row] && l->plan->join_type > PLAN_JOIN_LEFT) {
+        p->has_next_page = false;
+        return 0;
+    }
+    buf_reset(&p->page_start);
+    buf_put(&p->page_start, p->last_key.data, p->last_key.len);
+    if (l->found.bytes < p->bytes_max / 3)
+        p->page_rows *= 2;
+    l->at = row;
+    return read_page(l, err);
+}
+
+/* Reads the answers of as many outer rows from l->at on as fit, or the first page of one row. */
+static int read_portion(struct lookup_op *l, struct err *err)
+{
+    struct portion *p = &l->portion;
+    uint32_t live = batch_count(l->left);
+    buf_reset(&p->page_start);
+    do {
+        p->end = live - l->at < p->rows_max ? live : l->at + p->rows_max;
+        for (uint32_t i = l->at; p->is_paged && i < p->end; i++)
+            if (p->is_paged[i])
+                p->end = i > l->at ? i : i + 1;
+        bool is_paged = p->rows_max == 1 || (p->is_paged && p->is_paged[l->at]);
+        p->page_rows = is_paged && l->n_keys < l->plan->key.n ? FIRST_PAGE_ROWS : 0;
+        if (p->page_rows ? read_page(l, err) : request_answers(l, err))
+            return err->code;
+        if (p->is_too_large)
+            p->rows_max = (p->end - l->at + 1) / 2;
+    } while (p->is_too_large);
+    if (p->end - l->at == p->rows_max && p->rows_max < BATCH_ROWS && !p->has_next_page &&
+        l->found.bytes < p->bytes_max / 3)
+        p->rows_max *= 2;
+    return 0;
 }
 
 /* ---- the whole table instead ---- */
@@ -290,7 +454,7 @@ static int probe_by_bytes(struct lookup_op *l, const struct want *wants, uint32_
 
 static int answer_left(struct lookup_op *l, struct err *err)
 {
-    uint32_t live = batch_count(l->left), n_wants = 0, n_spans = 0;
+    uint32_t live = batch_count(l->left), n_wants = 0;
     struct vec *values = arena_array(&l->arena, struct vec, l->n_keys + 1);
     bool is_worker = l->op.x->env.lane_of != NULL;
     if (evaluate_keys(l, values, err) || (!is_worker && switch_if_due(&l->op, err)))
@@ -303,10 +467,10 @@ static int answer_left(struct lookup_op *l, struct err *err)
         return err->code;
     if (l->hashed)
         return probe_by_bytes(l, wants, n_wants, err);
-    struct kv_span *spans = make_spans(l, wants, n_wants, &n_spans);
-    if (n_spans && find_rows(l, spans, n_spans, err))
+    l->wants = wants;
+    l->n_wants = n_wants;
+    if (read_portion(l, err))
         return err->code;
-    chain_answers(l, n_spans);
     atomic_fetch_add_explicit(&l->hash->key_count, n_wants, memory_order_relaxed);
     if (is_worker && lookup_hash_is_due(l->hash))
         parallel_request_change(&l->op, switch_if_due);
@@ -352,7 +516,7 @@ static uint32_t count_wanted(const struct lookup_op *l, uint32_t rows_max)
 
 static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
 {
-    batch_list_clear(&l->found);
+    drop_answers(l);
     arena_reset(&l->arena);
     int rc = op_next(l->op.child[0], count_wanted(l, rows_max), &l->left, err);
     if (rc)
@@ -368,10 +532,11 @@ static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
     l->matched = arena_array(&l->arena, bool, live + 1);
     for (uint32_t c = 0; c < l->n_left; c++)
         vec_flatten(&l->left->cols[c], l->left->sel, l->left->n_sel, l->left->arena);
-    rc = answer_left(l, err);
     l->at = 0;
     l->row_started = false;
-    return rc;
+    l->portion.end = live;
+    l->portion.is_paged = NULL;
+    return answer_left(l, err);
 }
 
 /* Storage gives a column in one form. */
@@ -460,9 +625,9 @@ static int choose_pairs(struct lookup_op *l, struct batch *b, const uint32_t *le
 
 static int emit_pairs(struct lookup_op *l, uint32_t max, struct batch **out, struct err *err)
 {
-    uint32_t left[BATCH_ROWS], right[BATCH_ROWS], n = 0, live = batch_count(l->left);
-    bool keeps_left = l->plan->join_type == PLAN_JOIN_LEFT;
-    while (l->at < live && n < max) {
+    uint32_t left[BATCH_ROWS], right[BATCH_ROWS], n = 0;
+    bool keeps_left = l->plan->join_type == PLAN_JOIN_LEFT && !l->portion.has_next_page;
+    while (l->at < l->portion.end && n < max) {
         if (!l->row_started) {
             l->cursor = l->ordinal[l->at] < 0 ? UINT32_MAX : l->first[l->ordinal[l->at]];
             l->row_started = true;
@@ -472,8 +637,9 @@ static int emit_pairs(struct lookup_op *l, uint32_t max, struct batch **out, str
             right[n++] = l->cursor;
         }
         /* LEFT: behind its pairs the row itself, in case that none of them counts. */
-        bool alone = keeps_left && (l->residual.exec || l->ordinal[l->at] < 0 ||
-                                    l->first[l->ordinal[l->at]] == UINT32_MAX);
+        bool alone = keeps_left && !l->matched[l->at] &&
+                     (l->residual.exec || l->ordinal[l->at] < 0 ||
+                      l->first[l->ordinal[l->at]] == UINT32_MAX);
         if (l->cursor != UINT32_MAX || (alone && n == max))
             break;
         if (alone) {
@@ -529,8 +695,12 @@ static int next_lookup(struct op *op, uint32_t rows_max, struct batch **out, str
             if (l->left_done)
                 return 0;
             rc = load_left(l, rows_max, err);
-        } else if (l->at < batch_count(l->left)) {
+        } else if (l->at < l->portion.end) {
             rc = emit_pairs(l, op->pure ? BATCH_ROWS : rows_max, out, err);
+        } else if (l->portion.has_next_page) {
+            rc = read_next_page(l, err);
+        } else if (l->at < batch_count(l->left)) {
+            rc = read_portion(l, err);
         } else {
             finish_left(l, out);
         }
@@ -548,14 +718,18 @@ static void rewind_lookup(struct op *op)
     l->left_done = false;
     l->taken = 0;
     lookup_hash_reset(&l->own_hash);
-    batch_list_clear(&l->found);
+    drop_answers(l);
     arena_reset(&l->arena);
 }
 
 static void close_lookup(struct op *op)
 {
+    struct lookup_op *l = (struct lookup_op *)op;
     rewind_lookup(op);
-    arena_done(&((struct lookup_op *)op)->arena);
+    arena_done(&l->arena);
+    arena_done(&l->portion.arena);
+    buf_done(&l->portion.page_start);
+    buf_done(&l->portion.last_key);
 }
 
 static const struct op_vtable lookup_vtable = {next_lookup, rewind_lookup, close_lookup};
@@ -576,6 +750,8 @@ int op_plan_lookup_join(struct exec *x, const struct plan_lookup_join *plan, str
     l->keys = op_alloc(x, sizeof *l->keys * (l->n_keys + 1));
     l->parts = op_alloc(x, sizeof *l->parts * (plan->key.n + 1));
     arena_init(&l->arena, x->env.account);
+    arena_init(&l->portion.arena, x->env.account);
+    l->portion.rows_max = BATCH_ROWS;
     struct lookup_op *original = (struct lookup_op *)op_original(&l->op);
     l->own_hash.join = &l->op;
     l->hash = original ? original->hash : &l->own_hash;

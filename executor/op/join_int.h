@@ -1,0 +1,86 @@
+/* join_int.h: the state of a hash join or a nested loop, which join.c and join_spill.c share. */
+#ifndef CAIRN_EXECUTOR_OP_JOIN_INT_H
+#define CAIRN_EXECUTOR_OP_JOIN_INT_H
+
+#include "executor/exec_int.h"
+#include "executor/op/join_table.h"
+#include "executor/spill.h"
+
+enum { LEFT = 0, RIGHT = 1 };
+#define NO_ROW KEY_NONE
+
+struct pairs {
+    uint32_t *left;  /* Positions among the live rows of the left batch. */
+    uint32_t *right; /* Rows of the table, or NO_ROW for a null-extended row. */
+    uint32_t n;
+};
+
+/* The progress through a right side that is read in blocks. It is zero for other right sides. */
+struct join_blocks {
+    uint32_t index;     /* The number of earlier blocks of the current partition. */
+    bool has_more;      /* Whether another block follows, which may be empty. */
+    uint64_t left_row;  /* The position of the left batch in its partition. */
+    struct buf matched; /* A bit for each left row that had a match in an earlier block. */
+};
+
+struct join_op {
+    struct op op;
+    uint8_t type;
+    bool null_aware, hash, keeps_order;
+    uint32_t n_keys, n_cols[2];
+    const uint32_t *cols[2];
+    const struct plan_col *declared[2];
+    struct program residual;
+    bool *needed; /* For each column of a pair, whether the residual or the consumer reads it. */
+
+    /* The build side. */
+    bool built, has_right_failed;
+    struct join_table *table;     /* A parallel worker uses that of the statement's operator. */
+    bool has_null_key, has_right; /* These describe the whole right side. */
+    uint32_t marks_at;            /* The next row of the table to return or skip by its mark. */
+
+    /* Temporary files. */
+    struct spill_parts parts[2];
+    uint64_t partitioned_bytes[SPILL_LEVEL_MAX]; /* The right input last divided at each level. */
+    struct join_blocks blocks;
+    struct spill *right_file; /* The whole right side of a nested loop, or NULL. */
+    struct runs *runs;        /* The results of the partitions if the join keeps its order. */
+    uint64_t n_numbered, null_key_count;
+
+    /* The probe side. */
+    struct batch *left;
+    uint32_t *cursors; /* The next candidate of each live left row. */
+    bool *matched;     /* Whether each live left row has a match. */
+    uint32_t at;       /* The live rows before this one have no candidates left. */
+    uint32_t tries;    /* The candidates of a row that a semi join or anti join tests together. */
+    bool left_done;
+    struct pairs pairs;
+    struct arena probe;
+};
+
+/* Returns whether the current left rows have their row number as an additional last column. */
+static inline bool join_is_numbered(const struct join_op *j)
+{
+    return j->keeps_order && j->parts[LEFT].now.level;
+}
+
+/* Reads the next batch of a side from its operator or from the current partition. */
+MUST_CHECK int join_pull(struct join_op *j, int side, uint32_t rows_max, struct batch **out,
+                         struct err *err);
+/* Returns whether the table should take no more rows. The caller then calls join_spill, which moves
+ * the table's rows and the remaining ones to files, or leaves the table as one block. */
+bool join_is_full(const struct join_op *j);
+MUST_CHECK int join_spill(struct join_op *j, struct err *err);
+/* Moves to the next block or pair of partitions. Returns false if there is none. */
+bool join_advance(struct join_op *j);
+void join_drop_files(struct join_op *j);
+
+/* These carry the matches of the left batch from one block of a partition to the next. */
+void join_recall_matches(struct join_op *j);
+void join_remember_matches(struct join_op *j);
+
+/* Replaces the table by the next block of j->right_file and starts the left batch again. Clears
+ * j->blocks.has_more instead if the left batch needs no further block. */
+MUST_CHECK int join_read_right_file(struct join_op *j, struct err *err);
+
+#endif
