@@ -41,6 +41,9 @@ bool kv_follower_choose_stale(struct task *task, struct kv_txn *txn,
  * statement's tables, and may request read leases on them in the background. */
 bool kv_follower_choose(struct kv_txn *txn, const struct kv_follower_statement *statement,
                         struct kv_follower_choice *choice);
+/* May follow kv_stmt_begin_provisional for a query that consists of one scan. If its keys lead to
+ * one shard of a table that spans several groups, a read lease in that group gives the snapshot. */
+void kv_follower_allow_shard_lease(struct kv_txn *txn);
 /* Acts as kv_stmt_begin. *is_local tells whether the statement's scans are expected to read local
  * replicas, in which case no part of its plan should be sent to the leaders. */
 int kv_stmt_begin_on_follower(struct task *task, struct kv_txn *txn,

@@ -50,6 +50,18 @@ check 'a write revokes the lease' 2 "$(sql "$L" -c 'UPDATE item SET price = 2 WH
 eventually is_leased
 check 'own writes are read' 3 "$(sql "$F" -c BEGIN -c 'UPDATE item SET price = 3 WHERE id = 1' -c "$PRICE" -c ROLLBACK)"
 
+# Six keys reach the tablets of several groups.
+shard_reads() { seq 6 | sed "s/.*/${1:-} SELECT v FROM large WHERE id = &;/"; }
+are_shards_leased() {
+    { repeat 120 "$(shard_reads)" && shard_reads 'EXPLAIN ANALYZE'; } | takes 0
+}
+eventually are_shards_leased
+check 'a write revokes the leases of all shards' xxxxxx \
+    "$(sql "$L" -c "UPDATE large SET v = 'x' WHERE id <= 6" && shard_reads | sql "$F" | tr -d '\n')"
+eventually are_shards_leased
+check 'own writes to shards are read' yyyyyy \
+    "$({ echo "BEGIN; UPDATE large SET v = 'y' WHERE id <= 6;" && shard_reads; } | sql "$F" | tr -d '\n')"
+
 STALE="SET max_read_staleness = '10min';"
 is_stale_and_current() { [ "$(sql "$F" -c "$STALE" -c "$PRICE" -c "$PRICE" | paste -sd ' ' -)" = '2 2' ]; }
 eventually is_stale_and_current

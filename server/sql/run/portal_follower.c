@@ -81,12 +81,23 @@ int portal_plan_and_choose_stale(struct task *task, struct session *s, struct po
     return rc;
 }
 
+/* A statement with a read_seq may share the snapshot of its caller. */
+static bool may_use_follower(const struct session *s, const struct portal *p)
+{
+    return is_plain_query(s, p) && !(p->plan->flags & PLAN_VOLATILE) && !p->read_seq;
+}
+
+void portal_allow_shard_lease(struct session *s, const struct portal *p)
+{
+    if (may_use_follower(s, p) && !s->running && !describe(p).reads_other_tables)
+        kv_follower_allow_shard_lease(session_kv(s));
+}
+
 bool portal_choose_follower(struct session *s, struct portal *p)
 {
     if (p->follower.kind == KV_FOLLOWER_STALE)
         return true;
-    /* A statement with a read_seq may share the snapshot of its caller. */
-    if (!is_plain_query(s, p) || p->plan->flags & PLAN_VOLATILE || p->read_seq)
+    if (!may_use_follower(s, p))
         return false;
     struct kv_follower_statement statement = describe(p);
     return kv_follower_choose(session_kv(s), &statement, &p->follower);

@@ -23,5 +23,7 @@ int portal_plan_and_choose_stale(struct task *task, struct session *s, struct po
 bool portal_choose_follower(struct session *s, struct portal *p);
 int portal_begin_on_follower(struct task *task, struct session *s, struct portal *p,
                              struct err *err) MUST_CHECK;
+/* Follows kv_stmt_begin_provisional for a plan that consists of one scan. */
+void portal_allow_shard_lease(struct session *s, const struct portal *p);
 
 #endif

@@ -101,7 +101,11 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
     if (can_retry && !finalizes && !uses_follower && kv_may_defer_snapshot(kv, schemas, n, use)) {
         *is_provisional = true;
         p->snapshot.may_restart = scans;
-        return kv_stmt_begin_provisional(task, kv, schemas, n, modes, &p->read, err);
+        if (kv_stmt_begin_provisional(task, kv, schemas, n, modes, &p->read, err))
+            return err->code;
+        if (use == KV_SNAPSHOT_FOR_ONE_SCAN)
+            portal_allow_shard_lease(s, p);
+        return 0;
     }
     int rc = uses_follower  ? portal_begin_on_follower(task, s, p, err)
              : calls_stable ? kv_stmt_begin_all_groups(task, kv, schemas, n, modes, &p->read, err)

@@ -10,6 +10,7 @@
 #include "storage/kv_lock_ahead.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/leader/txn_first_scan.h"
 
 static bool is_one_remote_stream(const struct kv_scan *scan)
@@ -22,6 +23,10 @@ int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *e
 {
     struct kv_txn *txn = scan->txn;
     const struct kv_read *statement = txn->deferred_read;
+    if (is_one_remote_stream(scan) && kv_follower_take_shard_lease(scan)) {
+        kv_read_share(&scan->read, statement);
+        return 0;
+    }
     if (is_one_remote_stream(scan) && OPTIMIZATION(snapshot_with_first_request)) {
         scan->deferred_read = statement;
         scan->streams[0].is_combined = true;

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/leader/txn_follower_check.h"
 
 bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema)
@@ -69,6 +70,34 @@ bool kv_follower_choose(struct kv_txn *txn, const struct kv_follower_statement *
                                                                     read_index_clock_us(txn->kv))))
         return false;
     *choice = (struct kv_follower_choice){KV_FOLLOWER_READ_INDEX, group, 0};
+    return true;
+}
+
+void kv_follower_allow_shard_lease(struct kv_txn *txn)
+{
+    bool spans_groups = txn->named_groups.len > sizeof(uint32_t);
+    txn->follower.may_lease_shard = spans_groups && OPTIMIZATION(read_leases);
+}
+
+bool kv_follower_take_shard_lease(const struct kv_scan *scan)
+{
+    struct kv_txn *txn = scan->txn;
+    const struct kv_schema *table = scan->spec->schema;
+    /* Table locks revoke leases only in the groups of the table, and an index may lie elsewhere. */
+    if (!txn->follower.may_lease_shard || table->id != table->home ||
+        !kv_follower_may_read(txn, table))
+        return false;
+    uint32_t group = scan->streams[0].group;
+    struct txn_group *g = read_index_replica(txn->kv, group);
+    hlc_time ts = g ? use_leases(g, &(struct table_list){.n = 1, .ids = {table->home}}) : 0;
+    if (!ts || ts < txn->read_ts_min)
+        return false;
+    hlc_time provisional_ts = txn->read_ts;
+    txn->oldest_ts = ts < txn->oldest_ts ? ts : txn->oldest_ts;
+    kv_txn_adopt_snapshot(txn, group, ts, NULL, 0);
+    kv_snapshot_publish(txn);
+    if (txn->read_ts < provisional_ts) /* The transaction's timestamp never goes back. */
+        txn->read_ts = provisional_ts;
     return true;
 }
 

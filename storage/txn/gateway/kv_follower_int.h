@@ -17,6 +17,9 @@ struct kv_follower_start {
 bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema);
 /* Returns true if the statement has a snapshot that needs no request, and installs it. */
 bool kv_follower_take_snapshot(struct kv_txn *txn);
+/* Returns true if a read lease gives the deferred snapshot of a scan with a single remote stream,
+ * and publishes that snapshot. */
+bool kv_follower_take_shard_lease(const struct kv_scan *scan);
 /* Sends a TXN_OP_OPEN of a statement for which txn->follower.start is set. */
 int kv_follower_open_group(struct task *task, struct kv_txn *txn, struct txn_call *call,
                            struct txn_result *result, struct err *err) MUST_CHECK;

@@ -634,6 +634,7 @@ int kv_stmt_begin_provisional(struct task *task, struct kv_txn *txn,
                               const uint8_t *modes, struct kv_read *read, struct err *err)
 {
     assert(txn->options.isolation == KV_READ_COMMITTED);
+    txn->follower.may_lease_shard = false;
     int code = enter_statement(task, txn, schemas, n_schemas, modes, err);
     if (!code)
         code = kv_txn_open_groups(task, txn, false, NULL, 0, false, err);

@@ -234,6 +234,7 @@ struct kv_follower_state {
     /* The number of scans at the snapshot `counted_ts` that went to a leader, hashed by group. */
     hlc_time counted_ts;
     uint8_t remote_scans[16];
+    bool may_lease_shard; /* See kv_follower_allow_shard_lease. */
 };
 
 struct kv_txn {
