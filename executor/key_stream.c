@@ -7,6 +7,8 @@
 #include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/item_key.h"
+#include "types/type/array.h"
+#include "types/type/module/tid.h"
 
 enum {
     PAGE_LEAST = 16,
@@ -455,6 +457,63 @@ int key_stream_of_rows(struct key_streams *all, struct op *rows,
         batch_destroy(b);
     }
     buf_done(&key);
+    *out = end_set(&c, 1);
+    return rc;
+}
+
+/* A client can write any bytes as a tid, but the storage layer expects keys in their one valid
+ * encoding. */
+static bool is_table_key(const struct kv_schema *table, const uint8_t *key, uint32_t len,
+                         struct arena *arena)
+{
+    const uint8_t *at = key;
+    struct buf encoded = {0};
+    bool is_valid = true;
+    for (uint32_t i = 0; is_valid && i < table->n_key; i++) {
+        struct key_part part = {.kind = table->columns[table->key[i].column].kind,
+                                .desc = table->key[i].desc,
+                                .nulls_first = table->key[i].nulls_first};
+        struct datum value;
+        is_valid = key_decode(&at, key + len, &part, &value, arena) && !value.null;
+        if (is_valid)
+            key_append(&encoded, &part, &value);
+    }
+    is_valid = is_valid && key_compare(encoded.data, encoded.len, key, len) == 0;
+    buf_done(&encoded);
+    return is_valid;
+}
+
+static void collect_ctid(struct collector *c, const struct kv_schema *table,
+                         const struct datum *ctid)
+{
+    enum { PREFIX_BYTES = sizeof TID_FIRST - 1 };
+    if (ctid->null || ctid->u.bytes.len <= PREFIX_BYTES)
+        return;
+    const uint8_t *bytes = view_data(&ctid->u.bytes);
+    struct bytes_view key = view_of(bytes + PREFIX_BYTES, ctid->u.bytes.len - PREFIX_BYTES);
+    if (memcmp(bytes, TID_FIRST, PREFIX_BYTES) == 0 &&
+        is_table_key(table, view_data(&key), key.len, &c->arena))
+        collect(c, &key);
+}
+
+int key_stream_of_ctids(struct key_streams *all, const struct kv_schema *table,
+                        const struct datum *value, bool is_array, struct key_stream **out,
+                        struct err *err)
+{
+    struct collector c;
+    struct array items;
+    struct datum item;
+    bool has_items = is_array && !value->null;
+    if (has_items && bug_if(!array_open(&value->u.bytes, &items), err))
+        return err->code;
+    int rc = 0;
+    begin_set(&c, all);
+    if (!is_array)
+        collect_ctid(&c, table, value);
+    while (has_items && !rc && !c.overflows && array_next(&items, &item)) {
+        collect_ctid(&c, table, &item);
+        rc = compute_check(1, err);
+    }
     *out = end_set(&c, 1);
     return rc;
 }

@@ -41,6 +41,11 @@ int key_stream_of_items(struct key_streams *all, const struct kv_schema *index, 
 int key_stream_of_rows(struct key_streams *all, struct op *rows,
                        const struct plan_key_part *const *parts, struct key_stream **out,
                        struct err *err) MUST_CHECK;
+/* Creates a stream of the keys in `value`, which is a tid or, with `is_array`, an array of them.
+ * Values that cannot be the ctid of a row of `table` are left out. */
+int key_stream_of_ctids(struct key_streams *all, const struct kv_schema *table,
+                        const struct datum *value, bool is_array, struct key_stream **out,
+                        struct err *err) MUST_CHECK;
 /* Create the intersection or the union of `n` streams. The input streams must not have been read,
  * and the caller must not use them afterward. */
 int key_stream_intersect(struct key_streams *all, struct key_stream **parts, uint32_t n,

@@ -78,11 +78,22 @@ static int search_items(struct key_scan_op *k, struct search *s, struct key_stre
                                out, err);
 }
 
+static int search_ctids(struct key_scan_op *k, struct search *s, struct key_stream **out,
+                        struct err *err)
+{
+    struct datum value;
+    if (program_scalar(k->op.x, &s->operand, &k->streams.arena, &value, err))
+        return err->code;
+    return key_stream_of_ctids(&k->streams, k->spec.schema, &value, s->plan->each, out, err);
+}
+
 static int run_search(struct key_scan_op *k, struct search *s, struct key_stream **out,
                       struct err *err)
 {
     if (s->plan->kind == PLAN_SEARCH_ITEMS)
         return search_items(k, s, out, err);
+    if (s->plan->kind == PLAN_SEARCH_CTID)
+        return search_ctids(k, s, out, err);
     uint32_t n = s->plan->parts.n;
     struct key_stream **parts = arena_array(&k->streams.arena, struct key_stream *, n + 1);
     int rc = 0;

@@ -16,6 +16,7 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/system_table.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/access_term.h"
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/parameterized_path.h"
@@ -136,27 +137,6 @@ static struct pnode *lookup_join(struct planner *p, const struct unit *l, const 
         best = !best || node->cost < best->cost ? node : best;
     }
     return best;
-}
-
-/* Plans a IN (SELECT b ...) in reverse: removes duplicates from b, then looks up the rows of the
- * left table for each value. Returns NULL if that is not possible. */
-static struct pnode *lookup_members(struct planner *p, const struct unit *l, const struct unit *r,
-                                    struct expr **terms, const struct join_terms *t)
-{
-    struct expr **values = arena_array(p->arena, struct expr *, t->n_hash);
-    for (uint32_t i = 0; i < t->n_hash; i++) {
-        if (!type_is_equal_alike(terms[i]->args[0]->type, terms[i]->args[1]->type))
-            return NULL;
-        values[i] = terms[i]->args[reads_only(terms[i]->args[0], &r->rels) ? 0 : 1];
-    }
-    struct unit members = {.rels = r->rels};
-    members.node = node_new(p, PLAN_OP_DISTINCT, node_project(p, r->node, values, t->n_hash), NULL);
-    members.node->n_order = 0;
-    members.node->rows = exprs_distinct(p, values, t->n_hash, r->node->rows);
-    node_price(p, members.node);
-    struct pnode *n = lookup_join(p, &members, l, terms, t->n_hash, t->rows, PLAN_JOIN_INNER);
-    uint32_t n_left = n ? n->child[0]->n_outs : 0;
-    return n ? node_project(p, n, n->outs + n_left, n->n_outs - n_left) : NULL;
 }
 
 static struct pnode *apply_join(struct planner *p, const struct unit *l, const struct unit *r,
@@ -301,9 +281,19 @@ static bool find_indexed(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
-/* Returns whether a join condition other than a plain equality refers to an indexed column of
- * `rel`. Returns false if any condition is volatile or has a subquery. */
-static bool may_bound_index(const struct rel *rel, const struct join_request *ask)
+static bool joins_by_ctid(const struct planner *p, const struct rel *rel,
+                          const struct join_request *ask)
+{
+    for (uint32_t i = 0; rel && i < ask->n_terms; i++)
+        if (find_ctid_side(p, rel, ask->terms[i]) >= 0)
+            return true;
+    return false;
+}
+
+/* Returns whether a join condition gives the ctid of `rel`, or refers to an indexed column other
+ * than by a plain equality. Returns false if any condition is volatile or has a subquery. */
+static bool may_bound_index(const struct planner *p, const struct rel *rel,
+                            const struct join_request *ask)
 {
     struct indexed_search within = {.rel = rel};
     bool any = false;
@@ -318,7 +308,7 @@ static bool may_bound_index(const struct rel *rel, const struct join_request *as
         if (e->op == EXPR_OR || e->op == EXPR_IN || e->op == EXPR_ROW_COMPARE)
             expr_walk(e, find_indexed, &within);
     }
-    return any || within.found;
+    return any || within.found || joins_by_ctid(p, rel, ask);
 }
 
 /* Returns whether to try a parameterized plan for `r`. The left side must have so few rows that
@@ -374,7 +364,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
 {
     bool is_short = ends_early(l, r, ask);
     if (ask->type == PLAN_JOIN_FULL ||
-        !(r->rel ? is_short || may_bound_index(r->rel, ask) : may_parameterize(p, l, r, ask)))
+        !(r->rel ? is_short || may_bound_index(p, r->rel, ask) : may_parameterize(p, l, r, ask)))
         return NULL;
     struct unit fed = {0};
     struct outer_values values = {.p = p, .rel = r->rel ? r->rel : r->again, .fed = &fed};
@@ -406,6 +396,34 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     join->rows = fmin(join->rows, rows);
     node_price(p, join);
     return join;
+}
+
+/* Plans a IN (SELECT b ...) in reverse: removes duplicates from b, then looks up the rows of the
+ * left relation for each value. Returns NULL if that is not possible. */
+static struct pnode *lookup_members(struct planner *p, const struct unit *l, const struct unit *r,
+                                    struct expr **terms, const struct join_terms *t)
+{
+    struct expr **values = arena_array(p->arena, struct expr *, t->n_hash);
+    bool has_only_columns = true;
+    for (uint32_t i = 0; i < t->n_hash; i++) {
+        if (!type_is_equal_alike(terms[i]->args[0]->type, terms[i]->args[1]->type))
+            return NULL;
+        struct expr *value = terms[i]->args[reads_only(terms[i]->args[0], &r->rels) ? 0 : 1];
+        struct expr *key = find_ctid_key(p, value);
+        values[i] = key ? key : value;
+        has_only_columns &= values[i]->op == EXPR_COLUMN;
+    }
+    struct unit members = {.rels = r->rels};
+    members.node = node_new(p, PLAN_OP_DISTINCT, node_project(p, r->node, values, t->n_hash), NULL);
+    members.node->n_order = 0;
+    members.node->rows = exprs_distinct(p, values, t->n_hash, r->node->rows);
+    node_price(p, members.node);
+    struct join_request inner = {.terms = terms, .n_terms = t->n_hash, .type = PLAN_JOIN_INNER};
+    struct pnode *n = lookup_join(p, &members, l, terms, t->n_hash, t->rows, PLAN_JOIN_INNER);
+    if (!n && has_only_columns)
+        n = range_join(p, &members, l, &inner, t->rows);
+    uint32_t n_left = n ? n->child[0]->n_outs : 0;
+    return n ? node_project(p, n, n->outs + n_left, n->n_outs - n_left) : NULL;
 }
 
 /* ---- choosing the method ---- */
@@ -557,11 +575,11 @@ static void offer_lookups(struct choice *c, const struct unit *l, const struct u
 {
     const struct join_request *a = c->ask;
     offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
-    if (t->n_rest || r->again)
+    if (t->n_rest || r->again || joins_by_ctid(c->p, r->rel, a))
         offer(c, range_join(c->p, l, r, a, t->rows), l, NULL);
     if (a->type == PLAN_JOIN_INNER)
         offer(c, lookup_join(c->p, r, l, a->terms, a->n_terms, t->rows, a->type), r, NULL);
-    if (a->type == PLAN_JOIN_INNER && (t->n_rest || l->again))
+    if (a->type == PLAN_JOIN_INNER && (t->n_rest || l->again || joins_by_ctid(c->p, l->rel, a)))
         offer(c, range_join(c->p, r, l, a, t->rows), r, NULL);
     if (a->type == PLAN_JOIN_SEMI && l->rel && t->n_hash && !t->n_rest)
         offer(c, lookup_members(c->p, l, r, a->terms, t), r, NULL);

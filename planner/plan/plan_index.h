@@ -5,7 +5,7 @@
 
 #include "planner/plan/plan.h"
 
-enum plan_search_kind { PLAN_SEARCH_ITEMS, PLAN_SEARCH_AND, PLAN_SEARCH_OR };
+enum plan_search_kind { PLAN_SEARCH_ITEMS, PLAN_SEARCH_AND, PLAN_SEARCH_OR, PLAN_SEARCH_CTID };
 
 /* An index search, or an AND or OR of searches. Its result is a set of table keys. */
 struct plan_search {
@@ -13,14 +13,15 @@ struct plan_search {
     /* For AND and OR, the offsets of the operands, each a struct plan_search. */
     struct plan_list parts;
     /* The remaining fields are for PLAN_SEARCH_ITEMS, which finds the rows for which `key oper
-     * operand` may be true (types/index/item.h). */
+     * operand` may be true (types/index/item.h). PLAN_SEARCH_CTID finds the rows whose ctid
+     * equals the operand, and uses only `each` and `operand`. */
     uint16_t schema; /* The schema number of the inverted index. */
     uint8_t key;     /* Which key column of the index is searched. */
     bool each;       /* Whether the operand is an array, any element of which may match. */
     uint32_t class_oid;
     uint32_t operand_type;
     plan_off oper; /* The name of the operator. */
-    /* A program without column inputs. If it raises an error, the search matches all rows. */
+    /* A program without column inputs. If it raises an error, an index search matches all rows. */
     plan_off operand;
 };
 

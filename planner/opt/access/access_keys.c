@@ -1,6 +1,6 @@
 /* access_keys.c: access paths that first collect a set of table keys, similar to PostgreSQL's
  * bitmap scans. The results of inverted index searches are intersected, and the results of any
- * indexes for the arms of an OR are united. */
+ * indexes for the arms of an OR are united. A condition on ctid gives keys without an index. */
 #include <string.h>
 
 #include "planner/bind/leakproof.h"
@@ -104,8 +104,26 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
     return NULL;
 }
 
+static struct psearch *search_ctid(struct finder *f, const struct expr *term, int side)
+{
+    struct planner *p = f->p;
+    struct psearch s = {
+        .kind = PLAN_SEARCH_CTID, .operand = term->args[1 - side], .each = term->op != EXPR_FUNC};
+    if (term->op == EXPR_IN) {
+        s.operand = expr_new(p->arena, EXPR_ARRAY, TYPE_TID_ARRAY, -1, term->n_args - 1);
+        s.operand->args = term->args + 1;
+    }
+    if (!is_scan_key(p, s.operand))
+        return NULL;
+    s.share = (s.each ? count_items(s.operand) : 1) / rel_known(p, f->s->rel)->rows;
+    return arena_memdup(p->arena, &s, sizeof s);
+}
+
 static struct psearch *search_atom(struct finder *f, struct expr *term)
 {
+    int ctid_side = find_ctid_side(f->p, f->s->rel, term);
+    if (ctid_side >= 0)
+        return search_ctid(f, term, ctid_side);
     bool binary = (term->op == EXPR_FUNC || term->op == EXPR_ANY_ARRAY) && term->oper &&
                   term->n_args == 2 && !term->sub;
     struct psearch *found = NULL;
@@ -257,17 +275,19 @@ static void find_indexes(struct finder *f)
 void plan_key_scans(struct planner *p, const struct search *s, struct key_scans *out)
 {
     struct finder f = {.p = p, .s = s};
-    bool any_or = false;
+    bool any_or = false, has_ctid = false;
     *out = (struct key_scans){0};
-    for (uint32_t t = 0; t < s->n_terms; t++)
+    for (uint32_t t = 0; t < s->n_terms; t++) {
         any_or |= s->terms[t]->op == EXPR_OR;
+        has_ctid |= find_ctid_side(p, s->rel, s->terms[t]) >= 0;
+    }
     if (s->n_terms)
         find_indexes(&f);
-    if (!f.n_indexes && (!any_or || !s->rel->object->relation->n_indexes))
+    if (!f.n_indexes && !has_ctid && !any_or)
         return;
     bool *searched = arena_array(p->arena, bool, s->n_terms);
     out->nodes = arena_array(p->arena, struct pnode *, UNIONS_MAX + 1);
-    if (f.n_indexes && (out->nodes[0] = plan_intersection(&f, searched)))
+    if ((f.n_indexes || has_ctid) && (out->nodes[0] = plan_intersection(&f, searched)))
         out->n++;
     for (uint32_t t = 0, tried = 0; t < s->n_terms && tried < UNIONS_MAX; t++) {
         if (searched[t] || s->terms[t]->op != EXPR_OR || s->terms[t]->n_args > PARTS_MAX)

@@ -189,8 +189,9 @@ static int emit_search(struct planner *p, const struct psearch *s, plan_off *out
         x.class_oid = index_item_class(s->index, s->key);
         x.operand_type = s->operand->type;
         x.oper = plan_put_str(&p->pb, s->oper);
-        rc = emit_program(p, NULL, NULL, &s->operand, 1, false, &x.operand, err);
     }
+    if (!rc && s->operand)
+        rc = emit_program(p, NULL, NULL, &s->operand, 1, false, &x.operand, err);
     if (!rc)
         *out = plan_put(&p->pb, &x, sizeof x);
     return rc;
@@ -224,8 +225,11 @@ static void describe_search(struct planner *p, const struct psearch *s, struct b
         buf_printf(out, "%s: ", s->index->name);
         expr_print(p, s->subject, out);
         buf_printf(out, " %s %s", s->oper, s->each ? "ANY " : "");
-        expr_print(p, s->operand, out);
+    } else if (s->kind == PLAN_SEARCH_CTID) {
+        buf_put_text(out, s->each ? "ctid = ANY " : "ctid = ");
     }
+    if (s->operand)
+        expr_print(p, s->operand, out);
     buf_put_text(out, ")");
 }
 

@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/utf8.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
@@ -19,6 +20,7 @@ enum {
     TEXT_PREFIX_MAX = 256,
     QUERIES_MAX = 8,
     FUNC_TEXTLIKE = 850,
+    FUNC_TIDEQ = 1292,
     FUNC_STARTS_WITH = 3696
 };
 
@@ -31,6 +33,11 @@ bool is_known_before(const struct planner *p, const struct expr *e)
     return !(expr_traits(e) &
              (EXPR_HAS_COLUMN | EXPR_HAS_VOLATILE | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF |
               EXPR_HAS_SUBPLAN | (p->b->n_queries > QUERIES_MAX ? EXPR_HAS_SUBQUERY : 0)));
+}
+
+bool is_scan_key(const struct planner *p, const struct expr *e)
+{
+    return is_known_before(p, e) || ((expr_traits(e) & EXPR_HAS_VOLATILE) && is_row_independent(e));
 }
 
 enum opclass_strategy flip_strategy(enum opclass_strategy s)
@@ -58,9 +65,8 @@ struct reader {
 
 static bool is_value(const struct reader *r, const struct expr *e)
 {
-    if (!r->left) /* A volatile subquery runs once for the key, the filter and the recheck. */
-        return is_known_before(r->p, e) ||
-               ((expr_traits(e) & EXPR_HAS_VOLATILE) && is_row_independent(e));
+    if (!r->left)
+        return is_scan_key(r->p, e);
     struct relset rels = relset_of(e);
     /* A join key that can raise an error is allowed. It is computed for every left row, as in a
      * hash join. */
@@ -318,6 +324,30 @@ static uint32_t read_prefix_bounds(const struct reader *r, const struct expr *te
         out[1].value = ends[1];
     }
     return n;
+}
+
+/* ---- ctid ---- */
+
+struct expr *find_ctid_key(const struct planner *p, const struct expr *e)
+{
+    if (e->op != EXPR_RELABEL || e->type != TYPE_TID || e->args[0]->n_args != 2)
+        return NULL;
+    struct expr *key = e->args[0]->args[1];
+    const struct rel *rel = key->op == EXPR_COLUMN ? bind_rel(p->b, key->rel) : NULL;
+    return rel && rel->columns[key->index].attnum == REL_KEY ? key : NULL;
+}
+
+int find_ctid_side(const struct planner *p, const struct rel *rel, const struct expr *term)
+{
+    if (term->func != FUNC_TIDEQ || term->sub || !OPTIMIZATION(ctid_lookup))
+        return -1;
+    int side_count = term->op == EXPR_FUNC ? 2 : term->op == EXPR_IN || term->op == EXPR_ANY_ARRAY;
+    for (int side = 0; side < side_count; side++) {
+        const struct expr *key = find_ctid_key(p, term->args[side]);
+        if (key && key->rel == rel->number)
+            return side;
+    }
+    return -1;
 }
 
 /* ---- all terms ---- */

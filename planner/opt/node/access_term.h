@@ -44,6 +44,13 @@ struct search {
 
 /* Returns whether `e` can be computed before a scan starts. */
 bool is_known_before(const struct planner *p, const struct expr *e);
+/* Works like is_known_before, but also accepts a volatile subquery that does not read the row. Such
+ * a subquery runs once for the key, the filter and the recheck. */
+bool is_scan_key(const struct planner *p, const struct expr *e);
+/* Returns the hidden key column from which `e` is computed if `e` is a ctid, and otherwise NULL. */
+struct expr *find_ctid_key(const struct planner *p, const struct expr *e);
+/* Returns which argument of `term` is the ctid of `rel` if `term` is =, IN or = ANY, or else -1. */
+int find_ctid_side(const struct planner *p, const struct rel *rel, const struct expr *term);
 /* Fills in s->bounds from the conditions whose values can be computed before the scan starts. */
 void read_bounds(struct planner *p, struct search *s);
 /* Fills in s->bounds from the equalities whose values come from the relations in `left`. */

@@ -72,6 +72,8 @@ static const struct rel_column *base_column(struct planner *p, const struct expr
 
 static bool is_unique(const struct cat_relation *r, int32_t attnum)
 {
+    if (attnum == REL_KEY)
+        return true;
     for (uint32_t i = 0; i < r->n_indexes; i++)
         if ((r->indexes[i].primary || r->indexes[i].unique) && r->indexes[i].valid &&
             !r->indexes[i].predicate && r->indexes[i].n_keys == 1 &&

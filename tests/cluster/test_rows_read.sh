@@ -1,0 +1,71 @@
+#!/bin/sh
+# Checks that conditions and limits reach the indexes, by the number of rows that statements read.
+# The tables are sharded, skewed and updated. With OPTIMIZATIONS set, only the answers are checked.
+# REFERENCE=URL checks the expected answers against an empty PostgreSQL database instead.
+. "$(dirname "$0")/common.sh"
+if [ -n "${REFERENCE:-}" ]; then
+    url=$REFERENCE sharded=
+else
+    use_ram_disk
+    FIXED_LEADERS=1 start_cluster "$1"
+    url=${URLS##*,} sharded='WITH (tablets = 3)'
+fi
+
+# reads ROWS_MAX ANSWER STATEMENT... runs the statements in a transaction that it rolls back.
+reads() {
+    rows_max=$1 answer=$2
+    shift 2
+    output=$(printf '%s;\n' BEGIN "$@" \
+        'SELECT sum(seq_tup_read + coalesce(idx_tup_fetch, 0)) FROM pg_stat_xact_user_tables' ROLLBACK |
+        sql "$url" 2>&1)
+    check "$*" "$answer" "$(echo "$output" | sed '$d' | paste -sd ' ')"
+    [ -z "${OPTIMIZATIONS:-}${REFERENCE:-}" ] || return 0
+    rows=$(echo "$output" | tail -n 1)
+    [ "$rows" -le "$rows_max" ] && rows="at most $rows_max"
+    check "rows read by $*" "at most $rows_max" "$rows"
+}
+ALL=1000000 # The limit for a statement of which only the answer matters.
+
+sql "$url" <<SQL || exit 1
+CREATE TABLE item (id int PRIMARY KEY, owner int, rank int, note text, gone date) $sharded;
+INSERT INTO item SELECT g, CASE WHEN g % 2 = 0 THEN 0 ELSE g % 2000 END, g * 7919 % 20000, 'n' || g
+    FROM generate_series(1, 20000) g;
+CREATE INDEX ON item (owner);
+CREATE INDEX ON item (rank);
+UPDATE item SET gone = '2024-01-01' WHERE id % 47 = 0;
+CREATE TABLE keyless (n int, label text) $sharded;
+INSERT INTO keyless SELECT g, 'k' || g FROM generate_series(1, 10000) g;
+CREATE INDEX ON keyless (n);
+CREATE TABLE pair (a text, b numeric, n int UNIQUE, PRIMARY KEY (a, b)) $sharded;
+INSERT INTO pair SELECT 'a' || g % 7, g / 4.0, g FROM generate_series(1, 5000) g;
+ANALYZE;
+SQL
+
+# ---- Keys from locking subqueries, and ctid ----
+
+reads 200 1 'UPDATE item SET note = NULL
+    WHERE id IN (SELECT id FROM item ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING id'
+for table in keyless pair; do
+    for lock in '' 'FOR UPDATE SKIP LOCKED'; do
+        batch="SELECT ctid FROM $table WHERE n < 9 ORDER BY n LIMIT 3 $lock"
+        for choice in "WHERE ctid = ANY (ARRAY($batch))" "WHERE ctid IN ($batch)" \
+            "USING ($batch) b WHERE t.ctid = b.ctid"; do
+            reads 50 '3|6' "WITH d AS (DELETE FROM $table t $choice RETURNING n) SELECT count(*), sum(n) FROM d"
+        done
+    done
+    ctid=$(sql "$url" -c "SELECT ctid FROM $table WHERE n = 77")
+    reads 5 77 "SELECT n FROM $table WHERE '$ctid' = ctid"
+    reads 5 77 "SELECT n FROM $table WHERE ctid IN ('$ctid', NULL, '$ctid', '(9999,1)')"
+    reads 5 77 "SELECT n FROM $table WHERE ctid = ANY (ARRAY['$ctid', NULL, '$ctid']::tid[])"
+    reads 5 '5 77' "SELECT n FROM $table WHERE ctid = '$ctid' OR n = 5 ORDER BY n"
+    reads 5 '' "SELECT n FROM $table WHERE ctid = '$ctid' AND n + 0 = 5"
+    reads 5 '' "DELETE FROM $table WHERE ctid = '$ctid'" "SELECT n FROM $table WHERE ctid = '$ctid'"
+    reads 5 '' "SELECT n FROM $table WHERE ctid = (SELECT ctid FROM $table WHERE n = 0)"
+    reads 9 7 "SELECT n FROM $table WHERE ctid IN (SELECT ctid FROM $table, (VALUES (1), (2)) v WHERE n = 7)"
+    reads $ALL 99 "SELECT count(*) FROM $table WHERE ctid NOT IN ('$ctid', '(9999,1)') AND n <= 100"
+    # These values are too short, too long, a null key, and a key with the wrong prefix.
+    [ -n "${REFERENCE:-}" ] || reads 0 '' "SELECT n FROM $table WHERE ctid IN
+        ('${ctid%???})', '${ctid%?}00)', '(x00000000000103)', '(x1${ctid#???}', '(0,1)')"
+done
+
+end_rounds
