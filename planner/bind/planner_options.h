@@ -80,6 +80,8 @@ struct planner_options {
      * columns, except inside views, or 0. DDL sets it to test whether a view's query relies on that
      * key. */
     uint32_t keyless_table;
+    /* What the plan may assume about the parameter values (opt/node/param_probe.h), or NULL. */
+    struct param_probes *probes;
 };
 
 /* ---- binding types and stored expressions for DDL (server/sql) ---- */

@@ -127,7 +127,7 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
     case REL_FUNCTION:
         n = node_new(p, PLAN_OP_FUNCTION_SCAN, NULL, NULL);
         n->rel = rel;
-        n->rows = rel->func ? 1000 : 1;
+        n->rows = rel->func ? function_rows(rel->func, rel->args, 1000) : 1;
         n->n_outs = rel->n_columns;
         if (!rel->func) {
             n->kind = PLAN_OP_VALUES;

@@ -6,6 +6,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/param_probe.h"
 #include "planner/opt/subquery_cache.h"
 
 enum { PREFIX_MAX = 3 };
@@ -53,6 +54,7 @@ static struct expr *count_taken(struct planner *p, const struct query *q)
                           &ignored) ||
         expr_fold(p->arena, sum, p->opt->env, false, &sum, &ignored))
         return NULL;
+    param_probe_set_size(sum, limit_value(q->limit, q->offset), p->arena);
     return sum;
 }
 

@@ -484,7 +484,7 @@ static struct pnode *plan_sets(struct planner *p, const struct collect *calls, s
     n->outs = outs;
     n->n_outs = child->n_outs + calls->n;
     n->defs = outs;
-    n->rows = child->rows * 100;
+    n->rows = child->rows * function_rows(calls->items[0]->func, calls->items[0]->args, 100);
     n->n_order = 0;
     node_price(p, n);
     return n;

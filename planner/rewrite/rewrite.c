@@ -12,6 +12,7 @@
 #include "planner/rewrite/constant_propagation.h"
 #include "planner/rewrite/decorrelation.h"
 #include "planner/rewrite/outer_join_reorder.h"
+#include "planner/rewrite/param_conditions.h"
 #include "planner/rewrite/single_row_pullup.h"
 #include "planner/rewrite/subquery_sharing.h"
 
@@ -789,6 +790,8 @@ static int simplify_query(struct planner *p, struct query *q, struct err *err)
         rc = pull_up_all(p, q, q->from, q->from, false, err);
     if (rc == 0)
         rc = pull_up_single_row_values(p, q, err);
+    if (rc == 0)
+        rc = probe_query(p, q, err);
     if (rc == 0)
         rc = fold_query(p, q, err);
     if (rc == 0)

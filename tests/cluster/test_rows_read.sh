@@ -68,4 +68,35 @@ for table in keyless pair; do
         ('${ctid%???})', '${ctid%?}00)', '(x00000000000103)', '(x1${ctid#???}', '(0,1)')"
 done
 
+# ---- Parameter values ----
+
+for filter in '$1 IS NULL OR rank = $1' 'rank = coalesce($1, rank)' 'coalesce($1, -1) < 0 OR rank = $1' \
+    'CASE WHEN $1 IS NULL THEN true ELSE rank = $1 END'; do
+    prepare="PREPARE q(int, text) AS SELECT count(*), max(note) FROM item WHERE ($filter) AND (\$2 = '' OR note = \$2)"
+    reads 10 '1|n1 1|n2 0| 0|' "$prepare" "EXECUTE q(7919, '')" "EXECUTE q(15838, '')" \
+        "EXECUTE q(7919, 'n2')" 'EXECUTE q(7919, NULL)'
+    reads $ALL '20000|n9999 1|n1 1|n5 20000|n9999' "$prepare" "EXECUTE q(NULL, '')" \
+        "EXECUTE q(7919, '')" "EXECUTE q(NULL, 'n5')" "EXECUTE q(NULL, '')"
+done
+reads $ALL '0 19999 0' 'PREPARE q(bool) AS SELECT count(*) FROM item WHERE NOT ($1 OR id = 1)' \
+    'EXECUTE q(true)' 'EXECUTE q(false)' 'EXECUTE q(NULL)'
+reads $ALL '20000 1' 'PREPARE q(int) AS SELECT count(*) FROM item
+    WHERE CASE WHEN $1 = 0 THEN true WHEN 10 / $1 = 1 THEN id = 1 END' 'EXECUTE q(0)' 'EXECUTE q(10)'
+reads 10 '1 2' 'CREATE FUNCTION touch(a int, b int) RETURNS int LANGUAGE plpgsql AS $$ BEGIN
+    UPDATE item SET note = NULL WHERE (a IS NULL OR id = a) AND (b IS NULL OR rank = b) RETURNING id INTO a;
+    RETURN a; END $$' 'SELECT touch(1, NULL)' 'SELECT touch(NULL, 15838)'
+reads 10 'n2 n1' 'PREPARE q(int[]) AS SELECT note FROM unnest($1) WITH ORDINALITY k (rank, place)
+    JOIN item USING (rank) ORDER BY place' "EXECUTE q('{15838,7919}')"
+# Half of the rows have owner 0, and ten have owner 7.
+reads 3000 'n20000 n14007' 'PREPARE q(int, int) AS SELECT note FROM item WHERE owner = $1 ORDER BY rank LIMIT $2' \
+    'EXECUTE q(0, 1)' 'EXECUTE q(7, 1)'
+# These values share their classes, whose sizes are only estimates.
+reads $ALL '1 1 2' 'PREPARE q(int[]) AS SELECT id FROM item WHERE id = ANY ($1) ORDER BY id' \
+    "EXECUTE q('{1}')" "EXECUTE q('{2,1}')"
+reads $ALL '150 250 0' 'PREPARE q(int) AS SELECT count(*) FROM generate_series(1, 99, 2) g,
+    LATERAL (SELECT id FROM item WHERE owner = g ORDER BY id LIMIT $1) i' 'EXECUTE q(3)' 'EXECUTE q(5)' 'EXECUTE q(0)'
+[ -n "${OPTIMIZATIONS:-}" ] || check 'EXPLAIN shows the plan for the values' 1 "$(sql "$url" \
+    -c 'PREPARE q(int) AS SELECT note FROM item WHERE $1 IS NULL OR rank = $1' \
+    -c 'EXPLAIN EXECUTE q(1)' -c 'EXPLAIN EXECUTE q(NULL)' | grep -c item_rank_idx)"
+
 end_rounds

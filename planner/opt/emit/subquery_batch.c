@@ -305,7 +305,10 @@ static int make_answers(struct many *m, struct pnode *rows, bool is_exists, stru
  * there is one. */
 static int find_access_path(struct many *m, bool is_exists, bool *found, struct err *err)
 {
-    double limit = is_exists || m->call ? 1 : limit_value(m->q->limit, NULL);
+    bool is_estimate = m->q->limit && m->q->limit->op != EXPR_CONST;
+    double limit = is_exists || m->call ? 1
+                   : is_estimate        ? HUGE_VAL
+                                        : limit_value(m->q->limit, NULL);
     struct pnode *one;
     m->repeats = m->may_repeat && limit > 1 && limit <= REPEATS_MAX ? (uint32_t)limit : 1;
     int rc = plan_one(m, is_exists, &one, err);

@@ -12,6 +12,7 @@
 #include "planner/bind/leakproof.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/opt/node/access_term.h"
+#include "planner/opt/node/param_probe.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"
 
@@ -162,6 +163,16 @@ double exprs_distinct(struct planner *p, struct expr *const *es, uint32_t n, dou
     return d.n < 1 ? 1 : d.n > rows && rows >= 1 ? rows : d.n;
 }
 
+double function_rows(uint32_t func, struct expr *const *args, double otherwise)
+{
+    enum { FUNC_UNNEST = 2331 };
+    if (func != FUNC_UNNEST)
+        return otherwise;
+    return args[0]->op == EXPR_CONST || args[0]->op == EXPR_ARRAY
+               ? fmax(count_items(args[0]), 1)
+               : param_probe_size_of(args[0], otherwise);
+}
+
 /* ---- widths ---- */
 
 double expr_width(struct planner *p, const struct expr *e)
@@ -236,6 +247,19 @@ bool read_comparison(struct planner *p, const struct expr *e, struct comparison 
     return false;
 }
 
+/* Returns how much more common than average the parameter of an equality is in its column. */
+static double param_frequency(struct planner *p, const struct comparison *c,
+                              const struct stat_column *s, double rows)
+{
+    struct expr subject = {.type = c->column->type, .typmod = -1};
+    if (!p->opt->probes || c->known || !s || !s->n_common || !param_probe_accepts(c->value))
+        return 1;
+    struct expr *value = fit_exactly(p, (struct expr *)c->value, &subject, true);
+    return value && type_compares_alike(value->type, s->type)
+               ? param_probe_frequency(p->opt->probes, value, s, rows)
+               : 1;
+}
+
 static double comparison_share(struct planner *p, const struct comparison *c)
 {
     struct stat_column room;
@@ -243,7 +267,7 @@ static double comparison_share(struct planner *p, const struct comparison *c)
     double rows = rel_known(p, c->rel)->rows, nulls = s ? s->null_frac : 0, share;
     switch (c->op) {
     case STRATEGY_EQ:
-        share = stat_equal(s, rows, c->known);
+        share = fmin(stat_equal(s, rows, c->known) * param_frequency(p, c, s, rows), 1 - nulls);
         if (!s && share * rows < 1)
             share = 1 / rows;
         return c->negated ? 1 - nulls - share : share;

@@ -102,4 +102,7 @@ struct picked {
  * it uses the bounds of its histogram instead. Returns 0 if it cannot estimate. */
 double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring);
 
+/* Estimates the rows of one call of a set-returning function, or returns `otherwise`. */
+double function_rows(uint32_t func, struct expr *const *args, double otherwise);
+
 #endif

@@ -4,6 +4,7 @@
 #include "base/runtime/compute.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/node/opt.h"
+#include "planner/opt/node/param_probe.h"
 #include "types/type/array.h"
 
 struct pnode *node_new(struct planner *p, enum plan_op_kind kind, struct pnode *a, struct pnode *b)
@@ -37,7 +38,7 @@ uint32_t count_items(const struct expr *array)
     }
     bool known = array->op == EXPR_CONST && !array->value.null && array_element_type(array->type) &&
                  array_open(&array->value.u.bytes, &a);
-    return known ? a.n : 10;
+    return known ? a.n : (uint32_t)param_probe_size_of(array, 10);
 }
 
 static bool count_call(const struct expr *e, void *cost, bool *stop)
@@ -242,9 +243,12 @@ double limit_value(const struct expr *limit, const struct expr *offset)
 {
     if (!limit)
         return 0;
-    double n = limit->op != EXPR_CONST ? 100 : limit->value.null ? 0 : (double)limit->value.u.i64;
+    double n = limit->op != EXPR_CONST ? param_probe_size_of(limit, 100)
+               : limit->value.null     ? 0
+                                       : (double)limit->value.u.i64;
     if (n > 0 && offset)
-        n += offset->op == EXPR_CONST && !offset->value.null ? (double)offset->value.u.i64 : 0;
+        n += offset->op == EXPR_CONST && !offset->value.null ? (double)offset->value.u.i64
+                                                             : param_probe_size_of(offset, 0);
     return n;
 }
 

@@ -251,8 +251,8 @@ int32_t node_find(const struct pnode *n, const struct expr *e);
 struct pnode *node_with(struct planner *p, struct pnode *child, struct expr **wanted, uint32_t n);
 struct pnode *node_sort(struct planner *p, struct pnode *child, const struct expr_order *keys,
                         uint32_t n, struct expr *limit, struct expr *offset);
-/* Rows that a LIMIT and OFFSET (int8 expressions or NULL) need: 0 = all; a parameter reads as 100.
- */
+/* Rows that a LIMIT and OFFSET (int8 expressions or NULL) need: 0 = all. For anything but
+ * constants, this is only an estimate. */
 double limit_value(const struct expr *limit, const struct expr *offset);
 bool node_ordered_by(const struct pnode *n, const struct expr_order *keys, uint32_t n_keys);
 

@@ -23,6 +23,7 @@
 #include "server/sql/run/plan_guard.h"
 #include "server/sql/run/plan_shape.h"
 #include "server/sql/run/plan_sharing.h"
+#include "server/sql/run/plan_variant.h"
 #include "storage/kv_unflushed.h"
 
 enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
@@ -32,6 +33,7 @@ struct plan_cache {
     struct list lru; /* struct cached_plan.lru, oldest first */
     uint64_t bytes;  /* The sum of cached_plan.cached_bytes. */
     struct plan_sharing *sharing;
+    uint64_t generic_count; /* The last number given to plan_variant_attach. */
 };
 
 struct plan_cache *plan_cache_create(struct mem_account *account)
@@ -183,9 +185,10 @@ static bool plan_is_cached(struct session *s, const char *text, size_t len, cons
 
 /* ---- making ---- */
 
+/* Makes the variant for the probes `classified`, or the generic plan if that is NULL. */
 static int make_pruned_plan(struct task *task, struct session *s, struct prepared *pr,
-                            struct planner_pruning *pruning, struct cached_plan **out,
-                            struct err *err)
+                            struct planner_pruning *pruning, struct param_probes *classified,
+                            struct cached_plan **out, struct err *err)
 {
     int rc = prepared_need_ast(task, s, pr, err);
     if (rc)
@@ -212,6 +215,8 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
     options.variables = pr->variables;
     options.for_cursor = pr->for_cursor;
     options.pruning = pruning;
+    struct param_probes recorded = {.arena = &arena};
+    options.probes = classified ? classified : &recorded;
     options.explain = options.hides_constants = s->settings->explain_min_ms >= 0;
     struct catalog_view own = s->view;
     bool has_builtin_names = tool_session_wants_builtin_names(pr->text, pr->len);
@@ -236,6 +241,7 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
         (*out)->momentary = momentary;
         (*out)->serializable = options.serializable;
         (*out)->needs_values = pruning && pruning->needs_values;
+        plan_variant_attach(s, *out, &recorded, ++s->sql_core->plans->generic_count);
         note_sizes(task, s, *out);
     }
     arena_done(&arena);
@@ -253,16 +259,16 @@ static int make_plan(struct task *task, struct session *s, struct prepared *pr,
                      struct cached_plan **out, struct err *err)
 {
     struct planner_pruning pruning = {0};
-    return make_pruned_plan(task, s, pr, wants_generic_plan(pr->plan) ? NULL : &pruning, out, err);
+    return make_pruned_plan(task, s, pr, wants_generic_plan(pr->plan) ? NULL : &pruning, NULL, out,
+                            err);
 }
 
-int plan_for_values(struct task *task, struct session *s, struct prepared *pr,
-                    struct cached_plan *described, const struct datum *values, uint32_t n_values,
-                    struct cached_plan **out, struct err *err)
+static int prune_by_values(struct task *task, struct session *s, struct prepared *pr,
+                           struct cached_plan *described, struct planner_pruning pruning,
+                           struct param_probes *probes, struct cached_plan **out, struct err *err)
 {
     enum { FEW_PARTITIONS = 4, WIDE_SHARE = 8 };
-    struct planner_pruning pruning = {.values = values, .n_values = n_values};
-    if (bug_if(!values, err) || make_pruned_plan(task, s, pr, &pruning, out, err))
+    if (bug_if(!pruning.values, err) || make_pruned_plan(task, s, pr, &pruning, probes, out, err))
         return err->code;
     described->n_custom++;
     described->n_custom_wide +=
@@ -288,6 +294,48 @@ static void put_in(struct session *s, struct cached_plan *p, const struct buf *k
     while (cache->by_key.count > PLANS_MAX ||
            (cache->by_key.count > 1 && (cache->bytes > bytes_max || mem_is_over(p->arena.account))))
         forget(cache, container_of(list_first(&cache->lru), struct cached_plan, lru));
+}
+
+/* ---- plans for parameter values ---- */
+
+/* An empty key means that the variant is not cached. */
+static int find_or_make_variant(struct task *task, struct session *s, struct prepared *pr,
+                                struct param_probes *probes, const struct buf *key,
+                                struct cached_plan **out, struct err *err)
+{
+    struct cached_plan *p = key->len ? look_up(s, key) : NULL;
+    if (p && sizes_hold(task, s, p)) {
+        *out = cached_plan_ref(p);
+        return 0;
+    }
+    if (make_pruned_plan(task, s, pr, NULL, probes, out, err))
+        return err->code;
+    if (key->len) {
+        put_in(s, *out, key);
+        metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
+    }
+    return 0;
+}
+
+int plan_for_values(struct task *task, struct session *s, struct prepared *pr,
+                    struct cached_plan *described, const struct datum *values, uint32_t n_values,
+                    struct cached_plan **out, struct err *err)
+{
+    struct planner_pruning pruning = {.values = values, .n_values = n_values};
+    struct param_probes probes = {.is_classified = true};
+    struct buf key = {0};
+    enum plan_variant_choice choice = VARIANT_GENERIC;
+    int rc = 0;
+    if (described->variants)
+        choice = plan_variant_choose(s, described->variants, values, n_values, &probes, &key);
+    if (described->needs_values)
+        rc = prune_by_values(task, s, pr, described, pruning, &probes, out, err);
+    else if (choice == VARIANT_GENERIC)
+        *out = cached_plan_ref(described);
+    else
+        rc = find_or_make_variant(task, s, pr, &probes, &key, out, err);
+    buf_done(&key);
+    return rc;
 }
 
 /* ---- shared plans ---- */
@@ -316,12 +364,14 @@ static struct cached_plan *make_shared_plan(struct task *task, struct session *s
         return NULL;
     struct cached_plan *p = NULL;
     struct err ignored;
-    if (!make_pruned_plan(task, s, generic, NULL, &p, &ignored) &&
+    if (!make_pruned_plan(task, s, generic, NULL, NULL, &p, &ignored) &&
         !(plan_shape_is_stable(&s->view, p) && plan_shape_equal(own, p) &&
           plan_sharing_settle_types(s, generic, targets, p))) {
         cached_plan_unref(p);
         p = NULL;
     }
+    if (p) /* The statements that use it have literals, from which no variant can be made. */
+        p->variants = NULL;
     prepared_unref(generic);
     return p;
 }
@@ -451,7 +501,7 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
     if (p) {
         cached_plan_ref(p);
     } else {
-        rc = is_generic ? make_pruned_plan(task, s, pr, NULL, &p, err)
+        rc = is_generic ? make_pruned_plan(task, s, pr, NULL, NULL, &p, err)
                         : share_or_make(task, s, pr, &p, err);
         if (!rc && !p->momentary && !p->literal_typmods &&
             (pr->len <= PLAN_TEXT_MAX || (p->n_params && is_repeated(s, &key)))) {

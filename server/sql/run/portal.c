@@ -303,7 +303,7 @@ static int plan_prepared(struct task *task, struct session *s, struct portal *p,
             p->params = p->prepared->literal_values;
             p->n_params = p->plan->n_params;
         }
-        if (rc || !p->plan->needs_values)
+        if (rc || !(p->plan->needs_values || p->plan->variants))
             return rc;
         struct cached_plan *custom;
         if (check_params(task, s, p, err) ||

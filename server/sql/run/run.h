@@ -60,6 +60,8 @@ struct cached_plan {
     /* For the statistics (portal_measure.h). They are set when the plan first runs. */
     const struct plan_outline *outline;
     uint64_t query_id;
+    /* NULL unless other plans are better for some parameter values (plan_variant.h). */
+    struct plan_variants *variants;
 };
 
 /* Returns the size of a cache of one core: `most`, or less on a node with little memory. */
@@ -74,8 +76,8 @@ struct prepared;
  * One reference. */
 int plan_get(struct task *task, struct session *s, struct prepared *p, struct cached_plan **out,
              struct err *err) MUST_CHECK;
-/* Makes a plan for one execution with these parameter values, in place of `described`, which has
- * needs_values. Returns one reference. */
+/* Finds or makes the plan for these parameter values, in place of `described`, which has
+ * needs_values or variants. Returns one reference, possibly to `described` itself. */
 int plan_for_values(struct task *task, struct session *s, struct prepared *p,
                     struct cached_plan *described, const struct datum *values, uint32_t n_values,
                     struct cached_plan **out, struct err *err) MUST_CHECK;

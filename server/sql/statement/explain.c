@@ -9,6 +9,7 @@
 #include "server/sql/learn/learning.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/cost_models.h"
+#include "server/sql/run/plan_variant.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/run/retry_point.h"
 #include "server/sql/session/session_role.h"
@@ -297,6 +298,34 @@ static int unpin(struct task *task, struct utility_run *u, const struct explaine
     return explain_unpin(task, u->s, text, len, err);
 }
 
+/* Gives the portal the statement's parameter values, unless it has them. */
+static int take_values(struct task *task, struct utility_run *u, const struct explained *x,
+                       struct portal *p, struct err *err)
+{
+    const struct statement_params *given = u->s->params;
+    if (p->params)
+        return 0;
+    if (x->prepared)
+        return execute_evaluate(task, u, x->args, x->prepared, p, err);
+    return given ? portal_set_params(u->s, p, given->values, given->n) : 0;
+}
+
+/* Makes the plan that an execution with the same parameter values would use. */
+static int plan_as_executed(struct task *task, struct utility_run *u, const struct explained *x,
+                            struct guarded_planning *guard, struct portal *p, struct plan *out,
+                            struct err *err)
+{
+    struct param_probes *probes = guard->options->probes;
+    bool has_values = x->prepared ? ast_count(x->args) : u->s->params && u->s->params->n;
+    if (has_values) {
+        if (session_plan(task, u->s, x->query, guard->options, guard->arena, out, err) ||
+            (probes->count && take_values(task, u, x, p, err)))
+            return err->code;
+        plan_variant_classify(u->s, probes, p->params, p->n_params);
+    }
+    return plan_guard_plan(task, guard, out, err);
+}
+
 static int explain_plan(struct task *task, struct utility_run *u, const struct explained *x,
                         const struct explain *o, struct buf *out, struct err *err)
 {
@@ -313,6 +342,10 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
         options.n_param_types = x->prepared->n_types;
         options.param_types = x->prepared->types;
     }
+    struct param_probes probes = {.arena = &arena};
+    options.probes = &probes;
+    struct portal *p;
+    portal_create_internal(s, NULL, &p);
     struct plan bytes;
     uint64_t start = env_mono_ns(s->node->env);
     struct session_judge judge;
@@ -323,7 +356,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     int rc = give_rows(o, &arena, &judge.judge, err);
     if (!rc)
         rc = o->pin ? explain_pin(task, &guard, o->plan_id, &bytes, err)
-                    : plan_guard_plan(task, &guard, &bytes, err);
+                    : plan_as_executed(task, u, x, &guard, p, &bytes, err);
     struct explain_summary summary = {
         .planning = o->summary, .planning_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6};
     if (!rc && !o->analyze && bytes.refusal) {
@@ -337,17 +370,11 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
         put_model(o, &bytes, NULL, &judge.judge, out);
         rc = o->advise ? explain_advice(task, s, x->query, &options, out, err) : 0;
     } else if (!rc) {
-        struct cached_plan *plan;
-        rc = plan_load(s, &bytes, &plan, err);
+        rc = plan_load(s, &bytes, &p->plan, err);
         if (!rc) {
-            struct portal *p;
-            plan->learned =
-                learning_keep(&judge.learning, exec_plan_bytes(plan->exec), &plan->arena);
-            portal_create_internal(s, plan, &p);
-            if (x->prepared)
-                rc = execute_evaluate(task, u, x->args, x->prepared, p, err);
-            else if (s->params)
-                portal_set_params(s, p, s->params->values, s->params->n);
+            p->plan->learned =
+                learning_keep(&judge.learning, exec_plan_bytes(p->plan->exec), &p->plan->arena);
+            rc = take_values(task, u, x, p, err);
             if (!rc)
                 rc = run_for_actuals(task, s, p, o, &bytes, &summary, out, err);
             if (!rc)
@@ -355,9 +382,9 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
                           out);
             if (!rc)
                 learning_note_execution(task, s->node, p->plan->learned, p->exec);
-            portal_drop(task, s, p);
         }
     }
+    portal_drop(task, s, p);
     session_judge_close(&judge, NULL);
     arena_done(&arena);
     return rc;

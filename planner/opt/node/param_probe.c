@@ -1,0 +1,197 @@
+/* param_probe.c: records probes and classifies parameter values. */
+#include "planner/opt/node/param_probe.h"
+
+#include <math.h>
+
+#include "base/config/optimization.h"
+#include "types/type/array.h"
+#include "types/type/user_type.h"
+
+enum {
+    SIZE_STEP = 4, /* The ratio between the sizes of neighboring classes. */
+    SIZE_CLASS_MAX = 12,
+    FREQUENCY_STEP = 8,
+    FREQUENCY_CLASS_MAX = 8,
+};
+
+/* The fields of a row can change with the catalog, and its value cannot be read without it. */
+static bool find_unsuitable(const struct expr *e, void *found, bool *stop)
+{
+    *stop = e->op == EXPR_COLUMN || e->op == EXPR_BOUND || e->op == EXPR_DEFAULT ||
+            type_is_record(e->type);
+    *(bool *)found |= *stop;
+    return true;
+}
+
+bool param_probe_accepts(const struct expr *e)
+{
+    bool is_unsuitable = false;
+    expr_walk(e, find_unsuitable, &is_unsuitable);
+    return !is_unsuitable && (expr_traits(e) & ~(uint32_t)EXPR_FALLIBLE) == EXPR_HAS_PARAM;
+}
+
+/* ---- recording ---- */
+
+static struct stat_column *copy_common_values(const struct stat_column *from, struct arena *arena)
+{
+    struct stat_column copy = {
+        .attnum = from->attnum,
+        .type = from->type,
+        .null_frac = from->null_frac,
+        .distinct = from->distinct,
+        .n_common = from->n_common,
+        .common = arena_array(arena, struct datum, from->n_common),
+        .common_frac = arena_memdup(arena, from->common_frac, from->n_common * sizeof(float))};
+    for (uint32_t i = 0; i < from->n_common; i++)
+        copy.common[i] = datum_copy(&from->common[i], arena);
+    return arena_memdup(arena, &copy, sizeof copy);
+}
+
+static void record(struct param_probes *all, struct param_probe probe)
+{
+    if (!all->items)
+        all->items = arena_array(all->arena, struct param_probe, PARAM_PROBES_MAX);
+    probe.expr = expr_copy(all->arena, probe.expr);
+    probe.column = probe.column ? copy_common_values(probe.column, all->arena) : NULL;
+    all->items[all->count++] = probe;
+}
+
+void param_probes_copy(struct param_probes *out, const struct param_probes *from,
+                       struct arena *arena)
+{
+    *out = (struct param_probes){.arena = arena};
+    for (uint32_t i = 0; i < from->count; i++)
+        record(out, from->items[i]);
+}
+
+/* A column is identified by its number alone, so that the partitions of a table share a probe. */
+static int find_class(struct param_probes *all, struct param_probe probe)
+{
+    if (!all || !OPTIMIZATION(plan_variants) || !param_probe_accepts(probe.expr))
+        return 0;
+    for (uint32_t i = 0; i < all->count; i++) {
+        const struct param_probe *other = &all->items[i];
+        if (other->kind == probe.kind && expr_equal(other->expr, probe.expr) &&
+            (!probe.column || other->column->attnum == probe.column->attnum))
+            return all->classes[i];
+    }
+    if (!all->is_classified && all->count < PARAM_PROBES_MAX)
+        record(all, probe);
+    return 0;
+}
+
+enum probe_truth param_probe_truth(struct param_probes *all, struct expr *e)
+{
+    return (enum probe_truth)find_class(all, (struct param_probe){PROBE_TRUTH, e});
+}
+
+/* These kinds of node have no other use for `extra`. */
+static bool may_have_size(const struct expr *e)
+{
+    return e->op == EXPR_PARAM || e->op == EXPR_FUNC || e->op == EXPR_CAST_ARRAY ||
+           e->op == EXPR_RELABEL || e->op == EXPR_COALESCE || e->op == EXPR_LEAST;
+}
+
+void param_probe_set_size(struct expr *e, double size, struct arena *arena)
+{
+    if (may_have_size(e) && (expr_traits(e) & EXPR_HAS_PARAM))
+        e->extra = arena_memdup(arena, &size, sizeof size);
+}
+
+double param_probe_size_of(const struct expr *e, double otherwise)
+{
+    return may_have_size(e) && e->extra ? fmax(*(const double *)e->extra, 2) : otherwise;
+}
+
+void param_probe_size(struct param_probes *all, struct expr *e, struct arena *arena)
+{
+    int magnitude = may_have_size(e) ? find_class(all, (struct param_probe){PROBE_SIZE, e}) : 0;
+    if (magnitude)
+        param_probe_set_size(e, pow(SIZE_STEP, magnitude), arena);
+}
+
+static bool is_skewed(const struct stat_column *column, double table_rows)
+{
+    if (!column || !column->n_common)
+        return false;
+    double most = (double)column->common_frac[0], rest = 1 - column->null_frac;
+    double others = stat_distinct(column, table_rows, table_rows) - column->n_common;
+    for (uint32_t i = 0; i < column->n_common; i++)
+        rest -= (double)column->common_frac[i];
+    double least = others >= 1 ? rest / others : (double)column->common_frac[column->n_common - 1];
+    return most * table_rows >= (double)OPTIMIZATION(skewed_value_rows) &&
+           most >= least * FREQUENCY_STEP;
+}
+
+double param_probe_frequency(struct param_probes *all, struct expr *e,
+                             const struct stat_column *column, double table_rows)
+{
+    struct param_probe probe = {PROBE_FREQUENCY, e, column, table_rows};
+    return is_skewed(column, table_rows) ? pow(FREQUENCY_STEP, find_class(all, probe)) : 1;
+}
+
+/* ---- classifying ---- */
+
+struct evaluation {
+    const struct datum *values;
+    uint32_t value_count;
+    const struct type_env *env;
+    struct arena *arena;
+};
+
+static struct expr *put_value(struct expr *e, void *arg, struct err *err)
+{
+    const struct evaluation *v = arg;
+    return e->op == EXPR_PARAM && e->index < v->value_count
+               ? expr_const(v->arena, e->type, e->typmod, &v->values[e->index])
+               : e;
+}
+
+/* Returns the value of `e`, or NULL if it cannot be computed. */
+static const struct datum *evaluate(struct evaluation *v, struct expr *e)
+{
+    struct err ignored;
+    if (e->op == EXPR_PARAM && e->index < v->value_count)
+        return &v->values[e->index];
+    if (expr_rewrite(v->arena, e, put_value, v, &e, &ignored) ||
+        expr_fold(v->arena, e, v->env, false, &e, &ignored))
+        return NULL;
+    return e->op == EXPR_CONST ? &e->value : NULL;
+}
+
+static int nearest_power(double value, double base, int least, int most)
+{
+    return value > 0 ? (int)fmin(fmax(round(log(value) / log(base)), least), most) : least;
+}
+
+static int classify(const struct param_probe *probe, const struct datum *value)
+{
+    struct array items;
+    if (probe->kind == PROBE_TRUTH)
+        return value->null ? PROBE_NULL : value->u.b ? PROBE_TRUE : PROBE_FALSE;
+    if (value->null)
+        return 0;
+    if (probe->kind == PROBE_FREQUENCY)
+        return nearest_power(stat_equal(probe->column, probe->table_rows, value) /
+                                 stat_equal(probe->column, probe->table_rows, NULL),
+                             FREQUENCY_STEP, -FREQUENCY_CLASS_MAX, FREQUENCY_CLASS_MAX);
+    if (probe->expr->type == TYPE_INT8)
+        return nearest_power((double)value->u.i64, SIZE_STEP, 1, SIZE_CLASS_MAX);
+    return array_element_type(probe->expr->type) && array_open(&value->u.bytes, &items)
+               ? nearest_power(items.n, SIZE_STEP, 1, SIZE_CLASS_MAX)
+               : 0;
+}
+
+bool param_probes_classify(struct param_probes *all, const struct datum *values,
+                           uint32_t value_count, const struct type_env *env, struct arena *scratch)
+{
+    struct evaluation v = {values, value_count, env, scratch};
+    bool is_known = false;
+    for (uint32_t i = 0; i < all->count; i++) {
+        const struct datum *value = evaluate(&v, all->items[i].expr);
+        all->classes[i] = (int8_t)(value ? classify(&all->items[i], value) : 0);
+        is_known |= all->classes[i] != 0;
+    }
+    all->is_classified = true;
+    return is_known;
+}

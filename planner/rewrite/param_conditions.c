@@ -1,0 +1,81 @@
+/* param_conditions.c: probes optional filters, limits and arrays. */
+#include "planner/rewrite/param_conditions.h"
+
+#include "planner/opt/node/param_probe.h"
+
+enum { FUNC_UNNEST = 2331 };
+
+static void probe_size(struct planner *p, struct expr *e)
+{
+    if (e)
+        param_probe_size(p->opt->probes, e, p->arena);
+}
+
+/* Replaces the arms of an OR, or the conditions of a CASE, whose values are known. */
+static struct expr *decide_switches(struct planner *p, struct expr *e)
+{
+    struct expr *out = e;
+    uint32_t step = e->op == EXPR_CASE ? 2 : 1;
+    for (uint32_t i = 0; i + step <= e->n_args; i += step) {
+        enum probe_truth truth = param_probe_truth(p->opt->probes, e->args[i]);
+        if (truth == PROBE_UNKNOWN)
+            continue;
+        out = out == e ? expr_clone(p->arena, e) : out;
+        out->args[i] = truth == PROBE_NULL ? expr_const_null(p->arena, TYPE_BOOL, -1)
+                                           : expr_const_bool(p->arena, truth == PROBE_TRUE);
+    }
+    return out;
+}
+
+/* Handles the optional filter `a = coalesce($1, a)`. */
+static struct expr *decide_coalesce(struct planner *p, struct expr *e)
+{
+    struct expr *is_null = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+    is_null->args[0] = e->args[0];
+    return e->args[0]->type == e->type && param_probe_truth(p->opt->probes, is_null) == PROBE_FALSE
+               ? e->args[0]
+               : e;
+}
+
+static struct expr *probe_node(struct expr *e, void *planner, struct err *err)
+{
+    if (e->op == EXPR_ANY_ARRAY)
+        probe_size(planner, e->args[1]);
+    if (e->op == EXPR_COALESCE && !param_probe_accepts(e))
+        return decide_coalesce(planner, e);
+    if ((e->op == EXPR_OR || (e->op == EXPR_CASE && !e->sub)) && !param_probe_accepts(e))
+        return decide_switches(planner, e);
+    return e;
+}
+
+static int probe_condition(struct planner *p, struct expr **e, struct err *err)
+{
+    return *e ? expr_rewrite(p->arena, *e, probe_node, p, e, err) : 0;
+}
+
+static int probe_join(struct planner *p, struct join_node *j, struct err *err)
+{
+    if (!j)
+        return 0;
+    if (j->is_leaf && p->b->rels[j->rel]->func == FUNC_UNNEST)
+        probe_size(p, p->b->rels[j->rel]->args[0]);
+    /* Whether a FULL JOIN is accepted depends on the form of its condition. */
+    if ((j->type != PLAN_JOIN_FULL && probe_condition(p, &j->on, err)) ||
+        probe_join(p, j->left, err))
+        return err->code;
+    return probe_join(p, j->right, err);
+}
+
+int probe_query(struct planner *p, struct query *q, struct err *err)
+{
+    if (!p->opt->probes || !p->b->n_params)
+        return 0;
+    probe_size(p, q->limit);
+    probe_size(p, q->offset);
+    for (uint32_t i = 0; q->has_srf && i < q->n_targets; i++)
+        if (q->targets[i].expr->func == FUNC_UNNEST)
+            probe_size(p, q->targets[i].expr->args[0]);
+    if (probe_join(p, q->from, err) || probe_condition(p, &q->where, err))
+        return err->code;
+    return probe_condition(p, &q->recheck, err);
+}
