@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "types/func/kern.h"
 #include "types/func/zone.h"
 #include "types/type/datetime/datetime.h"
@@ -11,7 +12,10 @@ int zone_find(struct func_call *call, const struct bytes_view *v, struct zone_re
 {
     const char *name = (const char *)view_data(v);
     bool dst;
-    *out = (struct zone_ref){0};
+    if (out->name && OPTIMIZATION(datetime_argument_reuse) &&
+        (out->name == v || view_equal(out->name, v)))
+        return 0;
+    *out = (struct zone_ref){.name = v};
     if ((out->zone = tz_abbrev_history(name, v->len, call->arena)))
         return 0;
     if (tz_abbrev(name, v->len, &out->seconds, &dst)) {
@@ -62,7 +66,6 @@ static int shift_zone(const struct zone_ref *z, bool local, int64_t us, int64_t 
 static int zone_rows(struct func_call *call, bool local, struct err *err)
 {
     struct zone_ref z = {0};
-    bool found = false;
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         int64_t us = 0;
@@ -70,9 +73,7 @@ static int zone_rows(struct func_call *call, bool local, struct err *err)
             out_i64(call, row, arg_i64(call, 1, row));
             continue;
         }
-        int rc = !found || call->args[0].form != VEC_CONST
-                     ? zone_find(call, arg_bytes(call, 0, row), &z, err)
-                     : 0;
+        int rc = zone_find(call, arg_bytes(call, 0, row), &z, err);
         if (rc == 0)
             rc = shift_zone(&z, local, arg_i64(call, 1, row), &us, err);
         if (rc)
@@ -125,10 +126,10 @@ static int izone_rows(struct func_call *call, bool local, struct err *err)
 /* The same moment of the day as another zone's clocks show it, by that zone's offset of today. */
 static int move_timetz(struct func_call *call, bool by_name, struct err *err)
 {
+    struct zone_ref z = {0};
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct timetz t = timetz_load(arg_bytes(call, 1, row));
-        struct zone_ref z;
         int rc = by_name ? zone_find(call, arg_bytes(call, 0, row), &z, err)
                          : interval_zone(call, row, &z, err);
         if (rc)
@@ -184,11 +185,11 @@ static int offset_or_zone(struct func_call *call, const struct bytes_view *v, st
 
 KERNEL(make_timestamptz_at_timezone)
 {
+    struct zone_ref z = {0};
     int rc = kernel_make_timestamp(call, err);
     for (uint32_t i = 0; rc == 0 && i < call->n; i++) {
         uint32_t row = call_row(call, i);
         int64_t us = ((const int64_t *)call->out->data)[row];
-        struct zone_ref z;
         rc = offset_or_zone(call, arg_bytes(call, 6, row), &z, err);
         if (rc == 0)
             rc = shift_zone(&z, true, us, &us, err);

@@ -10,8 +10,10 @@ struct zone_ref {
     const struct tz *zone;
     int32_t seconds; /* east, when fixed */
     bool fixed;
+    const struct bytes_view *name; /* The argument that zone_find last resolved, or NULL. */
 };
 
+/* Resolves a name unless *out is its result already. *out must be zero before the first call. */
 int zone_find(struct func_call *call, const struct bytes_view *name, struct zone_ref *out,
               struct err *err) MUST_CHECK;
 

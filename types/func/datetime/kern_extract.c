@@ -430,6 +430,7 @@ static bool extract_fixed_point(struct func_call *call, uint32_t type)
         return false;
     enum field f = field_of(arg_bytes(call, 0, 0));
     bool is_clock = type == TYPE_TIMESTAMP && (f == F_HOUR || f == F_MINUTE);
+    bool is_epoch = (type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ) && f == F_EPOCH;
     struct vec out;
     vec_alloc(&out, PHYS_INT64, call->out->n, call->arena);
     for (uint32_t i = 0; i < call->n; i++) {
@@ -438,6 +439,9 @@ static bool extract_fixed_point(struct func_call *call, uint32_t type)
         if (is_clock && datetime_finite(arg_i64(call, 1, row))) {
             int64_t us = (arg_i64(call, 1, row) % US_PER_DAY + US_PER_DAY) % US_PER_DAY;
             v.v = f == F_HOUR ? us / US_PER_HOUR : us / US_PER_MIN % 60;
+        } else if (is_epoch && datetime_finite(arg_i64(call, 1, row))) {
+            v.v = (int128)arg_i64(call, 1, row) - DATETIME_UNIX_EPOCH_US;
+            v.scale = 6;
         } else if (f == F_NONE || !read_field(call, row, type, f, &v)) {
             return false;
         }
@@ -781,11 +785,12 @@ KERNEL(timestamptz_trunc_zone)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         int64_t us = 0;
-        bool is_known = i > 0 && call->args[2].form == VEC_CONST;
-        int rc = is_known ? 0 : zone_find(call, arg_bytes(call, 2, row), &z, err);
-        const struct tz *zone = z.fixed ? tz_fixed(z.seconds, call->arena) : z.zone;
+        int rc = zone_find(call, arg_bytes(call, 2, row), &z, err);
+        if (z.fixed && !z.zone)
+            z.zone = tz_fixed(z.seconds, call->arena);
         if (rc == 0)
-            rc = trunc_point(arg_bytes(call, 0, row), arg_i64(call, 1, row), zone, true, &us, err);
+            rc =
+                trunc_point(arg_bytes(call, 0, row), arg_i64(call, 1, row), z.zone, true, &us, err);
         if (rc)
             return fail_row(call, i, rc);
         out_i64(call, row, us);

@@ -1,9 +1,11 @@
 /* Template patterns of dates, and to_char of dates and intervals by them. */
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "types/func/datetime/date_format.h"
 #include "types/func/kern.h"
 #include "types/type/datetime/datetime.h"
+#include "types/type/numeric/powers_of_ten.h"
 #include "types/type/scalar/text.h"
 
 /* Longest first where one begins like another. `cased`: the case of the pattern is the case of the
@@ -92,10 +94,11 @@ bool date_format_next(const uint8_t **at, const uint8_t *end, struct piece *out)
         p += 2;
         left -= 2;
     }
-    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
-        size_t n = strlen(patterns[i].text);
-        if (!matches(p, left, patterns[i].text))
+    char first = left && is_alpha(*p) ? to_upper(*p) : 0;
+    for (size_t i = 0; first && i < sizeof patterns / sizeof *patterns; i++) {
+        if (patterns[i].text[0] != first || !matches(p, left, patterns[i].text))
             continue;
+        size_t n = strlen(patterns[i].text);
         if (!name_case(p, n, &out->letter_case) || (!patterns[i].cased && out->letter_case == 'c'))
             continue;
         out->token = patterns[i].token;
@@ -160,10 +163,14 @@ static void put_cased(struct buf *out, const char *text, char letter_case, int p
 static void put_number(struct buf *out, const struct piece *p, int64_t v, int width)
 {
     size_t start = out->len;
-    if (p->fill)
-        buf_printf(out, "%lld", (long long)v);
-    else
-        buf_printf(out, "%0*lld", v < 0 && p->token != T_DD ? width + 1 : width, (long long)v);
+    uint64_t magnitude = v < 0 ? -(uint64_t)v : (uint64_t)v;
+    if (v < 0)
+        buf_put_u8(out, '-');
+    int count = p->fill || width < 1 || (v < 0 && p->token == T_DD) ? 1 : width;
+    while (magnitude >= pow10_u64[count])
+        count++;
+    for (uint8_t *digits = buf_extend(out, (size_t)count); count--; magnitude /= 10)
+        digits[count] = (uint8_t)('0' + magnitude % 10);
     if (!p->ordinal || out->len == start)
         return;
     char last = (char)out->data[out->len - 1];
@@ -333,9 +340,6 @@ static void put_calendar(struct buf *out, const struct piece *p, const struct mo
     case T_IDDD:
         put_number(out, p, (week - 1) * 7 + (dow ? dow : 7), 3);
         return;
-    case T_DD:
-        put_number(out, p, t->day, 2);
-        return;
     case T_IW:
         put_number(out, p, week, 2);
         return;
@@ -350,9 +354,6 @@ static void put_calendar(struct buf *out, const struct piece *p, const struct mo
             date = date_from_ymd(t->year, t->month, t->day);
         put_number(out, p, date + (int64_t)JULIAN_2000, 0);
         return;
-    case T_MM:
-        put_number(out, p, t->month, 2);
-        return;
     case T_Q:
         if (t->month)
             put_number(out, p, (t->month - 1) / 3 + 1, 1);
@@ -366,13 +367,26 @@ static void put_calendar(struct buf *out, const struct piece *p, const struct mo
 static int put_piece(struct buf *out, const struct piece *p, const struct moment *m,
                      struct err *err)
 {
-    bool done;
-    int rc = put_word(out, p, m, &done, err);
-    if (rc || done)
-        return rc;
     int64_t h = m->hours;
     switch (p->token) {
+    case T_NONE:
+        for (uint32_t i = 0; i < p->len; i++) {
+            if (p->quoted && p->text[i] == '\\' && i + 1 < p->len)
+                i++;
+            buf_put_u8(out, p->text[i]);
+        }
+        return 0;
     case T_FX:
+        return 0;
+    case T_YYYY:
+    case T_YY:
+        put_year(out, p, m);
+        return 0;
+    case T_MM:
+        put_number(out, p, m->t.month, 2);
+        return 0;
+    case T_DD:
+        put_number(out, p, m->t.day, 2);
         return 0;
     case T_HH24:
         put_number(out, p, h, 2);
@@ -399,30 +413,49 @@ static int put_piece(struct buf *out, const struct piece *p, const struct moment
         put_number(out, p, h * 3600 + m->t.minute * 60 + m->t.second, 1);
         return 0;
     default:
-        put_calendar(out, p, m);
-        return 0;
+        break;
     }
+    bool done;
+    int rc = put_word(out, p, m, &done, err);
+    if (!rc && !done)
+        put_calendar(out, p, m);
+    return rc;
 }
 
-static int write_moment(const struct bytes_view *format, const struct moment *m, struct buf *out,
+enum { PARSED_PIECES_MAX = 32 };
+
+/* The first pieces of the last template. Further pieces are parsed for each row. */
+struct parsed_format {
+    const struct bytes_view *text;
+    const uint8_t *rest, *end;
+    uint32_t count;
+    struct piece pieces[PARSED_PIECES_MAX];
+};
+
+static void parse_format(struct parsed_format *format, const struct bytes_view *text)
+{
+    if (format->text == text || (format->text && view_equal(format->text, text)))
+        return;
+    format->text = text;
+    format->rest = view_data(text);
+    format->end = format->rest + text->len;
+    format->count = 0;
+    while (OPTIMIZATION(datetime_argument_reuse) && format->count < PARSED_PIECES_MAX &&
+           date_format_next(&format->rest, format->end, &format->pieces[format->count]))
+        format->count++;
+}
+
+static int write_moment(const struct parsed_format *format, const struct moment *m, struct buf *out,
                         struct err *err)
 {
-    const uint8_t *at = view_data(format), *end = at + format->len;
     struct piece p;
-    while (date_format_next(&at, end, &p)) {
-        if (p.token == T_NONE) {
-            for (uint32_t i = 0; i < p.len; i++) {
-                if (p.quoted && p.text[i] == '\\' && i + 1 < p.len)
-                    i++;
-                buf_put_u8(out, p.text[i]);
-            }
-            continue;
-        }
-        int rc = put_piece(out, &p, m, err);
-        if (rc)
-            return rc;
-    }
-    return 0;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < format->count; i++)
+        rc = put_piece(out, &format->pieces[i], m, err);
+    for (const uint8_t *at = format->rest;
+         !rc && at < format->end && date_format_next(&at, format->end, &p);)
+        rc = put_piece(out, &p, m, err);
+    return rc ? rc : compute_check(1 + format->text->len / 64, err);
 }
 
 /* Null: nothing to show (an infinite time, an empty template). */
@@ -457,6 +490,7 @@ static bool read_moment(const struct func_call *call, uint32_t row, uint32_t typ
 static int to_char_rows(struct func_call *call, uint32_t type, struct err *err)
 {
     struct buf text = compute_buf();
+    struct parsed_format format = {0};
     int rc = 0;
     for (uint32_t i = 0; i < call->n && rc == 0; i++) {
         uint32_t row = call_row(call, i);
@@ -466,7 +500,8 @@ static int to_char_rows(struct func_call *call, uint32_t type, struct err *err)
             continue;
         }
         buf_reset(&text);
-        rc = write_moment(arg_bytes(call, 1, row), &m, &text, err);
+        parse_format(&format, arg_bytes(call, 1, row));
+        rc = write_moment(&format, &m, &text, err);
         if (rc)
             call->failed = i;
         else

@@ -1,11 +1,10 @@
 /* numeric kernels. dec vectors go through the integer loops of numeric_vec.h; what does not fit,
- * and every num, row by row. */
+ * and every num, row by row: in 128 bits (small_numeric.h) or with arbitrary precision. */
 #include <math.h>
 
-#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "types/func/kern.h"
-#include "types/type/numeric/numeric_small.h"
+#include "types/func/math/small_numeric.h"
 #include "types/type/numeric/numeric_vec.h"
 
 /* ---- plumbing -------------------------------------------------------------------------------- */
@@ -120,7 +119,7 @@ static int arith(struct func_call *call, enum numeric_vec_op op, binary_fn slow,
     if (numeric_vec_arith(op, &call->args[0], &call->args[1], call->sel, call->n, out->n,
                           call->arena, out))
         return 0;
-    int rc = each_pair(call, slow, err);
+    int rc = small_numeric_arithmetic(call, op) ? 0 : each_pair(call, slow, err);
     if (rc == 0)
         settle_const(call);
     return rc;
@@ -146,28 +145,9 @@ static int settled(struct func_call *call, int rc)
     return rc;
 }
 
-/* Returns false if some row needs numeric_div. */
-static bool divide_small(struct func_call *call)
-{
-    const struct vec *a = &call->args[0], *b = &call->args[1];
-    if (!OPTIMIZATION(small_numeric_division) || a->kind != PHYS_INT64 || b->kind != PHYS_INT64 ||
-        a->dec_scale < 0 || b->dec_scale < 0)
-        return false;
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        int128 value;
-        int32_t scale;
-        if (!numeric_small_divide(arg_i64(call, 0, row), a->dec_scale, arg_i64(call, 1, row),
-                                  b->dec_scale, &value, &scale))
-            return false;
-        out_view(call, row, numeric_small_num(value, scale, call->arena));
-    }
-    return true;
-}
-
 KERNEL(numeric_div)
 {
-    return settled(call, divide_small(call) ? 0 : each_pair(call, numeric_div, err));
+    return settled(call, small_numeric_divide(call) ? 0 : each_pair(call, numeric_div, err));
 }
 KERNEL(numeric_div_trunc)
 {
@@ -175,7 +155,7 @@ KERNEL(numeric_div_trunc)
 }
 KERNEL(numeric_mod)
 {
-    return settled(call, each_pair(call, numeric_mod, err));
+    return settled(call, small_numeric_modulo(call) ? 0 : each_pair(call, numeric_mod, err));
 }
 KERNEL(numeric_power)
 {
@@ -346,11 +326,11 @@ KERNEL(numeric_sign)
 }
 KERNEL(numeric_ceil)
 {
-    return slowly(call, ceil_row, err);
+    return small_numeric_round(call, SMALL_CEILING) ? 0 : slowly(call, ceil_row, err);
 }
 KERNEL(numeric_floor)
 {
-    return slowly(call, floor_row, err);
+    return small_numeric_round(call, SMALL_FLOOR) ? 0 : slowly(call, floor_row, err);
 }
 KERNEL(numeric_trim_scale)
 {
@@ -362,11 +342,11 @@ KERNEL(numeric_inc)
 }
 KERNEL(sql_1708)
 {
-    return slowly(call, round0_row, err);
+    return small_numeric_round(call, SMALL_NEAREST) ? 0 : slowly(call, round0_row, err);
 }
 KERNEL(sql_1710)
 {
-    return slowly(call, trunc0_row, err);
+    return small_numeric_round(call, SMALL_TRUNCATE) ? 0 : slowly(call, trunc0_row, err);
 }
 
 static int change_scale(struct func_call *call, bool round, struct err *err)
@@ -394,11 +374,11 @@ static int change_scale(struct func_call *call, bool round, struct err *err)
 
 KERNEL(numeric_round)
 {
-    return change_scale(call, true, err);
+    return small_numeric_round(call, SMALL_NEAREST) ? 0 : change_scale(call, true, err);
 }
 KERNEL(numeric_trunc)
 {
-    return change_scale(call, false, err);
+    return small_numeric_round(call, SMALL_TRUNCATE) ? 0 : change_scale(call, false, err);
 }
 
 static int scale_of(struct func_call *call, bool least)
@@ -598,6 +578,8 @@ static int of_float(struct func_call *call, bool single)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         double x = single ? (double)arg_f32(call, 0, row) : arg_f64(call, 0, row);
+        if (small_numeric_of_float(x, single ? 6 : 15, (struct bytes_view *)call->out->data + row))
+            continue;
         struct numeric v;
         numeric_of_f64(x, single ? 6 : 15, call->arena, &v);
         put_num(call, row, &v);
@@ -618,6 +600,8 @@ KERNEL(float8_numeric)
 static int to_int(struct func_call *call, int64_t min, int64_t max, const char *type,
                   struct err *err)
 {
+    if (small_numeric_to_integer(call, min, max))
+        return 0;
     struct arena scratch;
     arena_init(&scratch, NULL);
     int rc = 0;
@@ -712,7 +696,9 @@ KERNEL(numeric_float8)
 static int8_t *compare_rows(struct func_call *call)
 {
     int8_t *cmp = arena_alloc(call->arena, call->out->n + 1);
-    numeric_vec_compare(&call->args[0], &call->args[1], call->sel, call->n, call->arena, cmp);
+    bool are_dec = call->args[0].kind != PHYS_BYTES && call->args[1].kind != PHYS_BYTES;
+    if (are_dec || !small_numeric_compare(call, cmp))
+        numeric_vec_compare(&call->args[0], &call->args[1], call->sel, call->n, call->arena, cmp);
     return cmp;
 }
 

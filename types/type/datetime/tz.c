@@ -469,12 +469,18 @@ const struct tz *tz_abbrev_history(const char *name, size_t len, struct arena *a
 
 bool tz_abbrev(const char *name, size_t len, int32_t *seconds_east, bool *dst)
 {
-    for (size_t i = 0; i < sizeof abbrevs / sizeof *abbrevs; i++) {
-        if (strlen(abbrevs[i].name) != len || strncasecmp(abbrevs[i].name, name, len) != 0)
-            continue;
-        *seconds_east = abbrevs[i].seconds;
-        *dst = abbrevs[i].dst;
-        return true;
+    for (size_t low = 0, high = sizeof abbrevs / sizeof *abbrevs; low < high;) {
+        size_t i = (low + high) / 2;
+        int order = strncasecmp(abbrevs[i].name, name, len);
+        if (order < 0) {
+            low = i + 1;
+        } else if (order > 0 || strlen(abbrevs[i].name) != len) {
+            high = i;
+        } else {
+            *seconds_east = abbrevs[i].seconds;
+            *dst = abbrevs[i].dst;
+            return true;
+        }
     }
     return false;
 }
