@@ -99,4 +99,29 @@ reads $ALL '150 250 0' 'PREPARE q(int) AS SELECT count(*) FROM generate_series(1
     -c 'PREPARE q(int) AS SELECT note FROM item WHERE $1 IS NULL OR rank = $1' \
     -c 'EXPLAIN EXECUTE q(1)' -c 'EXPLAIN EXECUTE q(NULL)' | grep -c item_rank_idx)"
 
+# ---- Partial indexes ----
+
+sql "$url" <<SQL || exit 1
+CREATE TABLE task (id int PRIMARY KEY, list int, state varchar(9), done bool, gone date, weight float8,
+    price numeric, code bpchar) $sharded;
+INSERT INTO task SELECT g, g % 1000, CASE WHEN g <= 5000 THEN 'open' END, g > 4000,
+    CASE WHEN g <= 1000 THEN date '2024-01-01' END, '-0', 1.00, 'a ' FROM generate_series(1, 10000) g;
+CREATE INDEX ON task (list, id) WHERE gone IS NULL AND state = 'open' AND NOT done;
+CREATE INDEX ON task (list) WHERE weight = 0;
+CREATE INDEX ON task (list) WHERE price = 1;
+CREATE INDEX ON task (list) WHERE code = 'a';
+ANALYZE task;
+SQL
+live="gone IS NULL AND state = 'open' AND NOT done"
+reads 3 '3007|open|f| 2007|open|f| 1007|open|f|' \
+    "SELECT id, state, done, gone FROM task WHERE list = 7 AND $live ORDER BY id DESC"
+reads 3 2007 "SELECT id FROM task WHERE list = 7 AND $live AND state || id = 'open2007'"
+reads 9 '7| 1007|open' "SELECT v, state FROM (VALUES (7), (1007)) v (v)
+    LEFT JOIN task ON id + 0 = v AND list = 7 AND $live ORDER BY v"
+reads 30 '-0 1.00 2' 'SELECT min(weight::text) FROM task WHERE list = 7 AND weight = 0' \
+    'SELECT min(price::text) FROM task WHERE list = 7 AND price = 1' \
+    "SELECT min(octet_length(code)) FROM task WHERE list = 7 AND code = 'a'"
+[ -n "${OPTIMIZATIONS:-}${REFERENCE:-}" ] || check 'a partial index needs no rows from its table' 'task_list_id_idx' \
+    "$(sql "$url" -c "EXPLAIN SELECT count(*) FROM task WHERE list = 7 AND $live" | grep -oE 'task_[a-z_]+|Lookup|Filter')"
+
 end_rounds

@@ -34,6 +34,7 @@ struct access {
     bool unique; /* at most one row a span */
     double spans;
     bool covers, ordered, reverse;
+    struct expr **fixed; /* The result of find_fixed_columns, if the index covers only with them. */
 };
 
 static void init_access(struct planner *p, const struct rel *rel, const struct cat_index *index,
@@ -138,6 +139,24 @@ static bool covers(const struct planner *p, const struct rel *rel, const struct 
             return false;
     }
     return true;
+}
+
+/* If the predicate of `x` fixes all used columns that the index lacks, returns their values by
+ * column position. Otherwise returns NULL. */
+static struct expr **find_fixed_columns(struct planner *p, struct rel *rel,
+                                        const struct cat_index *x)
+{
+    struct expr **values = arena_array(p->arena, struct expr *, rel->n_columns);
+    for (uint32_t i = 0; i < rel->n_columns; i++) {
+        const struct rel_column *c = &rel->columns[i];
+        uint32_t id;
+        if (!(p->used[rel->number][i / 64] >> (i % 64) & 1))
+            continue;
+        if (c->attnum == REL_KEY || (!phys_column(rel->object->relation, x, c->attnum, &id) &&
+                                     !(values[i] = index_fixed_value(p, rel, x, c))))
+            return NULL;
+    }
+    return values;
 }
 
 static bool may_have_nulls(const struct search *s, const struct access *a, uint32_t k)
@@ -463,6 +482,8 @@ static struct pnode *make_spans_scan(struct planner *p, const struct search *s,
     n->index = a->index;
     n->schema = a->index ? a->index->schema : s->rel->object->relation->schema;
     add_spans(p, n, s, a, consumed);
+    for (uint32_t t = 0; t < s->n_terms; t++)
+        consumed[t] |= index_guarantees(p, s->rel, a->index, s->terms[t]);
     push_tests(p, n, s, consumed);
     n->scanned = rows_in_spans(p, s, a);
     n->fetched = n->n_tests ? fmin(rows_passing(p, s, consumed), n->scanned) : n->scanned;
@@ -481,6 +502,23 @@ static uint32_t table_key_exprs(struct planner *p, const struct rel *rel, struct
     return n_key;
 }
 
+static struct pnode *add_fixed_columns(struct planner *p, struct pnode *scan, struct expr **values)
+{
+    struct pnode *n = node_new(p, PLAN_OP_PROJECT, scan, NULL);
+    n->outs = arena_array(p->arena, struct expr *, scan->n_outs + scan->rel->n_columns);
+    n->defs = arena_array(p->arena, struct expr *, scan->n_outs + scan->rel->n_columns);
+    for (uint32_t i = 0; i < scan->n_outs; i++)
+        n->outs[i] = n->defs[i] = scan->outs[i];
+    for (uint32_t i = 0; i < scan->rel->n_columns; i++) {
+        if (!values[i])
+            continue;
+        n->defs[n->n_outs] = values[i];
+        n->outs[n->n_outs++] = rel_expr(p, scan->rel, i);
+    }
+    node_price(p, n);
+    return n;
+}
+
 static struct pnode *make_scan(struct planner *p, const struct search *s, const struct access *a)
 {
     struct rel *rel = s->rel;
@@ -497,6 +535,13 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
             rest[n_rest++] = s->terms[t];
     if (a->ordered && !n_rest && limit_value(p->limit, p->offset) <= BATCH_ROWS)
         n->limit = p->limit;
+    if (a->fixed) {
+        n->rows = n->fetched;
+        node_price(p, n);
+        n = node_filter(p, add_fixed_columns(p, n, a->fixed), rest, n_rest);
+        n->rows = rows;
+        return n;
+    }
     if (a->covers) {
         n->terms = rest;
         n->n_terms = n_rest;
@@ -667,6 +712,17 @@ static bool has_unknown_bound(const struct access *a)
     return traits & (EXPR_HAS_PARAM | EXPR_HAS_OUTER | EXPR_HAS_SUBQUERY);
 }
 
+/* The first rows for an outer row can be fetched for many outer rows at once
+ * (emit/subquery_batch.h), but not through a projection. */
+static bool may_be_batched(const struct planner *p, const struct search *s)
+{
+    uint32_t traits = 0;
+    const struct query *q = p->known[s->rel->number].query;
+    for (uint32_t t = 0; (p->limit || (q && q->limit)) && t < s->n_terms; t++)
+        traits |= expr_traits(s->terms[t]);
+    return traits & EXPR_HAS_OUTER;
+}
+
 static bool try_access(struct planner *p, const struct search *s, const struct cat_index *index,
                        struct choice *choice)
 {
@@ -674,6 +730,8 @@ static bool try_access(struct planner *p, const struct search *s, const struct c
     init_access(p, s->rel, index, &a);
     match_parts(s, &a);
     a.covers = !index || index->primary || covers(p, s->rel, index);
+    if (!a.covers && index->predicate && !may_be_batched(p, s))
+        a.covers = (a.fixed = find_fixed_columns(p, s->rel, index)) != NULL;
     learn_order(s, &a);
     struct pnode *n = make_scan(p, s, &a);
     if (!a.covers && has_unknown_bound(&a) && (!choice->unsure || n->cost < choice->unsure->cost))

@@ -5,6 +5,7 @@
  * its parameter values are known. If the implication depends on them, as with `status = $1`, the
  * plan contains both access paths and chooses one at run time.
  */
+#include "base/config/optimization.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
 
@@ -53,6 +54,41 @@ bool index_serves(struct planner *p, const struct rel *rel, const struct cat_ind
         return false;
     return is_readable(p, rel, x) &&
            (!x->predicate || expr_implies(terms, n_terms, predicate_of(p, rel, x)));
+}
+
+bool index_guarantees(const struct planner *p, const struct rel *rel, const struct cat_index *x,
+                      const struct expr *term)
+{
+    if (!x || !x->predicate || !OPTIMIZATION(index_predicate_use) ||
+        (expr_traits(term) & ~(uint32_t)EXPR_FALLIBLE) != EXPR_HAS_COLUMN)
+        return false;
+    struct expr *predicate = predicate_of(p, rel, x);
+    return expr_implies(&predicate, 1, term);
+}
+
+struct expr *index_fixed_value(struct planner *p, struct rel *rel, const struct cat_index *x,
+                               const struct rel_column *column)
+{
+    struct search s = {.rel = rel};
+    uint32_t capacity = 0;
+    if (!x->predicate || !OPTIMIZATION(index_predicate_use))
+        return NULL;
+    split_terms(p->arena, predicate_of(p, rel, x), &s.terms, &s.n_terms, &capacity);
+    read_bounds(p, &s);
+    for (const struct bound *b = s.bounds; b < s.bounds + s.n_bounds; b++) {
+        if (b->column != column || b->op != STRATEGY_EQ || b->values || b->each || b->loose ||
+            b->collation)
+            continue;
+        if (!b->value)
+            return expr_const_null(p->arena, column->type, column->typmod);
+        const struct expr *value = expr_bare(b->value);
+        bool has_signed_zero = column->type == TYPE_FLOAT4 || column->type == TYPE_FLOAT8;
+        if (value->op == EXPR_CONST && !has_signed_zero &&
+            type_compares_alike(value->type, column->type) &&
+            type_is_tested(column->type, column->typmod, false))
+            return expr_const(p->arena, column->type, column->typmod, &value->value);
+    }
+    return NULL;
 }
 
 double index_share(struct planner *p, const struct rel *rel, const struct cat_index *x,

@@ -27,6 +27,12 @@ const struct bound_index *index_trees(struct planner *p, const struct rel *rel,
  * satisfies `terms`. */
 bool index_serves(struct planner *p, const struct rel *rel, const struct cat_index *x,
                   struct expr *const *terms, uint32_t n_terms);
+/* Returns whether `term` is true for every row of `x`, which is a readable index or NULL. */
+bool index_guarantees(const struct planner *p, const struct rel *rel, const struct cat_index *x,
+                      const struct expr *term);
+/* Returns the constant that the column has in every row of the readable index `x`, or NULL. */
+struct expr *index_fixed_value(struct planner *p, struct rel *rel, const struct cat_index *x,
+                               const struct rel_column *column);
 /* Returns the fraction of the table's rows that have an entry in index `x`. Parts of the index
  * predicate that the conditions `said` already imply are not counted. */
 double index_share(struct planner *p, const struct rel *rel, const struct cat_index *x,
