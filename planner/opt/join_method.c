@@ -581,7 +581,7 @@ static void offer_lookups(struct choice *c, const struct unit *l, const struct u
         offer(c, lookup_join(c->p, r, l, a->terms, a->n_terms, t->rows, a->type), r, NULL);
     if (a->type == PLAN_JOIN_INNER && (t->n_rest || l->again || joins_by_ctid(c->p, l->rel, a)))
         offer(c, range_join(c->p, r, l, a, t->rows), r, NULL);
-    if (a->type == PLAN_JOIN_SEMI && l->rel && t->n_hash && !t->n_rest)
+    if (a->type == PLAN_JOIN_SEMI && (l->rel || l->again) && t->n_hash && !t->n_rest)
         offer(c, lookup_members(c->p, l, r, a->terms, t), r, NULL);
 }
 

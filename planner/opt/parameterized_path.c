@@ -5,12 +5,33 @@
 #include "planner/opt/partitioned.h"
 
 /* This bounds planning time, since every candidate join plans all the tables again. */
-enum { TABLES_MAX = 64 };
+enum { TABLES_MAX = 64, JOINED_MAX = 4, NEVER = TABLES_MAX + 1 };
+
+static uint32_t count_partitions(const struct rel *rel)
+{
+    uint32_t n = 0;
+    for (const struct partition_node *part = rel->read; part && n < NEVER; part = part->next)
+        n++;
+    return n;
+}
+
+/* Returns at least NEVER unless `j` consists of at most *room tables. */
+static uint32_t count_joined(const struct planner *p, const struct join_node *j, uint32_t *room)
+{
+    if (!j)
+        return 0;
+    if (!j->is_leaf)
+        return count_joined(p, j->left, room) + count_joined(p, j->right, room);
+    const struct rel *rel = p->b->rels[j->rel];
+    if (rel->kind != REL_TABLE || !*room)
+        return NEVER;
+    --*room;
+    return rel->partitioned ? count_partitions(rel) : 1;
+}
 
 static uint32_t count_arms(const struct planner *p, const struct query *q, uint32_t depth)
 {
-    enum { DEPTH_MAX = 8, NEVER = TABLES_MAX + 1 };
-    const struct join_node *from = q->from;
+    enum { DEPTH_MAX = 8 };
     uint32_t n = 0;
     if (q->n_params || q->n_ctes || q->reads_varying || q->limit || q->offset || q->may_lock ||
         depth == DEPTH_MAX)
@@ -19,16 +40,12 @@ static uint32_t count_arms(const struct planner *p, const struct query *q, uint3
         n += count_arms(p, q->arms[i], depth + 1);
     if (q->set)
         return n;
-    struct query rest = *q;
-    rest.where = NULL;
-    rest.having = NULL;
-    if ((query_traits(p->b, &rest) & EXPR_HAS_SUBQUERY) || !may_copy_expr(q->where) ||
-        !may_copy_expr(q->having))
-        return NEVER;
-    while (from && !from->is_leaf && !from->right)
-        from = from->left;
-    const struct rel *rel = from && from->is_leaf ? p->b->rels[from->rel] : NULL;
-    return rel && rel->kind == REL_TABLE && !rel->partitioned ? 1 : NEVER;
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        if (expr_traits(q->targets[i].expr) & EXPR_HAS_SUBQUERY)
+            return NEVER;
+    /* A join below groups is planned only once, because its aggregation may be rewritten. */
+    uint32_t room = q->has_agg || q->distinct ? 1 : JOINED_MAX;
+    return q->from ? count_joined(p, q->from, &room) : NEVER;
 }
 
 uint32_t count_parameterized_tables(const struct planner *p, const struct rel *rel)
@@ -40,8 +57,7 @@ uint32_t count_parameterized_tables(const struct planner *p, const struct rel *r
         return system_table_has_keys(rel->object->oid);
     if (rel->kind == REL_SUBQUERY && !(query_traits(p->b, rel->query) & EXPR_HAS_VOLATILE))
         n = count_arms(p, rel->query, 0);
-    for (const struct partition_node *part = rel->read; part && n <= TABLES_MAX; part = part->next)
-        n++;
+    n += count_partitions(rel);
     return n <= TABLES_MAX ? n : 0;
 }
 

@@ -2,8 +2,8 @@
  * parameters.
  *
  * This serves relations that a lookup join cannot read: partitioned tables, and subqueries whose
- * arms each read one table (UNION ALL, or a view with GROUP BY). A join with a few outer rows can
- * then use the relation's indexes instead of reading all of it.
+ * arms each read a few tables (UNION ALL, a view with GROUP BY, or a table behind its policies).
+ * A join with a few outer rows can then use the relation's indexes instead of reading all of it.
  */
 #ifndef CAIRN_PLANNER_OPT_PARAMETERIZED_PATH_H
 #define CAIRN_PLANNER_OPT_PARAMETERIZED_PATH_H

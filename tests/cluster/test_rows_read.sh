@@ -124,4 +124,38 @@ reads 30 '-0 1.00 2' 'SELECT min(weight::text) FROM task WHERE list = 7 AND weig
 [ -n "${OPTIMIZATIONS:-}${REFERENCE:-}" ] || check 'a partial index needs no rows from its table' 'task_list_id_idx' \
     "$(sql "$url" -c "EXPLAIN SELECT count(*) FROM task WHERE list = 7 AND $live" | grep -oE 'task_[a-z_]+|Lookup|Filter')"
 
+# ---- Join keys through views and policies ----
+
+[ -n "${REFERENCE:-}" ] || sql "$url" -c 'ALTER SYSTEM SET privileges = enforce' || exit 1
+sql "$url" <<SQL || exit 1
+CREATE TABLE event (id int, day int, item int, tag text) PARTITION BY RANGE (day);
+CREATE TABLE event_1 PARTITION OF event FOR VALUES FROM (0) TO (10) $sharded;
+CREATE TABLE event_2 (tag text, item int, day int, id int);
+ALTER TABLE event ATTACH PARTITION event_2 FOR VALUES FROM (10) TO (20);
+CREATE TABLE event_3 PARTITION OF event FOR VALUES FROM (20) TO (30);
+CREATE TABLE event_4 PARTITION OF event DEFAULT;
+INSERT INTO event SELECT g, g * 7 % 30, g % 15000, nullif('T' || g, 'T5') FROM generate_series(1, 30000) g;
+CREATE INDEX ON event (id);
+CREATE INDEX ON event (item);
+CREATE INDEX ON event (lower(tag));
+CREATE VIEW timeline AS SELECT n AS item, label FROM keyless UNION ALL SELECT item, tag FROM event
+    UNION ALL SELECT k.n, p.a FROM keyless k JOIN pair p ON p.n = k.n + 1;
+CREATE ROLE reader;
+GRANT SELECT ON item, keyless, pair, task, event TO reader;
+ALTER TABLE keyless ENABLE ROW LEVEL SECURITY;
+CREATE POLICY visible ON keyless USING (label = 'k6007' OR EXISTS (SELECT FROM pair WHERE pair.n = keyless.n));
+ALTER TABLE task ENABLE ROW LEVEL SECURITY;
+CREATE POLICY visible ON task USING (id IN (SELECT n FROM pair));
+ANALYZE event;
+SQL
+reads 50 'T1 T15001 a2 k1' 'SELECT label FROM timeline t JOIN item i ON i.id = t.item WHERE rank = 7919 ORDER BY 1'
+reads 50 '1 15001' 'SELECT id FROM event WHERE item IN (SELECT id FROM item WHERE rank = 7919) ORDER BY 1'
+reads $ALL '7 15007' 'SELECT id FROM event WHERE item IN (SELECT owner FROM item WHERE id IN (7, 2007)) ORDER BY 1'
+reads 50 'k7 k6007 -' 'SET ROLE reader' "SELECT coalesce(label, '-') FROM item i LEFT JOIN keyless k ON k.n = i.id
+    WHERE i.id IN (7, 6007, 8007) ORDER BY i.id"
+reads 50 '7' 'SET ROLE reader' 'SELECT t.id FROM item i JOIN task t USING (id) WHERE i.id IN (7, 6007)'
+# The division must not see the hidden row.
+reads $ALL '7' 'SET ROLE reader' 'SELECT n FROM item i JOIN keyless k ON k.n = i.id AND i.id / (k.n - 8007) = 0
+    WHERE i.id IN (7, 8007)'
+
 end_rounds
