@@ -72,6 +72,9 @@ static int read_text(struct task *task, struct file *file, void *out, size_t len
                      size_t *got, struct err *err)
 {
     struct encrypted_file *f = encrypted_of(file);
+    if (!out && len) /* See read_ahead.h. */
+        return file_pread(task, f->below, NULL, aead_span_bytes(at, len), aead_frame_offset(at),
+                          got, err);
     const struct aead_writer *w = f->writing ? &f->writing->writer : NULL;
     uint64_t framed = w ? w->size_bytes - w->size_bytes % AEAD_FRAME_BYTES : UINT64_MAX;
     size_t done = 0;

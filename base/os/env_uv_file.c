@@ -202,6 +202,10 @@ int uv_file_pread(struct task *task, struct file *file, void *out, size_t len, u
 {
     struct uv_file *f = file_of(file);
     struct io io = {.fd = f->fd, .out = out, .len = len, .at = at};
+    if (!out && len) { /* See read_ahead.h. */
+        (void)posix_fadvise(f->fd, (off_t)at, (off_t)len, POSIX_FADV_WILLNEED);
+        return 0;
+    }
     bool try_cache = task->core && !f->cache_only_unsupported;
     if (!try_cache || !pread_cached(&io)) {
         if (io.failed == EOPNOTSUPP)

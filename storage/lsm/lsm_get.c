@@ -19,7 +19,7 @@ static const struct mem_node *find_in_mem(const struct memtable *m, const void *
 
 /* ---- in files ---- */
 
-static struct lsm_file *find_file(const struct lsm_run *run, const void *key, uint32_t key_len)
+struct lsm_file *lsm_run_find_file(const struct lsm_run *run, const void *key, uint32_t key_len)
 {
     size_t lo = 0, hi = run->n_files;
     while (lo < hi) {
@@ -59,7 +59,7 @@ int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, u
     }
     uint64_t hash = 0;
     for (size_t r = 0; r < s->version->n_runs; r++) {
-        struct lsm_file *f = find_file(&s->version->runs[r], key, key_len);
+        struct lsm_file *f = lsm_run_find_file(&s->version->runs[r], key, key_len);
         if (!f || f->meta.min_ts > ts || (lsm_found_any(out) && out->ts >= f->meta.max_ts))
             continue;
         if (!hash)
@@ -89,7 +89,7 @@ static bool find_now(struct memtable *const *mems, size_t n_mems, const struct l
     }
     uint64_t hash = 0;
     for (size_t r = 0; r < v->n_runs; r++) {
-        struct lsm_file *f = find_file(&v->runs[r], key, key_len);
+        struct lsm_file *f = lsm_run_find_file(&v->runs[r], key, key_len);
         if (!f || f->meta.min_ts > ts || (lsm_found_any(out) && out->ts >= f->meta.max_ts))
             continue;
         if (!hash)

@@ -34,6 +34,8 @@ static inline void lsm_found_done(struct lsm_found *f)
     *f = (struct lsm_found){0};
 }
 
+/* Returns the file of the run whose key range includes `key`, or NULL. */
+struct lsm_file *lsm_run_find_file(const struct lsm_run *run, const void *key, uint32_t key_len);
 int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, uint32_t key_len,
              hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct lsm_found *out,
              struct err *err) MUST_CHECK;

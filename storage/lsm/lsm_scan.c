@@ -935,6 +935,8 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
     while (!*out && !ended) {
         if (is_batch_full(scan, rows_max))
             break;
+        if (scan_wants_prefetch(scan))
+            scan_prefetch_spans(task, scan, rows_max);
         uint64_t read_bytes = scan->reads.bytes_from_disk;
         int code = scan->points ? step_points(task, scan, &ended, err)
                                 : step_ranges(task, scan, rows_max, &ended, account, out, err);

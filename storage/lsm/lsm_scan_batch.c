@@ -382,7 +382,7 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
 {
     const struct scan_column *col = &scan->columns[column];
     struct vec *v = &b->cols[column];
-    for (uint32_t k = 0, end = 0, place = 0; k < b->n_rows;) {
+    for (uint32_t k = 0, end = 0, place = 0, prefetched = 0; k < b->n_rows;) {
         const struct scan_row *row = &scan->pending[k];
         if (k == end) {
             end += stretch_from(scan->pending, k, b->n_rows);
@@ -401,6 +401,8 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
             return code;
         store_value(v, k, &d, b->arena);
         k++;
+        if (scan_wants_prefetch(scan))
+            scan_prefetch_values(task, scan, k, sst_column_bit(col->id), &prefetched);
     }
     return 0;
 }
@@ -408,9 +410,11 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
 /* Goes row by row, because the wide values of a row share a page. */
 static int gather_paged(struct task *task, struct lsm_scan *scan, struct batch *b, struct err *err)
 {
-    for (uint32_t k = 0; k < b->n_rows; k++) {
+    for (uint32_t k = 0, prefetched = 0; k < b->n_rows; k++) {
         const struct scan_row *row = &scan->pending[k];
         sst_columns paged = row->block ? row->block->cached.in_pages & scan->wanted : 0;
+        if (paged && scan_wants_prefetch(scan))
+            scan_prefetch_values(task, scan, k, paged, &prefetched);
         uint64_t read_bytes = scan->reads.bytes_from_disk;
         for (uint32_t i = 0; paged && i < scan->spec.n_columns; i++) {
             uint32_t id = scan->columns[i].id;

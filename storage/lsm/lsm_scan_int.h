@@ -104,6 +104,8 @@ struct lsm_scan {
     uint64_t skipped_keys;
     uint64_t interleaved_rows; /* Rows that were copied because the keys of files alternate. */
     struct sst_reads reads;
+    uint64_t answered_waits;   /* reads.waits when a prefetch was last considered. */
+    uint32_t prefetched_spans; /* That many spans, in the scan's order, need no further prefetch. */
     struct scan_counters *counters;
     uint64_t *scratch_mask;
     size_t scratch_words;
@@ -133,6 +135,18 @@ int scan_source_skip_block(struct task *task, struct lsm_scan *scan, struct scan
 void scan_source_done(struct scan_source *s);
 /* The tests' results on the loaded block, computed once. */
 void scan_source_mask(struct lsm_scan *scan, struct scan_source *s);
+
+/* ---- lsm_prefetch.c ---- */
+static inline bool scan_wants_prefetch(const struct lsm_scan *scan)
+{
+    return scan->reads.waits != scan->answered_waits;
+}
+/* Prefetches for at most `rows_max` of the spans that have not begun. */
+void scan_prefetch_spans(struct task *task, struct lsm_scan *scan, uint32_t rows_max);
+/* Prefetches values of the pending rows from `next` on, unless `next` is below *covered. Sets
+ * *covered to the first row that is left out. */
+void scan_prefetch_values(struct task *task, struct lsm_scan *scan, uint32_t next,
+                          sst_columns wanted, uint32_t *covered);
 
 /* ---- lsm_scan_hide.c ---- */
 /* Of the sources that stand first, older ones go past what the newest one's block hides, which may

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "storage/lsm/lsm_scan_int.h"
+#include "storage/sst/sst_index.h"
 
 enum { CACHE_LINE_BYTES = 64, PREFETCHED_BYTES = 4 * CACHE_LINE_BYTES };
 
@@ -32,6 +33,11 @@ void scan_source_done(struct scan_source *s)
     free(s->mask);
 }
 
+static uint32_t zone_of(const struct scan_source *s)
+{
+    return s->index->first_block + s->block_at;
+}
+
 static void set_mem_key(struct scan_source *s)
 {
     s->ended = s->node == NULL;
@@ -47,12 +53,20 @@ static void set_row_key(struct scan_source *s)
     s->key_len = s->keys.width;
 }
 
+/* Opens the part of the file's index for `key` or, if that is NULL, the part with this number. */
 static int open_file_index(struct task *task, struct lsm_scan *scan, struct scan_source *s,
-                           struct err *err)
+                           const void *key, size_t len, uint32_t part, struct err *err)
 {
     struct sst_file *f = s->run->files[s->file_at]->sst;
-    int code = sst_file_index(task, f, &scan->reads, &s->index, err);
-    if (code == 0 && scan->spec.n_tests)
+    if (s->index && s->index->part == (key ? sst_index_part_of(f, key, len) : part))
+        return 0;
+    drop_block(s);
+    if (s->index)
+        sst_cached_unref(&s->index->cached);
+    s->index = NULL;
+    int code = key ? sst_file_index_for(task, f, key, len, &scan->reads, &s->index, err)
+                   : sst_file_index_part(task, f, part, &scan->reads, &s->index, err);
+    if (code == 0 && scan->spec.n_tests && !s->zones)
         code = sst_file_zones(task, f, &scan->reads, &s->zones, err);
     return code;
 }
@@ -101,13 +115,17 @@ static int next_block(struct task *task, struct lsm_scan *scan, struct scan_sour
         stand_at_edge(scan, s);
         return 0;
     }
-    if (reverse ? s->file_at == 0 : s->file_at + 1 == s->run->n_files) {
+    uint32_t part = reverse ? UINT32_MAX : 0;
+    if (reverse ? s->index->part > 0 : s->index->has_next_part) {
+        part = reverse ? s->index->part - 1 : s->index->part + 1;
+    } else if (reverse ? s->file_at == 0 : s->file_at + 1 == s->run->n_files) {
         s->ended = true;
         return 0;
+    } else {
+        drop_file(s);
+        s->file_at += reverse ? SIZE_MAX : 1;
     }
-    drop_file(s);
-    s->file_at += reverse ? SIZE_MAX : 1;
-    int code = open_file_index(task, scan, s, err);
+    int code = open_file_index(task, scan, s, NULL, 0, part, err);
     if (code)
         return code;
     s->block_at = reverse ? s->index->n_blocks - 1 : 0;
@@ -208,7 +226,7 @@ static int seek_forward(struct task *task, struct lsm_scan *scan, struct scan_so
     s->ended = s->file_at == s->run->n_files;
     if (s->ended)
         return 0;
-    int code = s->index ? 0 : open_file_index(task, scan, s, err);
+    int code = open_file_index(task, scan, s, span->start, span->start_len, 0, err);
     if (code)
         return code;
     if (!s->block || !holds_key(s, span->start, span->start_len)) {
@@ -245,7 +263,7 @@ static int seek_backward(struct task *task, struct lsm_scan *scan, struct scan_s
     s->ended = s->file_at >= s->run->n_files;
     if (s->ended)
         return 0;
-    int code = open_file_index(task, scan, s, err);
+    int code = open_file_index(task, scan, s, span->end, span->end_len, UINT32_MAX, err);
     if (code)
         return code;
     uint32_t at =
@@ -255,6 +273,10 @@ static int seek_backward(struct task *task, struct lsm_scan *scan, struct scan_s
     if (at < s->index->n_blocks) {
         struct sst_index_entry e = sst_index_get(s->index, at);
         inside = key_compare(e.first_key, e.first_len, span->end, span->end_len) < 0;
+    }
+    if (!inside && at == 0) { /* The block before the bound is in the previous part. */
+        s->block_at = 0;
+        return next_block(task, scan, s, err);
     }
     s->block_at = inside ? at : at - 1;
     stand_at_edge(scan, s);
@@ -342,7 +364,7 @@ bool scan_block_pruned(struct lsm_scan *scan, struct scan_source *s)
         bool has = false;
         struct datum min, max;
         enum enc_zone zone;
-        if (sst_zones_get(s->zones, scan->tests[i].column_id, s->block_at, &nulls, &has, &min,
+        if (sst_zones_get(s->zones, scan->tests[i].column_id, zone_of(s), &nulls, &has, &min,
                           &max))
             zone =
                 enc_test_zone(&scan->tests[i], has ? &min : NULL, has ? &max : NULL, nulls, e.rows);
@@ -360,7 +382,7 @@ static bool zone_says_all(struct lsm_scan *scan, struct scan_source *s, uint16_t
     uint32_t nulls = 0;
     bool has = false;
     struct datum min, max;
-    if (!sst_zones_get(s->zones, scan->tests[i].column_id, s->block_at, &nulls, &has, &min, &max))
+    if (!sst_zones_get(s->zones, scan->tests[i].column_id, zone_of(s), &nulls, &has, &min, &max))
         return false;
     return enc_test_zone(&scan->tests[i], has ? &min : NULL, has ? &max : NULL, nulls,
                          s->block->n_rows) == ENC_ZONE_ALL;

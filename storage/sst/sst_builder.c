@@ -15,6 +15,7 @@
 #include "storage/sst/enc_build.h"
 #include "storage/sst/sst_block.h"
 #include "storage/sst/sst_bloom.h"
+#include "storage/sst/sst_index.h"
 #include "storage/sst/sst_keys.h"
 #include "storage/sst/sst_page.h"
 
@@ -51,7 +52,7 @@ struct sst_builder {
     size_t wide_bytes; /* The part of block_bytes that will probably be stored in pages. */
     hlc_time block_min_ts, block_max_ts;
     struct buf block_first_key, last_key;
-    struct buf index, index_keys;
+    struct buf index, index_keys, index_directory;
     uint32_t n_blocks;
     struct buf hashes;
     struct buf min_key;
@@ -872,6 +873,9 @@ static void write_index(struct sst_builder *b, struct sst_footer *f)
     buf_put(&b->out, b->index.data, b->index.len);
     buf_put(&b->out, b->index_keys.data, b->index_keys.len);
     f->index = seal_block(b, at, SST_BLOCK_INDEX);
+    if (b->config.with_pages && f->index.size >= (uint64_t)OPTIMIZATION(partitioned_index_bytes))
+        sst_index_partition(&b->out, at, place_at(b, 0), &b->index_directory);
+    f->index.size = b->out.len - at;
 }
 
 /* Properties: varint rows, keys, deletes, raw bytes; u64 min ts, max ts; sized min key, max
@@ -906,6 +910,8 @@ static void write_props(struct sst_builder *b, struct sst_footer *f)
         buf_put_varint(out, p->kind);
         buf_put_varint(out, (uint64_t)(p->dec_scale + 1));
     }
+    buf_put(out, b->index_directory.data, b->index_directory.len);
+    buf_done(&b->index_directory);
     f->props = seal_block(b, at, SST_BLOCK_PROPS);
 }
 

@@ -6,10 +6,13 @@
 #include "base/config/optimization.h"
 #include "base/lock.h"
 #include "base/mem.h"
+#include "base/runtime/read_ahead.h"
 #include "base/runtime/wait_event.h"
 #include "storage/sst/sst_bloom.h"
 #include "storage/sst/sst_file_int.h"
+#include "storage/sst/sst_index.h"
 #include "storage/sst/sst_page.h"
+#include "storage/sst/sst_prefetch.h"
 
 /* If more than this waits to be deleted, disk space matters more than the latency of commits. */
 #define PACED_BACKLOG_BYTES_MAX (UINT64_C(8) << 30)
@@ -23,6 +26,7 @@ struct sst_store *sst_store_create(uint64_t cache_bytes_max, uint32_t open_files
     list_init(&store->open);
     list_init(&store->released);
     store->open_max = open_files_max;
+    store->cache_bytes_max = cache_bytes_max;
     store->cache = sst_cache_create(cache_bytes_max);
     return store;
 }
@@ -113,6 +117,7 @@ static void free_file(struct task *task, struct sst_file *f, bool is_paced)
     free(atomic_load(&f->keys));
     free((void *)f->props.min_key);
     free((void *)f->props.max_key);
+    free(f->directory.data);
     free(f->path);
     free(f);
 }
@@ -306,6 +311,17 @@ int sst_file_pread(struct task *task, struct sst_file *f, void *out, size_t len,
     return code;
 }
 
+int sst_file_read_ahead(struct task *task, struct sst_file *f, struct sst_extent e, struct err *err)
+{
+    struct file *fd = NULL;
+    int code = take_fd(task, f, &fd, err);
+    if (code)
+        return code;
+    file_read_ahead(task, fd, e.size, e.offset);
+    give_fd(task, f);
+    return 0;
+}
+
 static int damaged(struct sst_file *f, uint64_t offset, struct err *err)
 {
     note_damage(f, offset);
@@ -318,12 +334,14 @@ int sst_file_fail_corrupt(struct sst_file *f, uint64_t offset, struct err *err)
     return damaged(f, offset, err);
 }
 
-/* Reads an extent into memory that the caller must free. */
-static int read_extent(struct task *task, struct sst_file *f, struct sst_extent e,
-                       struct sst_reads *reads, uint8_t **data, struct err *err)
+int sst_file_read_extent(struct task *task, struct sst_file *f, struct sst_extent e,
+                         struct sst_reads *reads, uint8_t **data, struct err *err)
 {
     if (e.offset > f->size_bytes || e.size > f->size_bytes - e.offset)
         return damaged(f, e.offset, err);
+    if (reads && reads->prefetch && sst_prefetch_admit(task, reads->prefetch, f, e, err))
+        return err->code;
+    mono_ns resumed = task->resumed;
     uint8_t *bytes = mem_alloc(e.size);
     size_t got = 0;
     int code = sst_file_pread(task, f, bytes, e.size, e.offset, &got, err);
@@ -336,6 +354,7 @@ static int read_extent(struct task *task, struct sst_file *f, struct sst_extent 
     atomic_fetch_add_explicit(&f->store->bytes_read, got, memory_order_relaxed);
     if (reads) {
         reads->blocks_from_disk++;
+        reads->waits += sst_prefetch_is_due(task, resumed);
         reads->bytes_from_disk += got;
     }
     *data = bytes;
@@ -348,7 +367,7 @@ static int read_block(struct task *task, struct sst_file *f, struct sst_extent e
                       size_t *body_len, struct err *err)
 {
     uint8_t *bytes = NULL;
-    int code = read_extent(task, f, e, reads, &bytes, err);
+    int code = sst_file_read_extent(task, f, e, reads, &bytes, err);
     if (code)
         return code;
     struct sst_place place = {f->uid, e.offset, f->generation};
@@ -411,8 +430,12 @@ static struct sst_key_schema *parse_props(struct sst_file *f, const uint8_t *bod
         for (int k = 0; k < 3; k++)
             (void)buf_take_varint(&in);
     struct sst_key_schema *keys = parse_key_parts(&in);
-    if (!keys)
+    size_t left = buf_reader_left(&in);
+    if (!keys || (left && !sst_index_parse(in.at, left, f->size_bytes, &f->directory))) {
+        free(keys);
         return NULL;
+    }
+    f->directory.body = f->directory.data = left ? copy_bytes(in.at, left) : NULL;
     info.min_key = copy_bytes(min, min_len);
     info.max_key = copy_bytes(max, max_len);
     info.min_key_len = (uint32_t)min_len;
@@ -439,10 +462,16 @@ static int load_footer(struct task *task, struct sst_file *f, struct sst_footer 
 }
 
 /* Makes footer and key parts known. Two may load at once; the second result is thrown away. */
-static int need_footer(struct task *task, struct sst_file *f, struct err *err)
+int sst_file_need_footer(struct task *task, struct sst_file *f, struct sst_reads *reads,
+                         struct err *err)
 {
     if (atomic_load_explicit(&f->keys, memory_order_acquire))
         return 0;
+    /* The end of the file usually holds the properties too. */
+    struct sst_extent tail = {.size = f->size_bytes < 4096 ? f->size_bytes : 4096};
+    tail.offset = f->size_bytes - tail.size;
+    if (reads && reads->prefetch && sst_prefetch_admit(task, reads->prefetch, f, tail, err))
+        return err->code;
     struct sst_footer footer;
     int code = load_footer(task, f, &footer, err);
     if (code)
@@ -465,104 +494,7 @@ static int need_footer(struct task *task, struct sst_file *f, struct err *err)
     return ok ? 0 : damaged(f, footer.props.offset, err);
 }
 
-/* ---- index, zones, filter ---- */
-
-static void destroy_index(struct sst_cached *cached)
-{
-    struct sst_index *x = container_of(cached, struct sst_index, cached);
-    free(x->data);
-    free(x);
-}
-
-static bool check_index(const struct sst_file *f, const uint8_t *body, size_t len, uint32_t *n)
-{
-    if (len < 8)
-        return false;
-    *n = load_le32(body);
-    if ((len - 8) / SST_INDEX_ENTRY_BYTES < *n)
-        return false;
-    for (uint32_t i = 0; i < *n; i++) {
-        const uint8_t *e = body + 8 + (size_t)i * SST_INDEX_ENTRY_BYTES;
-        uint64_t place = load_le32(e + 36), first = load_le32(e + 40), last = load_le32(e + 44);
-        if (place + first + last > len || load_le64(e) > f->size_bytes || load_le32(e + 12) == 0)
-            return false;
-        if (i + 1 == *n && (load_le32(e + 32) & SST_FLAG_CONTINUES))
-            return false;
-    }
-    return true;
-}
-
-int sst_file_index(struct task *task, struct sst_file *f, struct sst_reads *reads,
-                   struct sst_index **out, struct err *err)
-{
-    int code = need_footer(task, f, err);
-    if (code)
-        return code;
-    struct sst_cached *c = sst_cache_get(f->store->cache, f->id, f->footer.index.offset);
-    if (c) {
-        *out = container_of(c, struct sst_index, cached);
-        return 0;
-    }
-    uint8_t *data = NULL;
-    const uint8_t *body = NULL;
-    size_t len = 0;
-    code = read_block(task, f, f->footer.index, SST_BLOCK_INDEX, reads, &data, &body, &len, err);
-    if (code)
-        return code;
-    struct sst_index *x = mem_zalloc(1, sizeof *x);
-    x->data = data;
-    x->body = body;
-    x->stamp = f->stamp;
-    x->cached.destroy = destroy_index;
-    x->cached.file = f->id;
-    x->cached.offset = f->footer.index.offset;
-    x->cached.size_bytes = f->footer.index.size + sizeof *x;
-    if (!check_index(f, body, len, &x->n_blocks)) {
-        destroy_index(&x->cached);
-        return damaged(f, f->footer.index.offset, err);
-    }
-    *out = container_of(sst_cache_put(f->store->cache, &x->cached), struct sst_index, cached);
-    return 0;
-}
-
-struct sst_index_entry sst_index_get(const struct sst_index *index, uint32_t i)
-{
-    const uint8_t *e = index->body + 8 + (size_t)i * SST_INDEX_ENTRY_BYTES;
-    struct sst_index_entry x = {.offset = load_le64(e),
-                                .size = load_le32(e + 8),
-                                .rows = load_le32(e + 12),
-                                .min_ts = load_le64(e + 16),
-                                .max_ts = load_le64(e + 24),
-                                .flags = load_le32(e + 32),
-                                .first_len = load_le32(e + 40),
-                                .last_len = load_le32(e + 44)};
-    if (index->stamp)
-        x.min_ts = x.max_ts = index->stamp;
-    x.first_key = index->body + load_le32(e + 36);
-    x.last_key = x.first_key + x.first_len;
-    return x;
-}
-
-uint32_t sst_index_seek_version(const struct sst_index *index, const void *key, size_t len,
-                                hlc_time ts)
-{
-    uint32_t lo = 0, hi = index->n_blocks;
-    while (lo < hi) {
-        uint32_t mid = lo + (hi - lo) / 2;
-        struct sst_index_entry e = sst_index_get(index, mid);
-        int cmp = key_compare(e.last_key, e.last_len, key, len);
-        if (cmp < 0 || (cmp == 0 && (e.flags & SST_FLAG_CONTINUES) && e.min_ts > ts))
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
-}
-
-uint32_t sst_index_seek(const struct sst_index *index, const void *key, size_t len)
-{
-    return sst_index_seek_version(index, key, len, HLC_MAX);
-}
+/* ---- zones, filter ---- */
 
 static void destroy_zones(struct sst_cached *cached)
 {
@@ -579,7 +511,7 @@ static size_t zone_stride(uint32_t n_blocks)
 int sst_file_zones(struct task *task, struct sst_file *f, struct sst_reads *reads,
                    struct sst_zones **out, struct err *err)
 {
-    int code = need_footer(task, f, err);
+    int code = sst_file_need_footer(task, f, reads, err);
     if (code)
         return code;
     struct sst_cached *c = sst_cache_get(f->store->cache, f->id, f->footer.zones.offset);
@@ -710,7 +642,7 @@ int sst_file_may_have(struct task *task, struct sst_file *f, uint64_t hash, stru
                       bool *may, struct err *err)
 {
     struct sst_bytes *x = NULL;
-    int code = need_footer(task, f, err);
+    int code = sst_file_need_footer(task, f, reads, err);
     if (code == 0)
         code = sst_file_bytes(task, f, filter_for(f, hash), SST_BLOCK_FILTER, true, reads, &x, err);
     if (code)
@@ -738,7 +670,7 @@ static int load_pages(struct task *task, struct sst_file *f, struct sst_block *b
 {
     uint8_t *pages = NULL;
     struct sst_extent e = {b->cached.offset - sst_pages_size(b), sst_pages_size(b)};
-    int code = read_extent(task, f, e, reads, &pages, err);
+    int code = sst_file_read_extent(task, f, e, reads, &pages, err);
     struct sst_place place = {f->uid, e.offset, f->generation};
     if (code == 0 && !sst_pages_load(b, pages, place, whole))
         code = damaged(f, e.offset, err);
@@ -859,8 +791,8 @@ static int verify_frame(struct task *task, struct sst_file *f, struct err *err)
 {
     struct sst_footer footer = {0};
     int code = load_footer(task, f, &footer, err);
-    const struct sst_extent extents[] = {footer.props, footer.index, footer.zones};
-    static const uint8_t types[] = {SST_BLOCK_PROPS, SST_BLOCK_INDEX, SST_BLOCK_ZONES};
+    const struct sst_extent extents[] = {footer.props, footer.zones};
+    static const uint8_t types[] = {SST_BLOCK_PROPS, SST_BLOCK_ZONES};
     for (size_t i = 0; !code && i < sizeof types + count_filter_parts(&footer); i++) {
         uint8_t *data = NULL;
         const uint8_t *body;
@@ -879,7 +811,7 @@ int sst_file_verify(struct task *task, struct sst_file *f, struct arena *arena,
     struct sst_index *index = NULL;
     int code = verify_frame(task, f, err);
     if (!code)
-        code = sst_file_index(task, f, NULL, &index, err);
+        code = sst_file_index_uncached(task, f, NULL, &index, err);
     if (code)
         return code;
     uint64_t rows = 0;

@@ -61,6 +61,8 @@ int sst_file_verify(struct task *task, struct sst_file *f, struct arena *arena,
 /* Counters of whoever reads; NULL where nobody counts. */
 struct sst_reads {
     uint64_t blocks, blocks_from_disk, bytes_from_disk;
+    uint64_t waits; /* The reads after which a prefetch is due (sst_prefetch.h). */
+    struct sst_prefetch *prefetch; /* If not NULL, each read needs its admission. */
 };
 
 /* ---- index ---- */
@@ -68,6 +70,9 @@ struct sst_reads {
 struct sst_index {
     struct sst_cached cached;
     uint32_t n_blocks;
+    /* For a part (sst_index.h): its number, and the number of its first block within the file. */
+    uint32_t part, first_block;
+    bool has_next_part;
     hlc_time stamp; /* sst_file_stamp; 0: none */
     const uint8_t *body;
     uint8_t *data;

@@ -11,6 +11,9 @@ struct sst_store {
     uint32_t open_count, open_max;
     uint64_t fd_epoch; /* Descriptors that were opened in an earlier epoch must be closed. */
     struct sst_cache *cache;
+    uint64_t cache_bytes_max;
+    /* What all running prefetches have requested. */
+    _Atomic uint64_t prefetch_bytes;
     _Atomic uint64_t next_id;
     _Atomic uint64_t corrupt_blocks, bytes_read;
     /* The files that one job is closing and deleting. Deleting a large file is slow, so a job for
@@ -42,6 +45,8 @@ struct sst_file {
     /* These members are loaded on first use. Storing `keys` publishes them. */
     struct lock load_lock;
     struct sst_footer footer;
+    struct sst_index
+        directory; /* The parts of the block index. It is empty if there is only one. */
     struct sst_key_schema *_Atomic keys;
     struct sst_info props; /* keys: malloc'ed */
 };
@@ -55,6 +60,15 @@ struct sst_bytes {
     uint8_t *data;
 };
 
+/* Loads the footer and the properties unless they are known. */
+int sst_file_need_footer(struct task *task, struct sst_file *f, struct sst_reads *reads,
+                         struct err *err) MUST_CHECK;
+/* Starts to read an extent. It waits or fails only if the file has to be opened. */
+int sst_file_read_ahead(struct task *task, struct sst_file *f, struct sst_extent e,
+                        struct err *err) MUST_CHECK;
+/* Reads an extent into memory that the caller must free. */
+int sst_file_read_extent(struct task *task, struct sst_file *f, struct sst_extent e,
+                         struct sst_reads *reads, uint8_t **data, struct err *err) MUST_CHECK;
 /* Returns the pinned block that begins at extent.offset and ends within the extent. */
 int sst_file_bytes(struct task *task, struct sst_file *f, struct sst_extent extent, uint8_t type,
                    bool uses_cache, struct sst_reads *reads, struct sst_bytes **out,

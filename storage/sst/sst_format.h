@@ -10,7 +10,7 @@
  *
  * File header:  0 "CAIRNSST"  8 u32 version  12 u32 generation  16 u64 uid  24 zeros
  *               60 u32 crc32c of 0..59
- * Version 2 adds value pages, partitioned filters and version chains to version 1.
+ * Version 2 adds value pages, partitioned filters and indexes, and version chains to version 1.
  *
  * Every block:
  *      0  u32 crc32c of uid (u64), file offset of the block (u64), generation (u32), bytes 4 .. 16
@@ -53,6 +53,7 @@
  *     32 u32 flags: 1 settled, 4 part of a version chain, 8 the chain continues in the next block
  *     36 u32 place of its first key, followed by its last
  *     40 u32 length of the first  44 u32 of the last
+ * A large index consists of several index blocks (sst_index.h).
  * Properties body: see sst_builder.c (varints; columns, key parts, totals).
  *
  * Footer:  0 filter, 16 zones, 32 index, 48 properties: u64 offset, u64 size each (0: absent)

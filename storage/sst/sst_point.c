@@ -1,6 +1,7 @@
 /* sst_point.c: finds one version of one key in a file. */
 #include "base/config/optimization.h"
 #include "storage/sst/sst_file_int.h"
+#include "storage/sst/sst_index.h"
 
 /* The Bloom filter only helps lookups of absent keys. While every lookup finds its key, as in the
  * last run of a table that is read by primary key, the filter is neither read nor cached. */
@@ -65,7 +66,7 @@ int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t 
         return code;
     }
     struct sst_index *index = NULL;
-    code = sst_file_index(task, f, reads, &index, err);
+    code = sst_file_index_for(task, f, key, len, reads, &index, err);
     if (code)
         return code;
     uint32_t i = sst_index_seek_version(index, key, len, ts);
@@ -91,7 +92,8 @@ bool sst_file_get_now(struct sst_file *f, const void *key, size_t len, uint64_t 
         count_lookup(f, false);
         return true;
     }
-    struct sst_cached *c = sst_file_cached(f, f->footer.index.offset);
+    struct sst_cached *c =
+        sst_file_cached(f, sst_index_part_extent(f, sst_index_part_of(f, key, len)).offset);
     if (!c)
         return false;
     struct sst_index *index = container_of(c, struct sst_index, cached);

@@ -12,6 +12,8 @@ int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref
     if (!sst_blob_ref_read(view_data(&ref->u.bytes), ref->u.bytes.len, &blob) ||
         blob.blocks > f->size_bytes / SST_BLOCK_HEADER_BYTES)
         return sst_file_fail_corrupt(f, 0, err);
+    if (reads && reads->prefetch && blob.len > (uint64_t)OPTIMIZATION(cached_value_bytes))
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the value is too long to be prefetched");
     uint8_t *data = arena_try_alloc(arena, blob.len);
     if (!data)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");

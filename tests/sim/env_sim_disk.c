@@ -612,6 +612,8 @@ int sim_file_pread(struct task *task, struct file *file, void *out, size_t len, 
 {
     struct sim_file *f = file_of(file);
     struct sim_node *n = f->node;
+    if (!out && len) /* See read_ahead.h. */
+        return 0;
     take_time(task, 2, prng_below(&n->sim->prng, 4) == 0 ? 200 : 5);
     if (fails(n, SIM_IO_READ, n->disk.faults.read_fail))
         return io_error(err, "read file", f->path);

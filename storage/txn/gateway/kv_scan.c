@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_scan_fill.h"
+#include "storage/lsm/lsm_prefetch.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
@@ -161,6 +162,29 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
 
 /* ---- rows ----------------------------------------------------------------------------------- */
 
+/* Local streams are read one after another, and each may have only a key or two. If the one before
+ * `next` has waited for the disk, this opens the following ones and prefetches for them
+ * together. */
+static int prefetch_streams(struct task *task, struct kv_scan *scan, uint32_t next,
+                            struct err *err)
+{
+    if (next + 1 >= scan->n_streams || next < scan->prefetched_streams || !scan->spec->n_spans ||
+        !lsm_scan_has_waited(txn_scan_tablet(scan->streams[next - 1].local)))
+        return 0;
+    struct lsm_scan *tablets[SST_PREFETCH_ITEMS_MAX];
+    uint32_t n = 0;
+    for (uint32_t spans = 0; next + n < scan->n_streams && spans < SST_PREFETCH_ITEMS_MAX; n++) {
+        struct kv_stream *s = &scan->streams[next + n];
+        int code = kv_stream_open(task, s, err);
+        if (code)
+            return code;
+        tablets[n] = txn_scan_tablet(s->local);
+        spans += s->local ? s->spec.n_spans : 1;
+    }
+    scan->prefetched_streams = next + lsm_prefetch_scans(task, tablets, n);
+    return 0;
+}
+
 static int next_in_turn(struct task *task, struct kv_scan *scan, uint32_t rows_max,
                         struct batch **out, struct err *err)
 {
@@ -169,7 +193,9 @@ static int next_in_turn(struct task *task, struct kv_scan *scan, uint32_t rows_m
         int code = kv_stream_next(task, &scan->streams[scan->at_stream], rows_max, out, err);
         if (code || *out)
             return code;
-        scan->at_stream++;
+        code = prefetch_streams(task, scan, ++scan->at_stream, err);
+        if (code)
+            return code;
     }
     return 0;
 }
@@ -257,6 +283,8 @@ static int begin_merge(struct task *task, struct kv_scan *scan, uint32_t rows, s
     scan->heap = arena_array(&scan->arena, struct kv_stream *, scan->n_streams);
     for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
         int code = fill_stream(task, s, err);
+        if (!code)
+            code = prefetch_streams(task, scan, (uint32_t)(s - scan->streams) + 1, err);
         if (code)
             return code;
         if (s->batch)

@@ -66,6 +66,7 @@ struct kv_scan {
     bool merges;
     bool begun; /* kv_scan_next was called */
     uint32_t n_streams, at_stream;
+    uint32_t prefetched_streams; /* That many streams need no further prefetch. */
     struct kv_stream *streams;
     /* A binary heap of the unfinished streams of a merge. Only the first may be out of place. */
     struct kv_stream **heap;

@@ -3,11 +3,13 @@
 
 #include "base/config/optimization.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_prefetch.h"
 
 struct bulk_serving {
     struct task *task;
     struct txn_group *g;
     uint64_t storage;
+    struct txn_prefetch prefetch;
     bool all_new; /* no key comes twice, or is there already */
 };
 
@@ -52,8 +54,12 @@ static int put_bulk_row(struct bulk_serving *s, struct hashmap *seen, struct buf
     struct lsm *lsm = s->all_new ? NULL : group_tablet(s->g->group, s->storage, shard);
     int code = 0;
     info.found = false;
-    if (lsm && !lsm_newest_now(lsm, key, key_len, &info))
+    if (lsm && !lsm_newest_now(lsm, key, key_len, &info)) {
+        mono_ns resumed = s->task->resumed;
         code = lsm_newest(s->task, lsm, key, key_len, &info, err);
+        if (!code)
+            txn_prefetch_rows(s->task, &s->prefetch, resumed, s->g->group, s->storage, false);
+    }
     if (code || (info.found && !info.deleted))
         return code;
     if (!s->all_new)
@@ -98,6 +104,7 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
     uint64_t n = buf_take_varint(&in);
     const uint8_t *schema = buf_take_sized(&in, &schema_len);
     s.all_new = call->op == TXN_OP_BULK && OPTIMIZATION(bulk_sorted_keys) && are_all_new(&s, in, n);
+    s.prefetch = (struct txn_prefetch){.rest = &in, .has_data = true};
     hashmap_init(&seen);
     buf_reserve(&command, call->body_len + call->body_len / 2);
     txn_command_begin(&command,
@@ -122,6 +129,7 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
             put_copied_row(&s, &command, item, &n_items);
             continue;
         }
+        s.prefetch.rows_left = n - i - 1;
         if (!in.bad)
             code = put_bulk_row(&s, &seen, &command, shard, key, (uint32_t)key_len, data,
                                 (uint32_t)data_len, &n_items, &row, err);

@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/txn/leader/txn_combined.h"
+#include "storage/txn/leader/txn_prefetch.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
 
@@ -21,6 +22,7 @@ struct serving {
     uint16_t lsm_shard;
     bool lsm_known;
     void *block; /* a copy of the row being written, made ahead because it is long */
+    struct txn_prefetch prefetch;
     struct txn_claim claim;
     struct txn_claim_row *claimed; /* the row at hand, if it is of the claim */
     uint32_t unclaimed;            /* rows to go before a claim is tried again */
@@ -211,8 +213,11 @@ static int find_newest(struct serving *s, const uint8_t *key, uint32_t key_len,
         return 0;
     uint64_t incarnation = s->txn ? s->txn->incarnation : 0;
     raft_term term = s->g->term;
+    mono_ns resumed = s->task->resumed;
     int code = bytes ? lsm_get(s->task, s->lsm, key, key_len, HLC_MAX, info, bytes, err)
                      : lsm_newest(s->task, s->lsm, key, key_len, info, err);
+    if (!code && txn_group_is_leading(s->g, term))
+        txn_prefetch_rows(s->task, &s->prefetch, resumed, s->g->group, s->storage, bytes != NULL);
     s->lsm_known = false; /* its storage may have been dropped meanwhile */
     check_still_there(s, term, incarnation);
     return code;
@@ -525,7 +530,8 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
     op &= (uint8_t)~TXN_WRITE_UNCHANGED;
     s.claim.after = op == KV_INSERT ? 0 : call->read_ts;
     s.claim.mode = op == KV_UNDO ? KV_LOCK_NONE : choose_mode(op);
-    s.claim.has_data = true;
+    s.claim.has_data = s.prefetch.has_data = true;
+    s.prefetch.rest = op == KV_INSERT ? &in : NULL; /* Other writes look up few of their keys. */
     for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
         if ((code = claim_next(&s, in, n - i, err)) || result->status != TXN_OK)
             break;
@@ -543,6 +549,7 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
             break;
         if (data_len > BUF_LONG && !copy_ahead(&s, data, data_len))
             break;
+        s.prefetch.rows_left = n - i - 1;
         code = write_row(&s, op, shard, key, (uint32_t)key_len, data, (uint32_t)data_len, &answer,
                          err);
         arena_block_free(s.block);
@@ -761,6 +768,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     s.wait = buf_take_u8(&in);
     uint64_t n = buf_take_varint(&in);
     s.claim.mode = without_row ? KV_LOCK_NONE : mode;
+    s.prefetch.rest = &in;
     if (call->answer_prefix)
         buf_put(&result->body, call->answer_prefix->data, call->answer_prefix->len);
     for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
@@ -774,6 +782,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
         const uint8_t *key = buf_take_sized(&in, &key_len);
         if (in.bad)
             break;
+        s.prefetch.rows_left = n - i - 1;
         code = need_tablet(&s, shard, err);
         if (!code && result->status == TXN_OK && s.claimed)
             code = find_own(&s, &own, err);

@@ -700,18 +700,21 @@ int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
     scan->lsm_spec.tests = spec->tests;
     scan->lsm_spec.n_tests = spec->n_tests;
     int code = lsm_scan_open(task, whole->snapshot, &scan->lsm_spec, &scan->lsm, err);
-    if (code) {
+    if (code)
         txn_scan_close(scan);
-        return code;
-    }
-    *out = scan;
-    return 0;
+    else
+        *out = scan;
+    return code;
+}
+
+struct lsm_scan *txn_scan_tablet(const struct txn_scan *scan)
+{
+    return scan ? scan->lsm : NULL;
 }
 
 void txn_scan_close(struct txn_scan *scan)
 {
-    if (scan->lsm)
-        lsm_scan_close(scan->lsm);
+    lsm_scan_close(scan->lsm);
     for (uint32_t i = 0; i < scan->n_sides; i++)
         close_side(&scan->sides[i]);
     lsm_snapshot_release(scan->snapshot);
@@ -743,17 +746,14 @@ static int next_lsm_batch(struct task *task, struct txn_scan *scan, uint32_t row
     if (!scan->lsm)
         return 0;
     int code = lsm_scan_next(task, scan->lsm, rows_max, NULL, out, err);
-    if (code)
-        return code;
-    if (scan->lsm_spec.uncertain_limit && lsm_scan_uncertain(scan->lsm)) {
+    if (!code && scan->lsm_spec.uncertain_limit && lsm_scan_uncertain(scan->lsm)) {
         batch_destroy(*out);
         *out = NULL;
         struct txn_result result;
         code = txn_fail_restart(&result, err);
         *retry = result.retry;
-        return code;
     }
-    return 0;
+    return code;
 }
 
 struct merging {

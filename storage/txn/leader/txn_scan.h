@@ -60,6 +60,8 @@ int txn_scan_next(struct task *task, struct txn_scan *scan, uint32_t rows_max, s
 /* Returns whether only the first spec->rows_wanted rows may be read from the scan, because it has
  * copied no more of the transaction's own rows than those need. */
 bool txn_scan_is_partial(const struct txn_scan *scan);
+/* Returns the scan of the tablet's committed rows, or NULL if there is none or `scan` is NULL. */
+struct lsm_scan *txn_scan_tablet(const struct txn_scan *scan);
 void txn_scan_stats_add(const struct txn_scan *scan, struct kv_scan_stats *to);
 void txn_scan_close(struct txn_scan *scan);
 
