@@ -109,6 +109,7 @@ struct lsm {
     uint64_t skipped_keys; /* The deleted keys that scans have skipped since the last purge. */
     uint64_t skipped_at_flush; /* The value of skipped_keys when scans last caused a flush. */
     bool is_purging;
+    bool has_backlog;      /* A background compaction runs or waits for a slot. */
     bool purges_all_files; /* The purge also rewrites files that it would not change. */
     hlc_time reclaim_ts;   /* A purge is due once the horizon reaches it. 0 if none is planned. */
     uint64_t versions_at_horizon; /* The stored versions when the horizon last moved. */
@@ -127,6 +128,9 @@ struct lsm {
     struct list_node slot_link;
     struct lsm_stats stats;
     struct lsm_count count;
+    uint32_t excess_runs; /* Runs beyond write_stall_runs. It is written under node->lock. */
+    uint64_t idle_index;  /* The last log entry that had written to the tablet at idle_since. */
+    mono_ns idle_since;
 };
 
 struct lsm_node {
@@ -145,6 +149,7 @@ struct lsm_node {
     _Atomic uint64_t flushes, flushed_bytes, compactions, compacted_in, compacted_out, dropped;
     _Atomic bool disk_full; /* the last flush found no space */
     _Atomic bool failed;
+    _Atomic uint32_t excess_runs; /* The maximum among the tablets. */
 };
 
 /* ---- lsm_node.c ---- */
@@ -190,6 +195,13 @@ struct lsm_count lsm_count_estimate(const struct lsm *lsm);
 /* Adjusts the estimate after a flush or compaction, whose output counts `rows` more than its input.
  * `rows` may be negative. */
 void lsm_count_add_excess(struct lsm *lsm, int64_t rows);
+/* Estimates the bytes of files that a purge would free once the horizon has passed all writes. New
+ * rows outside the last run cannot be told from updates, so they count too. */
+uint64_t lsm_estimate_dead_bytes(const struct lsm *lsm);
+
+/* ---- lsm_backlog.c ---- */
+/* Updates the node's write pressure after the tablet's runs or lsm->has_backlog have changed. */
+void lsm_publish_backlog(struct lsm *lsm);
 
 /* ---- lsm_purge.c ---- */
 /* Collects what scans have skipped, and requests a flush or a purge if that has cost more than they
@@ -231,6 +243,8 @@ bool lsm_pick_compaction(const struct lsm_version *v, uint64_t unit_bytes, hlc_t
                          struct lsm_pick *pick);
 
 /* ---- lsm_compact.c ---- */
+/* Returns the size of the runs that the next compaction would merge, or 0 if none is due. */
+uint64_t lsm_compaction_debt(const struct lsm *lsm);
 void lsm_schedule_compaction(struct lsm *lsm);
 int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
                        struct err *err) MUST_CHECK;
