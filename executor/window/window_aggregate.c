@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/window/window_int.h"
+#include "types/func/aggregate/agg_combine.h"
 #include "types/func/aggregate/agg_frames.h"
 
 enum { SCRATCH_BYTES_MAX = 64 * 1024, KERNEL_ROWS_PER_FRAME = 8, KERNEL_ROWS_MIN = 128 };
@@ -359,7 +360,7 @@ static int follow_frames(struct window_op *w, const struct window_call *call,
             break;
         }
         if (a->may_copy)
-            copies[count] = arena_memdup(&w->arena, a->state, a->agg.agg->state_bytes);
+            copies[count] = agg_copy_state(a->agg.agg, a->state, &w->arena);
         count++;
     }
     if (a->may_copy && agg_final(&a->agg, copies, 0, count, &results, w->batch->arena, err))

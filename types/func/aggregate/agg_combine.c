@@ -18,6 +18,23 @@ bool agg_may_combine(const struct agg_call *call)
            agg->step == agg_step_boolean || agg->step == agg_step_bits;
 }
 
+static void detach_sum(struct agg_nsum *sum, struct arena *arena)
+{
+    sum->wide.cap = sum->wide.len;
+    if (sum->wide.len)
+        sum->wide.data = arena_memdup(arena, sum->wide.data, sum->wide.len);
+}
+
+void *agg_copy_state(const struct agg_info *agg, const void *state, struct arena *arena)
+{
+    void *copy = arena_memdup(arena, state, agg->state_bytes);
+    if (agg->step == agg_step_nsum || agg->step == agg_step_nvar)
+        detach_sum(copy, arena);
+    if (agg->step == agg_step_nvar)
+        detach_sum(&((struct agg_state_nvar *)copy)->xx, arena);
+    return copy;
+}
+
 /* Adds two numeric sums directly in 128 bits. Returns false if that is not possible, in which case
  * the caller must serialize and merge the state. */
 static bool combine_sums(struct agg_nsum *to, const struct agg_nsum *from)

@@ -7,6 +7,9 @@
 /* Returns the smallest size of a state. It is a multiple of 8, and the state must be aligned to 16
  * bytes only if it is also a multiple of 16. */
 uint32_t agg_packed_state_bytes(const struct agg_info *agg);
+/* Returns a copy of a state that stays valid when the original gets more rows. The state must not
+ * pick or collect values of variable length. */
+void *agg_copy_state(const struct agg_info *agg, const void *state, struct arena *arena);
 /* Tells a new state how many rows and bytes of arguments it will get, so that a function that
  * collects them can allocate once. The numbers need not be exact. */
 void agg_expect_input(const struct agg_call *call, void *state, uint64_t row_count,
