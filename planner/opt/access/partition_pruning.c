@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "base/sort.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/deparse/partition_index.h"
@@ -501,31 +503,157 @@ int prune_partitions(struct planner *p, const struct rel *rel, const struct prun
     return 0;
 }
 
+/* ---- routing rows ---- */
+
+/* One partition of a level, apart from the default partition. */
+struct route {
+    const struct cat_texts *bound;
+    struct expr *condition, *result;
+    struct partition_limit low, high; /* The limits of the first key column. */
+};
+
+static int compare_route_limits(const struct level *l, const struct partition_limit *a,
+                                const struct partition_limit *b)
+{
+    return a->infinite || b->infinite ? a->infinite - b->infinite
+                                      : type_compare(l->key[0]->type, &a->value, &b->value);
+}
+
+static int compare_routes(const void *first, const void *second, void *level)
+{
+    const struct route *a = first, *b = second;
+    return compare_route_limits(level, &a->low, &b->low);
+}
+
+/* Sets the limits of a route. Returns false if it has none, or if the partition accepts nulls. */
+static bool read_limits(const struct level *l, struct route *route)
+{
+    uint32_t n = partition_count(route->bound);
+    if (partition_kind(route->bound) == PARTITION_HASH || collation_is_icu(l->key[0]->collation))
+        return false;
+    for (uint32_t i = 0; i < n; i += l->n_parts, compute_tick(5)) {
+        const char *text = partition_item(route->bound, i);
+        struct partition_limit limit = {
+            (int8_t)((*text == PARTITION_MAX) - (*text == PARTITION_MIN))};
+        struct err ignored;
+        if (*text == PARTITION_NULL ||
+            (!limit.infinite && type_in(l->p->opt->env, l->key[0]->type, -1, text + 1,
+                                        strlen(text + 1), l->p->arena, &limit.value, &ignored)))
+            return false;
+        if (!i || compare_route_limits(l, &limit, &route->low) < 0)
+            route->low = limit;
+        if (!i || compare_route_limits(l, &limit, &route->high) > 0)
+            route->high = limit;
+    }
+    return true;
+}
+
+static struct expr *test_in_turn(const struct level *l, const struct route *routes, uint32_t n,
+                                 struct expr *otherwise)
+{
+    if (!n)
+        return otherwise;
+    struct expr *e = expr_new(l->p->arena, EXPR_CASE, TYPE_OID, -1, 2 * n + 1), **arg = e->args;
+    for (uint32_t i = 0; i < n; i++) {
+        *arg++ = routes[i].condition;
+        *arg++ = routes[i].result;
+    }
+    *arg = otherwise;
+    return e;
+}
+
+/* Returns the position near the middle of the sorted routes before which all keys are lower than
+ * those from it on. Returns 0 if there is none. */
+static uint32_t find_split(const struct level *l, const struct route *routes, uint32_t n)
+{
+    bool excludes_high = l->n_parts == 1 && partition_kind(routes->bound) != PARTITION_LIST;
+    const struct partition_limit *high = &routes->high;
+    uint32_t split = 0;
+    for (uint32_t i = 1; i < n - n / 4 && (!split || i <= n / 2); i++, compute_tick(1)) {
+        int order = compare_route_limits(l, high, &routes[i].low);
+        if (i >= n / 4 && (order < 0 || (order == 0 && excludes_high)))
+            split = i;
+        if (compare_route_limits(l, &routes[i].high, high) > 0)
+            high = &routes[i].high;
+    }
+    return split;
+}
+
+/* Returns the condition `key < limit`, or NULL if the key's type has no built-in operator. */
+static struct expr *test_below(const struct level *l, const struct partition_limit *limit)
+{
+    uint32_t type = l->key[0]->type == TYPE_VARCHAR ? TYPE_TEXT : l->key[0]->type;
+    const struct oper_info *less = oper_exact("<", type, type);
+    if (!less || limit->infinite)
+        return NULL;
+    return expr_oper(l->p->arena, less, l->key[0],
+                     expr_const(l->p->arena, type, -1, &limit->value));
+}
+
+/* Returns a binary search among sorted routes, whose value is null if no partition fits. */
+static struct expr *bisect_routes(const struct level *l, const struct route *routes, uint32_t n)
+{
+    uint32_t split = n >= OPTIMIZATION(route_search_partitions) ? find_split(l, routes, n) : 0;
+    struct route lower = {.condition = split ? test_below(l, &routes[split].low) : NULL};
+    if (!lower.condition) {
+        struct datum null = datum_null(PHYS_INT64);
+        return test_in_turn(l, routes, n, expr_const(l->p->arena, TYPE_OID, -1, &null));
+    }
+    lower.result = bisect_routes(l, routes, split);
+    return test_in_turn(l, &lower, 1, bisect_routes(l, routes + split, n - split));
+}
+
+/* Searches the routes that have limits, and then tests the others one by one. */
+static struct expr *search_routes(struct level *l, struct route *routes, uint32_t n,
+                                  struct expr *otherwise)
+{
+    uint32_t limited = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        struct route route = routes[i];
+        if (!read_limits(l, &route))
+            continue;
+        routes[i] = routes[limited];
+        routes[limited++] = route;
+    }
+    otherwise = test_in_turn(l, routes + limited, n - limited, otherwise);
+    if (!limited)
+        return otherwise;
+    sort_stable(routes, limited, sizeof *routes, compare_routes, l, NULL);
+    struct expr *e = expr_new(l->p->arena, EXPR_COALESCE, TYPE_OID, -1, 2);
+    e->args[0] = bisect_routes(l, routes, limited);
+    e->args[1] = otherwise;
+    return e;
+}
+
 int partition_routing_expr(struct planner *p, const struct rel *rel,
                            const struct partition_node **node, struct expr **out, struct err *err)
 {
-    const struct cat_object *table = (*node)->table;
-    struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = table->oid};
-    struct expr *otherwise = expr_const(p->arena, TYPE_OID, -1, &oid), **args = NULL;
+    struct level l = {.p = p, .rel = rel, .table = (*node)->table};
+    struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = l.table->oid};
+    struct expr *otherwise = expr_const(p->arena, TYPE_OID, -1, &oid);
+    struct route *routes = NULL;
     uint32_t n = 0, capacity = 0;
-    for (*node = (*node)->next; *node && (*node)->table->parent_oid == table->oid;) {
+    for (*node = (*node)->next; *node && (*node)->table->parent_oid == l.table->oid;) {
         const struct cat_object *partition = (*node)->table;
-        struct expr *pair[2];
-        if (partition_routing_expr(p, rel, node, &pair[1], err))
+        struct route route = {.bound = &partition->relation->partition_bound};
+        if (partition_routing_expr(p, rel, node, &route.result, err))
             return err->code;
-        if (partition_kind(&partition->relation->partition_bound) == PARTITION_DEFAULT) {
-            otherwise = pair[1];
+        if (partition_kind(route.bound) == PARTITION_DEFAULT) {
+            otherwise = route.result;
             continue;
         }
-        if (bind_partition_condition(p->b, rel, partition, &pair[0], err))
+        if (bind_partition_condition(p->b, rel, partition, &route.condition, err))
             return err->code;
-        for (int i = 0; i < 2; i++) {
-            args = bind_grow(p->b, args, n, &capacity, sizeof(struct expr *));
-            args[n++] = pair[i];
-        }
+        routes = bind_grow(p->b, routes, n, &capacity, sizeof *routes);
+        routes[n++] = route;
     }
-    *out = n ? expr_new(p->arena, EXPR_CASE, TYPE_OID, -1, n + 1) : otherwise;
-    for (uint32_t i = 0; n && i <= n; i++)
-        (*out)->args[i] = i < n ? args[i] : otherwise;
+    if (!routes || n < OPTIMIZATION(route_search_partitions)) {
+        *out = test_in_turn(&l, routes, n, otherwise);
+        return 0;
+    }
+    l.n_parts = partition_count(&l.table->relation->partition_key);
+    if (bind_partition_key(p->b, rel, l.table, l.key, err))
+        return err->code;
+    *out = search_routes(&l, routes, n, otherwise);
     return 0;
 }
