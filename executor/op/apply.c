@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/op/apply_batch.h"
+#include "executor/op/apply_function.h"
 #include "executor/op/apply_memo.h"
 
 struct apply_op {
@@ -18,6 +19,7 @@ struct apply_op {
     bool open, matched;
     uint32_t n_left, n_right;
     struct apply_memo memo;
+    struct apply_function *function; /* NULL unless the inner plan is a set-returning function. */
 };
 
 static void open_inner(struct apply_op *a)
@@ -201,8 +203,15 @@ static int next_pairs(struct op *op, uint32_t rows_max, struct batch **out, stru
                 return rc;
             for (uint32_t c = 0; c < a->n_left; c++)
                 vec_flatten(&a->left->cols[c], a->left->sel, a->left->n_sel, a->left->arena);
+            a->left->n_cols = a->n_left;
             a->at = a->asked_to = 0;
             a->open = false;
+        }
+        if (a->function && apply_function_takes(a->left, a->at)) {
+            *out = apply_function_next(a->function, a->left, &a->at, rows_max);
+            if (a->at == batch_count(a->left))
+                drop_left(a);
+            return 0;
         }
         if (a->at == a->asked_to && ask_together(a, err))
             return err->code;
@@ -225,16 +234,17 @@ static int next_apply(struct op *op, uint32_t rows_max, struct batch **out, stru
     struct batch *b = NULL;
     int rc = next_pairs(op, rows_max, &b, err);
     if (rc || !b || !OPTIMIZATION(batch_merging) || !op->drained || op->in_turn ||
-        op->x->sees_writes || batch_count(b) >= rows_max / 4) {
+        op->x->sees_writes || !batch_count(b) || batch_count(b) >= rows_max / 4) {
         *out = b;
         return rc;
     }
     row_store_init(&rows, op->plan->n_cols, op->x->env.account);
     while (b) {
-        row_store_add(&rows, b, NULL);
+        if (batch_count(b))
+            row_store_add(&rows, b, NULL);
         batch_destroy(b);
         b = NULL;
-        if (rows.n >= rows_max / 2 || row_store_bytes(&rows) >= JOINED_BYTES_MAX)
+        if (op->failed || rows.n >= rows_max / 2 || row_store_bytes(&rows) >= JOINED_BYTES_MAX)
             break;
         if (next_pairs(op, rows_max - rows.n, &b, err))
             op_fail_later(op, err);
@@ -249,6 +259,7 @@ static void rewind_apply(struct op *op)
     struct apply_op *a = (struct apply_op *)op;
     drop_left(a);
     a->open = false;
+    apply_function_rewind(a->function);
     apply_memo_clear(&a->memo); /* the inner plan may read values from further out */
 }
 
@@ -268,5 +279,5 @@ int op_plan_apply(struct exec *x, const struct plan_apply *plan, struct op **out
     apply_memo_init(&a->memo, a->n_right, x->env.account);
     rc = program_open(x, plan->condition, &a->condition, err);
     op_runs(&a->op, &a->condition);
-    return rc;
+    return rc ? rc : apply_function_open(&a->op, &a->condition, &a->function, err);
 }

@@ -4,10 +4,11 @@
  * in one target list each row is as long as the longest, the others padded with nulls (PostgreSQL
  * 10 and later).
  */
+#include "executor/op/srf.h"
+
 #include <string.h>
 
 #include "base/runtime/compute.h"
-#include "executor/exec_int.h"
 #include "types/func/func_rows.h"
 #include "types/func/json/json_rows.h"
 #include "types/func/string/regex_matches.h"
@@ -41,6 +42,7 @@ struct generator {
     int64_t i, stop, step;
     bool done_after; /* the next addition would overflow */
     struct numeric n, n_stop, n_step;
+    uint32_t limbs_max; /* The room in n.limbs. */
     struct datum interval;
     struct array array;
     uint32_t left;
@@ -67,6 +69,7 @@ static int start_ints(struct generator *g, const struct datum *args, uint32_t n,
 static int start_numeric(struct generator *g, const struct datum *args, uint32_t n, struct err *err)
 {
     numeric_open(&args[0], &g->arena, &g->n);
+    g->limbs_max = 0;
     numeric_open(&args[1], &g->arena, &g->n_stop);
     struct datum one = {.kind = PHYS_INT64, .dec_scale = 0, .u.i64 = 1};
     numeric_open(n > 2 ? &args[2] : &one, &g->arena, &g->n_step);
@@ -81,6 +84,20 @@ static int start_numeric(struct generator *g, const struct datum *args, uint32_t
                        "NaN or infinity");
     g->running = true;
     return 0;
+}
+
+/* Makes `value` the current one. Its memory is reused, because a series can be very long. */
+static void keep_numeric(struct generator *g, const struct numeric *value)
+{
+    void *limbs = g->n.limbs;
+    if (value->n > g->limbs_max) {
+        g->limbs_max = value->n;
+        limbs = arena_alloc(&g->arena, value->n * sizeof *value->limbs);
+    }
+    if (value->n)
+        memmove(limbs, value->limbs, value->n * sizeof *value->limbs);
+    g->n = *value;
+    g->n.limbs = limbs;
 }
 
 static int start_times(struct generator *g, const struct datum *args, struct err *err)
@@ -270,10 +287,10 @@ static int next_value(struct exec *x, struct generator *g, struct arena *arena, 
             return 0;
         *out = numeric_close(&g->n, arena);
         struct numeric sum;
-        int rc = numeric_add(&g->n, &g->n_step, false, &g->arena, &sum, err);
+        int rc = numeric_add(&g->n, &g->n_step, false, arena, &sum, err);
         if (rc)
             return rc;
-        g->n = sum;
+        keep_numeric(g, &sum);
         break;
     }
     case SRF_TIMESTAMP:
@@ -327,44 +344,65 @@ static int start_function(struct function_op *f, struct err *err)
     return rc;
 }
 
-static int next_function(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+uint32_t function_scan_traits(const struct op *op)
+{
+    const struct function_op *f = (const struct function_op *)op;
+    const struct func_info *info = func_info(f->plan->func_oid);
+    uint32_t traits = !info || info->volatility != 'i' ? EXPR_HAS_STABLE : 0;
+    if (traits && func_rows_is(f->plan->func_oid))
+        traits |= EXPR_HAS_HOST;
+    for (uint32_t k = 0; k < f->plan->args.n; k++)
+        traits |= f->args[k].traits;
+    return traits;
+}
+
+struct batch *function_scan_batch(struct op *op, uint32_t rows_max)
+{
+    const struct plan_col *cols = plan_at(&op->x->plan->plan, op->plan->cols, struct plan_col);
+    struct batch *b = batch_for(op->x, op->plan->n_cols);
+    for (uint32_t c = 0; c < op->plan->n_cols; c++)
+        vec_alloc(&b->cols[c], (enum phys_kind)cols[c].kind, rows_max, b->arena);
+    return b;
+}
+
+int function_scan_append(struct op *op, struct batch *b, uint32_t rows_max, struct err *err)
 {
     struct function_op *f = (struct function_op *)op;
-    if (!f->started) {
-        int rc = start_function(f, err);
-        if (rc)
-            return rc;
-    }
-    uint32_t want = op->pure ? BATCH_ROWS : rows_max, n = 0;
-    /* A function that is started for each outer row mostly gives a few. */
-    if (op->actual.loops > 1 && op->actual.rows / op->actual.loops * 2 + 8 < want)
-        want = (uint32_t)(op->actual.rows / op->actual.loops * 2 + 8);
+    if (!f->started && start_function(f, err))
+        return err->code;
     const struct plan_col *cols = plan_at(&op->x->plan->plan, op->plan->cols, struct plan_col);
-    struct batch *b = *out = batch_for(op->x, op->plan->n_cols);
-    for (uint32_t c = 0; c < op->plan->n_cols; c++)
-        vec_alloc(&b->cols[c], (enum phys_kind)cols[c].kind, want, b->arena);
     uint32_t n_values = op->plan->n_cols - f->plan->ordinality;
-    for (; n < want; n++) {
+    for (; b->n_rows < rows_max; b->n_rows++) {
         struct datum d[VALUES_MAX];
         bool more;
-        int rc = next_value(op->x, &f->generator, b->arena, d, &more, err);
-        if (rc) {
-            op_fail_later(op, err);
-            break;
-        }
+        if (next_value(op->x, &f->generator, b->arena, d, &more, err))
+            return err->code;
         if (!more)
             break;
         for (uint32_t c = 0; c < n_values; c++)
-            vec_put_value(&b->cols[c], n, cols[c].type_oid, &d[c], b->arena);
+            vec_put_value(&b->cols[c], b->n_rows, cols[c].type_oid, &d[c], b->arena);
         if (f->plan->ordinality)
-            ((int64_t *)b->cols[n_values].data)[n] = ++f->ordinal;
+            ((int64_t *)b->cols[n_values].data)[b->n_rows] = ++f->ordinal;
     }
-    b->n_rows = n;
+    op->ended = b->n_rows < rows_max;
+    return 0;
+}
+
+static int next_function(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct function_op *f = (struct function_op *)op;
+    if (!f->started && start_function(f, err))
+        return err->code;
+    uint32_t want = op->pure ? BATCH_ROWS : rows_max;
+    /* A function that is started for each outer row mostly gives a few. */
+    if (op->actual.loops > 1 && op->actual.rows / op->actual.loops * 2 + 8 < want)
+        want = (uint32_t)(op->actual.rows / op->actual.loops * 2 + 8);
+    struct batch *b = *out = function_scan_batch(op, want);
+    if (function_scan_append(op, b, want, err))
+        op_fail_later(op, err);
     for (uint32_t c = 0; c < op->plan->n_cols; c++)
-        b->cols[c].n = n;
-    if (n < want && !op->failed)
-        op->ended = true;
-    task_tick(op->x->env.task, n / 4);
+        b->cols[c].n = b->n_rows;
+    task_tick(op->x->env.task, b->n_rows / 4);
     return 0;
 }
 
@@ -384,17 +422,9 @@ static const struct op_vtable function_vtable = {next_function, rewind_function,
 
 static int check_known(uint32_t func, struct err *err)
 {
-    static const uint32_t known[] = {SRF_INT4,
-                                     SRF_INT4_STEP,
-                                     SRF_INT8,
-                                     SRF_INT8_STEP,
-                                     SRF_NUMERIC,
-                                     SRF_NUMERIC_STEP,
-                                     SRF_TIMESTAMP,
-                                     SRF_TIMESTAMPTZ,
-                                     SRF_UNNEST,
-                                     SRF_SUBSCRIPTS,
-                                     SRF_OPTIONS};
+    static const uint32_t known[] = {SRF_INT4,    SRF_INT4_STEP,    SRF_INT8,      SRF_INT8_STEP,
+                                     SRF_NUMERIC, SRF_NUMERIC_STEP, SRF_TIMESTAMP, SRF_TIMESTAMPTZ,
+                                     SRF_UNNEST,  SRF_SUBSCRIPTS,   SRF_OPTIONS};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (known[i] == func || json_rows_is(func) || regex_rows_is(func) || func_rows_is(func))
             return 0;
@@ -416,7 +446,7 @@ int op_plan_function_scan(struct exec *x, const struct plan_function_scan *plan,
     arena_init(&f->generator.arena, x->env.account);
     f->args = op_alloc(x, sizeof *f->args * (plan->args.n + 1));
     for (uint32_t k = 0; rc == 0 && k < plan->args.n; k++)
-        rc = program_open(x, plan_list_get(&x->plan->plan, plan->args, k), &f->args[k], err);
+        rc = program_open_value(x, plan_list_get(&x->plan->plan, plan->args, k), &f->args[k], err);
     return rc;
 }
 
@@ -467,9 +497,9 @@ static int open_row(struct project_set_op *p, struct err *err)
                 return rc;
             values[k] = vec_datum(&v, 0);
         }
-        int rc = start_generator(x, &p->generators[c],
-                                 plan_list_get(&x->plan->plan, p->plan->srf, c), values,
-                                 p->n_args[c], err);
+        int rc =
+            start_generator(x, &p->generators[c], plan_list_get(&x->plan->plan, p->plan->srf, c),
+                            values, p->n_args[c], err);
         if (rc)
             return rc;
     }
