@@ -9,6 +9,7 @@
  * A hash join that drops left rows without a partner tells the scans below what keys it has
  * (key_filter.h), and with none it does not read its left side.
  *
+ * A range join takes its candidates from an index (join_range.h) instead of a chain.
  * join_spill.c handles a right side that does not fit into memory.
  */
 #include "executor/op/join_int.h"
@@ -22,6 +23,7 @@
 #include "base/simd/simd.h"
 #include "executor/exec_int.h"
 #include "executor/fragment.h"
+#include "executor/op/join_range.h"
 #include "executor/op/scan.h"
 #include "executor/parallel.h"
 #include "executor/runs.h"
@@ -185,6 +187,8 @@ static int build_for_lanes(struct op *op, bool *shared, struct err *err)
     int rc = j->built ? 0 : build(j, err);
     op->actual.executed = true;
     *shared = !rc && !j->left_done && !j->right_file;
+    if (*shared && j->range)
+        rc = join_range_prepare(j->range, &j->table->rows, BATCH_ROWS, err);
     return rc;
 }
 
@@ -219,6 +223,7 @@ static int begin_left(struct join_op *j, struct batch *take_batch, struct err *e
     j->pairs = (struct pairs){0};
     j->at = 0;
     j->tries = 1;
+    j->uses_range = false;
     if (j->right_file) {
         spill_rewind(j->right_file);
         j->at = live;
@@ -226,6 +231,9 @@ static int begin_left(struct join_op *j, struct batch *take_batch, struct err *e
         return 0;
     }
     if (join_table_find(j->table, j->left, j->cols[LEFT], j->cursors, err))
+        return err->code;
+    if (j->range && (join_range_prepare(j->range, &j->table->rows, live, err) ||
+                     join_range_find(j->range, j->left, j->cursors, &j->uses_range, err)))
         return err->code;
     if (j->blocks.index)
         join_recall_matches(j);
@@ -285,6 +293,12 @@ static void warm_chains(const struct join_table *table, const uint32_t *cursors,
     }
 }
 
+static inline uint32_t next_candidate(const struct join_op *j, uint32_t left, uint32_t row)
+{
+    return j->uses_range ? join_range_next(j->range, batch_row(j->left, left), row)
+                         : join_table_next(j->table, row);
+}
+
 /* Up to `max` candidates, row after row. A right row that is only to be marked is tried until it
  * is. */
 static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
@@ -292,8 +306,8 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
     const struct join_table *table = j->table;
     uint32_t live = batch_count(j->left), at = j->at, n = 0, steps = 0;
     bool once = gives_right(j);
-    bool warms = !once && table->next && table->rows.n >= OPTIMIZATION(hash_join_prefetch_rows) &&
-                 max >= BATCH_ROWS / 2;
+    bool warms = !once && j->hash && table->next &&
+                 table->rows.n >= OPTIMIZATION(hash_join_prefetch_rows) && max >= BATCH_ROWS / 2;
     for (; at < live; at++) {
         uint32_t row = j->cursors[at];
         if (warms && at % WARM_CHAINS == 0)
@@ -309,7 +323,7 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
             p->left[n] = at;
             p->right[n] = row;
             n += !once || !join_table_is_marked(table, row);
-            row = once ? join_table_next_unmarked(table, row) : join_table_next(table, row);
+            row = once ? join_table_next_unmarked(table, row) : next_candidate(j, at, row);
         }
         j->cursors[at] = row;
         if (row != NO_ROW)
@@ -330,7 +344,7 @@ static void collect_some(struct join_op *j, struct pairs *p)
         for (uint32_t k = 0; row != NO_ROW && k < j->tries && n < BATCH_ROWS; k++) {
             p->left[n] = i;
             p->right[n++] = row;
-            row = join_table_next(j->table, row);
+            row = next_candidate(j, i, row);
         }
         j->cursors[i] = row;
     }
@@ -628,6 +642,7 @@ static void clear_table(struct join_op *j)
 {
     batch_destroy(take_left(j));
     join_table_clear(j->table);
+    join_range_clear(j->range);
     arena_reset(&j->probe);
     j->pairs = (struct pairs){0};
     j->built = j->left_done = false;
@@ -827,5 +842,10 @@ int op_plan_nested_join(struct exec *x, const struct plan_nested_join *plan, str
 {
     struct plan_hash_join as = {
         .join_type = plan->join_type, .null_aware = plan->null_aware, .residual = plan->condition};
-    return open_join(x, &plan->op, &as, out, err);
+    int rc = open_join(x, &plan->op, &as, out, err);
+    if (rc || !plan->bounds->type_oid)
+        return rc;
+    const struct join_op *original = (const struct join_op *)op_original(*out);
+    return join_range_open(x, plan->bounds, original ? original->range : NULL,
+                           &((struct join_op *)*out)->range, err);
 }

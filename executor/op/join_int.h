@@ -37,6 +37,7 @@ struct join_op {
     bool built, has_right_failed;
     struct join_table *table;     /* A parallel worker uses that of the statement's operator. */
     bool has_null_key, has_right; /* These describe the whole right side. */
+    struct join_range *range;     /* NULL unless this is a range join. */
     uint32_t marks_at;            /* The next row of the table to return or skip by its mark. */
 
     /* Temporary files. */
@@ -53,6 +54,7 @@ struct join_op {
     bool *matched;     /* Whether each live left row has a match. */
     uint32_t at;       /* The live rows before this one have no candidates left. */
     uint32_t tries;    /* The candidates of a row that a semi join or anti join tests together. */
+    bool uses_range;   /* Whether the candidates of the left batch come from `range`. */
     bool left_done;
     struct pairs pairs;
     struct arena probe;

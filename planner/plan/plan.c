@@ -299,6 +299,14 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
         return has_columns(c, j->left_keys, left) && has_columns(c, j->right_keys, right) &&
                j->left_keys.n == j->right_keys.n && has_program(c, j->residual);
     }
+    case PLAN_OP_NESTED_JOIN: {
+        const struct plan_join_bound *b = ((const struct plan_nested_join *)op)->bounds;
+        for (int i = 0; i < 4; i++)
+            if (!has_program(c, b[i / 2].programs[i % 2]) ||
+                !b[i / 2].programs[i % 2] != !b->type_oid)
+                return false;
+        return true;
+    }
     case PLAN_OP_EITHER:
         return op->n_children == 2 && left == op->n_cols && right == op->n_cols;
     case PLAN_OP_KEPT: {

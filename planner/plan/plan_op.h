@@ -242,12 +242,21 @@ struct plan_hash_join {
     plan_off residual; /* program over left ++ right columns; part of the join condition */
 };
 
+/* A comparison between the two sides of a join. Each program reads the columns of its own child. */
+struct plan_join_bound {
+    plan_off programs[2];
+    uint32_t type_oid; /* The type of both values. Integers may differ in width. */
+};
+
 /* Any condition; children[1] is spooled and rescanned. Cross join: condition 0. */
 struct plan_nested_join {
     struct plan_op op;
     uint16_t join_type;
     bool null_aware;
     plan_off condition;
+    /* Zero, except in a range join. The condition then implies right <= left for the first bound
+     * and right >= left for the second. */
+    struct plan_join_bound bounds[2];
 };
 
 /* children[0]'s rows in batches -> point or prefix look-ups in a storage -> output left ++ right

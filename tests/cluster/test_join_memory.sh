@@ -57,7 +57,10 @@ done
 fits Nested "SELECT t.id, d.id FROM tenant t LEFT JOIN doc d ON $rare ORDER BY 1, 2"
 fits Nested "SELECT $digest FROM tenant t LEFT JOIN doc d ON position(t.id || 'abcd' IN d.body) = 1"
 fits Nested "SELECT $digest FROM tenant t FULL JOIN doc d ON true"
+fits 'Range Cond' "SELECT count(*), sum(t.id - d.id) FROM doc t JOIN doc d
+    ON d.owner BETWEEN t.id - 15 AND t.id AND d.owner > 0"
 
 fits Aggregate "SELECT sum(length((SELECT repeat('x', 300) || g))) FROM generate_series(1, 40000) g"
 fits Aggregate 'SELECT stddev(g / 7.0), sum(1e60 * (g % 2 * 2 - 1)) FROM generate_series(1, 200000) g'
+fits Aggregate 'SELECT sum(g) FROM generate_series(0.5, 500000) g'
 end_rounds

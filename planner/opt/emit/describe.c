@@ -9,6 +9,7 @@
 #include "planner/catalog/routine.h"
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_index.h"
+#include "planner/opt/emit/range_join.h"
 
 /* ---- expressions ---- */
 
@@ -406,6 +407,9 @@ static void describe_join(struct planner *p, const struct pnode *n, struct buf *
         buf_printf(title, "%s%s%s", n->kind == PLAN_OP_APPLY ? "Apply" : "Nested Loop",
                    join_name(n->join_type), n->join_type ? " Join" : "");
     }
+    struct range_join range;
+    if (range_join_find(p, n, &range))
+        add_line(p, details, "Range Cond", range.terms, 2, " AND ");
     add_line(p, details, "Join Filter", n->terms, n->n_terms, " AND ");
 }
 

@@ -10,6 +10,7 @@
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_fragment.h"
 #include "planner/opt/emit/emit_index.h"
+#include "planner/opt/emit/range_join.h"
 #include "planner/opt/emit/span_array.h"
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/node/learned_rows.h"
@@ -571,7 +572,9 @@ static int emit_nested_join(struct planner *p, struct pnode *n, const plan_off *
 {
     struct plan_nested_join j = {.join_type = n->join_type, .null_aware = n->null_aware};
     emit_base(p, n, kids, &j.op);
-    int rc = 0;
+    int rc = range_join_emit(p, n, &j, err);
+    if (rc)
+        return rc;
     if (n->null_aware && n->n_terms) {
         /* NOT IN: the condition's null matters, so it is a value, not a filter. */
         struct expr *all = expr_and(p->arena, n->terms, n->n_terms);
