@@ -1,11 +1,9 @@
 #include "storage/lsm/lsm_scan_int.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/simd/simd.h"
 #include "storage/kv_schema.h"
 
 enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */
@@ -112,7 +110,7 @@ static bool is_interleaved(const struct lsm_scan *scan)
 static uint64_t weigh_interleaved_rows(const struct lsm_scan *scan)
 {
     enum { QUIET_WEIGHT = 12 };
-    if (!is_interleaved(scan) || scan->spec.with_row || scan->spec.reverse)
+    if (!is_interleaved(scan) || scan->spec.with_row)
         return 0;
     return scan->interleaved_rows * (scan->sources[0].mem ? 1 : QUIET_WEIGHT);
 }
@@ -183,7 +181,7 @@ static int row_matches(struct task *task, struct lsm_scan *scan, const struct sc
     return 0;
 }
 
-static void append_row(struct lsm_scan *scan, const struct scan_row *row)
+void scan_append_row(struct lsm_scan *scan, const struct scan_row *row)
 {
     if (scan->n_pending == scan->cap_pending) {
         scan->cap_pending = scan->cap_pending ? scan->cap_pending * 4 : 8;
@@ -201,19 +199,13 @@ static void append_row(struct lsm_scan *scan, const struct scan_row *row)
         scan->whole = scan->wanted;
 }
 
-static bool is_batch_full(const struct lsm_scan *scan, uint32_t rows_max)
-{
-    return scan->n_pending >= rows_max || scan->pinned_bytes >= scan->pinned_bytes_max ||
-           scan->long_bytes >= (uint64_t)OPTIMIZATION(batch_value_bytes);
-}
-
 static int test_and_append(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
                            struct err *err)
 {
     bool matches = false;
     int code = row_matches(task, scan, row, &matches, err);
     if (code == 0 && matches)
-        append_row(scan, row);
+        scan_append_row(scan, row);
     return code;
 }
 
@@ -264,7 +256,7 @@ static int compare_in_order(const struct lsm_scan *scan, const struct scan_sourc
 
 /* Marks those that stand first and returns one of them; *second: one that stands next, or with it.
  */
-static struct scan_source *mark_first(struct lsm_scan *scan, struct scan_source **second)
+struct scan_source *scan_mark_first(struct lsm_scan *scan, struct scan_source **second)
 {
     struct scan_source *first = NULL;
     *second = NULL;
@@ -287,8 +279,8 @@ static struct scan_source *mark_first(struct lsm_scan *scan, struct scan_source 
 }
 
 /* Finds the visible version of the key on which the first sources stand. */
-static int look_at_first(struct task *task, struct lsm_scan *scan, struct scan_row *best,
-                         hlc_time *best_ts, struct err *err)
+int scan_look_at_first(struct task *task, struct lsm_scan *scan, struct scan_row *best,
+                       hlc_time *best_ts, struct err *err)
 {
     int code = 0;
     for (size_t i = 0; i < scan->n_sources && code == 0; i++)
@@ -298,8 +290,8 @@ static int look_at_first(struct task *task, struct lsm_scan *scan, struct scan_r
 }
 
 /* Appends the version `best`, which may be empty, and moves the first sources past its key. */
-static int take_version(struct task *task, struct lsm_scan *scan, const struct scan_row *best,
-                        struct err *err)
+int scan_take_version(struct task *task, struct lsm_scan *scan, const struct scan_row *best,
+                      struct err *err)
 {
     int code = 0;
     bool deleted = best->node ? best->node->deleted
@@ -307,7 +299,7 @@ static int take_version(struct task *task, struct lsm_scan *scan, const struct s
     if ((best->node || best->block) && (!deleted || scan->spec.with_row))
         code = test_and_append(task, scan, best, err);
     /* A purge helps even if it must keep the tombstone, as the key then needs no merging. */
-    if (deleted && !scan->spec.with_row)
+    if (deleted && !scan->spec.with_row && !scan_is_key_private(scan))
         scan->skipped_keys += best->node || scan->n_sources > 1;
     for (size_t i = 0; i < scan->n_sources && code == 0; i++)
         if (scan->sources[i].is_first)
@@ -320,16 +312,11 @@ static int merge_key(struct task *task, struct lsm_scan *scan, struct err *err)
 {
     struct scan_row best = {0};
     hlc_time best_ts = 0;
-    int code = look_at_first(task, scan, &best, &best_ts, err);
-    return code ? code : take_version(task, scan, &best, err);
+    int code = scan_look_at_first(task, scan, &best, &best_ts, err);
+    return code ? code : scan_take_version(task, scan, &best, err);
 }
 
 /* ---- stretches of one block ---- */
-
-static bool block_settled(const struct lsm_scan *scan, const struct sst_block *b)
-{
-    return (b->flags & SST_FLAG_SETTLED) && b->max_ts <= scan->spec.ts;
-}
 
 /* The visible version of the key that begins at `row`; -1 when there is none. */
 static int64_t visible_row(struct lsm_scan *scan, const struct sst_block *b, uint32_t row,
@@ -348,51 +335,12 @@ static int64_t visible_row(struct lsm_scan *scan, const struct sst_block *b, uin
     return -1;
 }
 
-/* The newest version <= the scan's timestamp of each key, for rows first + [0, n). */
-static void mark_versions(struct lsm_scan *scan, const struct sst_block *b, uint32_t first,
-                          uint32_t n, const hlc_time *ts, uint64_t *live)
-{
-    bool found = false;
-    for (uint32_t k = 0; k < n; k++) {
-        if (sst_block_is_first(b, first + k))
-            found = false;
-        if (found || ts[k] > scan->spec.ts)
-            continue;
-        found = true;
-        if (!sst_block_is_deleted(b, first + k))
-            bit_set(live, k);
-    }
-}
-
-/* live: bit k = row first + k is visible. Keys are whole within [first, first + n), n <=
- * BATCH_ROWS. */
-static void mark_visible(struct lsm_scan *scan, const struct sst_block *b, uint32_t first,
-                         uint32_t n, uint64_t *live)
-{
-    if (block_settled(scan, b)) {
-        memset(live, 0xff, BATCH_WORDS * 8);
-        return;
-    }
-    hlc_time ts[BATCH_ROWS];
-    enc_decode(b->ts, first, NULL, n, ts);
-    memset(live, 0, BATCH_WORDS * 8);
-    for (uint32_t k = 0; scan->spec.uncertain_limit && k < n; k++)
-        if (ts[k] > scan->spec.ts && ts[k] <= scan->spec.uncertain_limit && ts[k] > scan->uncertain)
-            scan->uncertain = ts[k];
-    if (b->first || b->deleted) {
-        mark_versions(scan, b, first, n, ts, live);
-        return;
-    }
-    for (uint32_t k = 0; k < n; k++)
-        live[k / 64] |= (uint64_t)(ts[k] <= scan->spec.ts) << (k % 64);
-}
-
-/* Rows of one block, key by key: short stretches, long values under test, backward scans. */
+/* Rows of one block, key by key: short stretches, long values under test, small limits. */
 static int take_keys(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t lo,
                      uint32_t hi, uint32_t rows_max, struct err *err)
 {
     bool reverse = scan->spec.reverse;
-    while (s->row >= lo && s->row < hi && !is_batch_full(scan, rows_max)) {
+    while (s->row >= lo && s->row < hi && !scan_is_batch_full(scan, rows_max)) {
         uint32_t start = s->row, end = sst_block_key_end(s->block, start);
         int64_t seen = visible_row(scan, s->block, start, end);
         if (seen >= 0) {
@@ -407,208 +355,6 @@ static int take_keys(struct task *task, struct lsm_scan *scan, struct scan_sourc
         s->row = reverse ? sst_block_key_start(s->block, start - 1) : end;
     }
     return scan_source_at(task, scan, s, s->row, err);
-}
-
-/* As many rows of [row, end) as fit a batch, ending between keys. 0: one key has more versions
- * than that. */
-static uint32_t cut_slice(const struct sst_block *b, uint32_t row, uint32_t end, uint32_t rows_max)
-{
-    if (end - row <= rows_max)
-        return end - row;
-    return sst_block_key_start(b, row + rows_max) - row;
-}
-
-/* Consecutive rows of the block of one source, from its current row on. */
-struct slice {
-    struct scan_source *source;
-    uint32_t n, rows_max;
-    uint32_t live_count; /* The number of live rows before any patch. */
-    bool is_gathered;    /* So few rows are live that they join the pending rows. */
-    uint32_t done;       /* No other source has a key before this row any more. */
-    uint32_t appended;   /* The live rows before this one are pending. */
-    uint64_t live[BATCH_WORDS];
-    struct scan_patches patches;
-};
-
-/* Appends the live rows of the slice that precede its row `end`. */
-static void append_live(struct lsm_scan *scan, struct slice *slice, uint32_t end)
-{
-    const struct scan_source *s = slice->source;
-    struct scan_row row = {.block = s->block, .file = s->run->files[s->file_at]};
-    for (uint32_t at = slice->appended; at < end; at = (at / 64 + 1) * 64) {
-        for (uint64_t bits = slice->live[at / 64] >> at % 64; bits; bits &= bits - 1) {
-            row.row = s->row + at + (uint32_t)__builtin_ctzll(bits);
-            if (row.row >= s->row + end)
-                break;
-            append_row(scan, &row);
-        }
-    }
-    slice->appended = end;
-}
-
-/* Shortens the slice so that the long values of its live rows fit into a batch. */
-static void limit_long_values(const struct lsm_scan *scan, struct slice *slice)
-{
-    const struct scan_source *s = slice->source;
-    uint64_t bytes = 0;
-    for (uint32_t k = 0; k < slice->n; k++) {
-        if (bytes >= (uint64_t)OPTIMIZATION(batch_value_bytes) &&
-            sst_block_is_first(s->block, s->row + k))
-            slice->n = k;
-        else if (bit_get(slice->live, k))
-            bytes += scan_long_bytes(scan, s->block, s->row + k);
-    }
-}
-
-/* Finds the rows of the slice that are visible and pass the tests. */
-static void mark_live(struct lsm_scan *scan, struct slice *slice)
-{
-    const struct scan_source *s = slice->source;
-    mark_visible(scan, s->block, s->row, slice->n, slice->live);
-    if (!s->mask_all) {
-        uint64_t tested[BATCH_WORDS];
-        bits_copy(tested, s->mask, s->row, slice->n, s->mask_words);
-        for (uint32_t w = 0; w < (slice->n + 63) / 64; w++)
-            slice->live[w] &= tested[w];
-    }
-    if (s->block->has_blobs)
-        limit_long_values(scan, slice);
-    uint32_t count = slice->live_count = (uint32_t)simd()->count_marked(slice->live, slice->n);
-    slice->is_gathered = slice->n < OPTIMIZATION(block_slice_rows) ||
-                         (count < OPTIMIZATION(block_slice_live_rows) && count < slice->n);
-}
-
-/* Returns whether rows [row, end) of the block have a visible version that is newer than `ts`. */
-static bool has_newer_version(const struct lsm_scan *scan, const struct sst_block *b, uint32_t row,
-                              uint32_t end, hlc_time ts)
-{
-    for (; ts < b->max_ts && row < end; row++)
-        if (sst_block_ts(b, row) <= scan->spec.ts)
-            return sst_block_ts(b, row) > ts;
-    return false;
-}
-
-/* Merges the key of the first sources into the slice, whose rows [row, end) have that key. */
-static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *slice, uint32_t row,
-                     uint32_t end, struct err *err)
-{
-    enum { PATCH_WEIGHT = 4 }; /* A patch takes as long as this many merged keys. */
-    const struct scan_source *s = slice->source;
-    struct scan_row best = {0};
-    hlc_time best_ts = 0;
-    int code = look_at_first(task, scan, &best, &best_ts, err);
-    if (code)
-        return code;
-    if (has_newer_version(scan, s->block, s->row + row, s->row + end, best_ts))
-        best = (struct scan_row){0};
-    for (uint32_t k = row; k < end && (best.node || best.block); k++)
-        bit_clear(slice->live, k);
-    if (slice->is_gathered)
-        append_live(scan, slice, row);
-    slice->done = end;
-    scan->skipped_keys += PATCH_WEIGHT;
-    uint32_t pending = scan->n_pending;
-    code = take_version(task, scan, &best, err);
-    if (scan->n_pending > pending && !slice->is_gathered) {
-        slice->patches.items[slice->patches.count++] =
-            (struct scan_patch){(uint16_t)row, row == end};
-        slice->patches.insert_count += row == end;
-    }
-    return code;
-}
-
-/* Returns whether the other sources have so many keys that merging row by row is cheaper. Further
- * attempts to patch then become ever rarer. */
-static bool is_patching_futile(struct lsm_scan *scan, uint32_t keys, uint32_t rows)
-{
-    enum { KEYS_FREE = 16, BACKOFF_MAX = 255 };
-    if (OPTIMIZATION_CHOOSES(patched_slices, keys < KEYS_FREE + rows / 2))
-        return false;
-    scan->patch_delay = scan->patch_backoff;
-    scan->patch_backoff = (2 * scan->patch_backoff + 1) & BACKOFF_MAX;
-    return true;
-}
-
-/* Consumes the keys that the other sources have within the slice, and shortens the slice if they do
- * not all fit into the batch. */
-static int patch_slice(struct task *task, struct lsm_scan *scan, struct slice *slice,
-                       struct err *err)
-{
-    struct scan_source *s = slice->source, *other, *second;
-    uint32_t keys_max =
-        slice->rows_max - (slice->is_gathered ? scan->n_pending + slice->live_count : 0);
-    uint32_t keys = 0, backoff = scan->patch_backoff;
-    int code = 0;
-    s->ended = true; /* This keeps the slice's own source out of the merge. */
-    for (; code == 0 && (other = mark_first(scan, &second)); keys++) {
-        struct sst_probe probe;
-        arena_reset(&scan->scratch);
-        sst_probe_init(&probe, s->block->keys, other->key, other->key_len, &scan->scratch);
-        uint32_t row = s->row + slice->done;
-        bool is_found = sst_block_find(s->block, &probe, &row, &scan->bytes);
-        uint32_t end = (is_found ? sst_block_key_end(s->block, row) : row) - s->row;
-        row -= s->row;
-        if (row >= slice->n)
-            break;
-        if (keys == keys_max || is_batch_full(scan, slice->rows_max) ||
-            end + slice->patches.insert_count + !is_found > slice->rows_max ||
-            is_patching_futile(scan, keys, row)) {
-            slice->n = row;
-            break;
-        }
-        code = patch_key(task, scan, slice, row, end, err);
-    }
-    s->ended = false;
-    if (!scan->patch_delay && scan->patch_backoff == backoff)
-        scan->patch_backoff = 0;
-    slice->n = cut_slice(s->block, s->row, s->row + slice->n,
-                         slice->rows_max - slice->patches.insert_count);
-    assert(slice->n > 0 && slice->n >= slice->done);
-    /* Only dense patches in a tablet without recent writes justify an early purge. */
-    enum { DENSE_SHARE = 32 };
-    if (!scan->sources[0].mem && keys * DENSE_SHARE >= slice->n)
-        scan->interleaved_rows += slice->n;
-    if (task->core)
-        task_tick(task, 4 * keys);
-    return code;
-}
-
-/* Takes up to `n` rows of the source's block. Unless `is_patched`, no other source has a key among
- * them. */
-static int take_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
-                      bool is_patched, uint32_t rows_max, struct mem_account *account,
-                      struct batch **out, struct err *err)
-{
-    struct slice slice = {.source = s, .n = n, .rows_max = rows_max};
-    mark_live(scan, &slice);
-    if (task->core)
-        task_tick(task, n * (1u + scan->spec.n_tests) / 256);
-    if (scan->n_pending && (!slice.is_gathered || scan->n_pending + slice.live_count > rows_max))
-        return scan_emit_pending(task, scan, account, out, err); /* and once more */
-    if (is_patched && !scan->patches)
-        scan->patches = arena_alloc(&scan->arena, BATCH_ROWS * sizeof *scan->patches);
-    slice.patches.items = scan->patches;
-    int code = is_patched ? patch_slice(task, scan, &slice, err) : 0;
-    if (code)
-        return code;
-    n = slice.n;
-    scan->stats.versions_seen += n;
-    scan->stats.rows_tested += scan->spec.n_tests ? n : 0;
-    uint32_t count = is_patched ? (uint32_t)simd()->count_marked(slice.live, n) : slice.live_count;
-    if (slice.is_gathered)
-        append_live(scan, &slice, n);
-    else if (slice.patches.count)
-        code = scan_emit_patched(task, scan, s, n, slice.live, &slice.patches, account, out, err);
-    else if (count)
-        code = scan_emit_slice(task, scan, s, s->row, n, count < n ? slice.live : NULL, account,
-                               out, err);
-    if (code == 0)
-        code = scan_source_at(task, scan, s, (int64_t)s->row + n, err);
-    if (code && *out) {
-        batch_destroy(*out);
-        *out = NULL;
-    }
-    return code;
 }
 
 /* What bounds the stretch of the chosen source: another source's key or the end of the span. */
@@ -642,6 +388,12 @@ static void find_stretch(struct lsm_scan *scan, struct scan_source *s, const str
     if (limit->none || (reverse ? key_compare(e.first_key, e.first_len, limit->key, limit->len) > 0
                                 : key_compare(e.last_key, e.last_len, limit->key, limit->len) < 0))
         return;
+    struct sst_position known;
+    if (limit->of_source && scan->patches && scan_open_positions(scan, s) &&
+        sst_positions_get(&s->positions, limit->key, limit->len, &known)) {
+        *(reverse ? lo : hi) = reverse ? known.end : known.row;
+        return;
+    }
     struct sst_probe probe;
     arena_reset(&scan->scratch);
     sst_probe_init(&probe, s->block->keys, limit->key, limit->len, &scan->scratch);
@@ -710,9 +462,18 @@ static bool overlaps_larger_run(const struct lsm_scan *scan, const struct scan_s
     struct sst_index_entry e = sst_index_get(s->index, s->block_at);
     for (const struct scan_source *o = scan->sources; o < scan->sources + scan->n_sources; o++)
         if (!o->ended && o->run && o->run->rows > s->run->rows &&
-            key_compare(o->key, o->key_len, e.last_key, e.last_len) <= 0)
+            (scan->spec.reverse ? key_compare(o->key, o->key_len, e.first_key, e.first_len) >= 0
+                                : key_compare(o->key, o->key_len, e.last_key, e.last_len) <= 0))
             return true;
     return false;
+}
+
+/* A backward scan for a few rows would not gain from testing and loading a whole block. */
+static bool may_slice(const struct lsm_scan *scan, uint32_t rows_max)
+{
+    return !scan->spec.with_row &&
+           (!scan->spec.reverse ||
+            OPTIMIZATION_CHOOSES(backward_slices, rows_max >= OPTIMIZATION(block_slice_rows)));
 }
 
 /* Returns how many rows of the source's block to take with the keys of other sources patched in, or
@@ -721,7 +482,9 @@ static uint32_t choose_patched_rows(struct lsm_scan *scan, struct scan_source *s
                                     uint32_t rows_max)
 {
     const struct kv_span *span = &scan->span;
-    if (scan->spec.reverse || scan->spec.with_row || s->row + alone == s->block->n_rows ||
+    uint32_t left =
+        scan->spec.reverse ? sst_block_key_end(s->block, s->row) : s->block->n_rows - s->row;
+    if (!may_slice(scan, rows_max) || alone == left ||
         !OPTIMIZATION_CHOOSES(patched_slices, !overlaps_larger_run(scan, s)))
         return 0;
     if (scan->patch_delay) {
@@ -729,9 +492,11 @@ static uint32_t choose_patched_rows(struct lsm_scan *scan, struct scan_source *s
         return 0;
     }
     struct limit end = {span->end, span->end_len, .none = !span->end && !span->end_len};
+    if (scan->spec.reverse)
+        end = (struct limit){span->start, span->start_len, .none = !span->start_len};
     uint32_t lo = 0, hi = 0;
     find_stretch(scan, s, &end, &lo, &hi);
-    uint32_t n = cut_slice(s->block, lo, hi, rows_max);
+    uint32_t n = scan_cut_slice(scan, s, hi - lo, rows_max);
     if (n <= alone || n < OPTIMIZATION(block_slice_rows))
         return 0;
     scan_source_mask(scan, s);
@@ -761,22 +526,23 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
     uint32_t patched = limit->of_source ? choose_patched_rows(scan, s, hi - lo, rows_max) : 0;
     if (patched) {
         scan->keys_alone = KEYS_ALONE;
-        return take_slice(task, scan, s, patched, true, rows_max, account, out, err);
+        return scan_take_slice(task, scan, s, patched, true, rows_max, account, out, err);
     }
     /* A short block too is tested at once, and so is one that is read in many short stretches. */
     bool is_whole = (scan->spec.n_tests && hi - lo == s->block->n_rows) ||
                     (scan->spec.n_spans <= 1 && is_interleaved(scan));
-    if (limit->of_file && hi - lo < OPTIMIZATION(block_slice_rows) && hi < s->block->n_rows)
+    if (limit->of_file && hi - lo < OPTIMIZATION(block_slice_rows) &&
+        (scan->spec.reverse ? lo > 0 : hi < s->block->n_rows))
         scan->interleaved_rows += hi - lo;
-    if (scan->spec.reverse || scan->spec.with_row ||
-        (hi - lo < OPTIMIZATION(block_slice_rows) && !is_whole))
+    if (!may_slice(scan, rows_max) || (hi - lo < OPTIMIZATION(block_slice_rows) && !is_whole))
         return take_keys(task, scan, s, lo, hi, rows_max, err);
     scan_source_mask(scan, s);
-    uint32_t n = s->has_blob_test ? 0 : cut_slice(s->block, lo, hi, rows_max);
+    if (s->has_blob_test)
+        return take_keys(task, scan, s, lo, hi, rows_max, err);
+    uint32_t n = scan_cut_slice(scan, s, hi - lo, rows_max);
     if (n == 0)
-        return take_keys(task, scan, s, lo, s->has_blob_test ? hi : sst_block_key_end(s->block, lo),
-                         rows_max, err);
-    return take_slice(task, scan, s, n, false, rows_max, account, out, err);
+        return take_keys(task, scan, s, s->row, sst_block_key_end(s->block, s->row), rows_max, err);
+    return scan_take_slice(task, scan, s, n, false, rows_max, account, out, err);
 }
 
 /* ---- the merge ---- */
@@ -785,7 +551,7 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
 static struct scan_source *choose_source(struct lsm_scan *scan, struct limit *limit)
 {
     const struct kv_span *span = &scan->span;
-    struct scan_source *second, *first = mark_first(scan, &second);
+    struct scan_source *second, *first = scan_mark_first(scan, &second);
     if (!first)
         return NULL;
     bool open_end = scan->spec.reverse ? span->start_len == 0 : !span->end && !span->end_len;
@@ -859,7 +625,7 @@ static bool has_stretch(struct lsm_scan *scan, const struct scan_source *s,
 static bool is_tied_long(struct lsm_scan *scan, const struct limit *limit)
 {
     enum { KEYS_TIED = 8 };
-    scan->keys_tied = limit->tie && !scan->spec.reverse ? scan->keys_tied + 1 : 0;
+    scan->keys_tied = limit->tie ? scan->keys_tied + 1 : 0;
     return scan->keys_tied && scan->keys_tied % KEYS_TIED == 0;
 }
 
@@ -874,7 +640,8 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
             return code;
     }
     int code = 0;
-    for (uint32_t keys = 0; !code && keys < STEP_KEYS && !is_batch_full(scan, rows_max); keys++) {
+    for (uint32_t keys = 0; !code && keys < STEP_KEYS && !scan_is_batch_full(scan, rows_max);
+         keys++) {
         struct limit limit;
         struct scan_source *s = scan->has_enough ? NULL : choose_source(scan, &limit);
         if (!s) {
@@ -933,7 +700,7 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
     uint32_t n_spans = scan->spec.n_spans ? scan->spec.n_spans : 1;
     bool ended = !scan->in_span && (scan->span_at >= n_spans || scan->span_at == UINT32_MAX);
     while (!*out && !ended) {
-        if (is_batch_full(scan, rows_max))
+        if (scan_is_batch_full(scan, rows_max))
             break;
         if (scan_wants_prefetch(scan))
             scan_prefetch_spans(task, scan, rows_max);

@@ -231,10 +231,11 @@ static void set_span(struct lsm_scan *scan, struct vec *v, uint32_t n, struct ar
 
 void scan_set_selection(struct batch *b, const uint64_t *live, uint32_t n)
 {
+    if (simd()->count_marked(live, n) == n)
+        return;
     uint16_t *sel = arena_alloc(b->arena, (size_t)n * sizeof *sel);
-    uint32_t count = (uint32_t)simd()->select_marked(live, n, sel);
-    b->sel = count < n ? sel : NULL;
-    b->n_sel = count < n ? count : 0;
+    b->n_sel = (uint32_t)simd()->select_marked(live, n, sel);
+    b->sel = sel;
 }
 
 int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t first,
@@ -247,8 +248,6 @@ int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source
         return code;
     scan_pin_block(scan, s->block);
     struct batch *b = begin_batch(scan, n, account);
-    if (live)
-        scan_set_selection(b, live, n);
     for (uint32_t i = 0; i < scan->spec.n_columns && code == 0; i++)
         code = set_slice_column(task, scan, s, i, first, n, live, b, err);
     if (code) {
@@ -262,7 +261,7 @@ int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source
         set_span(scan, &b->cols[at++], n, b->arena);
     if (scan->spec.with_ts)
         set_encoded(scan, &b->cols[at++], s->block->ts, first, n, 63, b->arena);
-    scan->stats.rows_out += batch_count(b);
+    scan->stats.rows_out += live ? simd()->count_marked(live, n) : n;
     *out = b;
     return 0;
 }

@@ -25,34 +25,41 @@ static bool has_words(const struct sst_block *a, const struct sst_block *b)
     return true;
 }
 
+/* Returns the lowest of the `n` rows that the scan reaches after `skip` rows of the source. */
+static uint32_t row_after(const struct scan_source *s, bool is_backward, uint32_t skip, uint32_t n)
+{
+    return is_backward ? s->row + 1 - skip - n : s->row + skip;
+}
+
 /* Compares `n` rows of the two sources, starting `skip` rows after their current positions. Returns
  * the length of the prefix in which the integer keys are equal. The comparison goes column by
  * column. */
 static uint32_t count_same_words(const struct scan_source *a, const struct scan_source *b,
-                                 uint32_t skip, uint32_t n)
+                                 bool is_backward, uint32_t skip, uint32_t n)
 {
     int64_t of_a[COMPARED_ROWS], of_b[COMPARED_ROWS];
     for (uint16_t i = 0; n && i < a->block->keys->n_parts; i++) {
         size_t width = phys_width[a->block->key[i]->kind], same = 0;
-        enc_decode(a->block->key[i], a->row + skip, NULL, n, of_a);
-        enc_decode(b->block->key[i], b->row + skip, NULL, n, of_b);
+        enc_decode(a->block->key[i], row_after(a, is_backward, skip, n), NULL, n, of_a);
+        enc_decode(b->block->key[i], row_after(b, is_backward, skip, n), NULL, n, of_b);
         if (memcmp(of_a, of_b, n * width) == 0)
             continue;
-        while (((const uint8_t *)of_a)[same] == ((const uint8_t *)of_b)[same])
-            same++;
+        size_t at = is_backward ? n * width - 1 : 0;
+        for (; ((const uint8_t *)of_a)[at] == ((const uint8_t *)of_b)[at]; same++)
+            at = is_backward ? at - 1 : at + 1;
         n = (uint32_t)(same / width);
     }
     return n;
 }
 
 static uint32_t count_same_bytes(const struct scan_source *a, const struct scan_source *b,
-                                 uint32_t most)
+                                 bool is_backward, uint32_t most)
 {
     struct sst_keys of_a = {0}, of_b = {0};
     uint32_t n = 0;
     for (; n < most; n++) {
-        const uint8_t *x = sst_keys_get(&of_a, a->block, a->row + n);
-        const uint8_t *y = sst_keys_get(&of_b, b->block, b->row + n);
+        const uint8_t *x = sst_keys_get(&of_a, a->block, row_after(a, is_backward, n, 1));
+        const uint8_t *y = sst_keys_get(&of_b, b->block, row_after(b, is_backward, n, 1));
         if (key_compare(x, of_a.width, y, of_b.width) != 0)
             break;
     }
@@ -61,15 +68,17 @@ static uint32_t count_same_bytes(const struct scan_source *a, const struct scan_
     return n;
 }
 
-static uint32_t count_same(const struct scan_source *a, const struct scan_source *b)
+static uint32_t count_same(const struct scan_source *a, const struct scan_source *b,
+                           bool is_backward)
 {
-    uint32_t left_a = a->block->n_rows - a->row, left_b = b->block->n_rows - b->row;
+    uint32_t left_a = is_backward ? a->row + 1 : a->block->n_rows - a->row;
+    uint32_t left_b = is_backward ? b->row + 1 : b->block->n_rows - b->row;
     uint32_t most = left_a < left_b ? left_a : left_b, n = 0;
     if (!has_words(a->block, b->block))
-        return count_same_bytes(a, b, most < BATCH_ROWS ? most : BATCH_ROWS);
+        return count_same_bytes(a, b, is_backward, most < BATCH_ROWS ? most : BATCH_ROWS);
     for (uint32_t step = 32; n < most; step = step < COMPARED_ROWS ? 4 * step : step) {
         uint32_t asked = most - n < step ? most - n : step;
-        uint32_t same = count_same_words(a, b, n, asked);
+        uint32_t same = count_same_words(a, b, is_backward, n, asked);
         n += same;
         if (same < asked)
             break;
@@ -98,10 +107,10 @@ int scan_pass_hidden(struct task *task, struct lsm_scan *scan, struct err *err)
             newer = newer ? newer : s;
             continue;
         }
-        uint32_t n = count_same(newer, s);
+        uint32_t n = count_same(newer, s, scan->spec.reverse);
         scan->stats.versions_seen += n;
         task_tick(task, 1 + n / HIDDEN_UNITS);
-        code = scan_source_at(task, scan, s, (int64_t)s->row + n, err);
+        code = scan_source_at(task, scan, s, s->row + (scan->spec.reverse ? -(int64_t)n : n), err);
     }
     return code;
 }

@@ -3,6 +3,8 @@
  *     lsm_scan.c         spans, choosing the next stretch, rows one by one
  *     lsm_scan_source.c  cursors over memtables and runs, forward and backward
  *     lsm_scan_hide.c    passing rows of a run that a newer one hides, many at a time
+ *     lsm_scan_slice.c   taking consecutive rows of a block at once
+ *     lsm_scan_reverse.c turning a slice around for a backward scan
  *     lsm_scan_patch.c   splicing the rows of other sources into a slice
  *     lsm_scan_batch.c   batches: slices of a block as they lie, or rows gathered from many places
  *
@@ -14,8 +16,10 @@
 #ifndef CAIRN_STORAGE_LSM_LSM_SCAN_INT_H
 #define CAIRN_STORAGE_LSM_LSM_SCAN_INT_H
 
+#include "base/config/optimization.h"
 #include "storage/lsm/lsm_read.h"
 #include "storage/sst/sst_keys.h"
+#include "storage/sst/sst_positions.h"
 
 struct scan_source {
     const struct memtable *mem; /* NULL: a run */
@@ -39,6 +43,7 @@ struct scan_source {
     uint32_t key_len;
     struct sst_keys keys; /* of the block */
     bool is_first;        /* of all sources it stands on the next key, alone or with others */
+    struct sst_positions positions; /* Where the keys of other sources lie in the block. */
 };
 
 /* One row of the batch being gathered. */
@@ -111,6 +116,48 @@ struct lsm_scan {
     size_t scratch_words;
 };
 
+static inline bool scan_is_batch_full(const struct lsm_scan *scan, uint32_t rows_max)
+{
+    return scan->n_pending >= rows_max || scan->pinned_bytes >= scan->pinned_bytes_max ||
+           scan->long_bytes >= (uint64_t)OPTIMIZATION(batch_value_bytes);
+}
+
+/* Returns whether the next key comes from an overlay, so that no purge would save its cost. */
+static inline bool scan_is_key_private(const struct lsm_scan *scan)
+{
+    return scan->sources[0].is_first && scan->sources[0].mem && scan->sources[0].mem->is_overlay;
+}
+
+/* ---- lsm_scan.c, where these are described ---- */
+void scan_append_row(struct lsm_scan *scan, const struct scan_row *row);
+struct scan_source *scan_mark_first(struct lsm_scan *scan, struct scan_source **second);
+int scan_look_at_first(struct task *task, struct lsm_scan *scan, struct scan_row *best,
+                       hlc_time *best_ts, struct err *err) MUST_CHECK;
+int scan_take_version(struct task *task, struct lsm_scan *scan, const struct scan_row *best,
+                      struct err *err) MUST_CHECK;
+
+/* ---- lsm_scan_slice.c ---- */
+/* Returns how many of the source's next `n` rows fit into a batch that ends between keys. Returns 0
+ * if the first key has more than `rows_max` versions. */
+uint32_t scan_cut_slice(const struct lsm_scan *scan, const struct scan_source *s, uint32_t n,
+                        uint32_t rows_max);
+/* Opens s->positions for the loaded block. Returns false if positions are not cached. */
+bool scan_open_positions(const struct lsm_scan *scan, struct scan_source *s);
+/* Takes up to `n` rows of the source's block, as a batch or as pending rows. Unless `is_patched`,
+ * no other source has a key among them. */
+int scan_take_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
+                    bool is_patched, uint32_t rows_max, struct mem_account *account,
+                    struct batch **out, struct err *err) MUST_CHECK;
+
+/* ---- lsm_scan_reverse.c ---- */
+/* Reverses the order of at most BATCH_ROWS bits. `out` may be `bits`. */
+void scan_reverse_bits(uint64_t *out, const uint64_t *bits, uint32_t n);
+/* Acts as scan_emit_slice on the source's next `n` rows. The batch and `live` are in the direction
+ * of the scan. */
+int scan_emit_in_order(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
+                       const uint64_t *live, struct mem_account *account, struct batch **out,
+                       struct err *err) MUST_CHECK;
+
 /* ---- lsm_scan_source.c ---- */
 int scan_source_seek(struct task *task, struct lsm_scan *scan, struct scan_source *s,
                      struct err *err) MUST_CHECK;
@@ -150,7 +197,7 @@ void scan_prefetch_values(struct task *task, struct lsm_scan *scan, uint32_t nex
 
 /* ---- lsm_scan_hide.c ---- */
 /* Of the sources that stand first, older ones go past what the newest one's block hides, which may
- * be nothing. Forward. */
+ * be nothing. */
 int scan_pass_hidden(struct task *task, struct lsm_scan *scan, struct err *err) MUST_CHECK;
 
 /* ---- lsm_scan_patch.c ---- */
@@ -162,7 +209,8 @@ struct scan_patches {
         bool is_insert; /* The slice has no row with its key. */
     } *items;
 };
-/* Acts as scan_emit_slice, but splices the pending rows in. `live` must not be NULL. */
+/* Acts as scan_emit_in_order, but splices the pending rows in and sets the selection. `live` must
+ * not be NULL. */
 int scan_emit_patched(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
                       const uint64_t *live, const struct scan_patches *patches,
                       struct mem_account *account, struct batch **out, struct err *err) MUST_CHECK;
@@ -174,7 +222,8 @@ uint64_t scan_long_bytes(const struct lsm_scan *scan, const struct sst_block *bl
 void scan_set_selection(struct batch *b, const uint64_t *live, uint32_t n);
 void scan_pin_block(struct lsm_scan *scan, struct sst_block *block);
 void scan_drop_pins(struct lsm_scan *scan);
-/* Rows [first, first + n) of the source's block; live: bit k = row first + k is in (NULL: all). */
+/* Rows [first, first + n) of the source's block; live: bit k = row first + k is in (NULL: all).
+ * The caller sets the selection. */
 int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t first,
                     uint32_t n, const uint64_t *live, struct mem_account *account,
                     struct batch **out, struct err *err) MUST_CHECK;

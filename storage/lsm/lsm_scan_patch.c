@@ -81,15 +81,22 @@ static uint64_t *splice_bits(const struct scan_patches *patches, const uint64_t 
         return NULL;
     uint64_t *out = arena_array(arena, uint64_t, BATCH_WORDS);
     uint32_t from = 0, shift = 0;
-    for (uint32_t i = 0; i < patches->count; i++) {
-        struct scan_patch patch = patches->items[i];
-        copy_shifted(out, bits, from, patch.row, shift);
-        if (!values || bit_get(values, i))
-            bit_set(out, patch.row + shift);
-        from = patch.row + !patch.is_insert;
-        shift += patch.is_insert;
+    for (uint32_t i = 0; shift < patches->insert_count; i++) {
+        if (!patches->items[i].is_insert)
+            continue;
+        copy_shifted(out, bits, from, patches->items[i].row, shift++);
+        from = patches->items[i].row;
     }
     copy_shifted(out, bits, from, n, shift);
+    shift = 0;
+    for (uint32_t i = 0; i < patches->count; i++) {
+        struct scan_patch patch = patches->items[i];
+        if (!values || bit_get(values, i))
+            bit_set(out, patch.row + shift);
+        else
+            bit_clear(out, patch.row + shift);
+        shift += patch.is_insert;
+    }
     return out;
 }
 
@@ -238,7 +245,7 @@ int scan_emit_patched(struct task *task, struct lsm_scan *scan, struct scan_sour
     struct batch *rows = NULL, *b = NULL;
     int code = scan_emit_pending(task, scan, account, &rows, err);
     if (code == 0)
-        code = scan_emit_slice(task, scan, s, s->row, n, live, account, &b, err);
+        code = scan_emit_in_order(task, scan, s, n, live, account, &b, err);
     if (code) {
         batch_destroy(rows);
         return code;

@@ -8,6 +8,8 @@ enum { CACHE_LINE_BYTES = 64, PREFETCHED_BYTES = 4 * CACHE_LINE_BYTES };
 
 static void drop_block(struct scan_source *s)
 {
+    if (s->positions.cache)
+        sst_positions_close(&s->positions);
     if (s->block)
         sst_cached_unref(&s->block->cached);
     s->block = NULL;

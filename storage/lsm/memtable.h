@@ -71,6 +71,7 @@ struct memtable {
     uint64_t min_index, max_index; /* of the log; 0 = nothing written */
     hlc_time min_ts;
     _Atomic hlc_time max_ts;
+    bool is_overlay; /* It holds the private rows of a reader (lsm_overlay.h). */
 };
 
 struct memtable *memtable_create(void);

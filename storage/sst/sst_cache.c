@@ -232,6 +232,15 @@ struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *tak
     return take;
 }
 
+void sst_cache_remove(struct sst_cache *cache, struct sst_cached *cached)
+{
+    struct shard *s = shard_of(cache, hash_place(cached->file, cached->offset));
+    lock_take(&s->lock);
+    if (cached->queue != QUEUE_NONE)
+        drop_entry(s, cached);
+    lock_give(&s->lock);
+}
+
 void sst_cache_drop_file(struct sst_cache *cache, uint64_t file)
 {
     for (int i = 0; i < SHARDS; i++) {

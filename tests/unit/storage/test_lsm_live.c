@@ -9,6 +9,7 @@
 #include "base/encoding/key.h"
 #include "base/encoding/row.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_overlay.h"
 #include "tests/support/rt_test.h"
 
 enum { ROWS = 40000, WIDE_BYTES = 500, CACHE_BYTES = 4 << 20, PAUSE_NS = 1000000 };
@@ -34,6 +35,8 @@ struct tablet {
     struct lsm *lsm;
     hlc_time now;
     _Atomic uint32_t level;
+    bool is_backward;
+    struct lsm_snapshot *overlay; /* If it is set, writes and scans use it. */
 };
 
 /* What one scan returned and cost. */
@@ -60,9 +63,13 @@ static void write_row(struct tablet *t, int64_t id, uint32_t len)
     struct datum value = datum_bytes(text.data, len);
     row_begin(&row);
     row_append(&row, ID_TEXT, &value);
-    lsm_write(NULL, t->lsm, t->now,
-              &(struct lsm_write){len ? LSM_PUT : LSM_DELETE, key.data, (uint32_t)key.len, t->now,
-                                  len ? row.data : NULL, (uint32_t)row.len});
+    struct lsm_write write = {len ? LSM_PUT : LSM_DELETE, key.data,
+                              (uint32_t)key.len,          t->now,
+                              len ? row.data : NULL,      (uint32_t)row.len};
+    if (t->overlay)
+        lsm_overlay_put(t->task, t->overlay, &write);
+    else
+        lsm_write(NULL, t->lsm, t->now, &write);
     buf_done(&key);
     buf_done(&text);
     buf_done(&row);
@@ -105,7 +112,7 @@ static void check_truncated(struct vec ids, struct arena *arena)
     rt_check(decoded[0] == first && decoded[1] == 0);
 }
 
-static void check_batch(struct batch *b, int64_t *last_id)
+static void check_batch(struct batch *b, bool is_backward, int64_t *last_id)
 {
     if (b->cols[0].form == VEC_ENCODED)
         check_truncated(b->cols[0], b->arena);
@@ -114,7 +121,7 @@ static void check_batch(struct batch *b, int64_t *last_id)
     for (uint32_t i = 0; i < batch_count(b); i++) {
         int64_t id = vec_datum(&b->cols[0], batch_row(b, i)).u.i64;
         struct datum text = vec_datum(&b->cols[b->n_cols - 1], batch_row(b, i));
-        rt_check(id > *last_id);
+        rt_check(*last_id < 0 || (is_backward ? id < *last_id : id > *last_id));
         rt_check(b->n_cols == 1 || load_le64(view_data(&text.u.bytes)) == (uint64_t)id);
         *last_id = id;
     }
@@ -126,7 +133,9 @@ static struct cost scan(struct tablet *t, uint16_t column_count, const struct kv
     static const uint32_t ids[] = {ID_KEY, ID_TEXT};
     struct lsm_scan_spec spec = {
         &schema, ids, column_count, .spans = spans, .n_spans = span_count, .ts = t->now};
-    struct lsm_snapshot *snapshot = lsm_snapshot_take(t->lsm);
+    spec.reverse = t->is_backward;
+    struct lsm_snapshot *snapshot =
+        t->overlay ? lsm_snapshot_ref(t->overlay) : lsm_snapshot_take(t->lsm);
     struct lsm_scan *rows;
     struct cost cost = {0};
     struct err err;
@@ -143,7 +152,7 @@ static struct cost scan(struct tablet *t, uint16_t column_count, const struct kv
         if (b->arena->total_bytes > cost.batch_bytes_max)
             cost.batch_bytes_max = b->arena->total_bytes;
         cost.encoded_rows += b->cols[0].form == VEC_ENCODED ? batch_count(b) : 0;
-        check_batch(b, &last_id);
+        check_batch(b, t->is_backward, &last_id);
         batch_destroy(b);
     }
     lsm_scan_stats_add(rows, &cost.stats);
@@ -201,20 +210,62 @@ static void long_values_end_a_batch(struct tablet *t)
     rt_check(look_up(t, 0, 2, 100).batch_bytes_max < 6 << 20);
 }
 
-static void changed_rows_stay_columnar(struct tablet *t)
+static void change_scattered_rows(struct tablet *t)
 {
-    load(t, ROWS, 8);
-    uint64_t fresh_batches = scan(t, 2, NULL, 0).batches;
     for (int64_t id = 50; id < 2 * (int64_t)ROWS; id += 200) {
         write_row(t, id, 9);
         write_row(t, id + 41, 9);
         write_row(t, id + 80, 0);
     }
+}
+
+static void changed_rows_stay_columnar(struct tablet *t)
+{
+    load(t, ROWS, 8);
+    uint64_t fresh_batches = scan(t, 2, NULL, 0).batches;
+    change_scattered_rows(t);
     for (int round = 0; round < 2; round++, flush(t)) {
         struct cost cost = scan(t, 2, NULL, 0);
         rt_check(cost.stats.rows_out == ROWS && cost.encoded_rows > ROWS - ROWS / 50);
         rt_check(cost.batches <= 2 * fresh_batches);
     }
+}
+
+static void backward_scan_stays_columnar(struct tablet *t)
+{
+    t->is_backward = true;
+    changed_rows_stay_columnar(t);
+}
+
+static void overlay_stays_columnar_and_private(struct tablet *t)
+{
+    load(t, ROWS, 8);
+    struct lsm_snapshot *base = lsm_snapshot_take(t->lsm);
+    t->overlay = lsm_overlay_create(base);
+    lsm_snapshot_release(base);
+    t->now--; /* The overlay wins over a stored version with the same timestamp. */
+    write_row(t, 2 * (int64_t)ROWS - 2, 0);
+    change_scattered_rows(t);
+    for (int round = 0; round < 2; round++, t->is_backward = true) {
+        struct cost cost = scan(t, 2, NULL, 0);
+        rt_check(cost.stats.rows_out == ROWS - 1 && cost.encoded_rows > ROWS - ROWS / 50);
+    }
+    rt_check(atomic_load(&t->lsm->version->skipped_keys) == 0);
+    lsm_snapshot_release(t->overlay);
+    t->overlay = NULL;
+    rt_check(scan(t, 2, NULL, 0).stats.rows_out == ROWS);
+}
+
+static void key_positions_are_cached_once(struct tablet *t)
+{
+    load(t, ROWS, 8);
+    uint64_t fresh_bytes = scan(t, 2, NULL, 0).cache_bytes_max;
+    change_scattered_rows(t);
+    scan(t, 2, NULL, 0);
+    uint64_t bytes = scan(t, 2, NULL, 0).cache_bytes_max;
+    rt_check(bytes > fresh_bytes && bytes < fresh_bytes + fresh_bytes / 4);
+    change_scattered_rows(t);
+    rt_check(scan(t, 2, NULL, 0).cache_bytes_max == bytes);
 }
 
 static void versions_of_one_row_leave_the_block(struct tablet *t)
@@ -365,6 +416,9 @@ int main(void)
         TABLET_TEST(lookups_keep_the_cache_bounded),
         TABLET_TEST(long_values_end_a_batch),
         TABLET_TEST(changed_rows_stay_columnar),
+        TABLET_TEST(backward_scan_stays_columnar),
+        TABLET_TEST(overlay_stays_columnar_and_private),
+        TABLET_TEST(key_positions_are_cached_once),
         TABLET_TEST(versions_of_one_row_leave_the_block),
         TABLET_TEST(any_version_of_a_hot_row_is_a_small_read),
         TABLET_TEST(lookups_that_always_hit_read_no_filter),
