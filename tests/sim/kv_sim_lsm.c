@@ -10,6 +10,7 @@
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_count.h"
 #include "storage/lsm/lsm_history.h"
+#include "storage/lsm/lsm_overlay.h"
 
 static void *must_alloc(size_t bytes)
 {
@@ -246,6 +247,28 @@ void lsm_snapshot_release(struct lsm_snapshot *snapshot)
     if (!--snapshot->lsm->pins && snapshot->lsm->dropped)
         free_lsm(snapshot->lsm);
     free(snapshot);
+}
+
+/* An overlay is a private copy of the tablet. */
+struct lsm_snapshot *lsm_overlay_create(const struct lsm_snapshot *base)
+{
+    const struct lsm *from = base->lsm;
+    struct lsm *copy = sim_lsm_create(from->schema, from->shard, from->rng);
+    for (uint32_t i = 0; i < from->n_rows; i++)
+        for (const struct sim_version *v = from->rows[i].versions; v; v = v->older)
+            sim_lsm_put(copy, from->rows[i].key, from->rows[i].key_len, v->ts, v->deleted, v->data,
+                        v->len);
+    copy->dropped = true;
+    return lsm_snapshot_take(copy);
+}
+
+void lsm_overlay_put(struct task *task, struct lsm_snapshot *overlay, const struct lsm_write *row)
+{
+    struct sim_row *stored = find_row(overlay->lsm, row->key, row->key_len);
+    for (struct sim_version *v = stored ? stored->versions : NULL; v; v = v->older)
+        v->ts -= v->ts == row->ts;
+    sim_lsm_put(overlay->lsm, row->key, row->key_len, row->ts, row->op == LSM_DELETE, row->row,
+                row->row_len);
 }
 
 static bool is_in_span(const struct sim_row *row, const struct kv_span *span)

@@ -10,52 +10,10 @@
 #include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_copy_conflicts.h"
 #include "storage/txn/leader/txn_follower_check.h"
+#include "storage/txn/leader/txn_scan_int.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
 #include "storage/txn/route/kv_clock.h"
-
-/* A provisional row of the reading transaction, copied. */
-struct own_row {
-    const uint8_t *key, *data;
-    uint32_t key_len, len;
-    uint32_t span;
-    bool deleted;
-};
-
-/* Rows of a side tablet that belong into the reading: the transaction's own, or committed ones that
- * are not home yet. No two transactions have the same key there, they hold locks. A side tablet
- * hides its annex, which follows it. */
-struct side {
-    uint64_t storage; /* 0: an annex */
-    struct lsm_snapshot *snapshot; /* until the scan over it is open */
-    struct txn_spill_read read;
-    struct txn_spill_scan *scan;
-};
-
-struct txn_scan {
-    struct arena arena;
-    struct txn_scan_spec spec;
-    struct lsm_scan_spec lsm_spec;
-    struct lsm_snapshot *snapshot;
-    struct lsm_scan *lsm; /* NULL: the tablet is not there yet */
-    bool all_points;
-    struct own_row *own;
-    uint32_t n_own, cap_own, at_own;
-    bool is_partial;
-    uint32_t lsm_rows; /* how many of the tablet's rows to fetch next for merging */
-    struct side *sides;
-    uint32_t n_sides;
-    struct batch *pending; /* tablet rows being merged */
-    uint32_t pending_at;
-    struct arena row_arena;
-    struct datum *values;
-    int *columns;
-    struct row_columns decoded; /* the spec's columns that are not in the key */
-    uint32_t *key_columns;      /* the places of the others */
-    uint32_t n_key_columns;
-    uint64_t own_rows_out;
-    hlc_time bulk_ts; /* see find_bulk_ts */
-};
 
 /* ---- opening -------------------------------------------------------------------------------- */
 
@@ -543,8 +501,10 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
                     hlc_time limit, struct err *err)
 {
     const struct txn_scan_spec *spec = &scan->spec;
-    bool merged = scan->n_own > 0 || scan->n_sides > 0;
-    if (merged)
+    bool has_own = scan->n_own > 0 || scan->n_sides > 0;
+    scan->is_overlaid = has_own && txn_scan_may_overlay(scan);
+    bool merged = has_own && !scan->is_overlaid;
+    if (merged || scan->n_sides)
         init_columns(scan);
     const bool *wanted = scan->n_sides ? list_wanted(scan) : NULL;
     for (uint32_t i = 0; i < scan->n_sides; i++) {
@@ -563,12 +523,14 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
         .with_key = spec->with_key || merged,
         .with_span = spec->with_span || merged,
         .reverse = spec->reverse,
-        .may_cut = !merged,
+        .may_cut = !has_own,
         .ts = scan->bulk_ts ? scan->bulk_ts : read->read_ts,
         .uncertain_limit = limit > read->read_ts && !scan->bulk_ts ? limit : 0,
     };
     if (!scan->snapshot)
         return 0;
+    if (scan->is_overlaid)
+        return txn_scan_open_overlay(task, scan, err);
     return lsm_scan_open(task, scan->snapshot, &scan->lsm_spec, &scan->lsm, err);
 }
 
@@ -681,7 +643,8 @@ int txn_scan_open_closed(struct task *task, struct txn_group *g, const struct kv
 
 bool txn_scan_may_split(const struct txn_scan *scan)
 {
-    return scan->lsm && !scan->n_own && !scan->n_sides && !scan->all_points;
+    return scan->lsm && (!scan->n_own || scan->is_overlaid) && !scan->is_partial &&
+           !scan->n_sides && !scan->all_points;
 }
 
 int txn_scan_split(struct task *task, const struct txn_scan *scan, uint32_t n, struct buf *keys,
@@ -699,7 +662,8 @@ int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
     scan->lsm_spec.n_spans = spec->n_spans;
     scan->lsm_spec.tests = spec->tests;
     scan->lsm_spec.n_tests = spec->n_tests;
-    int code = lsm_scan_open(task, whole->snapshot, &scan->lsm_spec, &scan->lsm, err);
+    struct lsm_snapshot *snapshot = whole->overlay ? whole->overlay : whole->snapshot;
+    int code = lsm_scan_open(task, snapshot, &scan->lsm_spec, &scan->lsm, err);
     if (code)
         txn_scan_close(scan);
     else
@@ -718,7 +682,10 @@ void txn_scan_close(struct txn_scan *scan)
     for (uint32_t i = 0; i < scan->n_sides; i++)
         close_side(&scan->sides[i]);
     lsm_snapshot_release(scan->snapshot);
+    lsm_snapshot_release(scan->overlay);
     batch_destroy(scan->pending);
+    buf_done(&scan->window_start);
+    buf_done(&scan->window_end);
     arena_done(&scan->row_arena);
     arena_done(&scan->arena);
     free(scan);
@@ -733,6 +700,8 @@ void txn_scan_stats_add(const struct txn_scan *scan, struct kv_scan_stats *to)
 {
     if (scan->lsm)
         lsm_scan_stats_add(scan->lsm, to);
+    if (scan->earlier_stats)
+        txn_scan_add_earlier_stats(scan, to);
     to->rows_out += scan->own_rows_out;
     to->tablets++;
 }
@@ -898,11 +867,7 @@ static int compare_own(const struct txn_scan *scan, const struct own_row *a,
     return backward ? -cmp : cmp;
 }
 
-enum { FROM_NOWHERE = -2, FROM_LOCKS = -1 }; /* or a side */
-
-/* The next row that hides the tablet's. What the lock table has of a key is newer than what lies
- * beside it. */
-static int choose_own(struct task *task, struct txn_scan *scan, struct own_row *best, int *from,
+int txn_scan_peek_own(struct task *task, struct txn_scan *scan, struct own_row *best, int *from,
                       struct err *err)
 {
     *from = FROM_NOWHERE;
@@ -952,7 +917,7 @@ static int fill_merged(struct task *task, struct merging *m, uint32_t rows, enum
         }
         struct own_row own = {0};
         task_tick(task, 8); /* rows that fail the tests fill no batch */
-        int from, code = choose_own(task, scan, &own, &from, err);
+        int from, code = txn_scan_peek_own(task, scan, &own, &from, err);
         if (code || (from == FROM_NOWHERE && !scan->pending))
             return code;
         uint32_t row = scan->pending ? batch_row(scan->pending, scan->pending_at) : 0;
@@ -965,10 +930,8 @@ static int fill_merged(struct task *task, struct merging *m, uint32_t rows, enum
         }
         if (cmp <= 0 && (code = put_own_row(m, &own, err)))
             return code;
-        if (cmp <= 0 && from == FROM_LOCKS)
-            scan->at_own++;
-        else if (cmp <= 0)
-            txn_spill_scan_next(scan->sides[from].scan);
+        if (cmp <= 0)
+            txn_scan_pass_own(scan, from);
     }
     return 0;
 }
@@ -977,7 +940,12 @@ int txn_scan_next(struct task *task, struct txn_scan *scan, uint32_t rows_max, s
                   enum kv_retry *retry, struct err *err)
 {
     *retry = KV_RETRY_NONE;
-    if (!scan->n_own && !scan->n_sides)
+    while (scan->has_next_window) {
+        int code = next_lsm_batch(task, scan, rows_max, out, retry, err);
+        if (code || *out || (code = txn_scan_open_overlay(task, scan, err)))
+            return code;
+    }
+    if (scan->is_overlaid || (!scan->n_own && !scan->n_sides))
         return next_lsm_batch(task, scan, rows_max, out, retry, err);
     uint32_t rows = rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS;
     if (scan->all_points && scan->spec.n_spans && scan->spec.n_spans < rows)
