@@ -152,6 +152,7 @@ void lsm_install(struct lsm *lsm, struct lsm_version *take_version)
     struct lsm_version *old = lsm->version;
     lsm->version = take_version;
     lsm_version_unref(old);
+    lsm_publish_backlog(lsm);
 }
 
 /* ---- life ---- */

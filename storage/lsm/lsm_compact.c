@@ -1,18 +1,19 @@
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_merge.h"
+#include "storage/lsm/lsm_steps.h"
 
-/* Runs become one. The job works in slices of SLICE_BYTES of output, so that it can be paced,
- * and ended when the tablet goes. The version installed at the end is the current one minus
- * inputs plus outputs: flushes go on meanwhile. */
+/* Runs become one, with one job for each step (lsm_steps.h). A job works in slices of SLICE_BYTES
+ * of output, so that it can be paced, and ended when the tablet goes. The version installed at its
+ * end is the current one minus inputs plus outputs: flushes go on meanwhile. */
 
 enum { SLICE_BYTES = 8 << 20 };
 
 struct compact_job {
     struct lsm *lsm;
-    struct lsm_version *version; /* pinned */
     struct lsm_schema *schema;   /* pinned */
     struct lsm_file **inputs;    /* all of them, grouped by source */
     size_t n_inputs;
@@ -30,43 +31,14 @@ struct compact_job {
     struct err err;
 };
 
-static bool overlaps(const struct lsm_file *f, struct lsm_file **upper, size_t n)
+/* Makes the inputs from each run one source. */
+static void add_sources(struct compact_job *job)
 {
-    for (size_t i = 0; i < n; i++) {
-        const struct manifest_file *a = &f->meta, *b = &upper[i]->meta;
-        if (key_compare(a->min_key, a->min_key_len, b->max_key, b->max_key_len) <= 0 &&
-            key_compare(b->min_key, b->min_key_len, a->max_key, a->max_key_len) <= 0)
-            return true;
-    }
-    return false;
-}
-
-/* Lists the inputs, one source a run. Of the last run only what overlaps the others, unless all
- * of it is wanted. */
-static void choose_inputs(struct compact_job *job, const struct lsm_pick *pick)
-{
-    size_t n = 0;
-    for (size_t r = 0; r < job->version->n_runs; r++)
-        n += job->version->runs[r].n_files;
-    job->inputs = mem_alloc((n + 1) * sizeof *job->inputs);
-    job->spared = mem_alloc((n + 1) * sizeof *job->spared);
-    lsm_merge_init(&job->merge, job->schema->schema, pick->n_runs);
-    for (size_t r = pick->first_run; r < pick->first_run + pick->n_runs; r++) {
-        const struct lsm_run *run = &job->version->runs[r];
-        size_t from = job->n_inputs, upper = from;
-        bool some = pick->into_last && run->id == 0 && !pick->whole;
-        for (size_t i = 0; i < run->n_files; i++) {
-            bool take =
-                !some || (pick->only_file >= 0 ? (size_t)pick->only_file == i
-                                               : overlaps(run->files[i], job->inputs, upper));
-            if (take || (pick->is_purge && lsm_file_dead_rows(run->files[i]))) {
-                job->inputs[job->n_inputs++] = run->files[i];
-                job->bytes_in += run->files[i]->meta.size_bytes;
-            } else {
-                job->spared[job->n_spared++] = run->files[i];
-            }
-        }
-        lsm_merge_add(&job->merge, job->inputs + from, job->n_inputs - from);
+    lsm_merge_init(&job->merge, job->schema->schema, job->n_inputs);
+    for (size_t from = 0, end = 0; from < job->n_inputs; from = end) {
+        while (end < job->n_inputs && job->inputs[end]->meta.run == job->inputs[from]->meta.run)
+            end++;
+        lsm_merge_add(&job->merge, job->inputs + from, end - from);
     }
 }
 
@@ -176,9 +148,7 @@ static void install_output(struct lsm *lsm, struct compact_job *job)
         lsm_file_unref(add[i]);
     free(add);
     free(remove);
-    lsm->stats.compactions++;
     lsm->stats.bytes_compacted += bytes_out;
-    atomic_fetch_add(&lsm->node->compactions, 1);
     atomic_fetch_add(&lsm->node->compacted_in, job->bytes_in);
     atomic_fetch_add(&lsm->node->compacted_out, bytes_out);
     atomic_fetch_add(&lsm->node->dropped, job->rows_dropped);
@@ -237,21 +207,19 @@ static bool has_larger_input_blocks(struct task *task, const struct compact_job 
     return rows_in_large > rows / 2;
 }
 
-int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
-                       struct err *err)
+static bool is_ending(const struct lsm *lsm)
 {
-    struct compact_job job = {.lsm = lsm, .version = lsm->version, .schema = lsm->schema};
-    atomic_fetch_add(&job.version->refs, 1);
-    atomic_fetch_add(&job.schema->refs, 1);
-    choose_inputs(&job, pick);
-    lsm->is_purging = pick->is_purge;
-    if (pick->is_purge)
-        lsm->purge_wanted = false;
-    job.gc = (struct lsm_gc){.horizon = atomic_load(&lsm->horizon),
-                             .bottom = is_bottom(job.version, pick)};
+    return lsm->closing || atomic_load(&lsm->dropped);
+}
+
+static int run_step(struct task *task, struct compact_job job, uint64_t run, bool large,
+                    struct err *err)
+{
+    struct lsm *lsm = job.lsm;
+    job.schema = lsm_schema_ref(lsm->schema);
+    add_sources(&job);
+    job.gc.horizon = atomic_load(&lsm->horizon);
     job.merge.horizon = job.gc.horizon;
-    uint64_t run = pick->into_last ? 0 : job.version->runs[pick->first_run].id;
-    bool large = !run || job.bytes_in >= lsm->node->config.memtable_bytes_one;
     lsm_out_init(&job.out, lsm->node, job.schema->schema, large, run);
     job.out.large = large || has_larger_input_blocks(task, &job);
     job.out.is_compared = true;
@@ -263,22 +231,71 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
         code = manifest_commit_wait(task, start_commit(task, lsm, &job), err);
         if (code == 0)
             install_output(lsm, &job);
-        if (pick->is_purge)
-            lsm->skipped_keys = lsm->skipped_at_flush = 0;
-        if (pick->is_purge && code == 0)
-            lsm->purge_backoff = 0;
         lsm->editing = false;
         wait_queue_wake_all(&lsm->idle);
     }
-    lsm->is_purging = false;
     lsm_merge_done(&job.merge);
     lsm_out_done(&job.out);
     buf_done(&job.last_key);
-    free(job.inputs);
-    free(job.spared);
     lsm_schema_unref(job.schema);
-    lsm_version_unref(job.version);
     return code;
+}
+
+static int run_steps(struct task *task, struct lsm *lsm, const struct lsm_pick *pick, bool aligns,
+                     struct err *err)
+{
+    struct lsm_steps steps;
+    lsm_steps_init(&steps, lsm->version, pick, aligns);
+    uint64_t run = pick->into_last ? 0 : lsm->version->runs[pick->first_run].id;
+    bool large = !run || steps.bytes >= lsm->node->config.memtable_bytes_one;
+    struct compact_job job = {.lsm = lsm,
+                              .spared = steps.bounds,
+                              .n_spared = steps.bound_count,
+                              .gc.bottom = is_bottom(lsm->version, pick)};
+    int code = 0;
+    for (size_t i = 0; i < steps.count && !code && !is_ending(lsm); i++) {
+        job.inputs = steps.list[i].files;
+        job.n_inputs = steps.list[i].file_count;
+        job.bytes_in = steps.list[i].bytes;
+        code = run_step(task, job, run, large, err);
+        lsm_step_release(&steps.list[i]);
+    }
+    lsm_steps_done(&steps);
+    return code;
+}
+
+/* Merges the upper runs of the pick into one run, and then that run into the last one. */
+static int run_aligned(struct task *task, struct lsm *lsm, struct lsm_pick pick, struct err *err)
+{
+    struct lsm_pick upper = {.n_runs = pick.n_runs - 1, .only_file = -1};
+    int code = run_steps(task, lsm, &upper, true, err);
+    if (code || is_ending(lsm))
+        return code;
+    assert(lsm->version->n_runs >= 2); /* A merge of upper runs keeps a version of every key. */
+    pick.first_run = lsm->version->n_runs - 2;
+    pick.n_runs = 2;
+    return run_steps(task, lsm, &pick, false, err);
+}
+
+int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
+                       struct err *err)
+{
+    uint64_t space_bytes;
+    lsm->is_purging = pick->is_purge;
+    if (pick->is_purge)
+        lsm->purge_wanted = false;
+    int code = lsm_steps_need_alignment(lsm->version, pick, &space_bytes)
+                   ? run_aligned(task, lsm, *pick, err)
+                   : run_steps(task, lsm, pick, false, err);
+    lsm->is_purging = false;
+    if (code || is_ending(lsm))
+        return code;
+    lsm_count_add_excess(lsm, 0); /* A purge without inputs corrects the estimate too. */
+    lsm->stats.compactions++;
+    atomic_fetch_add(&lsm->node->compactions, 1);
+    if (pick->is_purge)
+        lsm->skipped_keys = lsm->skipped_at_flush = lsm->purge_backoff = 0;
+    return 0;
 }
 
 /* ---- when ---- */
@@ -292,6 +309,28 @@ static struct lsm_pick pick_everything(const struct lsm *lsm, bool whole)
                              .only_file = -1};
 }
 
+static bool pick_by_size(const struct lsm *lsm, struct lsm_pick *pick)
+{
+    uint64_t unit = lsm->node->config.memtable_bytes_one / 4096;
+    return lsm_pick_compaction(lsm->version, unit, atomic_load(&lsm->horizon), pick);
+}
+
+uint64_t lsm_compaction_debt(const struct lsm *lsm)
+{
+    const struct lsm_version *v = lsm->version;
+    struct lsm_pick pick;
+    uint64_t bytes = 0;
+    if (lsm->purge_wanted || lsm->is_purging)
+        return v->bytes;
+    if (!pick_by_size(lsm, &pick))
+        return 0;
+    if (pick.only_file >= 0)
+        return v->runs[pick.first_run].files[pick.only_file]->meta.size_bytes;
+    for (size_t r = 0; r < pick.n_runs; r++)
+        bytes += v->runs[pick.first_run + r].bytes;
+    return bytes;
+}
+
 static bool pick_now(struct lsm *lsm, struct lsm_pick *pick)
 {
     if (lsm->purge_wanted && !lsm->n_frozen) {
@@ -300,14 +339,13 @@ static bool pick_now(struct lsm *lsm, struct lsm_pick *pick)
             return true;
         lsm->purge_wanted = false;
     }
-    uint64_t unit = lsm->node->config.memtable_bytes_one / 512;
-    return lsm_pick_compaction(lsm->version, unit, atomic_load(&lsm->horizon), pick);
+    return pick_by_size(lsm, pick);
 }
 
-/* One of the runs cannot be read: no fault of the compaction. */
-static bool met_damage(const struct lsm *lsm, const struct lsm_pick *pick)
+/* Counts from the last run, because flushes and installed steps shift the positions of runs. */
+static size_t count_unsound_runs(const struct lsm *lsm)
 {
-    return lsm_sound_runs(lsm->version) < pick->first_run + pick->n_runs;
+    return lsm->version->n_runs - lsm_sound_runs(lsm->version);
 }
 
 /* Cancels the requested purge, and doubles the work that scans must do to request the next one. */
@@ -323,10 +361,12 @@ static void postpone_purge(struct lsm *lsm)
 /* A purge is optional, so it must not take the space that the log and flushes need meanwhile. */
 static bool has_space_for_purge(struct task *task, const struct lsm *lsm)
 {
-    uint64_t free_bytes, total_bytes;
+    uint64_t free_bytes, total_bytes, space_bytes;
     struct err err;
+    struct lsm_pick pick = pick_everything(lsm, lsm->purges_all_files);
+    (void)lsm_steps_need_alignment(lsm->version, &pick, &space_bytes);
     return !fs_free_space(task, lsm->node->manifest->dir, &free_bytes, &total_bytes, &err) &&
-           free_bytes >= 2 * lsm->version->bytes + lsm->node->config.memtable_bytes_max;
+           free_bytes >= 2 * space_bytes + lsm->node->config.memtable_bytes_max;
 }
 
 static void compact_in_background(struct task *task, void *arg)
@@ -335,14 +375,17 @@ static void compact_in_background(struct task *task, void *arg)
     struct lsm_pick pick;
     struct err err;
     int code = 0;
+    lsm->has_backlog = true;
+    lsm_publish_backlog(lsm);
     while (code == 0 && !lsm->closing && !atomic_load(&lsm->dropped) && pick_now(lsm, &pick)) {
         lsm_slot_take(task, lsm);
         if (lsm->purge_wanted && !has_space_for_purge(task, lsm))
             postpone_purge(lsm);
+        size_t unsound = count_unsound_runs(lsm);
         if (!lsm->closing && !atomic_load(&lsm->dropped) && pick_now(lsm, &pick))
             code = lsm_run_compaction(task, lsm, &pick, &err);
         lsm_slot_give(lsm->node);
-        if (lsm_is_unreadable(code) && met_damage(lsm, &pick))
+        if (lsm_is_unreadable(code) && count_unsound_runs(lsm) > unsound)
             code = 0; /* the next pick leaves it alone */
     }
     /* On a full disk the runs stay as they are: the next flush asks again. */
@@ -350,7 +393,8 @@ static void compact_in_background(struct task *task, void *arg)
         postpone_purge(lsm);
     if (code && code != ERR_DISK_FULL)
         lsm_fail(lsm->node, &err);
-    lsm->compacting = false;
+    lsm->compacting = lsm->has_backlog = false;
+    lsm_publish_backlog(lsm);
     lsm_background_done(lsm);
 }
 

@@ -32,3 +32,25 @@ void lsm_count_add_excess(struct lsm *lsm, int64_t rows)
     if (lsm->version->n_runs <= 1)
         lsm->excess_rows = 0;
 }
+
+uint64_t lsm_estimate_dead_bytes(const struct lsm *lsm)
+{
+    const struct lsm_version *v = lsm->version;
+    if (!v->rows)
+        return 0;
+    const struct lsm_run *oldest = &v->runs[v->n_runs - 1];
+    struct lsm_count count = lsm_count_estimate(lsm);
+    uint64_t full_rows = oldest->rows, live_rows = oldest->rows, deletes = 0;
+    for (size_t i = 0; i < oldest->n_files; i++) {
+        uint64_t dead = lsm_file_dead_rows(oldest->files[i]);
+        full_rows -= oldest->files[i]->meta.delete_count;
+        live_rows -= dead < live_rows ? dead : live_rows;
+    }
+    for (const struct lsm_run *run = v->runs; run < oldest; run++)
+        for (size_t i = 0; i < run->n_files; i++)
+            deletes += run->files[i]->meta.delete_count;
+    live_rows -= deletes < live_rows ? deletes : live_rows;
+    live_rows = count.live_rows < live_rows ? count.live_rows : live_rows;
+    double live_share = live_rows < full_rows ? (double)live_rows / (double)full_rows : !!live_rows;
+    return v->bytes - (uint64_t)(live_share * (double)oldest->bytes);
+}

@@ -268,11 +268,26 @@ void lsm_slot_take(struct task *task, struct lsm *lsm)
     lsm->slot_granted = false;
 }
 
+/* Takes the tablet that slows writers down the most, or else the one that has waited longest. */
+static struct lsm *take_slot_waiter(struct lsm_node *node)
+{
+    struct lsm *best = NULL;
+    list_each(struct lsm, lsm, &node->slot_waiters, slot_link)
+    {
+        if (!best || lsm->excess_runs > best->excess_runs)
+            best = lsm;
+        if (best->excess_runs >= atomic_load(&node->excess_runs))
+            break;
+    }
+    if (best)
+        list_remove(&best->slot_link);
+    return best;
+}
+
 void lsm_slot_give(struct lsm_node *node)
 {
     lock_take(&node->lock);
-    struct list_node *next = list_pop_front(&node->slot_waiters);
-    struct lsm *lsm = next ? container_of(next, struct lsm, slot_link) : NULL;
+    struct lsm *lsm = take_slot_waiter(node);
     if (lsm)
         lsm_ref(lsm); /* the slot passes on */
     else

@@ -2,10 +2,10 @@
 
 /* Tiers above a leveled last run. Adjacent runs are merged once they are together 2.5 times
  * as large as the largest of them, so a row is rewritten once for each tripling, however small
- * flushes are. When three or more runs above the last one reach a sixth of it, they join it. A file
+ * flushes are. When three or more runs above the last one reach 1/4 of it, they join it. A file
  * of the last run that is mostly dead versions is rewritten alone. */
 
-enum { LAST_RUN_SHARE = 6, UPPER_RUNS_MIN = 3, UPPER_RUNS_MAX = 9, GARBAGE_SHARE = 3 };
+enum { LAST_RUN_SHARE = 4, UPPER_RUNS_MIN = 3, UPPER_RUNS_MAX = 9, GARBAGE_SHARE = 3 };
 #define GROWTH_MIN 2.5
 
 uint64_t lsm_file_dead_rows(const struct lsm_file *file)

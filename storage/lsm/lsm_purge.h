@@ -2,8 +2,8 @@
  *
  * A purge flushes the memtable and merges all runs into the last one, in the background. It leaves
  * the files of the last run alone that it would not change. It starts when scans have wasted more
- * work than it costs, when the horizon lets it free a quarter of the tablet, or for VACUUM. All
- * functions run on the tablet's core and never wait.
+ * work than it costs, when the horizon lets it free a quarter of the tablet, when an idle tablet
+ * may shrink by a sixth, or for VACUUM. All functions run on the tablet's core and never wait.
  */
 #ifndef CAIRN_STORAGE_LSM_LSM_PURGE_H
 #define CAIRN_STORAGE_LSM_LSM_PURGE_H
@@ -14,6 +14,9 @@
 hlc_time lsm_purge_horizon(const struct lsm *lsm);
 /* Starts a purge, unless the tablet has a corrupt file. */
 void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files);
+/* Starts the flush, compaction or purge that pays for a tablet without recent writes. Each replica
+ * calls it every few seconds, because the files of replicas differ. */
+void lsm_purge_if_idle(struct lsm *lsm);
 
 enum lsm_purge_state { LSM_PURGE_DONE, LSM_PURGE_RUNNING, LSM_PURGE_NO_SPACE };
 enum lsm_purge_state lsm_purge_state(const struct lsm *lsm);

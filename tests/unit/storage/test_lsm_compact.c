@@ -1,0 +1,301 @@
+/* Counts what compaction writes and keeps on the disk, and tests write pressure. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/config/optimization.h"
+#include "base/encoding/key.h"
+#include "base/encoding/row.h"
+#include "storage/lsm/lsm_backlog.h"
+#include "storage/lsm/lsm_purge.h"
+#include "storage/lsm/lsm_steps.h"
+#include "tests/support/rt_test.h"
+
+enum { ROWS = 4000, ROW_BYTES = 400, FILE_BYTES = 64 << 10, BUDGET_BYTES = 8 << 20 };
+enum { ID_KEY = 1, ID_TEXT, PAUSE_NS = 2000000 };
+
+static struct kv_column columns[] = {{.id = ID_KEY, .kind = PHYS_INT64, .dec_scale = -1},
+                                     {.id = ID_TEXT, .kind = PHYS_BYTES, .dec_scale = -1}};
+static struct kv_key_part key_parts[] = {{.column = 0}};
+static uint32_t groups[] = {1};
+static const struct kv_schema schema = {.id = 1,
+                                        .home = 1,
+                                        .version = 1,
+                                        .n_columns = 2,
+                                        .n_key = 1,
+                                        .n_shards = 1,
+                                        .groups = groups,
+                                        .columns = columns,
+                                        .key = key_parts};
+
+/* ---- the picker alone ---- */
+
+/* Flushes new random keys into a tablet up to its next merge into the last run. Returns the bytes
+ * written for each flushed byte, including the pass that aligns the runs of a large tablet. */
+static double count_amplification(uint64_t tablet_bytes, uint64_t flush_bytes)
+{
+    enum { RUNS_MAX = 11, UNIT_BYTES = 8192 };
+    struct lsm_run runs[RUNS_MAX] = {{.bytes = tablet_bytes}};
+    struct lsm_version v = {.runs = runs, .n_runs = 1};
+    struct lsm_pick pick;
+    for (uint64_t id = 1, written = 0;; id++) {
+        assert_true(v.n_runs < RUNS_MAX);
+        memmove(runs + 1, runs, v.n_runs++ * sizeof *runs);
+        runs[0] = (struct lsm_run){.id = id, .bytes = flush_bytes};
+        while (lsm_pick_compaction(&v, UNIT_BYTES, 0, &pick)) {
+            struct lsm_run *first = &runs[pick.first_run];
+            for (size_t r = 1; r < pick.n_runs; r++)
+                first->bytes += first[r].bytes;
+            written += first->bytes;
+            if (pick.into_last)
+                return 1 + (first->bytes > 2 * (uint64_t)OPTIMIZATION(compaction_step_bytes)) +
+                       (double)written / (double)(id * flush_bytes);
+            v.n_runs -= pick.n_runs - 1;
+            memmove(first + 1, first + pick.n_runs, (v.n_runs - pick.first_run - 1) * sizeof *runs);
+        }
+    }
+}
+
+static void thousand_tablets_are_rewritten_rarely(void **state)
+{
+    enum { TABLETS = 1000 };
+    static const uint64_t nodes[][2] = {/* The data in GB, and the memtables in MB. */
+                                        {1, 16},    {10, 16},   {64, 16},
+                                        {100, 256}, {250, 512}, {1024, 1024}};
+    for (size_t i = 0; i < sizeof nodes / sizeof *nodes; i++) {
+        double times =
+            count_amplification((nodes[i][0] << 30) / TABLETS, (nodes[i][1] << 20) / TABLETS);
+        print_message("%d GB with %d MB of memtables: %.1f\n", (int)nodes[i][0], (int)nodes[i][1],
+                      times);
+        assert_true(times <= 15);
+    }
+}
+
+/* ---- a real tablet ---- */
+
+struct tablet {
+    struct task *task;
+    struct lsm_node *node;
+    struct lsm *lsm;
+    hlc_time now;
+    hlc_time written_at[ROWS]; /* 0 stands for a deleted row. */
+};
+
+static struct buf make_key(int64_t id)
+{
+    struct buf key = {0};
+    struct datum value = datum_i64(id);
+    key_append(&key, &(struct key_part){.kind = PHYS_INT64, .dec_scale = -1}, &value);
+    return key;
+}
+
+/* Writes incompressible text to every `step`-th row, or deletes the rows if `len` is 0. */
+static void write_rows(struct tablet *t, int64_t first, int64_t step, uint32_t len)
+{
+    for (int64_t id = first; id < ROWS; id += step) {
+        struct buf key = make_key(id), text = {0}, row = {0};
+        struct prng prng;
+        for (prng_init(&prng, ++t->now); text.len <= len;)
+            buf_put_le64(&text, prng_next(&prng));
+        struct datum value = datum_bytes(text.data, len);
+        row_begin(&row);
+        row_append(&row, ID_TEXT, &value);
+        lsm_write(NULL, t->lsm, t->now,
+                  &(struct lsm_write){len ? LSM_PUT : LSM_DELETE, key.data, (uint32_t)key.len,
+                                      t->now, len ? row.data : NULL, (uint32_t)row.len});
+        t->written_at[id] = len ? t->now : 0;
+        buf_done(&key);
+        buf_done(&text);
+        buf_done(&row);
+    }
+}
+
+static void check_rows(struct tablet *t)
+{
+    for (int64_t id = 0; id < ROWS; id++) {
+        struct buf key = make_key(id);
+        struct lsm_version_info info;
+        struct err err;
+        rt_ok(lsm_newest(t->task, t->lsm, key.data, (uint32_t)key.len, &info, &err), &err);
+        rt_check(t->written_at[id] == (info.found && !info.deleted ? info.ts : 0));
+        buf_done(&key);
+    }
+}
+
+static void await_background(struct tablet *t)
+{
+    struct err err;
+    do
+        rt_ok(task_sleep(t->task, PAUSE_NS, &err), &err);
+    while (atomic_load(&t->lsm->freeze_posted) || t->lsm->background);
+}
+
+static void flush(struct tablet *t)
+{
+    struct err err;
+    rt_ok(lsm_flush(t->task, t->lsm, &err), &err);
+}
+
+/* Returns the size of the live rows. */
+static uint64_t compact(struct tablet *t)
+{
+    struct err err;
+    flush(t);
+    lsm_horizon_set(t->lsm, t->now);
+    rt_ok(lsm_compact(t->task, t->lsm, &err), &err);
+    await_background(t);
+    return t->lsm->version->bytes;
+}
+
+static uint64_t idle(struct tablet *t)
+{
+    lsm_horizon_set(t->lsm, t->now);
+    for (int turn = 0; turn < 4; turn++) {
+        await_background(t);
+        lsm_purge_if_idle(t->lsm);
+    }
+    await_background(t);
+    return t->lsm->version->bytes;
+}
+
+static void interrupted_merge_keeps_its_steps(struct tablet *t)
+{
+    struct err err;
+    write_rows(t, 0, 50, ROW_BYTES);
+    flush(t);
+    write_rows(t, 0, 7, 0);
+    flush(t);
+    lsm_horizon_set(t->lsm, t->now);
+    uint64_t rows = t->lsm->version->rows;
+    lsm_purge_start(t->lsm, false);
+    while (t->lsm->version->rows > rows - ROWS / 20)
+        wait_queue_wait_always(t->task, &t->lsm->idle);
+    lsm_close(t->task, t->lsm);
+    rt_ok(lsm_open(t->node, t->task->core, (struct tablet_id){.storage = 1}, &t->lsm, &err), &err);
+    rt_check(t->lsm->version->n_runs == 2);
+    check_rows(t);
+    struct lsm_steps rest;
+    struct lsm_pick pick = {.n_runs = 2, .into_last = true, .only_file = -1};
+    lsm_steps_init(&rest, t->lsm->version, &pick, false);
+    rt_check(rest.bound_count > 0 && rest.step_bytes_max < t->lsm->version->bytes / 6);
+    lsm_steps_done(&rest);
+    compact(t);
+}
+
+static void check_space_returns(struct tablet *t)
+{
+    uint64_t bytes = idle(t), compactions = t->lsm->stats.compactions;
+    rt_check(idle(t) == bytes && t->lsm->stats.compactions == compactions);
+    rt_check(10 * bytes <= 13 * compact(t));
+}
+
+static void idle_tablet_returns_space(struct tablet *t)
+{
+    write_rows(t, 0, 6, ROW_BYTES);
+    write_rows(t, 1, 7, 0);
+    flush(t);
+    check_space_returns(t);
+    write_rows(t, 0, 3, 8); /* These updates stay in the memtable. */
+    check_space_returns(t);
+}
+
+static void small_change_is_not_compacted(struct tablet *t)
+{
+    write_rows(t, 0, 30, ROW_BYTES);
+    flush(t);
+    idle(t);
+    rt_check(t->lsm->stats.compactions == 1);
+}
+
+static void runs_raise_pressure_gradually(struct tablet *t)
+{
+    struct lsm_backlog backlog = {0};
+    lsm_slot_take(t->task, t->lsm);
+    for (int runs = 2, before = 0; runs <= 16; runs++) {
+        write_rows(t, runs, ROWS / 2, 8);
+        flush(t);
+        int pressure = lsm_backlog_pressure(t->node);
+        rt_check(runs <= 4 ? !pressure : pressure > before && pressure < before + 10);
+        before = pressure;
+    }
+    lsm_backlog_add(t->lsm, &backlog);
+    rt_check(backlog.tablet_runs_max == 16 && backlog.debt_bytes > 0);
+    rt_check(lsm_backlog_pressure(t->node) == LSM_PRESSURE_MAX);
+    lsm_slot_give(t->node);
+    await_background(t);
+    rt_check(!lsm_backlog_pressure(t->node) && !lsm_compaction_debt(t->lsm));
+}
+
+static void memtables_raise_pressure_gradually(struct tablet *t)
+{
+    int rises = 0;
+    for (int id = 0, before = 0; id < 48; id++) {
+        write_rows(t, id, ROWS, BUDGET_BYTES / 16);
+        rt_check(lsm_freeze(t->lsm));
+        int pressure = lsm_backlog_pressure(t->node);
+        rt_check(id < 23 ? !pressure : pressure >= before);
+        rises += pressure > before;
+        before = pressure;
+    }
+    rt_check(rises > 10 && lsm_backlog_pressure(t->node) == LSM_PRESSURE_MAX);
+    flush(t);
+    rt_check(!lsm_backlog_pressure(t->node));
+}
+
+struct tablet_test {
+    void (*run)(struct tablet *t);
+};
+
+static void with_tablet(struct task *task, void *test)
+{
+    static struct tablet t;
+    _Atomic uint32_t level = LSM_LEVEL_PAGED;
+    struct lsm_node_config config = {.memtable_bytes_max = BUDGET_BYTES,
+                                     .file_bytes_max = FILE_BYTES,
+                                     .block_bytes_last = 8192,
+                                     .level = &level};
+    enum fs_result result;
+    struct err err;
+    t.task = task;
+    rt_ok(fs_mkdir(task, "store", &result, &err), &err);
+    rt_ok(lsm_node_open(task, "store", &config, &t.node, &err), &err);
+    t.lsm = lsm_create(t.node, task->core, (struct tablet_id){.storage = 1}, 1, &schema);
+    write_rows(&t, 0, 1, ROW_BYTES);
+    compact(&t);
+    ((struct tablet_test *)test)->run(&t);
+    await_background(&t);
+    check_rows(&t);
+    lsm_close(task, t.lsm);
+    lsm_node_close(task, t.node);
+}
+
+static void run_on_runtime(void **test)
+{
+    struct err err;
+    assert_int_equal(optimization_configure(
+                         "compaction_step_bytes=100000,idle_tablet_ms=1,write_stall_runs=4", &err),
+                     0);
+    rt_test_run_env(NULL, 1, with_tablet, *test);
+}
+
+#define TABLET_TEST(name)                                                                          \
+    ((struct CMUnitTest){#name, run_on_runtime, .initial_state = &(struct tablet_test){name}})
+
+int main(void)
+{
+    columns[0].absent = datum_null(PHYS_INT64);
+    columns[1].absent = datum_null(PHYS_BYTES);
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(thousand_tablets_are_rewritten_rarely),
+        TABLET_TEST(interrupted_merge_keeps_its_steps),
+        TABLET_TEST(idle_tablet_returns_space),
+        TABLET_TEST(small_change_is_not_compacted),
+        TABLET_TEST(runs_raise_pressure_gradually),
+        TABLET_TEST(memtables_raise_pressure_gradually),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
