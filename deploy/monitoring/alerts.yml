@@ -112,3 +112,11 @@ groups:
         annotations:
           summary: "Scheduled backups are failing."
           description: "cairnctl backup status gives the cause."
+      - alert: CairnOldSnapshot
+        expr: max by (namespace, job) (cairn_oldest_snapshot_age_seconds) > 3600
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A snapshot has kept dead rows for more than an hour."
+          description: "Look for an old transaction in pg_stat_activity, or for a running backup."

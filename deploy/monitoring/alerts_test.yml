@@ -193,3 +193,16 @@ tests:
             exp_annotations:
               summary: "Scheduled backups are failing."
               description: "cairnctl backup status gives the cause."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_oldest_snapshot_age_seconds{job="cairn",instance="n1"}'
+        values: 0x29 4000x60
+    alert_rule_test:
+      - {alertname: CairnOldSnapshot, eval_time: 44m, exp_alerts: []}
+      - alertname: CairnOldSnapshot
+        eval_time: 48m
+        exp_alerts:
+          - exp_labels: {job: cairn, severity: warning}
+            exp_annotations:
+              summary: "A snapshot has kept dead rows for more than an hour."
+              description: "Look for an old transaction in pg_stat_activity, or for a running backup."

@@ -10,7 +10,7 @@ const NAME = `"${MARKUP}"`;
 const PAGES = {
   overview: "The node is up and serves all data.",
   nodes: "Replicated",
-  "node?id=1": "RPC address",
+  "node?id=1": "Compaction debt",
   tables: MARKUP,
   statements: MARKUP,
   sessions: MARKUP,

@@ -61,6 +61,20 @@ export interface NodeStatus {
   troubles: Trouble[];
   warnings: Trouble[];
   disk?: { free_bytes: number; total_bytes: number };
+  /** A node of an older release does not report these figures. */
+  storage?: Record<
+    | "table_file_bytes"
+    | "sorted_runs"
+    | "sorted_runs_max"
+    | "compaction_debt_bytes"
+    | "dead_bytes"
+    | "write_amplification"
+    | "space_amplification"
+    | "write_pressure"
+    | "write_stall_us"
+    | "oldest_snapshot_age_seconds",
+    number
+  >;
   backup?: { schedule: string | null; problem: string | null } & Record<
     "last_backup" | "last_verified" | "last_failure",
     BackupEvent | null

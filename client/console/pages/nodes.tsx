@@ -184,12 +184,34 @@ function nodeDetails(node: ClusterNode): JSX.Element {
   );
 }
 
+function storageCard({ status }: ClusterNode): Child {
+  if (!status?.storage) return null;
+  const { storage } = status;
+  const entries: [string, Child][] = [
+    ["Table files", bytes(storage.table_file_bytes)],
+    ["Dead rows (estimate)", bytes(storage.dead_bytes)],
+    ["Space amplification", `${storage.space_amplification.toFixed(2)}×`],
+    ["Write amplification", `${storage.write_amplification.toFixed(1)}×`],
+    ["Oldest snapshot", duration(1000 * storage.oldest_snapshot_age_seconds)],
+    ["Sorted runs", integer(storage.sorted_runs)],
+    ["Most runs in a tablet", integer(storage.sorted_runs_max)],
+    ["Compaction debt", bytes(storage.compaction_debt_bytes)],
+    ["Write pressure", percent(storage.write_pressure)],
+    ["Write stalls", duration(storage.write_stall_us / 1000)],
+  ];
+  return (
+    <Card title="Storage" note="Write amplification and stalls count from the node's start.">
+      <Facts entries={entries} />
+    </Card>
+  );
+}
+
 export function nodePage({ signal, cluster }: Context): JSX.Element {
   const id = Number(getParam("id")) || 0;
   const render = ({ nodes }: Cluster): Child => {
     const node = nodes.find((candidate) => candidate.id === id);
     return node ? (
-      [problems(node), nodeDetails(node)]
+      [problems(node), nodeDetails(node), storageCard(node)]
     ) : (
       <Empty icon="nodes" title="There is no such node">
         It may have been decommissioned.
