@@ -401,6 +401,7 @@ static int start_server(struct startup *s, char **argv)
     server.node.env = s->env;
     server.node.config = (struct node_config){.store = o->store,
                                               .build = env_uv_build(),
+                                              .open_files_max = env_uv_table_files_max(s->env),
                                               .sql = o->sql,
                                               .rpc = o->rpc,
                                               .http = o->http,

@@ -38,5 +38,7 @@ void kv_inspect_locks(struct task *task, struct kv *kv, uint32_t row_locks_max,
  * monotonic time `count_until_ns`, and estimates them afterwards. */
 void kv_inspect_tablets(struct task *task, struct kv *kv, uint64_t count_until_ns,
                         const struct kv_inspector *inspector);
+/* Returns the age of the oldest snapshot that a live node has recently reported, or 0. */
+uint32_t kv_inspect_snapshot_age_s(struct kv *kv);
 
 #endif

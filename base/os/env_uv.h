@@ -33,6 +33,8 @@ struct env_uv_config {
 MUST_CHECK int env_uv_create(const struct env_uv_config *config, struct env **out, struct err *err);
 /* After runtime_join. */
 void env_uv_destroy(struct env *env);
+/* Returns how many table files may stay open without taking descriptors from clients or the WAL. */
+uint32_t env_uv_table_files_max(const struct env *env);
 
 /* Tells builds of the program apart: the same source and tools give the same number, never 0. */
 uint64_t env_uv_build(void);

@@ -8,9 +8,10 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "base/os/env_uv.h"
 #include "base/os/env_uv_int.h"
 
-enum { PATH_BYTES = 1024, FILES_KEPT_MIN = 64, FILES_KEPT_MAX = 1024 };
+enum { PATH_BYTES = 1024, FILES_KEPT_MIN = 64, FILES_KEPT_MAX = 1 << 18 };
 
 /* The first line of a file; false: there is none. */
 static bool read_line(const char *root, const char *dir, const char *name, char *out, size_t size)
@@ -113,4 +114,9 @@ uint32_t uv_limits_files_kept(uint32_t files_max)
 {
     uint32_t kept = files_max / 4;
     return kept < FILES_KEPT_MIN ? FILES_KEPT_MIN : kept > FILES_KEPT_MAX ? FILES_KEPT_MAX : kept;
+}
+
+uint32_t env_uv_table_files_max(const struct env *env)
+{
+    return uv_limits_files_kept(container_of(env, const struct env_uv, env)->files_max) / 2;
 }

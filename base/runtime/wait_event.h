@@ -15,6 +15,7 @@ enum wait_event {
     WAIT_EVENT_DATA_FILE_READ,
     WAIT_EVENT_REMOTE_NODE,
     WAIT_EVENT_SLEEP,
+    WAIT_EVENT_WRITE_STALL,
 };
 
 /* Returns the value to pass to wait_event_end. */

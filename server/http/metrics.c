@@ -6,6 +6,7 @@
 #include "raft/raft.h"
 #include "server/sql/login/login.h"
 #include "server/sql/status/backup_status.h"
+#include "server/sql/status/storage_status.h"
 #include "server/sql/status/trouble.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/snapshot_inbox.h"
@@ -138,6 +139,7 @@ static void put_store(struct task *task, const struct sql_node *node, struct buf
     put_replication(task, node->store, out);
     put_log(&log, out);
     put_tablets(&tablets, out);
+    storage_status_put_metrics(task, node, out);
     struct store_scrub scrub;
     store_scrub_get(node->store, &scrub);
     put_counter(out, "scrubbed_files", "Table files read by the weekly check", scrub.files);

@@ -374,6 +374,7 @@ static int open_store(struct task *task, struct node *node, struct err *err)
                                   .block_cache_bytes = node->config.block_cache_bytes
                                                            ? node->config.block_cache_bytes
                                                            : session_cache_limit(&node->sql),
+                                  .open_files_max = node->config.open_files_max,
                                   .accept_loss = node->config.accept_loss,
                                   .on_fatal = note_fatal,
                                   .fatal_arg = node,

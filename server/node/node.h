@@ -49,6 +49,7 @@ struct node_config {
     /* The flags alone, and the options from all sources. If NULL, the settings are the defaults. */
     const struct options *command_line, *options;
     uint64_t memtable_bytes_max, block_cache_bytes, log_segment_bytes; /* 0 = default */
+    uint32_t open_files_max; /* The table files that may stay open, or 0 for the default. */
     uint64_t spill_bytes; /* struct kv_node_config; the simulator's alone */
     uint32_t data_groups; /* Of a new cluster, or 0 for the default. Only the simulator sets it. */
     struct encryption_config store_key;

@@ -11,10 +11,11 @@
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/snapshot_inbox.h"
+#include "storage/tablet/store_lsm.h"
 
 enum { PINS_MAX = 32, TURN_NS = 1000000 };
 enum { QUIET_TURNS = 2, QUIET_SHARE = 4096 }; /* of log_bytes_max, in a turn of upkeep */
-enum { COMPACTION_CORES = 4 };                /* One compaction may run for this many cores. */
+enum { TABLET_TURNS = 5 };                    /* Idle tablets are looked for this rarely. */
 enum { ROOM_SHARE = 32 };                     /* of log_bytes_max, between two shrinks for room */
 
 /* ---- port ---- */
@@ -64,7 +65,8 @@ static int open_engines(struct task *task, struct store *store, struct err *err)
         return rc;
     struct lsm_node_config lsm = {.block_cache_bytes = store->config.block_cache_bytes,
                                   .memtable_bytes_max = store->config.memtable_bytes_max,
-                                  .compactions_max = store->runtime->core_count / COMPACTION_CORES,
+                                  .compactions_max = store_lsm_compactions_max(store),
+                                  .open_files_max = store_lsm_open_files_max(store),
                                   .level = &store->level,
                                   .on_fatal = fail_from_below,
                                   .fatal_arg = store};
@@ -112,8 +114,10 @@ static struct store *create_store(struct env *env, struct store_dir *dir,
     store->boot_us = store_now_us(store);
     if (!store->config.max_clock_offset_us)
         store->config.max_clock_offset_us = STORE_CLOCK_OFFSET_US;
-    if (!store->config.log_bytes_max)
-        store->config.log_bytes_max = STORE_LOG_BYTES;
+    if (!store->config.log_bytes_max) /* A shorter WAL would force flushes ahead of the budget. */
+        store->config.log_bytes_max = config->memtable_bytes_max > STORE_LOG_BYTES
+                                          ? config->memtable_bytes_max
+                                          : STORE_LOG_BYTES;
     if (!store->config.log_retain_bytes)
         store->config.log_retain_bytes = STORE_LOG_RETAIN_BYTES;
     hlc_init(&store->hlc, env, store->config.max_clock_offset_us);
@@ -186,6 +190,7 @@ static void shrink_quiet_log(struct store *store, struct log_watch *watch)
     struct wal_stats stats;
     wal_stats_get(store->wal, &stats);
     uint64_t bytes = stats.appended_bytes, much = store->config.log_bytes_max;
+    much = much < STORE_LOG_BYTES ? much : STORE_LOG_BYTES;
     watch->quiet_turns = bytes - watch->last_turn > much / QUIET_SHARE ? 0 : watch->quiet_turns + 1;
     watch->last_turn = bytes;
     if (watch->quiet_turns >= QUIET_TURNS && bytes - watch->last_shrink >= much &&
@@ -214,7 +219,9 @@ static void run_upkeep(struct task *task, void *arg)
     struct store *store = arg;
     struct log_watch watch = {0};
     struct err err;
-    while (!task_sleep(task, STORE_UPKEEP_MS * UINT64_C(1000000), &err)) {
+    for (uint64_t turn = 1; !task_sleep(task, STORE_UPKEEP_MS * UINT64_C(1000000), &err); turn++) {
+        if (turn % TABLET_TURNS == 0)
+            store_lsm_maintain(task, store);
         mend_tablets(task, store);
         snapshot_inbox_sweep(task, store->inbox, store_disk_is_full(store));
         shrink_quiet_log(store, &watch);

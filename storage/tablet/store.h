@@ -102,7 +102,7 @@ struct store_config {
     size_t n_groups;
     uint64_t max_clock_offset_us; /* 0 = 250 ms */
     uint64_t memtable_bytes_max;  /* of the node; 0 = 64 MiB */
-    uint64_t log_bytes_max;       /* above it groups are checkpointed; 0 = 128 MiB */
+    uint64_t log_bytes_max;       /* above it groups are checkpointed; 0 = by the memtables */
     uint64_t log_segment_bytes;   /* 0 = wal.h's */
     uint64_t log_pending_bytes_max; /* asked of the log, not yet written; 0 = wal.h's */
     uint64_t log_retain_bytes;    /* kept for slow followers, a group; 0 = 32 MiB */
@@ -115,6 +115,7 @@ struct store_config {
     /* On core 0: the identity has a newer roster, and rpc must be told. May be NULL. */
     void (*on_roster)(void *arg);
     void *roster_arg;
+    uint32_t open_files_max; /* The table files that stay open; 0 = 256. */
 };
 
 /* take_dir: closed by store_close, also when opening fails. */

@@ -69,6 +69,7 @@ struct store_peer {
     struct node_set suspects; /* The nodes that its last heartbeat named. */
     uint64_t probed_at_us;    /* When this node last had a reason to check on it. */
     uint64_t ping_turn;       /* The first heartbeat turn in which it may be pinged again. */
+    _Atomic uint8_t pressure; /* Its write pressure (store_stall.h). */
 };
 
 struct store_out {
@@ -148,6 +149,7 @@ struct store {
     struct {
         uint32_t patience_ms;
         bool is_full, had_quorum;
+        uint8_t pressure_step;
     } told;
     _Atomic uint64_t live_fired_us;  /* The last heartbeat turn; 0 while heartbeats do not run. */
     _Atomic uint32_t patience_ms;    /* What this node asks for because it is starved of CPU. */
@@ -179,6 +181,14 @@ struct store {
     struct {
         _Atomic uint64_t files, bytes, damaged;
     } scrub;
+    struct {
+        _Atomic bool has_pressure; /* Some live node has write pressure. */
+        _Atomic uint32_t writer_count;
+        _Atomic uint64_t unpaid_bytes; /* Writes that were too small to be delayed one by one. */
+        _Atomic uint64_t waited_ns;
+        uint32_t turns; /* Core 0: recent heartbeat turns with pressure, less those without. */
+        bool is_lasting;
+    } stall;
     mono_ns handover_until; /* closing: leaderships are moved until then, dropped afterwards */
     _Atomic mono_ns save_until; /* closing: checkpoints end then, the log has the rest; 0 = no */
 };

@@ -5,7 +5,8 @@
  *     u64 wall clock of the writer | u64 hlc
  *     u32 version of its roster | u8 in place | u8 leads  (older programs neither say nor read it)
  *     u32 patience asked for, ms | u32 revocations of support for the receiver  (likewise)
- *     the sender's suspects, by node_set_put, if it has any (store_sparse.h)
+ *     the sender's suspects, by node_set_put, if it has any or more follows (store_sparse.h)
+ *     u8 write pressure, if it has any, from cluster version 13 on (store_stall.h)
  *     payload: the roster, for who has not said that he has it
  *
  * Each node pings each other every 50 ms on the liveness connection, from core 0. An answer means
@@ -34,8 +35,9 @@
 #include "base/runtime/periodic.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/store_sparse.h"
+#include "storage/tablet/store_stall.h"
 
-enum { HEARTBEAT_VERSION = 2, PING = 1, PONG = 2 };
+enum { HEARTBEAT_VERSION = 2, PING = 1, PONG = 2, PRESSURE_LEVEL = 13 };
 enum { IDLE_TICK_EVERY = 2, SUPPORT_US = STORE_SUPPORT_MS * 1000 };
 
 struct heartbeat {
@@ -50,6 +52,7 @@ struct heartbeat {
     uint32_t revocations;
     bool has_revocations;
     struct node_set suspects;
+    uint8_t pressure;
 };
 
 static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
@@ -67,8 +70,10 @@ static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
     buf_put_u8(out, hb->report.leads);
     buf_put_le32(out, hb->patience_ms);
     buf_put_le32(out, hb->revocations);
-    if (!node_set_is_empty(hb->suspects))
+    if (!node_set_is_empty(hb->suspects) || hb->pressure)
         node_set_put(out, hb->suspects);
+    if (hb->pressure)
+        buf_put_u8(out, hb->pressure);
 }
 
 static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
@@ -94,6 +99,8 @@ static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
     }
     if (buf_reader_left(&msg))
         hb->suspects = node_set_take(&msg);
+    if (buf_reader_left(&msg))
+        hb->pressure = buf_take_u8(&msg);
     return !msg.bad && version == HEARTBEAT_VERSION && (hb->kind == PING || hb->kind == PONG);
 }
 
@@ -104,7 +111,9 @@ static struct heartbeat make_heartbeat(struct store *store, uint8_t kind)
     if (kind == PING || !store_is_sparse(store) ||
         store->turn_report.roster_version != store_roster_version(store))
         store->turn_report = store_report_of(store, store->node);
+    uint8_t pressure = atomic_load(&store->peers[store->node].pressure);
     return (struct heartbeat){.kind = kind,
+                              .pressure = store_level(store) >= PRESSURE_LEVEL ? pressure : 0,
                               .boot_epoch = store_boot_epoch(store),
                               .wall_us = env_wall_us(store->env),
                               .hlc = hlc_last(&store->hlc),
@@ -220,6 +229,7 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
     uint64_t now_us = store_now_us(store);
     /* After a pause of our own everybody looks dead: let answers come in first. */
     bool late = store_patience_update(store, now_us);
+    store_stall_update(store);
     struct node_set due = store_sparse_turn(store, now_us, late);
     struct heartbeat hb = make_heartbeat(store, PING);
     hb.sent_us = now_us;
@@ -382,6 +392,7 @@ static void hear(struct task *task, void *arg)
                                          ? h->hb.patience_ms
                                          : STARVATION_PATIENCE_MS_MAX);
     atomic_store(&peer->disk_full, h->hb.report.disk_full);
+    atomic_store(&peer->pressure, h->hb.pressure);
     uint32_t known = atomic_exchange(&peer->boot_epoch, h->hb.boot_epoch);
     if (known != h->hb.boot_epoch)
         atomic_fetch_add(&store->live_changes, 1);

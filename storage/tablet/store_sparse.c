@@ -95,15 +95,19 @@ static struct node_set find_suspects(const struct store *store, struct node_set 
  * off from the monitors, which then cannot tell it who else is unreachable. */
 static bool has_news(struct store *store, struct node_set suspects)
 {
+    enum { PRESSURE_STEP = 20 };
     struct store_peer *self = &store->peers[store->node];
     uint32_t patience_ms = atomic_load(&store->patience_ms);
     bool is_full = store_disk_is_full(store);
     bool has_quorum = atomic_load(&store->quorum_until_us) > store_now_us(store);
-    bool is_news = !node_set_is_subset(suspects, self->suspects) ||
+    uint8_t pressure_step = atomic_load(&self->pressure) / PRESSURE_STEP;
+    bool is_news = pressure_step != store->told.pressure_step ||
+                   !node_set_is_subset(suspects, self->suspects) ||
                    patience_ms != store->told.patience_ms || is_full != store->told.is_full ||
                    (store->told.had_quorum && !has_quorum);
     store->told.patience_ms = patience_ms;
     store->told.is_full = is_full;
+    store->told.pressure_step = pressure_step;
     store->told.had_quorum = has_quorum;
     return is_news;
 }

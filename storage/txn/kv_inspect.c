@@ -113,3 +113,19 @@ void kv_inspect_tablets(struct task *task, struct kv *kv, uint64_t count_until_n
         buf_done(&list);
     }
 }
+
+uint32_t kv_inspect_snapshot_age_s(struct kv *kv)
+{
+    enum { REPORT_AGE_US_MAX = 10000000 };
+    int64_t now_us = (int64_t)hlc_micros(hlc_now(kv->hlc)), oldest_us = 0;
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
+        uint64_t at_ns = atomic_load(&kv->oldest_read_at[node]);
+        hlc_time snapshot = atomic_load(&kv->oldest_read[node]);
+        /* A node without snapshots reports the time of the report. */
+        int64_t report_age_us = (int64_t)(env_mono_ns(kv->env) - at_ns) / 1000;
+        int64_t age_us = now_us - report_age_us - (int64_t)hlc_micros(snapshot);
+        if (snapshot && report_age_us < REPORT_AGE_US_MAX && age_us > oldest_us)
+            oldest_us = age_us;
+    }
+    return (uint32_t)(oldest_us / 1000000);
+}

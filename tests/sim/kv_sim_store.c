@@ -12,6 +12,7 @@
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_requests.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_command.h"
 #include "tests/sim/kv_sim_int.h"
 #include "tests/sim/kv_sim_lsm.h"
@@ -713,6 +714,23 @@ bool store_route(const struct store *store, uint32_t id, struct store_route *rou
 void store_leader_hint(struct store *store, uint32_t group, uint32_t node)
 {
     store->node->hints[group] = node;
+}
+
+/* The simulated tablets have no files, so they never fall behind. */
+bool store_stall_has_pressure(const struct store *store)
+{
+    return false;
+}
+
+uint8_t store_stall_pressure(struct store *store, uint32_t group)
+{
+    return 0;
+}
+
+int store_stall_wait(struct task *task, struct store *store, uint32_t group, uint64_t bytes,
+                     struct err *err)
+{
+    return 0;
 }
 
 void store_count_request(struct store *store, uint32_t group_id)

@@ -119,6 +119,7 @@ static void describe_wait_event(enum wait_event event, struct session_info *out)
         [WAIT_EVENT_DATA_FILE_READ] = {"IO", "DataFileRead"},
         [WAIT_EVENT_REMOTE_NODE] = {"IPC", "RemoteNode"},
         [WAIT_EVENT_SLEEP] = {"Timeout", "PgSleep"},
+        [WAIT_EVENT_WRITE_STALL] = {"IO", "WriteStall"},
     };
     snprintf(out->wait_type, sizeof out->wait_type, "%s", names[event][0]);
     snprintf(out->wait_event, sizeof out->wait_event, "%s", names[event][1]);

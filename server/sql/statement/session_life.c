@@ -25,7 +25,9 @@
 #include "server/sql/statement/statement.h"
 #include "storage/kv_temp.h"
 
-enum { MEMTABLE_BYTES_MIN = 4 << 20, MEMTABLE_BYTES_MAX = 64 << 20, SLOTS_PER_CORE = 4 };
+enum { MEMTABLE_BYTES_MIN = 4 << 20, SLOTS_PER_CORE = 4 };
+/* After a crash, the cores replay what the memtables held. These limits bound that time. */
+enum { MEMTABLE_BYTES_PER_CORE = 64 << 20, MEMTABLE_CORES_MAX = 32 };
 
 static uint64_t memory_limit(const struct sql_node *node)
 {
@@ -47,7 +49,10 @@ uint64_t session_memtable_limit(const struct sql_node *node)
     uint64_t share = memory_limit(node) / 8;
     if (share < MEMTABLE_BYTES_MIN)
         return MEMTABLE_BYTES_MIN;
-    return share < MEMTABLE_BYTES_MAX ? share : MEMTABLE_BYTES_MAX;
+    uint64_t cores = node->runtime->core_count;
+    uint64_t most =
+        (cores < MEMTABLE_CORES_MAX ? cores : MEMTABLE_CORES_MAX) * MEMTABLE_BYTES_PER_CORE;
+    return share < most ? share : most;
 }
 
 void sql_memory_open(struct sql_node *node)

@@ -8,6 +8,7 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/group_tables.h"
+#include "server/sql/status/storage_status.h"
 #include "server/sql/status/trouble.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/store.h"
@@ -314,6 +315,7 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
                    (unsigned long long)scrub.files, (unsigned long long)scrub.bytes,
                    (unsigned long long)scrub.damaged);
         backup_status_put_json(node, out);
+        storage_status_put_json(task, node, out);
         put_nodes(task, node, &arena, out);
         put_groups(task, node, is_summary, &arena, out);
         if (is_summary)

@@ -12,6 +12,7 @@
 #include "storage/placement/placement.h"
 #include "storage/tablet/replica_damage.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/wal/wal.h"
 
 #define CLAIM_NS UINT64_C(5000000000) /* who claims a node tries again every second */
@@ -23,7 +24,7 @@ const char *trouble_name(enum trouble_kind kind)
     static const char *const names[TROUBLE_KINDS] = {
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
         "draining", "claimed",  "disk_stall", "disk_low", "clock_drift", "lag", "certificate",
-        "backup"};
+        "backup", "write_stall"};
     return names[kind];
 }
 
@@ -278,6 +279,9 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
         if (node->login)
             list_certificate(node->login, &t);
         list_disk(task, node, &t);
+        if (store_stall_is_lasting(node->store))
+            snprintf(add(&t, TROUBLE_WRITE_STALL)->text, sizeof t.list->text,
+                     "writes are slowed down because flushes or compactions are behind");
         if (atomic_load(&node->accepting)) {
             list_replicas(task, node, &t);
             list_backups(node, &t);

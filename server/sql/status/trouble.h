@@ -21,6 +21,7 @@
  *     lag         a replica has many entries to catch up on
  *     certificate the node's runs out within four weeks, and it cannot renew it itself
  *     backup      scheduled backups fail, are overdue or are corrupt
+ *     write_stall flushes or compactions are behind, so writers are slowed down
  */
 #ifndef CAIRN_SERVER_SQL_STATUS_TROUBLE_H
 #define CAIRN_SERVER_SQL_STATUS_TROUBLE_H
@@ -43,6 +44,7 @@ enum trouble_kind {
     TROUBLE_LAG,
     TROUBLE_CERTIFICATE,
     TROUBLE_BACKUP,
+    TROUBLE_WRITE_STALL,
     TROUBLE_KINDS
 };
 

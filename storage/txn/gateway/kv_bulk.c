@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_row.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* Sent again, its own rows would look like duplicates (L6). A statement that was ended while it
@@ -30,6 +31,8 @@ int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct
     struct txn_result result = {0};
     struct txn_call call;
     assert(bulk->n && p->bulk_seq);
+    if (store_stall_wait(task, txn->kv->store, bulk->group, bulk->body.len, err))
+        return err->code;
     kv_schema_encode(schema, &bytes);
     buf_reserve(&body, bytes.len + bulk->body.len + (size_t)4 * VARINT_BYTES_MAX);
     buf_put_varint(&body, schema->id);

@@ -6,6 +6,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_row.h"
 #include "storage/kv_unflushed.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_groups.h"
@@ -333,6 +334,16 @@ void kv_write_note_results(struct kv_txn *txn, const struct kv_write *write, uin
     kv_held_rows_note_write(txn, write, results);
 }
 
+static int await_stalls(struct task *task, struct kv_txn *txn, const struct kv_write *write,
+                        const struct shares *shares, struct arena *arena, struct err *err)
+{
+    uint64_t row_bytes = kv_write_measure(write, arena) / write->n_rows;
+    for (const struct share *s = shares->list; s < shares->list + shares->n; s++)
+        if (store_stall_wait(task, txn->kv->store, s->group, s->n * row_bytes, err))
+            return err->code;
+    return 0;
+}
+
 static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_write *write,
                       uint8_t flags, uint8_t *results, struct err *err)
 {
@@ -349,6 +360,8 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
     code = split_rows(txn, write->schema, write->keys, write->n_rows, &arena, &shares);
     struct share_work work = {.txn = txn, .write = write, .flags = flags, .results = results};
     work.values = kv_row_columns(write->schema, has_values(write) ? write->columns : NULL, &arena);
+    if (!code && store_stall_has_pressure(txn->kv->store))
+        code = await_stalls(task, txn, write, &shares, &arena, err);
     if (!code)
         code = do_shares(task, &work, &shares, err);
     if (!code)

@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/route/txn_buffer.h"
@@ -37,6 +38,16 @@ struct write_list {
     struct arena arena;
 };
 
+/* Writes that must be slowed down go through kv_write, which waits. */
+static bool is_stalled(struct kv *kv, const struct kv_schema *table)
+{
+    for (uint32_t shard = 0; store_stall_has_pressure(kv->store) && shard < table->n_shards;
+         shard++)
+        if (store_stall_pressure(kv->store, kv_group_of(kv, table, shard)))
+            return true;
+    return false;
+}
+
 bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
 {
     if (kv_is_temp(table->id) || txn->options.read_only)
@@ -44,7 +55,8 @@ bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
     bool pays = OPTIMIZATION_IS_FORCED(combined_requests);
     for (uint32_t shard = 0; shard < table->n_shards && !pays; shard++)
         pays = kv_group_is_remote(txn->kv, kv_group_of(txn->kv, table, shard));
-    return pays && store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
+    return pays && !is_stalled(txn->kv, table) &&
+           store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
            (OPTIMIZATION(combined_requests) || OPTIMIZATION(buffered_writes) ||
             OPTIMIZATION(commit_with_last_write));
 }

@@ -7,6 +7,7 @@
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_requests.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/route/txn_buffer.h"
 
@@ -257,6 +258,10 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
             return code;
         if (may_wait(call->op) && (result->status == TXN_BUSY || result->clock ||
                                    (maybe && store_node_alive(kv->store, to))))
+            heard = running_ns(kv);
+        /* A write stall may last for any time. */
+        if ((result->status == TXN_BUSY || (maybe && store_node_alive(kv->store, to))) &&
+            store_stall_pressure(kv->store, call->group))
             heard = running_ns(kv);
         hint = learn_route(kv, call, to, result);
         if (hint && attempt < 3)
