@@ -67,6 +67,7 @@ static bool begins_with_scan(const struct plan *plan, plan_off at, uint32_t dept
     case PLAN_OP_LOOKUP_JOIN:
     case PLAN_OP_APPLY:
     case PLAN_OP_APPEND:
+    case PLAN_OP_MERGE_APPEND:
     case PLAN_OP_SETOP:
         *is_one_scan = false;
         break;

@@ -292,7 +292,8 @@ static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t dep
     if (kind == PLAN_OP_FILTER || kind == PLAN_OP_LOCK_ROWS ||
         (kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(op)))
         suffice = false;
-    else if (kind != PLAN_OP_PROJECT && kind != PLAN_OP_APPEND && kind != PLAN_OP_LOOKUP_JOIN)
+    else if (kind != PLAN_OP_PROJECT && kind != PLAN_OP_APPEND && kind != PLAN_OP_MERGE_APPEND &&
+             kind != PLAN_OP_LOOKUP_JOIN)
         return;
     for (int i = 0; i < 2 && op->child[i] && depth < DEPTH_MAX; i++)
         expect_rows(op->child[i], rows, suffice, depth + 1);

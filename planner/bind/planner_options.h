@@ -58,6 +58,8 @@ struct planner_options {
     /* True under SERIALIZABLE, where every key range that a scan covers can cause other
      * transactions to abort. */
     bool serializable;
+    /* True below cluster version 13, where another node may reject a plan with a MERGE_APPEND. */
+    bool has_older_nodes;
     /* If not 0, seeds random changes to the costs, so that plans other than the best are chosen. */
     uint32_t seed;
     /* Chooses between plans (cost/choice.h). If NULL, only the analytic cost model is used. */

@@ -51,6 +51,11 @@ static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, u
                       const struct expr_order *order, uint32_t n_order, struct unit *out,
                       struct err *err)
 {
+    if (rel->partitioned) {
+        int rc = plan_partitioned_scan(p, rel, terms, n_terms, order, n_order, &out->node, err);
+        out->leads = !rc && p->limit && out->node->n_order;
+        return rc;
+    }
     int rc = plan_rel(p, rel, terms, n_terms, order, n_order, &out->node, err);
     out->rel = rel->object->relation->system ? NULL : rel;
     out->again = rel->object->relation->system ? rel : NULL;
@@ -111,8 +116,6 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
     out->n_terms = n_terms;
     switch (rel->kind) {
     case REL_TABLE:
-        if (rel->partitioned)
-            return plan_partitioned_scan(p, rel, terms, n_terms, order, n_order, &out->node, err);
         return plan_table(p, rel, terms, n_terms, order, n_order, out, err);
     case REL_SUBQUERY:
         rc = plan_subquery(p, rel, out, &n, err);

@@ -346,14 +346,6 @@ static bool may_cut_by(const struct limited *l, uint32_t at)
     return may;
 }
 
-/* Returns whether `j` contains a partitioned table. The scan of such a table would treat the
- * estimated number of needed rows as an exact limit. */
-static bool has_partitions(const struct planner *p, const struct join_node *j)
-{
-    return j && (j->is_leaf ? p->b->rels[j->rel]->partitioned
-                            : has_partitions(p, j->left) || has_partitions(p, j->right));
-}
-
 /* Tries a plan that reads rows in the order of the first `n_keys` ORDER BY keys and stops early.
  * *best is initially the plan that reads all rows, and is replaced if the new plan is cheaper. */
 static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys, double all_rows,
@@ -461,7 +453,7 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
     double all_rows = (*rows)->rows;
     uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
     if ((*rows)->n_order || (*rows)->cost < OPTIMIZATION(limit_prefix_cost) || q->n_sets ||
-        !has_tables_only(l->p, from, &n_tables) || has_partitions(l->p, from))
+        !has_tables_only(l->p, from, &n_tables))
         return 0;
     if (q->having)
         return try_streaming(l, from, rows, err);

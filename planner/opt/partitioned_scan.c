@@ -1,4 +1,6 @@
-/* partitioned_scan.c: scans the partitions that remain after pruning, one after another. */
+/* partitioned_scan.c: scans the partitions that remain after pruning, one after another or merged
+ * in the order that a LIMIT asks for. */
+#include "base/config/optimization.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/partitioned.h"
 
@@ -12,6 +14,7 @@ struct scan {
     uint32_t n_order;
     struct expr **outs;
     uint32_t n_outs;
+    bool has_exact_limit, is_merged;
     struct known known; /* The size estimates, summed over all scanned partitions. */
 };
 
@@ -48,12 +51,22 @@ static void classify_terms(struct scan *s, struct expr **terms, uint32_t n)
     }
 }
 
+/* Returns whether the query needs no more rows of the table than p->limit. The limit is only an
+ * estimate below a join or a grouping, and below a lock, which can skip rows. */
+static bool is_limit_exact(const struct scan *s)
+{
+    const struct planner *p = s->p;
+    const struct query *q = s->known.query;
+    return p->limit && q && p->limit == q->limit && !p->offset && !p->is_cut_short &&
+           !s->rel->lock && !s->n_above && is_for_all(p->limit);
+}
+
 /* Applies ORDER BY ... LIMIT n to the rows of one partition, where possible. No partition can
  * contribute more than n of the first n rows. */
 static struct pnode *take_first(const struct scan *s, struct pnode *rows)
 {
     struct planner *p = s->p;
-    if (!s->n_order || s->n_above || p->offset || !p->limit || !is_for_all(p->limit))
+    if (!s->n_order || !s->has_exact_limit)
         return rows;
     rows = node_sort(p, rows, s->order, s->n_order, p->limit, NULL);
     struct pnode *n = node_new(p, PLAN_OP_LIMIT, rows, NULL);
@@ -74,11 +87,11 @@ static struct pnode *complete_rows(const struct scan *s, const struct rel *part,
     bool same = rows->n_outs == s->n_outs;
     n->outs = s->outs;
     n->n_outs = s->n_outs;
-    n->n_order = 0;
+    n->n_order = s->is_merged ? rows->n_order : 0;
     n->defs = arena_array(s->p->arena, struct expr *, s->n_outs + 1);
     for (uint32_t i = 0; i < s->n_outs; i++) {
         struct expr *e = s->outs[i];
-        n->defs[i] = part->columns[e->index].attnum != REL_TABLEOID ? e
+        n->defs[i] = e->op != EXPR_COLUMN || part->columns[e->index].attnum != REL_TABLEOID ? e
                      : e->type == TYPE_OID ? expr_const(s->p->arena, TYPE_OID, -1, &oid)
                                            : expr_const_null(s->p->arena, e->type, -1);
         same = same && expr_equal(rows->outs[i], n->defs[i]);
@@ -87,40 +100,58 @@ static struct pnode *complete_rows(const struct scan *s, const struct rel *part,
     return same ? rows : n;
 }
 
-static int scan_partition(struct scan *s, const struct partition_node *node, struct pnode **out,
-                          struct err *err)
+static int scan_partition(struct scan *s, struct rel *part, struct pnode **out, struct err *err)
 {
     struct planner *p = s->p;
-    struct rel *part = bind_partition_rel(p->b, s->rel, node->table);
     struct stand_in stand_in = {part, arena_array(p->arena, uint64_t, part->n_columns / 64 + 1)};
     for (uint32_t i = 0; i < s->rel->n_columns; i++)
         if (is_used(p->used[part->number], i) && part->columns[i].attnum != REL_TABLEOID)
             stand_in.used[i / 64] |= (uint64_t)1 << (i % 64);
     if (part->lock)
-        bind_use(p->b, node->table->oid, KV_ROW_SHARE);
+        bind_use(p->b, part->object->oid, KV_ROW_SHARE);
     stand_in_swap(p, &stand_in);
     int rc = plan_rel(p, part, s->terms, s->n_terms, s->order, s->n_order, out, err);
     s->known.rows += rel_known(p, part)->rows;
     s->known.bytes += rel_known(p, part)->bytes;
     stand_in_swap(p, &stand_in);
-    if (rc)
-        return rc;
-    *out = complete_rows(s, part, take_first(s, *out));
-    if (node->when)
-        *out = node_filter(p, *out, arena_memdup(p->arena, &node->when, sizeof(struct expr *)), 1);
-    return 0;
+    return rc;
+}
+
+/* Merging needs an index for the order, except in partitions that are cheap to sort. */
+static bool should_merge(const struct scan *s, struct pnode *const *scans, uint32_t n)
+{
+    double ordered_rows = 0, other_rows = 0;
+    if (!s->n_order || !s->p->limit || s->has_exact_limit || s->p->opt->has_older_nodes)
+        return false;
+    for (uint32_t i = 0; i < n; i++)
+        *(scans[i]->n_order ? &ordered_rows : &other_rows) += scans[i]->rows;
+    return ordered_rows > 0 && OPTIMIZATION_CHOOSES(merge_append, other_rows <= ordered_rows);
+}
+
+static struct pnode *finish_partition(const struct scan *s, const struct partition_node *node,
+                                      const struct rel *part, struct pnode *rows)
+{
+    struct planner *p = s->p;
+    rows =
+        s->is_merged ? node_sort(p, rows, s->order, s->n_order, NULL, NULL) : take_first(s, rows);
+    return node_filter(p, complete_rows(s, part, rows),
+                       arena_memdup(p->arena, &node->when, sizeof(struct expr *)),
+                       node->when != NULL);
 }
 
 /* Combines `scans` in a balanced tree of Append nodes, so that a row passes through few operators
  * even with many partitions. */
-static struct pnode *append_all(struct planner *p, struct pnode **scans, uint32_t n)
+static struct pnode *append_all(const struct scan *s, struct pnode **scans, uint32_t n)
 {
+    struct planner *p = s->p;
     if (n == 1)
         return scans[0];
-    struct pnode *first = append_all(p, scans, n / 2),
-                 *second = append_all(p, scans + n / 2, n - n / 2);
-    struct pnode *both = node_new(p, PLAN_OP_APPEND, first, second);
-    both->n_order = 0;
+    struct pnode *first = append_all(s, scans, n / 2),
+                 *second = append_all(s, scans + n / 2, n - n / 2);
+    struct pnode *both =
+        node_new(p, s->is_merged ? PLAN_OP_MERGE_APPEND : PLAN_OP_APPEND, first, second);
+    both->sort = both->order;
+    both->n_sort = both->n_order = s->is_merged ? s->n_order : 0;
     both->rows = first->rows + second->rows;
     node_price(p, both);
     return both;
@@ -151,7 +182,9 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
     struct scan s = {.p = p, .rel = rel, .order = order, .n_order = n_order, .known.asked = true};
     uint32_t n;
     classify_terms(&s, terms, n_terms);
-    s.outs = arena_array(p->arena, struct expr *, rel->n_columns);
+    s.known.query = p->known[rel->number].query;
+    s.has_exact_limit = is_limit_exact(&s);
+    s.outs = arena_array(p->arena, struct expr *, rel->n_columns + n_order);
     for (uint32_t i = 0; i < rel->n_columns; i++)
         if (is_used(p->used[rel->number], i))
             s.outs[s.n_outs++] = rel_column_expr(p->b, rel, i);
@@ -160,11 +193,22 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
     if (rc)
         return rc;
     rel->read = keep_leaves(rel->read, &n);
-    struct pnode **scans = arena_array(p->arena, struct pnode *, n), **next = scans;
-    for (const struct partition_node *node = rel->read; node; node = node->next)
-        if (scan_partition(&s, node, next++, err))
+    struct pnode **scans = arena_array(p->arena, struct pnode *, n);
+    struct rel **parts = arena_array(p->arena, struct rel *, n);
+    const struct partition_node *node = rel->read;
+    for (uint32_t i = 0; i < n; i++, node = node->next) {
+        parts[i] = bind_partition_rel(p->b, rel, node->table);
+        if (scan_partition(&s, parts[i], &scans[i], err))
             return err->code;
+    }
     p->known[rel->number] = s.known;
-    *out = node_filter(p, append_all(p, scans, n), s.above, s.n_above);
+    s.is_merged = should_merge(&s, scans, n);
+    for (uint32_t i = 0; s.is_merged && i < n_order; i++)
+        if (order[i].expr->op != EXPR_COLUMN)
+            s.outs[s.n_outs++] = order[i].expr;
+    node = rel->read;
+    for (uint32_t i = 0; i < n; i++, node = node->next)
+        scans[i] = finish_partition(&s, node, parts[i], scans[i]);
+    *out = node_filter(p, append_all(&s, scans, n), s.above, s.n_above);
     return 0;
 }

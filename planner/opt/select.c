@@ -7,6 +7,7 @@
 #include "planner/opt/limit_pushdown.h"
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/learned_rows.h"
+#include "planner/opt/partitioned.h"
 #include "planner/opt/sum_offsets.h"
 #include "planner/opt/window_order.h"
 
@@ -273,7 +274,8 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
         return rc;
     struct collect calls = {.p = p, .op = EXPR_AGG};
     collect_all(q, &calls);
-    if (!q->has_srf && (rc = plan_extremes(p, q, calls.items, calls.n, node, err)))
+    if (!q->has_srf &&
+        (rc = plan_extremes(p, q, calls.items, calls.n, plan_partitioned_scan, node, err)))
         return rc;
     struct expr **shown = calls.items;
     calls.items = guard_calls(p, shown, calls.n, node);

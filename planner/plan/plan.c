@@ -309,6 +309,9 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
     }
     case PLAN_OP_EITHER:
         return op->n_children == 2 && left == op->n_cols && right == op->n_cols;
+    case PLAN_OP_MERGE_APPEND:
+        return op->n_children == 2 && left == op->n_cols && right == op->n_cols &&
+               has_sort_keys(c, ((const struct plan_merge_append *)op)->keys, left);
     case PLAN_OP_KEPT: {
         const struct plan_kept *k = (const struct plan_kept *)op;
         return op->n_children == 2 && op->n_cols <= left && has_columns(c, k->columns, left) &&

@@ -312,6 +312,12 @@ struct plan_append {
     struct plan_op op;
 };
 
+/* Merges two children that are both sorted by `keys`. It runs only on the gateway. */
+struct plan_merge_append {
+    struct plan_op op;
+    struct plan_list keys; /* The offsets of struct plan_sort_key. */
+};
+
 struct plan_setop {
     struct plan_op op;
     uint16_t setop;

@@ -88,7 +88,7 @@ reads 10 '1 2' 'CREATE FUNCTION touch(a int, b int) RETURNS int LANGUAGE plpgsql
 reads 10 'n2 n1' 'PREPARE q(int[]) AS SELECT note FROM unnest($1) WITH ORDINALITY k (rank, place)
     JOIN item USING (rank) ORDER BY place' "EXECUTE q('{15838,7919}')"
 # Half of the rows have owner 0, and ten have owner 7.
-reads 3000 'n20000 n14007' 'PREPARE q(int, int) AS SELECT note FROM item WHERE owner = $1 ORDER BY rank LIMIT $2' \
+reads 500 'n20000 n14007' 'PREPARE q(int, int) AS SELECT note FROM item WHERE owner = $1 ORDER BY rank LIMIT $2' \
     'EXECUTE q(0, 1)' 'EXECUTE q(7, 1)'
 # These values share their classes, whose sizes are only estimates.
 reads $ALL '1 1 2' 'PREPARE q(int[]) AS SELECT id FROM item WHERE id = ANY ($1) ORDER BY id' \
@@ -157,5 +157,22 @@ reads 50 '7' 'SET ROLE reader' 'SELECT t.id FROM item i JOIN task t USING (id) W
 # The division must not see the hidden row.
 reads $ALL '7' 'SET ROLE reader' 'SELECT n FROM item i JOIN keyless k ON k.n = i.id AND i.id / (k.n - 8007) = 0
     WHERE i.id IN (7, 8007)'
+
+# ---- The order of partitions ----
+
+reads 500 '1|30000' 'SELECT min(id), max(id) FROM event'
+reads 500 't9999' 'SELECT max(lower(tag)) FROM event'
+reads 500 '29999 29998 ' 'PREPARE q(int, int) AS SELECT max(id) FROM event WHERE day BETWEEN $1 AND $2' \
+    'EXECUTE q(10, 29)' 'EXECUTE q(10, 19)' 'EXECUTE q(40, 50)'
+reads 500 '29999|n14999 29998|n14998 29997|n14997' \
+    'SELECT e.id, note FROM event e JOIN item i ON i.id = e.item ORDER BY e.id DESC LIMIT 3'
+reads 500 '5|event_1 9999|event_1 9998|event_3' 'SELECT e.id, e.tableoid::regclass FROM event e
+    JOIN item i ON i.id = e.item ORDER BY lower(tag) DESC LIMIT 3'
+reads 500 '11 12' 'SELECT id FROM event ORDER BY id LIMIT 2 OFFSET 10'
+reads 500 '0|2 1|2' 'SELECT item, count(*) FROM event GROUP BY item ORDER BY item LIMIT 2'
+reads 500 '30000 15000 15001' 'SELECT id FROM event ORDER BY item, id DESC LIMIT 3'
+reads 500 '1 2' 'SELECT id FROM event ORDER BY id LIMIT 2 FOR UPDATE'
+reads $ALL '20000 19999' 'SELECT e.id FROM event e JOIN pair p ON p.n = e.item ORDER BY e.id DESC LIMIT 2'
+reads $ALL '6 99' 'SELECT (SELECT max(id) FROM event WHERE id < v) FROM (VALUES (7), (100)) v (v)'
 
 end_rounds

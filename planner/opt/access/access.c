@@ -533,7 +533,11 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
     for (uint32_t t = 0; t < s->n_terms; t++)
         if (!consumed[t])
             rest[n_rest++] = s->terms[t];
-    if (a->ordered && !n_rest && limit_value(p->limit, p->offset) <= BATCH_ROWS)
+    /* The gateway reads a short prefix itself, because a fragment would read a batch on each node.
+     * Conditions in the scan's own filter may be more selective than estimated. */
+    enum { FILTER_MARGIN = 16 };
+    double rows_each = !n_rest ? 1 : n->fetched / rows * (a->covers ? FILTER_MARGIN : 1);
+    if (a->ordered && limit_value(p->limit, p->offset) * rows_each <= BATCH_ROWS)
         n->limit = p->limit;
     if (a->fixed) {
         n->rows = n->fetched;

@@ -36,8 +36,9 @@ static struct pnode *take_first(struct planner *p, struct pnode *rows)
     return first;
 }
 
-int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *terms,
-                        uint32_t n_terms, struct expr_order by, struct pnode **out, struct err *err)
+static int plan_first_with(struct planner *p, table_planner *plan_table, struct rel *rel,
+                           struct expr *const *terms, uint32_t n_terms, struct expr_order by,
+                           struct pnode **out, struct err *err)
 {
     struct expr **all = arena_array(p->arena, struct expr *, n_terms + 1);
     struct expr *has_value = all[n_terms] = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
@@ -54,7 +55,7 @@ int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *
     for (int nulls_first = 0; nulls_first < 2 && !*out && !rc; nulls_first++) {
         struct pnode *rows;
         by.nulls_first = nulls_first;
-        rc = plan_rel(p, rel, all, n_terms + 1, &by, 1, &rows, err);
+        rc = plan_table(p, rel, all, n_terms + 1, &by, 1, &rows, err);
         *out = !rc && rows->n_order ? take_first(p, rows) : NULL;
     }
     p->limit = limit;
@@ -62,12 +63,23 @@ int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *
     return rc;
 }
 
+int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *terms,
+                        uint32_t n_terms, struct expr_order by, struct pnode **out, struct err *err)
+{
+    return plan_first_with(p, plan_rel, rel, terms, n_terms, by, out, err);
+}
+
+static struct expr_order order_of(const struct expr *call)
+{
+    return (struct expr_order){.expr = call->args[0],
+                               .desc =
+                                   oper_strategy(agg_info(call->func)->sort_oper) == STRATEGY_GT};
+}
+
 int plan_extreme(struct planner *p, struct rel *rel, struct expr *const *terms, uint32_t n_terms,
                  const struct expr *call, struct pnode **out, struct err *err)
 {
-    struct expr_order by = {.expr = call->args[0],
-                            .desc = oper_strategy(agg_info(call->func)->sort_oper) == STRATEGY_GT};
-    return plan_first_by_index(p, rel, terms, n_terms, by, out, err);
+    return plan_first_by_index(p, rel, terms, n_terms, order_of(call), out, err);
 }
 
 struct pnode *plan_first_of(struct planner *p, struct pnode *rows, struct expr_order by)
@@ -112,8 +124,9 @@ static struct pnode *append_row(struct planner *p, struct pnode *rows, struct pn
     return row;
 }
 
-struct rel *find_only_table(struct planner *p, const struct query *q, struct expr ***terms,
-                            uint32_t *n_terms)
+/* Works like find_only_table, but also accepts a partitioned table. */
+static struct rel *find_only_relation(struct planner *p, const struct query *q,
+                                      struct expr ***terms, uint32_t *n_terms)
 {
     const struct join_node *from = q->from;
     struct expr *of_views = NULL;
@@ -125,8 +138,8 @@ struct rel *find_only_table(struct planner *p, const struct query *q, struct exp
             of_views =
                 of_views ? expr_and(p->arena, (struct expr *[]){from->on, of_views}, 2) : from->on;
     struct rel *rel = from && from->is_leaf ? p->b->rels[from->rel] : NULL;
-    if (!rel || rel->kind != REL_TABLE || rel->partitioned || rel->object->relation->system ||
-        !rel->object->relation->n_indexes)
+    if (!rel || rel->kind != REL_TABLE || rel->object->relation->system ||
+        !(rel->partitioned || rel->object->relation->n_indexes))
         return NULL;
     *terms = NULL;
     *n_terms = 0;
@@ -135,12 +148,19 @@ struct rel *find_only_table(struct planner *p, const struct query *q, struct exp
     return rel;
 }
 
+struct rel *find_only_table(struct planner *p, const struct query *q, struct expr ***terms,
+                            uint32_t *n_terms)
+{
+    struct rel *rel = find_only_relation(p, q, terms, n_terms);
+    return rel && !rel->partitioned ? rel : NULL;
+}
+
 int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
-                  struct pnode **rows, struct err *err)
+                  table_planner *plan_partitions, struct pnode **rows, struct err *err)
 {
     struct expr *values[CALLS_MAX], **where;
     uint32_t n_where;
-    struct rel *rel = find_only_table(p, q, &where, &n_where);
+    struct rel *rel = find_only_relation(p, q, &where, &n_where);
     if (!rel || q->n_group || q->n_sets || n == 0 || n > CALLS_MAX)
         return 0;
     for (uint32_t i = 0; i < n; i++) {
@@ -152,7 +172,8 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
     bool possible = may_evaluate_twice(where, n_where);
     int rc = 0;
     for (uint32_t i = 0; i < n && possible; i++) {
-        rc = plan_extreme(p, rel, where, n_where, calls[i], &first, err);
+        rc = plan_first_with(p, rel->partitioned ? plan_partitions : plan_rel, rel, where, n_where,
+                             order_of(calls[i]), &first, err);
         possible = !rc && first;
         found = possible ? append_row(p, found, first, values, n) : NULL;
     }

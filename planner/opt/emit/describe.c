@@ -436,6 +436,8 @@ static const char *plain_title(const struct pnode *n)
         return "WindowAgg";
     case PLAN_OP_APPEND:
         return "Append";
+    case PLAN_OP_MERGE_APPEND:
+        return "Merge Append";
     case PLAN_OP_SETOP:
         return n->setop <= PLAN_INTERSECT_ALL ? "HashSetOp Intersect" : "HashSetOp Except";
     case PLAN_OP_EITHER:
@@ -527,7 +529,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         buf_put_text(title, plain_title(n));
         break;
     }
-    if (n->kind == PLAN_OP_SORT)
+    if (n->kind == PLAN_OP_SORT || n->kind == PLAN_OP_MERGE_APPEND)
         add_order(p, details, "Sort Key", n->sort, n->n_sort);
     if (n->kind == PLAN_OP_LIMIT && n->with_ties)
         add_order(p, details, n->by_runs ? "Values Counted" : "With Ties", n->sort, n->n_sort);

@@ -722,6 +722,17 @@ static plan_off emit_without_programs(struct planner *p, struct pnode *n, const 
                                        : plan_put(&p->pb, &a, sizeof a);
 }
 
+static int emit_merge_append(struct planner *p, struct pnode *n, const plan_off *kids,
+                             plan_off *out, struct err *err)
+{
+    struct plan_merge_append m = {{0}};
+    emit_base(p, n, kids, &m.op);
+    if (emit_sort_keys(p, n->child[0], n->sort, n->n_sort, &m.keys, err))
+        return err->code;
+    *out = plan_put(&p->pb, &m, sizeof m);
+    return 0;
+}
+
 /* ---- dispatch ---- */
 
 static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, struct err *err)
@@ -790,6 +801,8 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
     case PLAN_OP_CTE_SCAN:
     case PLAN_OP_RECURSIVE:
         return emit_slot_op(p, n, kids, out);
+    case PLAN_OP_MERGE_APPEND:
+        return emit_merge_append(p, n, kids, out, err);
     case PLAN_OP_APPEND:
     case PLAN_OP_SOURCE:
     case PLAN_OP_EITHER:

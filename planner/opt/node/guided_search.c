@@ -22,7 +22,9 @@ static uint32_t step_of(const struct pnode *n)
     } else {
         return 0;
     }
-    return (uint32_t)hash_combine(inputs, n->kind) | 1;
+    return (uint32_t)hash_combine(inputs,
+                                  n->kind == PLAN_OP_MERGE_APPEND ? PLAN_OP_APPEND : n->kind) |
+           1;
 }
 
 static bool has_step(const struct plan_guide *guide, uint32_t step)

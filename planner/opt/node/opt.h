@@ -315,10 +315,14 @@ bool follows_entries(const struct pnode *n);
 struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type);
 enum opclass_strategy flip_strategy(enum opclass_strategy s); /* of value op column */
 
+/* The type of plan_rel and plan_partitioned_scan. */
+typedef int table_planner(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                          const struct expr_order *order, uint32_t n_order, struct pnode **out,
+                          struct err *err);
 /* minmax_index.c: *rows, all that q's aggregate calls are computed from, become the few that
  * decide. */
 int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
-                  struct pnode **rows, struct err *err);
+                  table_planner *plan_partitions, struct pnode **rows, struct err *err);
 /* The one table with an index that q reads, and all its conditions; else NULL. */
 struct rel *find_only_table(struct planner *p, const struct query *q, struct expr ***terms,
                             uint32_t *n_terms);

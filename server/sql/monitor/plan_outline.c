@@ -33,6 +33,7 @@ static const char *const type_names[PLAN_OP_COUNT] = {
     [PLAN_OP_LOOKUP_JOIN] = "Lookup Join",
     [PLAN_OP_APPLY] = "Apply",
     [PLAN_OP_APPEND] = "Append",
+    [PLAN_OP_MERGE_APPEND] = "Merge Append",
     [PLAN_OP_SETOP] = "HashSetOp",
     [PLAN_OP_WITH] = "With",
     [PLAN_OP_CTE_SCAN] = "CTE Scan",
@@ -50,7 +51,7 @@ static const char *const type_names[PLAN_OP_COUNT] = {
     [PLAN_OP_KEPT] = "Keep by Key",
     [PLAN_OP_EITHER] = "Index or Table",
 };
-_Static_assert(PLAN_OP_COUNT == PLAN_OP_EITHER + 1, "a new operator needs a name");
+_Static_assert(PLAN_OP_COUNT == PLAN_OP_MERGE_APPEND + 1, "a new operator needs a name");
 
 struct visit {
     plan_off at;

@@ -13,6 +13,7 @@
 #include "server/sql/session/session_forward.h"
 #include "server/sql/session/statement_log.h"
 #include "server/sql/session/transaction_timeout.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_generation.h"
@@ -59,6 +60,9 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .is_replica = session_triggers(s)->is_replica,
                                     .tables_only = s->txn.tables_only,
                                     .serializable = s->txn.isolation == KV_SERIALIZABLE,
+                                    .has_older_nodes =
+                                        s->node->store &&
+                                        store_level(s->node->store) < KV_LEVEL_LIVE_DATA,
                                     .size_est = estimate_size,
                                     .unflushed_est = estimate_unflushed,
                                     .n_param_types = s->params ? s->params->n : 0,
