@@ -8,6 +8,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_current.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/bind_inline_set.h"
 #include "planner/bind/bind_rule.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/relkind.h"
@@ -145,6 +146,12 @@ static void keep_unknown_outputs(struct binder *b, struct query *q)
         bind_keep_unknown_fields(b, q->targets[i].expr);
 }
 
+static int plan_without_rules(struct binder *b, struct query *q, struct plan *out, struct err *err)
+{
+    bind_inline_sets(b);
+    return plan_bound(b, q, b->arena, out, err);
+}
+
 int plan_statement(const struct ast_node *stmt, const struct planner_options *options,
                    struct arena *arena, struct plan *out, struct err *err)
 {
@@ -165,7 +172,7 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
     else if (rules_of_statement(&b, q, &rules))
         rc = check_params(&b, err) ? err->code : plan_with_rules(&b, q, stmt, plan_bound, out, err);
     else
-        rc = plan_bound(&b, q, arena, out, err);
+        rc = plan_without_rules(&b, q, out, err);
     if (rc)
         catalog_type_name_error(options->view, err);
     return rc;

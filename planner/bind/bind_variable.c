@@ -49,13 +49,39 @@ static int report_conflict(struct binder *b, const struct ast_column_ref *ref, s
     return bind_error(b, &ref->node, err);
 }
 
-static int bind_variable(struct binder *b, const struct planner_variable *v,
+struct argument_use {
+    struct binder *b;
+    struct scope *scope;
+};
+
+static struct expr *pass_down(struct expr *e, void *arg, struct err *err)
+{
+    const struct argument_use *use = arg;
+    struct scope *outermost = use->scope;
+    if (e->op != EXPR_OUTER)
+        return e;
+    while (outermost->parent)
+        outermost = outermost->parent;
+    /* An aggregate over nothing but a lateral argument looks like one of an outer query, and has
+     * moved out of the body. The error keeps the function from being inlined. */
+    if (use->scope->query == outermost->query) {
+        err_set(err, ERR_GROUPING_ERROR, "an aggregate cannot move out of a function");
+        return NULL;
+    }
+    return scope_outer(use->b, use->scope, outermost, e);
+}
+
+static int bind_variable(struct binder *b, struct scope *s, const struct planner_variable *v,
                          const struct ast_column_ref *ref, struct expr **out, struct err *err)
 {
     if (v->problem) {
         *err = *v->problem;
         return bind_error(b, &ref->node, err);
     }
+    struct expr *const *arguments = b->opt->variables->arguments;
+    if (arguments)
+        return expr_rewrite(b->arena, expr_copy(b->arena, arguments[v->param]), pass_down,
+                            &(struct argument_use){b, s}, out, err);
     *out = expr_new(b->arena, EXPR_PARAM, b->param_types[v->param], v->typmod, 0);
     (*out)->index = v->param;
     (*out)->position = (int32_t)ref->node.at + 1;
@@ -73,10 +99,10 @@ int bind_name(struct binder *b, struct scope *s, const struct ast_column_ref *re
 {
     const struct planner_variable *v = find_named(b, ref);
     if (v && b->opt->variables->prefer_variable)
-        return bind_variable(b, v, ref, out, err);
+        return bind_variable(b, s, v, ref, out, err);
     int rc = scope_find_column(b, s, ref, out, err);
     if (v && is_missing(rc))
-        return bind_variable(b, v, ref, out, err);
+        return bind_variable(b, s, v, ref, out, err);
     if (v && !rc && !v->problem && !b->opt->variables->prefer_column)
         return report_conflict(b, ref, err);
     return rc;

@@ -36,6 +36,9 @@ struct planner_variables {
      * such a name fails with ambiguous_column (42702). */
     bool prefer_variable, prefer_column;
     bool is_of_older_routine; /* True if the routine lacks cat_function.has_full_types. */
+    /* For the body of an inlined function, the expression that replaces each parameter, in terms of
+     * the outermost scope. Otherwise NULL. */
+    struct expr *const *arguments;
 };
 
 /* Returns true if the text being bound is the body of a routine without has_full_types, and not a

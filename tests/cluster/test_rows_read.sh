@@ -175,4 +175,48 @@ reads 500 '1 2' 'SELECT id FROM event ORDER BY id LIMIT 2 FOR UPDATE'
 reads $ALL '20000 19999' 'SELECT e.id FROM event e JOIN pair p ON p.n = e.item ORDER BY e.id DESC LIMIT 2'
 reads $ALL '6 99' 'SELECT (SELECT max(id) FROM event WHERE id < v) FROM (VALUES (7), (100)) v (v)'
 
+# ---- Set-returning SQL functions ----
+
+sql "$url" <<'SQL' || exit 1
+CREATE FUNCTION items(who int) RETURNS SETOF item LANGUAGE sql STABLE AS 'SELECT * FROM item WHERE owner = who';
+CREATE FUNCTION notes(int) RETURNS TABLE (id int, note varchar) LANGUAGE sql STABLE
+    AS 'SELECT id, note FROM items($1 - 1)';
+CREATE FUNCTION newest(OUT bigint, owner int, n int = 2) RETURNS SETOF bigint LANGUAGE sql STABLE
+    AS 'SELECT id FROM item WHERE owner = newest.owner ORDER BY id DESC LIMIT $2';
+CREATE FUNCTION total(n int) RETURNS SETOF bigint LANGUAGE sql STABLE AS 'SELECT sum(n) FROM item WHERE id < 4';
+CREATE FUNCTION pairs(k int) RETURNS TABLE (a int, b int) LANGUAGE sql STABLE
+    AS 'WITH w AS MATERIALIZED (SELECT k + 1 AS v) SELECT k, (SELECT v + k FROM w) UNION ALL SELECT 0, v FROM w';
+CREATE FUNCTION countdown(n int) RETURNS SETOF int LANGUAGE sql STABLE
+    AS 'SELECT n UNION ALL SELECT c FROM countdown(n - 1) c WHERE n > 1';
+CREATE FUNCTION labels() RETURNS SETOF keyless LANGUAGE sql STABLE AS 'TABLE keyless';
+CREATE FUNCTION all_labels() RETURNS SETOF keyless LANGUAGE sql STABLE SECURITY DEFINER AS 'TABLE keyless';
+CREATE VIEW label_view AS SELECT * FROM labels();
+CREATE SCHEMA closed CREATE TABLE secret (n int);
+CREATE TYPE closed.mood AS ENUM ('ok');
+GRANT SELECT ON label_view, closed.secret TO reader;
+CREATE FUNCTION no_schema() RETURNS SETOF int LANGUAGE sql STABLE AS 'TABLE closed.secret';
+CREATE FUNCTION no_type() RETURNS SETOF text LANGUAGE sql STABLE AS $$SELECT 'ok'::closed.mood::text FROM pair$$;
+CREATE FUNCTION no_table() RETURNS SETOF int LANGUAGE sql STABLE AS 'SELECT id FROM event_1';
+CREATE FUNCTION no_call() RETURNS SETOF int LANGUAGE sql STABLE AS 'SELECT 1';
+REVOKE EXECUTE ON FUNCTION no_call FROM PUBLIC;
+SQL
+reads 500 '20000 19998' 'SELECT id FROM items(0) ORDER BY id DESC LIMIT 2'
+reads 5 '(2,0,15838,n2,)' 'SELECT i FROM items(0) i WHERE id = 2'
+reads 5 '8|n8' 'PREPARE q(int, int) AS SELECT * FROM notes($2) WHERE id = $1' 'EXECUTE q(8, 1)'
+reads 5 '8' 'UPDATE pair SET a = note FROM notes(1) f WHERE f.id = 8 AND n = f.id RETURNING n'
+reads $ALL '1|16001 1|18001 2|' 'SELECT * FROM generate_series(1, 2) g LEFT JOIN newest(g + 0) ON true ORDER BY 1, 2'
+reads $ALL '1|(1,n1) 2|' 'SELECT g, f FROM generate_series(1, 2) g LEFT JOIN notes(2) f ON id = g ORDER BY 1'
+reads $ALL '1|3 2|6 15' 'SELECT * FROM generate_series(1, 2) g, total(g) ORDER BY 1' 'SELECT * FROM total(5)'
+reads $ALL '0|2 0|3 1|3 2|5' 'SELECT p.* FROM generate_series(1, 2) g, pairs(g) p ORDER BY 1, 2'
+reads $ALL '5 8' 'SELECT (SELECT sum(b) FROM pairs(g)) FROM generate_series(1, 2) g'
+reads $ALL 8 'WITH item AS (SELECT 1) SELECT id FROM items(0) WHERE id = 8'
+# PostgreSQL expands a recursive function until its stack overflows.
+[ -n "${REFERENCE:-}" ] || reads 0 '6 465' 'SELECT sum(c) FROM countdown(3) c' 'SELECT sum(c) FROM countdown(30) c'
+reads $ALL '5001 5001 10000' 'SET ROLE reader' 'SELECT count(*) FROM labels()' \
+    'SELECT count(*) FROM label_view' 'SELECT count(*) FROM all_labels()'
+for function in no_schema no_type no_table no_call; do
+    check "$function() is refused" 'ERROR:  42501' \
+        "$(sql "$url" -v VERBOSITY=sqlstate -c 'SET ROLE reader' -c "SELECT * FROM $function()" 2>&1)"
+done
+
 end_rounds

@@ -1,0 +1,187 @@
+/* bind_inline_set.c: inlines set-returning SQL functions.
+ *
+ * The binder has turned a function in FROM into a subquery over a REL_FUNCTION. That subquery keeps
+ * its columns and its lateral parameters, and gets the function's body as its new source. */
+#include "planner/bind/bind_inline_set.h"
+
+#include <string.h>
+
+#include "base/config/optimization.h"
+#include "parser/parser.h"
+#include "planner/bind/bind_access.h"
+#include "planner/bind/bind_routine.h"
+#include "planner/bind/coerce_user.h"
+#include "planner/bind/variable.h"
+#include "types/type/user_type.h"
+
+/* RELS_MAX also ends the expansion of a recursive function. */
+enum { SOURCE_BYTES_MAX = 8000, RELS_MAX = 60 };
+
+struct inlining {
+    struct binder *b;
+    struct rel *rel; /* The subquery around the call. */
+    const struct cat_object *function;
+    struct expr *const *arguments;
+    uint32_t argument_count;
+};
+
+/* Domains, collations and the fields of rows are left to a real call. */
+static bool is_plain_value(const struct binder *b, const struct expr *e)
+{
+    return !type_is_record(e->type) && !bind_domain_of(b, e) &&
+           e->collation == expr_const_null(b->arena, e->type, -1)->collation;
+}
+
+static bool find_call(struct inlining *in)
+{
+    struct binder *b = in->b;
+    const struct query *q = in->rel->kind == REL_SUBQUERY ? in->rel->query : NULL;
+    const struct rel *source = q && q->from && q->from->is_leaf ? b->rels[q->from->rel] : NULL;
+    struct routine_call call;
+    if (!source || source->kind != REL_FUNCTION || source->n_args != 1 || source->ordinality ||
+        q->may_lock || !routine_call_of(source->args[0], b->arena, &call) || !call.returns_set)
+        return false;
+    in->function = catalog_view_object(b->view, call.oid);
+    in->arguments = source->args[0]->args + 1;
+    in->argument_count = source->args[0]->n_args - 1;
+    const struct cat_function *f = in->function->function;
+    bool is_plain = f->language == LANGUAGE_SQL && f->has_full_types && !f->strict &&
+                    !f->security_definer && !f->n_settings && !f->sql_body &&
+                    call.result != TYPE_VOID && strlen(f->source) <= SOURCE_BYTES_MAX &&
+                    !(expr_traits(source->args[0]) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
+    for (uint32_t i = 0; i < call.n_params; i++)
+        is_plain &= !catalog_domain(b->view, call.types[i]);
+    for (uint32_t i = 0; i < in->argument_count; i++)
+        is_plain &= is_plain_value(b, in->arguments[i]);
+    for (uint32_t i = 0; i < in->rel->n_visible; i++)
+        is_plain &= is_plain_value(b, q->targets[i].expr);
+    return is_plain;
+}
+
+/* The session checks USAGE only for the schemas in the text that it plans. Here, any name that is
+ * also the name of a schema counts as a use of it. */
+static int check_node(struct ast_node *node, void *arg)
+{
+    const struct inlining *in = arg;
+    const char *name = ast_is(range_var, node) ? ast_to(range_var, node)->schema
+                       : ast_is(string, node)  ? ast_to(string, node)->text
+                                               : NULL;
+    uint32_t schema = name ? catalog_view_namespace(in->b->view, name) : 0;
+    if (schema)
+        bind_access_schema(in->b, schema);
+    if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
+        return -1; /* The name is an OID, which hides its schema. */
+    if (!ast_is(param_ref, node))
+        return 0;
+    int64_t number = ast_to(param_ref, node)->number;
+    return number < 1 || number > in->argument_count ? -1 : 0;
+}
+
+static void add_variable(struct planner_variables *all, const struct ast_list *names,
+                         uint32_t param)
+{
+    all->items[all->n++] = (struct planner_variable){.names = names, .param = param, .typmod = -1};
+}
+
+/* Makes each argument a variable, under its names and under one that replaces $n in *body. */
+static struct planner_variables name_arguments(const struct inlining *in, struct ast_node **body)
+{
+    struct arena *arena = in->b->arena;
+    struct planner_variables all = {
+        .items = arena_array(arena, struct planner_variable, 3 * in->argument_count + 1),
+        .prefer_column = true,
+        .arguments = in->arguments};
+    struct ast_node **numbered = arena_array(arena, struct ast_node *, in->argument_count + 1);
+    const struct cat_param *param = in->function->function->params;
+    for (uint32_t i = 0; i < in->argument_count; i++, param++) {
+        struct ast_column_ref *ref = ast_new(arena, column_ref);
+        ref->fields = ast_name_list(arena, NULL, arena_printf(arena, "\x03%u", i));
+        numbered[i] = &ref->node;
+        add_variable(&all, ref->fields, i);
+        while (!cat_param_is_input(param))
+            param++;
+        if (!param->name)
+            continue;
+        add_variable(&all, ast_name_list(arena, NULL, param->name), i);
+        add_variable(&all, ast_name_list(arena, in->function->name, param->name), i);
+    }
+    *body = ast_fill(arena, *body, numbered);
+    return all;
+}
+
+/* Returns the bound body, or NULL if it cannot replace the call. */
+static struct query *bind_body(struct inlining *in)
+{
+    struct binder *b = in->b;
+    const char *source = in->function->function->source;
+    struct parse_result parsed;
+    struct err ignored;
+    if (parse_sql(source, strlen(source), b->arena, NULL, &parsed, &ignored) || parsed.count != 1)
+        return NULL;
+    struct ast_node *select = parsed.statements[0].node;
+    if (!ast_is(select_stmt, select) || ast_to(select_stmt, select)->into ||
+        ast_walk(select, b->arena, check_node, in))
+        return NULL;
+    struct planner_variables variables = name_arguments(in, &select);
+    const struct planner_options *outer = b->opt;
+    struct planner_options options = *outer;
+    options.variables = &variables;
+    options.text = NULL;
+    struct scope scope = {.query = in->rel->query, .clause = CLAUSE_FROM_FUNCTION};
+    struct query *body;
+    b->opt = &options;
+    int rc = bind_query(b, &scope, select, false, &body, &ignored);
+    b->opt = outer;
+    return rc || b->refusal || (query_traits(b, body) & EXPR_HAS_VOLATILE) ? NULL : body;
+}
+
+/* Makes the subquery around the call select from `body`, if their columns match. */
+static bool replace_source(const struct inlining *in, struct query *body)
+{
+    struct binder *b = in->b;
+    struct query *q = in->rel->query;
+    struct rel *rows = bind_new_rel(b, REL_SUBQUERY, in->function->name);
+    rows->query = body;
+    rows->columns = arena_array(b->arena, struct rel_column, body->n_targets + 1);
+    for (const struct target *t = body->targets; t < body->targets + body->n_targets && !t->junk;
+         t++)
+        rows->columns[rows->n_columns++] =
+            (struct rel_column){.name = t->name, .type = t->expr->type, .typmod = t->expr->typmod};
+    rows->n_visible = rows->n_columns;
+    if (rows->n_columns != in->rel->n_visible || b->n_rels > RELS_MAX)
+        return false;
+    struct target *targets = arena_memdup(b->arena, q->targets, q->n_targets * sizeof *targets);
+    for (uint32_t i = 0; i < rows->n_columns; i++) {
+        const struct expr *declared = q->targets[i].expr;
+        struct expr *column = rel_column_expr(b, rows, i);
+        struct err ignored;
+        if (!is_plain_value(b, column) ||
+            !coerce_possible(column->type, declared->type, COERCE_ASSIGNMENT) ||
+            coerce_to(b, column, declared->type, declared->typmod, COERCE_ASSIGNMENT, &column,
+                      &ignored))
+            return false;
+        targets[i].expr = column;
+        if (column->typmod != declared->typmod) {
+            targets[i].expr = expr_new(b->arena, EXPR_RELABEL, declared->type, declared->typmod, 1);
+            targets[i].expr->args[0] = column;
+        }
+    }
+    q->targets = targets;
+    q->from = bind_leaf(b, rows);
+    return true;
+}
+
+void bind_inline_sets(struct binder *b)
+{
+    if (!OPTIMIZATION(function_inlining) || b->is_refresh || b->view->is_trusted || b->refusal)
+        return;
+    for (uint32_t i = 0; i < b->n_rels && b->n_rels < RELS_MAX; i++) {
+        struct inlining in = {.b = b, .rel = b->rels[i]};
+        if (!find_call(&in))
+            continue;
+        struct binder before = *b;
+        struct query *body = bind_body(&in);
+        if (!body || !replace_source(&in, body))
+            *b = before;
+    }
+}
