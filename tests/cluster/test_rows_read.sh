@@ -219,4 +219,20 @@ for function in no_schema no_type no_table no_call; do
         "$(sql "$url" -v VERBOSITY=sqlstate -c 'SET ROLE reader' -c "SELECT * FROM $function()" 2>&1)"
 done
 
+# ---- Times relative to the clock ----
+
+sql "$url" <<SQL || exit 1
+CREATE TABLE visit (id int PRIMARY KEY, at timestamptz, local timestamp, day date) $sharded;
+INSERT INTO visit SELECT g, t, t, t FROM generate_series(1, 100) g, LATERAL (SELECT now() - g * interval '10 days') v (t);
+SQL
+for column in at local day; do
+    for bound in "now() - interval '35 days'" 'current_date - 35' "date_trunc('day', localtimestamp) - interval '5 weeks'"; do
+        reads $ALL '3 97' "SELECT count(*) FROM visit WHERE $column > $bound" "SELECT count(*) FROM visit WHERE $column <= $bound"
+        [ -n "${OPTIMIZATIONS:-}${REFERENCE:-}" ] || check "storage compares $column with $bound" 1 \
+            "$(sql "$url" -c "EXPLAIN SELECT id FROM visit WHERE $column > $bound" | grep -c 'Storage Filter')"
+    done
+done
+check 'a bound that overflows' 'ERROR:  22008' "$(sql "$url" -v VERBOSITY=sqlstate \
+    -c "SELECT id FROM visit WHERE at > now() - interval '9000 years'" 2>&1)"
+
 end_rounds

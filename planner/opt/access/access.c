@@ -416,6 +416,13 @@ static struct expr *tested_value(struct planner *p, const struct bound *b)
     return expr_const(p->arena, TYPE_INT8, -1, &d);
 }
 
+/* A loose bound on such a column usually comes from a comparison with now(). It is worth a test of
+ * its own, which can skip blocks. */
+static bool is_time(uint32_t type)
+{
+    return type == TYPE_DATE || type == TYPE_TIMESTAMP;
+}
+
 static void push_tests(struct planner *p, struct pnode *n, const struct search *s, bool *consumed)
 {
     static const uint8_t ops[] = {[STRATEGY_LT] = PLAN_TEST_LT,
@@ -432,8 +439,9 @@ static void push_tests(struct planner *p, struct pnode *n, const struct search *
             b++;
         if (consumed[t])
             continue;
-        if (b == end || b->term != t || !b->column || !b->value || b->each || b->loose ||
-            b->may_fail || b->collation || !(stored = tested_value(p, b)) ||
+        if (b == end || b->term != t || !b->column || !b->value || b->each || b->may_fail ||
+            (b->loose && !is_time(b->column->type)) || b->collation ||
+            !(stored = tested_value(p, b)) ||
             !phys_column(s->rel->object->relation, n->index, b->column->attnum, &id)) {
             /* A test may not overtake a term that can fail for rows it would drop only later. */
             if (expr_traits(s->terms[t]) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE))
@@ -442,7 +450,9 @@ static void push_tests(struct planner *p, struct pnode *n, const struct search *
         }
         n->tests[n->n_tests++] =
             (struct ptest){.column_id = id, .op = ops[b->op], .value = stored, .written = b->value};
-        consumed[t] = true;
+        consumed[t] = !b->loose;
+        if (b->loose && (expr_traits(s->terms[t]) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE)))
+            break;
     }
 }
 

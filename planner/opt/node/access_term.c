@@ -83,6 +83,36 @@ static bool read_subject(const struct reader *r, const struct expr *e, struct bo
     return out->column || (r->has_expressions && e->n_args);
 }
 
+static bool find_other_input(const struct expr *e, void *found, bool *stop)
+{
+    bool is_time = e->type == TYPE_DATE || e->type == TYPE_TIMESTAMP || e->type == TYPE_TIMESTAMPTZ;
+    bool is_built_in = e->op == EXPR_FUNC && !(func_info(e->func)->flags & FUNC_WAITS);
+    *stop = e->op != EXPR_CONST &&
+            !(is_time && (is_built_in || e->op == EXPR_LEAST || e->op == EXPR_GREATEST));
+    *(bool *)found |= *stop;
+    return true;
+}
+
+/* Returns whether computing a bound can fail. A time that depends only on constants and the clock,
+ * such as now() - interval '1 day', can only overflow, which is ruled out by computing it now. */
+static bool may_fail(struct planner *p, struct expr *value)
+{
+    enum { SAFE_DAYS = 2000 * 365 }; /* The distance from the year 2000. */
+    const int64_t safe_us = SAFE_DAYS * INT64_C(86400000000);
+    bool has_other_input = false;
+    struct err ignored;
+    if (!(expr_traits(value) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY)))
+        return false;
+    expr_walk(value, find_other_input, &has_other_input);
+    if (has_other_input || !OPTIMIZATION(storage_filters) ||
+        expr_fold(p->arena, value, p->opt->env, true, &value, &ignored) ||
+        value->op != EXPR_CONST || value->value.null)
+        return true;
+    return value->type == TYPE_DATE
+               ? value->value.u.i32 < -SAFE_DAYS || value->value.u.i32 > SAFE_DAYS
+               : value->value.u.i64 < -safe_us || value->value.u.i64 > safe_us;
+}
+
 static struct expr *read_value(const struct reader *r, struct expr *e, struct bound *b)
 {
     if (!is_value(r, e))
@@ -94,7 +124,7 @@ static struct expr *read_value(const struct reader *r, struct expr *e, struct bo
     bool converts = !r->left || type_is_equal_alike(e->type, b->subject->type);
     e = converts ? fit_exactly(r->p, e, b->subject, b->op == STRATEGY_EQ)
                  : fit_value(r->p, e, b->subject->type);
-    b->may_fail |= e && (expr_traits(e) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY));
+    b->may_fail |= e && may_fail(r->p, e);
     return e;
 }
 
@@ -207,15 +237,17 @@ static uint32_t read_near(const struct reader *r, const struct expr *term, struc
                                    : STRATEGY_NONE;
     uint32_t n = 0;
     for (int side = 0; op != STRATEGY_NONE && side < 2 && n == 0; side++, op = flip_strategy(op)) {
-        struct bound b = {.loose = true, .may_fail = true};
+        struct bound b = {.loose = true};
         struct expr *value = term->args[1 - side];
         if (!read_subject(r, term->args[side], &b) || b.collation || !is_value(r, value))
             continue;
         for (int high = 0; high < 2; high++) {
             b.op = high ? STRATEGY_LE : STRATEGY_GE;
             bool has_side = high ? op <= STRATEGY_EQ : op >= STRATEGY_EQ;
-            if (has_side && (b.value = fit_loosely(r->p, value, b.subject, high)))
-                out[n++] = b;
+            if (!has_side || !(b.value = fit_loosely(r->p, value, b.subject, high)))
+                continue;
+            b.may_fail = value->type == TYPE_NUMERIC || may_fail(r->p, b.value);
+            out[n++] = b;
         }
     }
     return n;
