@@ -3,6 +3,7 @@
 #include "base/config/optimization.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/partitioned.h"
+#include "planner/stat/stat_combine.h"
 
 struct scan {
     struct planner *p;
@@ -15,7 +16,9 @@ struct scan {
     struct expr **outs;
     uint32_t n_outs;
     bool has_exact_limit, is_merged;
-    struct known known; /* The size estimates, summed over all scanned partitions. */
+    uint32_t partition_count;
+    struct stat_combine *columns; /* The statistics so far, by column position. */
+    struct known known;           /* The size estimates, summed over all scanned partitions. */
 };
 
 static bool is_used(const uint64_t *used, uint32_t column)
@@ -100,6 +103,43 @@ static struct pnode *complete_rows(const struct scan *s, const struct rel *part,
     return same ? rows : n;
 }
 
+/* Asking for a column's statistics can make the caller sample the partition. That is worthwhile
+ * only for joins and groups, and for a moderate number of partitions. */
+static void add_statistics(struct scan *s, const struct rel *part)
+{
+    enum { SAMPLED_MAX = 32 };
+    const struct known *known = rel_known(s->p, part);
+    const struct query *q = s->known.query;
+    bool is_needed = s->p->b->n_rels > 1 || (q && (q->n_group || q->distinct));
+    if (!is_needed || !known->stats ||
+        (!known->stats->analyzed && s->partition_count > SAMPLED_MAX))
+        return;
+    for (uint32_t i = 0; i < s->rel->n_visible; i++) {
+        const struct stat_column *column =
+            is_used(s->p->used[part->number], i)
+                ? stat_column_of(known->stats, part->columns[i].attnum)
+                : NULL;
+        if (column && column->type == s->rel->columns[i].type)
+            stat_combine_add(&s->columns[i], column, known->rows);
+    }
+}
+
+static const struct stat_table *combine_statistics(const struct scan *s)
+{
+    struct stat_table *table = arena_new(s->p->arena, struct stat_table);
+    table->rows = (uint64_t)s->known.rows;
+    table->columns = arena_array(s->p->arena, struct stat_column, s->rel->n_columns);
+    for (uint32_t i = 0; i < s->rel->n_visible; i++) {
+        if (s->columns[i].rows <= 0)
+            continue;
+        struct stat_column *column = &table->columns[table->n_columns++];
+        *column = stat_combine_result(&s->columns[i]);
+        column->attnum = s->rel->columns[i].attnum;
+        column->type = s->rel->columns[i].type;
+    }
+    return table->n_columns ? table : NULL;
+}
+
 static int scan_partition(struct scan *s, struct rel *part, struct pnode **out, struct err *err)
 {
     struct planner *p = s->p;
@@ -113,6 +153,7 @@ static int scan_partition(struct scan *s, struct rel *part, struct pnode **out, 
     int rc = plan_rel(p, part, s->terms, s->n_terms, s->order, s->n_order, out, err);
     s->known.rows += rel_known(p, part)->rows;
     s->known.bytes += rel_known(p, part)->bytes;
+    add_statistics(s, part);
     stand_in_swap(p, &stand_in);
     return rc;
 }
@@ -193,6 +234,8 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
     if (rc)
         return rc;
     rel->read = keep_leaves(rel->read, &n);
+    s.partition_count = n;
+    s.columns = arena_array(p->arena, struct stat_combine, rel->n_columns);
     struct pnode **scans = arena_array(p->arena, struct pnode *, n);
     struct rel **parts = arena_array(p->arena, struct rel *, n);
     const struct partition_node *node = rel->read;
@@ -201,6 +244,7 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
         if (scan_partition(&s, parts[i], &scans[i], err))
             return err->code;
     }
+    s.known.stats = combine_statistics(&s);
     p->known[rel->number] = s.known;
     s.is_merged = should_merge(&s, scans, n);
     for (uint32_t i = 0; s.is_merged && i < n_order; i++)

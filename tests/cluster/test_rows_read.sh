@@ -235,4 +235,15 @@ done
 check 'a bound that overflows' 'ERROR:  22008' "$(sql "$url" -v VERBOSITY=sqlstate \
     -c "SELECT id FROM visit WHERE at > now() - interval '9000 years'" 2>&1)"
 
+# ---- Statistics of partitioned tables ----
+
+estimates() { # ROWS QUERY checks the estimated rows to within a factor of 2.
+    rows=$(sql "$url" -c "EXPLAIN $2" | sed -n '1s/.*rows=\([0-9]*\).*/\1/p')
+    [ "$rows" -ge $(($1 / 2)) ] && [ "$rows" -le $(($1 * 2)) ] && rows=$1
+    check "the estimate for $2" "$1" "$rows"
+}
+estimates 30000 'SELECT DISTINCT id FROM event'
+estimates 30 'SELECT day FROM event GROUP BY day'
+estimates 30000 'SELECT 1 FROM event a JOIN event b USING (id)'
+
 end_rounds
