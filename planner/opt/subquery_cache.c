@@ -3,6 +3,7 @@
 #include "planner/opt/subquery_cache.h"
 
 #include "base/config/optimization.h"
+#include "planner/bind/leakproof.h"
 #include "planner/opt/join_int.h"
 
 enum { KEYS_MAX = 8, BYTES_MAX = 1 << 30 };
@@ -21,6 +22,7 @@ struct split {
     struct terms late; /* The conditions that are applied later, to the cached rows of one key. */
     struct expr *values[KEYS_MAX], *keys[KEYS_MAX];
     uint32_t n_keys;
+    uint32_t leaky_count; /* The number of conditions, other than keys, that can leak. */
     bool is_refused;
 };
 
@@ -54,11 +56,15 @@ static bool split_term(struct split *s, struct expr *term)
 {
     uint32_t traits = expr_traits(term);
     s->is_refused |= (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) != 0;
-    if (!(traits & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
-        return true;
-    if ((traits & (EXPR_WAITS | EXPR_HAS_HOST)) || !read_key(s, term))
+    bool is_for_all_keys = !(traits & (EXPR_HAS_OUTER | EXPR_FALLIBLE));
+    if (!is_for_all_keys && !(traits & (EXPR_WAITS | EXPR_HAS_HOST)) && read_key(s, term))
+        return false;
+    /* A policy that is applied late must not be overtaken by a condition that can reveal rows. */
+    s->leaky_count += !term_is_leakproof(term);
+    s->is_refused |= s->p->b->has_guards && s->leaky_count > 1;
+    if (!is_for_all_keys)
         split_terms(s->p->arena, term, &s->late.items, &s->late.n, &s->late.cap);
-    return false;
+    return is_for_all_keys;
 }
 
 static bool is_constant(const struct planner *p, const struct rel *rel)
@@ -95,12 +101,13 @@ static struct join_node *split_join(struct split *s, const struct join_node *j, 
     return copy;
 }
 
-/* Returns whether the rows of `q` may be cached. They are never cached under SERIALIZABLE, where
- * the rows of all keys would count as read. */
-static bool may_cache(const struct planner *p, const struct query *q)
+/* Returns whether the rows of `q` may be cached. Under SERIALIZABLE the rows of all keys count as
+ * read, which is acceptable only if the per-row plan `one` scans the whole table too. */
+static bool may_cache(const struct planner *p, const struct query *q, const struct pnode *one)
 {
     return q->n_params && q->from && !q->locks && !q->reads_varying && p->opt->unnest &&
-           !p->opt->serializable && !p->b->has_guards && p->b->n_rels <= SEARCH_MAX;
+           (!p->opt->serializable || (one->kind == PLAN_OP_SCAN && !one->n_spans)) &&
+           p->b->n_rels <= SEARCH_MAX;
 }
 
 /* Plans the read of the rows for all keys. The rows of each key come in the same order as in the
@@ -168,7 +175,7 @@ int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uin
 {
     struct split s = {.p = p};
     struct pnode *all;
-    if (!may_cache(p, q) || !is_order_safe(*rows))
+    if (!may_cache(p, q, *rows) || !is_order_safe(*rows))
         return 0;
     struct join_node *from = split_join(&s, q->from, false);
     for (uint32_t i = 0; i < n_terms; i++)

@@ -281,6 +281,9 @@ static int decorrelate_term(struct planner *p, struct query *q, struct expr *ter
     if (rc || d.is_refused || !d.n_keys ||
         !OPTIMIZATION_CHOOSES(decorrelation, scans_for_each_key(&d)))
         return rc;
+    /* Under SERIALIZABLE, no more rows may count as read than in one run of the subquery. */
+    if (p->opt->serializable && !(d.inner->from->is_leaf && scans_for_each_key(&d)))
+        return 0;
     rc = convert_term(&d, term, err);
     if (rc || d.is_refused)
         return rc;
@@ -317,11 +320,11 @@ static bool has_fallible_join(struct planner *p, const struct join_node *j)
            has_fallible_join(p, j->left) || has_fallible_join(p, j->right);
 }
 
-/* A statement that locks rows evaluates its subqueries again after a wait, and under SERIALIZABLE
- * the rows of all keys would count as read. */
+/* A statement that locks rows evaluates its subqueries again after a wait. Row security is no
+ * obstacle, because nothing that the rewrite moves can fail or have an effect. */
 static bool may_decorrelate(struct planner *p, const struct query *q)
 {
-    if (q->command != PLAN_SELECT || !p->opt->unnest || p->opt->serializable || p->b->has_guards)
+    if (q->command != PLAN_SELECT || !p->opt->unnest)
         return false;
     for (uint32_t i = 0; i < p->b->n_rels; i++)
         if (p->b->rels[i]->lock)

@@ -246,4 +246,18 @@ estimates 30000 'SELECT DISTINCT id FROM event'
 estimates 30 'SELECT day FROM event GROUP BY day'
 estimates 30000 'SELECT 1 FROM event a JOIN event b USING (id)'
 
+# ---- Correlated aggregates without an index ----
+
+sql "$url" -c 'ALTER TABLE item ENABLE ROW LEVEL SECURITY' \
+    -c "CREATE POLICY visible ON item USING (id <> current_setting('app.hidden')::int)" || exit 1
+by_note="(SELECT max(id) FROM item WHERE note = 'n' || n)"
+reads 400000 20100 'SET TRANSACTION ISOLATION LEVEL SERIALIZABLE' "SELECT sum($by_note) FROM pair WHERE n <= 200"
+reads 400000 20093 'SET ROLE reader' 'SET app.hidden = 7' "SELECT sum($by_note) FROM pair WHERE n <= 200"
+reads $ALL 48 'SET ROLE reader' 'SET app.hidden = 7' \
+    "SELECT sum((SELECT max(id) FROM item WHERE note = 'n' || n AND 0 / (id - 7) = 0)) FROM pair WHERE n <= 10"
+for guard in 'SET TRANSACTION ISOLATION LEVEL SERIALIZABLE' 'SET ROLE reader'; do
+    reads $ALL 7 "$guard" 'SELECT count(*) FROM keyless k JOIN pair p USING (n)
+        WHERE n < 50 AND n = (SELECT min(n) FROM pair WHERE a = p.a)'
+done
+
 end_rounds
