@@ -227,7 +227,7 @@ $(B)/tests/unit/sim/test_list_history: $(B)/obj/tests/unit/sim/test_list_history
 
 # Fuzzers for the storage engine's decoders and for settings files. Build one with, for
 # example, make VARIANT=asan build/asan/tests/fuzz/fuzz_sst.
-FUZZ_ENGINE := seal key row sst wal manifest roster settings
+FUZZ_ENGINE := seal key row sst sst_index wal manifest roster settings
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(foreach f,$(FUZZ_ENGINE),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/lib/libstorage.a \
@@ -267,7 +267,7 @@ $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/crowd.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
-$(B)/tests/cluster/clock.so $(B)/tests/cluster/other_icu.so $(B)/tests/bench/relay_connect.so: $(B)/%.so: %.c
+$(B)/tests/cluster/clock.so $(B)/tests/cluster/kill_at.so $(B)/tests/cluster/other_icu.so $(B)/tests/bench/relay_connect.so: $(B)/%.so: %.c
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $<

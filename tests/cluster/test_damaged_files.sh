@@ -15,10 +15,16 @@ flip_byte() { # FILE OFFSET
     byte=$(od -An -tu1 -j "$2" -N 1 "$1")
     printf "\\$(printf '%03o' $((byte ^ 255)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
+# Prints an offset within the first page of wide values (block type 7) in the second half of the file.
+find_page() {
+    half=$(($(stat -c %s "$1") / 16 * 8))
+    od -Ad -v -tu8 -w8 -j "$half" "$1" | awk '$2 == 7 || $2 == 256 + 7 { print $1 + 100; exit }' | grep .
+}
 for n in 1 2; do
     # shellcheck disable=SC2012
     file=$(ls -S "$(node_store $n)"/sst/*.sst | head -n 1)
-    flip_byte "$file" $(($(stat -c %s "$file") / 2))
+    at=$(find_page "$file") || { echo "$file has no page" && exit 1; }
+    flip_byte "$file" "$at"
 done
 start_cluster "$1"
 if [ "$(leader_of t)" = 3 ]; then # The leader must be one of the corrupt replicas.

@@ -3,7 +3,8 @@
 # rotation, rejection of wrong keys, repair of corruption, and encrypted backups. A marker value
 # must not appear in plaintext in any file.
 . "$(dirname "$0")/common.sh"
-start_cluster "$1"
+# Even these small tables get pages and partitioned indexes, and their lookups are prefetched.
+OPTIMIZATIONS=paged_block_bytes=eager,partitioned_index_bytes=eager,index_part_bytes=eager,prefetch_lookups=eager start_cluster "$1"
 KEY=$DIR/key
 new_key() { od -An -tx1 -N32 /dev/urandom | tr -d ' \n' && echo; }
 q() { sql "$(node_url "${AT:-1}")" -c "$1" 2>&1; }
