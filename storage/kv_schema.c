@@ -102,13 +102,28 @@ static uint32_t bucket_of(const struct kv_schema *schema, const uint8_t *key, ui
                                                   : key_bucket_of_value(&part, key + at, len - at);
 }
 
+/* Returns whether the hash parts, which are the `len` bytes at `key`, leave the shard open. */
+static bool hashes_whole_key(const struct kv_schema *schema, const uint8_t *key, uint32_t len)
+{
+    for (uint32_t i = 0, at = 0; schema->hash_method == KEY_HASH_UNLESS_NULL && at < len; i++) {
+        struct key_part part = kv_schema_key_part(schema, i);
+        uint32_t part_len = measure_part(&part, key + at, key + len);
+        if (part_len == 1) /* A null has only its marker. */
+            return true;
+        at += part_len;
+    }
+    return false;
+}
+
 uint32_t kv_schema_shard_of(const struct kv_schema *schema, const uint8_t *key, uint32_t key_len)
 {
     if (schema->n_shards <= 1)
         return 0;
     bool ok;
     uint32_t len = kv_schema_prefix_len(schema, schema->n_hash_parts, key, key_len, &ok);
-    if (ok && schema->hash_method != KEY_HASH_PREFIX)
+    if (ok && schema->hash_method == KEY_HASH_UNLESS_NULL)
+        len = hashes_whole_key(schema, key, len) ? key_len : len;
+    else if (ok && schema->hash_method != KEY_HASH_PREFIX)
         return key_bucket_shard(bucket_of(schema, key, len), schema->n_shards);
     return key_prefix_shard(key, ok ? len : key_len, schema->n_shards);
 }
@@ -136,7 +151,7 @@ int kv_schema_shard_of_span(const struct kv_schema *schema, const struct kv_span
     bool ok;
     uint32_t len =
         kv_schema_prefix_len(schema, schema->n_hash_parts, span->start, span->start_len, &ok);
-    if (!ok)
+    if (!ok || (!span->point && hashes_whole_key(schema, span->start, len)))
         return -1;
     if (!span->point &&
         (!span->end || !is_within_prefix(span->end, span->end_len, span->start, len)))
@@ -337,8 +352,7 @@ int kv_schema_decode(const uint8_t *data, size_t len, struct arena *arena, struc
     uint16_t hash = buf_take_le16(&r);
     schema->n_hash_parts = hash % (1 << HASH_METHOD_SHIFT);
     schema->hash_method = (uint8_t)(hash >> HASH_METHOD_SHIFT);
-    r.bad |=
-        schema->hash_method > KEY_HASH_ROW_ID || (schema->hash_method && !schema->n_hash_parts);
+    r.bad |= schema->hash_method && !schema->n_hash_parts;
     schema->groups = arena_array(arena, uint32_t, schema->n_shards);
     schema->columns = arena_array(arena, struct kv_column, schema->n_columns);
     schema->key = arena_array(arena, struct kv_key_part, schema->n_key);

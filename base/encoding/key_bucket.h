@@ -15,6 +15,9 @@ enum key_hash_method {
     KEY_HASH_PREFIX, /* A hash of the bytes of all these parts. */
     KEY_HASH_VALUE,  /* The bucket of the value of the last of these parts. */
     KEY_HASH_ROW_ID, /* The last of these parts is a row ID. If negative, it contains its bucket. */
+    /* As KEY_HASH_PREFIX, but a hash of the whole key if one of these parts is null (version
+     * 13). */
+    KEY_HASH_UNLESS_NULL,
 };
 
 enum {

@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
+#include "base/encoding/key_bucket.h"
 #include "types/type/user_type.h"
 
 enum { REPEATS_MAX = 16, SHORT_SPAN_ENTRIES = 32, SEARCHED_ENTRIES = 15 };
@@ -158,6 +159,9 @@ static bool read_access_path(struct many *m, const struct pnode *one)
     if (scan->kind != PLAN_OP_SCAN || scan->n_spans != 1 || scan->spans->each ||
         scan->spans->n_eq < scan->schema->n_hash_parts || one->rows < SHARE_LEAST * scan->fetched)
         return false;
+    for (uint32_t k = 0; k < scan->schema->n_hash_parts; k++)
+        if (!scan->spans->eq[k] && scan->schema->hash_method == KEY_HASH_UNLESS_NULL)
+            return false;
     m->is_filtered = !is_unique(scan) && (n != one || n->n_terms || scan->n_terms || scan->n_tests);
     uint32_t traits = 0;
     for (uint32_t k = 0; k < scan->spans->n_eq; k++)

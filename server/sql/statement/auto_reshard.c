@@ -8,6 +8,7 @@
 #include "planner/catalog/physical.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
+#include "server/sql/ddl/rows/index_hash.h"
 #include "server/sql/statement/internal_session.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
@@ -240,6 +241,9 @@ static int reshard_if_due(struct task *task, struct resharder *g, struct catalog
     if (!db || !schema || temp_is_schema_name(schema->name))
         return 0;
     struct step step = choose_step(node, &view, table);
+    if (!step.table && node->defaults->s.tablet_size_max &&
+        index_hash_is_due(node, table->relation))
+        step = (struct step){table, table->relation->schema->n_shards, .is_by_size = true};
     if (!step.table)
         return 0;
     uint64_t bytes = weigh_table(node->kv, step.table->relation);

@@ -25,6 +25,7 @@
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_verify.h"
+#include "server/sql/ddl/rows/index_hash.h"
 #include "server/sql/ddl/rows/tablet_fit.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/option.h"
@@ -38,6 +39,8 @@ static int rebuild_index(struct ddl *d, struct cat_object *table, struct cat_ind
                          struct err *err)
 {
     int rc = kv_storage_drop(d->task, d->txn, x->schema, err);
+    if (!rc)
+        rc = index_hash_measure_rows(d, table, x, err);
     if (!rc)
         rc = ddl_create_index_storage(d, table, x, err);
     return rc ? rc : ddl_fill_index(d, table, x, err);
@@ -168,6 +171,7 @@ static int choose_indexes(struct ddl *d, const struct cat_object *table, struct 
         bool is_named = !b->only || x->oid == b->only;
         /* Every entry of every index contains the primary key. */
         bool is_needed = x->primary && ddl_compare_stamps(d->view, x) == KEY_STAMP_OTHER;
+        is_needed |= is_named && !b->concurrently && index_hash_is_doubtful(d, r, x);
         b->any |= b->chosen[i] = is_needed || (is_named && is_doubtful(d, x, b->concurrently));
         verifies |= wanted[i] = is_named && !b->chosen[i] && can_differ(d, r, x);
     }

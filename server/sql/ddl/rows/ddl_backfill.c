@@ -8,6 +8,7 @@
 #include "server/sql/ddl/rows/ddl_backfill.h"
 
 #include "executor/exec_run.h"
+#include "executor/write/key_sample.h"
 #include "planner/backfill_plan.h"
 #include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/index_kind.h"
@@ -34,6 +35,7 @@ struct row_source {
     /* The pending permission error if the owner may not execute a function that the index uses,
      * otherwise NULL. */
     const struct err *refusal;
+    struct kv_skew *skew; /* If not NULL, index keys are sampled into it instead of written. */
 };
 
 /* Raises the pending permission error, if any, when the first rows arrive. As in PostgreSQL,
@@ -122,8 +124,11 @@ static int run_fill(struct ddl *d, const struct fill_request *wish, const struct
     d->host.read = read;
     struct run_as_owner loan;
     run_as_owner_begin(s, wish->table->owner, &loan);
-    if (!rc)
+    if (!rc && !source->skew)
         rc = exec_run(&plan, &env, err);
+    else if (!rc && !source->refusal)
+        rc = exec_sample_keys(&plan, &env,
+                              &(struct key_sampler){source->skew, kv_skew_thin, kv_skew_add}, err);
     rc = run_as_owner_end(s, &loan, rc, err);
     d->host.read = read_before;
     return rc;
@@ -137,11 +142,14 @@ static bool is_needed(const struct fill_request *wish, uint32_t id)
 }
 
 static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_request *wish,
-                   const struct kv_read *read, const struct intmap *numbers, struct err *err)
+                   const struct kv_read *read, const struct intmap *numbers, struct kv_skew *skew,
+                   struct err *err)
 {
     const uint32_t *all;
-    struct row_source source = {
-        .d = d, .numbers = numbers, .n_columns = ddl_column_ids(d, wish->table->relation, &all)};
+    struct row_source source = {.d = d,
+                                .numbers = numbers,
+                                .skew = skew,
+                                .n_columns = ddl_column_ids(d, wish->table->relation, &all)};
     wish->has_row_ids = wish->table->relation->hidden_rowid && from->hidden_rowid &&
                         !ddl_needs_new_row_ids(from, wish->table->relation);
     source.n_columns -= wish->table->relation->hidden_rowid && !wish->has_row_ids;
@@ -172,7 +180,7 @@ static int fill_from(struct ddl *d, const struct cat_relation *from, struct fill
 {
     struct kv_read read;
     int rc = ddl_read_latest(d, from->schema, &read, err);
-    return rc ? rc : fill_at(d, from, wish, &read, NULL, err);
+    return rc ? rc : fill_at(d, from, wish, &read, NULL, NULL, err);
 }
 
 int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err)
@@ -189,7 +197,7 @@ int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err)
 int ddl_copy_rows(struct ddl *d, const struct cat_relation *from, const struct cat_object *to,
                   const struct kv_read *read, const struct intmap *numbers, struct err *err)
 {
-    return fill_at(d, from, &(struct fill_request){.table = to}, read, numbers, err);
+    return fill_at(d, from, &(struct fill_request){.table = to}, read, numbers, NULL, err);
 }
 
 int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
@@ -206,6 +214,17 @@ int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct c
         d->s->txn.tables_only = true;
     return fill_from(d, table->relation, &(struct fill_request){.table = table, .index = index},
                      err);
+}
+
+int ddl_sample_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
+                     struct kv_skew *skew, struct err *err)
+{
+    struct fill_request wish = {.table = table, .index = index};
+    struct kv_read read;
+    int rc = ddl_read_latest(d, table->relation->schema, &read, err);
+    rc = rc ? rc : fill_at(d, table->relation, &wish, &read, NULL, skew, err);
+    d->s->monitor.progress.rows_done = 0;
+    return rc;
 }
 
 int ddl_add_entries(struct ddl *d, const struct cat_object *table, const struct cat_index *index,

@@ -24,6 +24,7 @@
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
+#include "server/sql/ddl/rows/index_hash.h"
 #include "server/sql/monitor/progress.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_cluster_version.h"
@@ -493,6 +494,8 @@ bool ddl_needs_new_row_ids(const struct cat_relation *from, const struct cat_rel
 
 static bool has_hash_of(const struct kv_schema *stored, const struct kv_schema *wanted)
 {
+    if (stored && stored->hash_method == KEY_HASH_UNLESS_NULL)
+        return wanted->hash_method == KEY_HASH_PREFIX;
     return !stored || (stored->hash_method == wanted->hash_method &&
                        (wanted->hash_method == KEY_HASH_PREFIX ||
                         stored->n_hash_parts == wanted->n_hash_parts));
@@ -542,7 +545,13 @@ static int reshard(struct ddl *d, const struct cat_object *old, struct cat_objec
          (is_root && ddl_tablets_requested(r) != ddl_tablets_requested(old->relation))))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "table \"%s\" was changed concurrently or needs a REINDEX", old->name);
-    if (!choose_tablets(d, new) && !is_renumbered)
+    bool must_move = choose_tablets(d, new) || is_renumbered;
+    struct kv_copy pacing = {.pace = d->s->is_background ? pace_background_work : NULL,
+                             .arg = &(struct resharding){.d = d, .table = old}};
+    if ((must_move || index_hash_is_due(d->s->node, old->relation)) &&
+        index_hash_measure_entries(d, old->relation, r, &pacing, &must_move, err))
+        return err->code;
+    if (!must_move)
         return 0;
     if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "reshard a table", err))
         return err->code;

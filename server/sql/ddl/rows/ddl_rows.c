@@ -6,6 +6,7 @@
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
+#include "server/sql/ddl/rows/index_hash.h"
 #include "server/sql/session/session_role.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
@@ -44,8 +45,10 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
     if (rc)
         return rc;
     const struct kv_schema *placed = table->relation->schema;
-    *schema =
+    struct kv_schema *fresh =
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
+    index_hash_inherit(d->s->node, table->relation, index, fresh);
+    *schema = fresh;
     ddl_assign_groups(d, table, placed, *schema);
     if (how == FILLED_BY_RESHARDING)
         return kv_copy_create_target(d->task, d->txn, *schema, table->arena, err);
@@ -164,7 +167,10 @@ int ddl_alter_storage(struct ddl *d, const struct cat_object *old, struct cat_ob
 int ddl_build_index(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                     struct cat_index *index, struct err *err)
 {
-    int rc = ddl_oblige_writers(d, old, new, err);
+    /* REINDEX CONCURRENTLY blocks writers at this point, so it keeps the hash without a scan. */
+    int rc = index->valid || !index->schema ? index_hash_measure_rows(d, new, index, err) : 0;
+    if (!rc)
+        rc = ddl_oblige_writers(d, old, new, err);
     if (!rc)
         rc = ddl_create_index_storage(d, new, index, err);
     return rc || !index->valid ? rc : ddl_fill_index(d, new, index, err);
