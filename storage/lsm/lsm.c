@@ -306,6 +306,7 @@ void lsm_write(struct task *task, struct lsm *lsm, uint64_t index, const struct 
     struct memtable *m = lsm->mem;
     memtable_insert(task, m, w->key, w->key_len, w->ts, w->op == LSM_DELETE,
                     w->op == LSM_DELETE && w->row, w->row, w->row ? w->row_len : 0);
+    lsm->inheriting_rows += w->op == LSM_PUT && w->row && row_inherits(w->row, w->row_len);
     if (!m->min_index || index < m->min_index)
         m->min_index = index;
     if (index > m->max_index)

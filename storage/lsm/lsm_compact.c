@@ -69,6 +69,7 @@ static int drop_or_add(struct task *task, struct compact_job *job, const struct 
         int code = cut_before(task, job, row);
         return code ? code : lsm_out_add(task, &job->out, row, &job->err);
     }
+    lsm_carry_drop(&job->out.carry, row);
     job->rows_dropped++;
     job->hash_dropped += job->merge.hash_last;
     return 0;
@@ -148,6 +149,7 @@ static void install_output(struct lsm *lsm, struct compact_job *job)
         lsm_file_unref(add[i]);
     free(add);
     free(remove);
+    lsm_purge_note_carry(lsm, &job->out.carry);
     lsm->stats.bytes_compacted += bytes_out;
     atomic_fetch_add(&lsm->node->compacted_in, job->bytes_in);
     atomic_fetch_add(&lsm->node->compacted_out, bytes_out);

@@ -328,6 +328,8 @@ void lsm_install_received(struct lsm *lsm, const struct manifest_file *files, si
     for (size_t i = 0; i < n; i++)
         add[i] = lsm_file_get(lsm->node, &files[i]);
     lsm_install(lsm, lsm_version_edit(lsm->version, add, n, remove, n_remove));
+    if (n_remove)
+        lsm->inheriting_rows = 0;
     for (size_t i = 0; i < n; i++)
         lsm_file_unref(add[i]);
     free(add);

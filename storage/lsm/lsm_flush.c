@@ -21,6 +21,7 @@ struct flush_job {
     bool bottom;
     struct lsm_out out;
     uint64_t dropped;
+    bool *is_inherited; /* A flag for each column of the current row. */
     int code;
     struct err err;
 };
@@ -45,6 +46,37 @@ static size_t pick_smallest(struct mem_node **at, size_t n)
     return best;
 }
 
+static int decode_node(struct flush_job *job, const struct mem_node *n, struct datum *values,
+                       struct sst_row *row)
+{
+    const struct kv_schema *schema = job->schema->schema;
+    struct row_parts parts = row_split(mem_node_row(n), n->row_len);
+    struct row_reference reference;
+    int code = sst_row_values(schema, parts.body, parts.body_len, values, &job->err);
+    row->values = values;
+    for (uint16_t i = 0; !code && parts.count && i < schema->n_columns; i++) {
+        job->is_inherited[i] = row_inherits_column(&parts, schema->columns[i].id);
+        row->is_inherited = job->is_inherited;
+        if (job->is_inherited[i] && !row_reference_read(&values[i], &reference))
+            code = err_set(&job->err, ERR_DATA_CORRUPTED,
+                           "a row of physical table %llu is malformed",
+                           (unsigned long long)schema->id);
+    }
+    return code;
+}
+
+static int drop_node(struct flush_job *job, const struct mem_node *n, struct datum *values)
+{
+    struct sst_row row = {.key = mem_node_key(n), .key_len = n->key_len};
+    job->dropped++;
+    if (n->deleted || !(job->out.carry.is_held || row_inherits(mem_node_row(n), n->row_len)))
+        return 0;
+    int code = decode_node(job, n, values, &row);
+    if (!code)
+        lsm_carry_drop(&job->out.carry, &row);
+    return code;
+}
+
 static int add_node(struct task *task, struct flush_job *job, const struct mem_node *n,
                     struct datum *values)
 {
@@ -53,12 +85,8 @@ static int add_node(struct task *task, struct flush_job *job, const struct mem_n
     if (n->deleted) {
         row.moved_to = n->has_moved ? mem_node_row(n) : NULL;
         row.moved_len = n->row_len;
-    } else {
-        int code =
-            sst_row_values(job->schema->schema, mem_node_row(n), n->row_len, values, &job->err);
-        if (code)
-            return code;
-        row.values = values;
+    } else if (decode_node(job, n, values, &row)) {
+        return job->err.code;
     }
     return lsm_out_add(task, &job->out, &row, &job->err);
 }
@@ -82,7 +110,8 @@ static int merge_mems(struct task *task, struct flush_job *job, struct mem_node 
             continue; /* the same version in two tables */
         last = n;
         if (!lsm_gc_keep(&gc, n->ts, n->deleted)) {
-            job->dropped++;
+            if (drop_node(job, n, values))
+                return job->err.code;
             continue;
         }
         int code = add_node(task, job, n, values);
@@ -98,11 +127,13 @@ static void run_flush(struct task *task, void *arg)
     struct datum *values = mem_zalloc(job->schema->schema->n_columns + 1u, sizeof *values);
     for (size_t i = 0; i < job->n_mems; i++)
         at[i] = memtable_first(job->mems[i]);
+    job->is_inherited = mem_zalloc(job->schema->schema->n_columns + 1u, sizeof(bool));
     job->code = merge_mems(task, job, at, values);
     if (job->code)
         lsm_out_abort(task, &job->out);
     free(at);
     free(values);
+    free(job->is_inherited);
 }
 
 uint64_t lsm_next_run(const struct lsm *lsm)
@@ -182,6 +213,7 @@ static void install_flush(struct lsm *lsm, struct flush_job *job, uint64_t max_i
     lsm->n_frozen -= job->n_mems;
     memmove(lsm->frozen, lsm->frozen + job->n_mems, lsm->n_frozen * sizeof(struct memtable *));
     lsm->flushed = max_index > lsm->flushed ? max_index : lsm->flushed;
+    lsm_purge_note_carry(lsm, &job->out.carry);
     lsm->stats.flushes++;
     atomic_fetch_add(&lsm->node->flushes, 1);
     atomic_fetch_add(&lsm->node->dropped, job->dropped);

@@ -3,6 +3,7 @@
 
 #include "base/encoding/row.h"
 #include "storage/kv_schema.h"
+#include "storage/lsm/lsm_inherit.h"
 #include "storage/lsm/lsm_read.h"
 #include "storage/sst/sst_bloom.h"
 
@@ -124,9 +125,9 @@ static void describe(const struct lsm_found *found, struct lsm_version_info *inf
 }
 
 /* Appends a row in row format from a block. */
-static int append_block_row(struct task *task, const struct lsm_found *f,
-                            const struct kv_schema *schema, const bool *wanted, struct buf *row,
-                            struct err *err)
+static int append_block_row(struct task *task, const struct lsm_snapshot *s,
+                            const struct lsm_found *f, const struct kv_schema *schema,
+                            const bool *wanted, struct buf *row, struct err *err)
 {
     struct arena arena;
     arena_init(&arena, NULL);
@@ -146,6 +147,8 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
             continue;
         struct datum d;
         code = sst_file_value(task, &values, f->file->sst, f->block, c, f->row, &arena, &d, err);
+        if (code == 0 && sst_is_inherited(c, f->row, &d))
+            code = lsm_found_resolve(task, s, f, c->column_id, NULL, &arena, &d, err);
         if (code == 0)
             row_append(row, c->column_id, &d);
     }
@@ -156,15 +159,22 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
     return code;
 }
 
-int lsm_found_append(struct task *task, const struct lsm_found *f, const struct kv_schema *schema,
-                     const bool *wanted, struct buf *row, struct err *err)
+int lsm_found_append(struct task *task, const struct lsm_snapshot *s, const struct lsm_found *f,
+                     const struct kv_schema *schema, const bool *wanted, struct buf *row,
+                     struct err *err)
 {
+    if (f->node && mem_node_inherits(f->node)) {
+        const struct mem_node *n = f->node;
+        struct lsm_inherit version = {s, mem_node_key(n), n->key_len, n->ts, NULL};
+        return lsm_inherit_expand(task, &version, row_split(mem_node_row(n), n->row_len), schema,
+                                  wanted, row, err);
+    }
     if (f->node) {
         buf_put(row, mem_node_row(f->node), f->node->row_len);
         return 0;
     }
     if (!lsm_found_deleted(f))
-        return append_block_row(task, f, schema, wanted, row, err);
+        return append_block_row(task, s, f, schema, wanted, row, err);
     struct datum moved =
         f->block->moved ? enc_get(f->block->moved, f->row) : datum_null(PHYS_BYTES);
     if (!moved.null)
@@ -180,6 +190,7 @@ int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_le
     sst_columns wanted = row ? SST_ALL_COLUMNS : 0;
     if (!find_in_lsm_now(lsm, key, key_len, ts, wanted, &found) ||
         (row && found.block && (found.block->cached.in_pages || found.block->has_blobs)) ||
+        (row && found.node && mem_node_inherits(found.node)) ||
         (row && row->task && found.node &&
          row->len + found.node->row_len > BUF_LONG)) { /* copied slowly */
         lsm_found_done(&found);
@@ -194,7 +205,7 @@ int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_le
     int code = 0;
     if (row && info->found) {
         struct lsm_schema *schema = lsm_schema_ref(snapshot ? snapshot->schema : lsm->schema);
-        code = lsm_found_append(task, &found, schema->schema, NULL, row, err);
+        code = lsm_found_append(task, snapshot, &found, schema->schema, NULL, row, err);
         lsm_schema_unref(schema); /* others ran, if the row is long */
     }
     lsm_found_done(&found);

@@ -153,7 +153,7 @@ static int put_version(struct walk *w, const struct source *s, struct buf *out, 
     if (v.kind == HISTORY_PUT) {
         const struct kv_schema *schema = w->snapshot->schema->schema;
         buf_reset(&w->row);
-        if (lsm_found_append(w->task, &s->at, schema, NULL, &w->row, err))
+        if (lsm_found_append(w->task, w->snapshot, &s->at, schema, NULL, &w->row, err))
             return err->code;
         v.row = w->row.data;
         v.row_len = w->row.len;

@@ -23,6 +23,7 @@
 #include "base/runtime/core.h"
 #include "base/runtime/sync.h"
 #include "storage/lsm/lsm.h"
+#include "storage/lsm/lsm_carry.h"
 #include "storage/lsm/lsm_count.h"
 #include "storage/lsm/manifest_int.h"
 #include "storage/lsm/memtable.h"
@@ -114,6 +115,7 @@ struct lsm {
     hlc_time reclaim_ts;   /* A purge is due once the horizon reaches it. 0 if none is planned. */
     uint64_t versions_at_horizon; /* The stored versions when the horizon last moved. */
     int64_t excess_rows; /* The known error of the rows that files and memtables count. */
+    uint64_t inheriting_rows; /* A lower bound of the stored versions that inherit values. */
     uint8_t purge_backoff; /* The next purge waits for 2^purge_backoff times the usual work. */
     bool editing; /* the manifest has a compaction's edit, and `version` not yet */
     uint32_t background;        /* fibers of ours */
@@ -209,6 +211,8 @@ void lsm_publish_backlog(struct lsm *lsm);
 void lsm_account_skipped_keys(struct lsm *lsm);
 /* Requests a purge if the new horizon lets it free much space. This function never waits. */
 void lsm_purge_on_horizon(struct lsm *lsm);
+/* Notes the inheriting versions that a flush or compaction has dropped or completed. */
+void lsm_purge_note_carry(struct lsm *lsm, const struct lsm_carry *carry);
 bool lsm_purge_awaits_horizon(const struct lsm *lsm);
 
 /* ---- lsm_flush.c ---- */
@@ -264,6 +268,7 @@ struct lsm_out {
     size_t n_files, cap_files;
     uint64_t rows, hash; /* as read back */
     bool is_compared;    /* else there is no hash */
+    struct lsm_carry carry;
 };
 void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_schema *schema,
                   bool large, uint64_t run);

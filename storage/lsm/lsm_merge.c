@@ -10,6 +10,7 @@ void lsm_merge_init(struct lsm_merge *m, const struct kv_schema *schema, size_t 
     *m = (struct lsm_merge){.schema = schema};
     m->sources = mem_zalloc(n_sources + 1, sizeof *m->sources);
     m->values = mem_zalloc(schema->n_columns + 1u, sizeof *m->values);
+    m->is_inherited = mem_zalloc(schema->n_columns + 1u, sizeof *m->is_inherited);
     m->in_key = mem_zalloc(schema->n_columns + 1u, sizeof *m->in_key);
     for (uint16_t i = 0; i < schema->n_columns; i++)
         m->in_key[i] = sst_schema_in_key(schema, i);
@@ -51,6 +52,7 @@ void lsm_merge_done(struct lsm_merge *m)
     }
     free(m->sources);
     free(m->values);
+    free(m->is_inherited);
     free(m->in_key);
     arena_done(&m->arena);
 }
@@ -183,6 +185,42 @@ static int fill_values(struct task *task, struct lsm_merge *m, struct lsm_merge_
         if (code)
             return code;
         m->values[i].u.bytes = view;
+        m->is_inherited[i] = sst_is_inherited(c, s->row, &m->values[i]);
+        m->n_inherited += m->is_inherited[i];
+    }
+    return 0;
+}
+
+/* Another copy of the current version may be the only holder of a value that this copy inherits. */
+static int take_from_duplicate(struct task *task, struct lsm_merge *m, struct lsm_merge_source *s,
+                               struct err *err)
+{
+    for (uint16_t i = 0; m->n_inherited && i < m->schema->n_columns; i++) {
+        const struct enc_chunk *c = s->chunks[i];
+        if (!m->is_inherited[i] || !c)
+            continue;
+        struct datum d = enc_get(c, s->row);
+        if (sst_is_inherited(c, s->row, &d))
+            continue;
+        m->values[i] = datum_copy(&d, &m->arena);
+        if (enc_is_blob(c, s->row) && sst_file_blob(task, s->files[s->file]->sst, &d, &m->arena,
+                                                    NULL, &m->values[i].u.bytes, err))
+            return err->code;
+        m->is_inherited[i] = false;
+        m->n_inherited--;
+    }
+    return 0;
+}
+
+static int skip_duplicates(struct task *task, struct lsm_merge *m,
+                           const struct lsm_merge_source *best, struct err *err)
+{
+    for (struct lsm_merge_source *s = m->sources; s < m->sources + m->n_sources; s++) {
+        if (s == best || s->ended || compare_sources(s, best) != 0)
+            continue;
+        m->duplicates++;
+        if (take_from_duplicate(task, m, s, err) || advance(task, m, s, false, err))
+            return err->code;
     }
     return 0;
 }
@@ -211,11 +249,17 @@ static int give_row(struct task *task, struct lsm_merge *m, struct lsm_merge_sou
             row->moved_len = moved.u.bytes.len;
         }
     }
+    if (m->n_inherited)
+        memset(m->is_inherited, 0, m->schema->n_columns * sizeof *m->is_inherited);
+    m->n_inherited = 0;
     if (!row->deleted) {
         int code = fill_values(task, m, s, err);
         if (code)
             return code;
     }
+    if (skip_duplicates(task, m, s, err))
+        return err->code;
+    row->is_inherited = m->n_inherited ? m->is_inherited : NULL;
     m->rows_in++;
     m->hash_last = sst_row_hash(m->schema, m->in_key, row);
     m->hash_in += m->hash_last;
@@ -252,14 +296,5 @@ int lsm_merge_next(struct task *task, struct lsm_merge *m, bool *found, struct s
     *found = best != NULL;
     if (!best)
         return 0;
-    for (size_t i = 0; i < m->n_sources; i++) {
-        struct lsm_merge_source *s = &m->sources[i];
-        if (s == best || s->ended || compare_sources(s, best) != 0)
-            continue;
-        m->duplicates++;
-        code = advance(task, m, s, false, err);
-        if (code)
-            return code;
-    }
     return give_row(task, m, best, row, err);
 }

@@ -38,6 +38,8 @@ struct lsm_merge {
     bool started;
     struct arena arena; /* long values of the row */
     struct datum *values;
+    bool *is_inherited; /* Which of the values are references. */
+    uint16_t n_inherited;
     uint64_t rows_in, hash_in, duplicates;
     uint64_t hash_last; /* of the row given last */
 };

@@ -13,11 +13,13 @@ void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_sc
 {
     *out = (struct lsm_out){.node = node, .schema = schema, .large = large, .run = run};
     arena_init(&out->arena, NULL);
+    lsm_carry_init(&out->carry, schema);
 }
 
 void lsm_out_done(struct lsm_out *out)
 {
     arena_done(&out->arena);
+    lsm_carry_done(&out->carry);
     free(out->files);
 }
 
@@ -111,11 +113,6 @@ static int end_file(struct task *task, struct lsm_out *out, struct err *err)
     return 0;
 }
 
-int lsm_out_cut(struct task *task, struct lsm_out *out, struct err *err)
-{
-    return out->builder ? end_file(task, out, err) : 0;
-}
-
 /* A file's block index is read and cached in one piece, so the number of blocks is limited too. */
 static bool is_file_full(const struct lsm_out *out)
 {
@@ -124,7 +121,8 @@ static bool is_file_full(const struct lsm_out *out)
            sst_builder_blocks(out->builder) >= BLOCKS_MAX;
 }
 
-int lsm_out_add(struct task *task, struct lsm_out *out, const struct sst_row *row, struct err *err)
+static int add_row(struct task *task, struct lsm_out *out, const struct sst_row *row,
+                   struct err *err)
 {
     if (out->builder && is_file_full(out) && !sst_builder_has_key(out->builder, row)) {
         int code = end_file(task, out, err);
@@ -139,13 +137,37 @@ int lsm_out_add(struct task *task, struct lsm_out *out, const struct sst_row *ro
     return sst_builder_add(task, out->builder, row, err);
 }
 
+static int add_held_row(struct task *task, struct lsm_out *out, struct err *err)
+{
+    if (!out->carry.is_held)
+        return 0;
+    out->carry.is_held = false;
+    out->hash -= out->carry.hash_added;
+    out->carry.hash_added = 0;
+    return add_row(task, out, &out->carry.row, err);
+}
+
+int lsm_out_add(struct task *task, struct lsm_out *out, const struct sst_row *row, struct err *err)
+{
+    if (add_held_row(task, out, err))
+        return err->code;
+    if (!row->is_inherited)
+        return add_row(task, out, row, err);
+    lsm_carry_hold(&out->carry, row);
+    return 0;
+}
+
+int lsm_out_cut(struct task *task, struct lsm_out *out, struct err *err)
+{
+    if (add_held_row(task, out, err))
+        return err->code;
+    return out->builder ? end_file(task, out, err) : 0;
+}
+
 int lsm_out_finish(struct task *task, struct lsm_out *out, struct err *err)
 {
-    if (out->builder) {
-        int code = end_file(task, out, err);
-        if (code)
-            return code;
-    }
+    if (lsm_out_cut(task, out, err))
+        return err->code;
     if (!out->n_files || kv_is_temp(out->schema->id))
         return 0;
     char dir[PATH_BYTES];

@@ -73,6 +73,12 @@ static bool is_worth_purging(const struct lsm *lsm, uint64_t rows, uint64_t vers
                              uint64_t share)
 {
     const struct kv_schema *schema = lsm->schema->schema;
+    /* A version that inherits its long values makes little space dead. */
+    uint64_t small = share == AUTOMATIC_SHARE ? lsm->inheriting_rows : 0;
+    if (small >= rows)
+        return false;
+    rows -= small;
+    versions -= small;
     return rows && rows * share >= versions && schema->home && !kv_is_temp(schema->id) &&
            (double)rows / (double)versions * (double)lsm->version->bytes >=
                (double)OPTIMIZATION(reclaimed_bytes);
@@ -91,6 +97,12 @@ static bool has_many_unmerged_rows(const struct lsm *lsm)
     for (size_t r = 0; r < v->n_runs; r++)
         largest = v->runs[r].rows > largest ? v->runs[r].rows : largest;
     return is_worth_purging(lsm, v->rows - largest, v->rows, AUTOMATIC_SHARE);
+}
+
+void lsm_purge_note_carry(struct lsm *lsm, const struct lsm_carry *carry)
+{
+    uint64_t ended = carry->rows_ended;
+    lsm->inheriting_rows -= ended < lsm->inheriting_rows ? ended : lsm->inheriting_rows;
 }
 
 hlc_time lsm_purge_horizon(const struct lsm *lsm)
@@ -144,8 +156,10 @@ static bool may_shrink(const struct lsm *lsm, const struct lsm_count *count)
 {
     const struct lsm_version *v = lsm->version;
     const struct lsm_run *last = &v->runs[v->n_runs - 1];
+    uint64_t newer = count->versions - last->rows;
+    uint64_t small = lsm->inheriting_rows < newer ? lsm->inheriting_rows : newer;
     /* The last run is compressed better, and a short new version may hide a long one. */
-    return last->id || (count->versions - last->rows) * IDLE_SHARE >= count->versions ||
+    return last->id || (newer - small) * IDLE_SHARE >= count->versions - small ||
            lsm_estimate_dead_bytes(lsm) * IDLE_SHARE >= v->bytes;
 }
 

@@ -27,6 +27,10 @@ static inline bool lsm_found_deleted(const struct lsm_found *f)
 {
     return f->node ? f->node->deleted : sst_block_is_deleted(f->block, f->row);
 }
+static inline bool mem_node_inherits(const struct mem_node *n)
+{
+    return !n->deleted && row_inherits(mem_node_row(n), n->row_len);
+}
 static inline void lsm_found_done(struct lsm_found *f)
 {
     if (f->block)
@@ -40,8 +44,13 @@ int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, u
              hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct lsm_found *out,
              struct err *err) MUST_CHECK;
 /* Its row in row format; of a tombstone the key it moved to. wanted: for each column of the schema
- * whether the row must have it; NULL: all. */
-int lsm_found_append(struct task *task, const struct lsm_found *f, const struct kv_schema *schema,
-                     const bool *wanted, struct buf *row, struct err *err) MUST_CHECK;
+ * whether the row must have it; NULL: all. The snapshot is needed only for inherited values. */
+int lsm_found_append(struct task *task, const struct lsm_snapshot *s, const struct lsm_found *f,
+                     const struct kv_schema *schema, const bool *wanted, struct buf *row,
+                     struct err *err) MUST_CHECK;
+/* Calls lsm_inherit_resolve for a reference that was read from `f`. */
+int lsm_found_resolve(struct task *task, const struct lsm_snapshot *snapshot,
+                      const struct lsm_found *f, uint32_t column_id, struct sst_reads *reads,
+                      struct arena *arena, struct datum *value, struct err *err) MUST_CHECK;
 
 #endif

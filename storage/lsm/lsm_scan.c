@@ -190,6 +190,8 @@ void scan_append_row(struct lsm_scan *scan, const struct scan_row *row)
     scan->pending[scan->n_pending] = *row;
     scan->pending[scan->n_pending++].span = scan->span_at;
     scan->has_enough = scan->span.wants_one;
+    if (row->node && mem_node_inherits(row->node))
+        scan->long_bytes += scan_inherited_bytes(scan, row->node);
     if (!row->block)
         return;
     scan_pin_block(scan, row->block);

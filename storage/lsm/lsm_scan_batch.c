@@ -63,11 +63,37 @@ uint64_t scan_long_bytes(const struct lsm_scan *scan, const struct sst_block *bl
         struct sst_blob_ref ref = {.len = SST_BLOB_CHUNK_BYTES}; /* A guess, if it is in a page. */
         if (!c->in_pages) {
             struct datum d = enc_get(c, row);
-            (void)sst_blob_ref_read(view_data(&d.u.bytes), d.u.bytes.len, &ref);
+            struct row_reference inherited;
+            if (row_reference_read(&d, &inherited))
+                ref.len = inherited.len;
+            else
+                (void)sst_blob_ref_read(view_data(&d.u.bytes), d.u.bytes.len, &ref);
         }
         bytes += ref.len;
     }
     return bytes;
+}
+
+uint64_t scan_inherited_bytes(const struct lsm_scan *scan, const struct mem_node *node)
+{
+    struct row_parts row = row_split(mem_node_row(node), node->row_len);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < row.count; i++) {
+        uint32_t id = load_le32(row.ids + 4 * i);
+        struct row_reference reference;
+        struct datum d;
+        if ((scan->wanted & sst_column_bit(id)) && row_find(row.body, row.body_len, id, &d) > 0 &&
+            row_reference_read(&d, &reference))
+            bytes += reference.len;
+    }
+    return bytes;
+}
+
+static int resolve(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
+                   uint32_t column_id, struct arena *arena, struct datum *value, struct err *err)
+{
+    struct lsm_found f = {.node = row->node, .block = row->block, .row = row->row};
+    return lsm_found_resolve(task, scan->snapshot, &f, column_id, &scan->reads, arena, value, err);
 }
 
 /* The batch takes over the scan's pins. */
@@ -152,7 +178,7 @@ static void offer_dictionary(struct vec *v, const struct enc_chunk *c, struct ar
 
 /* Values out of line have to be fetched while there is a task to wait with. */
 static int set_fetched(struct task *task, struct lsm_scan *scan, struct vec *v,
-                       const struct enc_chunk *c, struct lsm_file *file, uint32_t first, uint32_t n,
+                       const struct enc_chunk *c, struct scan_source *s, uint32_t first, uint32_t n,
                        const uint64_t *live, struct arena *arena, struct err *err)
 {
     vec_alloc(v, PHYS_BYTES, n, arena);
@@ -167,9 +193,16 @@ static int set_fetched(struct task *task, struct lsm_scan *scan, struct vec *v,
             data[k] = d.u.bytes;
             continue;
         }
-        int code = sst_file_blob(task, file->sst, &d, arena, &scan->reads, &data[k], err);
+        struct scan_row row = {.block = s->block, .row = first + k};
+        int code = sst_is_inherited(c, row.row, &d)
+                       ? resolve(task, scan, &row, c->column_id, arena, &d, err)
+                       : sst_file_blob(task, s->run->files[s->file_at]->sst, &d, arena,
+                                       &scan->reads, &d.u.bytes, err);
         if (code)
             return code;
+        data[k] = d.u.bytes;
+        if (d.null)
+            vec_set_null(v, k, arena);
     }
     return 0;
 }
@@ -190,8 +223,7 @@ static int set_slice_column(struct task *task, struct lsm_scan *scan, struct sca
         struct datum d = enc_get(c, 0);
         vec_const(v, &d, n, b->arena);
     } else if (c->blobs) {
-        int code =
-            set_fetched(task, scan, v, c, s->run->files[s->file_at], first, n, live, b->arena, err);
+        int code = set_fetched(task, scan, v, c, s, first, n, live, b->arena, err);
         if (code)
             return code;
         count_decoded(scan->counters, column, n);
@@ -287,8 +319,11 @@ static int value_of_block(struct task *task, struct lsm_scan *scan, const struct
         *out = col->absent;
         return 0;
     }
-    return sst_file_value(task, &scan->values, row->file->sst, row->block, c, row->row, arena, out,
-                          err);
+    int code = sst_file_value(task, &scan->values, row->file->sst, row->block, c, row->row, arena,
+                              out, err);
+    if (code || !sst_is_inherited(c, row->row, out))
+        return code;
+    return resolve(task, scan, row, col->id, arena, out, err);
 }
 
 static int malformed(struct lsm_scan *scan, struct err *err)
@@ -318,11 +353,14 @@ int scan_value(struct task *task, struct lsm_scan *scan, const struct scan_row *
     if (col->key_part >= 0)
         return key_value(scan, node, col->key_part, arena, out) ? 0 : malformed(scan, err);
     task_tick(task, (col->id < node->row_len ? col->id : node->row_len) / 8);
-    int got = row_find(mem_node_row(node), node->row_len, col->id, out);
+    struct row_parts parts = row_split(mem_node_row(node), node->row_len);
+    int got = row_find(parts.body, parts.body_len, col->id, out);
     if (got < 0 || (got > 0 && out->kind != col->kind))
         return malformed(scan, err);
     if (got == 0)
         *out = col->absent;
+    if (parts.count && row_inherits_column(&parts, col->id))
+        return resolve(task, scan, row, col->id, arena, out, err);
     return 0;
 }
 
@@ -471,9 +509,19 @@ static int gather_nodes(struct task *task, struct lsm_scan *scan, struct batch *
         const struct mem_node *node = scan->pending[k].node;
         if (!node)
             continue;
+        struct row_parts parts = row_split(mem_node_row(node), node->row_len);
         if (!decode_key(scan, &keys, k, b->arena) ||
-            (values.n && !row_decode(&values, k, mem_node_row(node), node->row_len, b->arena)))
+            (values.n && !row_decode(&values, k, parts.body, parts.body_len, b->arena)))
             return malformed(scan, err);
+        for (uint32_t i = 0; parts.count && i < values.n; i++) {
+            const struct row_column *c = &values.items[i];
+            if (!row_inherits_column(&parts, c->id))
+                continue;
+            struct datum d = vec_datum(c->to, k);
+            if (resolve(task, scan, &scan->pending[k], c->id, b->arena, &d, err))
+                return err->code;
+            store_value(c->to, k, &d, b->arena);
+        }
         task_tick(task, units);
     }
     return 0;
@@ -535,14 +583,15 @@ static int gather_rows(struct task *task, struct lsm_scan *scan, struct batch *b
         struct lsm_found f = {.node = r->node, .block = r->block, .row = r->row, .file = r->file};
         struct bytes_view *view = (struct bytes_view *)rows->data + k;
         ((bool *)deleted->data)[k] = lsm_found_deleted(&f);
-        if (r->node) {
+        if (r->node && !mem_node_inherits(r->node)) {
             *view = view_of(mem_node_row(r->node), r->node->row_len);
             continue;
         }
         buf_reset(&row);
-        code = lsm_found_append(task, &f, scan->spec.schema, scan->spec.row_columns, &row, err);
+        code = lsm_found_append(task, scan->snapshot, &f, scan->spec.schema, scan->spec.row_columns,
+                                &row, err);
         *view = view_copy_slowly(task, b->arena, row.data, (uint32_t)row.len);
-        task_tick(task, 1u + r->block->n_cols / 4u);
+        task_tick(task, 1u + scan->spec.schema->n_columns / 4u);
     }
     buf_done(&row);
     return code;

@@ -218,6 +218,8 @@ int scan_emit_patched(struct task *task, struct lsm_scan *scan, struct scan_sour
 /* ---- lsm_scan_batch.c ---- */
 /* Returns the size of the long values that the scan would fetch for a row. */
 uint64_t scan_long_bytes(const struct lsm_scan *scan, const struct sst_block *block, uint32_t row);
+/* Returns the size of the inherited values that the scan would fetch for a row in memory. */
+uint64_t scan_inherited_bytes(const struct lsm_scan *scan, const struct mem_node *node);
 /* Sets the selection of a batch of `n` rows from a bitmap. */
 void scan_set_selection(struct batch *b, const uint64_t *live, uint32_t n);
 void scan_pin_block(struct lsm_scan *scan, struct sst_block *block);

@@ -17,6 +17,7 @@
 #define CAIRN_STORAGE_SST_SST_BLOCK_H
 
 #include "base/encoding/key.h"
+#include "base/encoding/row_inherit.h"
 #include "base/runtime/hlc.h"
 #include "storage/kv.h"
 #include "storage/sst/enc.h"
@@ -91,6 +92,12 @@ static inline bool sst_block_is_deleted(const struct sst_block *b, uint32_t row)
 static inline hlc_time sst_block_ts(const struct sst_block *b, uint32_t row)
 {
     return (hlc_time)enc_get(b->ts, row).u.i64;
+}
+/* Returns whether `value`, which was read from this place, is a reference to an inherited value. */
+static inline bool sst_is_inherited(const struct enc_chunk *c, uint32_t row,
+                                    const struct datum *value)
+{
+    return enc_is_blob(c, row) && !value->null && value->u.bytes.len == ROW_REFERENCE_BYTES;
 }
 /* Appends the key bytes of a row. */
 void sst_block_key(const struct sst_block *b, uint32_t row, struct buf *out);

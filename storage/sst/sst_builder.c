@@ -24,6 +24,7 @@ enum { WRITE_BYTES = 1 << 20, BLOCK_STRETCH = 4 };
 enum { STRETCH_ROWS_MIN = 128 };
 /* Only longer values are ever stored in blob blocks and in pages, respectively. */
 enum { BLOB_BYTES_MIN = 64, WIDE_BYTES_MIN = 16 };
+_Static_assert(+BLOB_BYTES_MIN > +ROW_REFERENCE_BYTES, "sst_is_inherited goes by the length");
 
 struct zone_column {
     uint32_t column_id;
@@ -780,6 +781,11 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
         uint16_t from = b->source[i];
         if (b->in_key[from])
             continue;
+        if (row->is_inherited && row->is_inherited[from]) {
+            enc_build_put_blob(&b->cols[i], row->values[from].u.bytes.ptr, ROW_REFERENCE_BYTES);
+            b->block_bytes += ROW_REFERENCE_BYTES;
+            continue;
+        }
         code = put_value(task, b, &b->cols[i], row->deleted ? &none : &row->values[from], err);
     }
     if (code)

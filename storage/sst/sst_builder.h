@@ -43,6 +43,7 @@ struct sst_row {
     const struct datum *
         /* one per schema column in its order; those of the key are ignored. NULL: deleted */
         values;
+    const bool *is_inherited; /* Which values are references (row_inherit.h). NULL if none is. */
     bool has_many_versions; /* If a key's first row has this set, the key gets a version chain. */
 };
 

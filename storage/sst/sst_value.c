@@ -8,6 +8,10 @@ int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref
                   struct arena *arena, struct sst_reads *reads, struct bytes_view *out,
                   struct err *err)
 {
+    if (ref->u.bytes.len == ROW_REFERENCE_BYTES) { /* The caller resolves an inherited value. */
+        *out = ref->u.bytes;
+        return 0;
+    }
     struct sst_blob_ref blob;
     if (!sst_blob_ref_read(view_data(&ref->u.bytes), ref->u.bytes.len, &blob) ||
         blob.blocks > f->size_bytes / SST_BLOCK_HEADER_BYTES)

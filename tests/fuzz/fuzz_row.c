@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/encoding/row.h"
+#include "base/encoding/row_inherit.h"
 #include "tests/fuzz/fuzz_main.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -10,6 +11,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct row_reader r, again;
     uint32_t id = 0, id_again = 0;
     struct datum d, d_again;
+    struct row_reference reference;
+    struct row_parts parts = row_split(data, size);
+    assert(parts.body + parts.body_len == data + size && parts.body_len <= size);
+    assert(!parts.count || !row_reader_init(&r, data, size));
+    data = parts.body;
+    size = parts.body_len;
     if (!row_reader_init(&r, data, size))
         return 0;
     struct buf out = {0};
@@ -24,6 +31,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         assert(row_next(&again, &id_again, &d_again) == 1);
         assert(id == id_again && d.null == d_again.null && d.kind == d_again.kind);
         assert(d.null || datum_compare(&d, &d_again) == 0);
+        if (row_inherits_column(&parts, id) && row_reference_read(&d, &reference))
+            assert(row_has_long_value(data, size, ROW_REFERENCE_BYTES));
     }
     assert(row_next(&again, &id_again, &d_again) == 0);
     buf_done(&out);
@@ -32,8 +41,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 void fuzz_draw(struct prng *prng, struct buf *out)
 {
+    static const uint8_t bytes[ROW_REFERENCE_BYTES] = {1};
+    uint32_t id = prng_below(prng, 4) == 0;
+    struct datum reference = datum_bytes(bytes, sizeof bytes);
+    if (id)
+        row_join(&(struct row_parts){bytes, 1, bytes, 0}, out);
     row_begin(out);
-    uint32_t id = 0;
+    if (id)
+        row_append(out, id, &reference);
     for (uint64_t n = prng_below(prng, 8); n-- > 0;) {
         struct datum d = {.kind = (uint8_t)(1 + prng_below(prng, 8)),
                           .null = prng_below(prng, 4) == 0,

@@ -57,6 +57,8 @@ static void check_column(const struct enc_chunk *c, uint64_t *mask, uint64_t *sc
             continue;
         memcpy(&flat.u, (char *)data + (size_t)i * phys_width[c->kind], phys_width[c->kind]);
         assert(datum_compare(&d, &flat) == 0);
+        struct row_reference reference;
+        assert(!sst_is_inherited(c, first + i, &d) || row_reference_read(&d, &reference));
         some = d;
     }
     if (some.null || c->blobs || !values_fit(c))
@@ -187,7 +189,10 @@ static void draw_column(struct prng *p, struct enc_build *b, uint32_t i)
     if (b->column_id == PAGED_COLUMN) {
         uint32_t words[10] = {i};
         d.u.bytes = view_of(words, (uint32_t)(4 + r % 37));
-        enc_build_put(b, &d);
+        if (r % 97 == 96)
+            enc_build_put_blob(b, words, ROW_REFERENCE_BYTES);
+        else
+            enc_build_put(b, &d);
         return;
     }
     if (b->kind == PHYS_BYTES)

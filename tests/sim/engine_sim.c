@@ -20,6 +20,7 @@
 
 #include "base/encoding/key.h"
 #include "base/encoding/row.h"
+#include "base/encoding/row_inherit.h"
 #include "base/hash.h"
 #include "storage/lsm/lsm.h"
 #include "storage/wal/wal.h"
@@ -106,22 +107,36 @@ static void make_key(uint16_t key, struct buf *out)
     key_append(out, &part, &d);
 }
 
-static uint32_t text_len(uint32_t seed)
+/* Half of the rows have the same text, so that they can inherit it. */
+static uint32_t text_seed(uint32_t seed)
 {
-    return seed % 97 == 0 ? 5000 : seed % 50;
+    return seed % 2 ? seed : 44;
 }
 
-static void make_row(uint32_t seed, struct buf *out)
+static uint32_t text_len(uint32_t seed)
+{
+    return text_seed(seed) % 49 == 0 ? 5000 : text_seed(seed) % 50;
+}
+
+/* The row inherits its text unless `origin` is 0. */
+static void make_row(uint32_t seed, hlc_time origin, struct buf *out)
 {
     uint8_t text[5000];
     uint32_t len = text_len(seed);
     for (uint32_t i = 0; i < len; i++)
-        text[i] = (uint8_t)(seed + i * 3);
+        text[i] = (uint8_t)(text_seed(seed) + i * 3);
     buf_reset(out);
+    if (origin)
+        row_join(&(struct row_parts){(const uint8_t[4]){3}, 1, text, 0}, out);
     row_begin(out);
     struct datum d = datum_i64((int64_t)seed * 1000003);
     row_append(out, 2, &d);
     d = datum_bytes(text, len);
+    if (origin) {
+        struct row_reference reference = row_reference_of(NULL, &d.u.bytes, origin);
+        row_reference_write(&reference, text);
+        d = datum_bytes(text, ROW_REFERENCE_BYTES);
+    }
     row_append(out, 3, &d);
 }
 
@@ -132,11 +147,21 @@ static bool row_is(const struct batch *b, uint32_t row, uint32_t seed)
     uint32_t len = text_len(seed);
     bool ok = !num.null && num.u.i64 == (int64_t)seed * 1000003 && text.u.bytes.len == len;
     for (uint32_t i = 0; i < len && ok; i++)
-        ok = bytes[i] == (uint8_t)(seed + i * 3);
+        ok = bytes[i] == (uint8_t)(text_seed(seed) + i * 3);
     return ok;
 }
 
 /* ---- applying ---- */
+
+/* Returns the timestamp of the key's preceding version if that has the same text, or else 0. */
+static hlc_time find_origin(const struct group *g, uint64_t index, const struct write *next)
+{
+    for (const struct payload *p = g->entries + index - 1; p > g->entries; p--)
+        for (const struct write *x = p->writes; x < p->writes + p->n; x++)
+            if (x->key == next->key)
+                return !x->deleted && text_seed(x->seed) == text_seed(next->seed) ? p->ts : 0;
+    return 0;
+}
 
 static void apply_entry(struct world *w, uint32_t g, uint64_t index, const struct payload *p)
 {
@@ -148,7 +173,7 @@ static void apply_entry(struct world *w, uint32_t g, uint64_t index, const struc
                                .key_len = (uint32_t)key.len,
                                .ts = p->ts};
         if (!p->writes[i].deleted) {
-            make_row(p->writes[i].seed, &row);
+            make_row(p->writes[i].seed, find_origin(&w->groups[g], index, &p->writes[i]), &row);
             lw.row = row.data;
             lw.row_len = (uint32_t)row.len;
         }

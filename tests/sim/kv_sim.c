@@ -413,6 +413,8 @@ void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result
                                    : "lazy_snapshot_groups=eager,statement_groups_asked=eager",
                                &err))
         abort();
+    optimization_values[OPTIMIZATION_ID_inherited_value_bytes] =
+        !config->faults && config->seed % 3 == 0 ? 1 : OPTIMIZATION_NEVER;
     sim->result = result;
     sim->n_nodes = config->n_nodes ? config->n_nodes : 3;
     sim->now_ns = 1000 * SIM_MS;

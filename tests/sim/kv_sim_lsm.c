@@ -1,5 +1,6 @@
 #include "tests/sim/kv_sim_lsm.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_count.h"
 #include "storage/lsm/lsm_history.h"
+#include "storage/lsm/lsm_inherit.h"
 #include "storage/lsm/lsm_overlay.h"
 
 static void *must_alloc(size_t bytes)
@@ -109,6 +111,12 @@ void sim_lsm_put(struct lsm *lsm, const void *key, uint32_t key_len, hlc_time ts
         at = &(*at)->older;
     if (*at && (*at)->ts == ts)
         return;
+    if (!deleted && row_inherits(data, len)) {
+        struct row_parts parts = row_split(data, len);
+        assert(*at && (*at)->ts == load_le64(parts.ids)); /* lsm_inherit.h, invariant 1 */
+        data = parts.body;
+        len = (uint32_t)parts.body_len;
+    }
     struct sim_version *v = must_alloc(sizeof *v);
     *v = (struct sim_version){
         .older = *at, .ts = ts, .deleted = deleted, .len = len, .data = must_alloc(len)};
@@ -158,6 +166,30 @@ int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_le
         sim_lsm_get(lsm, key, key_len, ts, info, row);
     lsm_snapshot_release(pinned);
     return code;
+}
+
+/* The simulated rows have no long values. In place of column IDs, a shortened row has the timestamp
+ * of the version that must precede it. */
+int lsm_inherit_shorten(struct task *task, const struct lsm_inherit *version, const uint8_t *row,
+                        size_t len, struct buf *out, struct err *err)
+{
+    struct lsm *lsm = version->snapshot->lsm;
+    const struct sim_version *previous = see(lsm, version->key, version->key_len, version->ts);
+    uint8_t ts[8];
+    if (previous && !previous->deleted) {
+        store_le64(ts, previous->ts);
+        row_join(&(struct row_parts){ts, 2, row, len}, out);
+    }
+    return prng_chance(lsm->rng, 0.2) ? task_sleep(task, prng_below(lsm->rng, 2000000), err) : 0;
+}
+
+int lsm_inherit_expand(struct task *task, const struct lsm_inherit *version, struct row_parts row,
+                       const struct kv_schema *schema, const bool *wanted, struct buf *out,
+                       struct err *err)
+{
+    assert(see(version->snapshot->lsm, version->key, version->key_len, load_le64(row.ids)));
+    buf_put(out, row.body, row.body_len);
+    return 0;
 }
 
 int lsm_newest(struct task *task, struct lsm *lsm, const void *key, uint32_t key_len,
@@ -267,8 +299,9 @@ void lsm_overlay_put(struct task *task, struct lsm_snapshot *overlay, const stru
     struct sim_row *stored = find_row(overlay->lsm, row->key, row->key_len);
     for (struct sim_version *v = stored ? stored->versions : NULL; v; v = v->older)
         v->ts -= v->ts == row->ts;
-    sim_lsm_put(overlay->lsm, row->key, row->key_len, row->ts, row->op == LSM_DELETE, row->row,
-                row->row_len);
+    struct row_parts parts = row_split(row->row, row->op == LSM_DELETE ? 0 : row->row_len);
+    sim_lsm_put(overlay->lsm, row->key, row->key_len, row->ts, row->op == LSM_DELETE, parts.body,
+                (uint32_t)parts.body_len);
 }
 
 static bool is_in_span(const struct sim_row *row, const struct kv_span *span)
@@ -405,6 +438,8 @@ void lsm_scan_stats_add(const struct lsm_scan *scan, struct kv_scan_stats *to)
 
 void lsm_scan_close(struct lsm_scan *scan)
 {
+    if (!scan)
+        return;
     arena_done(&scan->arena);
     free(scan->found);
     free(scan);

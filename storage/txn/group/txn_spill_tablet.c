@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/encoding/row_inherit.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "storage/txn/entry/txn_spill.h"
@@ -78,6 +79,8 @@ static bool put_head(struct txn_spill_entry *e, const struct txn_spilled_row *ro
     if (!row->is_first || row->op == LOCK_OP_NONE ||
         row->version.seq - row->version.since > TXN_INGEST_LOCK_AGE_MAX)
         return false;
+    if (row->op == LOCK_OP_PUT && row_inherits(row->data, row->data_len))
+        return false; /* An ingest tablet lacks the version that holds the values. */
     struct txn_ingest_head head = {
         .ts = txn_ingest_ts(row->version), .storage = row->storage, .shard = row->shard};
     if (e->head.n && e->head.ts == head.ts && e->head.storage == head.storage &&

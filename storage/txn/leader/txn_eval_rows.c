@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/txn/leader/txn_combined.h"
+#include "storage/txn/leader/txn_inherit.h"
 #include "storage/txn/leader/txn_prefetch.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
@@ -23,6 +24,7 @@ struct serving {
     bool lsm_known;
     void *block; /* a copy of the row being written, made ahead because it is long */
     struct txn_prefetch prefetch;
+    struct buf shortened; /* The row being written, if it inherits values. */
     struct txn_claim claim;
     struct txn_claim_row *claimed; /* the row at hand, if it is of the claim */
     uint32_t unclaimed;            /* rows to go before a claim is tried again */
@@ -156,6 +158,8 @@ static int claim_next(struct serving *s, struct buf_reader in, uint64_t left, st
     uint32_t rows_min = txn_claim_rows_min(s->g->kv);
     if (!s->txn->spill_batches || !OPTIMIZATION(spill_directly) || !c->mode || left < rows_min ||
         (s->unclaimed && s->unclaimed--))
+        return 0;
+    if (c->has_data && c->mode == KV_LOCK_NO_KEY_UPDATE && txn_inherit_is_preferred(&in, left))
         return 0;
     struct buf_reader first = in;
     int code = need_tablet(s, (uint16_t)buf_take_varint(&first), err); /* its table's lock */
@@ -323,6 +327,9 @@ static void put_value(struct serving *s, struct lock_row *row, enum lock_op op, 
     if (s->claimed) {
         s->claimed->kept = true;
         s->claimed->op = (uint8_t)op;
+    } else if (s->shortened.len) {
+        lock_value_put(&s->g->locks, s->txn, row, s->call->seq, op, s->shortened.data,
+                       (uint32_t)s->shortened.len);
     } else if (s->block) {
         lock_value_take(&s->g->locks, s->txn, row, s->call->seq, op, s->block, data_len);
         s->block = NULL;
@@ -382,6 +389,16 @@ static void note_reinsert(struct serving *s, const struct lock_row *row, struct 
     replaced_rows_add(&s->txn->replaced, key, replaced, call->voided, call->n_void);
 }
 
+static int shorten_row(struct serving *s, const struct txn_item *row, struct err *err)
+{
+    uint64_t incarnation = s->txn->incarnation;
+    raft_term term = s->g->term;
+    int code = txn_inherit_shorten(s->task, s->g, row, &s->shortened, err);
+    s->lsm_known = false;
+    check_still_there(s, term, incarnation);
+    return code;
+}
+
 static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_t *key,
                      uint32_t key_len, const uint8_t *data, uint32_t data_len, uint8_t *answer,
                      struct err *err)
@@ -428,6 +445,12 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
         leave_changed(s, row, fresh, !is_newer || info.deleted);
         *answer = KV_ROW_CHANGED;
         return 0;
+    }
+    if (op == KV_PUT && row && data_len > OPTIMIZATION(inherited_value_bytes)) {
+        struct txn_item item = {.storage = s->storage, .shard = shard, .key = key,
+                                .key_len = key_len, .data = data, .data_len = data_len};
+        if ((code = shorten_row(s, &item, err)) || s->result->status != TXN_OK)
+            return code;
     }
     code = mark_row(s, key, key_len, 0, err);
     if (code)
@@ -554,6 +577,7 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
                          err);
         arena_block_free(s.block);
         s.block = NULL;
+        buf_done(&s.shortened);
         buf_put_u8(&result->body, answer);
         if (code || result->status != TXN_OK || !pace(&s, i))
             break;
@@ -621,8 +645,8 @@ static int find_row_end(struct serving *s, struct replaced_key key, hlc_time new
 }
 
 /* Returns the result for a key of kv_lock_keys that the transaction has written itself. If rows are
- * requested, the value is copied to `bytes`, unless it was spilled or is too long to copy without
- * yielding. */
+ * requested, the value is copied to `bytes`, unless it was spilled, inherits values or is too long
+ * to copy without yielding. */
 static uint8_t judge_own_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                              struct buf *bytes)
 {
@@ -636,7 +660,7 @@ static uint8_t judge_own_key(struct serving *s, uint8_t own, const uint8_t *key,
     const struct lock_value *value =
         row && row->writer == s->txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void)
                                      : NULL;
-    if (!value || value->len > BUF_LONG)
+    if (!value || value->len > BUF_LONG || row_inherits(value->data, value->len))
         return KV_ROW_SKIPPED;
     buf_put(bytes, value->data, value->len);
     return KV_ROW_CHANGED;

@@ -476,6 +476,8 @@ static void pin_rows(struct txn_scan *scan, struct txn_group *g, const struct kv
         collect_own(scan, g, read);
     if (!list_is_empty(&g->locks.spilled))
         pin_sides(scan, g, read);
+    if (scan->n_own || scan->n_sides)
+        txn_inherit_reader_init(&scan->inherited, g, scan->spec.schema, scan->spec.shard);
     if (lsm && read->has_writes)
         scan->bulk_ts = find_bulk_ts(g, read, scan->spec.schema->id);
     if (lsm)
@@ -506,7 +508,8 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
     bool merged = has_own && !scan->is_overlaid;
     if (merged || scan->n_sides)
         init_columns(scan);
-    const bool *wanted = scan->n_sides ? list_wanted(scan) : NULL;
+    const bool *wanted = scan->inherited.wanted =
+        merged || scan->n_sides ? list_wanted(scan) : NULL;
     for (uint32_t i = 0; i < scan->n_sides; i++) {
         int code = open_side(task, &scan->sides[i], spec, wanted, err);
         if (code)
@@ -683,6 +686,7 @@ void txn_scan_close(struct txn_scan *scan)
         close_side(&scan->sides[i]);
     lsm_snapshot_release(scan->snapshot);
     lsm_snapshot_release(scan->overlay);
+    txn_inherit_reader_done(&scan->inherited);
     batch_destroy(scan->pending);
     buf_done(&scan->window_start);
     buf_done(&scan->window_end);
@@ -789,12 +793,16 @@ static bool decode_own_row(struct merging *m, const struct own_row *own)
     return true;
 }
 
-static int put_own_row(struct merging *m, const struct own_row *own, struct err *err)
+static int put_own_row(struct merging *m, struct own_row *own, struct err *err)
 {
     struct txn_scan *scan = m->scan;
     const struct txn_scan_spec *spec = &scan->spec;
     if (own->deleted)
         return 0;
+    if (row_inherits(own->data, own->len) &&
+        txn_inherit_expand(m->task, &scan->inherited, own->key, own->key_len, &own->data, &own->len,
+                           err))
+        return err->code;
     if (scan->row_arena.total_bytes)
         arena_reset(&scan->row_arena);
     bool ok = !spec->n_tests ||

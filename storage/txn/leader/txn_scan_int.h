@@ -4,6 +4,7 @@
 
 #include "base/encoding/row.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/leader/txn_inherit.h"
 #include "storage/txn/leader/txn_scan.h"
 
 /* A provisional row of the reading transaction, copied. */
@@ -29,6 +30,7 @@ struct txn_scan {
     struct txn_scan_spec spec;
     struct lsm_scan_spec lsm_spec;
     struct lsm_snapshot *snapshot;
+    struct txn_inherit_reader inherited;
     struct lsm_scan *lsm; /* NULL: the tablet is not there yet */
     bool all_points;
     struct own_row *own;

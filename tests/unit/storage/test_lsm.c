@@ -15,6 +15,7 @@
 #include "base/prng.h"
 #include "storage/lsm/lsm.h"
 #include "storage/lsm/lsm_history.h"
+#include "storage/lsm/lsm_inherit.h"
 #include "tests/support/rt_test.h"
 
 enum { KEYS = 4000, COLS = 7, VERSIONS_MAX = 64, LOG_MAX = 60000 };
@@ -27,6 +28,7 @@ struct version {
 };
 
 struct model {
+    struct task *task;
     struct prng prng;
     struct version versions[KEYS][VERSIONS_MAX];
     int n[KEYS];
@@ -87,6 +89,8 @@ static struct kv_schema *make_schema(void)
 static void value_of(int key, uint32_t seed, uint32_t id, const struct model *m, struct datum *d,
                      struct arena *arena)
 {
+    if (id == ID_TEXT && key % 3 == 0) /* This text often stays the same, and is then inherited. */
+        seed = (uint32_t)key + (seed >> 15);
     uint64_t r = (uint64_t)seed * 2654435761u + id * 97u;
     switch (id) {
     case ID_A: {
@@ -163,6 +167,20 @@ static void make_row(int key, uint32_t seed, const struct model *m, struct buf *
 
 /* ---- writing ---- */
 
+static void shorten(struct task *task, struct lsm *lsm, const struct lsm_write *w, struct buf *row)
+{
+    struct err err;
+    struct buf shortened = {0};
+    struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
+    struct lsm_inherit version = {snapshot, w->key, w->key_len, HLC_MAX, NULL};
+    rt_ok(lsm_inherit_shorten(task, &version, row->data, row->len, &shortened, &err), &err);
+    lsm_snapshot_release(snapshot);
+    if (shortened.len) {
+        buf_done(row);
+        *row = shortened;
+    }
+}
+
 static void write_version(struct lsm *lsm, const struct model *m, uint64_t index, int key,
                           const struct version *v)
 {
@@ -174,6 +192,8 @@ static void write_version(struct lsm *lsm, const struct model *m, uint64_t index
                           .ts = v->ts};
     if (!v->deleted) {
         make_row(key, v->seed, m, &row);
+        if (key % 3 == 0 && index > lsm_flushed(lsm))
+            shorten(m->task, lsm, &w, &row);
         w.row = row.data;
         w.row_len = (uint32_t)row.len;
     } else if (v->seed % 4 == 0) {
@@ -196,6 +216,7 @@ static void write_some(struct lsm *lsm, struct model *m)
     }
     m->now += 1 + prng_below(&m->prng, 3);
     m->index++;
+    lsm_hold(lsm, true);
     for (int i = 0; i < count; i++) {
         int key = dense ? (base + i) % KEYS : (int)prng_below(&m->prng, KEYS);
         if (m->n[key] == VERSIONS_MAX || m->n_log == LOG_MAX ||
@@ -213,6 +234,7 @@ static void write_some(struct lsm *lsm, struct model *m)
         m->log[m->n_log++].v = v;
         write_version(lsm, m, m->index, key, &v);
     }
+    lsm_hold(lsm, false);
 }
 
 /* ---- reading ---- */
@@ -616,8 +638,11 @@ static void open_node(struct task *task, const char *dir, struct env_of *e, stru
         e->lsm = lsm_create(e->node, task_core(task), tablet, 9, make_schema());
     }
     lsm_horizon_set(e->lsm, m->horizon);
+    m->task = task;
+    lsm_hold(e->lsm, true);
     for (size_t i = 0; i < m->n_log; i++)
         write_version(e->lsm, m, m->log[i].index, m->log[i].key, &m->log[i].v);
+    lsm_hold(e->lsm, false);
 }
 
 static void close_node(struct task *task, struct env_of *e)
@@ -721,6 +746,7 @@ int main(void)
         cmocka_unit_test_prestate(test_model_with, "eager"),
         cmocka_unit_test_prestate(test_model_with,
                                   "block_slice_rows=8,block_slice_live_rows=6,"
+                                  "inherited_value_bytes=30,"
                                   "paged_block_bytes=eager,value_page_bytes=300"),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
