@@ -1,10 +1,13 @@
 /* row_ops.c: operators that work row by row: FILTER, PROJECT, LIMIT, APPEND. */
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 
 #include "executor/exec_int.h"
+#include "executor/op/topn_collated.h"
 #include "executor/rows/row_key.h"
+#include "types/expr/collated.h"
 
 /* ---- FILTER ---- */
 
@@ -95,6 +98,8 @@ struct project_op {
     bool singly;  /* also up to who writes them: a source goes on once its last rows are written */
     struct batch_list returned; /* of a write by row: all of it, before its first row */
     uint32_t at;
+    struct topn_collated_spec top_spec;
+    struct topn_collated *top; /* NULL unless rows are dropped for a sort above. */
 };
 
 /* Several rows a call all the same: a batch of one would cost whoever stands above. */
@@ -160,6 +165,29 @@ static int next_returned(struct project_op *p, struct batch **out, struct err *e
 static void close_project(struct op *op)
 {
     batch_list_clear(&((struct project_op *)op)->returned);
+    topn_collated_destroy(((struct project_op *)op)->top);
+    ((struct project_op *)op)->top = NULL;
+}
+
+void project_expect_top_rows(struct op *op, const struct plan_sort_key *key, uint64_t keep)
+{
+    if (key->type_oid != TYPE_COLLATED || op->plan->kind != PLAN_OP_PROJECT ||
+        !OPTIMIZATION(collation_without_keys))
+        return;
+    struct project_op *p = (struct project_op *)op;
+    for (uint32_t i = 0; i < p->n; i++)
+        if (i == key->column ? !p->programs[i].exec : !program_pure(&p->programs[i]))
+            return;
+    const struct plan *plan = &op->x->plan->plan;
+    plan_off at =
+        plan_list_get(plan, ((const struct plan_project *)op->plan)->programs, key->column);
+    struct topn_collated_spec spec = {.keep = keep, .is_descending = key->desc};
+    uint32_t len;
+    if (!collated_is_column_key(plan_program_code(plan, at, &len), &spec.column, &spec.rules))
+        return;
+    topn_collated_destroy(p->top);
+    p->top_spec = spec;
+    p->top = topn_collated_create(&spec, op->x->env.account);
 }
 
 static int next_project(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
@@ -174,6 +202,10 @@ static int next_project(struct op *op, uint32_t rows_max, struct batch **out, st
     int rc = op_next(op->child[0], max, &b, err);
     if (rc || !b)
         return rc;
+    if (p->top && ((rc = topn_collated_apply(p->top, b, err)) || !batch_count(b))) {
+        *out = b;
+        return rc;
+    }
     struct vec *cols = arena_array(b->arena, struct vec, p->n + 1);
     uint32_t n_ok;
     if (programs_eval(op->x, p->programs, p->n, p->types, b, cols, &n_ok, err)) {
@@ -203,6 +235,9 @@ int op_plan_project(struct exec *x, const struct plan_project *plan, struct op *
         return rc;
     struct project_op *p = (struct project_op *)*out;
     const struct plan_col *cols = plan_at(&x->plan->plan, plan->op.cols, struct plan_col);
+    const struct project_op *original = (const struct project_op *)op_original(&p->op);
+    if (original)
+        p->top = topn_collated_create(&original->top_spec, x->env.account);
     bool here = false;
     p->n = plan->programs.n;
     p->programs = op_alloc(x, sizeof *p->programs * (p->n + 1));

@@ -10,6 +10,7 @@
 #include "base/runtime/compute.h"
 #include "executor/op/scan.h"
 #include "executor/op/sort_peers.h"
+#include "executor/op/topn_collated.h"
 #include "executor/op/topn_threshold.h"
 #include "executor/sorter.h"
 
@@ -120,6 +121,7 @@ static int fill_sort(struct sort_op *s, struct err *err)
     topn_threshold_init(&s->bar, sorter->keys.items, sorter->keep, &s->arena);
     s->bar.is_only_key = sorter->keys.count == 1;
     scan_expect_top_rows(s->op.child[0], &s->bar);
+    project_expect_top_rows(s->op.child[0], sorter->keys.items, sorter->keep);
     int rc = read_input(s, err);
     topn_partitions_destroy(s->partitions);
     s->partitions = NULL;

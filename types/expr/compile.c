@@ -1,4 +1,5 @@
 #include "base/config/optimization.h"
+#include "types/expr/collated.h"
 #include "types/expr/expr.h"
 #include "types/expr/program_int.h"
 #include "types/expr/setting_reader.h"
@@ -231,6 +232,7 @@ static int push_node(struct compiler *c, const struct expr *e, struct err *err)
         c->frames = more;
         c->frames_cap = cap;
     }
+    e = collated_simplify(c->arena, e);
     c->frames[c->n_frames++] = (struct frame){.e = e};
     uint32_t traits = expr_node_traits(e);
     if (sees_changed_setting(c, e, traits))

@@ -2,8 +2,9 @@
  * second argument of each function is the collation's rules. */
 #include <string.h>
 
+#include "types/func/kern.h"
 #include "types/func/kern_row.h"
-#include "types/type/collator.h"
+#include "types/type/collator_order.h"
 
 /* The state of one call site, which keeps its collator open between rows. */
 struct site {
@@ -107,4 +108,34 @@ ROW_KERNEL(collated_case)
                                     r->text, err))
         return err->code;
     return give_text(r);
+}
+
+struct compare_site {
+    struct func_state state;
+    struct collator_order order;
+};
+
+static void close_compare_site(struct func_state *state)
+{
+    collator_order_close(&((struct compare_site *)state)->order);
+}
+
+/* Compares the first argument with the third. */
+KERNEL(collated_compare)
+{
+    struct compare_site *site = (struct compare_site *)*call->state;
+    if (!site) {
+        site = arena_new(call->keep, struct compare_site);
+        site->state.done = close_compare_site;
+        *call->state = &site->state;
+    }
+    for (uint32_t i = 0; i < call->n; i++) {
+        uint32_t row = call_row(call, i);
+        bool is_open = i && call->args[1].form == VEC_CONST;
+        if ((!is_open && collator_order_open(&site->order, arg_bytes(call, 1, row), err)) ||
+            collator_order_compare(&site->order, arg_bytes(call, 0, row), arg_bytes(call, 2, row),
+                                   (int32_t *)call->out->data + row, err))
+            return fail_row(call, i, err->code);
+    }
+    return 0;
 }

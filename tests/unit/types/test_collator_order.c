@@ -1,0 +1,90 @@
+/* Tests that comparing two texts directly gives the order of their sort keys. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "base/encoding/key.h"
+#include "base/prng.h"
+#include "types/type/collator_order.h"
+
+static const char *const collations[] = {"den-US",
+                                         "dfr-CA",
+                                         "dcs",
+                                         "dda",
+                                         "dhu",
+                                         "dth",
+                                         "dja",
+                                         "dvi",
+                                         "dru",
+                                         "dzh",
+                                         "dko",
+                                         "dar-u-kn",
+                                         "dda-u-kk-ka-shifted",
+                                         "dde-u-co-phonebk",
+                                         "den-u-kn",
+                                         "den-u-ka-shifted",
+                                         "den-u-kr-cyrl-latn-digit",
+                                         "nund-u-ks-level2",
+                                         "nund-u-ks-level1-kc"};
+
+/* The pieces include contractions, expansions, combining marks and ignorable characters. */
+static void add_pieces(struct prng *p, struct buf *text)
+{
+    static const char *const pieces[] = {
+        "a",      "A",      "c",      "h",      "s",      "z",         "l",      "0",      "1",
+        "9",      " ",      "-",      "\x01",   "\u00e4", "\u00df",    "\u00b7", "\u0301", "\u0306",
+        "\u0308", "\u030a", "\u0323", "\u0438", "\u0439", "\u0e40",    "\u0e01", "\u30ab", "\u30fc",
+        "\uac00", "\u0661", "\u0627", "\u0653", "\u0bc6", "\u0bbe",    "\u0fb2", "\u0f71", "\u0f80",
+        "\u1100", "\u1161", "\u2019", "\u200d", "\uffff", "\U0001f600"};
+    for (uint64_t left = prng_below(p, 4); left; left--)
+        buf_put_text(text, pieces[prng_below(p, sizeof pieces / sizeof *pieces)]);
+}
+
+static void check_pair(const struct collator_order *order, uint64_t seed)
+{
+    struct buf texts[2] = {0}, keys[2] = {0};
+    struct bytes_view views[2];
+    struct err err;
+    struct prng p;
+    prng_init(&p, seed);
+    add_pieces(&p, &texts[0]);
+    buf_put_text(&texts[1], buf_text(&texts[0]));
+    for (int i = 0; i < 2; i++) {
+        add_pieces(&p, &texts[i]);
+        views[i] = view_of(buf_text(&texts[i]), (uint32_t)texts[i].len);
+        assert_int_equal(collator_put_key(&order->exact, TYPE_TEXT, &views[i], &keys[i], &err), 0);
+    }
+    int32_t got, wanted = key_compare(keys[0].data, keys[0].len, keys[1].data, keys[1].len);
+    assert_int_equal(collator_order_compare(order, &views[0], &views[1], &got, &err), 0);
+    if (got != (wanted > 0) - (wanted < 0))
+        fail_msg("%s: \"%s\" and \"%s\"", order->rules, buf_text(&texts[0]), buf_text(&texts[1]));
+    for (int i = 0; i < 2; i++) {
+        buf_done(&texts[i]);
+        buf_done(&keys[i]);
+    }
+}
+
+static void order_is_that_of_keys(void **state)
+{
+    const char *seeds = getenv("SEEDS");
+    uint64_t seed_count = seeds ? strtoull(seeds, NULL, 10) : 20000;
+    struct collator_order order = {0};
+    for (size_t i = 0; i < sizeof collations / sizeof *collations; i++) {
+        struct bytes_view rules = view_of(collations[i], (uint32_t)strlen(collations[i]));
+        struct err err;
+        assert_int_equal(collator_order_open(&order, &rules, &err), 0);
+        for (uint64_t seed = 0; seed < seed_count; seed++)
+            check_pair(&order, seed);
+    }
+    collator_order_close(&order);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(order_is_that_of_keys)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
