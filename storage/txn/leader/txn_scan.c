@@ -681,7 +681,8 @@ struct lsm_scan *txn_scan_tablet(const struct txn_scan *scan)
 
 void txn_scan_close(struct txn_scan *scan)
 {
-    lsm_scan_close(scan->lsm);
+    if (scan->lsm)
+        lsm_scan_close(scan->lsm);
     for (uint32_t i = 0; i < scan->n_sides; i++)
         close_side(&scan->sides[i]);
     lsm_snapshot_release(scan->snapshot);
