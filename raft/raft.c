@@ -633,6 +633,11 @@ void raft_status(const struct raft *r, struct raft_status *status)
         report_peers(r, status);
 }
 
+void raft_prepend(struct raft *r, raft_index index, raft_term term)
+{
+    raft_log_prepend(&r->log, index, term);
+}
+
 raft_term raft_term_at(const struct raft *r, raft_index index)
 {
     raft_term term = 0;

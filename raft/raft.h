@@ -340,5 +340,8 @@ struct raft_status {
 void raft_status(const struct raft *r, struct raft_status *status);
 /* 0 when the index is outside the log known here. */
 raft_term raft_term_at(const struct raft *r, raft_index index);
+/* Undoes a compaction: the driver can load the entries after `index`, whose term is `term`. All of
+ * them up to the present start of the log must have the term of that start. */
+void raft_prepend(struct raft *r, raft_index index, raft_term term);
 
 #endif

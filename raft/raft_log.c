@@ -141,6 +141,18 @@ void raft_log_compact(struct raft_log *log, raft_index index)
     log->runs_count -= gone;
 }
 
+void raft_log_prepend(struct raft_log *log, raft_index index, raft_term term)
+{
+    assert(index < log->start && term <= log->start_term);
+    if (log->runs_count == 0 || log->runs[0].term != log->start_term) {
+        push_run(log, 0, 0);
+        memmove(log->runs + 1, log->runs, (log->runs_count - 1) * sizeof(*log->runs));
+    }
+    log->runs[0] = (struct raft_term_run){index + 1, log->start_term};
+    log->start = index;
+    log->start_term = term;
+}
+
 void raft_log_trim(struct raft_log *log, raft_index limit, uint64_t bytes_max)
 {
     while (log->cache_bytes > bytes_max && log->cached_first <= limit && count_cached(log) > 0)

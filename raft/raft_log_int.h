@@ -47,6 +47,8 @@ void raft_log_append(struct raft_log *log, struct raft_entry *entry);
 void raft_log_truncate(struct raft_log *log, raft_index index);
 /* The prefix up to `index` (<= last) is gone. */
 void raft_log_compact(struct raft_log *log, raft_index index);
+/* Moves the start back to (index, term). The entries gained have the term of the former start. */
+void raft_log_prepend(struct raft_log *log, raft_index index, raft_term term);
 /* Forgets everything; the log starts after (index, term). */
 void raft_log_reset(struct raft_log *log, raft_index index, raft_term term);
 /* Lets go of the oldest cached entries up to `limit` until at most bytes_max remain. */

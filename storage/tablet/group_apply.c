@@ -141,8 +141,26 @@ static bool is_mark_due(const struct group *group)
     if (!group->marks_count || group->store->config.log_retain_bytes < STORE_LOG_RETAIN_BYTES)
         return true;
     uint32_t last = (group->marks_head + group->marks_count - 1) % GROUP_RETAIN_MARKS;
-    return group->applied_bytes - group->marks[last].bytes >=
-           group_file_bytes(group) / GROUP_RETAIN_MARKS;
+    uint32_t second = (group->marks_head + 1) % GROUP_RETAIN_MARKS;
+    uint64_t file_bytes = group_file_bytes(group);
+    /* The old marks of a growing group are close together, and must still span its size. */
+    if (group->marks_count == GROUP_RETAIN_MARKS &&
+        group->applied_bytes - group->marks[second].bytes < file_bytes)
+        return false;
+    return group->applied_bytes - group->marks[last].bytes >= file_bytes / GROUP_RETAIN_MARKS;
+}
+
+/* Recovery holds all entries after the checkpoints in memory. A node that is too small to hold its
+ * whole WAL therefore takes checkpoints earlier. The memtable budget indicates the node's size. */
+static void limit_replay(struct group *group)
+{
+    enum { REPLAY_MEMTABLES = 6, REPLAY_BYTES_MIN = 8 << 20 };
+    const struct store *store = group->store;
+    uint64_t budget = REPLAY_MEMTABLES * store->config.memtable_bytes_max;
+    uint64_t bytes = group->applied_bytes - group->checkpoint_bytes;
+    if (budget && budget < 2 * store->config.log_bytes_max && !group->checkpointing &&
+        bytes > REPLAY_BYTES_MIN && bytes * store->n_routes > budget)
+        group_checkpoint_start(group, group->complete);
 }
 
 /* Where the log can be cut so that a slow follower still finds what it lacks. */
@@ -151,7 +169,10 @@ static void count_applied(struct group *group, const struct raft_entry *entry)
     uint64_t step = group->store->config.log_retain_bytes / GROUP_RETAIN_MARKS;
     uint64_t before = group->applied_bytes / step;
     group->applied_bytes += entry->size_bytes + 64;
-    if (group->applied_bytes / step == before || !is_mark_due(group))
+    if (group->applied_bytes / step == before)
+        return;
+    limit_replay(group);
+    if (!is_mark_due(group))
         return;
     if (group->marks_count == GROUP_RETAIN_MARKS) {
         group->marks_head = (group->marks_head + 1) % GROUP_RETAIN_MARKS;

@@ -20,6 +20,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/group_retention.h"
 
 enum {
     CHECKPOINT_VERSION = 2,
@@ -159,65 +160,12 @@ static void add_changed_tablets(struct group *group, struct manifest_edit *edit)
     buf_done(&schema);
 }
 
-/* Where the follower goes on once it has the snapshot that was sent last; 0: none is worth it. */
-static raft_index sent_index(struct group *group, const struct raft_peer_status *peer,
-                             raft_index oldest)
-{
-    for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
-        struct group_sent *sent = &group->sent[i];
-        if (sent->to != peer->replica_id)
-            continue;
-        /* It is no longer behind, or what was kept for it is gone. */
-        if ((oldest && peer->match >= oldest) || sent->index < group->log_cut)
-            sent->to = 0;
-        return sent->to ? sent->index : 0;
-    }
-    return 0;
-}
-
-static bool forget_sent(struct group *group)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
-        any = any || group->sent[i].to;
-        group->sent[i].to = 0;
-    }
-    return any;
-}
-
-/* Up to where the log can go: the checkpoint, unless a follower is a little behind, or would be
- * sent another snapshot as soon as it has this one. */
-static raft_index log_needed_after(struct group *group, raft_index index)
-{
-    /* What makes a log long is what is kept for those who were sent a snapshot: that goes first. */
-    if (wal_is_short(group->store->wal) || (wal_is_long(group->store->wal) && !forget_sent(group)))
-        return index;
-    struct raft_status *status = malloc(sizeof *status);
-    if (!status)
-        return index;
-    raft_status(group->raft, status);
-    raft_index keep = index, oldest = 0;
-    if (group->marks_count == GROUP_RETAIN_MARKS)
-        oldest = group->marks[group->marks_head].index; /* who is behind it needs a snapshot */
-    for (uint32_t i = 0; status->role == RAFT_LEADER && i < status->peers_count; i++) {
-        raft_index sent = sent_index(group, &status->peers[i], oldest);
-        raft_index need = status->peers[i].match;
-        if (sent)
-            need = need > sent ? need : sent;
-        else if (need < oldest)
-            need = oldest;
-        keep = need < keep ? need : keep;
-    }
-    free(status);
-    return keep;
-}
-
 static void shorten_log(struct task *task, struct group *group, raft_index index)
 {
-    raft_index upto = log_needed_after(group, index);
-    raft_term term = upto ? raft_term_at(group->raft, upto) : 0;
+    raft_index upto = group_retention_limit(task, group, index);
+    raft_term term = upto && !group->stopped ? raft_term_at(group->raft, upto) : 0;
     /* While a snapshot is put in place the log is reset beyond what is known here. */
-    if (!term || group->stopped || group->installing || upto <= group->log_cut)
+    if (!term || group->installing || upto <= group->log_cut)
         return;
     struct raft_event event = {.kind = RAFT_EV_COMPACT, .index = upto};
     group_step(group, &event);
@@ -657,6 +605,8 @@ int group_recover(struct task *task, struct group *group, struct err *err)
         if (!rc)
             rc = start_raft(group, &hard_state, &rec, boot_us, err);
     }
+    if (!rc)
+        group_retention_recover(task, group);
     if (!rc && hard_state.quarantine != RAFT_HEALTHY && group->store->log &&
         node_set_has(node_set_load(&group->route->holders), group->store->node))
         log_event(group->store->log, LOG_ERROR, "group_quarantined", LOG_U64("group", group->id),

@@ -55,6 +55,7 @@ struct group_write {
     struct raft_hard_state hard_state;
     struct task *waiter; /* of a truncation */
     bool finished;
+    uint8_t delays; /* How often it has waited for the replica to work off its backlog. */
 };
 
 struct group_tablet {

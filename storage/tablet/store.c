@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "storage/tablet/group_digest.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/group_retention.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/store_lsm.h"
@@ -30,6 +31,7 @@ struct store_port *store_port_create(struct rpc *rpc)
     rpc_handle_stream(rpc, STORE_METHOD_COPY, "tablet_copy", group_on_copy, port);
     rpc_handle(rpc, STORE_METHOD_TABLETS, "tablet_list", group_on_list_tablets, port);
     rpc_handle(rpc, STORE_METHOD_DIGEST, "tablet_digest", group_on_digest, port);
+    rpc_handle(rpc, STORE_METHOD_FLOOR, "log_floor", group_retention_on_request, port);
     return port;
 }
 

@@ -56,6 +56,7 @@ enum {
     STORE_METHOD_TABLETS = 8,   /* group_space.c; older programs refuse it, which is harmless */
     STORE_METHOD_DIGEST = 9,    /* group_digest.h; older programs refuse it, which is harmless */
     STORE_METHOD_REPLICAS = 11, /* placement/replica_survey.h; RECOVERY_LEVEL */
+    STORE_METHOD_FLOOR = 12,    /* group_retention.h; KV_LEVEL_LIVE_DATA */
     STORE_METHOD_ABOVE = 16,    /* the first of storage/txn */
 };
 

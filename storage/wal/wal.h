@@ -189,7 +189,7 @@ bool wal_is_short(struct wal *wal);
  * left over for raft's own entries. WAL_BUSY: spares are being made. Where the disk has no room for
  * all that these bytes need, it gets back what was made for them. */
 enum wal_append_result wal_expect(struct wal *wal, uint64_t bytes);
-/* Eight times log_bytes_max: nothing more is kept for followers that lag behind. */
+/* Eight times log_bytes_max: more is kept for lagging followers only if the disk has ample room. */
 enum { WAL_LONG_TIMES = 8 };
 bool wal_is_long(struct wal *wal);
 

@@ -104,14 +104,22 @@ static void drop_slot(struct wal *wal, struct wal_group *g, raft_index index)
 
 static void shrink_slots(struct wal *wal, struct wal_group *g)
 {
-    if (g->cap > 64 && g->count < g->cap / 8)
+    while (g->cap > 64 && g->count < g->cap / 8)
         resize_slots(wal, g, g->cap / 4);
 }
 
 void wal_group_drop_prefix(struct wal *wal, struct wal_group *g, raft_index upto)
 {
+    struct wal_segment *seg = NULL; /* A long log has too many to search them for each slot. */
     while (g->count && g->first <= upto) {
-        drop_slot(wal, g, g->first);
+        const struct wal_slot *slot = wal_group_slot(g, g->first);
+        if (!seg || seg->id != wal_pos_segment(slot->pos))
+            seg = wal_segment_find(wal, wal_pos_segment(slot->pos));
+        drop_cached(wal, g, slot);
+        if (seg) {
+            seg->live--;
+            seg->freed_in = wal->batch;
+        }
         g->head = (g->head + 1) & (g->cap - 1);
         g->first++;
         g->count--;

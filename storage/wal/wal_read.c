@@ -4,7 +4,7 @@
 #include "base/sort.h"
 #include "storage/wal/wal_int.h"
 
-enum { WINDOW_BYTES = 256 * 1024 };
+enum { WINDOW_BYTES = 256 * 1024, SEARCH_SLOTS = 1024 };
 
 /* ---- what is there ---- */
 
@@ -223,11 +223,33 @@ static int compare_pinned(const void *a, const void *b, void *arg)
     return (x->group > y->group) - (x->group < y->group);
 }
 
+/* Under the lock. Returns how many leading slots of each group include all that lie in the oldest
+ * segment. A log that is kept for an absent replica has too many slots to visit them all. */
+static size_t find_search_depth(const struct wal *wal, const struct wal_segment *seg)
+{
+    uint64_t found = 0;
+    for (size_t from = 0;; from += SEARCH_SLOTS) {
+        size_t to = from + SEARCH_SLOTS;
+        bool has_more = false;
+        for (size_t i = 0; i < wal->groups.entry_count; i++) {
+            const struct wal_group *g = wal->groups.entries[i].value;
+            if (!g)
+                continue;
+            found += !from && wal_pos_segment(g->state_pos) == seg->id;
+            for (size_t k = from; k < g->count && k < to; k++)
+                found += wal_pos_segment(wal_group_slot(g, g->first + k)->pos) == seg->id;
+            has_more |= g->count > to;
+        }
+        if (found >= seg->live || !has_more)
+            return to;
+    }
+}
+
 /* Under the lock: who holds anything in the segment. */
 static size_t list_pinned(struct wal *wal, const struct wal_segment *seg, struct pinned **out)
 {
     struct pinned *list = mem_alloc((wal->groups.count + 1) * sizeof *list);
-    size_t n = 0;
+    size_t n = 0, depth = find_search_depth(wal, seg);
     for (size_t i = 0; i < wal->groups.entry_count; i++) {
         struct wal_group *g = wal->groups.entries[i].value;
         if (!g)
@@ -235,7 +257,7 @@ static size_t list_pinned(struct wal *wal, const struct wal_segment *seg, struct
         struct pinned p = {.group = g->id};
         p.state = g->state_pos && wal_pos_segment(g->state_pos) == seg->id;
         p.bytes = p.state ? wal_rec_size(WAL_STATE_BYTES) : 0;
-        for (size_t k = 0; k < g->count; k++) {
+        for (size_t k = 0; k < g->count && k < depth; k++) {
             const struct wal_slot *slot = wal_group_slot(g, g->first + k);
             if (wal_pos_segment(slot->pos) == seg->id) {
                 p.bytes += wal_rec_size(slot->body_bytes);

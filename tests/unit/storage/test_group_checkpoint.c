@@ -49,6 +49,8 @@ static void sent_body(struct task *task, void *arg)
     g->sent[0] = sent;
     write_and_save(task, &c, g, 64);
     rt_check(g->log_cut > cut);
+    /* Nothing is retained for an absent replica that needs a snapshot anyway. */
+    rt_check(g->log_cut == g->checkpoint);
     start_node(task, &c, away);
     check_equal(task, &c);
     stop_cluster(task, &c);
@@ -57,6 +59,36 @@ static void sent_body(struct task *task, void *arg)
 static void test_sent(void **state)
 {
     rt_test_run(sent_body, NULL);
+}
+
+/* A transfer can take so long that the WAL grows to many times its normal size meanwhile. */
+static void long_body(struct task *task, void *arg)
+{
+    struct cluster c;
+    start_cluster(task, &c, 3);
+    struct group *g = wait_leader(task, &c);
+    rt_check(set_register(task, &c, g, 1) == 1);
+    check_equal(task, &c);
+    int away = (int)(store_node_id(g->store) % 3);
+    stop_node(task, &c, away);
+    g = wait_leader(task, &c);
+    raft_index sent = g->complete;
+    /* Any replica may become the leader on a busy machine. */
+    for (int i = 0; i < c.n; i++)
+        if (i != away)
+            store_group(c.nodes[i].store, GROUP)->sent[0] =
+                (struct group_sent){(raft_replica_id)away + 1, sent};
+    for (int i = 0; i < 36; i++) {
+        send_ballast(task, &c, g, 4 << 20);
+        rt_ok(group_checkpoint(task, wait_leader(task, &c), NULL, &err), &err);
+    }
+    rt_check(wal_is_long(g->store->wal) && g->log_cut <= sent);
+    stop_cluster(task, &c);
+}
+
+static void test_long(void **state)
+{
+    rt_test_run(long_body, NULL);
 }
 
 /* After its final checkpoint, a node must stop without waiting to record the log truncation. */
@@ -81,6 +113,7 @@ static void test_full(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_sent), cmocka_unit_test(test_full)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_sent), cmocka_unit_test(test_long),
+                                       cmocka_unit_test(test_full)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
