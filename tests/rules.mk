@@ -58,6 +58,7 @@ bench-tools: $(B)/tests/bench/tpch_gen $(B)/tests/bench/bench_failover $(B)/test
 bench-tools: $(B)/tests/bench/relay $(B)/tests/bench/relay_connect.so
 include tests/bench/adversity/rules.mk
 include tests/bench/plans/rules.mk
+include tests/bench/soak/rules.mk
 bench-test: $(B)/tests/bench/tpch_gen
 	@tests/bench/tpch_test.sh $<
 
