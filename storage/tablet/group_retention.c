@@ -150,7 +150,7 @@ static bool forget_sent(struct group *group)
     return has_any;
 }
 
-/* A follower only takes a precaution, so it gives way to a small disk and to a key rotation. */
+/* A follower only takes a precaution, so it never fills a small disk or delays a key rotation. */
 static bool may_retain(struct task *task, struct group *group)
 {
     struct store *store = group->store;
