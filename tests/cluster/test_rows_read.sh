@@ -143,7 +143,7 @@ CREATE VIEW timeline AS SELECT n AS item, label FROM keyless UNION ALL SELECT it
 CREATE ROLE reader;
 GRANT SELECT ON item, keyless, pair, task, event TO reader;
 ALTER TABLE keyless ENABLE ROW LEVEL SECURITY;
-CREATE POLICY visible ON keyless USING (label = 'k6007' OR EXISTS (SELECT FROM pair WHERE pair.n = keyless.n));
+CREATE POLICY visible ON keyless USING (label = 'k6007' OR n < 100 AND EXISTS (SELECT FROM pair WHERE pair.n = keyless.n));
 ALTER TABLE task ENABLE ROW LEVEL SECURITY;
 CREATE POLICY visible ON task USING (id IN (SELECT n FROM pair));
 ANALYZE event;
@@ -212,7 +212,7 @@ reads $ALL '5 8' 'SELECT (SELECT sum(b) FROM pairs(g)) FROM generate_series(1, 2
 reads $ALL 8 'WITH item AS (SELECT 1) SELECT id FROM items(0) WHERE id = 8'
 # PostgreSQL expands a recursive function until its stack overflows.
 [ -n "${REFERENCE:-}" ] || reads 0 '6 465' 'SELECT sum(c) FROM countdown(3) c' 'SELECT sum(c) FROM countdown(30) c'
-reads $ALL '5001 5001 10000' 'SET ROLE reader' 'SELECT count(*) FROM labels()' \
+reads $ALL '100 100 10000' 'SET ROLE reader' 'SELECT count(*) FROM labels()' \
     'SELECT count(*) FROM label_view' 'SELECT count(*) FROM all_labels()'
 for function in no_schema no_type no_table no_call; do
     check "$function() is refused" 'ERROR:  42501' \
