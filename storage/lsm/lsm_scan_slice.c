@@ -218,6 +218,16 @@ static struct sst_position locate_key(struct lsm_scan *scan, const struct slice 
     return position;
 }
 
+/* Inserted rows push the last rows of a block out of the batch. This shortens the slice so that
+ * those are enough for another slice, and need not be gathered. */
+static void leave_whole_tail(const struct lsm_scan *scan, struct slice *slice)
+{
+    uint32_t left = slice->is_backward ? slice->edge : slice->source->block->n_rows - slice->edge;
+    int64_t rows_max = left - 2 * OPTIMIZATION(block_slice_rows);
+    if (left + slice->patches.insert_count > slice->rows_max && rows_max >= slice->done)
+        slice->n = scan_cut_slice(scan, slice->source, slice->n, (uint32_t)rows_max);
+}
+
 /* Consumes the keys that the other sources have within the slice, and shortens the slice if they do
  * not all fit into the batch. */
 static int patch_slice(struct task *task, struct lsm_scan *scan, struct slice *slice,
@@ -243,6 +253,8 @@ static int patch_slice(struct task *task, struct lsm_scan *scan, struct slice *s
             break;
         }
         code = patch_key(task, scan, slice, row, end, err);
+        if (slice->patches.insert_count)
+            leave_whole_tail(scan, slice);
     }
     s->ended = false;
     if (!scan->patch_delay && scan->patch_backoff == backoff)

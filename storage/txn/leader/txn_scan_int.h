@@ -15,11 +15,11 @@ struct own_row {
     bool deleted;
 };
 
-/* Rows of a side tablet that belong into the reading: the transaction's own, or committed ones that
- * are not home yet. No two transactions have the same key there, they hold locks. A side tablet
- * hides its annex, which follows it. */
+/* Spilled rows that the scan must see: the transaction's own, or committed ones that have not been
+ * moved to their table yet. No two transactions have the same key there, because they hold locks.
+ * A spill tablet supersedes its ingest tablet, which follows it. */
 struct side {
-    uint64_t storage;              /* 0: an annex */
+    uint64_t storage;              /* 0 for an ingest tablet. */
     struct lsm_snapshot *snapshot; /* until the scan over it is open */
     struct txn_spill_read read;
     struct txn_spill_scan *scan;
@@ -53,6 +53,7 @@ struct txn_scan {
     bool is_overlaid; /* The tablet's scan returns the own rows too. */
     bool has_next_window;
     struct lsm_snapshot *overlay;
+    uint64_t overlaid_rows;
     struct kv_span window;
     struct buf window_start, window_end;
     struct kv_scan_stats *earlier_stats; /* The counters of the finished windows, or NULL. */

@@ -81,16 +81,30 @@ static int fill_overlay(struct task *task, struct txn_scan *scan, struct lsm_sna
                                             .row = own.data,
                                             .row_len = own.len});
         bytes += own.key_len + own.len;
+        scan->overlaid_rows++;
         txn_scan_pass_own(scan, from);
         task_tick(task, ROW_UNITS);
     }
     return 0;
 }
 
+/* Returns whether the own rows have been so dense that copying them into overlays gains nothing. */
+static bool is_mostly_own(const struct txn_scan *scan)
+{
+    enum { VERSIONS_PER_OWN_ROW = 4 };
+    return scan->earlier_stats && scan->overlaid_rows >= (uint64_t)OPTIMIZATION(dense_own_rows) &&
+           scan->earlier_stats->versions_seen < scan->overlaid_rows * VERSIONS_PER_OWN_ROW;
+}
+
 int txn_scan_open_overlay(struct task *task, struct txn_scan *scan, struct err *err)
 {
     if (scan->n_sides)
         begin_window(scan);
+    if (is_mostly_own(scan)) { /* txn_scan.c merges the rest of the span row by row. */
+        scan->is_overlaid = false;
+        scan->lsm_spec.with_key = scan->lsm_spec.with_span = true;
+        return lsm_scan_open(task, scan->snapshot, &scan->lsm_spec, &scan->lsm, err);
+    }
     lsm_snapshot_release(scan->overlay);
     scan->overlay = lsm_overlay_create(scan->snapshot);
     int code = fill_overlay(task, scan, scan->overlay, err);
