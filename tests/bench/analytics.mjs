@@ -9,10 +9,13 @@ import { join, parse, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 
-const USAGE = `usage: DUCKDB_HOME=DIR node analytics.mjs load|run WORKLOAD_DIR [options]
+const USAGE = `usage: DUCKDB_HOME=DIR node analytics.mjs load|run|live WORKLOAD_DIR [options]
 
 WORKLOAD_DIR contains schema.sql, a file TABLE.tbl for each table (fields separated by |, an empty
 field is NULL), queries/NAME.sql, and optionally keys.sql, which only Cairn runs after the load.
+
+"live" acts as "run", repeats each query once after 1% of Cairn's rows were updated, and then runs
+the queries beside a writer. The answers stay the same, but the data is no longer freshly loaded.
 
   --demo FILE      The output of "cairnd demo --no-shell", which names the nodes on this machine.
   --duckdb FILE    DuckDB's database file. DUCKDB_HOME is where @duckdb/node-api is installed.
@@ -20,6 +23,7 @@ field is NULL), queries/NAME.sql, and optionally keys.sql, which only Cairn runs
   --only REGEX     run: only the queries whose names match.
   --repeat N       run: report the median of N runs after a warm-up, or with 0 the first run.
                    The runs go through the nodes in turn. Default: 3
+  --rate N         live: the writer's transactions per second, each of five rows. Default: 100
   --set SQL        run: statements for each Cairn session, such as "SET statement_mem_limit = '64MB'".`;
 
 /**
@@ -66,11 +70,17 @@ function openSession(url) {
   };
 }
 
-/** @type {(demoOutput: string, settings: string) => Promise<Engine>} */
-async function openCairn(demoOutput, settings) {
+/** @type {(demoOutput: string) => Node[]} */
+function findNodes(demoOutput) {
   const found = read(demoOutput).matchAll(/^node \d+ pid=(\d+) sql=(\S+) .*http=(\S+)/gm);
   const nodes = [...found].map(([, pid, sql, http]) => ({ pid, sql, http }));
   if (!nodes.length) throw new Error(`${demoOutput} names no node`);
+  return nodes;
+}
+
+/** @type {(demoOutput: string, settings: string) => Promise<Engine>} */
+async function openCairn(demoOutput, settings) {
+  const nodes = findNodes(demoOutput);
   const sessions = nodes.map(node => openSession(node.sql));
   for (const session of sessions) await session.ask(settings);
   const shipped = async () => (nodes.length > 1 ? sum(await Promise.all(nodes.map(bytesSent))) : 0);
@@ -200,6 +210,38 @@ async function runQueries(files, cairn, duckdb, repeat) {
   return bad;
 }
 
+/** Runs `report` after 1% of the rows were updated, and again while further rows are updated.
+ * Returns the sum of its results.
+ * @type {(nodes: Node[], rate: number, report: (isFirstRun: boolean) => Promise<number>) => Promise<number>} */
+async function runLive(nodes, rate, report) {
+  const writers = Array.from({ length: 6 }, (_, i) => openSession(nodes[i % nodes.length].sql));
+  const script = read(join(process.argv[1], '../analytics/changes.sql'));
+  const [first, later] = [await writers[0].ask(script), await writers[0].ask(script)];
+  if (!first.length || !later.length) throw new Error('the tables are too small to update 1% of them');
+  await Promise.all(writers.map((writer, i) =>
+    writer.ask(first.filter((_, k) => k % writers.length === i).join('\n'))));
+  console.log(`\n1% updated in ${first.length} transactions, first run`);
+  let failures = await report(true);
+
+  console.log('\nBeside a writer, whose CPU time is included');
+  const begun = performance.now();
+  let [started, committed, isDone] = [0, 0, false];
+  const writing = Promise.all(writers.map(async writer => {
+    while (!isDone) {
+      const number = started++;
+      await new Promise(wake => setTimeout(wake, Math.max(0, begun + 1000 * number / rate - performance.now())));
+      await writer.ask(later[number % later.length][0]);
+      committed++;
+    }
+    writer.close();
+  }));
+  failures += await report(false);
+  isDone = true;
+  console.log(`The writer committed ${(1000 * committed / (performance.now() - begun)).toFixed(0)} transactions per second.`);
+  await writing;
+  return failures;
+}
+
 /** @type {(dir: string, cairn: Engine | null, duckdb: Engine | null, tablets?: string) => Promise<void>} */
 async function load(dir, cairn, duckdb, tablets) {
   const schema = read(join(dir, 'schema.sql'));
@@ -226,22 +268,28 @@ async function main() {
       tablets: { type: 'string' },
       only: { type: 'string' },
       repeat: { type: 'string' },
+      rate: { type: 'string' },
       set: { type: 'string' },
     },
   });
-  if (!dir || !(command === 'run' ? options.demo : command === 'load' && (options.demo ?? options.duckdb))) {
+  const [repeat, rate] = [Number(options.repeat ?? 3), Number(options.rate ?? 100)];
+  const isRun = command === 'run' || command === 'live';
+  if (!dir || !(rate > 0) || !(isRun ? options.demo : command === 'load' && (options.demo ?? options.duckdb))) {
     console.error(USAGE);
     process.exit(2);
   }
   const cairn = options.demo ? await openCairn(options.demo, options.set ?? '') : null;
-  const duckdb = options.duckdb ? await openDuckdb(options.duckdb, command === 'run' ? 'read_only' : 'read_write') : null;
+  const duckdb = options.duckdb ? await openDuckdb(options.duckdb, isRun ? 'read_only' : 'read_write') : null;
   let failures = 0;
   if (command === 'load') {
     await load(dir, cairn, duckdb, options.tablets);
   } else if (cairn) {
     const names = readdirSync(join(dir, 'queries')).filter(name => parse(name).name.match(options.only ?? ''));
     const files = names.sort().map(name => join(dir, 'queries', name));
-    failures = await runQueries(files, cairn, duckdb, Number(options.repeat ?? 3));
+    /** @type {(isFirstRun: boolean) => Promise<number>} */
+    const report = isFirstRun => runQueries(files, cairn, duckdb, isFirstRun ? 0 : repeat);
+    failures = await report(false);
+    if (command === 'live' && options.demo) failures += await runLive(findNodes(options.demo), rate, report);
   }
   cairn?.close();
   duckdb?.close();

@@ -3,6 +3,7 @@ interface Readable { readable: boolean }
 interface CpuUsage { user: number; system: number }
 
 declare const process: {
+  argv: string[];
   env: Record<string, string | undefined>;
   exitCode?: number;
   cpuUsage(since?: CpuUsage): CpuUsage;

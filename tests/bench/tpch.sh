@@ -3,6 +3,7 @@
 #
 #   tpch.sh load [options]      generates the data (once), loads it with COPY, creates keys and indexes
 #   tpch.sh run [options]       runs the queries REPS times after a warm-up; saves results in -a DIR
+#   tpch.sh live [options]      acts as run, and repeats it with 1% of the rows updated and beside a writer
 #   tpch.sh answers [options]   runs each query once and saves its result
 #   tpch.sh compare -a DIR -b DIR   compares two result directories; exits with 1 if they differ
 #   tpch.sh verify [options]    checks the data against the specification (consistency.sql)
@@ -63,6 +64,32 @@ queries() {
 run() { queries | measure_all "$TAGS" "$REPS" "$A"; }
 answers() { queries | measure "$TAGS" 0 "$A" >/dev/null; }
 
+# Prints the transactions of a file again and again, at most 100 per second, while the file exists.
+pace() {
+    while [ -s "$1" ]; do
+        while read -r transaction && [ -f "$1" ]; do
+            printf '%s\n' "$transaction"
+            sleep 0.01
+        done <"$1"
+    done
+}
+
+live() {
+    [ "$ENGINE" = psql ] || fail "live needs ENGINE=psql"
+    run || exit 1
+    for file in first later; do
+        run_psql -f "$HERE/analytics/changes.sql" >"$W/$file" || exit 1
+    done
+    run_psql -f "$W/first" || exit 1
+    QUIET_MAX=0 # Waiting would give the server time to compact, and the writer is never quiet.
+    queries | measure_all "bench=tpch_updated scale=$SCALE" 0 "$W/updated" || exit 1
+    pace "$W/later" | run_psql &
+    queries | measure_all "bench=tpch_beside_writer scale=$SCALE" "$REPS" "$W/beside_writer" || exit 1
+    rm "$W/later"
+    wait $! || fail "the writer failed"
+    compare_answers "$A" "$W/updated" cmp >&2 && compare_answers "$A" "$W/beside_writer" cmp >&2
+}
+
 compare() {
     [ -d "$A" ] && [ -d "$B" ] || fail "compare needs -a DIRECTORY -b DIRECTORY"
     compare_answers "$A" "$B" cmp
@@ -75,6 +102,6 @@ verify() {
 }
 
 case $COMMAND in
-load | run | answers | compare | verify) $COMMAND ;;
-*) sed -n '2,10p' "$0"; exit 2 ;;
+load | run | live | answers | compare | verify) $COMMAND ;;
+*) sed -n '2,11p' "$0"; exit 2 ;;
 esac
