@@ -133,6 +133,7 @@ struct lsm {
     uint32_t excess_runs; /* Runs beyond write_stall_runs. It is written under node->lock. */
     uint64_t idle_index;  /* The last log entry that had written to the tablet at idle_since. */
     mono_ns idle_since;
+    uint64_t sampled_index; /* The value of idle_index when shrinkage was last sampled. */
 };
 
 struct lsm_node {

@@ -7,8 +7,6 @@
 
 /* A purge is worthwhile if it removes one in this many row versions. */
 enum { AUTOMATIC_SHARE = 4, VACUUM_SHARE = 16 };
-/* An idle tablet is purged if that may free one in IDLE_SHARE bytes, and at least a disk page. */
-enum { IDLE_SHARE = 6, IDLE_BYTES_MIN = 4096 };
 
 void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files)
 {
@@ -114,7 +112,7 @@ hlc_time lsm_purge_horizon(const struct lsm *lsm)
 bool lsm_purge_awaits_horizon(const struct lsm *lsm)
 {
     struct lsm_count count = lsm_count_estimate(lsm);
-    if (count.newest_ts > atomic_load(&lsm->horizon) && lsm->version->bytes >= IDLE_BYTES_MIN)
+    if (count.newest_ts > atomic_load(&lsm->horizon) && lsm->version->bytes >= LSM_PURGE_BYTES_MIN)
         return true; /* Another replica may have dead rows even if this one has none. */
     return has_many_dead_rows(lsm, &count, AUTOMATIC_SHARE) || has_many_unmerged_rows(lsm);
 }
@@ -135,47 +133,4 @@ void lsm_purge_on_horizon(struct lsm *lsm)
         lsm->reclaim_ts = count.newest_ts;
     if (lsm->reclaim_ts && lsm->reclaim_ts <= atomic_load(&lsm->horizon) && !is_busy(lsm))
         lsm_purge_start(lsm, false);
-}
-
-/* ---- idle tablets ---- */
-
-/* Returns true once for each idle_tablet_ms that pass without a write. */
-static bool has_idled(struct lsm *lsm)
-{
-    mono_ns now = env_mono_ns(lsm->node->env);
-    uint64_t index = lsm->mem->count ? lsm->mem->max_index : lsm->flushed;
-    bool is_unchanged = index == lsm->idle_index;
-    if (is_unchanged && (now - lsm->idle_since) / 1000000 < (uint64_t)OPTIMIZATION(idle_tablet_ms))
-        return false;
-    lsm->idle_index = index;
-    lsm->idle_since = now;
-    return is_unchanged;
-}
-
-static bool may_shrink(const struct lsm *lsm, const struct lsm_count *count)
-{
-    const struct lsm_version *v = lsm->version;
-    const struct lsm_run *last = &v->runs[v->n_runs - 1];
-    uint64_t newer = count->versions - last->rows;
-    uint64_t small = lsm->inheriting_rows < newer ? lsm->inheriting_rows : newer;
-    /* The last run is compressed better, and a short new version may hide a long one. */
-    return last->id || (newer - small) * IDLE_SHARE >= count->versions - small ||
-           lsm_estimate_dead_bytes(lsm) * IDLE_SHARE >= v->bytes;
-}
-
-void lsm_purge_if_idle(struct lsm *lsm)
-{
-    enum {
-        MEMTABLE_SHARE = 32
-    }; /* Of a full memtable. Scans and restarts are faster with files. */
-    if (is_busy(lsm) || !lsm->schema->schema->home || !has_idled(lsm))
-        return;
-    struct lsm_count count = lsm_count_estimate(lsm);
-    if (lsm->version->bytes >= IDLE_BYTES_MIN && count.newest_ts <= atomic_load(&lsm->horizon) &&
-        may_shrink(lsm, &count))
-        lsm_purge_start(lsm, false);
-    else if (memtable_bytes(lsm->mem) >= lsm->node->config.memtable_bytes_one / MEMTABLE_SHARE)
-        lsm_post_freeze(lsm);
-    else
-        lsm_schedule_compaction(lsm); /* A restart or a full disk may have left one undone. */
 }

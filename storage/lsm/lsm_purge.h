@@ -10,6 +10,8 @@
 
 #include "storage/lsm/lsm.h"
 
+enum { LSM_PURGE_BYTES_MIN = 4096 }; /* A tablet below one disk page has no space to return. */
+
 /* Returns the horizon at which a purge drops all dead rows, or 0 if they are too few for VACUUM. */
 hlc_time lsm_purge_horizon(const struct lsm *lsm);
 /* Starts a purge, unless the tablet has a corrupt file. */

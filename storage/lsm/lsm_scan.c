@@ -300,6 +300,9 @@ int scan_take_version(struct task *task, struct lsm_scan *scan, const struct sca
                               : best->block && sst_block_is_deleted(best->block, best->row);
     if ((best->node || best->block) && (!deleted || scan->spec.with_row))
         code = test_and_append(task, scan, best, err);
+    /* A long scan reads a file much faster than a memtable, so repeated scans cause a flush. */
+    if (best->node && !deleted && scan->stats.rows_out >= BATCH_ROWS && !scan->spec.with_row)
+        scan->skipped_keys += !scan_is_key_private(scan);
     /* A purge helps even if it must keep the tombstone, as the key then needs no merging. */
     if (deleted && !scan->spec.with_row && !scan_is_key_private(scan))
         scan->skipped_keys += best->node || scan->n_sources > 1;

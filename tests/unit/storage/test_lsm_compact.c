@@ -203,6 +203,39 @@ static void idle_tablet_returns_space(struct tablet *t)
     check_space_returns(t);
 }
 
+static void few_long_rows_return_space(struct tablet *t)
+{
+    for (uint32_t len = 0; len <= 8; len += 8) {
+        write_rows(t, 0, 50, 40 * ROW_BYTES);
+        compact(t);
+        write_rows(t, 0, 50, len);
+        if (len)
+            flush(t);
+        check_space_returns(t);
+    }
+}
+
+static void repeated_scans_flush_the_memtable(struct tablet *t)
+{
+    struct lsm_scan_spec spec = {.schema = &schema, .ts = HLC_MAX};
+    struct err err;
+    int scans = 0;
+    write_rows(t, 0, 1, 0);
+    compact(t);
+    for (write_rows(t, 0, 1, 8); t->lsm->mem->count; await_background(t)) {
+        struct lsm_snapshot *snapshot = lsm_snapshot_take(t->lsm);
+        struct lsm_scan *scan;
+        struct batch *batch;
+        rt_ok(lsm_scan_open(t->task, snapshot, &spec, &scan, &err), &err);
+        while (!lsm_scan_next(t->task, scan, BATCH_ROWS, NULL, &batch, &err) && batch)
+            batch_destroy(batch);
+        lsm_scan_close(scan);
+        lsm_snapshot_release(snapshot);
+        rt_check(++scans < 250);
+    }
+    rt_check(scans > 10);
+}
+
 static void small_change_is_not_compacted(struct tablet *t)
 {
     write_rows(t, 0, 30, ROW_BYTES);
@@ -293,6 +326,8 @@ int main(void)
         cmocka_unit_test(thousand_tablets_are_rewritten_rarely),
         TABLET_TEST(interrupted_merge_keeps_its_steps),
         TABLET_TEST(idle_tablet_returns_space),
+        TABLET_TEST(few_long_rows_return_space),
+        TABLET_TEST(repeated_scans_flush_the_memtable),
         TABLET_TEST(small_change_is_not_compacted),
         TABLET_TEST(runs_raise_pressure_gradually),
         TABLET_TEST(memtables_raise_pressure_gradually),
