@@ -12,6 +12,7 @@
 #include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_replication.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/wal/wal.h"
 
 static void put_gauge(struct buf *out, const char *name, const char *help, uint64_t value)
@@ -102,7 +103,8 @@ static void put_machine(struct task *task, const struct sql_node *node, struct b
     metric_print(out, "clock_offset_us", "How far this machine's clock is ahead of the others'",
                  METRIC_GAUGE, (double)trouble_clock_offset_us(node));
     put_gauge(out, "cluster_level", "The cluster version", store_level(node->store));
-    if (stalled_ms || fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err))
+    if (stalled_ms || store_stall_blocks_disk(node->store) ||
+        fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err))
         return;
     put_gauge(out, "disk_free_bytes", "Free space on the store's file system", free_bytes);
     put_gauge(out, "disk_bytes", "Size of the store's file system", total_bytes);

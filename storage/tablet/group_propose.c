@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/store_stall.h"
 
 static enum group_propose_result refuse_full(struct group *group)
 {
@@ -33,7 +34,8 @@ static enum group_propose_result check_room(struct group *group, size_t size_byt
     if (group->proposed_bytes &&
         group->proposed_bytes + size_bytes > GROUP_PROPOSED_BYTES_MAX)
         return GROUP_PROPOSE_OVERLOADED;
-    if (size_bytes >= GROUP_THROTTLED_BYTES && lsm_node_is_throttling(store->lsm))
+    if (size_bytes >= GROUP_THROTTLED_BYTES && lsm_node_is_throttling(store->lsm) &&
+        !store_stall_covers(store, group->id))
         return GROUP_PROPOSE_OVERLOADED;
     return frees ? GROUP_PROPOSE_ACCEPTED : check_log(group, size_bytes);
 }

@@ -37,7 +37,7 @@
 #include "storage/tablet/store_sparse.h"
 #include "storage/tablet/store_stall.h"
 
-enum { HEARTBEAT_VERSION = 2, PING = 1, PONG = 2, PRESSURE_LEVEL = 13 };
+enum { HEARTBEAT_VERSION = 2, PING = 1, PONG = 2 };
 enum { IDLE_TICK_EVERY = 2, SUPPORT_US = STORE_SUPPORT_MS * 1000 };
 
 struct heartbeat {
@@ -113,7 +113,7 @@ static struct heartbeat make_heartbeat(struct store *store, uint8_t kind)
         store->turn_report = store_report_of(store, store->node);
     uint8_t pressure = atomic_load(&store->peers[store->node].pressure);
     return (struct heartbeat){.kind = kind,
-                              .pressure = store_level(store) >= PRESSURE_LEVEL ? pressure : 0,
+                              .pressure = store_level(store) >= STORE_STALL_LEVEL ? pressure : 0,
                               .boot_epoch = store_boot_epoch(store),
                               .wall_us = env_wall_us(store->env),
                               .hlc = hlc_last(&store->hlc),

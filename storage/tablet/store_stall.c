@@ -9,6 +9,8 @@ enum {
     BYTES_PER_MS_MAX = 512 << 10,
     HALVING_PRESSURE = LSM_PRESSURE_MAX / 10,
     FOLLOWER_PRESSURE_MAX = 8 * HALVING_PRESSURE,
+    LARGE_WRITE_PRESSURE = 9 * HALVING_PRESSURE,
+    LARGE_WRITE_BYTES = 64 << 10,
     PAUSE_MS_MAX = 10,
     NS_PER_MS = 1000000,
     LASTING_TURNS = 2000 / STORE_HEARTBEAT_MS,
@@ -20,6 +22,11 @@ static uint8_t node_pressure(const struct store *store, uint32_t node)
         return lsm_backlog_pressure(store->lsm);
     const struct store_peer *peer = &store->peers[node];
     return atomic_load(&peer->was_alive) ? atomic_load(&peer->pressure) : 0;
+}
+
+bool store_stall_covers(const struct store *store, uint32_t group)
+{
+    return group != PLACE_SYSTEM_GROUP && atomic_load(&store->level) >= STORE_STALL_LEVEL;
 }
 
 void store_stall_update(struct store *store)
@@ -40,7 +47,8 @@ void store_stall_update(struct store *store)
 
 bool store_stall_has_pressure(const struct store *store)
 {
-    return atomic_load_explicit(&store->stall.has_pressure, memory_order_relaxed);
+    return atomic_load_explicit(&store->stall.has_pressure, memory_order_relaxed) ||
+           lsm_node_is_throttling(store->lsm);
 }
 
 uint8_t store_stall_pressure(struct store *store, uint32_t group)
@@ -76,6 +84,8 @@ static int delay(struct task *task, struct store *store, uint32_t group, double 
         if (!pressure)
             break;
         double rate = (double)bytes_per_ms(pressure) / atomic_load(&store->stall.writer_count);
+        if (pressure >= LARGE_WRITE_PRESSURE && bytes >= LARGE_WRITE_BYTES)
+            rate = 0;
         double pause_ms = bytes < rate * PAUSE_MS_MAX ? bytes / rate : PAUSE_MS_MAX;
         mono_ns start = env_mono_ns(store->env);
         code = task_sleep(task, (uint64_t)(pause_ms * NS_PER_MS), err);
@@ -111,6 +121,11 @@ int store_stall_wait(struct task *task, struct store *store, uint32_t group, uin
 bool store_stall_is_lasting(const struct store *store)
 {
     return store->stall.is_lasting;
+}
+
+bool store_stall_blocks_disk(const struct store *store)
+{
+    return lsm_node_is_throttling(store->lsm) && !lsm_node_is_full(store->lsm);
 }
 
 uint64_t store_stall_waited_us(const struct store *store)

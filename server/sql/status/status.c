@@ -12,6 +12,7 @@
 #include "server/sql/status/trouble.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_stall.h"
 
 /* ---- JSON ---- */
 
@@ -279,7 +280,7 @@ static void put_disk(struct task *task, const struct sql_node *node, struct buf 
 {
     uint64_t free_bytes, total_bytes;
     struct err err;
-    if (!store_log_stalled_ms(node->store) &&
+    if (!store_log_stalled_ms(node->store) && !store_stall_blocks_disk(node->store) &&
         !fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err))
         buf_printf(out, ",\"disk\":{\"free_bytes\":%llu,\"total_bytes\":%llu}",
                    (unsigned long long)free_bytes, (unsigned long long)total_bytes);

@@ -185,7 +185,8 @@ static void list_disk(struct task *task, struct sql_node *node, struct troubles 
         snprintf(add(t, TROUBLE_DISK_FULL)->text, sizeof t->list->text,
                  "the disk of %s is full: nothing can be written until space is freed",
                  node->store_path);
-    else if (!fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err) &&
+    else if (!store_stall_blocks_disk(node->store) &&
+             !fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err) &&
              free_bytes < total_bytes / 100 * (100 - DISK_LOW_PERCENT))
         snprintf(add(t, TROUBLE_DISK_LOW)->text, sizeof t->list->text,
                  "the disk of %s is %llu %% full, with %llu MB left", node->store_path,

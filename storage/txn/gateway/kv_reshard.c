@@ -9,6 +9,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_history.h"
 #include "storage/kv_reshard.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/gateway/kv_txn.h"
 
@@ -99,6 +100,8 @@ static int send_rows(struct worker *w, struct kv_bulk *bulk, struct err *err)
     const struct round *r = w->round;
     if (!r->target->has_versions)
         return kv_bulk_send(w->task, r->txn, TXN_OP_COPY, r->target, bulk, NULL, err);
+    if (store_stall_wait(w->task, r->txn->kv->store, bulk->group, bulk->body.len, err))
+        return err->code;
     txn_command_set_items(&bulk->body, 1 + bulk->n);
     int code = send_entry(w->task, r->txn, bulk->group, &bulk->body, err);
     bulk->n = 0;

@@ -14,6 +14,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_schema.h"
+#include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_spill.h"
@@ -104,6 +105,8 @@ static void run_entry(struct task *task, void *arg)
     struct txn_answer answer;
     struct err err;
     e->status = TXN_ELSEWHERE;
+    if (store_stall_wait(task, e->s->g->kv->store, group_id(e->s->g->group), e->command.len, &err))
+        return;
     if (txn_group_is_leading(e->s->g, e->s->term) &&
         txn_propose_patiently(task, e->s->g, &e->command, &e->status, &answer, &err))
         e->status = TXN_FAILED;
