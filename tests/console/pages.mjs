@@ -10,7 +10,8 @@ const NAME = `"${MARKUP}"`;
 const PAGES = {
   overview: "The node is up and serves all data.",
   nodes: "Replicated",
-  "node?id=1": "Compaction debt",
+  "node?id=1": "RPC address",
+  "node?id=1&part=storage": "Compaction debt",
   tables: MARKUP,
   statements: MARKUP,
   sessions: MARKUP,
