@@ -219,8 +219,9 @@ int rpc_call(struct task *task, struct rpc *rpc, const struct rpc_call *call,
                    : err_set(err, ERR_CONNECTION_FAILURE, "connection to node %u broke", call->to);
     }
     m->caller = task;
-    uint64_t until =
-        env_mono_ns(task->env) + (call->timeout_ns ? call->timeout_ns : 10000 * SIM_MS);
+    /* Without a timeout, a lost message ends the call as a broken connection would. */
+    bool has_timeout = call->timeout_ns && call->timeout_ns != RPC_NO_TIMEOUT;
+    uint64_t until = env_mono_ns(task->env) + (has_timeout ? call->timeout_ns : 10000 * SIM_MS);
     int code = 0;
     while (!m->done && !code) {
         enum park_result parked = task_park(task, until);
