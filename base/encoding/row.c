@@ -225,6 +225,26 @@ FLATTENED int row_next_many(struct row_reader *r, uint32_t *column_ids, struct d
     return got < 0 ? -1 : n;
 }
 
+/* Passes over the short integers and strings before `column_id` without decoding them. It stops at
+ * any other column and near the end of the row, which take_column then handles. */
+static inline void skip_columns(struct row_reader *r, uint32_t column_id)
+{
+    enum { PEEKED_BYTES = 7, VARINT_MORE = 0x80 };
+    const uint8_t *p = r->at;
+    while (r->end - p >= PEEKED_BYTES && p[0] < column_id && p[0] < VARINT_MORE) {
+        int kind = p[1] & ~TAG_DEC;
+        const uint8_t *value = p + (p[1] & TAG_DEC ? 3 : 2);
+        uint32_t last_bytes = ~load_le32(value) & 0x80808080U;
+        if ((kind == PHYS_INT32 || kind == PHYS_INT64) && last_bytes)
+            p = value + __builtin_ctz(last_bytes) / 8 + 1;
+        else if (kind == PHYS_BYTES && *value < VARINT_MORE && *value < r->end - value)
+            p = value + 1 + *value;
+        else
+            break;
+    }
+    r->at = p;
+}
+
 int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value)
 {
     struct row_reader r;
@@ -233,6 +253,7 @@ int row_find(const void *row, size_t len, uint32_t column_id, struct datum *valu
     for (;;) {
         uint32_t id = 0;
         struct datum other;
+        skip_columns(&r, column_id);
         struct buf_reader ahead = {.at = r.at, .end = r.end};
         int got = row_next(&r, &id, varint_take(&ahead) == column_id ? value : &other);
         if (got <= 0 || id >= column_id)
@@ -295,6 +316,7 @@ FLATTENED bool row_decode(const struct row_columns *columns, uint32_t at, const 
     struct row_reader r;
     bool ok = row_reader_init(&r, row, len);
     while (ok && c < end) {
+        skip_columns(&r, c->id);
         if ((c + 1 == end || c[1].id != c->id) && take_in_place(&r, c->id, c->to, at)) {
             c++;
             continue;

@@ -149,7 +149,9 @@ static bool has_newer_version(const struct lsm_scan *scan, const struct sst_bloc
 static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *slice, uint32_t row,
                      uint32_t end, struct err *err)
 {
-    enum { PATCH_WEIGHT = 4 }; /* A patch takes as long as this many merged keys. */
+    /* A patch takes as long as this many merged keys. The rows of a memtable are scattered in
+     * memory and must be parsed, so a few scans justify its flush. */
+    enum { FILE_WEIGHT = 4, MEMTABLE_WEIGHT = 14 };
     const struct scan_source *s = slice->source;
     struct scan_row best = {0};
     hlc_time best_ts = 0;
@@ -164,7 +166,8 @@ static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *sli
     if (slice->is_gathered)
         append_live(scan, slice, row);
     slice->done = end;
-    scan->skipped_keys += scan_is_key_private(scan) ? 0 : PATCH_WEIGHT;
+    if (!scan_is_key_private(scan))
+        scan->skipped_keys += best.node ? MEMTABLE_WEIGHT : FILE_WEIGHT;
     uint32_t pending = scan->n_pending;
     code = scan_take_version(task, scan, &best, err);
     if (scan->n_pending > pending && !slice->is_gathered) {
