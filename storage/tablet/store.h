@@ -140,7 +140,7 @@ struct env *store_env(const struct store *store);
 struct hlc *store_hlc(struct store *store); /* the node's; atomic, any core */
 uint64_t store_max_clock_offset_us(const struct store *store);
 /* True when memtables are so far over budget that writers should wait a moment. Commands of 64 KiB
- * and more are then answered GROUP_PROPOSE_OVERLOADED. */
+ * and more then get GROUP_PROPOSE_OVERLOADED, unless store_stall_covers their group. */
 bool store_is_throttling(const struct store *store);
 /* Commands are refused: there is no room for them on this node's disk. */
 bool store_is_disk_full(const struct store *store);

@@ -2,7 +2,7 @@
 # A replica whose compactions fall behind slows writers down, also those on other nodes, and no
 # write fails. The stall and an old snapshot are reported. One follower has tiny memtables.
 . "$(dirname "$0")/common.sh"
-FIXED_LEADERS=1
+export FIXED_LEADERS=1
 use_ram_disk
 start_cluster "$1"
 metric() { curl -s --noproxy '*' "http://$(node_http "$1")/metrics" | awk -v name="cairn_$2" '$1 == name { print int($2) }'; }
