@@ -170,6 +170,7 @@ run_work() {
     began=$EPOCHSECONDS
     event "work begins"
     "$CLIENT" run "$ORDERS" "$INTERVAL" "${urls[@]}" >>"$RECORD" &
+    # shellcheck disable=SC2034 # common.sh reads it
     LOAD_PID=$!
     run_reports &
     reports=$! HELPERS="$HELPERS $!"
