@@ -76,6 +76,9 @@ static struct pnode *nested_join(struct planner *p, const struct unit *l, const 
     n->n_terms = n_terms;
     set_join_outs(p, n, l->node, r->node);
     n->rows = t->rows;
+    /* Rows without a match come after the pairs of their batch. */
+    if (type == PLAN_JOIN_FULL || (n_terms && (type == PLAN_JOIN_LEFT || type == PLAN_JOIN_SINGLE)))
+        n->n_order = 0;
     node_price(p, n);
     return n;
 }
