@@ -160,13 +160,20 @@ static void put_cased(struct buf *out, const char *text, char letter_case, int p
         buf_put_u8(out, ' ');
 }
 
+static bool is_fraction(const struct piece *p)
+{
+    return p->token == T_MS || p->token == T_US || p->token == T_FF;
+}
+
 static void put_number(struct buf *out, const struct piece *p, int64_t v, int width)
 {
     size_t start = out->len;
     uint64_t magnitude = v < 0 ? -(uint64_t)v : (uint64_t)v;
     if (v < 0)
         buf_put_u8(out, '-');
-    int count = p->fill || width < 1 || (v < 0 && p->token == T_DD) ? 1 : width;
+    if (v < 0 && (is_fraction(p) || p->token == T_DD || p->token == T_DDD || p->token == T_WW))
+        width--; /* The width of these fields includes the sign. */
+    int count = (p->fill && !is_fraction(p)) || width < 1 ? 1 : width;
     while (magnitude >= pow10_u64[count])
         count++;
     for (uint8_t *digits = buf_extend(out, (size_t)count); count--; magnitude /= 10)
@@ -295,11 +302,11 @@ static void put_year(struct buf *out, const struct piece *p, const struct moment
         return;
     case T_YYY:
     case T_IYY:
-        put_number(out, p, year % 1000, 3);
+        put_number(out, p, year % 1000, 3 + (year < 0 && year % 1000 == 0));
         return;
     case T_YY:
     case T_IY:
-        put_number(out, p, year % 100, 2);
+        put_number(out, p, year % 100, 2 + (year < 0 && year % 100 == 0));
         return;
     default:
         put_number(out, p, year % 10, 1);
@@ -310,9 +317,7 @@ static void put_year(struct buf *out, const struct piece *p, const struct moment
 static void put_fraction(struct buf *out, const struct piece *p, int32_t us)
 {
     static const int32_t unit[] = {1000000, 100000, 10000, 1000, 100, 10, 1};
-    struct piece plain = *p;
-    plain.fill = false;
-    put_number(out, &plain, us / unit[p->digits], p->digits);
+    put_number(out, p, us / unit[p->digits], p->digits);
 }
 
 static void put_calendar(struct buf *out, const struct piece *p, const struct moment *m)
@@ -392,7 +397,7 @@ static int put_piece(struct buf *out, const struct piece *p, const struct moment
         put_number(out, p, h, 2);
         return 0;
     case T_HH12:
-        put_number(out, p, h % 12 == 0 ? 12 : h % 12, 2);
+        put_number(out, p, h % 12 == 0 ? 12 : h % 12, 2 + (h < 0 && h % 12 == 0));
         return 0;
     case T_MI:
         put_number(out, p, m->t.minute, 2);

@@ -90,8 +90,29 @@ static bool put_special(struct buf *out, double v)
     return true;
 }
 
+/* Returns whether the text is an integer exactly halfway between two floats. The odd part of such
+ * an integer has one bit more than the mantissa. */
+static bool is_halfway(const char *text, int mantissa_bits)
+{
+    char digits[40];
+    int exponent, n = split_scientific(text, digits, &exponent);
+    while (n > 1 && digits[n - 1] == '0')
+        n--;
+    digits[n] = 0;
+    uint64_t odd = strtoull(digits, NULL, 10);
+    odd >>= __builtin_ctzll(odd);
+    int zeros = exponent - (n - 1);
+    for (; zeros > 0 && !(odd >> mantissa_bits); zeros--)
+        odd *= 5;
+    return zeros == 0 && odd >> mantissa_bits == 1;
+}
+
+/* As in PostgreSQL, a text does not count if it depends on how the reader breaks a tie. */
 static bool reads_back(const char *text, double v, bool single)
 {
+    int bits = single ? FLT_MANT_DIG : DBL_MANT_DIG;
+    if (v >= (double)(UINT64_C(1) << bits) && is_halfway(text, bits))
+        return false;
     return single ? strtof(text, NULL) == (float)v : strtod(text, NULL) == v;
 }
 
