@@ -224,6 +224,8 @@ static int begin_left(struct join_op *j, struct batch *take_batch, struct err *e
     j->at = 0;
     j->tries = 1;
     j->uses_range = false;
+    if (j->range)
+        join_range_forget_left(j->range);
     if (j->right_file) {
         spill_rewind(j->right_file);
         j->at = live;
@@ -253,7 +255,9 @@ static int load_left(struct join_op *j, uint32_t rows_max, struct err *err)
 {
     struct batch *b;
     uint32_t wanted = gives_right(j) ? BATCH_ROWS : op_want(j->op.child[LEFT], rows_max);
-    int rc = join_pull(j, LEFT, j->right_file && !gives_left(j) ? 1 : wanted, &b, err);
+    if (j->right_file && !gives_left(j))
+        wanted = j->range && !j->keeps_order && !j->op.in_turn ? op_want(&j->op, rows_max) : 1;
+    int rc = join_pull(j, LEFT, wanted, &b, err);
     j->left_done = !rc && !b;
     return rc || !b ? rc : begin_left(j, b, err);
 }
@@ -513,6 +517,7 @@ static int extend_left(struct join_op *j, struct batch **out, struct err *err)
 static void compact_left(struct join_op *j)
 {
     if (j->type == PLAN_JOIN_INNER && !j->table->next && !j->at && !join_is_numbered(j) &&
+        !j->right_file &&
         OPTIMIZATION_CHOOSES(sparse_batch_compaction, batch_count(j->left) < j->left->n_rows / 2))
         batch_close_gaps(j->left);
 }
@@ -840,8 +845,10 @@ int op_plan_hash_join(struct exec *x, const struct plan_hash_join *plan, struct 
 int op_plan_nested_join(struct exec *x, const struct plan_nested_join *plan, struct op **out,
                         struct err *err)
 {
-    struct plan_hash_join as = {
-        .join_type = plan->join_type, .null_aware = plan->null_aware, .residual = plan->condition};
+    struct plan_hash_join as = {.join_type = plan->join_type,
+                                .null_aware = plan->null_aware,
+                                .keeps_order = plan->keeps_order,
+                                .residual = plan->condition};
     int rc = open_join(x, &plan->op, &as, out, err);
     if (rc || !plan->bounds->type_oid)
         return rc;

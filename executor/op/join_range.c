@@ -34,6 +34,7 @@ struct join_range {
     bool is_tried;
     uint64_t left_count;
     struct vec limits[2]; /* The ranks of the last left batch. */
+    enum { LIMITS_UNKNOWN, LIMITS_KNOWN, LIMITS_FAILED } limits_state;
 };
 
 int join_range_open(struct exec *x, const struct plan_join_bound *bounds,
@@ -205,11 +206,20 @@ static uint32_t search(const struct join_range *range, uint32_t left_row, size_t
                : KEY_NONE;
 }
 
+void join_range_forget_left(struct join_range *range)
+{
+    range->limits_state = LIMITS_UNKNOWN;
+}
+
 int join_range_find(struct join_range *range, struct batch *left, uint32_t *firsts, bool *is_used,
                     struct err *err)
 {
-    int rc = range->index.row_count ? rank_rows(range, LEFT, left, range->limits, err) : 0;
-    *is_used = range->index.row_count && !rc;
+    int rc = 0;
+    if (range->index.row_count && range->limits_state == LIMITS_UNKNOWN) {
+        rc = rank_rows(range, LEFT, left, range->limits, err);
+        range->limits_state = rc ? LIMITS_FAILED : LIMITS_KNOWN;
+    }
+    *is_used = range->index.row_count && range->limits_state == LIMITS_KNOWN;
     for (uint32_t i = 0; *is_used && i < batch_count(left); i++)
         firsts[i] = search(range, batch_row(left, i), 1);
     return ignore_value_error(rc, err);

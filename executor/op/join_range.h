@@ -26,6 +26,8 @@ void join_range_clear(struct join_range *range);
 /* Announces further left rows, and builds the index once it is worth the time and if it fits. */
 MUST_CHECK int join_range_prepare(struct join_range *range, const struct row_store *right,
                                   uint64_t left_count, struct err *err);
+/* Must be called for each new left batch, because its ranks are kept for further indexes. */
+void join_range_forget_left(struct join_range *range);
 /* Sets firsts[i] to the first candidate of the i-th live row, or to KEY_NONE. Clears *is_used and
  * leaves `firsts` unchanged if the batch must be compared with all rows. */
 MUST_CHECK int join_range_find(struct join_range *range, struct batch *left, uint32_t *firsts,

@@ -10,14 +10,16 @@
  *
  * A nested loop must keep the order of its left side and must not read ahead in it. It writes only
  * the right side to a file, which it reads once for each left row. A semi join or anti join reads
- * the file once for each left batch. A FULL join needs match flags for the right rows, so it is
- * treated as a hash join in which all keys are equal.
+ * the file once for each left batch. So does a range join whose order does not matter, and it
+ * indexes each block. A FULL join needs match flags for the right rows, so it is treated as a hash
+ * join in which all keys are equal.
  */
 #include <string.h>
 
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/op/join_int.h"
+#include "executor/op/join_range.h"
 
 int join_pull(struct join_op *j, int side, uint32_t rows_max, struct batch **out, struct err *err)
 {
@@ -244,7 +246,12 @@ int join_read_right_file(struct join_op *j, struct err *err)
     row_store_add(&j->table->rows, b, NULL);
     batch_destroy(b);
     j->at = 0;
-    if (join_table_link(j->table, false, 0, err))
+    join_range_clear(j->range);
+    if (join_table_link(j->table, false, 0, err) ||
+        join_table_find(j->table, j->left, NULL, j->cursors, err))
         return err->code;
-    return join_table_find(j->table, j->left, NULL, j->cursors, err);
+    if (j->range && (join_range_prepare(j->range, &j->table->rows, batch_count(j->left), err) ||
+                     join_range_find(j->range, j->left, j->cursors, &j->uses_range, err)))
+        return err->code;
+    return 0;
 }

@@ -253,6 +253,7 @@ struct plan_nested_join {
     struct plan_op op;
     uint16_t join_type;
     bool null_aware;
+    bool keeps_order; /* Whether an inner range join must keep the order of children[0]. */
     plan_off condition;
     /* Zero, except in a range join. The condition then implies right <= left for the first bound
      * and right >= left for the second. */

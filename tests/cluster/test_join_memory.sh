@@ -59,6 +59,14 @@ fits Nested "SELECT $digest FROM tenant t LEFT JOIN doc d ON position(t.id || 'a
 fits Nested "SELECT $digest FROM tenant t FULL JOIN doc d ON true"
 fits 'Range Cond' "SELECT count(*), sum(t.id - d.id) FROM doc t JOIN doc d
     ON d.owner BETWEEN t.id - 15 AND t.id AND d.owner > 0"
+# These joins index each block of a spilled inner side instead of comparing 1.6 billion pairs.
+near='d.id + 0 BETWEEN t.owner - 2 AND t.id + 0 AND d.body <> t.body'
+for type in INNER LEFT; do
+    fits 'Range Cond' "SELECT $digest FROM doc t $type JOIN doc d ON $near"
+done
+for test in EXISTS 'NOT EXISTS'; do
+    fits 'Range Cond' "SELECT count(*), sum(id) FROM doc t WHERE $test (SELECT FROM doc d WHERE $near)"
+done
 
 fits Aggregate "SELECT sum(length((SELECT repeat('x', 300) || g))) FROM generate_series(1, 40000) g"
 fits Aggregate 'SELECT stddev(g / 7.0), sum(1e60 * (g % 2 * 2 - 1)) FROM generate_series(1, 200000) g'

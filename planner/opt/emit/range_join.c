@@ -97,6 +97,7 @@ int range_join_emit(struct planner *p, const struct pnode *join, struct plan_nes
     struct range_join range;
     if (!range_join_find(p, join, &range))
         return 0;
+    out->keeps_order = join->join_type == PLAN_JOIN_INNER && (join->ordered || join->n_order);
     for (int bound = 0; bound < 2; bound++) {
         out->bounds[bound].type_oid = range.operands[bound][0]->type;
         for (int side = 0; side < 2; side++)
