@@ -36,6 +36,12 @@ static bool find_oid(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
+static bool reads_oid(const struct rel *rel, const struct expr *e)
+{
+    expr_walk(e, find_oid, &rel);
+    return !rel;
+}
+
 /* Divides the conditions into those evaluated in each partition and those evaluated above the
  * Append. A subquery with arguments goes above, because each partition would get its own copy.
  * One without arguments is shared, and can serve as the key of each partition's index. */
@@ -44,10 +50,8 @@ static void classify_terms(struct scan *s, struct expr **terms, uint32_t n)
     s->terms = arena_array(s->p->arena, struct expr *, n + 1);
     s->above = arena_array(s->p->arena, struct expr *, n + 1);
     for (uint32_t i = 0; i < n; i++) {
-        const struct rel *without_oid = s->rel;
-        expr_walk(terms[i], find_oid, &without_oid);
         bool may_overtake = !s->n_above || term_may_run_early(s->p->b, terms[i]);
-        if (without_oid && may_overtake && may_copy_expr(terms[i]))
+        if (!reads_oid(s->rel, terms[i]) && may_overtake && may_copy_expr(terms[i]))
             s->terms[s->n_terms++] = terms[i];
         else
             s->above[s->n_above++] = terms[i];
@@ -158,14 +162,21 @@ static int scan_partition(struct scan *s, struct rel *part, struct pnode **out, 
     return rc;
 }
 
-/* Merging needs an index for the order, except in partitions that are cheap to sort. */
+/* Merging needs an index for the order, except in partitions that are cheap to sort. Such a
+ * sort also computes its keys for rows that a later policy, condition or join rejects. */
 static bool should_merge(const struct scan *s, struct pnode *const *scans, uint32_t n)
 {
     double ordered_rows = 0, other_rows = 0;
     if (!s->n_order || !s->p->limit || s->has_exact_limit || s->p->opt->has_older_nodes)
         return false;
-    for (uint32_t i = 0; i < n; i++)
+    bool may_sort = true;
+    for (uint32_t i = 0; i < s->n_order; i++)
+        may_sort &= term_is_leakproof(s->order[i].expr);
+    for (uint32_t i = 0; i < n; i++) {
+        if (!scans[i]->n_order && !may_sort)
+            return false;
         *(scans[i]->n_order ? &ordered_rows : &other_rows) += scans[i]->rows;
+    }
     return ordered_rows > 0 && OPTIMIZATION_CHOOSES(merge_append, other_rows <= ordered_rows);
 }
 
@@ -223,6 +234,9 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
     struct scan s = {.p = p, .rel = rel, .order = order, .n_order = n_order, .known.asked = true};
     uint32_t n;
     classify_terms(&s, terms, n_terms);
+    for (uint32_t i = 0; i < n_order; i++)
+        if (reads_oid(rel, order[i].expr))
+            s.n_order = 0; /* A partition's rows get their tableoid only after a sort. */
     s.known.query = p->known[rel->number].query;
     s.has_exact_limit = is_limit_exact(&s);
     s.outs = arena_array(p->arena, struct expr *, rel->n_columns + n_order);
