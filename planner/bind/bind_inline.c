@@ -9,6 +9,7 @@
 
 #include "base/config/optimization.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
@@ -112,6 +113,7 @@ static struct expr *bind_body(struct binder *b, const struct ast_node *value,
     struct err ignored;
     options->variables = describe_params(b, call);
     options->text = NULL;
+    options->env = options->function_env ? options->function_env : options->env;
     *inner = (struct binder){.opt = options,
                              .view = b->view,
                              .arena = b->arena,
@@ -188,6 +190,24 @@ static void spread_collation(struct binder *b, struct expr *e)
             e->args[i] = collate_declared(b, e->args[i], call.collation);
 }
 
+/* Any name that is also the name of a schema counts as a use of it. */
+static int check_schema(struct ast_node *node, void *binder)
+{
+    struct binder *b = binder;
+    const char *name = ast_is(range_var, node) ? ast_to(range_var, node)->schema
+                       : ast_is(string, node)  ? ast_to(string, node)->text
+                                               : NULL;
+    uint32_t schema = name ? catalog_view_namespace(b->view, name) : 0;
+    if (schema)
+        bind_access_schema(b, schema);
+    return 0;
+}
+
+void bind_inline_check_schemas(struct binder *b, const struct ast_node *body)
+{
+    ast_walk((struct ast_node *)body, b->arena, check_schema, b);
+}
+
 int bind_inline_call(struct binder *b, const struct cat_object *function, struct expr **call,
                      struct err *err)
 {
@@ -199,7 +219,9 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
         return 0;
     const struct ast_node *value = read_body(b, function);
     struct expr *body = value ? bind_body(b, value, *call, &inner) : NULL;
-    if (!body || inner.collates || !is_equivalent_to_call(b, f, *call, body))
+    if (body && !f->sql_body)
+        bind_inline_check_schemas(&inner, value);
+    if (!body || inner.refusal || inner.collates || !is_equivalent_to_call(b, f, *call, body))
         return 0;
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);

@@ -8,7 +8,7 @@
 
 #include "base/config/optimization.h"
 #include "parser/parser.h"
-#include "planner/bind/bind_access.h"
+#include "planner/bind/bind_inline.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/variable.h"
@@ -58,17 +58,9 @@ static bool find_call(struct inlining *in)
     return is_plain;
 }
 
-/* The session checks USAGE only for the schemas in the text that it plans. Here, any name that is
- * also the name of a schema counts as a use of it. */
 static int check_node(struct ast_node *node, void *arg)
 {
     const struct inlining *in = arg;
-    const char *name = ast_is(range_var, node) ? ast_to(range_var, node)->schema
-                       : ast_is(string, node)  ? ast_to(string, node)->text
-                                               : NULL;
-    uint32_t schema = name ? catalog_view_namespace(in->b->view, name) : 0;
-    if (schema)
-        bind_access_schema(in->b, schema);
     if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
         return -1; /* The name is an OID, which hides its schema. */
     if (!ast_is(param_ref, node))
@@ -122,11 +114,13 @@ static struct query *bind_body(struct inlining *in)
     if (!ast_is(select_stmt, select) || ast_to(select_stmt, select)->into ||
         ast_walk(select, b->arena, check_node, in))
         return NULL;
+    bind_inline_check_schemas(b, select);
     struct planner_variables variables = name_arguments(in, &select);
     const struct planner_options *outer = b->opt;
     struct planner_options options = *outer;
     options.variables = &variables;
     options.text = NULL;
+    options.env = options.function_env ? options.function_env : options.env;
     struct scope scope = {.query = in->rel->query, .clause = CLAUSE_FROM_FUNCTION};
     struct query *body;
     b->opt = &options;

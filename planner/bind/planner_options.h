@@ -32,6 +32,9 @@ struct planner_options {
     const struct catalog_view *view;
     /* The settings used to parse literals. A plan is valid only while they stay the same. */
     const struct type_env *env;
+    /* The settings for the literals of inlined functions, or NULL to use `env`. A prepared
+     * statement keeps the settings from when it was prepared, but its functions do not. */
+    const struct type_env *function_env;
     const char *text; /* The query string, used for error positions. */
     size_t text_len;
     uint32_t n_param_types;

@@ -8,6 +8,7 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/collation.h"
 #include "server/sql/session/session_forward.h"
+#include "server/sql/session/session_role.h"
 
 struct variable_search {
     struct frame *f;
@@ -209,6 +210,16 @@ static void bind_inputs(struct site *site)
     }
 }
 
+/* A compiled expression bypasses session_plan, which checks all other text. The names in a RETURN
+ * or BEGIN ATOMIC body count as resolved by the function's creator. */
+static int check_schemas(struct frame *f, const struct ast_node *node, struct err *err)
+{
+    const struct cat_object *object = f->routine->object;
+    if (f->s->view.is_trusted || (object && object->function->sql_body))
+        return 0;
+    return session_need_schemas(f->s, node, NULL, err);
+}
+
 static int compile(struct frame *f, struct site *site, struct err *err)
 {
     struct prepared *pr = site->prepared;
@@ -225,6 +236,8 @@ static int compile(struct frame *f, struct site *site, struct err *err)
     /* A constant such as 'now' keeps its value for the session, but a proxy serves many. */
     if (!rc && reads_clock)
         rc = session_require_origin(f->s, err);
+    if (!rc && site->expr)
+        rc = check_schemas(f, pr->node, err);
     if (!rc && site->expr) {
         bind_inputs(site);
         rc = formula_create(f, site->expr, site->inputs, &pr->arena, &site->formula, err);

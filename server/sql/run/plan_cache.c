@@ -196,7 +196,7 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
     struct mem_account account = statement_account(s);
     struct arena arena;
     arena_init(&arena, &account);
-    struct session_host host;
+    struct session_host host, current;
     session_host_init(&host, s, &s->view, session_clock(s));
     struct planner_options options;
     bool momentary = false;
@@ -209,6 +209,11 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
         host.host.env.interval_style = then->interval_style;
     }
     session_planner_options(s, &host.host.env, pr->whole, pr->whole_len, &options);
+    if (pr->settings && pr->settings != s->settings) {
+        session_host_init(&current, s, &s->view, session_clock(s));
+        current.host.env.read_now = &momentary;
+        options.function_env = &current.host.env;
+    }
     options.n_param_types = pr->n_types;
     options.param_types = pr->types;
     options.params_extend = !pr->settled;
