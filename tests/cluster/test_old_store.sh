@@ -167,4 +167,13 @@ check 'its long value' 5000 "$(sql "$URLS" -c 'SELECT length(body) FROM article 
 check 'its pages' '7999|7110' "$(sql "$URLS" -c "SELECT count(*), count(*) FILTER (WHERE body = repeat('word ', id % 40) || id)
     FROM article WHERE title = 'the title of article ' || id")"
 check 'its filter' '' "$(sql "$URLS" -c 'INSERT INTO article TABLE article ON CONFLICT DO NOTHING RETURNING id')"
+stop_cluster
+
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/inherited.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'inherited values of format 9' '{4,7,0}' \
+    "$(sql "$URLS" -c "SELECT array_agg(views ORDER BY id) FROM doc WHERE body = repeat('text ', 1000) || id")"
+check 'its spread index' '{1,2,3}' "$(sql "$URLS" -c 'SELECT ARRAY(SELECT at FROM job WHERE status = 0 ORDER BY at LIMIT 3)')"
 end_rounds

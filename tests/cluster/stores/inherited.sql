@@ -1,0 +1,10 @@
+CREATE TABLE doc (id int PRIMARY KEY, views int, body text);
+INSERT INTO doc SELECT g, 0, repeat('text ', 1000) || g FROM generate_series(1, 3) g;
+CREATE TABLE job (id int PRIMARY KEY, status int, at int) WITH (tablets = 6);
+INSERT INTO job SELECT g, 0, g FROM generate_series(1, 300) g;
+CREATE INDEX ON job (status, at);
+UPDATE doc SET views = views + 1 WHERE id = 1;
+UPDATE doc SET views = views + 1 WHERE id = 1;
+UPDATE doc SET views = views + 1 WHERE id = 1;
+UPDATE doc SET views = views + 1 WHERE id = 1;
+VACUUM FULL doc, job;
