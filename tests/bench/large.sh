@@ -7,13 +7,13 @@
 # statement, including background work. It uses the ports PORT to PORT + 3.
 #
 #   DURATION=30   the seconds for each workload
-#   WORKLOADS     any of "sum point index update insert"; the default is all of them
+#   WORKLOADS     any of "sum point first index update insert"; the default is all of them
 #   DATA_DIR      keeps the loaded stores in this directory for the next run
 set -euo pipefail
 [ $# -eq 3 ] || { sed -n '2,11s/^# \?//p' "$0"; exit 2; }
 BUILD=$1 GB=$3
 declare -A port=([cairn]=$2 [postgres]=$(($2 + 3))) pid=()
-: "${DURATION:=30}" "${WORKLOADS:=sum point index update insert}"
+: "${DURATION:=30}" "${WORKLOADS:=sum point first index update insert}"
 : "${PGBIN:=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)}"
 ROWS=$((GB * 1900000)) MEMORY_MB=$((GB * 102 > 256 ? GB * 102 : 256))
 DIR=${DATA_DIR:-$(mktemp -d)}
@@ -95,6 +95,7 @@ print_workload() {
     case $1 in
     sum) echo 'SELECT sum(total) FROM orders' ;;
     point) echo "SELECT * FROM orders WHERE id = ':high:low' \\gset" ;;
+    first) echo 'SELECT * FROM orders WHERE customer = :customer ORDER BY at LIMIT 1' ;;
     index) echo 'SELECT * FROM orders WHERE customer = :customer' ;;
     update) echo "UPDATE orders SET total = total + 1 WHERE id = ':high:low'" ;;
     insert) echo "INSERT INTO orders VALUES (':high:new', :customer, now(), 'new', 1, ':new@example.com',
