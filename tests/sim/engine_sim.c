@@ -18,6 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/config/optimization.h"
 #include "base/encoding/key.h"
 #include "base/encoding/row.h"
 #include "base/encoding/row_inherit.h"
@@ -880,6 +881,8 @@ int main(int argc, char **argv)
     }
     for (unsigned long long seed = from; seed <= to; seed++) {
         fprintf(stderr, "\rengine_sim: seed %llu ", seed);
+        /* Small tablets get merge steps, version chains and index parts only in eager mode. */
+        rt_check(!optimization_configure(hash_u64(seed, 0) % 2 ? "eager" : "normal", NULL));
         run_seed(seed, verbose);
     }
     fprintf(stderr, "\n%llu seeds passed\n", to - from + 1);
