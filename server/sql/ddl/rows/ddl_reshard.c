@@ -428,6 +428,7 @@ static int try_lock(struct resharding *p, uint64_t patience_ms, struct err *err)
     locks->patience_ms = is_patient ? patience_ms : 0;
     int rc = ddl_lock_object(d, p->table->oid, KV_ACCESS_EXCLUSIVE, err);
     locks->patience_ms = 0;
+    (void)session_kv(d->s); /* This restores the storage transaction's lock timeout. */
     p->is_locked = !rc;
     if (rc != ERR_LOCK_NOT_AVAILABLE || !is_patient)
         return rc;
