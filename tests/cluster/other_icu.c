@@ -33,3 +33,14 @@ int32_t ucol_getSortKey(const UCollator *coll, const UChar *source, int32_t sour
     result[sourceLength] = 0;
     return sourceLength + 1;
 }
+
+UCollationResult ucol_strcollUTF8(const UCollator *coll, const char *source, int32_t sourceLength,
+                                  const char *target, int32_t targetLength, UErrorCode *status)
+{
+    int32_t common = sourceLength < targetLength ? sourceLength : targetLength;
+    int order = memcmp(source, target, (size_t)common) * (setting()[1] == 'r' ? -1 : 1);
+    order = order ? order : sourceLength - targetLength;
+    if (order == 0)
+        return UCOL_EQUAL;
+    return order < 0 ? UCOL_LESS : UCOL_GREATER;
+}

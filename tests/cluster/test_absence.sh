@@ -12,9 +12,10 @@ node_mem_limit = 128MB' start_cluster "$1"
 
 metric() { curl -s "http://$(node_http "$1")/metrics" | awk -v name="cairn_$2" 'index($1, name) == 1 { sum += $2 } END { printf "%.0f", sum }'; }
 # Writes one megabyte, which is too random to be compressed, over the given part of the table.
+# Each write changes the values, because unchanged ones would not be logged.
 write_megabyte() { # NODE NUMBER
     sql_across_elections "$(node_url "$1")" -c "INSERT INTO t SELECT $2 % $DATA_MB * 128 + id, v FROM noise
-        ON CONFLICT (id) DO UPDATE SET v = excluded.v" || exit 1
+        ON CONFLICT (id) DO UPDATE SET v = t.v || 'x'" || exit 1
 }
 write_third() { # NODE THIRD
     while [ "$written" -lt $((MISSED_MB * $2 / 3)) ]; do

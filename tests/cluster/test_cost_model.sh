@@ -18,14 +18,21 @@ check "one option" "ERROR:  42601" "$(code -c 'TRAIN COST MODEL (shuffle, calibr
 check "not in a block" "ERROR:  25001" "$(code -c BEGIN -c 'TRAIN COST MODEL')"
 check "not for everybody" "ERROR:  42501" "$(code -c 'CREATE ROLE guest' -c 'SET ROLE guest' -c 'SHOW COST MODELS')"
 
+# The advice comes first, because calibration and training make the costs depend on timing.
+sql "$URL" -c 'CREATE TABLE t (id int PRIMARY KEY, k int, v int)' \
+    -c 'INSERT INTO t SELECT g, g % 50, g % 7 FROM generate_series(1, 12000) g'
+printf 'SELECT v FROM t\n WHERE k = 7 AND v = 3;\n\nSELECT v FROM t WHERE id = 5;\n' >"$DIR/statements"
+check "advised and tried" 1 "$(status index try <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k, v); -- statements: 1, .* measured')"
+printf -- '-- first;\nSELECT v FROM t WHERE k = 7; \nSELECT v FROM t WHERE k = 8; -- last\n-- end\n' >"$DIR/statements"
+check "between comments" 1 "$(status index advise <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k); -- statements: 2,')"
+check "and not left" 1 "$(sql "$URL" -c "SELECT count(*) FROM pg_indexes WHERE tablename = 't'")"
+
 check "calibration is cancelled" "ERROR:  57014" "$(code -c 'SET statement_timeout = 5' -c 'TRAIN COST MODEL (CALIBRATE)')"
 check "and keeps nothing" "" "$(find "$(node_store 1)" -name cost_machine)"
 sql "$URL" -c 'TRAIN COST MODEL (CALIBRATE)' >/dev/null
 calibrated=$(machine)
 check "the machine is kept" 21 "$(wc -c <"$(node_store 1)/cost_machine")"
 
-sql "$URL" -c 'CREATE TABLE t (id int PRIMARY KEY, k int, v int)' \
-    -c 'INSERT INTO t SELECT g, g % 50, g % 7 FROM generate_series(1, 12000) g'
 sum=v
 for terms in $(seq 20); do
     sum="$sum + k"
@@ -76,12 +83,6 @@ check "but change no answer" "$(sql "$URL" -c "$pairs")" "$(sql "$URL" -c "EXPLA
 for bad in 0 0= =1 0+=1 64=1 0=-1 0=1x 0=99999999999999999999999; do
     check "no count: $bad" "ERROR:  22023" "$(code -c "EXPLAIN (ROWS '$bad') SELECT 1")"
 done
-
-printf 'SELECT v FROM t\n WHERE k = 7 AND v = 3;\n\nSELECT v FROM t WHERE id = 5;\n' >"$DIR/statements"
-check "advised and tried" 1 "$(status index try <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k, v); -- statements: 1, .* measured')"
-printf -- '-- first;\nSELECT v FROM t WHERE k = 7; \nSELECT v FROM t WHERE k = 8; -- last\n-- end\n' >"$DIR/statements"
-check "between comments" 1 "$(status index advise <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k); -- statements: 2,')"
-check "and not left" 1 "$(sql "$URL" -c "SELECT count(*) FROM pg_indexes WHERE tablename = 't'")"
 
 stop_node 1
 start_node 1
