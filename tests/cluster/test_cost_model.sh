@@ -18,7 +18,7 @@ check "one option" "ERROR:  42601" "$(code -c 'TRAIN COST MODEL (shuffle, calibr
 check "not in a block" "ERROR:  25001" "$(code -c BEGIN -c 'TRAIN COST MODEL')"
 check "not for everybody" "ERROR:  42501" "$(code -c 'CREATE ROLE guest' -c 'SET ROLE guest' -c 'SHOW COST MODELS')"
 
-# The advice comes first, because calibration and training make the costs depend on timing.
+# The advice comes first. Later scans flush the table, after which no index is cheaper than a scan.
 sql "$URL" -c 'CREATE TABLE t (id int PRIMARY KEY, k int, v int)' \
     -c 'INSERT INTO t SELECT g, g % 50, g % 7 FROM generate_series(1, 12000) g'
 printf 'SELECT v FROM t\n WHERE k = 7 AND v = 3;\n\nSELECT v FROM t WHERE id = 5;\n' >"$DIR/statements"
