@@ -7,6 +7,7 @@ sql "$(node_url 1)" -c 'CREATE TABLE t (a int)' -c 'INSERT INTO t VALUES (1)' ||
 for n in 1 2 3; do stop_node $n; done
 start_node 3
 sleep 13 # This is longer than any request waits for a leader.
+eventually grep 'event=start_waits' "$(node_store 3).log"
 check 'it waits' 1 "$(grep -c 'event=start_waits' "$(node_store 3).log")"
 check 'and says for what' 1 "$(status status 2>&1 | grep -c 'no majority: this node reaches 1 of 3 nodes')"
 start_node 1
