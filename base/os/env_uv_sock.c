@@ -120,7 +120,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         s->read_got = (size_t)n;
     } else {
         buf_put(&s->pending, buf->base, (size_t)n);
-        if (s->pending.len - s->pending_at >= PENDING_STOP) {
+        if (s->pending.len >= PENDING_STOP) {
             uv_read_stop(stream);
             s->reading = false;
         }
@@ -130,9 +130,11 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     run_ready_fn(s);
 }
 
+/* A full buffer must be emptied first. Otherwise it would grow without limit while the peer sends
+ * faster than the reader consumes. */
 static void start_reading(struct uv_sock *s)
 {
-    if (s->reading || s->read_end || s->closing)
+    if (s->reading || s->read_end || s->closing || s->pending.len >= PENDING_STOP)
         return;
     int rc = uv_read_start((uv_stream_t *)&s->tcp, on_alloc, on_read);
     if (rc)
