@@ -266,8 +266,9 @@ static bool has_other_length(const struct lsm_found *f, uint32_t column_id, uint
         return false;
     struct datum stored = enc_get(c, f->row);
     struct sst_blob_ref blob;
-    return sst_blob_ref_read(view_data(&stored.u.bytes), stored.u.bytes.len, &blob) &&
-           blob.len != len;
+    struct bytes_view bytes;
+    memcpy(&bytes, &stored.u, sizeof bytes);
+    return sst_blob_ref_read(view_data(&bytes), bytes.len, &blob) && blob.len != len;
 }
 
 /* Sets s->is_done and s->reference if the version `previous` has `value` in the column. */
