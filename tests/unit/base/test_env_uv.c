@@ -405,6 +405,34 @@ static void held_body(struct task *task, void *arg)
     listener_close(l);
 }
 
+/* What the reader has not consumed must stay with the sender, except for the kernel's buffers. */
+static void slow_reader_body(struct task *task, void *arg)
+{
+    enum { SENT_BYTES = 96 << 20, READS = 1500 };
+    struct listener *l;
+    struct sock *sender, *receiver;
+    char *bytes = calloc(1, SENT_BYTES);
+    rt_ok(sock_listen(task, "127.0.0.1", 0, &l, &err), &err);
+    rt_ok(sock_connect(task, "127.0.0.1", listener_port(l), &sender, &err), &err);
+    rt_ok(listener_accept(task, l, &receiver, &err), &err);
+    rt_ok(sock_queue(sender, &(struct file_iov){bytes, SENT_BYTES}, 1, &err), &err);
+    for (int i = 0; i < READS; i++) {
+        read_exactly(task, receiver, bytes, 1);
+        rt_ok(task_sleep(task, 100000, &err), &err);
+    }
+    rt_check(sock_queued_bytes(sender) > 0);
+    read_exactly(task, receiver, bytes, SENT_BYTES - READS);
+    free(bytes);
+    sock_close(sender);
+    sock_close(receiver);
+    listener_close(l);
+}
+
+static void test_slow_reader(void **state)
+{
+    rt_test_run(slow_reader_body, NULL);
+}
+
 static void test_held_writes(void **state)
 {
     rt_test_run(held_body, NULL);
@@ -599,6 +627,7 @@ int main(void)
         cmocka_unit_test(test_cores),
         cmocka_unit_test(test_sockets),
         cmocka_unit_test(test_held_writes),
+        cmocka_unit_test(test_slow_reader),
         cmocka_unit_test(test_ports),
         cmocka_unit_test(test_move),
         cmocka_unit_test(test_watchdog),
