@@ -43,7 +43,7 @@ struct scan_source {
     uint32_t key_len;
     struct sst_keys keys; /* of the block */
     bool is_first;        /* of all sources it stands on the next key, alone or with others */
-    struct sst_positions positions; /* Where the keys of other sources lie in the block. */
+    struct sst_positions positions; /* The block positions of other sources' keys. */
 };
 
 /* One row of the batch being gathered. */

@@ -1,4 +1,4 @@
-/* sst_positions.h: remembers where keys lie in a block.
+/* sst_positions.h: caches the positions of keys in a block.
  *
  * Every scan of a changed table searches a block for the same keys, namely those of the newer rows,
  * and each search misses the processor's caches several times. The results are therefore kept in

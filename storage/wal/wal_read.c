@@ -223,8 +223,8 @@ static int compare_pinned(const void *a, const void *b, void *arg)
     return (x->group > y->group) - (x->group < y->group);
 }
 
-/* Under the lock. Returns how many leading slots of each group include all that lie in the oldest
- * segment. A log that is kept for an absent replica has too many slots to visit them all. */
+/* Returns how many leading slots of each group cover the oldest segment. A log that is kept for an
+ * absent replica has too many slots to visit them all. The caller must hold the lock. */
 static size_t find_search_depth(const struct wal *wal, const struct wal_segment *seg)
 {
     uint64_t found = 0;
