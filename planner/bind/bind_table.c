@@ -1,0 +1,155 @@
+/* bind_table.c: finds the table that a statement names, and describes its columns. */
+#include "planner/bind/bind_table.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "planner/bind/bind_access.h"
+#include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/deparse/inherit.h"
+
+static int report_no_relation(struct binder *b, const struct ast_range_var *rv, struct err *err)
+{
+    if (rv->schema && catalog_view_namespace(b->view, rv->schema) == 0 &&
+        strcmp(rv->schema, "pg_temp") != 0)
+        err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s.%s\" does not exist", rv->schema,
+                rv->name);
+    else
+        err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s%s%s\" does not exist",
+                rv->schema ? rv->schema : "", rv->schema ? "." : "", rv->name);
+    return bind_error(b, &rv->node, err);
+}
+
+static const struct cat_object *find_relation(struct binder *b, const struct ast_range_var *rv)
+{
+    if (rv->name[0] == 1)
+        return catalog_view_object(b->view, (uint32_t)strtoul(rv->name + 1, NULL, 10));
+    /* Stored text has bare names only for the catalogs: no temporary table takes their place. */
+    bool is_bare = b->view_depth && !rv->schema;
+    const struct cat_object *built_in =
+        is_bare ? catalog_view_relation(b->view, "pg_catalog", rv->name) : NULL;
+    return built_in ? built_in : catalog_view_relation(b->view, rv->schema, rv->name);
+}
+
+void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj, bool only)
+{
+    const struct cat_relation *r = obj->relation;
+    rel->partitioned = !only && (r->partition_key.n || inherit_has_children(b->view, obj));
+    rel->columns = arena_array(b->arena, struct rel_column, r->n_columns + 3);
+    rel->n_columns = 0;
+    for (uint32_t i = 0; i < r->n_columns; i++) {
+        const struct cat_column *c = &r->columns[i];
+        if (c->dropped)
+            continue;
+        rel->columns[rel->n_columns++] = (struct rel_column){.name = c->name,
+                                                             .type = c->type_oid,
+                                                             .typmod = c->typmod,
+                                                             .collation = c->collation,
+                                                             .attnum = c->attnum};
+    }
+    rel->n_visible = rel->n_columns;
+    if (r->hidden_rowid || rel->partitioned)
+        rel->columns[rel->n_columns++] = (struct rel_column){
+            .name = "", .type = TYPE_INT8, .typmod = -1, .attnum = CATALOG_ROWID};
+    if (rel->partitioned)
+        rel->columns[rel->n_columns++] = (struct rel_column){
+            .name = "tableoid", .type = TYPE_OID, .typmod = -1, .attnum = REL_TABLEOID};
+    if (!r->system)
+        rel->columns[rel->n_columns++] =
+            (struct rel_column){.name = "", .type = TYPE_BYTEA, .typmod = -1, .attnum = REL_KEY};
+    rel->object = obj;
+}
+
+struct rel *bind_object_rel(struct binder *b, const struct cat_object *obj)
+{
+    bind_depend(b, obj->oid);
+    struct rel *rel = bind_new_rel(b, REL_TABLE, obj->name);
+    bind_table_columns(b, rel, obj, !is_partitioned(obj));
+    return rel;
+}
+
+/* A stored query's alias columns are written "\x02<attnum>:<name>": that column under that name, no
+ * other. */
+static void pin_columns(struct binder *b, struct rel *rel, const struct ast_list *names)
+{
+    struct rel_column *pinned =
+        arena_array(b->arena, struct rel_column, rel->n_columns + ast_count(names));
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < ast_count(names); i++) {
+        char *rest;
+        int32_t attnum = (int32_t)strtol(ast_string_at(names, i) + 1, &rest, 10);
+        for (uint32_t k = 0; k < rel->n_columns; k++) {
+            if (rel->columns[k].attnum == attnum && attnum > 0) {
+                pinned[n] = rel->columns[k];
+                pinned[n++].name = *rest == ':' ? rest + 1 : rest;
+            }
+        }
+    }
+    uint32_t visible = n;
+    for (uint32_t k = 0; k < rel->n_columns; k++) {
+        bool there = false;
+        for (uint32_t i = 0; i < visible; i++)
+            there |= pinned[i].attnum == rel->columns[k].attnum;
+        if (!there)
+            pinned[n++] = rel->columns[k];
+    }
+    rel->columns = pinned;
+    rel->n_columns = n;
+    rel->n_visible = visible;
+}
+
+int bind_table_alias(struct binder *b, struct rel *rel, const struct ast_alias *alias,
+                     struct err *err)
+{
+    uint32_t n = alias ? ast_count(alias->columns) : 0;
+    if (n && ast_string_at(alias->columns, 0)[0] == 2) {
+        pin_columns(b, rel, alias->columns);
+        return 0;
+    }
+    if (n > rel->n_visible) {
+        err_set(err, ERR_INVALID_COLUMN_REFERENCE,
+                "table \"%s\" has %u columns available but %u columns specified", alias->name,
+                rel->n_visible, n);
+        return bind_error(b, &alias->node, err);
+    }
+    if (n) {
+        rel->columns = arena_memdup(b->arena, rel->columns, rel->n_columns * sizeof *rel->columns);
+        for (uint32_t i = 0; i < n; i++)
+            rel->columns[i].name = ast_string_at(alias->columns, i);
+    }
+    return 0;
+}
+
+int bind_table_rel(struct binder *b, const struct ast_range_var *rv, struct rel **out,
+                   struct err *err)
+{
+    if (rv->catalog && strcmp(rv->catalog, b->opt->database_name) != 0) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "cross-database references are not implemented: \"%s.%s.%s\"", rv->catalog,
+                rv->schema, rv->name);
+        return bind_error(b, &rv->node, err);
+    }
+    const struct cat_object *obj = find_relation(b, rv);
+    if (!obj || obj->class_oid != CLASS_RELATION) {
+        uint32_t at;
+        if (catalog_view_index(b->view, rv->schema, rv->name, &at)) {
+            err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot open relation \"%s\"", rv->name);
+            err_detail(err, "This operation is not supported for indexes.");
+            return bind_error(b, &rv->node, err);
+        }
+        return report_no_relation(b, rv, err);
+    }
+    if (rv->name[0] != 1 && temp_check_access(b->view, obj, err))
+        return err->code;
+    if (obj->relation->kind == 'c') {
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is a composite type", obj->name);
+        return bind_error(b, &rv->node, err);
+    }
+    *out = bind_object_rel(b, obj);
+    if ((*out)->partitioned || obj->relation->had_heirs)
+        bind_table_columns(b, *out, obj, rv->only);
+    if (rv->alias)
+        (*out)->alias = rv->alias->name;
+    bind_access_named(b, *out);
+    return 0;
+}
