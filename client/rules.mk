@@ -2,7 +2,7 @@
 CAIRNSQL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnsql/*.c client/editor/*.c))) \
 	$(B)/obj/gen/cairnsql_tables.o
 $(B)/gen/cairnsql_tables.c: client/cairnsql/sql_tables.awk client/cairnsql/sql_help.txt \
-		parser/unsupported.def parser/keywords.def
+		parser/statement.def parser/keywords.def
 	@mkdir -p $(@D)
 	@awk -f $^ >$@
 # libpq's include path is Debian's; pg_config itself belongs to a package the build does not need.

@@ -9,8 +9,7 @@ static const struct {
     int words[WORDS_MAX];
 } unsupported[] = {
 #define UNSUPPORTED(command, ...) {command, {__VA_ARGS__}},
-#include "parser/unsupported.def"
-#undef UNSUPPORTED
+#include "parser/statement.def"
 };
 
 void filter_init(struct filter *filter, const char *text, uint32_t len, struct arena *arena,
@@ -104,7 +103,7 @@ static int refine_code(struct filter *filter, int code)
     }
 }
 
-/* The command of unsupported.def that starts with the tokens ahead (the first of them has `code`),
+/* The command of statement.def that starts with the tokens ahead (the first of them has `code`),
  * or NULL. */
 static const char *match_unsupported(struct filter *filter, int code)
 {

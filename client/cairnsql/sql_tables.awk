@@ -1,5 +1,5 @@
 # sql_tables.awk generates the shell's lists of help topics and keywords. Its arguments are
-# sql_help.txt, parser/unsupported.def and parser/keywords.def.
+# sql_help.txt, parser/statement.def and parser/keywords.def.
 
 function quote(text) {
     gsub(/[\\"]/, "\\\\&", text)

@@ -340,6 +340,5 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     buf_done(&c.request);
     buf_done(&c.answer);
     buf_done(&c.unavailable);
-    snprintf(u->tag, sizeof u->tag, "CALL");
     return rc;
 }

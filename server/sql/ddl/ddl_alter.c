@@ -943,7 +943,6 @@ static enum kv_table_lock lock_of(const struct ast_alter_table_stmt *stmt)
 int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
-    ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(stmt->kind)));
     if (stmt->kind == AST_OBJ_INDEX)
         return ddl_alter_index(d, stmt, err);
     const char *kinds = stmt->kind == AST_OBJ_VIEW       ? "v"

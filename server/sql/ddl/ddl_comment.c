@@ -77,7 +77,6 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
     const struct cat_object *obj;
     const char *schema;
     int rc;
-    ddl_tag(d, "COMMENT");
     switch (stmt->kind) {
     case AST_OBJ_TABLE:
         rc = comment_relation(d, stmt, "r", &obj, err);

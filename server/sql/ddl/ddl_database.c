@@ -27,7 +27,6 @@ static int create_public(struct ddl *d, uint32_t db_oid, struct err *err)
 int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *stmt, struct err *err)
 {
     uint32_t oid;
-    ddl_tag(d, "CREATE DATABASE");
     int rc = session_forbid_block(d->s, "CREATE DATABASE", err);
     if (rc)
         return rc;
@@ -136,7 +135,6 @@ static int wait_unused(struct ddl *d, const struct cat_object *database, bool fo
 
 int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, struct err *err)
 {
-    ddl_tag(d, "DROP DATABASE");
     int rc = session_forbid_block(d->s, "DROP DATABASE", err);
     if (rc)
         return rc;

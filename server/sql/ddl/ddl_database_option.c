@@ -153,7 +153,6 @@ int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
 int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt, struct err *err)
 {
     const struct cat_object *old = NULL;
-    ddl_tag(d, "ALTER DATABASE");
     if (option_check_unique(stmt->options, err) ||
         ddl_find_named(d, AST_OBJ_DATABASE, stmt->name, KV_SHARE_UPDATE_EXCLUSIVE, &old, err))
         return err->code;

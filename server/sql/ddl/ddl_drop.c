@@ -488,7 +488,6 @@ static int drop_index(struct ddl *d, const struct ast_range_var *rv, bool missin
     rc = ddl_cut_pointing(d, table->oid, index_oid, what, what, cascade, err);
     if (rc)
         return rc;
-    ddl_tag(d, "DROP INDEX");
     table = catalog_view_index_by_oid(d->view, index_oid, &at);
     if (bug_if(!table, err))
         return err->code;
@@ -619,7 +618,6 @@ int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
 {
     struct drop_plan p = {.cascade = stmt->behavior == AST_DROP_CASCADE};
     const char *kind = ast_object_kind_name(stmt->kind);
-    ddl_tag(d, arena_printf(d->arena, "DROP %s", kind));
     int rc = stmt->concurrent ? check_concurrent(d, stmt, err) : 0;
     for (uint32_t i = 0; i < ast_count(stmt->objects) && !rc; i++) {
         const struct ast_range_var *rv = name_of(d, stmt->objects->items[i]);
@@ -725,7 +723,6 @@ static int restart_owned(struct ddl *d, uint32_t table_oid, struct err *err)
 int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err *err)
 {
     struct oid_list tables = {0};
-    ddl_tag(d, "TRUNCATE TABLE");
     for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
         const struct cat_object *table;
         const struct ast_range_var *rv = ast_to(range_var, stmt->relations->items[i]);

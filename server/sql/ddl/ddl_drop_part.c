@@ -38,12 +38,9 @@ int ddl_drop_part(struct ddl *d, uint32_t oid, const struct cat_use *use, struct
     if (obj->relation->kind == 'c')
         return ddl_drop_attribute(d, obj, (int32_t)use->number, err);
     name = arena_strdup(d->arena, name);
-    const char *tag = arena_strdup(d->arena, d->result->tag);
     struct ast_range_var *rv = ast_new(d->arena, range_var);
     rv->schema = catalog_view_namespace_name(d->view, obj->namespace_oid);
     rv->name = use->part == CAT_INDEX ? name : arena_strdup(d->arena, obj->name);
-    int rc = use->part == CAT_INDEX ? drop_index_named(d, rv, err)
-                                    : alter_named(d, rv, use->part, name, err);
-    ddl_tag(d, tag);
-    return rc;
+    return use->part == CAT_INDEX ? drop_index_named(d, rv, err)
+                                  : alter_named(d, rv, use->part, name, err);
 }

@@ -147,7 +147,6 @@ int ddl_drop_owned_by(struct ddl *d, const struct ast_drop_owned_stmt *stmt, str
     const struct cat_object *obj;
     struct buf owned = {0};
     uint32_t *roles;
-    ddl_tag(d, "DROP OWNED");
     int rc = find_roles(d, stmt->roles, "drop", &roles, err);
     for (uint32_t i = 0; !rc && i < ast_count(stmt->roles); i++) {
         rc = d->s->above->large_reassign_owned(d->task, d->s, roles[i], 0, err);
@@ -180,7 +179,6 @@ int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt
 {
     const struct cat_object *obj;
     uint32_t *roles, new_owner;
-    ddl_tag(d, "REASSIGN OWNED");
     if (find_roles(d, stmt->roles, "reassign", &roles, err) ||
         ddl_role(d, stmt->new_role, &new_owner, err) ||
         session_require(d->s, role_acts_as(d->view, d->s->role_oid, new_owner), err,

@@ -177,10 +177,6 @@ static int move_object(struct ddl *d, const struct ast_alter_schema_stmt *stmt, 
 
 int ddl_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)
 {
-    bool part = stmt->kind == AST_OBJ_COLUMN || stmt->kind == AST_OBJ_TABCONSTRAINT ||
-                stmt->kind == AST_OBJ_ATTRIBUTE;
-    ddl_tag(d, arena_printf(d->arena, "ALTER %s",
-                            ast_object_kind_name(part ? stmt->relation_kind : stmt->kind)));
     switch (stmt->kind) {
     case AST_OBJ_TABLE:
     case AST_OBJ_VIEW:
@@ -211,7 +207,6 @@ int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt, stru
 {
     uint32_t ns;
     const struct cat_object *obj;
-    ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(stmt->kind)));
     if (ddl_class_of_kind(stmt->kind))
         return move_object(d, stmt, err);
     if (stmt->kind != AST_OBJ_TABLE && stmt->kind != AST_OBJ_VIEW &&
@@ -249,7 +244,6 @@ static int give_large_object(struct ddl *d, const struct ast_alter_owner_stmt *s
 {
     int64_t oid;
     uint32_t owner;
-    ddl_tag(d, "ALTER LARGE OBJECT");
     if (!ddl_int_of(stmt->object, &oid) || oid < 0 || oid > UINT32_MAX)
         return err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "invalid input syntax for type oid");
     if (ddl_role(d, stmt->owner, &owner, err) || ddl_need_member(d, owner, err))
@@ -265,7 +259,6 @@ int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct
     const char *schema, *name = ddl_last_name(stmt->object, &schema);
     const struct cat_object *obj;
     uint32_t owner;
-    ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(stmt->kind)));
     if (!class && stmt->kind != AST_OBJ_SCHEMA && stmt->kind != AST_OBJ_DATABASE)
         return session_unsupported(
             err, arena_printf(d->arena, "ALTER %s ... OWNER TO", ast_object_kind_name(stmt->kind)));

@@ -119,7 +119,6 @@ static int change_members(struct ddl *d, const struct membership_change *c,
 int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct err *err)
 {
     struct membership_change c = {0, d->s->role_oid, stmt->is_grant, stmt->admin_option};
-    ddl_tag(d, stmt->is_grant ? "GRANT ROLE" : "REVOKE ROLE");
     if (stmt->is_grant && stmt->grantor && ddl_role(d, stmt->grantor, &c.grantor, err))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->granted); i++) {
@@ -261,7 +260,6 @@ int ddl_create_role(struct ddl *d, const struct ast_create_role_stmt *stmt, stru
     struct cat_object *obj = cat_object_create(CLASS_ROLE, 0, 0, stmt->name);
     obj->role = arena_new(obj->arena, struct cat_role);
     obj->role->login = stmt->kind == AST_ROLE_USER;
-    ddl_tag(d, "CREATE ROLE");
     int rc = set_attributes(d, obj, stmt->options, err);
     if (!rc)
         rc = check_creation(d, obj->role, err);
@@ -298,7 +296,6 @@ static int check_alteration(struct ddl *d, const struct cat_object *old,
 int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct err *err)
 {
     uint32_t oid;
-    ddl_tag(d, "ALTER ROLE");
     if (ddl_role(d, stmt->role, &oid, err))
         return err->code;
     /* Look up the role before waiting for the lock. If another transaction renames it meanwhile,
@@ -362,7 +359,6 @@ static int drop_role(struct ddl *d, const struct cat_object *role, struct err *e
 
 int ddl_drop_role(struct ddl *d, const struct ast_drop_role_stmt *stmt, struct err *err)
 {
-    ddl_tag(d, "DROP ROLE");
     int rc = session_require(d->s, ddl_may_create_roles(d), err, "permission denied to drop role");
     for (uint32_t i = 0; !rc && i < ast_count(stmt->roles); i++) {
         const struct ast_role_spec *spec = ast_to(role_spec, stmt->roles->items[i]);

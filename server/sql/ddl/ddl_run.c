@@ -1,232 +1,65 @@
-/* ddl_run.c: recognizes DDL statements, dispatches them to their commands, and implements LOCK
- * TABLE. */
+/* ddl_run.c: dispatches DDL statements to the functions that parser/statement.def names, and
+ * implements LOCK TABLE. */
 #include <string.h>
 
+#include "parser/statement_kind.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
-#include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/privilege/ddl_large_object.h"
-#include "server/sql/ddl/routine/ddl_routine.h"
-#include "server/sql/ddl/table/ddl_column_group.h"
 #include "server/sql/ddl/table/ddl_matview.h"
-#include "server/sql/ddl/table/ddl_policy.h"
-#include "server/sql/ddl/table/ddl_rule.h"
-#include "server/sql/ddl/table/ddl_table_option.h"
 #include "server/sql/ddl/type/ddl_collation.h"
 #include "server/sql/ddl/type/ddl_text_search.h"
 #include "server/sql/ddl/type/ddl_type.h"
 
-bool ddl_handles(const struct ast_node *stmt)
+static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
 {
     switch (ast_tag_of(stmt)) {
-    case AST_create_stmt:
-    case AST_create_table_as:
-    case AST_index_stmt:
-    case AST_create_seq_stmt:
-    case AST_alter_seq_stmt:
-    case AST_view_stmt:
-    case AST_create_schema_stmt:
-    case AST_create_extension_stmt:
-    case AST_alter_extension_stmt:
-    case AST_create_database_stmt:
-    case AST_alter_database_stmt:
-    case AST_alter_database_set_stmt:
-    case AST_drop_database_stmt:
-    case AST_create_role_stmt:
-    case AST_alter_role_stmt:
-    case AST_alter_role_set_stmt:
-    case AST_drop_role_stmt:
-    case AST_grant_stmt:
-    case AST_grant_role_stmt:
-    case AST_alter_default_privileges_stmt:
-    case AST_drop_owned_stmt:
-    case AST_reassign_owned_stmt:
-    case AST_policy_stmt:
-    case AST_alter_system_stmt:
-    case AST_drop_stmt:
-    case AST_truncate_stmt:
-    case AST_alter_table_stmt:
-    case AST_rename_stmt:
-    case AST_alter_schema_stmt:
-    case AST_alter_owner_stmt:
-    case AST_comment_stmt:
-    case AST_lock_stmt:
-    case AST_reindex_stmt:
-    case AST_vacuum_stmt:
-    case AST_refresh_stmt:
-    case AST_cluster_stmt:
-    case AST_create_domain_stmt:
-    case AST_alter_domain_stmt:
-    case AST_create_enum_stmt:
-    case AST_alter_enum_stmt:
-    case AST_composite_type_stmt:
-    case AST_create_range_stmt:
-    case AST_create_cast_stmt:
-    case AST_define_stmt:
-    case AST_alter_mapping_stmt:
-    case AST_create_stats_stmt:
-    case AST_create_function_stmt:
-    case AST_create_trigger_stmt:
-    case AST_rule_stmt:
-    case AST_alter_function_stmt:
-    case AST_unsupported_stmt:
-        return true;
-    case AST_select_stmt:
-        return ast_to(select_stmt, stmt)->into != NULL;
+#define DDL(node, tag, traits, function)                                                           \
+    case AST_##node:                                                                               \
+        return function(d, ast_to(node, stmt), err);
+#include "parser/statement.def"
     default:
-        return false;
+        if (bug_if(!ast_is(select_stmt, stmt), err))
+            return err->code;
+        return ddl_create_table_as(d, stmt, ast_to(select_stmt, stmt)->into, false, err);
     }
 }
-
-static int refuse(const struct ast_node *stmt, struct err *err)
-{
-    if (ast_is(unsupported_stmt, stmt))
-        return session_unsupported(err, ast_to(unsupported_stmt, stmt)->name);
-    return session_unsupported(err, "this statement");
-}
-
-static int dispatch_access(struct ddl *d, const struct ast_node *stmt, struct err *err)
-{
-    switch (ast_tag_of(stmt)) {
-    case AST_grant_role_stmt:
-        return ddl_grant_role(d, ast_to(grant_role_stmt, stmt), err);
-    case AST_alter_default_privileges_stmt:
-        return ddl_alter_default_privileges(d, ast_to(alter_default_privileges_stmt, stmt), err);
-    case AST_drop_owned_stmt:
-        return ddl_drop_owned_by(d, ast_to(drop_owned_stmt, stmt), err);
-    case AST_reassign_owned_stmt:
-        return ddl_reassign_owned(d, ast_to(reassign_owned_stmt, stmt), err);
-    case AST_policy_stmt:
-        return ddl_define_policy(d, ast_to(policy_stmt, stmt), err);
-    case AST_alter_system_stmt:
-        return ddl_alter_system(d, ast_to(alter_system_stmt, stmt), err);
-    default:
-        return refuse(stmt, err);
-    }
-}
-
-static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err *err)
-{
-    switch (ast_tag_of(stmt)) {
-    case AST_alter_database_stmt:
-        return ddl_alter_database(d, ast_to(alter_database_stmt, stmt), err);
-    case AST_alter_database_set_stmt:
-        return ddl_set_for_database(d, ast_to(alter_database_set_stmt, stmt), err);
-    case AST_alter_role_set_stmt:
-        return ddl_set_for_role(d, ast_to(alter_role_set_stmt, stmt), err);
-    case AST_define_stmt:
-        return ast_to(define_stmt, stmt)->kind == AST_OBJ_COLLATION
-                   ? ddl_define_collation(d, ast_to(define_stmt, stmt), err)
-                   : ddl_define_search(d, ast_to(define_stmt, stmt), err);
-    case AST_alter_mapping_stmt:
-        return ddl_alter_mapping(d, ast_to(alter_mapping_stmt, stmt), err);
-    case AST_create_stats_stmt:
-        return ddl_create_column_group(d, ast_to(create_stats_stmt, stmt), err);
-    case AST_create_range_stmt:
-        return ddl_create_range(d, ast_to(create_range_stmt, stmt), err);
-    case AST_create_cast_stmt:
-        return ddl_create_cast(d, ast_to(create_cast_stmt, stmt), err);
-    case AST_rule_stmt:
-        return ddl_create_rule(d, ast_to(rule_stmt, stmt), err);
-    case AST_cluster_stmt:
-        return ddl_table_cluster(d, ast_to(cluster_stmt, stmt), err);
-    case AST_create_enum_stmt:
-        return ddl_create_enum(d, ast_to(create_enum_stmt, stmt), err);
-    case AST_alter_enum_stmt:
-        return ddl_alter_enum(d, ast_to(alter_enum_stmt, stmt), err);
-    case AST_create_domain_stmt:
-        return ddl_create_domain(d, ast_to(create_domain_stmt, stmt), err);
-    case AST_alter_domain_stmt:
-        return ddl_alter_domain(d, ast_to(alter_domain_stmt, stmt), err);
-    case AST_composite_type_stmt:
-        return ddl_create_composite(d, ast_to(composite_type_stmt, stmt), err);
-    default:
-        return ddl_routine_handles(stmt) ? ddl_routine_run(d, stmt, err)
-                                         : dispatch_access(d, stmt, err);
-    }
-}
-
-static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err);
 
 static int run_element(struct ddl *d, const struct ast_node *stmt, struct err *err)
 {
     return ddl_partition_run(d, dispatch, stmt, err);
 }
 
-static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
+int ddl_create_schema_with_elements(struct ddl *d, const struct ast_create_schema_stmt *stmt,
+                                    struct err *err)
 {
-    switch (ast_tag_of(stmt)) {
-    case AST_create_stmt:
-        return ddl_create_table(d, ast_to(create_stmt, stmt), err);
-    case AST_create_table_as:
-        if (ast_to(create_table_as, stmt)->kind == AST_OBJ_MATVIEW)
-            return ddl_create_matview(d, ast_to(create_table_as, stmt), err);
-        return ddl_create_table_as(d, ast_to(create_table_as, stmt)->query,
-                                   ast_to(create_table_as, stmt)->into,
-                                   ast_to(create_table_as, stmt)->if_not_exists, err);
-    case AST_refresh_stmt:
-        return ddl_refresh_matview(d, ast_to(refresh_stmt, stmt), err);
-    case AST_select_stmt:
-        return ddl_create_table_as(d, stmt, ast_to(select_stmt, stmt)->into, false, err);
-    case AST_index_stmt:
-        return ddl_create_index(d, ast_to(index_stmt, stmt), err);
-    case AST_create_seq_stmt:
-        return ddl_create_sequence(d, ast_to(create_seq_stmt, stmt), err);
-    case AST_alter_seq_stmt:
-        return ddl_alter_sequence(d, ast_to(alter_seq_stmt, stmt), err);
-    case AST_view_stmt:
-        return ddl_create_view(d, ast_to(view_stmt, stmt), err);
-    case AST_create_schema_stmt:
-        return ddl_create_schema(d, ast_to(create_schema_stmt, stmt), run_element, err);
-    case AST_create_extension_stmt:
-        return ddl_create_extension(d, ast_to(create_extension_stmt, stmt), err);
-    case AST_alter_extension_stmt:
-        return ddl_alter_extension(d, ast_to(alter_extension_stmt, stmt), err);
-    case AST_create_database_stmt:
-        return ddl_create_database(d, ast_to(create_database_stmt, stmt), err);
-    case AST_drop_database_stmt:
-        return ddl_drop_database(d, ast_to(drop_database_stmt, stmt), err);
-    case AST_create_role_stmt:
-        return ddl_create_role(d, ast_to(create_role_stmt, stmt), err);
-    case AST_alter_role_stmt:
-        return ddl_alter_role(d, ast_to(alter_role_stmt, stmt), err);
-    case AST_drop_role_stmt:
-        return ddl_drop_role(d, ast_to(drop_role_stmt, stmt), err);
-    case AST_grant_stmt:
-        return ddl_grant(d, ast_to(grant_stmt, stmt), err);
-    case AST_drop_stmt:
-        return ddl_drop(d, ast_to(drop_stmt, stmt), err);
-    case AST_truncate_stmt:
-        return ddl_truncate(d, ast_to(truncate_stmt, stmt), err);
-    case AST_alter_table_stmt:
-        if (ast_to(alter_table_stmt, stmt)->kind == AST_OBJ_TYPE)
-            return ddl_alter_composite(d, ast_to(alter_table_stmt, stmt), err);
-        return ddl_alter_table(d, ast_to(alter_table_stmt, stmt), err);
-    case AST_rename_stmt:
-        return ddl_rename(d, ast_to(rename_stmt, stmt), err);
-    case AST_alter_schema_stmt:
-        return ddl_set_schema(d, ast_to(alter_schema_stmt, stmt), err);
-    case AST_alter_owner_stmt:
-        return ddl_set_owner(d, ast_to(alter_owner_stmt, stmt), err);
-    case AST_comment_stmt:
-        return ddl_comment(d, ast_to(comment_stmt, stmt), err);
-    case AST_vacuum_stmt:
-        return ddl_analyze(d, ast_to(vacuum_stmt, stmt), err);
-    case AST_lock_stmt:
-        return ddl_lock_table(d, ast_to(lock_stmt, stmt), err);
-    case AST_reindex_stmt:
-        return ddl_reindex(d, ast_to(reindex_stmt, stmt), err);
-    default:
-        return dispatch_type(d, stmt, err);
-    }
+    return ddl_create_schema(d, stmt, run_element, err);
 }
 
-bool ddl_may_read_only(const struct ast_node *stmt)
+int ddl_create_from_query(struct ddl *d, const struct ast_create_table_as *stmt, struct err *err)
 {
-    return ast_is(lock_stmt, stmt) || ast_is(reindex_stmt, stmt) || ast_is(vacuum_stmt, stmt) ||
-           ast_is(cluster_stmt, stmt) || ast_is(alter_system_stmt, stmt);
+    if (stmt->kind == AST_OBJ_MATVIEW)
+        return ddl_create_matview(d, stmt, err);
+    return ddl_create_table_as(d, stmt->query, stmt->into, stmt->if_not_exists, err);
+}
+
+int ddl_alter_relation(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
+{
+    return stmt->kind == AST_OBJ_TYPE ? ddl_alter_composite(d, stmt, err)
+                                      : ddl_alter_table(d, stmt, err);
+}
+
+int ddl_define(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
+{
+    return stmt->kind == AST_OBJ_COLLATION ? ddl_define_collation(d, stmt, err)
+                                           : ddl_define_search(d, stmt, err);
+}
+
+int ddl_refuse_unsupported(struct ddl *d, const struct ast_unsupported_stmt *stmt, struct err *err)
+{
+    return session_unsupported(err, stmt->name);
 }
 
 int ddl_begin(struct ddl *d, struct err *err)
@@ -280,6 +113,7 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
                     .text = text,
                     .changes_nothing = ast_is(lock_stmt, stmt),
                     .result = result};
+    (void)statement_tag(stmt, result->tag);
     int rc = ddl_begin(&d, err);
     if (!rc)
         rc = ddl_access_begin(&d, stmt, err);
@@ -366,7 +200,6 @@ static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode,
 
 int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *err)
 {
-    ddl_tag(d, "LOCK TABLE");
     if (d->s->txn.block == TXN_NONE && !d->s->routine_depth)
         return err_set(err, ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "LOCK TABLE can only be used in transaction blocks");

@@ -53,7 +53,6 @@ static int run_elements(struct ddl *d, const struct ast_create_schema_stmt *stmt
         ast_walk(e, d->arena, find_in_new_schema, d);
         rc = run_element(d, e, err);
     }
-    ddl_tag(d, "CREATE SCHEMA");
     return rc;
 }
 
@@ -61,7 +60,6 @@ int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt,
                       ddl_command *run_element, struct err *err)
 {
     uint32_t owner = d->s->role_oid, oid;
-    ddl_tag(d, "CREATE SCHEMA");
     int rc = stmt->owner ? ddl_role(d, stmt->owner, &owner, err) : 0;
     if (rc)
         return rc;

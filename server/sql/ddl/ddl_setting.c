@@ -115,7 +115,6 @@ static int set_for_database(struct ddl *d, const char *name,
 int ddl_set_for_database(struct ddl *d, const struct ast_alter_database_set_stmt *stmt,
                          struct err *err)
 {
-    ddl_tag(d, "ALTER DATABASE");
     return set_for_database(d, stmt->name, stmt->set, err);
 }
 
@@ -123,7 +122,6 @@ int ddl_set_for_role(struct ddl *d, const struct ast_alter_role_set_stmt *stmt, 
 {
     const struct cat_object *database = NULL;
     uint32_t oid;
-    ddl_tag(d, "ALTER ROLE");
     if (!stmt->role)
         return stmt->database ? set_for_database(d, stmt->database, stmt->set, err)
                               : session_unsupported(err, "ALTER ROLE ALL without IN DATABASE");

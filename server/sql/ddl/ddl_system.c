@@ -178,7 +178,6 @@ int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, st
 {
     const struct ast_variable_set_stmt *set = stmt->set;
     struct acl_subject subject;
-    ddl_tag(d, "ALTER SYSTEM");
     if (session_forbid_block(d->s, "ALTER SYSTEM", err))
         return err->code;
     if (set->kind == AST_SET_CURRENT || set->kind == AST_SET_MULTI)

@@ -133,7 +133,6 @@ static int find_replaced(struct ddl *d, const struct ast_range_var *relation, ui
 int ddl_create_view(struct ddl *d, const struct ast_view_stmt *stmt, struct err *err)
 {
     uint32_t ns, oid = 0;
-    ddl_tag(d, "CREATE VIEW");
     int rc = stmt->recursive ? unfold_recursion(d, &stmt, err) : 0;
     if (!rc)
         rc = ddl_temp_view(d, &stmt, err);

@@ -337,7 +337,6 @@ int routine_command(struct task *task, struct utility_run *u, struct err *err)
     struct procedure_call call;
     struct invocation run = {.task = task, .s = s, .arena = &arena};
     run.may_commit = u->top_level && s->txn.block == TXN_NONE;
-    (void)snprintf(u->tag, sizeof u->tag, ast_is(do_stmt, u->node) ? "DO" : "CALL");
     arena_init(&arena, &s->account);
     int rc = 0;
     if (ast_is(do_stmt, u->node))

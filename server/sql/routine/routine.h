@@ -22,8 +22,6 @@ enum { ROUTINE_DEPTH_MAX = 2000 };
 struct routine_above {
     /* Runs a utility command. Any result rows and their description are stored in u->keeps. */
     int (*command)(struct task *task, struct utility_run *u, struct err *err);
-    /* Returns a statement's command tag, such as "CREATE TABLE". */
-    const char *(*tag)(const struct ast_node *statement);
     /* `mark` sets an unnamed savepoint. `unmark` ends it, and keeps or rolls back the work done
      * since. `unmark` returns false if the transaction cannot continue. */
     void (*mark)(struct session *s);

@@ -193,10 +193,9 @@ static int check_read_only(struct frame *f, const struct ast_node *node, struct 
         return 0;
     if (ast_is(select_stmt, node) && !ast_count(ast_to(select_stmt, node)->locking))
         return 0;
-    const char *tag =
-        ast_is(select_stmt, node) ? "SELECT FOR UPDATE" : f->s->above->routines->tag(node);
+    char tag[COMMAND_TAG_BYTES];
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not allowed in a non-volatile function",
-                   tag);
+                   ast_is(select_stmt, node) ? "SELECT FOR UPDATE" : statement_tag(node, tag));
 }
 
 /* Returns where a STABLE routine keeps its snapshot if no statement provides one, or NULL for any
@@ -319,9 +318,10 @@ static int run_planned(struct frame *f, struct prepared *pr, const struct datum 
 static int check_command(const struct frame *f, const struct ast_node *node, bool dynamic,
                          struct err *err)
 {
+    char tag[COMMAND_TAG_BYTES];
     if (ast_is(transaction_stmt, node) && f->routine->in_sql)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not allowed in an SQL function",
-                       f->s->above->routines->tag(node));
+                       statement_tag(node, tag));
     if (ast_is(transaction_stmt, node))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s",
                        dynamic ? "EXECUTE of transaction commands is not implemented"
@@ -544,10 +544,11 @@ int evaluate(struct frame *f, const struct pl_sql *sql, struct value *out, struc
     return evaluate_site(f, site, out, err);
 }
 
-static int refuse_cursor(const struct frame *f, const struct ast_node *node, struct err *err)
+static int refuse_cursor(const struct ast_node *node, struct err *err)
 {
+    char tag[COMMAND_TAG_BYTES];
     return err_set(err, ERR_INVALID_CURSOR_DEFINITION, "cannot open %s query as cursor",
-                   ast_is(execute_stmt, node) ? "EXECUTE" : f->s->above->routines->tag(node));
+                   statement_tag(node, tag));
 }
 
 /* Opens a cursor over the stored result of a utility command. */
@@ -557,7 +558,7 @@ static int open_command(struct frame *f, struct prepared *pr, const struct datum
     const struct ast_node *node = pr->node;
     if (!ast_is(execute_stmt, node) && !ast_is(explain_stmt, node) && !ast_is(fetch_stmt, node) &&
         !ast_is(variable_show_stmt, node) && !ast_is(call_stmt, node))
-        return refuse_cursor(f, node, err);
+        return refuse_cursor(node, err);
     p->query = arena_strdup(&p->arena, pr->whole);
     p->state = PORTAL_FAILED; /* The command must not fetch from its own cursor. */
     if (check_read_only(f, node, err) ||
@@ -566,7 +567,7 @@ static int open_command(struct frame *f, struct prepared *pr, const struct datum
         return err->code;
     }
     p->state = PORTAL_DONE;
-    return p->shape.has_rows ? 0 : refuse_cursor(f, node, err);
+    return p->shape.has_rows ? 0 : refuse_cursor(node, err);
 }
 
 static int open_prepared(struct frame *f, struct prepared *pr, const struct datum *values,
@@ -578,7 +579,7 @@ static int open_prepared(struct frame *f, struct prepared *pr, const struct datu
     p->query = pr->whole;
     p->stores |= !ast_is(select_stmt, pr->node);
     if (!check_read_only(f, pr->node, err) && !portal_open_waiting(f->task, f->s, p, err))
-        return p->shape.has_rows ? 0 : refuse_cursor(f, pr->node, err);
+        return p->shape.has_rows ? 0 : refuse_cursor(pr->node, err);
     err->position = 0;
     return err->code;
 }

@@ -9,21 +9,6 @@
 #include "server/sql/session/session_admission.h"
 #include "types/type/scalar/text.h"
 
-bool statement_is_plannable(const struct ast_node *node)
-{
-    switch (ast_tag_of(node)) {
-    case AST_select_stmt:
-        return !ast_to(select_stmt, node)->into;
-    case AST_insert_stmt:
-    case AST_update_stmt:
-    case AST_delete_stmt:
-    case AST_merge_stmt:
-        return true;
-    default:
-        return false;
-    }
-}
-
 struct parse_job {
     const char *text;
     size_t len;

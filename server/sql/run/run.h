@@ -7,6 +7,7 @@
 #define CAIRN_SERVER_SQL_RUN_H
 
 #include "executor/batch_store.h"
+#include "parser/statement_kind.h"
 #include "server/sql/host/host.h"
 #include "server/sql/monitor/measurement.h"
 #include "server/sql/session/session.h"
@@ -343,7 +344,6 @@ int foreign_set_modes(struct task *task, struct session *s,
 
 /* ---- statements ---- */
 
-bool statement_is_plannable(const struct ast_node *node);
 /* Runs a statement of ours with parameters, trusted, planned once and kept. Rows go to
  * `each`. */
 int statement_run_text(struct task *task, struct session *s, const char *text,

@@ -2,6 +2,7 @@
  * back. */
 #include "server/sql/session/run_as_owner.h"
 
+#include "parser/statement_kind.h"
 #include "server/sql/session/session_role.h"
 
 void run_as_owner_begin(struct session *s, uint32_t owner, struct run_as_owner *loan)
@@ -37,32 +38,13 @@ int run_as_owner_end(struct session *s, struct run_as_owner *loan, int rc, struc
         s->portals.count == loan->n_portals ? "fire deferred trigger" : "open or close a cursor");
 }
 
-static const char *name_restricted(const struct ast_node *stmt)
-{
-    switch (ast_tag_of(stmt)) {
-    case AST_prepare_stmt:
-        return "PREPARE";
-    case AST_deallocate_stmt:
-        return "DEALLOCATE";
-    case AST_discard_stmt:
-        return "DISCARD";
-    case AST_close_stmt:
-        return "CLOSE";
-    case AST_listen_stmt:
-        return "LISTEN";
-    case AST_unlisten_stmt:
-        return "UNLISTEN";
-    default:
-        return NULL;
-    }
-}
-
 int run_as_owner_check_statement(const struct session *s, const struct ast_node *stmt,
                                  struct err *err)
 {
-    const char *name = s->who.runs_as_owner ? name_restricted(stmt) : NULL;
-    if (!name)
+    char tag[COMMAND_TAG_BYTES];
+    if (!s->who.runs_as_owner || !(statement_traits(stmt) & STMT_CHANGES_SESSION))
         return 0;
+    int verb_length = (int)strcspn(statement_tag(stmt, tag), " ");
     return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
-                   "cannot execute %s within security-restricted operation", name);
+                   "cannot execute %.*s within security-restricted operation", verb_length, tag);
 }

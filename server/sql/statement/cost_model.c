@@ -126,13 +126,6 @@ static const char *find_objection(const struct study *st)
 
 /* ---- rows ---- */
 
-const char *cost_model_tag(const struct ast_cost_model_stmt *stmt)
-{
-    static const char *const tags[] = {"SHOW", "TRAIN COST MODEL", "PROMOTE COST MODEL",
-                                       "ROLLBACK COST MODEL"};
-    return tags[stmt->action];
-}
-
 void cost_model_shape(const struct ast_cost_model_stmt *stmt, struct arena *arena,
                       struct result_shape *shape)
 {
@@ -237,6 +230,7 @@ enum option { OPTION_NONE, OPTION_SHUFFLE, OPTION_CALIBRATE, OPTION_FORCE };
 static int read_option(const struct ast_cost_model_stmt *stmt, enum option *out, struct err *err)
 {
     static const char *const names[] = {NULL, "shuffle", "calibrate", "force"};
+    char tag[COMMAND_TAG_BYTES];
     for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
         enum option option = OPTION_FORCE;
@@ -244,7 +238,7 @@ static int read_option(const struct ast_cost_model_stmt *stmt, enum option *out,
             option--;
         if (!option || (option == OPTION_FORCE) == (stmt->action == AST_COST_MODEL_TRAIN))
             return err_set(err, ERR_SYNTAX_ERROR, "unrecognized %s option \"%s\"",
-                           cost_model_tag(stmt), e->name);
+                           statement_tag(&stmt->node, tag), e->name);
         if (e->arg)
             return err_set(err, ERR_SYNTAX_ERROR, "option \"%s\" takes no value", e->name);
         if (*out && *out != option)
@@ -254,12 +248,11 @@ static int read_option(const struct ast_cost_model_stmt *stmt, enum option *out,
     return 0;
 }
 
-int cost_model_run(struct task *task, struct utility_run *u, struct err *err)
+int cost_model_run(struct task *task, struct utility_run *u, const struct ast_cost_model_stmt *stmt,
+                   struct err *err)
 {
-    const struct ast_cost_model_stmt *stmt = ast_to(cost_model_stmt, u->node);
     const struct cat_object *role = catalog_view_object(&u->s->view, u->s->role_oid);
     enum option option = OPTION_NONE;
-    snprintf(u->tag, sizeof u->tag, "%s", cost_model_tag(stmt));
     if (!role || !role->role || !role->role->superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to manage cost models");
     if (read_option(stmt, &option, err) ||

@@ -6,11 +6,11 @@
 
 #include "server/sql/statement/statement.h"
 
-const char *cost_model_tag(const struct ast_cost_model_stmt *stmt);
 /* Describes the statement's result columns. Leaves *shape unchanged for a statement that returns no
  * rows. */
 void cost_model_shape(const struct ast_cost_model_stmt *stmt, struct arena *arena,
                       struct result_shape *shape);
-int cost_model_run(struct task *task, struct utility_run *u, struct err *err) MUST_CHECK;
+int cost_model_run(struct task *task, struct utility_run *u, const struct ast_cost_model_stmt *stmt,
+                   struct err *err) MUST_CHECK;
 
 #endif

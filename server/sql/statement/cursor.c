@@ -64,7 +64,6 @@ int cursor_declare(struct task *task, struct utility_run *u,
                    const struct ast_declare_cursor_stmt *stmt, struct err *err)
 {
     struct session *s = u->s;
-    snprintf(u->tag, sizeof u->tag, "DECLARE CURSOR");
     if (!stmt->hold && !txn_in_block(s) && s->txn.block != TXN_IMPLICIT && !s->routine_depth)
         return err_set(err, ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "DECLARE CURSOR can only be used in transaction blocks");
@@ -150,7 +149,6 @@ int prepare_statement(struct task *task, struct utility_run *u, const struct ast
                       struct err *err)
 {
     struct session *s = u->s;
-    snprintf(u->tag, sizeof u->tag, "PREPARE");
     if (hashmap_get(&s->prepared, stmt->name, strlen(stmt->name)))
         return err_set(err, ERR_DUPLICATE_PREPARED_STATEMENT,
                        "prepared statement \"%s\" already exists", stmt->name);

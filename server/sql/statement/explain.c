@@ -443,7 +443,6 @@ static const struct ast_node *find_filling(struct arena *arena, const struct ast
 int explain_run(struct task *task, struct utility_run *u, const struct ast_explain_stmt *stmt,
                 struct err *err)
 {
-    snprintf(u->tag, sizeof u->tag, "EXPLAIN");
     struct explain o;
     int rc = read_explain_options(stmt, &o, err);
     if (rc)

@@ -1,7 +1,7 @@
 /* log_statement.c: selects the statements that the setting log_statement asks for. */
 #include "server/sql/statement/log_statement.h"
 
-#include "server/sql/ddl/common/ddl.h"
+#include "parser/statement_kind.h"
 #include "server/sql/session/session_forward.h"
 #include "server/sql/session/statement_log.h"
 #include "server/sql/statement/statement.h"
@@ -32,22 +32,10 @@ static const struct ast_node *unwrap(struct task *task, struct session *s,
 
 static enum statement_class classify(const struct ast_node *node)
 {
-    switch (ast_tag_of(node)) {
-    case AST_insert_stmt:
-    case AST_update_stmt:
-    case AST_delete_stmt:
-    case AST_merge_stmt:
-    case AST_truncate_stmt:
+    uint32_t traits = statement_traits(node);
+    if (traits & STMT_CHANGES_ROWS)
         return LOGS_MOD;
-    case AST_copy_stmt:
-        return ast_to(copy_stmt, node)->is_from ? LOGS_MOD : LOGS_ALL;
-    case AST_lock_stmt:
-    case AST_reindex_stmt:
-    case AST_vacuum_stmt:
-        return LOGS_ALL;
-    default:
-        return ddl_handles(node) ? LOGS_DDL : LOGS_ALL;
-    }
+    return (traits & STMT_DDL) && !(traits & STMT_KEEPS_DEFINITIONS) ? LOGS_DDL : LOGS_ALL;
 }
 
 static void log_if_any(struct task *task, struct session *s, const struct parse_result *parsed)

@@ -157,11 +157,8 @@ static int run_for_routine(struct task *task, struct utility_run *u, struct err 
     return utility_execute(task, u, err);
 }
 
-static const struct routine_above for_routines = {.command = run_for_routine,
-                                                  .tag = statement_tag,
-                                                  .mark = txn_mark,
-                                                  .unmark = txn_unmark,
-                                                  .end = txn_renew};
+static const struct routine_above for_routines = {
+    .command = run_for_routine, .mark = txn_mark, .unmark = txn_unmark, .end = txn_renew};
 
 static const struct session_above above = {.foreign_event = foreign_event,
                                            .call_routine = routine_call_kernel,

@@ -19,11 +19,9 @@ int txn_renew(struct task *task, struct session *s, bool commit, bool chain,
               struct err *err) MUST_CHECK;
 /* Rolls back after an error, and puts an open transaction block into the failed state. */
 void txn_fail(struct task *task, struct session *s);
-int txn_statement(struct task *task, struct session *s, const struct ast_transaction_stmt *stmt,
-                  const char **tag, struct err *err) MUST_CHECK;
+int txn_statement(struct task *task, struct utility_run *u, const struct ast_transaction_stmt *stmt,
+                  struct err *err) MUST_CHECK;
 
-/* Returns the command tag for use in messages, such as "CREATE TABLE". */
-const char *statement_tag(const struct ast_node *node);
 int utility_execute(struct task *task, struct utility_run *u, struct err *err) MUST_CHECK;
 /* Describes the result columns of a utility statement. */
 void utility_shape(struct session *s, const struct ast_node *node, struct arena *arena,
@@ -31,8 +29,6 @@ void utility_shape(struct session *s, const struct ast_node *node, struct arena 
 /* Returns the query inside EXPLAIN, DECLARE or CREATE TABLE AS, which may have parameters. Returns
  * NULL for any other statement. */
 const struct ast_node *utility_query(const struct ast_node *node);
-int utility_set(struct task *task, struct session *s, const struct ast_variable_set_stmt *stmt,
-                const char **tag, struct err *err) MUST_CHECK;
 int utility_setting_text(struct session *s, const struct ast_variable_set_stmt *stmt,
                          struct buf *out, struct err *err) MUST_CHECK;
 int cursor_declare(struct task *task, struct utility_run *u,

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/sql/ddl/common/ddl.h"
+#include "parser/statement_kind.h"
 
 struct option_check {
     struct arena arena;
@@ -385,7 +385,7 @@ static int check_statement(struct option_check *c, const struct ast_node *node)
         add_if_on(c, ast_to(explain_stmt, node)->options, " verbose settings buffers wal ");
         return 0;
     default:
-        if (ddl_handles(node) && ast_walk((struct ast_node *)node, &c->arena, check_node, c))
+        if (statement_is_ddl(node) && ast_walk((struct ast_node *)node, &c->arena, check_node, c))
             return c->err->code;
         return 0;
     }

@@ -232,7 +232,7 @@ static void chain_block(struct session *s, const struct session_txn *before)
 }
 
 static int end_block(struct task *task, struct session *s, const struct ast_transaction_stmt *stmt,
-                     bool commit, const char **tag, struct err *err)
+                     bool commit, char *tag, struct err *err)
 {
     struct session_txn before = s->txn;
     if (!txn_in_block(s)) {
@@ -244,7 +244,8 @@ static int end_block(struct task *task, struct session *s, const struct ast_tran
                        "there is no transaction in progress");
     }
     bool commits = commit && s->txn.block != TXN_FAILED;
-    *tag = commits ? "COMMIT" : "ROLLBACK";
+    if (!commits)
+        memcpy(tag, "ROLLBACK", sizeof "ROLLBACK");
     int rc = 0;
     if (commits)
         rc = txn_commit(task, s, err);
@@ -279,11 +280,10 @@ static int check_detachable(const struct session *s, struct err *err)
 
 /* The block ends, however that goes. */
 static int prepare_block(struct task *task, struct session *s,
-                         const struct ast_transaction_stmt *stmt, const char **tag, struct err *err)
+                         const struct ast_transaction_stmt *stmt, char *tag, struct err *err)
 {
     if (s->txn.block != TXN_BLOCK)
         return end_block(task, s, stmt, false, tag, err);
-    *tag = "PREPARE TRANSACTION";
     int rc = deferred_events_fire(task, s, true, err);
     if (!rc)
         rc = prepared_txn_check(task, s, stmt->name, err);
@@ -304,15 +304,6 @@ static int prepare_block(struct task *task, struct session *s,
     else
         end_transaction(task, s, true);
     return rc;
-}
-
-static int finish_prepared(struct task *task, struct session *s, const char *name, bool commits,
-                           const char **tag, struct err *err)
-{
-    *tag = commits ? "COMMIT PREPARED" : "ROLLBACK PREPARED";
-    if (session_forbid_block(s, *tag, err) || session_view_refresh(task, s, err))
-        return err->code;
-    return prepared_txn_finish(task, s, name, commits, err);
 }
 
 static struct session_savepoint *find_savepoint(struct session *s, const char *name)
@@ -380,33 +371,29 @@ static int savepoint_statement(struct task *task, struct session *s,
     return 0;
 }
 
-int txn_statement(struct task *task, struct session *s, const struct ast_transaction_stmt *stmt,
-                  const char **tag, struct err *err)
+int txn_statement(struct task *task, struct utility_run *u, const struct ast_transaction_stmt *stmt,
+                  struct err *err)
 {
+    struct session *s = u->s;
     switch (stmt->kind) {
     case AST_TRANS_BEGIN:
     case AST_TRANS_START:
-        *tag = stmt->kind == AST_TRANS_BEGIN ? "BEGIN" : "START TRANSACTION";
         return begin_block(s, stmt, err);
     case AST_TRANS_COMMIT:
-        return end_block(task, s, stmt, true, tag, err);
     case AST_TRANS_ROLLBACK:
-        return end_block(task, s, stmt, false, tag, err);
+        return end_block(task, s, stmt, stmt->kind == AST_TRANS_COMMIT, u->tag, err);
     case AST_TRANS_SAVEPOINT:
-        *tag = "SAVEPOINT";
-        return savepoint_statement(task, s, stmt, err);
     case AST_TRANS_RELEASE:
-        *tag = "RELEASE";
-        return savepoint_statement(task, s, stmt, err);
     case AST_TRANS_ROLLBACK_TO:
-        *tag = "ROLLBACK";
         return savepoint_statement(task, s, stmt, err);
     case AST_TRANS_PREPARE:
-        return prepare_block(task, s, stmt, tag, err);
+        return prepare_block(task, s, stmt, u->tag, err);
     case AST_TRANS_COMMIT_PREPARED:
-        return finish_prepared(task, s, stmt->name, true, tag, err);
     case AST_TRANS_ROLLBACK_PREPARED:
-        return finish_prepared(task, s, stmt->name, false, tag, err);
+        if (session_forbid_block(s, u->tag, err) || session_view_refresh(task, s, err))
+            return err->code;
+        return prepared_txn_finish(task, s, stmt->name, stmt->kind == AST_TRANS_COMMIT_PREPARED,
+                                   err);
     }
     return bug_if(true, err) ? err->code : 0;
 }

@@ -10,7 +10,6 @@
 #include "server/sql/copy/copy.h"
 #include "server/sql/ddl/common/ddl.h"
 #include "server/sql/ddl/common/ddl_temp.h"
-#include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
@@ -26,111 +25,6 @@
 #include "server/sql/statement/utility_measure.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/scalar/text.h"
-
-static const struct {
-    enum ast_tag tag;
-    const char *name;
-} tag_names[] = {
-    {AST_select_stmt, "SELECT"},
-    {AST_insert_stmt, "INSERT"},
-    {AST_update_stmt, "UPDATE"},
-    {AST_delete_stmt, "DELETE"},
-    {AST_merge_stmt, "MERGE"},
-    {AST_copy_stmt, "COPY"},
-    {AST_cluster_stmt, "CLUSTER"},
-    {AST_reindex_stmt, "REINDEX"},
-    {AST_constraints_set_stmt, "SET CONSTRAINTS"},
-    {AST_explain_stmt, "EXPLAIN"},
-    {AST_listen_stmt, "LISTEN"},
-    {AST_unlisten_stmt, "UNLISTEN"},
-    {AST_notify_stmt, "NOTIFY"},
-    {AST_load_stmt, "LOAD"},
-    {AST_do_stmt, "DO"},
-    {AST_call_stmt, "CALL"},
-    {AST_checkpoint_stmt, "CHECKPOINT"},
-    {AST_alter_system_stmt, "ALTER SYSTEM"},
-    {AST_refresh_stmt, "REFRESH MATERIALIZED VIEW"},
-    {AST_create_stmt, "CREATE TABLE"},
-    {AST_create_table_as, "CREATE TABLE AS"},
-    {AST_index_stmt, "CREATE INDEX"},
-    {AST_view_stmt, "CREATE VIEW"},
-    {AST_create_seq_stmt, "CREATE SEQUENCE"},
-    {AST_alter_seq_stmt, "ALTER SEQUENCE"},
-    {AST_create_schema_stmt, "CREATE SCHEMA"},
-    {AST_create_extension_stmt, "CREATE EXTENSION"},
-    {AST_alter_extension_stmt, "ALTER EXTENSION"},
-    {AST_create_database_stmt, "CREATE DATABASE"},
-    {AST_alter_database_stmt, "ALTER DATABASE"},
-    {AST_alter_database_set_stmt, "ALTER DATABASE"},
-    {AST_drop_database_stmt, "DROP DATABASE"},
-    {AST_create_domain_stmt, "CREATE DOMAIN"},
-    {AST_alter_domain_stmt, "ALTER DOMAIN"},
-    {AST_create_enum_stmt, "CREATE TYPE"},
-    {AST_create_range_stmt, "CREATE TYPE"},
-    {AST_composite_type_stmt, "CREATE TYPE"},
-    {AST_alter_enum_stmt, "ALTER TYPE"},
-    {AST_create_trigger_stmt, "CREATE TRIGGER"},
-    {AST_rule_stmt, "CREATE RULE"},
-    {AST_alter_function_stmt, "ALTER FUNCTION"},
-    {AST_alter_default_privileges_stmt, "ALTER DEFAULT PRIVILEGES"},
-    {AST_drop_owned_stmt, "DROP OWNED"},
-    {AST_reassign_owned_stmt, "REASSIGN OWNED"},
-    {AST_create_role_stmt, "CREATE ROLE"},
-    {AST_alter_role_stmt, "ALTER ROLE"},
-    {AST_alter_role_set_stmt, "ALTER ROLE"},
-    {AST_drop_role_stmt, "DROP ROLE"},
-    {AST_truncate_stmt, "TRUNCATE TABLE"},
-    {AST_comment_stmt, "COMMENT"},
-    {AST_lock_stmt, "LOCK TABLE"},
-};
-
-const char *statement_tag(const struct ast_node *node)
-{
-    if (ast_is(vacuum_stmt, node))
-        return ast_to(vacuum_stmt, node)->is_vacuum ? "VACUUM" : "ANALYZE";
-    if (ast_is(grant_stmt, node))
-        return ast_to(grant_stmt, node)->is_grant ? "GRANT" : "REVOKE";
-    if (ast_is(grant_role_stmt, node))
-        return ast_to(grant_role_stmt, node)->is_grant ? "GRANT ROLE" : "REVOKE ROLE";
-    if (ast_is(select_stmt, node) && ast_to(select_stmt, node)->into)
-        return "SELECT INTO";
-    if (ast_is(create_table_as, node) && ast_to(create_table_as, node)->kind == AST_OBJ_MATVIEW)
-        return "CREATE MATERIALIZED VIEW";
-    if (ast_is(create_function_stmt, node))
-        return ddl_function_tag(ast_to(create_function_stmt, node));
-    if (ast_is(cost_model_stmt, node))
-        return cost_model_tag(ast_to(cost_model_stmt, node));
-    if (ast_is(unsupported_stmt, node))
-        return ast_to(unsupported_stmt, node)->name;
-    if (ast_is(policy_stmt, node))
-        return ast_to(policy_stmt, node)->is_alter ? "ALTER POLICY" : "CREATE POLICY";
-    for (size_t i = 0; i < sizeof tag_names / sizeof *tag_names; i++)
-        if (tag_names[i].tag == ast_tag_of(node))
-            return tag_names[i].name;
-    return ast_info(ast_tag_of(node))->name;
-}
-
-static int refuse_change(const struct ast_node *node, struct err *err)
-{
-    const char *verb = "ALTER ", *of = NULL;
-    if (ast_is(drop_stmt, node)) {
-        verb = "DROP ";
-        of = ast_object_kind_name(ast_to(drop_stmt, node)->kind);
-    } else if (ast_is(alter_table_stmt, node)) {
-        of = ast_object_kind_name(ast_to(alter_table_stmt, node)->kind);
-    } else if (ast_is(alter_schema_stmt, node)) {
-        of = ast_object_kind_name(ast_to(alter_schema_stmt, node)->kind);
-    } else if (ast_is(alter_owner_stmt, node)) {
-        of = ast_object_kind_name(ast_to(alter_owner_stmt, node)->kind);
-    } else if (ast_is(rename_stmt, node)) {
-        const struct ast_rename_stmt *r = ast_to(rename_stmt, node);
-        bool part = r->kind == AST_OBJ_COLUMN || r->kind == AST_OBJ_TABCONSTRAINT;
-        of = ast_object_kind_name(part ? r->relation_kind : r->kind);
-    }
-    return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
-                   "cannot execute %s%s in a read-only transaction", of ? verb : "",
-                   of ? of : statement_tag(node));
-}
 
 static const char *spelled_setting(struct session *s, const char *name)
 {
@@ -222,7 +116,6 @@ static int show_setting(struct task *task, struct utility_run *u,
                         const struct ast_variable_show_stmt *stmt, struct err *err)
 {
     struct session *s = u->s;
-    snprintf(u->tag, sizeof u->tag, "SHOW");
     struct arena arena;
     arena_init(&arena, &s->account);
     struct result_shape shape;
@@ -315,10 +208,10 @@ static int set_value(struct session *s, const struct ast_variable_set_stmt *stmt
     return rc;
 }
 
-int utility_set(struct task *task, struct session *s, const struct ast_variable_set_stmt *stmt,
-                const char **tag, struct err *err)
+static int run_set(struct task *task, struct utility_run *u,
+                   const struct ast_variable_set_stmt *stmt, struct err *err)
 {
-    *tag = stmt->kind == AST_SET_RESET || stmt->kind == AST_SET_RESET_ALL ? "RESET" : "SET";
+    struct session *s = u->s;
     int rc = 0;
     if (stmt->is_local && s->txn.block != TXN_BLOCK && !s->routine_depth)
         session_notice(s, "WARNING", ERR_NO_ACTIVE_SQL_TRANSACTION,
@@ -360,9 +253,6 @@ static void deallocate_all(struct session *s)
 static int discard(struct task *task, struct utility_run *u, const struct ast_discard_stmt *stmt,
                    struct err *err)
 {
-    static const char *const tags[] = {"DISCARD ALL", "DISCARD PLANS", "DISCARD SEQUENCES",
-                                       "DISCARD TEMP"};
-    snprintf(u->tag, sizeof u->tag, "%s", tags[stmt->kind]);
     struct session *s = u->s;
     int rc = stmt->kind == AST_DISCARD_ALL ? session_forbid_block(s, "DISCARD ALL", err) : 0;
     if (!rc && (stmt->kind == AST_DISCARD_TEMP || stmt->kind == AST_DISCARD_ALL))
@@ -381,10 +271,9 @@ static int discard(struct task *task, struct utility_run *u, const struct ast_di
     return 0;
 }
 
-static int deallocate(struct utility_run *u, const struct ast_deallocate_stmt *stmt,
-                      struct err *err)
+static int deallocate(struct task *task, struct utility_run *u,
+                      const struct ast_deallocate_stmt *stmt, struct err *err)
 {
-    snprintf(u->tag, sizeof u->tag, stmt->name ? "DEALLOCATE" : "DEALLOCATE ALL");
     if (!stmt->name) {
         deallocate_all(u->s);
         return 0;
@@ -399,7 +288,6 @@ static int close_cursor(struct task *task, struct utility_run *u, const struct a
                         struct err *err)
 {
     struct session *s = u->s;
-    snprintf(u->tag, sizeof u->tag, stmt->name ? "CLOSE CURSOR" : "CLOSE CURSOR ALL");
     if (stmt->name) {
         struct portal *p = portal_find(s, stmt->name);
         if (!p)
@@ -415,41 +303,58 @@ static int close_cursor(struct task *task, struct utility_run *u, const struct a
     return 0;
 }
 
-static int maintain(struct task *task, struct utility_run *u, struct err *err)
+static int run_checkpoint(struct task *task, struct utility_run *u,
+                          const struct ast_checkpoint_stmt *stmt, struct err *err)
 {
-    switch (ast_tag_of(u->node)) {
-    case AST_checkpoint_stmt:
-        snprintf(u->tag, sizeof u->tag, "CHECKPOINT");
-        return session_require(u->s, session_acts_as(u->s, ROLE_CHECKPOINT), err,
-                               "must be superuser or have privileges of pg_checkpoint to do "
-                               "CHECKPOINT");
-    case AST_load_stmt:
-        snprintf(u->tag, sizeof u->tag, "LOAD");
-        if (strcmp(ast_to(load_stmt, u->node)->filename, "auto_explain") == 0)
-            return 0; /* It is built in. */
-        return session_unsupported(err, "LOAD");
-    case AST_cost_model_stmt:
-        return cost_model_run(task, u, err);
-    case AST_constraints_set_stmt:
-        snprintf(u->tag, sizeof u->tag, "SET CONSTRAINTS");
-        return foreign_set_modes(task, u->s, ast_to(constraints_set_stmt, u->node), err);
-    case AST_listen_stmt:
-        snprintf(u->tag, sizeof u->tag, "LISTEN");
-        return notify_listen(task, u->s, ast_to(listen_stmt, u->node)->name, err);
-    case AST_unlisten_stmt:
-        snprintf(u->tag, sizeof u->tag, "UNLISTEN");
-        notify_unlisten(u->s, ast_to(unlisten_stmt, u->node)->name);
-        return 0;
-    case AST_notify_stmt: {
-        const struct ast_notify_stmt *stmt = ast_to(notify_stmt, u->node);
-        snprintf(u->tag, sizeof u->tag, "NOTIFY");
-        return notify_send(u->s, stmt->name, stmt->payload ? stmt->payload : "", err);
-    }
-    case AST_unsupported_stmt:
-        return session_unsupported(err, ast_to(unsupported_stmt, u->node)->name);
-    default:
-        return session_unsupported(err, statement_tag(u->node));
-    }
+    return session_require(u->s, session_acts_as(u->s, ROLE_CHECKPOINT), err,
+                           "must be superuser or have privileges of pg_checkpoint to do "
+                           "CHECKPOINT");
+}
+
+static int run_load(struct task *task, struct utility_run *u, const struct ast_load_stmt *stmt,
+                    struct err *err)
+{
+    bool is_built_in = strcmp(stmt->filename, "auto_explain") == 0;
+    return is_built_in ? 0 : session_unsupported(err, "LOAD");
+}
+
+static int set_constraints(struct task *task, struct utility_run *u,
+                           const struct ast_constraints_set_stmt *stmt, struct err *err)
+{
+    return foreign_set_modes(task, u->s, stmt, err);
+}
+
+static int run_listen(struct task *task, struct utility_run *u, const struct ast_listen_stmt *stmt,
+                      struct err *err)
+{
+    return notify_listen(task, u->s, stmt->name, err);
+}
+
+static int run_unlisten(struct task *task, struct utility_run *u,
+                        const struct ast_unlisten_stmt *stmt, struct err *err)
+{
+    notify_unlisten(u->s, stmt->name);
+    return 0;
+}
+
+static int run_notify(struct task *task, struct utility_run *u, const struct ast_notify_stmt *stmt,
+                      struct err *err)
+{
+    return notify_send(u->s, stmt->name, stmt->payload ? stmt->payload : "", err);
+}
+
+static int run_do(struct task *task, struct utility_run *u, const struct ast_do_stmt *stmt,
+                  struct err *err)
+{
+    return routine_command(task, u, err);
+}
+
+static int run_call(struct task *task, struct utility_run *u, const struct ast_call_stmt *stmt,
+                    struct err *err)
+{
+    if (u->top_level && backup_call_is(u->node))
+        return backup_call_run(task, u, err);
+    return routine_command(task, u, err);
 }
 
 /* ---- the door ---- */
@@ -477,8 +382,9 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
                         struct err *err)
 {
     struct session *s = u->s;
-    if (s->txn.read_only && !ddl_may_read_only(u->node))
-        return refuse_change(u->node, err);
+    if (s->txn.read_only && !(statement_traits(u->node) & STMT_READ_ONLY))
+        return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
+                       "cannot execute %s in a read-only transaction", u->tag);
     s->txn.ran_statement |= !ast_is(lock_stmt, u->node); /* which takes no snapshot */
     uint32_t locks = object_lock_count(s);
     const struct advisory_step *advisory = s->txn.advisory_steps;
@@ -570,7 +476,7 @@ static int run_ddl(struct task *task, struct utility_run *u, struct err *err)
 static int execute(struct task *task, struct utility_run *u, struct err *err)
 {
     struct session *s = u->s;
-    const char *tag = NULL;
+    (void)statement_tag(u->node, u->tag);
     int rc = 0;
     if (s->txn.block != TXN_FAILED && !ast_is(transaction_stmt, u->node))
         rc = ast_is(variable_set_stmt, u->node) ? session_view_take(task, s, err)
@@ -578,47 +484,17 @@ static int execute(struct task *task, struct utility_run *u, struct err *err)
     if (rc)
         return rc;
     switch (ast_tag_of(u->node)) {
-    case AST_transaction_stmt:
-        rc = txn_statement(task, s, ast_to(transaction_stmt, u->node), &tag, err);
-        break;
-    case AST_variable_set_stmt:
-        rc = utility_set(task, s, ast_to(variable_set_stmt, u->node), &tag, err);
-        break;
-    case AST_variable_show_stmt:
-        return show_setting(task, u, ast_to(variable_show_stmt, u->node), err);
-    case AST_prepare_stmt:
-        return prepare_statement(task, u, ast_to(prepare_stmt, u->node), err);
-    case AST_execute_stmt:
-        return prepare_execute(task, u, ast_to(execute_stmt, u->node), err);
-    case AST_deallocate_stmt:
-        return deallocate(u, ast_to(deallocate_stmt, u->node), err);
-    case AST_declare_cursor_stmt:
-        return cursor_declare(task, u, ast_to(declare_cursor_stmt, u->node), err);
-    case AST_fetch_stmt:
-        return cursor_fetch(task, u, ast_to(fetch_stmt, u->node), err);
-    case AST_close_stmt:
-        return close_cursor(task, u, ast_to(close_stmt, u->node), err);
-    case AST_explain_stmt:
-        return explain_run(task, u, ast_to(explain_stmt, u->node), err);
-    case AST_copy_stmt:
-        return copy_run(task, u, ast_to(copy_stmt, u->node), err);
-    case AST_discard_stmt:
-        return discard(task, u, ast_to(discard_stmt, u->node), err);
-    case AST_do_stmt:
-    case AST_call_stmt:
-        if (u->top_level && backup_call_is(u->node))
-            return backup_call_run(task, u, err);
-        return routine_command(task, u, err);
+#define UTILITY(type, tag, traits, function)                                                       \
+    case AST_##type:                                                                               \
+        return function(task, u, ast_to(type, u->node), err);
+#include "parser/statement.def"
     case AST_create_table_as:
         if (ast_is(execute_stmt, ast_to(create_table_as, u->node)->query))
             return execute_into_table(task, u, run_ddl, err);
         return run_ddl(task, u, err);
     default:
-        return ddl_handles(u->node) ? run_ddl(task, u, err) : maintain(task, u, err);
+        return bug_if(!statement_is_ddl(u->node), err) ? err->code : run_ddl(task, u, err);
     }
-    if (tag)
-        snprintf(u->tag, sizeof u->tag, "%s", tag);
-    return rc;
 }
 
 /* The statement anew: its first tree was marked by planning. */
@@ -647,7 +523,7 @@ static int execute_retrying(struct task *task, struct utility_run *u, struct err
         int rc = execute(task, u, err);
         if (ast_is(do_stmt, u->node) || ast_is(call_stmt, u->node))
             return rc; /* what it has done is not undone for another try */
-        if (rc && !ddl_handles(u->node))
+        if (rc && !statement_is_ddl(u->node))
             s->begin_again |= object_await_change(task, s, u->node, err);
         if (!rc || !s->begin_again || !s->client->ops->rewind(s->client, mark) || !reparse(task, u))
             return rc ? err->code : 0;

@@ -83,11 +83,6 @@ bool ddl_int_of(const struct ast_node *arg, int64_t *value)
     return true;
 }
 
-void ddl_tag(struct ddl *d, const char *tag)
-{
-    snprintf(d->result->tag, sizeof d->result->tag, "%s", tag);
-}
-
 /* The schema of that name; NULL: the one of the search path that new objects go to. 0: none. */
 static uint32_t find_namespace(const struct ddl *d, const char *name)
 {

@@ -47,10 +47,6 @@ struct command_result {
     struct index_build build;
 };
 
-/* Is it one of ours (else the session looks further)? */
-bool ddl_handles(const struct ast_node *stmt);
-/* May a read-only transaction do it? As in PostgreSQL: LOCK TABLE, and what no dump would show. */
-bool ddl_may_read_only(const struct ast_node *stmt);
 /* Runs CREATE, ALTER, DROP, TRUNCATE, COMMENT, GRANT, REVOKE, REINDEX, LOCK TABLE ... `text` is the
  * whole query string, for positions. */
 int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, const char *text,

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "parser/statement_kind.h"
 #include "planner/bind/bind_access.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
@@ -234,28 +235,6 @@ int ddl_access_begin(struct ddl *d, const struct ast_node *stmt, struct err *err
     }
 }
 
-static bool is_about_roles(const struct ast_node *stmt)
-{
-    switch (ast_tag_of(stmt)) {
-    case AST_create_role_stmt:
-    case AST_alter_role_stmt:
-    case AST_alter_role_set_stmt:
-    case AST_drop_role_stmt:
-    case AST_grant_stmt:
-    case AST_grant_role_stmt:
-    case AST_alter_default_privileges_stmt:
-    case AST_drop_owned_stmt:
-    case AST_reassign_owned_stmt:
-    case AST_policy_stmt:
-    case AST_alter_system_stmt:
-        return true;
-    case AST_drop_stmt:
-        return ast_to(drop_stmt, stmt)->kind == AST_OBJ_POLICY;
-    default:
-        return ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->kind == AST_OBJ_ROLE;
-    }
-}
-
 void ddl_note_changed(struct ddl *d, uint32_t oid)
 {
     enum { NOTED_BYTES_MAX = 256 };
@@ -270,11 +249,11 @@ void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const st
 {
     bool has_text = d->text && stmt->start < stmt->end && stmt->end <= strlen(d->text);
     session_act_as(d->s, d->acting);
-    if (ast_is(vacuum_stmt, stmt) || rc == ERR_SERIALIZATION_FAILURE)
+    uint32_t traits = statement_traits(stmt);
+    if ((traits & STMT_NOT_AUDITED) || rc == ERR_SERIALIZATION_FAILURE)
         return;
-    uint8_t class = ast_is(lock_stmt, stmt) ? AUDIT_WRITE | AUDIT_DDL
-                    : is_about_roles(stmt)  ? AUDIT_ROLE
-                                            : AUDIT_DDL;
+    uint8_t class = (traits & STMT_CHANGES_ACCESS ? AUDIT_ROLE : AUDIT_DDL) |
+                    (traits & STMT_AUDITED_AS_WRITE ? AUDIT_WRITE : 0);
     audit_statement(
         d->s, &(struct audit_statement){.class = class,
                                         .command = d->result->tag,

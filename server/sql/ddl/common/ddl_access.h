@@ -81,9 +81,6 @@ int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out,
 
 /* ---- commands ---- */
 
-int ddl_alter_default_privileges(struct ddl *d,
-                                 const struct ast_alter_default_privileges_stmt *stmt,
-                                 struct err *err) MUST_CHECK;
 /* Executes the GRANT or REVOKE `stmt` on one of its objects, which the caller has found and locked.
  */
 int ddl_grant_on(struct ddl *d, const struct ast_grant_stmt *stmt, struct acl_subject *subject,
@@ -93,8 +90,6 @@ int ddl_grant_on(struct ddl *d, const struct ast_grant_stmt *stmt, struct acl_su
  * superuser, the grants of every grantor are removed. */
 int ddl_revoke_all(struct ddl *d, const struct cat_object *obj, uint32_t role,
                    struct err *err) MUST_CHECK;
-int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt,
-                   struct err *err) MUST_CHECK;
 /* Fails unless the current user may alter, rename or comment on `role`. If `own_too` is set, users
  * may also act on their own role. */
 int ddl_need_role(struct ddl *d, const struct cat_object *role, bool own_too,
@@ -103,15 +98,9 @@ int ddl_need_role(struct ddl *d, const struct cat_object *role, bool own_too,
 int ddl_check_role_name(const char *name, struct err *err) MUST_CHECK;
 int ddl_check_role_rename(struct ddl *d, const struct cat_object *role, const char *name,
                           struct err *err) MUST_CHECK;
-int ddl_drop_owned_by(struct ddl *d, const struct ast_drop_owned_stmt *stmt,
-                      struct err *err) MUST_CHECK;
-int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt,
-                       struct err *err) MUST_CHECK;
 /* Fails with dependent_objects_still_exist (2BP01) if `role` owns an object, or is named in an ACL
  * or a policy, in any database. */
 int ddl_check_role_unused(struct ddl *d, const struct cat_object *role, struct err *err) MUST_CHECK;
-int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt,
-                     struct err *err) MUST_CHECK;
 /* Restores cluster settings from the backup's object `saved`. It takes the audit classes unless
  * this cluster has set its own, and merges the revoked certificates. The login rules and the
  * privilege enforcement mode of this cluster are kept. */

@@ -149,7 +149,6 @@ int ddl_role(struct ddl *d, const struct ast_role_spec *spec, uint32_t *oid,
              struct err *err) MUST_CHECK;
 const char *ddl_text_of(const struct ast_node *arg); /* of an option's value; NULL = none */
 bool ddl_int_of(const struct ast_node *arg, int64_t *value);
-void ddl_tag(struct ddl *d, const char *tag);
 struct cat_object *ddl_new_relation(struct ddl *d, char kind, uint32_t oid, uint32_t namespace_oid,
                                     const char *name);
 /* Calls ddl_put if `rc` is 0. Otherwise releases `take_new` and returns `rc`. */
@@ -168,51 +167,19 @@ int ddl_partition_check_unreferenced(struct ddl *d, const struct cat_object *par
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct err *err) MUST_CHECK;
+#define DDL(node, tag, traits, function)                                                           \
+    int function(struct ddl *d, const struct ast_##node *stmt, struct err *err) MUST_CHECK;
+#include "parser/statement.def"
+
 int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
                         const struct ast_into_clause *into, bool if_not_exists,
                         struct err *err) MUST_CHECK;
-int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct err *err) MUST_CHECK;
-int ddl_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *err) MUST_CHECK;
 int ddl_reindex_next(struct ddl *d, struct err *err) MUST_CHECK; /* BUILD_TABLES */
-int ddl_create_sequence(struct ddl *d, const struct ast_create_seq_stmt *stmt,
-                        struct err *err) MUST_CHECK;
-int ddl_alter_sequence(struct ddl *d, const struct ast_alter_seq_stmt *stmt,
-                       struct err *err) MUST_CHECK;
-int ddl_create_view(struct ddl *d, const struct ast_view_stmt *stmt, struct err *err) MUST_CHECK;
-int ddl_alter_extension(struct ddl *d, const struct ast_alter_extension_stmt *stmt,
-                        struct err *err) MUST_CHECK;
-int ddl_create_extension(struct ddl *d, const struct ast_create_extension_stmt *stmt,
-                         struct err *err) MUST_CHECK;
 typedef int ddl_command(struct ddl *d, const struct ast_node *stmt, struct err *err);
 int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt,
                       ddl_command *run_element, struct err *err) MUST_CHECK;
-int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *stmt,
-                        struct err *err) MUST_CHECK;
-int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt,
-                      struct err *err) MUST_CHECK;
-int ddl_create_role(struct ddl *d, const struct ast_create_role_stmt *stmt,
-                    struct err *err) MUST_CHECK;
-int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt,
-                   struct err *err) MUST_CHECK;
-int ddl_set_for_role(struct ddl *d, const struct ast_alter_role_set_stmt *stmt,
-                     struct err *err) MUST_CHECK;
-int ddl_set_for_database(struct ddl *d, const struct ast_alter_database_set_stmt *stmt,
-                         struct err *err) MUST_CHECK;
-int ddl_drop_role(struct ddl *d, const struct ast_drop_role_stmt *stmt, struct err *err) MUST_CHECK;
-int ddl_grant(struct ddl *d, const struct ast_grant_stmt *stmt, struct err *err) MUST_CHECK;
-int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err) MUST_CHECK;
-int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err *err) MUST_CHECK;
 int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                     struct err *err) MUST_CHECK;
-int ddl_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err) MUST_CHECK;
-int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt,
-                   struct err *err) MUST_CHECK;
-int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt,
-                  struct err *err) MUST_CHECK;
-int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *err) MUST_CHECK;
-int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *err) MUST_CHECK;
-int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *err) MUST_CHECK;
 /* BUILD_ANALYZE */
 int ddl_analyze_next(struct ddl *d, struct err *err) MUST_CHECK;
 

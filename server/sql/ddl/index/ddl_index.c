@@ -136,7 +136,6 @@ int ddl_copy_index(struct ddl *d, const struct cat_object *from, const struct ca
 int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
-    ddl_tag(d, "CREATE INDEX");
     int rc = stmt->concurrent ? session_forbid_block(d->s, "CREATE INDEX CONCURRENTLY", err) : 0;
     if (!rc)
         rc = ddl_find(d, stmt->relation, "rm",

@@ -398,7 +398,6 @@ int ddl_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *
     bool concurrently = option_is_on(stmt->options, "concurrently");
     const struct cat_object *table;
     uint32_t at, index = 0;
-    ddl_tag(d, "REINDEX");
     if (!stmt->relation)
         return begin_many(d, stmt, concurrently, err);
     int rc = concurrently ? session_forbid_block(d->s, "REINDEX CONCURRENTLY", err) : 0;

@@ -390,12 +390,8 @@ static int run(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
         return ddl_inherit_create(d, command, create, err);
     if (create && (create->partition_by || create->partition_of))
         return create_table(d, command, create, err);
-    if (is_partition_cmd(stmt)) {
-        rc = ddl_partition_alter(d, command, ast_to(alter_table_stmt, stmt), err);
-        ddl_tag(d, ast_to(alter_table_stmt, stmt)->kind == AST_OBJ_INDEX ? "ALTER INDEX"
-                                                                         : "ALTER TABLE");
-        return rc;
-    }
+    if (is_partition_cmd(stmt))
+        return ddl_partition_alter(d, command, ast_to(alter_table_stmt, stmt), err);
     if (changed_by(stmt))
         return change_table(d, command, stmt, err);
     if (ast_is(drop_stmt, stmt) && ast_to(drop_stmt, stmt)->kind == AST_OBJ_INDEX)

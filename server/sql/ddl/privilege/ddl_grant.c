@@ -505,7 +505,6 @@ static int change_parameter(const struct grant *g, const char *name, struct err 
 int ddl_grant(struct ddl *d, const struct ast_grant_stmt *stmt, struct err *err)
 {
     struct grant g;
-    ddl_tag(d, stmt->is_grant ? "GRANT" : "REVOKE");
     int rc = read_statement(d, stmt, &g, err);
     for (uint32_t i = 0, oid = 0; !rc && i < ast_count(stmt->objects); i++) {
         const struct ast_node *name = stmt->objects->items[i];
@@ -523,7 +522,6 @@ int ddl_grant_on(struct ddl *d, const struct ast_grant_stmt *stmt, struct acl_su
                  struct err *err)
 {
     struct grant g;
-    ddl_tag(d, stmt->is_grant ? "GRANT" : "REVOKE");
     return read_statement(d, stmt, &g, err) ? err->code : change_subject(&g, subject, err);
 }
 
@@ -583,7 +581,6 @@ int ddl_alter_default_privileges(struct ddl *d,
 {
     const struct ast_list *roles = NULL, *schemas = NULL;
     struct grant g;
-    ddl_tag(d, "ALTER DEFAULT PRIVILEGES");
     for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
         const struct ast_list **list = strcmp(e->name, "roles") == 0 ? &roles : &schemas;

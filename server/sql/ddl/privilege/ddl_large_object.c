@@ -152,10 +152,8 @@ bool ddl_large_handles(const struct ast_node *stmt)
 
 int ddl_large_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
 {
-    if (ast_is(comment_stmt, stmt)) {
-        ddl_tag(d, "COMMENT");
+    if (ast_is(comment_stmt, stmt))
         return change_object(d, stmt, ast_to(comment_stmt, stmt)->object, err);
-    }
     const struct ast_list *numbers = ast_is(grant_stmt, stmt) ? ast_to(grant_stmt, stmt)->objects
                                                               : ast_to(drop_stmt, stmt)->objects;
     for (uint32_t i = 0; i < ast_count(numbers); i++)

@@ -415,14 +415,6 @@ static int read_all(struct ddl *d, const struct ast_create_function_stmt *stmt,
     return read_body(d, stmt, routine, err);
 }
 
-const char *ddl_function_tag(const struct ast_create_function_stmt *stmt)
-{
-    return stmt->is_procedure   ? "CREATE PROCEDURE"
-           : stmt->is_aggregate ? "CREATE AGGREGATE"
-           : stmt->is_operator  ? "CREATE OPERATOR"
-                                : "CREATE FUNCTION";
-}
-
 /* Decides has_full_types for `f`, which replaces `old` unless that is NULL. All nodes must evaluate
  * a routine alike, and running the same CREATE OR REPLACE again must not invalidate an index. */
 static bool gets_full_types(const struct ddl *d, const struct cat_function *f,
@@ -459,14 +451,12 @@ static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
     return ddl_need(d, *old, DDL_NEEDS_OWNER, err);
 }
 
-static int create_function(struct ddl *d, const struct ast_create_function_stmt *stmt,
-                           struct err *err)
+int ddl_create_function(struct ddl *d, const struct ast_create_function_stmt *stmt, struct err *err)
 {
     const char *name = ast_string_at(stmt->name, ast_count(stmt->name) - 1);
     struct cat_object *routine = cat_object_create(CLASS_PROC, 0, d->s->db_oid, name);
     const struct cat_object *old = NULL;
     char checks[8];
-    ddl_tag(d, ddl_function_tag(stmt));
     if (define(d, stmt, routine, &old, err)) {
         cat_object_unref(routine);
         return err->code;
@@ -482,15 +472,6 @@ static int create_function(struct ddl *d, const struct ast_create_function_stmt 
     /* Check the body only after the routine is stored, because it may call itself. */
     return d->s->above->check_routine(d->task, d->s, catalog_view_object(d->view, oid),
                                       d->text ? d->text : "", err);
-}
-
-int ddl_routine_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
-{
-    if (ast_is(create_function_stmt, stmt))
-        return create_function(d, ast_to(create_function_stmt, stmt), err);
-    if (ast_is(alter_function_stmt, stmt))
-        return ddl_alter_function(d, ast_to(alter_function_stmt, stmt), err);
-    return ddl_create_trigger(d, ast_to(create_trigger_stmt, stmt), err);
 }
 
 /* ---- lookup for other commands ---- */

@@ -151,7 +151,6 @@ void ddl_function_keep_path(struct ddl *d, struct cat_object *routine)
 int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
-    ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(stmt->kind)));
     if (ddl_find_object(d, stmt->kind, &stmt->func->node, KV_SHARE_UPDATE_EXCLUSIVE, false, &old,
                         err))
         return err->code;

@@ -1,5 +1,5 @@
 /* ddl_routine.h: the commands that create and alter functions, procedures, aggregates and
- * operators, and the dispatch of CREATE TRIGGER (table/ddl_trigger.c). */
+ * operators. */
 #ifndef CAIRN_SERVER_SQL_DDL_ROUTINE_DDL_ROUTINE_H
 #define CAIRN_SERVER_SQL_DDL_ROUTINE_DDL_ROUTINE_H
 
@@ -7,17 +7,6 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/table/ddl_trigger.h"
 
-static inline bool ddl_routine_handles(const struct ast_node *stmt)
-{
-    return ast_is(create_function_stmt, stmt) || ast_is(alter_function_stmt, stmt) ||
-           ast_is(create_trigger_stmt, stmt);
-}
-
-/* Executes a statement for which ddl_routine_handles returns true. */
-int ddl_routine_run(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
-
-int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt,
-                       struct err *err) MUST_CHECK;
 /* Applies the options that CREATE FUNCTION and ALTER FUNCTION share to `routine`, which is being
  * built. The caller handles AS and LANGUAGE. */
 int ddl_function_options(struct ddl *d, const struct ast_list *options, struct cat_object *routine,
@@ -36,7 +25,5 @@ int ddl_aggregate_operator_params(struct ddl *d, const struct ast_create_functio
  * parameters must already be set. */
 int ddl_aggregate_operator_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
                                 struct cat_object *obj, struct err *err) MUST_CHECK;
-/* Returns the command tag, such as "CREATE FUNCTION". */
-const char *ddl_function_tag(const struct ast_create_function_stmt *stmt);
 
 #endif

@@ -181,7 +181,6 @@ int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *e
 {
     struct index_build *b = &d->result->build;
     struct err in_block;
-    ddl_tag(d, stmt->is_vacuum ? "VACUUM" : "ANALYZE");
     d->nowait = b->skip_locked = option_is_on(stmt->options, "skip_locked");
     b->vacuums = stmt->is_vacuum;
     b->is_full = option_is_on(stmt->options, "full");

@@ -98,7 +98,6 @@ int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *s
     const char *name = ast_string_at(stmt->name, n - 1);
     const struct cat_object *table;
     struct column_group group = {0};
-    ddl_tag(d, "CREATE STATISTICS");
     if (ddl_namespace(d, n > 1 ? ast_string_at(stmt->name, n - 2) : NULL, &namespace_oid, err) ||
         ddl_find(d, stmt->relation, "rm", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err))
         return err->code;

@@ -5,8 +5,6 @@
 
 #include "server/sql/ddl/common/ddl_class.h"
 
-int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *stmt,
-                            struct err *err) MUST_CHECK;
 /* Drops the statistics objects that include column `attnum` of the table. Call it when that column
  * is dropped. */
 int ddl_drop_groups_of_column(struct ddl *d, uint32_t table_oid, int32_t attnum,

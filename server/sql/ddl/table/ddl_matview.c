@@ -1,6 +1,8 @@
 /* ddl_matview.c: creates materialized views and computes their rows. */
 #include "server/sql/ddl/table/ddl_matview.h"
 
+#include <stdio.h>
+
 #include <string.h>
 
 #include "parser/parser.h"
@@ -69,7 +71,6 @@ int ddl_create_matview(struct ddl *d, const struct ast_create_table_as *stmt, st
     bool existed = ddl_name_taken(d, namespace_oid, empty.relation->name);
     empty.no_data = true;
     rc = ddl_create_table_as(d, ast_copy(d->arena, stmt->query), &empty, stmt->if_not_exists, err);
-    ddl_tag(d, "CREATE MATERIALIZED VIEW");
     if (rc || existed)
         return rc;
     const struct cat_object *table =
@@ -87,7 +88,8 @@ int ddl_create_matview(struct ddl *d, const struct ast_create_table_as *stmt, st
         return rc;
     rc = fill(d, table->oid, &n_rows, err);
     if (!rc)
-        ddl_tag(d, arena_printf(d->arena, "SELECT %llu", (unsigned long long)n_rows));
+        (void)snprintf(d->result->tag, sizeof d->result->tag, "SELECT %llu",
+                       (unsigned long long)n_rows);
     return rc;
 }
 
@@ -165,10 +167,11 @@ static int compute(struct ddl *d, const struct cat_object *obj, bool concurrentl
     return run_as_owner_end(d->s, &loan, rc, err);
 }
 
+/* A plain refresh fills new physical tables and blocks readers. With CONCURRENTLY, it deletes and
+ * inserts only the rows that differ, and readers continue. */
 int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
-    ddl_tag(d, "REFRESH MATERIALIZED VIEW");
     int rc = ddl_find(d, stmt->relation, "m", stmt->concurrent ? KV_EXCLUSIVE : KV_ACCESS_EXCLUSIVE,
                       false, &obj, err);
     if (rc == ERR_WRONG_OBJECT_TYPE)

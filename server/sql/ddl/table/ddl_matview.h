@@ -10,9 +10,5 @@
 
 int ddl_create_matview(struct ddl *d, const struct ast_create_table_as *stmt,
                        struct err *err) MUST_CHECK;
-/* Executes REFRESH MATERIALIZED VIEW. A plain refresh fills new physical tables and blocks readers.
- * With CONCURRENTLY, it deletes and inserts only the rows that differ, and readers continue. */
-int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt,
-                        struct err *err) MUST_CHECK;
 
 #endif

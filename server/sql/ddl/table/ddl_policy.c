@@ -117,7 +117,6 @@ static struct cat_object *make_policy(struct ddl *d, const struct ast_policy_stm
 int ddl_define_policy(struct ddl *d, const struct ast_policy_stmt *stmt, struct err *err)
 {
     const struct cat_object *table;
-    ddl_tag(d, stmt->is_alter ? "ALTER POLICY" : "CREATE POLICY");
     if (ddl_find(d, stmt->relation, "r", KV_ACCESS_EXCLUSIVE, false, &table, err) ||
         (!stmt->is_alter && check_name(d, NULL, table->oid, stmt->name, err)))
         return err->code;

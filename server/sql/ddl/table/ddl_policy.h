@@ -4,8 +4,6 @@
 
 #include "server/sql/ddl/common/ddl_class.h"
 
-int ddl_define_policy(struct ddl *d, const struct ast_policy_stmt *stmt,
-                      struct err *err) MUST_CHECK;
 /* Executes ALTER TABLE ... ENABLE, DISABLE, FORCE or NO FORCE ROW LEVEL SECURITY. */
 int ddl_switch_row_security(struct ddl *d, const struct cat_object *table,
                             const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;

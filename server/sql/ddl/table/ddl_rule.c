@@ -69,7 +69,6 @@ static int define(struct ddl *d, const struct ast_rule_stmt *stmt,
 int ddl_create_rule(struct ddl *d, const struct ast_rule_stmt *stmt, struct err *err)
 {
     const struct cat_object *relation;
-    ddl_tag(d, "CREATE RULE");
     if (ddl_find(d, stmt->relation, "rv", KV_ACCESS_EXCLUSIVE, false, &relation, err))
         return err->code;
     if (strcmp(stmt->event, "SELECT") == 0) {

@@ -5,7 +5,6 @@
 
 #include "server/sql/ddl/common/ddl_class.h"
 
-int ddl_create_rule(struct ddl *d, const struct ast_rule_stmt *stmt, struct err *err) MUST_CHECK;
 /* Executes ALTER TABLE ... ENABLE RULE or DISABLE RULE. */
 int ddl_switch_rule(struct ddl *d, const struct cat_object *table,
                     const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;

@@ -307,7 +307,6 @@ int ddl_make_sequence(struct ddl *d, const struct cat_object *table, struct cat_
 int ddl_create_sequence(struct ddl *d, const struct ast_create_seq_stmt *stmt, struct err *err)
 {
     uint32_t ns, oid;
-    ddl_tag(d, "CREATE SEQUENCE");
     int rc = ddl_namespace_for(d, stmt->relation, &ns, err);
     if (rc)
         return rc;
@@ -373,7 +372,6 @@ static int alter_sequence(struct ddl *d, const struct cat_object *obj,
 int ddl_alter_sequence(struct ddl *d, const struct ast_alter_seq_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
-    ddl_tag(d, "ALTER SEQUENCE");
     int rc = ddl_find(d, stmt->relation, "S", KV_SHARE_ROW_EXCLUSIVE, stmt->missing_ok, &obj, err);
     return rc || !obj ? rc : alter_sequence(d, obj, stmt->options, err);
 }

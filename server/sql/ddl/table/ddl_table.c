@@ -412,7 +412,6 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
 {
     uint32_t ns, oid;
     bool exists;
-    ddl_tag(d, "CREATE TABLE");
     int rc = refuse_forms(stmt, err);
     if (!rc)
         rc = ddl_namespace_for(d, stmt->relation, &ns, err);
@@ -510,7 +509,6 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
 {
     uint32_t ns, oid;
     bool exists;
-    ddl_tag(d, "CREATE TABLE AS");
     if (!ast_is(select_stmt, query))
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "prepared statement is not a SELECT");
     int rc = ddl_namespace_for(d, into->relation, &ns, err);

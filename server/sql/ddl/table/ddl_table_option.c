@@ -164,11 +164,12 @@ static int check_order(const struct cat_index *x, struct err *err)
                     "To read columns in index order, create an index that lists them in INCLUDE.");
 }
 
+/* Rows are always stored in primary key order, so clustering on the primary key moves no rows. Any
+ * other index fails with feature_not_supported (0A000). */
 int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt, struct err *err)
 {
     const struct cat_object *table;
     const struct cat_index *x;
-    ddl_tag(d, "CLUSTER");
     if (!stmt->relation) {
         int rc = session_forbid_block(d->s, "CLUSTER", err);
         for (uint64_t at = 0; !rc && (table = catalog_view_next(d->view, CLASS_RELATION, &at));)

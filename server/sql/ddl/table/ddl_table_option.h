@@ -16,10 +16,6 @@ int ddl_table_option_check(struct ddl *d, const struct ast_list *options, bool r
 /* Executes ALTER TABLE ... CLUSTER ON `index`, or SET WITHOUT CLUSTER if `index` is NULL. */
 int ddl_table_cluster_on(struct ddl *d, const struct cat_object *table, const char *index,
                          struct err *err) MUST_CHECK;
-/* Executes CLUSTER. Rows are always stored in primary key order, so clustering on the primary key
- * moves no rows. Any other index fails with feature_not_supported (0A000). */
-int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt,
-                      struct err *err) MUST_CHECK;
 int ddl_table_replica_identity(struct ddl *d, const struct cat_object *table,
                                const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;
 

@@ -201,7 +201,6 @@ static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t tabl
 int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt, struct err *err)
 {
     const struct cat_object *table;
-    ddl_tag(d, "CREATE TRIGGER");
     if (stmt->replace && stmt->is_constraint)
         return session_unsupported(err, "CREATE OR REPLACE CONSTRAINT TRIGGER");
     if (ddl_find_for(d, stmt->relation, "rv", KV_SHARE_ROW_EXCLUSIVE, false, ACL_TRIGGER, &table,

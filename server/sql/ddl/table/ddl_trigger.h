@@ -4,8 +4,6 @@
 
 #include "server/sql/ddl/common/ddl_class.h"
 
-int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt,
-                       struct err *err) MUST_CHECK;
 /* Executes ALTER TABLE ... ENABLE TRIGGER or DISABLE TRIGGER. */
 int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
                         const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;

@@ -123,7 +123,6 @@ int ddl_create_cast(struct ddl *d, const struct ast_create_cast_stmt *stmt, stru
                           .method = stmt->function ? 'f'
                                     : stmt->inout  ? 'i'
                                                    : 'b'};
-    ddl_tag(d, "CREATE CAST");
     if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "create a cast", err) ||
         read_types(d, stmt->types, &c, err) || check_types(d, &c, err) ||
         (stmt->function && read_function(d, stmt->function, &c, err)) || ddl_oid(d, &c.oid, err))

@@ -196,7 +196,6 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     uint32_t oid, namespace_oid, n = ast_count(stmt->name);
     const char *name = ast_string_at(stmt->name, n - 1), *version = NULL;
     struct definition def = {0};
-    ddl_tag(d, "CREATE COLLATION");
     if (ddl_namespace(d, n > 1 ? ast_string_at(stmt->name, n - 2) : NULL, &namespace_oid, err) ||
         read_definition(d, stmt->options, &def, err) ||
         (def.is_icu && library_version(d, def.locale, &version, err)))
@@ -226,7 +225,6 @@ static int refresh_version(struct ddl *d, const struct ast_define_stmt *stmt, st
     const char *schema, *last = ddl_last_name(&name.node, &schema), *version = NULL;
     const struct cat_object *obj = NULL;
     uint32_t oid;
-    ddl_tag(d, "ALTER COLLATION");
     if (collation_find(d->view, schema, last, &oid, err) ||
         (collation_is_stored(oid) &&
          ddl_find_object(d, AST_OBJ_COLLATION, &name.node, KV_ACCESS_EXCLUSIVE, false, &obj, err)))

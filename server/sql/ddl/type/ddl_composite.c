@@ -17,7 +17,6 @@ int ddl_create_composite(struct ddl *d, const struct ast_composite_type_stmt *st
 {
     const char *name = ast_string_at(stmt->name, ast_count(stmt->name) - 1);
     uint32_t namespace_oid, oid;
-    ddl_tag(d, "CREATE TYPE");
     int rc = ddl_place_type(d, stmt->name, &namespace_oid, &oid, err);
     if (rc)
         return rc;
@@ -82,7 +81,6 @@ static int run_command(struct ddl *d, const struct cat_object *old,
 int ddl_alter_composite(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
-    ddl_tag(d, "ALTER TYPE");
     int rc = ddl_find(d, stmt->relation, "c", KV_ACCESS_EXCLUSIVE, false, &obj, err);
     for (uint32_t i = 0; i < ast_count(stmt->cmds) && !rc; i++)
         rc = run_command(d, catalog_view_object(d->view, obj->oid),

@@ -189,7 +189,6 @@ static int take_constraints(struct ddl *d, struct cat_object *domain, const stru
 int ddl_create_domain(struct ddl *d, const struct ast_create_domain_stmt *stmt, struct err *err)
 {
     struct cat_object *domain;
-    ddl_tag(d, "CREATE DOMAIN");
     int rc = ddl_new_type(d, stmt->name, 'd', &domain, err);
     if (rc)
         return rc;
@@ -351,7 +350,6 @@ static int change_domain(struct ddl *d, const struct cat_object *old, struct cat
 int ddl_alter_domain(struct ddl *d, const struct ast_alter_domain_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
-    ddl_tag(d, "ALTER DOMAIN");
     int rc = ddl_find_object(d, AST_OBJ_DOMAIN, ddl_name_node(d, stmt->name), KV_ACCESS_EXCLUSIVE,
                              false, &old, err);
     if (rc)
@@ -375,7 +373,6 @@ static int find_named_check(struct ddl *d, const struct ast_node *domain, const 
 int ddl_rename_domain_constraint(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
-    ddl_tag(d, "ALTER DOMAIN");
     int rc = find_named_check(d, stmt->object, stmt->sub_name, &old, err);
     if (!rc)
         rc = check_unused(old, stmt->new_name, err);

@@ -95,7 +95,6 @@ int ddl_create_enum(struct ddl *d, const struct ast_create_enum_stmt *stmt, stru
 {
     struct cat_object *obj;
     uint32_t n = ast_count(stmt->values);
-    ddl_tag(d, "CREATE TYPE");
     int rc = n > LABELS_MAX ? refuse_many(err) : ddl_new_type(d, stmt->name, 'e', &obj, err);
     if (rc)
         return rc;
@@ -202,7 +201,6 @@ int ddl_alter_enum(struct ddl *d, const struct ast_alter_enum_stmt *stmt, struct
 {
     const struct cat_object *old;
     uint32_t at = 0;
-    ddl_tag(d, "ALTER TYPE");
     int rc = ddl_find_object(d, AST_OBJ_TYPE, ddl_name_node(d, stmt->name),
                              KV_SHARE_UPDATE_EXCLUSIVE, false, &old, err);
     if (!rc && !type_is_enum(old->oid))

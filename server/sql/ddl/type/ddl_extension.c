@@ -63,7 +63,6 @@ int ddl_create_extension(struct ddl *d, const struct ast_create_extension_stmt *
                          struct err *err)
 {
     const struct extension *x = extension_named(stmt->name);
-    ddl_tag(d, "CREATE EXTENSION");
     if (strcmp(stmt->name, "plpgsql") == 0 || (x && catalog_extension(d->view, x->number)))
         return report_existing(d, stmt, err);
     if (!x) {
@@ -98,7 +97,6 @@ int ddl_alter_extension(struct ddl *d, const struct ast_alter_extension_stmt *st
     const struct cat_object *obj;
     const struct extension *x = extension_named(stmt->name);
     const char *version = x ? x->version : "1.0";
-    ddl_tag(d, "ALTER EXTENSION");
     if (strcmp(stmt->name, "plpgsql") != 0 &&
         ddl_find_object(d, AST_OBJ_EXTENSION, ast_new_string(d->arena, stmt->name),
                         KV_SHARE_UPDATE_EXCLUSIVE, false, &obj, err))

@@ -249,7 +249,6 @@ static int find_locked(struct ddl *d, enum ast_object_kind kind, struct ast_list
                        const struct cat_object **out, struct err *err)
 {
     struct ast_node_list name = {.node.tag = AST_node_list, .items = names};
-    ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(kind)));
     return ddl_find_object(d, kind, &name.node, KV_SHARE_UPDATE_EXCLUSIVE, false, out, err);
 }
 
@@ -286,7 +285,6 @@ int ddl_define_search(struct ddl *d, const struct ast_define_stmt *stmt, struct 
     uint32_t oid, namespace_oid, n = ast_count(stmt->name);
     if (stmt->is_alter)
         return alter_dictionary(d, stmt, err);
-    ddl_tag(d, arena_printf(d->arena, "CREATE %s", ast_object_kind_name(stmt->kind)));
     if (ddl_namespace(d, n > 1 ? ast_string_at(stmt->name, n - 2) : NULL, &namespace_oid, err) ||
         ddl_oid(d, &oid, err))
         return err->code;

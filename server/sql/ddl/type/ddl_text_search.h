@@ -8,8 +8,5 @@
 /* Executes CREATE TEXT SEARCH CONFIGURATION, and CREATE or ALTER TEXT SEARCH DICTIONARY. */
 int ddl_define_search(struct ddl *d, const struct ast_define_stmt *stmt,
                       struct err *err) MUST_CHECK;
-/* Executes ALTER TEXT SEARCH CONFIGURATION with ADD, ALTER or DROP MAPPING. */
-int ddl_alter_mapping(struct ddl *d, const struct ast_alter_mapping_stmt *stmt,
-                      struct err *err) MUST_CHECK;
 
 #endif

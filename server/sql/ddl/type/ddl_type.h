@@ -29,14 +29,6 @@ const struct ast_node *ddl_name_node(struct ddl *d, const struct ast_list *name)
  * in the search path. */
 const char *ddl_type_name(struct ddl *d, uint32_t type);
 
-int ddl_create_enum(struct ddl *d, const struct ast_create_enum_stmt *stmt,
-                    struct err *err) MUST_CHECK;
-int ddl_alter_enum(struct ddl *d, const struct ast_alter_enum_stmt *stmt,
-                   struct err *err) MUST_CHECK;
-int ddl_create_domain(struct ddl *d, const struct ast_create_domain_stmt *stmt,
-                      struct err *err) MUST_CHECK;
-int ddl_alter_domain(struct ddl *d, const struct ast_alter_domain_stmt *stmt,
-                     struct err *err) MUST_CHECK;
 int ddl_rename_domain_constraint(struct ddl *d, const struct ast_rename_stmt *stmt,
                                  struct err *err) MUST_CHECK;
 int ddl_comment_domain_constraint(struct ddl *d, const struct ast_comment_stmt *stmt,
@@ -44,16 +36,10 @@ int ddl_comment_domain_constraint(struct ddl *d, const struct ast_comment_stmt *
 /* Drops the constraint `oid` from `domain`, which must be locked. */
 int ddl_drop_domain_constraint(struct ddl *d, const struct cat_object *domain, uint32_t oid,
                                struct err *err) MUST_CHECK;
-int ddl_create_range(struct ddl *d, const struct ast_create_range_stmt *stmt,
-                     struct err *err) MUST_CHECK;
 /* Allocates a new OID for a range type and adds the mapping to `numbers` (catalog_renumber.h). The
  * entry also covers the multirange type and the array types. */
 int ddl_renumber_range(struct ddl *d, const struct cat_object *range, struct intmap *numbers,
                        struct err *err) MUST_CHECK;
-int ddl_create_cast(struct ddl *d, const struct ast_create_cast_stmt *stmt,
-                    struct err *err) MUST_CHECK;
-int ddl_create_composite(struct ddl *d, const struct ast_composite_type_stmt *stmt,
-                         struct err *err) MUST_CHECK;
 int ddl_alter_composite(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                         struct err *err) MUST_CHECK;
 /* Called at the end of a statement. Rewrites the tables that store values of the row types that the
