@@ -227,6 +227,31 @@ static int put_fractions(struct binder *b, enum ordered which, const struct sort
                 : put_constant(which, values, &fraction->value, sql, err);
 }
 
+static const char *name_sort_operator(const struct ast_sort_by *by)
+{
+    if (by->dir == AST_SORT_USING)
+        return ast_string_at(by->using_op, ast_count(by->using_op) - 1);
+    return by->dir == AST_SORT_DESC ? ">" : "<";
+}
+
+static bool is_descending(const struct ast_sort_by *by)
+{
+    return strcmp(name_sort_operator(by), ">") == 0;
+}
+
+static int check_sort_operators(struct binder *b, const struct ast_func_call *call, struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(call->order_by); i++) {
+        const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[i]);
+        if (is_descending(by) || strcmp(name_sort_operator(by), "<") == 0)
+            continue;
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "WITHIN GROUP (ORDER BY ... USING %s) is not supported", name_sort_operator(by));
+        return bind_error(b, &by->node, err);
+    }
+    return 0;
+}
+
 /* Makes the SQL texts for the group's values. In the SQL, $1 is the value
  * and $3 is the FILTER condition. percentile_cont accepts only numbers and intervals, because it
  * must interpolate. */
@@ -245,7 +270,7 @@ static int describe_values(struct binder *b, const struct ast_func_call *call, e
         }
         cast = "::pg_catalog.float8";
     }
-    out->direction = by->dir == AST_SORT_DESC ? " DESC" : "";
+    out->direction = is_descending(by) ? " DESC" : "";
     out->type = type;
     out->are_arrays = array_element_type(type) != 0;
     /* IS NOT NULL would also reject a composite value that has a null field. */
@@ -272,7 +297,7 @@ static void put_before(const struct ast_func_call *call, bool ties, struct buf *
     buf_put_text(sql, "CASE");
     for (uint32_t key = 1; key <= n; key++) {
         const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[key - 1]);
-        bool desc = by->dir == AST_SORT_DESC;
+        bool desc = is_descending(by);
         bool nulls_first = by->nulls == AST_NULLS_DEFAULT ? desc : by->nulls == AST_NULLS_FIRST;
         buf_printf(sql,
                    " WHEN ($%u) IS DISTINCT FROM ($%u) THEN coalesce(($%u) %c ($%u), "
@@ -319,10 +344,10 @@ static int hypothetical_tree(struct binder *b, const struct ast_func_call *call,
         parts[i] = by->expr;
         parts[n + i] = call->args->items[i];
         (void)ast_walk(parts[n + i], b->arena, find_column, &varies);
-        if (!varies && !ast_count(by->using_op))
+        if (!varies)
             continue;
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s %s is not supported", names[which],
-                varies ? "with a non-constant argument" : "with ORDER BY ... USING");
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s with a non-constant argument is not supported",
+                names[which]);
         return bind_error(b, parts[n + i], err);
     }
     parts[(size_t)2 * n] = call->filter;
@@ -356,9 +381,7 @@ int ordered_argument(struct binder *b, const struct ast_func_call *call,
     else if (which >= ORDERED_RANK && ast_count(call->args) != ast_count(call->order_by))
         err_set(err, ERR_UNDEFINED_FUNCTION,
                 "%s requires as many direct arguments as ORDER BY expressions", names[which]);
-    else if (which < ORDERED_RANK &&
-             (ast_count(call->args) != n || ast_count(call->order_by) != 1 ||
-              ast_count(ast_to(sort_by, call->order_by->items[0])->using_op)))
+    else if (which < ORDERED_RANK && (ast_count(call->args) != n || ast_count(call->order_by) != 1))
         err_set(err, ERR_UNDEFINED_FUNCTION,
                 "%s requires %u direct argument%s and one ORDER BY expression", names[which], n,
                 n == 1 ? "" : "s");
@@ -371,6 +394,8 @@ int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t ty
                  struct expr *fraction, struct ast_node **out, struct err *err)
 {
     enum ordered which = find_name(call);
+    if (check_sort_operators(b, call, err))
+        return err->code;
     if (which >= ORDERED_RANK)
         return hypothetical_tree(b, call, which, out, err);
     struct sorted_values values = {0};
