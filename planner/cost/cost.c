@@ -190,8 +190,15 @@ static void cost_nested_join(const struct plan_work *w, const struct cost_rows *
                              struct bill *build)
 {
     charge(build, COST_BYTE, r->in[1] * r->in_width[1]);
-    charge(run, COST_PAIR, r->in[0] * r->in[1]);
-    charge_terms(run, w, r->in[0] * r->in[1]);
+    double pairs = r->in[0] * r->in[1];
+    if (w->scanned > 0) { /* A range join sorts its right side, and tests only what it finds. */
+        double steps = log2(r->in[1] + 1);
+        charge(build, COST_PAIR, r->in[1] * steps);
+        charge(run, COST_PAIR, r->in[0] * steps);
+        pairs = fmin(pairs, at_least(r->scanned, r->out));
+    }
+    charge(run, COST_PAIR, pairs);
+    charge_terms(run, w, pairs);
     charge_joined(run, w, r->out);
 }
 

@@ -18,6 +18,7 @@
 #include "planner/opt/join_int.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/guided_search.h"
+#include "planner/opt/node/range_terms.h"
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/semi_reduction.h"
@@ -79,6 +80,13 @@ static struct pnode *nested_join(struct planner *p, const struct unit *l, const 
     /* Rows without a match come after the pairs of their batch. */
     if (type == PLAN_JOIN_FULL || (n_terms && (type == PLAN_JOIN_LEFT || type == PLAN_JOIN_SINGLE)))
         n->n_order = 0;
+    struct range_join range;
+    if (fmin(l->node->rows, r->node->rows) >= (double)OPTIMIZATION(range_join_rows) &&
+        range_join_find(p, n, &range)) {
+        /* An index range scan for each outer row is estimated to find the same share. */
+        n->scanned = fmax(l->node->rows * r->node->rows * STAT_DEFAULT_BETWEEN, l->node->rows);
+        n->rows = fmin(n->rows, n->scanned);
+    }
     node_price(p, n);
     return n;
 }

@@ -1,18 +1,9 @@
-/* range_join.h: finds the two inequalities by which a nested loop can search its right side
- * (executor/op/join_range.h), as in `at >= start AND at < stop` or in a test for overlap. */
+/* range_join.h: writes the bounds by which a nested loop searches its right side. */
 #ifndef CAIRN_PLANNER_OPT_EMIT_RANGE_JOIN_H
 #define CAIRN_PLANNER_OPT_EMIT_RANGE_JOIN_H
 
-#include "planner/opt/node/opt.h"
+#include "planner/opt/node/range_terms.h"
 
-/* The first term limits a value of the right side from above, and the second from below. */
-struct range_join {
-    struct expr *terms[2];
-    struct expr *operands[2][2]; /* For each term, its operand from each child. */
-};
-
-/* Returns false if the node is no nested loop or has no such terms. */
-bool range_join_find(struct planner *p, const struct pnode *join, struct range_join *out);
 /* Fills in out->bounds if the node is a range join. */
 MUST_CHECK int range_join_emit(struct planner *p, const struct pnode *join,
                                struct plan_nested_join *out, struct err *err);
