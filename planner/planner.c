@@ -13,11 +13,13 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/relkind.h"
 #include "planner/cost/choice.h"
+#include "planner/opt/decorrelation_cost.h"
 #include "planner/opt/index_advisor.h"
 #include "planner/opt/join_removal.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/opt.h"
 #include "planner/opt/shared_cte.h"
+#include "planner/rewrite/used.h"
 #include "planner/rule_plan.h"
 
 static int check_params(struct binder *b, struct err *err)
@@ -29,20 +31,11 @@ static int check_params(struct binder *b, struct err *err)
     return 0;
 }
 
-/* Room for what rewriting may still add. */
-static void alloc_used(struct planner *p)
-{
-    p->used = arena_array(p->arena, uint64_t *, p->b->n_rels + 1);
-    p->known = arena_array(p->arena, struct known, p->b->n_rels + 1);
-    for (uint32_t i = 0; i < p->b->n_rels; i++)
-        p->used[i] = arena_array(p->arena, uint64_t, p->b->rels[i]->n_columns / 64 + 1);
-}
-
 /* Finds the columns that the statement reads, and removes what it does not need. */
 static void prune(struct planner *p, struct query *q)
 {
     do {
-        alloc_used(p);
+        reset_used(p);
         mark_used(p, q);
     } while (drop_unused_columns(p) || remove_useless_left_joins(p));
 }
@@ -71,7 +64,8 @@ static int plan_here(void *arg)
     struct binder *b = a->b;
     struct query *q = a->q;
     struct err *err = a->err;
-    struct planner p = {.b = b, .opt = b->opt, .arena = a->arena};
+    struct planner p = {
+        .b = b, .opt = b->opt, .arena = a->arena, .judge_decorrelation = judge_decorrelation};
     if (p.opt->judge) {
         p.opt->judge->choice = (struct cost_choice){0};
         p.opt->judge->taken = (struct plan_guide){0};

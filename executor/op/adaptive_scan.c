@@ -1,5 +1,5 @@
 /* adaptive_scan.c: the EITHER operator, shown as "Index or Table" in EXPLAIN. It uses an index if
- * the requested spans contain few entries, and otherwise scans the whole table.
+ * the requested spans contain few entries, and otherwise scans the table, in full or in order.
  *
  * The planner cannot know how many rows fall between $1 and $2. Counting index entries costs about
  * a hundredth of fetching their rows, so the operator counts them each time it starts.
@@ -24,6 +24,8 @@ static int count_entries(struct either_op *e, bool *are_few, struct err *err)
     struct batch *first = NULL, *b;
     uint64_t rows = 0;
     int rc = 0;
+    entries->rows_expected = e->plan->entries_max < BATCH_ROWS ? e->plan->entries_max + 1 : 0;
+    entries->rows_suffice = true;
     while (rows <= e->plan->entries_max && !(rc = op_next(entries, BATCH_ROWS, &b, err)) && b) {
         rows += batch_count(b);
         if (first)
@@ -75,12 +77,9 @@ int op_plan_either(struct exec *x, const struct plan_either *plan, struct op **o
     if (rc)
         return rc;
     struct either_op *e = (struct either_op *)*out;
-    struct op *lookup = e->op.child[BY_INDEX];
-    while (lookup && lookup->plan->kind != PLAN_OP_LOOKUP_JOIN)
-        lookup = lookup->child[0];
-    if (bug_if(!lookup, err))
-        return err->code;
     e->plan = plan;
-    e->entries = lookup->child[0];
+    e->entries = e->op.child[BY_INDEX];
+    while (e->entries->child[0])
+        e->entries = e->entries->child[0];
     return 0;
 }

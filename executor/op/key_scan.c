@@ -115,7 +115,8 @@ static int find_keys(struct key_scan_op *k, struct err *err)
     k->searched = k->has_more = true;
     k->n_wanted = (uint32_t)OPTIMIZATION(key_scan_first_keys);
     if (!rc)
-        rc = key_stream_unite(&k->streams, parts, n, &k->keys, err);
+        rc = k->plan->intersects ? key_stream_intersect(&k->streams, parts, n, &k->keys, err)
+                                 : key_stream_unite(&k->streams, parts, n, &k->keys, err);
     return rc ? rc : compute_check(0, err); /* A cancellation may have left the keys unsorted. */
 }
 

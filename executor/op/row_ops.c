@@ -317,7 +317,9 @@ static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t dep
     uint16_t kind = op->plan->kind;
     op->rows_expected = rows;
     op->rows_suffice = suffice;
-    if (kind == PLAN_OP_KEPT && op->child[1])
+    if (kind == PLAN_OP_EITHER)
+        expect_rows(op->child[0], rows, false, depth + 1);
+    if ((kind == PLAN_OP_KEPT || kind == PLAN_OP_EITHER) && op->child[1])
         expect_rows(op->child[1], rows, suffice, depth + 1);
     if (kind == PLAN_OP_AGGREGATE && ((const struct plan_aggregate *)op->plan)->order.n &&
         depth < DEPTH_MAX)

@@ -15,6 +15,7 @@
 #include "storage/kv_lock_ahead.h"
 #include "storage/kv_scan_narrow.h"
 #include "types/type/array.h"
+#include "types/type/like_prefix.h"
 #include "types/type/type.h"
 
 struct span_programs {
@@ -22,6 +23,12 @@ struct span_programs {
     uint32_t n_eq, each;
     struct program low, high;
     bool low_incl, high_incl;
+    uint8_t low_form, high_form;
+};
+
+struct test_programs {
+    const struct plan_test *plan;
+    struct program value, guard;
 };
 
 enum {
@@ -42,7 +49,7 @@ struct scan_op {
     struct kv_scan_spec spec;
     struct kv_scan *scan;
     struct span_programs *spans;
-    struct program *tests;
+    struct test_programs *tests;
     struct program filter;
     const struct plan_key_part **key;
     struct arena arena; /* of one opening: span bytes, test values */
@@ -95,6 +102,24 @@ static int put_bound(struct scan_op *s, struct program *p, const struct plan_key
     return v.null ? 0 : key_put(key, part, &v, err);
 }
 
+/* Works like put_bound for `end`, which is the low or the high bound of `span`. */
+static int put_range_end(struct scan_op *s, const struct span_programs *span, struct program *end,
+                         struct buf *key, bool *null, struct err *err)
+{
+    bool is_high = end == &span->high;
+    uint8_t form = is_high ? span->high_form : span->low_form;
+    struct datum pattern, ends[2];
+    if (form == PLAN_BOUND_VALUE)
+        return put_bound(s, end, s->key[span->n_eq], key, null, err);
+    if (program_scalar(s->op.x, end, &s->arena, &pattern, err))
+        return err->code;
+    *null = pattern.null;
+    if (pattern.null)
+        return 0;
+    like_prefix_range(&pattern.u.bytes, form == PLAN_BOUND_LIKE_PATTERN, &s->arena, ends);
+    return key_put(key, s->key[span->n_eq], &ends[is_high], err);
+}
+
 /* Marker bytes around the non-null values of a part: 0x02 value...; anything from 0x03 on is past
  * them. */
 static int make_range(struct scan_op *s, const struct span_programs *p, struct buf *prefix,
@@ -110,7 +135,7 @@ static int make_range(struct scan_op *s, const struct span_programs *p, struct b
     bool null = false;
     int rc = 0;
     if (first->exec) {
-        rc = put_bound(s, first, part, prefix, &null, err);
+        rc = put_range_end(s, p, first, prefix, &null, err);
         if (rc == 0 && !null && !first_incl && !key_prefix_end(prefix))
             null = true;
     } else {
@@ -124,7 +149,7 @@ static int make_range(struct scan_op *s, const struct span_programs *p, struct b
         return rc;
     }
     if (last->exec) {
-        rc = put_bound(s, last, part, prefix, &null, err);
+        rc = put_range_end(s, p, last, prefix, &null, err);
         if (rc == 0 && !null && last_incl && !key_prefix_end(prefix))
             prefix->len = len;
     } else {
@@ -289,29 +314,75 @@ static void add_bounds(const struct scan_op *s, struct kv_test *tests, struct da
     }
 }
 
+/* Sets s->empty unless a row passes `guard` and the tests that s->spec has so far. */
+static int find_any_row(struct scan_op *s, struct program *guard, struct err *err)
+{
+    struct exec *x = s->op.x;
+    struct kv_scan_spec spec = s->spec;
+    struct kv_scan *scan;
+    struct batch *b;
+    spec.lock = KV_LOCK_NONE;
+    spec.limit_hint = guard->exec ? 0 : 1;
+    int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &spec, &scan, err);
+    if (rc)
+        return rc;
+    s->empty = true;
+    for (uint32_t want = 1, seen; !rc && s->empty; want = want < BATCH_ROWS ? 4 * want : want) {
+        if ((rc = kv_scan_next(x->env.task, scan, want, &b, err)) || !b)
+            break;
+        rc = compute_check(1 + batch_count(b) / 20, err);
+        if (!rc && guard->exec && batch_count(b))
+            rc = program_filter(x, guard, b, BATCH_ROWS, &seen, err);
+        s->empty = !batch_count(b);
+        batch_destroy(b);
+    }
+    scan_count(&s->op, scan);
+    kv_scan_close(x->env.task, scan);
+    return rc;
+}
+
+/* Computes the value of the next test of s->spec, and counts that test if it applies. */
+static int compute_test(struct scan_op *s, struct test_programs *t, struct datum *value,
+                        struct err *err)
+{
+    uint16_t mode = t->plan->mode;
+    int rc = mode == PLAN_TEST_LAZY ? find_any_row(s, &t->guard, err) : 0;
+    if (rc || s->empty)
+        return rc;
+    rc = t->value.exec ? program_scalar(s->op.x, &t->value, &s->arena, value, err) : 0;
+    if (!rc) {
+        s->empty = value->null;
+        s->spec.n_tests++;
+    }
+    if (!rc || mode == PLAN_TEST_SAFE || mode == PLAN_TEST_LAZY)
+        return rc;
+    struct err *failure = arena_memdup(&s->arena, err, sizeof *err);
+    err_clear(err);
+    if (mode == PLAN_TEST_OPTIONAL)
+        return task_check(s->op.x->env.task, err);
+    if ((rc = find_any_row(s, &t->guard, err)) || s->empty)
+        return rc;
+    *err = *failure;
+    return err->code;
+}
+
 static int make_tests(struct scan_op *s, struct err *err)
 {
     static const uint8_t ops[] = {KV_EQ, KV_LT, KV_LE, KV_GT, KV_GE, KV_IS_NULL, KV_NOT_NULL};
     uint32_t n = s->plan->tests.n, n_all = n + 2 * s->n_filters;
     struct kv_test *tests = arena_array(&s->arena, struct kv_test, n_all + 1);
     struct datum *values = arena_array(&s->arena, struct datum, n_all + 1);
-    const struct plan *plan = &s->op.x->plan->plan;
-    for (uint32_t i = 0; i < n; i++) {
-        const struct plan_test *t =
-            plan_at(plan, plan_list_get(plan, s->plan->tests, i), struct plan_test);
-        tests[i] = (struct kv_test){
-            .column_id = t->column_id, .op = ops[t->op], .n_values = 1, .values = &values[i]};
-        if (!s->tests[i].exec)
-            continue;
-        int rc = program_scalar(s->op.x, &s->tests[i], &s->arena, &values[i], err);
-        if (rc)
-            return rc;
-        if (values[i].null)
-            s->empty = true;
-    }
-    add_bounds(s, tests + n, values + n);
     s->spec.tests = tests;
-    s->spec.n_tests = (uint16_t)n_all;
+    s->spec.n_tests = 0;
+    for (uint32_t i = 0; i < n && !s->empty; i++) {
+        const struct plan_test *t = s->tests[i].plan;
+        tests[s->spec.n_tests] = (struct kv_test){
+            .column_id = t->column_id, .op = ops[t->op], .n_values = 1, .values = &values[i]};
+        if (compute_test(s, &s->tests[i], &values[i], err))
+            return err->code;
+    }
+    add_bounds(s, tests + s->spec.n_tests, values + n);
+    s->spec.n_tests += (uint16_t)(2 * s->n_filters);
     return 0;
 }
 
@@ -582,6 +653,8 @@ static int open_span_programs(struct scan_op *s, const struct plan_span *p,
     out->eq = op_alloc(x, sizeof *out->eq * (p->eq.n + 1));
     out->low_incl = p->low_incl;
     out->high_incl = p->high_incl;
+    out->low_form = p->low_form;
+    out->high_form = p->high_form;
     if (bug_if((p->low || p->high) && p->eq.n >= s->plan->key.n, err))
         return err->code;
     for (uint32_t k = 0; k < p->eq.n; k++) {
@@ -607,10 +680,14 @@ static int open_programs(struct scan_op *s, struct err *err)
         rc = open_span_programs(
             s, plan_at(plan, plan_list_get(plan, s->plan->spans, i), struct plan_span),
             &s->spans[i], err);
-    for (uint32_t i = 0; rc == 0 && i < s->plan->tests.n; i++)
-        rc = program_open(
-            x, plan_at(plan, plan_list_get(plan, s->plan->tests, i), struct plan_test)->value,
-            &s->tests[i], err);
+    for (uint32_t i = 0; rc == 0 && i < s->plan->tests.n; i++) {
+        struct test_programs *t = &s->tests[i];
+        t->plan = plan_at(plan, plan_list_get(plan, s->plan->tests, i), struct plan_test);
+        s->op.pure &= t->plan->mode < PLAN_TEST_FALLIBLE;
+        rc = program_open(x, t->plan->value, &t->value, err);
+        if (!rc)
+            rc = program_open(x, t->plan->guard, &t->guard, err);
+    }
     return rc;
 }
 

@@ -389,6 +389,36 @@ static int order_around(struct planner *p, const struct group *g, uint32_t first
     return rc;
 }
 
+static int search_orders(struct planner *p, struct group *g, struct unit *out, struct err *err)
+{
+    out->node = NULL;
+    int rc =
+        g->n_units <= DP_MAX && OPTIMIZATION(join_order_search) ? order_by_dp(p, g, out, err) : 0;
+    if (!rc) /* Reranking may have chosen a plan that join_pair did not return. */
+        join_learned_mark(g, out);
+    return rc || out->node ? rc : order_greedily(p, g, out, err);
+}
+
+/* Under SERIALIZABLE, the search accepts a slower plan that reads fewer rows (price_marks). That
+ * suits only short statements. If *best is a long one, this searches again by time alone. */
+static int limit_price_of_marks(struct planner *p, struct group *g, struct unit *best,
+                                struct err *err)
+{
+    struct unit fastest = {0}, unmarked = *best;
+    unmarked.risk = 0;
+    if (p->ignores_marks || unit_score(&unmarked) < (double)OPTIMIZATION(serializable_join_cost))
+        return 0;
+    for (uint32_t i = 0; i < g->n_units; i++)
+        if (g->units[i].rel)
+            g->units[i].risk = 0;
+    p->ignores_marks = true;
+    int rc = search_orders(p, g, &fastest, err);
+    p->ignores_marks = false;
+    if (!rc)
+        *best = fastest;
+    return rc;
+}
+
 int order_group(struct planner *p, struct group *g, struct unit *out, struct err *err)
 {
     uint32_t plain = 0;
@@ -402,10 +432,6 @@ int order_group(struct planner *p, struct group *g, struct unit *out, struct err
         g->units[i].members = (uint64_t)1 << i;
     g->graph = graph_build(p, g);
     g->learned = join_learned_create(p, g);
-    out->node = NULL;
-    int rc =
-        g->n_units <= DP_MAX && OPTIMIZATION(join_order_search) ? order_by_dp(p, g, out, err) : 0;
-    if (!rc) /* Reranking may have chosen a plan that join_pair did not return. */
-        join_learned_mark(g, out);
-    return rc || out->node ? rc : order_greedily(p, g, out, err);
+    int rc = search_orders(p, g, out, err);
+    return rc || !p->opt->serializable ? rc : limit_price_of_marks(p, g, out, err);
 }

@@ -791,9 +791,14 @@ static bool sorts_in_turn(const struct query *q)
 static struct pnode *plan_limit(struct planner *p, const struct query *q, struct pnode *rows,
                                 struct expr_order *keys)
 {
-    if (q->offset && !q->with_ties && follows_entries(rows)) {
+    if (!q->with_ties && follows_entries(rows) &&
+        (q->offset || rows->child[0]->kind == PLAN_OP_SORT)) {
+        struct pnode *entries = rows->child[0];
+        if (entries->kind == PLAN_OP_SORT)
+            entries = node_sort(p, entries->child[0], entries->sort, entries->n_sort, q->limit,
+                                q->offset);
         struct pnode *lookup = arena_memdup(p->arena, rows, sizeof *rows);
-        lookup->child[0] = plan_limit(p, q, rows->child[0], keys);
+        lookup->child[0] = plan_limit(p, q, entries, keys);
         lookup->rows = lookup->scanned = lookup->child[0]->rows;
         node_price(p, lookup);
         return lookup;

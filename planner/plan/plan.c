@@ -198,10 +198,12 @@ static bool check_scan(struct check *c, const struct plan_scan *s)
             !has_program(c, span->high) || span->eq.n > s->key.n || span->each > span->eq.n)
             return false;
     }
-    for (uint32_t i = 0; i < s->tests.n; i++)
-        if (!has_program(
-                c, plan_at(c->plan, plan_list_get(c->plan, s->tests, i), struct plan_test)->value))
+    for (uint32_t i = 0; i < s->tests.n; i++) {
+        const struct plan_test *test =
+            plan_at(c->plan, plan_list_get(c->plan, s->tests, i), struct plan_test);
+        if (!has_program(c, test->value) || !has_program(c, test->guard))
             return false;
+    }
     return true;
 }
 

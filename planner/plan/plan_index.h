@@ -31,6 +31,7 @@ struct plan_key_scan {
     struct plan_op op;
     uint16_t schema;
     bool with_key;
+    bool intersects; /* A row must be found by both `search` and the child. */
     /* The stable column ID of each output column, not counting what `with_key` appends. */
     struct plan_list columns;
     struct plan_list key; /* The table's key, as a list of plan_key_part. */

@@ -11,6 +11,9 @@
 
 /* ---- scans ---------------------------------------------------------------------------------- */
 
+/* What the program of a bound returns. A prefix stands for the first or last text that has it. */
+enum plan_bound_form { PLAN_BOUND_VALUE, PLAN_BOUND_PREFIX, PLAN_BOUND_LIKE_PATTERN };
+
 /* One bound of a key part or one equality value: an expression program without column inputs
  * (constants, parameters, $outer). If it gives null the span is empty. */
 struct plan_span {
@@ -20,6 +23,7 @@ struct plan_span {
     bool may_fail; /* then the scan does without spans: the filter has its terms too */
     /* 1 + the place in eq whose program gives an array: a span for each element; 0 = none. */
     uint16_t each;
+    uint8_t low_form, high_form; /* enum plan_bound_form */
 };
 
 enum plan_test_op {
@@ -32,12 +36,22 @@ enum plan_test_op {
     PLAN_TEST_NOT_NULL
 };
 
+/* When a test's value is computed. A row needs it if it passes the earlier tests and the guard. */
+enum plan_test_mode {
+    PLAN_TEST_SAFE,     /* The value cannot fail. */
+    PLAN_TEST_OPTIONAL, /* The test is left out if its value fails. A filter has the condition. */
+    PLAN_TEST_FALLIBLE, /* An error in the value is raised only if a row needs the value. */
+    PLAN_TEST_LAZY,     /* The value is computed only if a row needs it. */
+};
+
 /* Pushed to storage; values computed at open, converted to the column's physical kind by the
  * executor's rules (a program already of the column's type). A null value makes the scan empty. */
 struct plan_test {
     uint32_t column_id;
-    uint16_t op; /* enum plan_test_op */
+    uint16_t op;   /* enum plan_test_op */
+    uint16_t mode; /* enum plan_test_mode */
     plan_off value;
+    plan_off guard; /* The conditions of the scan's filter that precede this one, or 0. */
 };
 
 /* How a key part is made from a value: enough for the executor to write keys. */

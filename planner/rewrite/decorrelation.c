@@ -265,8 +265,8 @@ static void join_groups(const struct decorrelation *d, struct query *q)
 }
 
 /* Sets *is_joined if `term` has become a join in the FROM of `q`. */
-static int decorrelate_term(struct planner *p, struct query *q, struct expr *term, bool *is_joined,
-                            struct err *err)
+static int decorrelate_term(struct planner *p, struct query *q, struct expr *condition,
+                            struct expr *term, bool *is_joined, struct err *err)
 {
     struct decorrelation d = {.p = p};
     expr_walk(term, find_subquery, &d);
@@ -285,6 +285,10 @@ static int decorrelate_term(struct planner *p, struct query *q, struct expr *ter
     if (p->opt->serializable && !(d.inner->from->is_leaf && scans_for_each_key(&d)))
         return 0;
     rc = convert_term(&d, term, err);
+    if (!rc && !d.is_refused && !OPTIMIZATION_IS_FORCED(decorrelation))
+        rc = p->judge_decorrelation(
+            p, &(struct decorrelation_offer){d.subquery, condition, d.local, d.n_local},
+            &d.is_refused, err);
     if (rc || d.is_refused)
         return rc;
     join_groups(&d, q);
@@ -342,7 +346,7 @@ static int decorrelate_condition(struct planner *p, struct query *q, struct expr
     /* Subqueries run in the order written, so one may protect a later one from an error. */
     for (uint32_t i = n; i > 0; i--) {
         bool is_joined = false;
-        if (decorrelate_term(p, q, terms[i - 1], &is_joined, err))
+        if (decorrelate_term(p, q, *condition, terms[i - 1], &is_joined, err))
             return err->code;
         if (is_joined)
             terms[i - 1] = NULL;

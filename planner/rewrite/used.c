@@ -98,6 +98,15 @@ static void mark_windows(struct planner *p, struct query *q)
     }
 }
 
+/* Room for what rewriting may still add. */
+void reset_used(struct planner *p)
+{
+    p->used = arena_array(p->arena, uint64_t *, p->b->n_rels + 1);
+    p->known = arena_array(p->arena, struct known, p->b->n_rels + 1);
+    for (uint32_t i = 0; i < p->b->n_rels; i++)
+        p->used[i] = arena_array(p->arena, uint64_t, p->b->rels[i]->n_columns / 64 + 1);
+}
+
 void mark_used(struct planner *p, struct query *q)
 {
     mark_join(p, q, q->from);

@@ -3,28 +3,7 @@
 # The tables are sharded, skewed and updated. With OPTIMIZATIONS set, only the answers are checked.
 # REFERENCE=URL checks the expected answers against an empty PostgreSQL database instead.
 . "$(dirname "$0")/common.sh"
-if [ -n "${REFERENCE:-}" ]; then
-    url=$REFERENCE sharded=
-else
-    use_ram_disk
-    FIXED_LEADERS=1 start_cluster "$1"
-    url=${URLS##*,} sharded='WITH (tablets = 3)'
-fi
-
-# reads ROWS_MAX ANSWER STATEMENT... runs the statements in a transaction that it rolls back.
-reads() {
-    rows_max=$1 answer=$2
-    shift 2
-    output=$(printf '%s;\n' BEGIN "$@" \
-        'SELECT sum(seq_tup_read + coalesce(idx_tup_fetch, 0)) FROM pg_stat_xact_user_tables' ROLLBACK |
-        sql "$url" 2>&1)
-    check "$*" "$answer" "$(echo "$output" | sed '$d' | paste -sd ' ')"
-    [ -z "${OPTIMIZATIONS:-}${REFERENCE:-}" ] || return 0
-    rows=$(echo "$output" | tail -n 1)
-    [ "$rows" -le "$rows_max" ] && rows="at most $rows_max"
-    check "rows read by $*" "at most $rows_max" "$rows"
-}
-ALL=1000000 # The limit for a statement of which only the answer matters.
+. "$(dirname "$0")/rows_read.sh"
 
 sql "$url" <<SQL || exit 1
 CREATE TABLE item (id int PRIMARY KEY, owner int, rank int, note text, gone date) $sharded;

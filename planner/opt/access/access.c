@@ -3,7 +3,8 @@
  *
  * Terms a span or a pushed test fully stands for are not evaluated again; all others stay in the
  * scan's filter, in written order. So do those whose value can fail, now() - $1 * interval '1 day':
- * only a row may find that out, and a scan whose bounds fail does without.
+ * only a row may find that out, and a scan whose bounds fail does without. A long scan can still
+ * test them in storage (access_tests.c).
  */
 #include "planner/opt/access/access_int.h"
 
@@ -13,6 +14,7 @@
 #include "base/config/optimization.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/opt/node/estimate.h"
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/learned_rows.h"
 
@@ -109,7 +111,7 @@ static void match_parts(const struct search *s, struct access *a)
             continue;
         const struct bound **side =
             b->op == STRATEGY_GT || b->op == STRATEGY_GE ? &a->low : &a->high;
-        if (*side)
+        if (*side && (b->form || !(*side)->form)) /* A pattern may turn out to have no prefix. */
             continue;
         *side = b;
         a->may_fail |= b->may_fail;
@@ -224,6 +226,11 @@ static double rows_in_spans(struct planner *p, const struct search *s, const str
     uint32_t n_bounds = list_bounds(a, bounds), n = 0;
     double rows = rel_known(p, s->rel)->rows;
     for (uint32_t i = 0; i < n_bounds; i++) {
+        if (bounds[i]->form) {
+            double share = param_prefix_share(p, s->terms[bounds[i]->term]);
+            rows *= sqrt(share > 0 ? share : STAT_DEFAULT_RANGE); /* It has two bounds. */
+            continue;
+        }
         /* Statistics know columns only; a value of an indexed expression is taken to be rare. */
         if (!bounds[i]->column && bounds[i]->value && !bounds[i]->each && i < a->n_eq &&
             term_selectivity(p, s->terms[bounds[i]->term]) > STAT_DEFAULT_EQUAL)
@@ -297,6 +304,7 @@ static void set_side(struct pspan *s, const struct bound *b, bool inclusive)
 {
     bool low = b->op == STRATEGY_GT || b->op == STRATEGY_GE;
     *(low ? &s->low : &s->high) = b->value;
+    *(low ? &s->low_form : &s->high_form) = b->form;
     *(low ? &s->low_incl : &s->high_incl) =
         inclusive && (b->op == STRATEGY_GE || b->op == STRATEGY_LE);
 }
@@ -399,63 +407,6 @@ static void add_spans(struct planner *p, struct pnode *n, const struct search *s
             !a->may_fail && !bounds[i]->loose && !((row || is_unsigned) && i >= a->n_eq);
 }
 
-/* What storage compares the column with; NULL: it cannot. A numeric of up to 18 digits lies there
- * as an integer, in its own order. */
-static struct expr *tested_value(struct planner *p, const struct bound *b)
-{
-    const struct rel_column *c = b->column;
-    struct datum d;
-    struct err ignored;
-    if (type_is_tested(c->type, c->typmod, b->op != STRATEGY_EQ))
-        return b->value;
-    if (c->type != TYPE_NUMERIC || b->value->op != EXPR_CONST || b->value->value.null ||
-        type_storage(c->type, c->typmod).kind != PHYS_INT64 ||
-        type_store(c->type, c->typmod, &b->value->value, p->arena, &d, &ignored))
-        return NULL;
-    d = datum_i64(d.u.i64);
-    return expr_const(p->arena, TYPE_INT8, -1, &d);
-}
-
-/* A loose bound on such a column usually comes from a comparison with now(). It is worth a test of
- * its own, which can skip blocks. */
-static bool is_time(uint32_t type)
-{
-    return type == TYPE_DATE || type == TYPE_TIMESTAMP;
-}
-
-static void push_tests(struct planner *p, struct pnode *n, const struct search *s, bool *consumed)
-{
-    static const uint8_t ops[] = {[STRATEGY_LT] = PLAN_TEST_LT,
-                                  [STRATEGY_LE] = PLAN_TEST_LE,
-                                  [STRATEGY_EQ] = PLAN_TEST_EQ,
-                                  [STRATEGY_GE] = PLAN_TEST_GE,
-                                  [STRATEGY_GT] = PLAN_TEST_GT};
-    const struct bound *b = s->bounds, *end = b + s->n_bounds;
-    n->tests = arena_array(p->arena, struct ptest, s->n_terms + 1);
-    for (uint32_t t = 0; OPTIMIZATION(storage_filters) && t < s->n_terms; t++) {
-        uint32_t id;
-        struct expr *stored;
-        while (b < end && b->term < t)
-            b++;
-        if (consumed[t])
-            continue;
-        if (b == end || b->term != t || !b->column || !b->value || b->each || b->may_fail ||
-            (b->loose && !is_time(b->column->type)) || b->collation ||
-            !(stored = tested_value(p, b)) ||
-            !phys_column(s->rel->object->relation, n->index, b->column->attnum, &id)) {
-            /* A test may not overtake a term that can fail for rows it would drop only later. */
-            if (expr_traits(s->terms[t]) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE))
-                break;
-            continue;
-        }
-        n->tests[n->n_tests++] =
-            (struct ptest){.column_id = id, .op = ops[b->op], .value = stored, .written = b->value};
-        consumed[t] = !b->loose;
-        if (b->loose && (expr_traits(s->terms[t]) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE)))
-            break;
-    }
-}
-
 /* Expressions that it is ordered by become columns. */
 static void set_scan_order(struct planner *p, struct pnode *n, const struct access *a,
                            const struct search *s)
@@ -494,8 +445,8 @@ static struct pnode *make_spans_scan(struct planner *p, const struct search *s,
     add_spans(p, n, s, a, consumed);
     for (uint32_t t = 0; t < s->n_terms; t++)
         consumed[t] |= index_guarantees(p, s->rel, a->index, s->terms[t]);
-    push_tests(p, n, s, consumed);
     n->scanned = rows_in_spans(p, s, a);
+    push_tests(p, n, s, a->covers && !a->fixed, consumed);
     n->fetched = n->n_tests ? fmin(rows_passing(p, s, consumed), n->scanned) : n->scanned;
     return n;
 }
@@ -584,13 +535,32 @@ static bool is_ordered_index(struct planner *p, const struct search *s, const st
     return x->form == INDEX_ORDERED && index_serves(p, s->rel, x, s->terms, s->n_terms);
 }
 
-static bool is_bounded_by(const struct access *a, uint32_t n_terms)
+struct pnode *plan_index_keys(struct planner *p, const struct search *s, const struct cat_index *x,
+                              uint32_t n_own, bool *applied)
 {
     const struct bound *bounds[PARTS_MAX + 2];
-    bool any = false;
-    for (uint32_t i = list_bounds(a, bounds); i-- > 0;)
-        any |= bounds[i]->term < n_terms;
-    return any;
+    struct access a;
+    if (!is_ordered_index(p, s, x))
+        return NULL;
+    init_access(p, s->rel, x, &a);
+    match_parts(s, &a);
+    uint32_t n_bounds = list_bounds(&a, bounds);
+    bool is_bounded = x->predicate != NULL;
+    for (uint32_t i = 0; i < n_bounds; i++)
+        is_bounded |= bounds[i]->term < n_own;
+    if (!is_bounded)
+        return NULL;
+    learn_order(s, &a);
+    struct pnode *n = make_spans_scan(p, s, &a, applied);
+    for (uint32_t i = 0; i < n_bounds; i++)
+        applied[bounds[i]->term] |= !bounds[i]->form;
+    n->n_outs = n->n_ids = table_key_exprs(p, s->rel, &n->outs);
+    n->ids = arena_array(p->arena, uint32_t, n->n_ids);
+    for (uint32_t k = 0; k < n->n_ids; k++)
+        n->ids[k] = (uint32_t)s->rel->columns[n->outs[k]->index].attnum;
+    n->rows = n->scanned;
+    node_price(p, n);
+    return n;
 }
 
 struct pnode *plan_row_keys(struct planner *p, struct rel *rel, struct expr **terms,
@@ -601,22 +571,9 @@ struct pnode *plan_row_keys(struct planner *p, struct rel *rel, struct expr **te
     struct pnode *best = NULL;
     read_bounds(p, &s);
     for (uint32_t i = 0; i < r->n_indexes; i++) {
-        struct access a;
-        if (!is_ordered_index(p, &s, &r->indexes[i]))
-            continue;
-        init_access(p, rel, &r->indexes[i], &a);
-        match_parts(&s, &a);
-        if (!is_bounded_by(&a, n_own) && !a.index->predicate)
-            continue;
-        learn_order(&s, &a);
-        struct pnode *n = make_spans_scan(p, &s, &a, arena_array(p->arena, bool, n_terms + 1));
-        n->n_outs = n->n_ids = table_key_exprs(p, rel, &n->outs);
-        n->ids = arena_array(p->arena, uint32_t, n->n_ids);
-        for (uint32_t k = 0; k < n->n_ids; k++)
-            n->ids[k] = (uint32_t)rel->columns[n->outs[k]->index].attnum;
-        n->rows = n->scanned;
-        node_price(p, n);
-        best = !best || n->cost < best->cost ? n : best;
+        struct pnode *n =
+            plan_index_keys(p, &s, &r->indexes[i], n_own, arena_array(p->arena, bool, n_terms + 1));
+        best = !best || (n && n->cost < best->cost) ? n : best;
     }
     return best;
 }
@@ -657,6 +614,8 @@ struct pnode *make_lookup(struct planner *p, struct pnode *left, struct rel *rel
 bool follows_entries(const struct pnode *n)
 {
     const struct pnode *entries = n->child[0];
+    if (entries && entries->kind == PLAN_OP_SORT && !entries->limit)
+        entries = entries->child[0];
     return n->kind == PLAN_OP_LOOKUP_JOIN && n->join_type == PLAN_JOIN_INNER && !n->n_terms &&
            !n->own && entries->kind == PLAN_OP_SCAN && entries->rel == n->rel;
 }
@@ -679,6 +638,9 @@ struct choice {
     uint32_t n_offered;
     double row_cost;      /* of terms that inverted indexes answer, for who asks them of each row */
     struct pnode *unsure; /* the best way by an index whose bounds only the execution knows */
+    /* The best way that reads a part of an index to its end, which bounds its cost. */
+    struct pnode *bounded;
+    double bounded_cost;
 };
 
 /* Makes a full scan lose against every usable index when index scans are forced. */
@@ -707,6 +669,10 @@ static bool offer(struct planner *p, const struct search *s, struct pnode *n, do
     if (OPTIMIZATION_IS_FORCED(index_scan) && is_full_scan(n))
         cost += FULL_SCAN_PENALTY_US;
     cost += guided_search_penalty(p, n);
+    if (p->limit && is_bounded_path(n) && (!choice->bounded || cost < choice->bounded_cost)) {
+        choice->bounded = n;
+        choice->bounded_cost = cost;
+    }
     if (choice->best && cost >= choice->cost)
         return false;
     choice->best = n;
@@ -750,6 +716,8 @@ static bool try_access(struct planner *p, const struct search *s, const struct c
     struct pnode *n = make_scan(p, s, &a);
     if (!a.covers && has_unknown_bound(&a) && (!choice->unsure || n->cost < choice->unsure->cost))
         choice->unsure = n;
+    if (!a.covers && !a.ordered && s->n_order && p->limit && !may_be_batched(p, s))
+        n = sort_index_entries(p, s, n);
     return offer(p, s, n, choice->row_cost > 0 ? rows_in_spans(p, s, &a) : 0, choice);
 }
 
@@ -767,6 +735,8 @@ static struct pnode *try_either(struct planner *p, const struct choice *choice)
         return table;
     for (uint32_t i = 0; i < table->n_terms; i++)
         traits |= expr_traits(table->terms[i]);
+    for (uint32_t i = 0; i < table->n_tests; i++)
+        traits |= expr_traits(table->tests[i].value);
     if ((traits & EXPR_HAS_SUBQUERY) && p->b->n_queries > QUERIES_MAX)
         return table;
     struct pnode columns = {0};
@@ -797,6 +767,21 @@ static struct pnode *try_guarded(struct planner *p, const struct search *s, stru
     return best_guard ? node_either(p, s, best_guard, choice.best, sure) : sure;
 }
 
+/* Under SERIALIZABLE, each further index would widen what counts as read. */
+static void try_intersection(struct planner *p, const struct search *s,
+                             const struct key_scans *by_keys, struct choice *choice)
+{
+    if (s->n_terms < 2 || choice->cost < (double)OPTIMIZATION(index_intersection_cost) ||
+        p->opt->serializable || !OPTIMIZATION(index_intersection) || !OPTIMIZATION(index_scan) ||
+        !OPTIMIZATION(key_set_scan))
+        return;
+    struct pnode *n = plan_index_intersection(p, s, by_keys);
+    if (n && OPTIMIZATION_IS_FORCED(index_intersection))
+        choice->best = NULL;
+    if (n)
+        offer(p, s, n, 0, choice);
+}
+
 int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
              const struct expr_order *order, uint32_t n_order, struct pnode **out, struct err *err)
 {
@@ -821,7 +806,10 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
             try_access(p, &s, &r->indexes[i], &choice);
     for (uint32_t i = 0; OPTIMIZATION(key_set_scan) && i < by_keys.n; i++)
         offer(p, &s, by_keys.nodes[i], 0, &choice);
+    try_intersection(p, &s, &by_keys, &choice);
     *out = try_guarded(p, &s, choice);
+    if (*out == choice.best && choice.bounded && !may_be_batched(p, &s))
+        *out = limit_ordered_risk(p, &s, choice.best, choice.bounded, choice.bounded_cost);
     if (*out == choice.best)
         *out = try_either(p, &choice);
     return 0;

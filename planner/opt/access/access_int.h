@@ -6,6 +6,9 @@
  *     ../node/access_value.c   converts the values of bounds to the key's type
  *     access.c                 spans of the table and of ordered indexes; the final choice
  *     access_keys.c            inverted indexes, and OR over several indexes
+ *     access_intersection.c    AND over several indexes
+ *     access_ordered.c         alternatives to an ordered scan under a LIMIT
+ *     access_tests.c           tests that the storage layer evaluates
  *     access_system.c          scans of system tables
  *     access_index.c           expression indexes and partial indexes
  */
@@ -54,6 +57,27 @@ void choose_table_columns(struct planner *p, struct pnode *n, struct rel *rel);
  * `terms`. Returns NULL if the first `n_own` terms do not bound any index. */
 struct pnode *plan_row_keys(struct planner *p, struct rel *rel, struct expr **terms,
                             uint32_t n_terms, uint32_t n_own);
+/* Works like plan_row_keys for one index. Marks the terms that narrow the scan in `applied`. */
+struct pnode *plan_index_keys(struct planner *p, const struct search *s, const struct cat_index *x,
+                              uint32_t n_own, bool *applied);
+
+/* ---- access_tests.c ---- */
+
+/* Sets the tests of `scan`, and marks the terms that they replace in `consumed`. `has_all_columns`
+ * says that the scan's own filter will get the other terms. */
+void push_tests(struct planner *p, struct pnode *scan, const struct search *s, bool has_all_columns,
+                bool *consumed);
+
+/* ---- access_ordered.c ---- */
+
+/* Returns whether `path` reads only a part of an index, without using its order. */
+bool is_bounded_path(const struct pnode *path);
+/* Returns `path`, which fetches rows by an index, or a copy that sorts the entries first. */
+struct pnode *sort_index_entries(struct planner *p, const struct search *s, struct pnode *path);
+/* Returns `best`, unless it is an ordered scan that may read far more than expected. It then
+ * returns `bounded`, whose sorted rows cost `bounded_cost`, or a node that chooses at run time. */
+struct pnode *limit_ordered_risk(struct planner *p, const struct search *s, struct pnode *best,
+                                 struct pnode *bounded, double bounded_cost);
 
 /* ---- access_system.c ---- */
 
@@ -73,7 +97,8 @@ struct psearch {
     const char *oper;
     struct expr *subject, *operand;
     bool each;
-    double share; /* The estimated fraction of the table's rows that the search finds. */
+    bool narrows_child; /* plan_key_scan.intersects */
+    double share;       /* The estimated fraction of the table's rows that the search finds. */
 };
 
 struct key_scans {
@@ -81,8 +106,22 @@ struct key_scans {
     struct pnode **nodes; /* The candidate plans. Each returns the rows that satisfy all terms. */
     /* The cost of evaluating the index-searchable conditions directly on one row. */
     double row_cost;
+    struct psearch *search; /* The search of inverted indexes for all terms, or NULL. */
+    /* For each term, NULL or a node that outputs the table keys for an OR. May itself be NULL. */
+    struct pnode **unions;
 };
 /* Builds the candidate plans that use inverted indexes, or a union of several indexes for an OR. */
 void plan_key_scans(struct planner *p, const struct search *s, struct key_scans *out);
+/* Builds a Key Set Scan with a filter above it. `search` or `child` may be NULL. `rechecked` is
+ * NULL or marks the conditions that `search` covers. The scan evaluates them again on the rows
+ * that the index finds, before all other conditions. */
+struct pnode *make_key_scan(struct planner *p, const struct search *s, struct psearch *search,
+                            struct pnode *child, const bool *rechecked);
+
+/* ---- access_intersection.c ---- */
+
+/* Returns a plan that intersects the keys from several indexes, or NULL if one index is better. */
+struct pnode *plan_index_intersection(struct planner *p, const struct search *s,
+                                      const struct key_scans *by_keys);
 
 #endif

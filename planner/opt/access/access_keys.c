@@ -25,7 +25,7 @@ struct finder {
     const struct search *s;
     uint32_t n_indexes;
     const struct cat_index **indexes; /* The inverted indexes that the query can use. */
-    double row_cost;
+    struct key_scans *out;
 };
 
 /* ---- one condition ---- */
@@ -98,7 +98,7 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
                                        expr_bare(s.operand)->op != EXPR_CONST))
             s.share = s.share < SHARE_UNKNOWN ? s.share : SHARE_UNKNOWN;
         if (index_item_class(x, k))
-            f->row_cost += x->keys[k].attnum ? COST_TEST_COLUMN : COST_TEST_EXPRESSION;
+            f->out->row_cost += x->keys[k].attnum ? COST_TEST_COLUMN : COST_TEST_EXPRESSION;
         return arena_memdup(p->arena, &s, sizeof s);
     }
     return NULL;
@@ -169,14 +169,9 @@ static struct psearch *search_term(struct finder *f, struct expr *term, uint32_t
 
 /* ---- nodes ---- */
 
-/* Builds a Key Set Scan with a filter above it. `rechecked` marks the conditions that `search`
- * covers. The scan evaluates them again on the rows that the index finds, before all other
- * conditions. */
-static struct pnode *make_key_scan(struct finder *f, struct psearch *search, struct pnode *child,
-                                   const bool *rechecked)
+struct pnode *make_key_scan(struct planner *p, const struct search *s, struct psearch *search,
+                            struct pnode *child, const bool *rechecked)
 {
-    struct planner *p = f->p;
-    const struct search *s = f->s;
     struct pnode *n = node_new(p, PLAN_OP_KEY_SCAN, child, NULL);
     struct expr **rest = arena_array(p->arena, struct expr *, s->n_terms);
     uint32_t n_rest = 0;
@@ -195,8 +190,11 @@ static struct pnode *make_key_scan(struct finder *f, struct psearch *search, str
     double all = rel_known(p, s->rel)->rows,
            rows = all * terms_selectivity(p, s->terms, s->n_terms);
     n->scanned = (search ? all * search->share : 0) + (child ? child->rows : 0);
+    if (search && child && search->narrows_child)
+        n->scanned = child->rows * search->share;
     n->rows = n->scanned = n->scanned < 1 ? 1 : n->scanned;
     node_price(p, n);
+    n->startup = child ? child->cost : n->startup;
     struct pnode *out = node_filter(p, n, rest, n_rest);
     out->rows = rows < 1 ? 1 : rows < n->scanned ? rows : n->scanned;
     return out;
@@ -215,7 +213,8 @@ static struct pnode *plan_intersection(struct finder *f, bool *searched)
         whole[t] &= searched[t];
         n += searched[t];
     }
-    return n ? make_key_scan(f, join_searches(f->p, PLAN_SEARCH_AND, parts, n), NULL, whole) : NULL;
+    f->out->search = join_searches(f->p, PLAN_SEARCH_AND, parts, n);
+    return n ? make_key_scan(f->p, s, f->out->search, NULL, whole) : NULL;
 }
 
 /* Plans a scan for the table keys that match `arm`, one arm of the OR in term number `at`. The
@@ -254,7 +253,8 @@ static struct pnode *plan_union(struct finder *f, uint32_t at)
         }
         child = keys;
     }
-    return make_key_scan(f, join_searches(f->p, PLAN_SEARCH_OR, parts, n), child, NULL);
+    f->out->unions[at] = n ? NULL : child;
+    return make_key_scan(f->p, f->s, join_searches(f->p, PLAN_SEARCH_OR, parts, n), child, NULL);
 }
 
 static void find_indexes(struct finder *f)
@@ -274,7 +274,7 @@ static void find_indexes(struct finder *f)
 
 void plan_key_scans(struct planner *p, const struct search *s, struct key_scans *out)
 {
-    struct finder f = {.p = p, .s = s};
+    struct finder f = {.p = p, .s = s, .out = out};
     bool any_or = false, has_ctid = false;
     *out = (struct key_scans){0};
     for (uint32_t t = 0; t < s->n_terms; t++) {
@@ -286,6 +286,7 @@ void plan_key_scans(struct planner *p, const struct search *s, struct key_scans 
     if (!f.n_indexes && !has_ctid && !any_or)
         return;
     bool *searched = arena_array(p->arena, bool, s->n_terms);
+    out->unions = arena_array(p->arena, struct pnode *, s->n_terms);
     out->nodes = arena_array(p->arena, struct pnode *, UNIONS_MAX + 1);
     if ((f.n_indexes || has_ctid) && (out->nodes[0] = plan_intersection(&f, searched)))
         out->n++;
@@ -296,5 +297,4 @@ void plan_key_scans(struct planner *p, const struct search *s, struct key_scans 
         out->nodes[out->n] = plan_union(&f, t);
         out->n += out->nodes[out->n] != NULL;
     }
-    out->row_cost = f.row_cost;
 }

@@ -329,6 +329,8 @@ static void add_index_condition(struct planner *p, const struct pnode *n, struct
                 continue;
             bool incl = side ? s->high_incl : s->low_incl;
             buf_printf(out, "%s(%s %s%s ", and_text, name, side ? "<" : ">", incl ? "=" : "");
+            if (side ? s->high_form : s->low_form)
+                buf_put_text(out, "prefix of ");
             expr_print(p, bound, out);
             buf_put_text(out, ")");
             and_text = " AND ";

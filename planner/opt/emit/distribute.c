@@ -307,6 +307,8 @@ static bool may_fail(const struct pnode *n)
     uint32_t traits = 0;
     for (uint32_t i = 0; i < n->n_terms; i++)
         traits |= expr_traits(n->terms[i]);
+    for (uint32_t i = 0; i < n->n_tests; i++)
+        traits |= n->tests[i].mode == PLAN_TEST_SAFE ? 0 : expr_traits(n->tests[i].value);
     for (uint32_t i = 0; n->kind == PLAN_OP_PROJECT && i < n->n_outs; i++)
         traits |= expr_traits(n->defs[i]);
     return traits & EXPR_FALLIBLE;

@@ -206,7 +206,9 @@ static int emit_spans(struct planner *p, const struct pnode *n, struct plan_list
         struct plan_span span = {.low_incl = s->low_incl,
                                  .high_incl = s->high_incl,
                                  .may_fail = s->may_fail && ignores_errors,
-                                 .each = (uint16_t)s->each};
+                                 .each = (uint16_t)s->each,
+                                 .low_form = s->low_form,
+                                 .high_form = s->high_form};
         uint32_t *eq = arena_array(p->arena, uint32_t, s->n_eq + 1);
         int rc = 0;
         for (uint32_t k = 0; rc == 0 && k < s->n_eq; k++)
@@ -229,8 +231,11 @@ static int emit_tests(struct planner *p, const struct pnode *n, struct plan_list
 {
     uint32_t *items = arena_array(p->arena, uint32_t, n->n_tests + 1);
     for (uint32_t i = 0; i < n->n_tests; i++) {
-        struct plan_test t = {.column_id = n->tests[i].column_id, .op = n->tests[i].op};
-        int rc = emit_one(p, NULL, n->tests[i].value, &t.value, err);
+        const struct ptest *test = &n->tests[i];
+        struct plan_test t = {.column_id = test->column_id, .op = test->op, .mode = test->mode};
+        int rc = emit_one(p, NULL, test->value, &t.value, err);
+        if (!rc && test->guard)
+            rc = emit_program(p, n->own ? n->own : n, NULL, &test->guard, 1, true, &t.guard, err);
         if (rc)
             return rc;
         items[i] = plan_put(&p->pb, &t, sizeof t);

@@ -200,7 +200,8 @@ static int emit_search(struct planner *p, const struct psearch *s, plan_off *out
 int emit_key_scan(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                   struct err *err)
 {
-    struct plan_key_scan s = {.with_key = n->with_key};
+    struct plan_key_scan s = {.with_key = n->with_key,
+                              .intersects = n->search && n->search->narrows_child};
     emit_base(p, n, kids, &s.op);
     s.schema = (uint16_t)emit_schema(p, n->schema);
     s.columns = plan_put_list(&p->pb, n->ids, n->n_ids);

@@ -2,7 +2,7 @@
  *
  * A condition `subject op value` fixes or bounds an index key column if the value can be computed
  * before the scan, and has the subject's type or can be converted to it (access_value.c). A row
- * comparison and a LIKE with a constant prefix give loose bounds, which must be rechecked.
+ * comparison and a LIKE with a fixed prefix give loose bounds, which must be rechecked.
  */
 #include "planner/opt/node/access_term.h"
 
@@ -13,11 +13,11 @@
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
 #include "types/type/array.h"
+#include "types/type/like_prefix.h"
 #include "types/type/user_type.h"
 
 enum {
     ROW_PARTS_MAX = 8,
-    TEXT_PREFIX_MAX = 256,
     QUERIES_MAX = 8,
     FUNC_TEXTLIKE = 850,
     FUNC_TIDEQ = 1292,
@@ -292,17 +292,11 @@ static bool read_or_bound(const struct reader *r, const struct expr *term, struc
 
 /* ---- string prefixes ---- */
 
-/* Appends to `out` the constant prefix that every string matching `term` starts with. */
-static void put_prefix(const struct expr *term, struct buf *out)
+enum plan_bound_form find_pattern_form(const struct expr *term)
 {
-    const struct bytes_view *pattern = &expr_bare(term->args[1])->value.u.bytes;
-    const uint8_t *at = view_data(pattern), *end = at + pattern->len;
-    bool like = term->func == FUNC_TEXTLIKE;
-    for (; at < end && out->len <= TEXT_PREFIX_MAX; at++) {
-        if (like && (*at == '%' || *at == '_' || (*at == '\\' && ++at == end)))
-            break;
-        buf_put_u8(out, *at);
-    }
+    if (term->op != EXPR_FUNC || (term->func != FUNC_TEXTLIKE && term->func != FUNC_STARTS_WITH))
+        return PLAN_BOUND_VALUE;
+    return term->func == FUNC_TEXTLIKE ? PLAN_BOUND_LIKE_PATTERN : PLAN_BOUND_PREFIX;
 }
 
 static struct expr *text_const(struct planner *p, const struct buf *text)
@@ -316,15 +310,16 @@ static struct expr *text_const(struct planner *p, const struct buf *text)
  * bytewise order. */
 uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2])
 {
-    if (term->op != EXPR_FUNC || (term->func != FUNC_TEXTLIKE && term->func != FUNC_STARTS_WITH))
+    if (find_pattern_form(term) == PLAN_BOUND_VALUE)
         return 0;
     const struct expr *pattern = expr_bare(term->args[1]);
     struct buf text = {0};
     uint32_t n = 0;
     if (pattern->op != EXPR_CONST || pattern->value.null)
         return 0;
-    put_prefix(term, &text);
-    text.len = utf8_cut(text.data, text.len, TEXT_PREFIX_MAX);
+    struct datum range[2];
+    like_prefix_range(&pattern->value.u.bytes, term->func == FUNC_TEXTLIKE, p->arena, range);
+    buf_put(&text, view_data(&range[0].u.bytes), range[0].u.bytes.len);
     if (text.len)
         ends[n++] = text_const(p, &text);
     /* Drop trailing characters whose last byte cannot be incremented within valid UTF-8. */
@@ -338,13 +333,31 @@ uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr
     return n;
 }
 
+/* Reads a LIKE or starts_with whose prefix only the execution knows. */
+static uint32_t read_pattern_bounds(const struct reader *r, const struct expr *term,
+                                    struct bound out[2])
+{
+    out[0] =
+        (struct bound){.op = STRATEGY_GE, .loose = true, .form = (uint8_t)find_pattern_form(term)};
+    if (out->form == PLAN_BOUND_VALUE || !OPTIMIZATION(pattern_spans) ||
+        expr_bare(term->args[1])->op == EXPR_CONST || !is_known_before(r->p, term->args[1]) ||
+        !read_subject(r, term->args[0], out) || out->collation ||
+        (out->subject->type != TYPE_TEXT && out->subject->type != TYPE_VARCHAR))
+        return 0;
+    out[0].value = term->args[1];
+    out[0].may_fail = may_fail(r->p, out->value);
+    out[1] = out[0];
+    out[1].op = STRATEGY_LE;
+    return 2;
+}
+
 static uint32_t read_prefix_bounds(const struct reader *r, const struct expr *term,
                                    struct bound out[2])
 {
     struct expr *ends[2];
     uint32_t n = find_text_range(r->p, term, ends);
     if (!n)
-        return 0;
+        return read_pattern_bounds(r, term, out);
     out[0] = (struct bound){.op = STRATEGY_GE, .loose = true};
     if (!read_subject(r, term->args[0], out) ||
         (out->subject->type != TYPE_TEXT && out->subject->type != TYPE_VARCHAR))

@@ -24,6 +24,7 @@ struct bound {
     bool may_fail;
     /* Whether the bound admits more rows than the condition, which must then be rechecked. */
     bool loose;
+    uint8_t form; /* enum plan_bound_form */
     uint32_t term;
     /* The next bound of a row comparison, or NULL. For (subject, b, c) < (value, y, z), this is the
      * bound on b, which applies to the rows where subject = value. Its own `then` is the bound on
@@ -59,6 +60,8 @@ void read_join_bounds(struct planner *p, struct search *s, const struct relset *
  * call. ends[0] is the inclusive lower bound and ends[1] is the exclusive upper bound. Returns how
  * many of the two were set, which is 0 for any other condition. */
 uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2]);
+/* Returns the form of the second argument of `term`, or PLAN_BOUND_VALUE if it is no pattern. */
+enum plan_bound_form find_pattern_form(const struct expr *term);
 
 /* ---- access_value.c: both functions return NULL if the conversion is not possible ---- */
 

@@ -265,6 +265,8 @@ static double comparison_share(struct planner *p, const struct comparison *c)
     struct stat_column room;
     const struct stat_column *s = column_stats(p, c->rel, c->column, &room);
     double rows = rel_known(p, c->rel)->rows, nulls = s ? s->null_frac : 0, share;
+    if (c->op != STRATEGY_EQ && !c->known && (share = param_range_share(p, c, NULL)) > 0)
+        return share;
     switch (c->op) {
     case STRATEGY_EQ:
         share = fmin(stat_equal(s, rows, c->known) * param_frequency(p, c, s, rows), 1 - nulls);
@@ -446,7 +448,7 @@ static double function_share(struct planner *p, struct expr *e)
     if (read_comparison(p, e, &c))
         return comparison_share(p, &c);
     double share = probe_share(p, e);
-    if (share >= 0)
+    if (share >= 0 || (share = param_prefix_share(p, e)) > 0)
         return share;
     enum opclass_strategy s = e->oper ? oper_strategy(e->oper) : STRATEGY_NONE;
     const struct oper_info *o = e->oper ? oper_info(e->oper) : NULL;
@@ -509,12 +511,17 @@ static bool take_range(struct planner *p, struct expr *const *terms, uint32_t n,
             b.column != a.column || upper == (b.op == STRATEGY_LT || b.op == STRATEGY_LE))
             continue;
         taken[i] = true;
+        if (!a.known || !b.known) {
+            *share = param_range_share(p, &a, &b);
+            *share = *share > 0 ? *share : STAT_DEFAULT_BETWEEN;
+            return true;
+        }
         struct stat_column room;
         const struct stat_column *s = column_stats(p, a.rel, a.column, &room);
         double both =
             comparison_share(p, &a) + comparison_share(p, &b) - 1 + (s ? s->null_frac : 0);
         double least = 1 / (rel_known(p, a.rel)->rows + 1);
-        *share = !s || !a.known || !b.known ? STAT_DEFAULT_BETWEEN : both > least ? both : least;
+        *share = !s ? STAT_DEFAULT_BETWEEN : both > least ? both : least;
         return true;
     }
     return false;

@@ -2,6 +2,7 @@
  * join search uses.
  *
  *     estimate.c           relations, columns, and conditions on one relation
+ *     estimate_param.c     ranges and prefixes that parameters give
  *     estimate_sample.c    correlated columns, estimated from sampled rows
  *     estimate_domain.c    the values that are left after conditions and joins
  *     ../estimate_join.c   joins
@@ -50,6 +51,14 @@ enum {
                        EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST | EXPR_WAITS |
                        EXPR_HAS_AGG | EXPR_HAS_WINDOW
 };
+
+/* ---- estimate_param.c: both functions return 0 if the parameters have no class ---- */
+
+/* Returns the share of the rows within an inequality and `other`, an opposite one or NULL. */
+double param_range_share(struct planner *p, const struct comparison *c,
+                         const struct comparison *other);
+/* Returns the share of the rows that have the fixed prefix of a LIKE or starts_with. */
+double param_prefix_share(struct planner *p, const struct expr *term);
 
 /* ---- estimate_sample.c ---- */
 

@@ -19,6 +19,7 @@
 
 struct pspan {
     uint32_t n_eq;
+    uint8_t low_form, high_form; /* enum plan_bound_form */
     struct expr **eq;
     struct expr *low, *high;
     bool low_incl, high_incl;
@@ -28,8 +29,8 @@ struct pspan {
 
 struct ptest {
     uint32_t column_id;
-    uint8_t op; /* enum plan_test_op */
-    struct expr *value, *written;
+    uint8_t op, mode; /* enum plan_test_op, enum plan_test_mode */
+    struct expr *value, *written, *guard;
 };
 
 struct pnode {
@@ -158,6 +159,7 @@ struct planned_join {
     struct pnode *rows;
 };
 
+struct decorrelation_offer;
 struct planner {
     struct binder *b;
     const struct planner_options *opt;
@@ -168,6 +170,7 @@ struct planner {
     /* Of joins that a LIMIT may cut short: they are planned twice, the second time perhaps without
      * this share of their rows. */
     bool is_cut_short;
+    bool ignores_marks; /* The join search compares plans without price_marks. */
     double unread;
     double unread_in_order;   /* the same, of rows that come in the LIMIT's order */
     struct unit **subqueries; /* by relation: as the first time made them; NULL: no second comes */
@@ -195,6 +198,8 @@ struct planner {
     uint64_t inputs_read; /* The inputs of the subplan that is being written (plan_subplan.h). */
     uint32_t recursion_depth; /* The number of RECURSIVE operators around the current operator. */
     struct fragment_draft *draft; /* The fragment that is being written (emit/emit_fragment.c). */
+    int (*judge_decorrelation)(struct planner *p, const struct decorrelation_offer *offer,
+                               bool *is_refused, struct err *err);
 };
 
 /* rewrite/rewrite.c: pull-up, unnesting, folding, outer-join reduction; in place. */
@@ -205,11 +210,6 @@ void factor_or(struct planner *p, struct expr *e, struct expr ***terms, uint32_t
 /* A subquery in FROM whose neighbour's column became a value when that was pulled up has nobody to
  * feed it from: the value takes the parameter's place. */
 int settle_params(struct planner *p, struct query *q, struct err *err);
-/* rewrite/used.c */
-void mark_used(struct planner *p, struct query *q);
-/* After that: a column of a view or of a query in FROM that nobody reads becomes NULL, and what it
- * was made of may be unused in turn. False: there was none. */
-bool drop_unused_columns(struct planner *p);
 
 /* Terms of a conjunction. */
 void split_terms(struct arena *arena, struct expr *e, struct expr ***terms, uint32_t *n,
@@ -383,8 +383,6 @@ struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
                                 const struct cat_index *index);
 int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, struct err *err);
 struct plan_col emit_col(const struct planner *p, const struct expr *e);
-/* describe.c: EXPLAIN's words */
-/* slots.c */
 /* dml.c: what a row that changed while it was waited for must still fulfil: WHERE and the
  * conditions of inner joins. */
 void recheck_terms(struct planner *p, const struct query *q, struct expr ***terms, uint32_t *n);

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "types/type/array.h"
+#include "types/type/like_prefix.h"
 #include "types/type/user_type.h"
 
 enum {
@@ -12,6 +13,8 @@ enum {
     SIZE_CLASS_MAX = 12,
     FREQUENCY_STEP = 8,
     FREQUENCY_CLASS_MAX = 8,
+    RANGE_STEP = 8,
+    RANGE_CLASS_MAX = 5,
 };
 
 /* The fields of a row can change with the catalog, and its value cannot be read without it. */
@@ -23,16 +26,38 @@ static bool find_unsuitable(const struct expr *e, void *found, bool *stop)
     return true;
 }
 
-bool param_probe_accepts(const struct expr *e)
+/* Returns whether `e` reads only parameters, and has no other traits than `allowed`. */
+static bool is_computable(const struct expr *e, uint32_t allowed)
 {
     bool is_unsuitable = false;
     expr_walk(e, find_unsuitable, &is_unsuitable);
-    return !is_unsuitable && (expr_traits(e) & ~(uint32_t)EXPR_FALLIBLE) == EXPR_HAS_PARAM;
+    return !is_unsuitable && !(expr_traits(e) & ~(allowed | EXPR_FALLIBLE | EXPR_HAS_PARAM));
+}
+
+bool param_probe_accepts(const struct expr *e)
+{
+    return (expr_traits(e) & EXPR_HAS_PARAM) && is_computable(e, 0);
+}
+
+static bool is_range(const struct param_probe *probe)
+{
+    return probe->kind >= PROBE_BELOW;
+}
+
+static bool is_acceptable(const struct param_probe *probe)
+{
+    enum { CLOCK_TRAITS = EXPR_HAS_STABLE | EXPR_HAS_HOST | EXPR_HAS_SETTING };
+    const struct expr *high = probe->high ? probe->high : probe->expr;
+    if (!is_range(probe))
+        return param_probe_accepts(probe->expr);
+    return ((expr_traits(probe->expr) | expr_traits(high)) & EXPR_HAS_PARAM) &&
+           is_computable(probe->expr, CLOCK_TRAITS) && is_computable(high, CLOCK_TRAITS);
 }
 
 /* ---- recording ---- */
 
-static struct stat_column *copy_common_values(const struct stat_column *from, struct arena *arena)
+static struct stat_column *copy_column(const struct stat_column *from, bool with_histogram,
+                                       struct arena *arena)
 {
     struct stat_column copy = {
         .attnum = from->attnum,
@@ -44,6 +69,10 @@ static struct stat_column *copy_common_values(const struct stat_column *from, st
         .common_frac = arena_memdup(arena, from->common_frac, from->n_common * sizeof(float))};
     for (uint32_t i = 0; i < from->n_common; i++)
         copy.common[i] = datum_copy(&from->common[i], arena);
+    copy.n_bounds = with_histogram ? from->n_bounds : 0;
+    copy.bounds = arena_array(arena, struct datum, copy.n_bounds);
+    for (uint32_t i = 0; i < copy.n_bounds; i++)
+        copy.bounds[i] = datum_copy(&from->bounds[i], arena);
     return arena_memdup(arena, &copy, sizeof copy);
 }
 
@@ -52,7 +81,8 @@ static void record(struct param_probes *all, struct param_probe probe)
     if (!all->items)
         all->items = arena_array(all->arena, struct param_probe, PARAM_PROBES_MAX);
     probe.expr = expr_copy(all->arena, probe.expr);
-    probe.column = probe.column ? copy_common_values(probe.column, all->arena) : NULL;
+    probe.high = probe.high ? expr_copy(all->arena, probe.high) : NULL;
+    probe.column = probe.column ? copy_column(probe.column, is_range(&probe), all->arena) : NULL;
     all->items[all->count++] = probe;
 }
 
@@ -67,11 +97,13 @@ void param_probes_copy(struct param_probes *out, const struct param_probes *from
 /* A column is identified by its number alone, so that the partitions of a table share a probe. */
 static int find_class(struct param_probes *all, struct param_probe probe)
 {
-    if (!all || !OPTIMIZATION(plan_variants) || !param_probe_accepts(probe.expr))
+    if (!all || !OPTIMIZATION(plan_variants) || !is_acceptable(&probe))
         return 0;
     for (uint32_t i = 0; i < all->count; i++) {
         const struct param_probe *other = &all->items[i];
         if (other->kind == probe.kind && expr_equal(other->expr, probe.expr) &&
+            (other->high && probe.high ? expr_equal(other->high, probe.high)
+                                       : other->high == probe.high) &&
             (!probe.column || other->column->attnum == probe.column->attnum))
             return all->classes[i];
     }
@@ -130,6 +162,12 @@ double param_probe_frequency(struct param_probes *all, struct expr *e,
     return is_skewed(column, table_rows) ? pow(FREQUENCY_STEP, find_class(all, probe)) : 1;
 }
 
+double param_probe_range(struct param_probes *all, struct param_probe probe)
+{
+    int magnitude = find_class(all, probe);
+    return magnitude ? STAT_DEFAULT_RANGE / pow(RANGE_STEP, magnitude - 1) : 0;
+}
+
 /* ---- classifying ---- */
 
 struct evaluation {
@@ -154,7 +192,7 @@ static const struct datum *evaluate(struct evaluation *v, struct expr *e)
     if (e->op == EXPR_PARAM && e->index < v->value_count)
         return &v->values[e->index];
     if (expr_rewrite(v->arena, e, put_value, v, &e, &ignored) ||
-        expr_fold(v->arena, e, v->env, false, &e, &ignored))
+        expr_fold(v->arena, e, v->env, true, &e, &ignored))
         return NULL;
     return e->op == EXPR_CONST ? &e->value : NULL;
 }
@@ -164,13 +202,41 @@ static int nearest_power(double value, double base, int least, int most)
     return value > 0 ? (int)fmin(fmax(round(log(value) / log(base)), least), most) : least;
 }
 
-static int classify(const struct param_probe *probe, const struct datum *value)
+static int classify_range(struct evaluation *v, const struct param_probe *probe,
+                          const struct datum *value)
+{
+    const struct stat_column *column = probe->column;
+    const struct datum *low = probe->kind == PROBE_BELOW ? NULL : value, *high = low ? NULL : value;
+    struct datum ends[2];
+    if (probe->high && !(high = evaluate(v, probe->high)))
+        return 0;
+    if (probe->kind == PROBE_PREFIX || probe->kind == PROBE_LIKE) {
+        like_prefix_range(&value->u.bytes, probe->kind == PROBE_LIKE, v->arena, ends);
+        if (!ends[0].u.bytes.len)
+            return 0;
+        low = &ends[0];
+        high = &ends[1];
+    }
+    double share = (high ? stat_less(column, high, true) : 1 - column->null_frac) -
+                   (low ? stat_less(column, low, false) : 0);
+    share =
+        fmax(share, 1 / stat_distinct(column, probe->table_rows, probe->table_rows) / RANGE_STEP);
+    int magnitude =
+        1 + nearest_power(STAT_DEFAULT_RANGE / share, RANGE_STEP, 0, RANGE_CLASS_MAX - 1);
+    /* The generic plan already assumes a wide range for a single bound. */
+    return magnitude == 1 && !(low && high) ? 0 : magnitude;
+}
+
+static int classify(struct evaluation *v, const struct param_probe *probe,
+                    const struct datum *value)
 {
     struct array items;
     if (probe->kind == PROBE_TRUTH)
         return value->null ? PROBE_NULL : value->u.b ? PROBE_TRUE : PROBE_FALSE;
     if (value->null)
         return 0;
+    if (is_range(probe))
+        return classify_range(v, probe, value);
     if (probe->kind == PROBE_FREQUENCY)
         return nearest_power(stat_equal(probe->column, probe->table_rows, value) /
                                  stat_equal(probe->column, probe->table_rows, NULL),
@@ -189,7 +255,7 @@ bool param_probes_classify(struct param_probes *all, const struct datum *values,
     bool is_known = false;
     for (uint32_t i = 0; i < all->count; i++) {
         const struct datum *value = evaluate(&v, all->items[i].expr);
-        all->classes[i] = (int8_t)(value ? classify(&all->items[i], value) : 0);
+        all->classes[i] = (int8_t)(value ? classify(&v, &all->items[i], value) : 0);
         is_known |= all->classes[i] != 0;
     }
     all->is_classified = true;

@@ -22,6 +22,10 @@ enum param_probe_kind {
     PROBE_TRUTH,     /* The value of a condition, as an enum probe_truth. */
     PROBE_SIZE,      /* The magnitude of a bigint, or of the length of an array. */
     PROBE_FREQUENCY, /* How much more common than average a value is in a column. */
+    PROBE_BELOW,     /* The magnitude of the share of a column's values that are below a value. */
+    PROBE_ABOVE,     /* The same for those above it, and below `high` if there is one. */
+    PROBE_PREFIX,    /* The same for those that start with a text. */
+    PROBE_LIKE,      /* The same for those that start with the fixed prefix of a pattern. */
 };
 
 enum probe_truth { PROBE_UNKNOWN, PROBE_TRUE, PROBE_FALSE, PROBE_NULL };
@@ -29,8 +33,9 @@ enum probe_truth { PROBE_UNKNOWN, PROBE_TRUE, PROBE_FALSE, PROBE_NULL };
 struct param_probe {
     enum param_probe_kind kind;
     struct expr *expr;
-    const struct stat_column *column; /* This field and the next are for PROBE_FREQUENCY. */
+    const struct stat_column *column; /* This field and the next are for columns. */
     double table_rows;
+    struct expr *high;
 };
 
 struct param_probes {
@@ -52,6 +57,9 @@ void param_probe_size(struct param_probes *all, struct expr *e, struct arena *ar
 /* Returns the factor for the average selectivity of `column = e`. `e` has the column's type. */
 double param_probe_frequency(struct param_probes *all, struct expr *e,
                              const struct stat_column *column, double table_rows);
+/* Returns the share of the rows that a probe for a range finds, or 0 if it is unknown. The bounds
+ * have the column's type. They may read the clock, because they decide only an estimate. */
+double param_probe_range(struct param_probes *all, struct param_probe probe);
 
 /* Returns the estimated value or array length of `e`, which is at least 2, or else `otherwise`. */
 double param_probe_size_of(const struct expr *e, double otherwise);

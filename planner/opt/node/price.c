@@ -24,7 +24,7 @@ double price_noise(const struct planner *p, uint64_t way)
 double price_marks(const struct planner *p, double rows)
 {
     enum { ROW_US = 100, ROWS_MAX = 512 };
-    return p->opt->serializable ? fmin(rows, ROWS_MAX) * ROW_US : 0;
+    return p->opt->serializable && !p->ignores_marks ? fmin(rows, ROWS_MAX) * ROW_US : 0;
 }
 
 double rows_covered(const struct pnode *n)
@@ -70,6 +70,17 @@ static double limit_network_cost(const struct planner *p, const struct pnode *n,
     return may_stay ? scan_us_max : cost;
 }
 
+/* Returns the share of an ordered scan that is read before its first row. The merge needs a
+ * matching row from every tablet, and asks for spare ones from other nodes. */
+static double share_read_ahead(const struct planner *p, const struct pnode *n)
+{
+    enum { REMOTE_ROWS = 8 };
+    if (n->kind != PLAN_OP_SCAN || !n->ordered || !n->n_tests || n->schema->n_shards < 2 ||
+        (n->n_spans && n->spans->n_eq >= n->schema->n_hash_parts))
+        return 0;
+    return fmin(n->schema->n_shards * (p->opt->remote ? REMOTE_ROWS : 1) / fmax(n->fetched, 1), 1);
+}
+
 void node_price(struct planner *p, struct pnode *n)
 {
     const struct pnode *l = n->child[0], *r = n->child[1];
@@ -86,6 +97,7 @@ void node_price(struct planner *p, struct pnode *n)
     run.network = limit_network_cost(p, n, run.network);
     n->startup = cost_sum(&build);
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
+    n->startup += n->cost * share_read_ahead(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {
         double times = n->kind == PLAN_OP_APPLY && i == 1 ? l->rows : 1;
         n->cost += times * n->child[i]->cost;
