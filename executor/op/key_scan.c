@@ -107,7 +107,7 @@ static int run_search(struct key_scan_op *k, struct search *s, struct key_stream
 
 static int find_keys(struct key_scan_op *k, struct err *err)
 {
-    struct key_stream *parts[2];
+    struct key_stream **parts = arena_array(&k->streams.arena, struct key_stream *, 2);
     uint32_t n = 0;
     int rc = k->search.plan ? run_search(k, &k->search, &parts[n++], err) : 0;
     if (!rc && k->op.child[0])
