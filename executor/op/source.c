@@ -1,11 +1,14 @@
 /* source.c: operators without input from storage: VALUES, rows pushed from outside, system tables.
  */
+#include <stdlib.h>
+
 #include <string.h>
 
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/write/after_queue.h"
 #include "types/expr/leaf.h"
+#include "types/type/array.h"
 
 /* ---- VALUES ---- */
 
@@ -156,29 +159,91 @@ struct catalog_op {
     bool filled;
 };
 
-/* UINT32_MAX: no object can have that OID. */
-static int wanted_oid(struct catalog_op *c, struct program *key, uint32_t *oid, struct err *err)
+static int compare_oids(const void *a, const void *b)
 {
-    struct datum d;
-    if (!key->exec)
-        return 0;
-    int rc = program_scalar(c->op.x, key, &c->arena, &d, err);
-    bool names = !rc && !d.null && d.u.i64 > 0 && d.u.i64 < UINT32_MAX;
-    *oid = names ? (uint32_t)d.u.i64 : UINT32_MAX;
-    return rc;
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static char *copy_text(struct catalog_op *c, const struct datum *d)
+{
+    return arena_strndup(&c->arena, (const char *)view_data(&d->u.bytes), d->u.bytes.len);
+}
+
+/* Reads an OID or an array of OIDs. */
+static void read_oids(struct catalog_op *c, const struct datum *d, struct system_keys *keys)
+{
+    struct array list = {0};
+    bool is_list = !d->null && d->kind == PHYS_BYTES && array_open(&d->u.bytes, &list);
+    uint32_t n = 0, *oids = arena_array(&c->arena, uint32_t, list.n + 1);
+    if (!is_list && !d->null)
+        oids[n++] = (uint32_t)d->u.i64;
+    for (struct datum item; is_list && array_next(&list, &item);)
+        if (!item.null)
+            oids[n++] = (uint32_t)item.u.i64;
+    qsort(oids, n, sizeof *oids, compare_oids);
+    for (uint32_t i = 0; i < n; i++)
+        if (!i || oids[i] != oids[i - 1])
+            oids[keys->n++] = oids[i];
+    keys->objects = oids;
+}
+
+/* Cuts a LIKE pattern down to its literal start. Returns true if that is all of the pattern. */
+static bool cut_pattern(char *pattern)
+{
+    const char *at = pattern;
+    for (; *at && *at != '%' && *at != '_' && (*at != '\\' || at[1]); at++)
+        *pattern++ = *at == '\\' ? *++at : *at;
+    bool is_whole = !*at;
+    *pattern = 0;
+    return is_whole;
+}
+
+/* Reads a name[] of names, or a text[] with one LIKE pattern. */
+static void read_names(struct catalog_op *c, const struct datum *d, struct system_keys *keys)
+{
+    struct array list = {0};
+    bool is_list = !d->null && array_open(&d->u.bytes, &list);
+    char **names = arena_array(&c->arena, char *, list.n + 1);
+    uint32_t n = 0;
+    for (struct datum item; is_list && array_next(&list, &item);)
+        if (!item.null)
+            names[n++] = copy_text(c, &item);
+    if (n && list.elem == TYPE_TEXT && !cut_pattern(names[0])) {
+        keys->prefix = names[0];
+        return;
+    }
+    qsort((void *)names, n, sizeof *names, compare_names);
+    for (uint32_t i = 0; i < n; i++)
+        if (!i || strcmp(names[i], names[i - 1]) != 0)
+            names[keys->n++] = names[i];
+    keys->names = (const char *const *)names;
 }
 
 static int wanted_keys(struct catalog_op *c, struct system_keys *keys, struct err *err)
 {
+    struct program *key = c->object.exec ? &c->object : &c->name;
     struct datum d;
-    if (wanted_oid(c, &c->object, &keys->object, err) ||
-        wanted_oid(c, &c->schema, &keys->schema, err) ||
-        (c->name.exec && program_scalar(c->op.x, &c->name, &c->arena, &d, err)))
+    if (key->exec) {
+        if (program_scalar(c->op.x, key, &c->arena, &d, err))
+            return err->code;
+        (c->object.exec ? read_oids : read_names)(c, &d, keys);
+    }
+    if (!c->schema.exec)
+        return 0;
+    if (program_scalar(c->op.x, &c->schema, &c->arena, &d, err))
         return err->code;
-    if (c->name.exec)
-        keys->name =
-            d.null ? ""
-                   : arena_strndup(&c->arena, (const char *)view_data(&d.u.bytes), d.u.bytes.len);
+    if (!d.null)
+        keys->schema = d.kind == PHYS_BYTES
+                           ? catalog_view_namespace(c->op.x->env.view, copy_text(c, &d))
+                           : (uint32_t)d.u.i64;
+    if (!keys->schema)
+        keys->schema = UINT32_MAX; /* No schema has this OID. */
     return 0;
 }
 

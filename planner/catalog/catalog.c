@@ -388,7 +388,7 @@ static const struct cat_object *find_by_part(const struct catalog_view *v, uint3
 {
     struct catalog_key key = catalog_key_of(CATALOG_BY_PART, oid);
     const struct cat_object *table = seek(v, &key, key.len);
-    return table && is_visible_here(v, table) ? table : NULL;
+    return table && table->relation && is_visible_here(v, table) ? table : NULL;
 }
 
 const struct cat_object *catalog_view_index_by_oid(const struct catalog_view *v, uint32_t index_oid,
@@ -468,12 +468,43 @@ const struct cat_object *catalog_next_of(struct catalog *c, uint32_t class_oid, 
     return obj;
 }
 
+static const struct cat_object *seek_in_database(const struct catalog_view *v, uint32_t db_oid,
+                                                 uint32_t class_oid, uint32_t from)
+{
+    struct catalog_key key = catalog_key_in_database(db_oid, class_oid, from);
+    return seek(v, &key, key.len - sizeof from);
+}
+
 const struct cat_object *catalog_view_next(const struct catalog_view *v, uint32_t class_oid,
                                            uint64_t *at)
 {
     struct catalog_key all = {.len = 1, .bytes = {CATALOG_BY_OID}};
-    struct catalog_key class = catalog_key_of(CATALOG_BY_CLASS, class_oid);
-    return next_of(v, class_oid ? &class : &all, at);
+    struct catalog_key key = class_oid ? catalog_key_of(CATALOG_BY_CLASS, class_oid) : all;
+    uint32_t len = key.len;
+    catalog_key_add(&key, (uint32_t)*at);
+    const struct cat_object *obj = *at <= UINT32_MAX ? seek(v, &key, len) : NULL;
+    if (obj && !is_visible_here(v, obj)) { /* Skip the objects of other databases in one step. */
+        const struct cat_object *shared = seek_in_database(v, 0, class_oid, obj->oid);
+        obj = seek_in_database(v, v->db_oid, class_oid, obj->oid);
+        obj = !obj || (shared && shared->oid < obj->oid) ? shared : obj;
+    }
+    if (obj)
+        *at = (uint64_t)obj->oid + 1;
+    return obj;
+}
+
+const struct cat_object *catalog_view_next_with_part(const struct catalog_view *v, uint32_t oid,
+                                                     uint64_t *at)
+{
+    struct catalog_key key = catalog_key_of(CATALOG_BY_PART, oid);
+    return next_of(v, &key, at);
+}
+
+const struct cat_object *catalog_view_next_referencing(const struct catalog_view *v, uint32_t oid,
+                                                       uint64_t *at)
+{
+    struct catalog_key key = catalog_key_of(CATALOG_BY_TARGET, oid);
+    return next_of(v, &key, at);
 }
 
 const struct cat_object *catalog_view_next_dependant(const struct catalog_view *v, uint32_t oid,

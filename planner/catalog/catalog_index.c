@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
 
 /* ---- keys ---- */
@@ -51,6 +52,14 @@ struct catalog_key catalog_key_named(uint32_t db_oid, uint32_t class_oid, uint32
     catalog_key_add(&key, class_oid);
     catalog_key_add(&key, namespace_oid);
     add_name(&key, name);
+    return key;
+}
+
+struct catalog_key catalog_key_in_database(uint32_t db_oid, uint32_t class_oid, uint32_t oid)
+{
+    struct catalog_key key = catalog_key_of(CATALOG_BY_DB, db_oid);
+    catalog_key_add(&key, class_oid);
+    catalog_key_add(&key, oid);
     return key;
 }
 
@@ -103,6 +112,15 @@ static void change_default_sequences(const struct change *c, const char *text)
     }
 }
 
+static void change_constraint(const struct change *c, const struct cat_constraint *constraint)
+{
+    struct catalog_key key = catalog_key_called(constraint->name);
+    catalog_key_add(&key, c->object->oid);
+    change_key(c, &key);
+    change_pair(c, CATALOG_BY_PART, constraint->oid);
+    change_pair(c, CATALOG_BY_TARGET, constraint->ref_table);
+}
+
 static void change_relation(const struct change *c)
 {
     const struct cat_relation *r = c->object->relation;
@@ -111,11 +129,15 @@ static void change_relation(const struct change *c)
         change_pair(c, CATALOG_BY_PART, r->indexes[i].oid);
     }
     for (uint32_t i = 0; i < r->n_constraints; i++)
-        change_pair(c, CATALOG_BY_PART, r->constraints[i].oid);
+        change_constraint(c, &r->constraints[i]);
     if (r->sequence)
         change_pair(c, CATALOG_BY_USED, r->sequence->owner_table);
-    for (uint32_t i = 0; i < r->n_columns; i++)
-        change_default_sequences(c, r->columns[i].default_expr);
+    for (uint32_t i = 0; i < r->n_columns; i++) {
+        const struct cat_column *column = &r->columns[i];
+        change_default_sequences(c, column->default_expr);
+        if (column->default_expr || column->generated_expr)
+            change_pair(c, CATALOG_BY_PART, cat_default_oid(c->object, column));
+    }
 }
 
 static void change_use(void *change, const struct cat_use *use)
@@ -128,6 +150,10 @@ static void change_all(const struct change *c)
     struct catalog_key key = catalog_key_of(CATALOG_BY_OID, c->object->oid);
     change_key(c, &key);
     change_pair(c, CATALOG_BY_CLASS, c->object->class_oid);
+    key = catalog_key_in_database(c->object->db_oid, c->object->class_oid, c->object->oid);
+    change_key(c, &key);
+    key = catalog_key_in_database(c->object->db_oid, 0, c->object->oid);
+    change_key(c, &key);
     change_name(c, c->object->name);
     change_pair(c, CATALOG_BY_USED, c->object->namespace_oid);
     change_pair(c, CATALOG_BY_USED, c->object->parent_oid);
@@ -136,6 +162,8 @@ static void change_all(const struct change *c)
     cat_uses_visit(c->object, change_use, (void *)c);
     if (c->object->relation)
         change_relation(c);
+    for (uint32_t i = 0; c->object->type && i < c->object->type->n_constraints; i++)
+        change_constraint(c, &c->object->type->constraints[i]);
 }
 
 static void drop_object(const void *value)

@@ -9,12 +9,14 @@
  * share a key, even if a node receives changes in a different order than they were committed in.
  *
  *     CATALOG_BY_OID     OID
- *     CATALOG_BY_PART    OID of an index or constraint, OID of its table
+ *     CATALOG_BY_PART    OID of an index, constraint or default, OID of its table or domain
  *     CATALOG_BY_NAME    database, class, schema, NUL-terminated name, OID (highest first)
  *     CATALOG_BY_CLASS   class, OID
  *     CATALOG_BY_USED    OID of an object, OID of one that is in it or uses it (dependency.h)
  *     CATALOG_BY_IDENT   NUL-terminated name, OID
  *     CATALOG_BY_PARENT  OID of an object, OID of one attached to it (catalog_lookup.h)
+ *     CATALOG_BY_TARGET  OID of a table, OID of one with a foreign key to it
+ *     CATALOG_BY_DB      database, class (each object is also listed under 0), OID
  *     CATALOG_CHANGED    OID, only in a transaction's changes (the value is NULL if dropped)
  */
 #ifndef CAIRN_PLANNER_CATALOG_CATALOG_INDEX_H
@@ -31,6 +33,8 @@ enum catalog_key_kind {
     CATALOG_BY_USED,
     CATALOG_BY_IDENT,
     CATALOG_BY_PARENT,
+    CATALOG_BY_TARGET,
+    CATALOG_BY_DB,
     CATALOG_CHANGED
 };
 
@@ -46,6 +50,7 @@ struct catalog_key catalog_key_named(uint32_t db_oid, uint32_t class_oid, uint32
                                      const char *name);
 /* Returns the CATALOG_BY_IDENT key prefix for all objects called `name`. */
 struct catalog_key catalog_key_called(const char *name);
+struct catalog_key catalog_key_in_database(uint32_t db_oid, uint32_t class_oid, uint32_t oid);
 void catalog_key_add(struct catalog_key *key, uint32_t oid);
 /* Returns the OID at the end of a key. */
 uint32_t catalog_key_last(const uint8_t *key, uint32_t len);

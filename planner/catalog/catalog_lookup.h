@@ -7,14 +7,21 @@
 #include "planner/catalog/catalog.h"
 
 /* Iterates over the objects of this database, in any schema and of any class, that are called
- * `name` or have an index of that name. Returns them in OID order and NULL at the end. Set *at to 0
- * before the first call. */
+ * `name` or have an index or constraint of that name. Returns them in OID order and NULL at the
+ * end. Set *at to 0 before the first call. */
 const struct cat_object *catalog_view_next_called(const struct catalog_view *v, const char *name,
                                                   uint64_t *at);
 /* Iterates over the objects whose parent_oid is `oid`, such as triggers, rules and policies. A
  * table's partitions are returned only if they are partitioned themselves. */
 const struct cat_object *catalog_view_next_attached(const struct catalog_view *v, uint32_t oid,
                                                     uint64_t *at);
+/* Iterates over the objects that have an index, a constraint or a column default with this OID.
+ * Only the OIDs of defaults can occur more than once. */
+const struct cat_object *catalog_view_next_with_part(const struct catalog_view *v, uint32_t oid,
+                                                     uint64_t *at);
+/* Iterates over the tables that have a foreign key to the table `oid`. */
+const struct cat_object *catalog_view_next_referencing(const struct catalog_view *v, uint32_t oid,
+                                                       uint64_t *at);
 /* Returns true if the transaction's uncommitted changes include the object `oid`, or an existing
  * object that depends on it. */
 bool catalog_view_has_changed(const struct catalog_view *v, uint32_t oid);

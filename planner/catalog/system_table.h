@@ -57,20 +57,29 @@ enum system_key {
     SYSTEM_KEY_NONE,
     SYSTEM_KEY_OBJECT, /* the OID of an object, an index or a constraint */
     SYSTEM_KEY_NAME,
-    SYSTEM_KEY_SCHEMA, /* the OID of a schema */
+    SYSTEM_KEY_SCHEMA, /* the OID or name of a schema */
     SYSTEM_KEY_COUNT
 };
 enum system_key system_table_key(uint32_t table_oid, int32_t attnum);
+/* Whether a lookup is cheap enough to be repeated for each value of a list or a join. */
 bool system_table_has_keys(uint32_t table_oid);
 /* Whether the table has several rows for one object, such as one for each column. */
 bool system_table_lists_parts(uint32_t table_oid);
 
-/* Values of the key columns; 0 and NULL stand for any value. A scan returns at least the rows that
- * have them, and may return others. */
+/* The keys of a scan, which returns at least the rows that have them, and may return others. A scan
+ * has either OIDs or names. They are values of its first column, without duplicates. */
 struct system_keys {
-    uint32_t object, schema;
-    const char *name;
+    const uint32_t *objects;  /* NULL stands for any OID. */
+    const char *const *names; /* NULL stands for any name. */
+    uint32_t n;               /* The number of OIDs or names. */
+    uint32_t schema;          /* 0 stands for any schema. */
+    const char *prefix;       /* The start of the name, or NULL. It excludes `names`. */
 };
+
+/* Iterates over the stored objects of a class (0: of any class) that may have rows with the keys of
+ * the scan. *at starts at 0. */
+const struct cat_object *system_rows_next(const struct system_rows *rows, uint32_t class_oid,
+                                          uint64_t *at);
 
 /* The rows as batches with exactly the columns `attnums`; *batches is an array of *n owned batches
  * (batch_destroy each), in arena. */

@@ -358,12 +358,34 @@ static int plan_tested(struct planner *p, struct join_node *j, struct unit *out,
     return 0;
 }
 
+/* Moves the terms with a correlated subquery to `late` if `j` is a system table. Returns the number
+ * of the other terms. Such a term would keep a join from looking up the table's rows. */
+static uint32_t hold_catalog_terms(struct planner *p, const struct join_node *j,
+                                   struct expr **terms, uint32_t n_terms, struct group *late)
+{
+    const struct rel *rel = j->is_leaf ? p->b->rels[j->rel] : NULL;
+    if (!rel || rel->kind != REL_TABLE || !rel->object->relation->system ||
+        !OPTIMIZATION(catalog_lookup))
+        return n_terms;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < n_terms; i++) {
+        bool correlated = false;
+        expr_walk(terms[i], find_correlated, &correlated);
+        if (correlated && !(expr_traits(terms[i]) & EXPR_HAS_VOLATILE))
+            add_term(p, late, terms[i]);
+        else
+            terms[kept++] = terms[i];
+    }
+    return kept;
+}
+
 static int plan_group(struct planner *p, struct group *g, struct join_node **nodes, uint32_t n,
                       const struct expr_order *order, uint32_t n_order, struct unit *out,
                       struct err *err)
 {
     g->units = arena_array(p->arena, struct unit, n + 1);
     g->n_units = n;
+    struct group late = {0};
     /* What reads no relation (LIMIT-like constants, $1 = 5) is asked once, above everything. */
     for (uint32_t i = 0; i < n; i++) {
         struct relset rels = {0};
@@ -372,6 +394,8 @@ static int plan_group(struct planner *p, struct group *g, struct join_node **nod
         if (!tested)
             relset_add_join(&rels, nodes[i]);
         uint32_t n_terms = take_terms(p, g, &rels, &terms);
+        if (n > 1)
+            n_terms = hold_catalog_terms(p, nodes[i], terms, n_terms, &late);
         int rc = tested ? plan_tested(p, nodes[i], &g->units[i], err)
                  : n == 1
                      ? plan_tree(p, nodes[i], terms, n_terms, order, n_order, g->units, err)
@@ -399,6 +423,7 @@ static int plan_group(struct planner *p, struct group *g, struct join_node **nod
             rest[n_rest++] = all[i];
     }
     filter_unit(p, out, rest, n_rest);
+    filter_unit(p, out, late.terms, late.n_terms);
     return 0;
 }
 

@@ -29,6 +29,20 @@ static uint32_t count_joined(const struct planner *p, const struct join_node *j,
     return rel->partitioned ? count_partitions(rel) : 1;
 }
 
+/* Returns the number of system tables in `j`, or at least NEVER if it reads anything but those and
+ * functions. The views of information_schema join more than JOINED_MAX tables. */
+static uint32_t count_system_tables(const struct planner *p, const struct join_node *j)
+{
+    if (!j)
+        return 0;
+    if (!j->is_leaf)
+        return count_system_tables(p, j->left) + count_system_tables(p, j->right);
+    const struct rel *rel = p->b->rels[j->rel];
+    if (rel->kind == REL_FUNCTION)
+        return 0;
+    return rel->kind == REL_TABLE && rel->object->relation->system ? 1 : NEVER;
+}
+
 static uint32_t count_arms(const struct planner *p, const struct query *q, uint32_t depth)
 {
     enum { DEPTH_MAX = 8 };
@@ -45,6 +59,9 @@ static uint32_t count_arms(const struct planner *p, const struct query *q, uint3
             return NEVER;
     /* A join below groups is planned only once, because its aggregation may be rewritten. */
     uint32_t room = q->has_agg || q->distinct ? 1 : JOINED_MAX;
+    n = room > 1 ? count_system_tables(p, q->from) : 0;
+    if (n && n <= 2 * JOINED_MAX)
+        return n;
     return q->from ? count_joined(p, q->from, &room) : NEVER;
 }
 

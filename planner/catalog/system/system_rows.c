@@ -6,12 +6,18 @@
 
 #include "base/runtime/compute.h"
 #include "base/runtime/task.h"
-#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "types/type/array.h"
 #include "types/type/numeric/numeric.h"
 
 enum { ROW_UNITS = 20 }; /* of compute.h, beside one a column */
+enum { KNOWN_COLUMNS = 1024, UNCACHED_ROWS = 16 };
+
+/* A cache entry for the position of a column, by the address of its name. */
+struct known_column {
+    const char *name;
+    uint32_t at;
+};
 
 /* ---- adding rows ---- */
 
@@ -37,23 +43,40 @@ void system_row_begin(struct system_rows *rows)
         rows->rows = grown;
         rows->capacity = capacity;
     }
-    struct datum *row = rows->rows[rows->n++] =
-        arena_array(rows->arena, struct datum, rows->n_attnums + 1);
-    for (uint32_t i = 0; i < rows->n_attnums; i++)
-        row[i] = make_unset(&rows->relation->columns[rows->attnums[i] - 1]);
+    if (!rows->unset) {
+        rows->unset = arena_array(rows->arena, struct datum, rows->n_attnums + 1);
+        for (uint32_t i = 0; i < rows->n_attnums; i++)
+            rows->unset[i] = make_unset(&rows->relation->columns[rows->attnums[i] - 1]);
+    }
+    if (rows->n == UNCACHED_ROWS && rows->has_fixed_names && !rows->known)
+        rows->known = arena_array(rows->arena, struct known_column, KNOWN_COLUMNS);
+    rows->rows[rows->n] = arena_alloc(rows->arena, rows->n_attnums * sizeof *rows->unset);
+    memcpy(rows->rows[rows->n++], rows->unset, rows->n_attnums * sizeof *rows->unset);
     rows->cursor = 0;
+}
+
+static struct datum *use_column(struct system_rows *rows, uint32_t at)
+{
+    rows->cursor = at + 1;
+    return rows->slots[at] < 0 ? NULL : &rows->rows[rows->n - 1][rows->slots[at]];
 }
 
 /* NULL = not wanted. */
 static struct datum *find_slot(struct system_rows *rows, const char *column)
 {
     const struct cat_relation *r = rows->relation;
-    for (uint32_t k = 0; k < r->n_columns; k++) {
-        uint32_t at = (rows->cursor + k) % r->n_columns;
+    struct known_column *known =
+        rows->known ? &rows->known[(uintptr_t)column % KNOWN_COLUMNS] : NULL;
+    if (known && known->name == column)
+        return use_column(rows, known->at);
+    uint32_t at = rows->cursor;
+    for (uint32_t k = 0; k < r->n_columns; k++, at++) {
+        at = at < r->n_columns ? at : 0;
         if (strcmp(r->columns[at].name, column) != 0)
             continue;
-        rows->cursor = at + 1;
-        return rows->slots[at] < 0 ? NULL : &rows->rows[rows->n - 1][rows->slots[at]];
+        if (known)
+            *known = (struct known_column){column, at};
+        return use_column(rows, at);
     }
     if (!rows->rc)
         rows->rc = err_set(rows->err, ERR_INTERNAL_ERROR, "no system column \"%s\"", column);
@@ -62,7 +85,9 @@ static struct datum *find_slot(struct system_rows *rows, const char *column)
 
 bool system_row_wants(struct system_rows *rows, const char *column)
 {
-    return find_slot(rows, column) != NULL;
+    bool is_wanted = find_slot(rows, column) != NULL;
+    rows->cursor -= is_wanted; /* The caller will set this column next. */
+    return is_wanted;
 }
 
 void system_row_int(struct system_rows *rows, const char *column, int64_t value)
@@ -294,89 +319,11 @@ static const struct {
     {13911, make_pg_available_extension_versions},
 };
 
-static const struct {
-    uint32_t oid;
-    bool lists_parts;
-    const char *objects[2], *name, *schema;
-} key_columns[] = {
-    {1247, false, {"oid"}, "typname", "typnamespace"},
-    {1249, true, {"attrelid"}},
-    {1259, false, {"oid"}, "relname", "relnamespace"},
-    {2224, false, {"seqrelid"}},
-    {2604, true, {"adrelid"}},
-    {2606, true, {"oid", "conrelid"}},
-    {2608, true, {"refobjid"}},
-    {2610, true, {"indrelid", "indexrelid"}},
-    {2615, false, {"oid"}, "nspname"},
-    {2618, false, {"ev_class"}},
-    {3456, false, {"oid"}},
-    {12028, false, {NULL}, "viewname"},
-    {12033, false, {NULL}, "tablename"},
-    {12043, true, {NULL}, "tablename"},
-};
-
-/* The position of the table in key_columns, or -1. */
-static int find_key_columns(uint32_t table_oid)
-{
-    for (size_t i = 0; i < sizeof key_columns / sizeof *key_columns; i++)
-        if (key_columns[i].oid == table_oid)
-            return (int)i;
-    return -1;
-}
-
-static bool is_column(const struct cat_column *column, const char *name)
-{
-    return name && strcmp(column->name, name) == 0;
-}
-
-enum system_key system_table_key(uint32_t table_oid, int32_t attnum)
-{
-    int at = find_key_columns(table_oid);
-    const struct cat_column *c =
-        at < 0 ? NULL : cat_column_at(system_table_object(table_oid)->relation, attnum);
-    if (!c)
-        return SYSTEM_KEY_NONE;
-    if (is_column(c, key_columns[at].objects[0]) || is_column(c, key_columns[at].objects[1]))
-        return SYSTEM_KEY_OBJECT;
-    if (is_column(c, key_columns[at].name))
-        return SYSTEM_KEY_NAME;
-    return is_column(c, key_columns[at].schema) ? SYSTEM_KEY_SCHEMA : SYSTEM_KEY_NONE;
-}
-
-bool system_table_has_keys(uint32_t table_oid)
-{
-    return find_key_columns(table_oid) >= 0;
-}
-
-bool system_table_lists_parts(uint32_t table_oid)
-{
-    int at = find_key_columns(table_oid);
-    return at >= 0 && key_columns[at].lists_parts;
-}
-
-const struct cat_object *system_rows_next(const struct system_rows *rows, uint32_t class_oid,
-                                          uint64_t *at)
-{
-    if (rows->name && rows->schema && class_oid)
-        return catalog_view_next_named(rows->view, class_oid, rows->schema, rows->name, at);
-    const struct cat_object *obj;
-    do
-        obj = rows->name     ? catalog_view_next_called(rows->view, rows->name, at)
-              : rows->schema ? catalog_view_next_dependant(rows->view, rows->schema, at)
-                             : catalog_view_next(rows->view, class_oid, at);
-    while (obj && class_oid && obj->class_oid != class_oid);
-    return obj;
-}
-
-bool system_rows_want_name(const struct system_rows *rows, const char *name)
-{
-    return !rows->name || strcmp(rows->name, name) == 0;
-}
-
 static int make_rows(struct system_rows *rows, uint32_t table_oid, struct err *err)
 {
     for (size_t i = 0; i < sizeof makers / sizeof *makers; i++) {
         if (makers[i].oid == table_oid) {
+            rows->has_fixed_names = true;
             makers[i].make(rows);
             return rows->rc;
         }
@@ -390,6 +337,45 @@ static int make_rows(struct system_rows *rows, uint32_t table_oid, struct err *e
             return rc;
     }
     return rows->rc;
+}
+
+/* Removes the rows from position `first` on that lack the current key, so that two keys which lead
+ * to the same object do not return a row twice. */
+static void keep_matches(struct system_rows *rows, uint32_t first)
+{
+    size_t len = rows->name ? strlen(rows->name) : 0;
+    uint32_t kept = first;
+    for (uint32_t i = first; i < rows->n; i++) {
+        const struct datum *d = rows->rows[i];
+        if (rows->name
+                ? d->u.bytes.len == len && memcmp(view_data(&d->u.bytes), rows->name, len) == 0
+                : d->u.i64 == rows->object)
+            rows->rows[kept++] = rows->rows[i];
+    }
+    rows->n = kept;
+}
+
+static int look_up_rows(struct system_rows *rows, uint32_t table_oid,
+                        const struct system_keys *keys, struct err *err)
+{
+    if (!keys->objects && !keys->names)
+        return make_rows(rows, table_oid, err);
+    const struct system_key_column *column =
+        system_key_column(table_oid, (int32_t)rows->attnums[0]);
+    if (bug_if(!column, err))
+        return err->code;
+    rows->link = column->link;
+    for (uint32_t i = 0; i < keys->n; i++) {
+        uint32_t first = rows->n;
+        if (!keys->objects)
+            rows->name = keys->names[i];
+        else if (!(rows->object = keys->objects[i]) && !column->may_be_zero)
+            continue;
+        if (compute_check(ROW_UNITS, err) || make_rows(rows, table_oid, err))
+            return err->code;
+        keep_matches(rows, first);
+    }
+    return 0;
 }
 
 /* ---- batches ---- */
@@ -433,15 +419,14 @@ int system_table_scan(const struct catalog_view *view, const struct system_sourc
     struct system_rows rows = {.view = view,
                                .source = source,
                                .relation = table->relation,
-                               .object = keys.object,
                                .schema = keys.schema,
-                               .name = keys.name,
+                               .prefix = keys.prefix,
                                .attnums = attnums,
                                .n_attnums = n_attnums,
                                .slots = slots,
                                .arena = arena,
                                .err = err};
-    int rc = make_rows(&rows, table_oid, err);
+    int rc = look_up_rows(&rows, table_oid, &keys, err);
     if (rc)
         return rc;
     *n = (rows.n + BATCH_ROWS - 1) / BATCH_ROWS;

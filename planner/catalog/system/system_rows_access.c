@@ -160,7 +160,7 @@ static void add_listed(struct system_rows *rows, const struct cat_object *obj,
 void make_pg_shdepend(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, 0, &at));) {
+    for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(rows, 0, &at));) {
         if (!obj->trigger)
             add_shared(rows, obj, 0, obj->owner, 'o');
         for (uint32_t i = 0; i < obj->n_acls; i++)
@@ -185,7 +185,7 @@ static void put_condition(struct system_rows *rows, const char *column,
 void make_pg_policy(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, CLASS_POLICY, &at));) {
+    for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(rows, CLASS_POLICY, &at));) {
         const struct cat_policy *policy = obj->policy;
         int64_t *roles = arena_array(rows->arena, int64_t, policy->n_roles + 1);
         for (uint32_t i = 0; i < policy->n_roles; i++)
@@ -231,7 +231,7 @@ void make_pg_policies(struct system_rows *rows)
     for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, CLASS_POLICY, &at));) {
         const struct cat_object *table = catalog_view_object(rows->view, obj->parent_oid);
         char command = obj->policy->command;
-        if (!table)
+        if (!table || !system_rows_want_name(rows, table->name))
             continue;
         system_row_begin(rows);
         system_row_text(rows, "schemaname",

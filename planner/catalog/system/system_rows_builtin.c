@@ -54,8 +54,13 @@ void make_pg_proc(struct system_rows *rows)
 {
     uint32_t n;
     const struct func_info *f = func_table(&n);
+    if (rows->object) {
+        f = func_info(rows->object);
+        n = f != NULL;
+    }
     for (uint32_t i = 0; i < n; i++)
-        if (!routine_is_caller(f[i].oid))
+        if (system_rows_want_name(rows, f[i].name) && !routine_is_caller(f[i].oid) &&
+            (!rows->schema || rows->schema == catalog_builtin_schema(rows->view, f[i].oid)))
             add_proc(rows, &f[i]);
     add_stored_procs(rows);
 }
@@ -66,7 +71,8 @@ void make_pg_operator(struct system_rows *rows)
     const struct oper_info *o = oper_table(&n);
     add_stored_operators(rows);
     for (uint32_t i = 0; i < n; i++, o++) {
-        if (!catalog_builtin_schema(rows->view, o->oid))
+        if (!system_rows_want_oid(rows, o->oid) || !system_rows_want_name(rows, o->name) ||
+            !catalog_builtin_schema(rows->view, o->oid))
             continue;
         system_row_begin(rows);
         system_row_int(rows, "oid", o->oid);
@@ -280,7 +286,7 @@ void make_pg_aggregate(struct system_rows *rows)
     const struct agg_info *a = agg_table(&n);
     add_stored_aggregates(rows);
     for (uint32_t i = 0; i < n; i++) {
-        if (!catalog_builtin_schema(rows->view, a[i].oid))
+        if (!system_rows_want_oid(rows, a[i].oid) || !catalog_builtin_schema(rows->view, a[i].oid))
             continue;
         system_row_begin(rows);
         system_row_int(rows, "aggfnoid", a[i].oid);
@@ -349,7 +355,8 @@ void make_pg_collation(struct system_rows *rows)
     if (rows->object && collation_get(rows->view, rows->object, &c))
         add_collation(rows, &c);
     for (uint64_t at = 0; !rows->object && collation_next(rows->view, &at, &c);)
-        add_collation(rows, &c);
+        if (system_rows_want_name(rows, c.name))
+            add_collation(rows, &c);
 }
 
 void make_pg_language(struct system_rows *rows)

@@ -12,6 +12,21 @@
 /* Nothing is ever frozen, so the horizons of all tables and databases stay at these values. */
 enum { FIRST_XID = 3, FIRST_MULTIXACT_ID = 1 };
 
+/* What the OID in a key column is to the object that generates the row. */
+enum system_link {
+    SYSTEM_LINK_OWNER,     /* The object itself, its type, or one of its parts. */
+    SYSTEM_LINK_PARENT,    /* The object itself, or the relation that it is attached to. */
+    SYSTEM_LINK_USED,      /* An object that it depends on, or an index of that object. */
+    SYSTEM_LINK_REFERENCED /* A table that one of its foreign keys references. */
+};
+
+struct system_key_column {
+    const char *name;
+    enum system_key key;
+    enum system_link link;
+    bool may_be_zero;
+};
+
 struct system_rows {
     const struct catalog_view *view;
     const struct system_source *source;
@@ -19,6 +34,8 @@ struct system_rows {
     uint32_t object;  /* only rows about what has this OID are wanted; 0 = all */
     uint32_t schema;  /* only rows about objects in this schema are wanted; 0 = all */
     const char *name; /* only rows about objects of this name are wanted; NULL = all */
+    const char *prefix; /* only names that start with this are wanted; NULL = all */
+    enum system_link link; /* of `object` */
     const uint32_t *attnums;
     uint32_t n_attnums;
     const int32_t *slots; /* [relation column] place among attnums, -1 = not wanted */
@@ -26,17 +43,23 @@ struct system_rows {
     uint32_t n, capacity;
     struct datum **rows; /* [n][n_attnums] */
     uint32_t cursor;     /* column looked at last: setters come in column order */
+    struct datum *unset; /* [n_attnums] the values that a row starts with */
+    bool has_fixed_names; /* Makers name their columns by string literals. */
+    struct known_column *known;
     struct err *err;
     int rc; /* first failure: makers go on, the scan reports it */
 };
 
 typedef void system_rows_maker(struct system_rows *rows);
 
-/* Iterates over the stored objects that may have the wanted name and schema: all objects of the
- * class (0: of any class) if neither is given. *at starts at 0. */
-const struct cat_object *system_rows_next(const struct system_rows *rows, uint32_t class_oid,
-                                          uint64_t *at);
+/* system_keys.c */
+/* Returns NULL if the table cannot be looked up by the column. */
+const struct system_key_column *system_key_column(uint32_t table_oid, int32_t attnum);
 bool system_rows_want_name(const struct system_rows *rows, const char *name);
+static inline bool system_rows_want_oid(const struct system_rows *rows, uint32_t oid)
+{
+    return !rows->object || rows->object == oid;
+}
 
 /* system_rows_partition.c */
 void make_pg_inherits(struct system_rows *rows);

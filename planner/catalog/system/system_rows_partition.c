@@ -25,7 +25,7 @@ static void add_child(struct system_rows *rows, uint32_t oid, uint32_t parent_oi
 void make_pg_inherits(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_RELATION, &at));) {
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_RELATION, &at));) {
         const struct cat_object *parent = partition_parent(rows->view, obj);
         if (parent)
             add_child(rows, obj->oid, parent->oid, 0);
@@ -43,7 +43,8 @@ void make_pg_inherits(struct system_rows *rows)
 static void add_key(struct system_rows *rows, const struct cat_object *table)
 {
     const struct cat_texts *key = &table->relation->partition_key;
-    const struct cat_object *rest = partition_default(rows->view, table);
+    const struct cat_object *rest =
+        system_rows_read_column(rows, "partdefid") ? partition_default(rows->view, table) : NULL;
     int64_t attnums[PARTITION_KEYS_MAX], classes[PARTITION_KEYS_MAX],
         collations[PARTITION_KEYS_MAX];
     uint32_t n = partition_count(key),
@@ -73,7 +74,7 @@ static void add_key(struct system_rows *rows, const struct cat_object *table)
 void make_pg_partitioned_table(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_RELATION, &at));)
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_RELATION, &at));)
         if (is_partitioned(obj))
             add_key(rows, obj);
 }

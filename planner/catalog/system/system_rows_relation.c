@@ -5,6 +5,7 @@
 
 #include "base/hashmap.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/bound_sql.h"
@@ -44,12 +45,13 @@ static const struct cat_object *find_relation(const struct catalog_view *view, u
 
 static void visit_relations(struct system_rows *rows, bool with_system, relation_visitor *visit)
 {
-    const struct cat_object *only = rows->object ? find_relation(rows->view, rows->object) : NULL;
-    if (only && (with_system || !only->relation->system))
-        visit(rows, only);
-    if (rows->object)
-        return;
-    for (uint32_t i = 0; with_system && i < system_table_count(); i++) {
+    if (with_system && rows->object) {
+        const struct cat_object *only = system_table_object(rows->object);
+        only = only ? only : catalog_type_object(rows->view, rows->object);
+        if (only && only->relation && only->relation->system)
+            visit(rows, only);
+    }
+    for (uint32_t i = 0; with_system && !rows->object && i < system_table_count(); i++) {
         const struct cat_object *table = system_table_nth(i);
         if (system_rows_want_name(rows, table->name) &&
             (!rows->schema || rows->schema == table->namespace_oid))
@@ -166,12 +168,14 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "relnatts", r->n_columns ? r->columns[r->n_columns - 1].attnum : 0);
     system_row_int(rows, "relchecks", count_checks(r));
     const struct cat_object **rules;
-    system_row_bool(rows, "relhasrules",
-                    r->view_query || cat_rules_of(rows->view, obj->oid, rows->arena, &rules));
+    if (system_row_wants(rows, "relhasrules"))
+        system_row_bool(rows, "relhasrules",
+                        r->view_query || cat_rules_of(rows->view, obj->oid, rows->arena, &rules));
     const struct cat_object **triggers;
-    system_row_bool(rows, "relhastriggers",
-                    has_foreign_keys(r) ||
-                        cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
+    if (system_row_wants(rows, "relhastriggers"))
+        system_row_bool(rows, "relhastriggers",
+                        has_foreign_keys(r) ||
+                            cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
     system_row_bool(rows, "relispopulated", !r->unpopulated);
     system_row_bool(rows, "relrowsecurity", r->row_security);
     system_row_bool(rows, "relforcerowsecurity", r->force_row_security);
@@ -187,7 +191,8 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     add_partitioning(rows, obj);
     add_table_options(rows, obj);
     for (uint32_t i = 0; i < r->n_indexes; i++)
-        if (system_rows_want_name(rows, r->indexes[i].name))
+        if (system_rows_want_oid(rows, r->indexes[i].oid) &&
+            system_rows_want_name(rows, r->indexes[i].name))
             add_class_index(rows, obj, &r->indexes[i]);
 }
 
@@ -268,11 +273,14 @@ static void add_system_attributes(struct system_rows *rows, const struct cat_obj
 
 static void add_attributes(struct system_rows *rows, const struct cat_object *obj)
 {
-    add_system_attributes(rows, obj);
-    for (uint32_t i = 0; i < obj->relation->n_columns; i++)
-        add_attribute(rows, obj, &obj->relation->columns[i]);
+    if (system_rows_want_oid(rows, obj->oid)) {
+        add_system_attributes(rows, obj);
+        for (uint32_t i = 0; i < obj->relation->n_columns; i++)
+            add_attribute(rows, obj, &obj->relation->columns[i]);
+    }
     for (uint32_t i = 0; i < obj->relation->n_indexes; i++)
-        add_index_attributes(rows, obj, &obj->relation->indexes[i]);
+        if (system_rows_want_oid(rows, obj->relation->indexes[i].oid))
+            add_index_attributes(rows, obj, &obj->relation->indexes[i]);
 }
 
 void make_pg_attribute(struct system_rows *rows)
@@ -437,9 +445,7 @@ void make_pg_constraint(struct system_rows *rows)
 {
     const struct cat_object *domain;
     visit_relations(rows, false, add_constraints);
-    if (rows->object && find_relation(rows->view, rows->object))
-        return;
-    for (uint64_t at = 0; (domain = catalog_view_next(rows->view, CLASS_TYPE, &at));)
+    for (uint64_t at = 0; (domain = system_rows_next(rows, CLASS_TYPE, &at));)
         for (uint32_t i = 0; i < domain->type->n_constraints; i++)
             add_constraint(rows, domain, &domain->type->constraints[i]);
 }
@@ -636,7 +642,7 @@ static bool is_used_indirectly(const struct catalog_view *view, const struct cat
 static void add_view_use(struct system_rows *rows, const struct cat_object *obj,
                          struct dependency d, struct view_columns *columns)
 {
-    if (rows->object && rows->object != d.ref_oid)
+    if (rows->link == SYSTEM_LINK_USED && rows->object != d.ref_oid)
         return;
     if (!columns->read && d.ref_class == CLASS_RELATION)
         find_view_columns(rows, obj, columns);
@@ -766,14 +772,15 @@ static void add_references(struct system_rows *rows)
 void make_pg_depend(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    if (rows->object) {
+    if (rows->link == SYSTEM_LINK_USED) {
         add_references(rows);
         return;
     }
-    for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, 0, &at));)
+    for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(rows, 0, &at));)
         add_object_depends(rows, obj);
     visit_relations(rows, false, add_relation_depends);
-    add_extension_members(rows);
+    if (!rows->object || extension_has(rows->object))
+        add_extension_members(rows);
 }
 
 /* ---- pg_description ---- */
@@ -815,7 +822,7 @@ void make_pg_description(struct system_rows *rows)
 {
     uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, 0, &at))) {
+    while ((obj = system_rows_next(rows, 0, &at))) {
         if (obj->db_oid == 0)
             continue;
         if (obj->comment && obj->relation && obj->relation->kind == 'c')
@@ -827,13 +834,19 @@ void make_pg_description(struct system_rows *rows)
         for (uint32_t i = 0; i < obj->n_column_comments; i++)
             add_part_description(rows, obj, obj->column_comments[i]);
     }
+    if (!rows->object)
+        return;
+    const char *holder = arena_printf(rows->arena, "%c%u", ACL_OF_LARGE_OBJECT, rows->object);
+    for (at = 0; (obj = catalog_view_next_called(rows->view, holder, &at));)
+        if (obj->comment && acl_holder_large(obj) && obj->oid != rows->object)
+            add_description(rows, rows->object, CLASS_LARGE_OBJECT, 0, obj->comment);
 }
 
 void make_pg_shdescription(struct system_rows *rows)
 {
     uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, 0, &at)))
+    while ((obj = system_rows_next(rows, 0, &at)))
         if (obj->db_oid == 0 && obj->comment)
             add_description(rows, obj->oid, obj->class_oid, -1, obj->comment);
 }

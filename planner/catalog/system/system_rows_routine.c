@@ -59,7 +59,7 @@ static void add_params(struct system_rows *rows, const struct cat_function *f)
 void add_stored_procs(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_PROC, &at));) {
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_PROC, &at));) {
         const struct cat_function *f = obj->function;
         if (f->kind == 'o')
             continue;
@@ -91,7 +91,7 @@ void add_stored_procs(struct system_rows *rows)
 void add_stored_aggregates(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_PROC, &at));) {
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_PROC, &at));) {
         const struct cat_function *f = obj->function;
         if (f->kind != 'a')
             continue;
@@ -110,7 +110,7 @@ void add_stored_aggregates(struct system_rows *rows)
 void add_stored_operators(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_PROC, &at));) {
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_PROC, &at));) {
         const struct cat_function *f = obj->function;
         if (f->kind != 'o' || !f->n_params)
             continue;
@@ -164,6 +164,6 @@ static void add_trigger(struct system_rows *rows, const struct cat_object *obj)
 void make_pg_trigger(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_TRIGGER, &at));)
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_TRIGGER, &at));)
         add_trigger(rows, obj);
 }

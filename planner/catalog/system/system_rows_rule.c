@@ -74,9 +74,8 @@ static void add_rewrite(struct system_rows *rows, const struct cat_object *obj)
 void make_pg_rewrite(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, 0, &at));)
-        if ((obj->rule || (obj->relation && obj->relation->view_query)) &&
-            (!rows->object || rows->object == (obj->rule ? obj->parent_oid : obj->oid)))
+    for (uint64_t at = 0; (obj = system_rows_next(rows, 0, &at));)
+        if (obj->rule || (obj->relation && obj->relation->view_query))
             add_rewrite(rows, obj);
 }
 
@@ -85,6 +84,8 @@ void make_pg_rules(struct system_rows *rows)
     const struct cat_object *obj;
     for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, CLASS_RULE, &at));) {
         const struct cat_object *relation = catalog_view_object(rows->view, obj->parent_oid);
+        if (!system_rows_want_name(rows, relation->name))
+            continue;
         struct buf text = {0};
         rows->rc = rule_put_definition(rows->view, obj, &text, rows->err);
         if (!rows->rc) {

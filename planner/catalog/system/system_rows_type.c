@@ -120,6 +120,8 @@ static void add_wanted_types(struct system_rows *rows)
     bool may_be_array = rows->name && rows->name[0] == '_';
     if (may_be_array && strlen(rows->name) > UNCUT_BYTES_MAX)
         wanted.name = NULL;
+    if (rows->prefix && rows->prefix[0] == '_')
+        wanted.prefix = NULL;
     add_stored_types(rows, &wanted);
     if (may_be_array && wanted.name) {
         wanted.name++;
@@ -130,15 +132,14 @@ static void add_wanted_types(struct system_rows *rows)
 void make_pg_type(struct system_rows *rows)
 {
     const struct cat_object *obj = catalog_type_object(rows->view, rows->object);
-    if (obj) {
+    obj = obj ? obj : catalog_view_object(rows->view, rows->object); /* The key may be typrelid. */
+    if (obj && cat_object_type(obj))
         add_stored(rows, obj, cat_object_type(obj));
-        return;
-    }
     uint32_t n;
     const struct type_info *t = type_table(&n);
     for (uint32_t i = 0; i < n; i++)
-        if ((!rows->object || rows->object == t[i].oid) && system_rows_want_name(rows, t[i].name) &&
-            catalog_builtin_schema(rows->view, t[i].oid))
+        if ((system_rows_want_oid(rows, t[i].oid) || rows->object == t[i].relid) &&
+            system_rows_want_name(rows, t[i].name) && catalog_builtin_schema(rows->view, t[i].oid))
             add_type(rows, &t[i], NULL);
     if (!rows->object)
         add_wanted_types(rows);
@@ -147,7 +148,7 @@ void make_pg_type(struct system_rows *rows)
 void make_pg_enum(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, CLASS_TYPE, &at));) {
+    for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(rows, CLASS_TYPE, &at));) {
         const struct user_labels *labels = &obj->type->labels;
         for (uint32_t i = 0; i < labels->n; i++) {
             system_row_begin(rows);

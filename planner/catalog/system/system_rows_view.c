@@ -95,7 +95,9 @@ void make_pg_views(struct system_rows *rows)
         if (obj->relation->kind != 'v')
             continue;
         struct buf text = {0};
-        int rc = system_def_view(rows->view, obj, false, &text, rows->err);
+        int rc = 0;
+        if (system_rows_read_column(rows, "definition"))
+            rc = system_def_view(rows->view, obj, false, &text, rows->err);
         if (rc && !rows->rc)
             rows->rc = rc;
         system_row_begin(rows);
@@ -115,7 +117,9 @@ void make_pg_indexes(struct system_rows *rows)
         for (uint32_t i = 0; i < obj->relation->n_indexes; i++) {
             const struct cat_index *x = &obj->relation->indexes[i];
             struct buf text = {0};
-            int rc = system_def_index(rows->view, obj, x, 0, true, &text, rows->err);
+            int rc = 0;
+            if (system_rows_read_column(rows, "indexdef"))
+                rc = system_def_index(rows->view, obj, x, 0, true, &text, rows->err);
             if (rc && !rows->rc)
                 rows->rc = rc;
             system_row_begin(rows);
@@ -295,7 +299,7 @@ void make_pg_namespace(struct system_rows *rows)
 void make_pg_statistic_ext(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_COLUMN_GROUP, &at));) {
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_COLUMN_GROUP, &at));) {
         struct column_group group = column_group_of(obj);
         struct array_builder kinds;
         array_begin(&kinds, TYPE_CHAR);

@@ -100,7 +100,7 @@ void host_add_stats(struct system_rows *rows, const struct session *s, bool as_s
 {
     uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(&s->view, CLASS_RELATION, &at))) {
+    while ((obj = system_rows_next(rows, CLASS_RELATION, &at))) {
         const struct stat_table *t = obj->relation ? obj->relation->statistics : NULL;
         for (uint32_t i = 0; t && i < t->n_columns; i++)
             if (statistics_are_visible(&s->view, obj, t->columns[i].attnum))

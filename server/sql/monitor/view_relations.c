@@ -142,8 +142,8 @@ static int add_relations(struct view *v, relation_fn *add, struct err *err)
     for (uint32_t i = 0; v->flags & VIEW_SYSTEM && i < system_table_count(); i++)
         if (system_table_nth(i)->oid < SYSTEM_VIEW_OID_FIRST)
             visit(v, &from, system_table_nth(i), add);
-    for (uint64_t at = 0;
-         v->flags & VIEW_USER && (table = catalog_view_next(catalog, CLASS_RELATION, &at));)
+    for (uint64_t at = 0; v->rows && v->flags & VIEW_USER &&
+                          (table = system_rows_next(v->rows, CLASS_RELATION, &at));)
         if (table->namespace_oid != OID_PG_CATALOG)
             visit(v, &from, table, add);
     return 0;

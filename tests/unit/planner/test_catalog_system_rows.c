@@ -91,7 +91,7 @@ static uint32_t scan(struct fixture *f, uint32_t oid, uint32_t object, const uin
 {
     uint32_t n_batches;
     struct err err = {0};
-    struct system_keys keys = {.object = object};
+    struct system_keys keys = {.objects = object ? &object : NULL, .n = 1};
     assert_int_equal(system_table_scan(&f->view, NULL, oid, keys, attnums, n, arena, NULL, batches,
                                        &n_batches, &err),
                      0);
@@ -150,9 +150,9 @@ static void test_one_object(void **state)
     static const struct {
         uint32_t table, object, rows;
     } cases[] = {
-        {1249, 20001, 6}, /* an index: the rows of its table, and of all its indexes */
-        {1259, 20000, 2}, {1259, 1259, 1},  {2606, 20002, 1},
-        {2610, 20000, 1}, {1259, 19000, 0}, {1249, 99, 0},
+        {1249, 20001, 2}, /* an index: only its own rows */
+        {1259, 20000, 1}, {1259, 1259, 1},  {2606, 20002, 1},
+        {2610, 20001, 1}, {1259, 19000, 0}, {1249, 99, 0},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct arena arena;
