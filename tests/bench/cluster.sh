@@ -7,13 +7,14 @@
 #   cluster.sh [-k "WORKLOADS"] [-t "TARGETS"] [-c "CLIENTS"] [-T SECONDS] [-r RUNS] [-w SECONDS]
 #              [-d MICROSECONDS] [-m MODE] [-b SCALE] [-W WAREHOUSES] [-S] [-s TABLETS] [-1] [-p PORT] [-o DIR]
 #
-#   -k  any of: tpcb select serial tpcc (all)
+#   -k  any of: tpcb select serial tpcc sysbench (all but sysbench, which is its test oltp_read_write)
 #   -t  any of: pg-sync leader other all (all four); `all` needs at least three clients
 #   -c  numbers of clients (1 8 32)    -T  seconds for each run (10)    -r  runs (5)
 #   -w  seconds of unmeasured load before a workload's first run of `other`, so leaders can move (10)
 #   -d  delay in each direction between the nodes, and between PostgreSQL and its standbys (0)
 #   -m  pgbench's query mode (simple for tpcc, and prepared for the others)
-#   -b  pgbench scale (10)             -W  TPC-C warehouses (4)
+#   -b  pgbench scale (10); the four sysbench tables have 10,000 rows for each unit
+#   -W  TPC-C warehouses (4)
 #   -S  small warehouses: 2,000 items and 60 customers in a district, instead of 100,000 and 3,000
 #   -s  reshards each of Cairn's tables into this many tablets after the load
 #   -1  compares one node with PostgreSQL without standbys; use it with -t "pg-sync leader"
@@ -34,7 +35,7 @@ while getopts k:t:c:T:r:w:d:m:b:W:Ss:1p:o: o; do case $o in
     w) WARMUP=$OPTARG ;; d) DELAY=$OPTARG ;; m) MODE=$OPTARG ;; b) BANK=$OPTARG ;; W) WAREHOUSES=$OPTARG ;;
     S) ITEMS=2000 CUSTOMERS=60 ;; p) BASE=$OPTARG ;; o) OUT=$OPTARG ;;
     s) TABLETS=$OPTARG ;; 1) NODES=1 ;;
-    *) sed -n '2,24p' "$0"; exit 2 ;;
+    *) sed -n '2,25p' "$0"; exit 2 ;;
 esac; done
 CAIRND=${CAIRND:-$BIN/../../cairnd} PEER_PORT=$((BASE + 300)) cairn_pid='' relay_pid='' bad=0
 PG_URL="postgresql://postgres@127.0.0.1:$PEER_PORT/postgres"
@@ -79,6 +80,13 @@ start_cairn() {
 
 # ---- workloads ----
 
+run_sysbench() { # URL ARGUMENT...
+    login=${1#*://} address=${1##*:}
+    shift
+    sysbench oltp_read_write --db-driver=pgsql --pgsql-host=127.0.0.1 --pgsql-port="${address%/*}" \
+        --pgsql-user="${login%@*}" --pgsql-db="${address#*/}" --tables=4 --table-size=$((BANK * 10000)) "$@"
+}
+
 load() { # URL
     if has "$KINDS" tpcb || has "$KINDS" select; then
         pgbench -i -q -s "$BANK" "$1" >"$RUN/init" 2>&1 || fail "pgbench -i failed: $(cat "$RUN/init")"
@@ -86,6 +94,8 @@ load() { # URL
     ! has "$KINDS" serial || ask "$1" "CREATE TABLE serial_rows (id bigserial PRIMARY KEY, client int, note text)" ||
         fail "the table serial_rows was not created"
     ! has "$KINDS" tpcc || tpcc_load "$1" || fail "TPC-C was not loaded"
+    ! has "$KINDS" sysbench || run_sysbench "$1" prepare >"$RUN/init" 2>&1 ||
+        fail "sysbench prepare failed: $(cat "$RUN/init")"
 }
 
 run_pgbench() { # KIND ARGUMENT...
@@ -97,8 +107,19 @@ run_pgbench() { # KIND ARGUMENT...
     esac
 }
 
+run_clients() { # KIND CLIENTS SECONDS URL
+    if [ "$1" = sysbench ]; then
+        # Processes that start in the same second would otherwise choose the same rows.
+        run_sysbench "$4" --threads="$2" --time="$3" --rand-seed="$(shuf -i 1-1000000 -n 1)" run
+    else
+        run_pgbench "$1" -c "$2" -j $(($2 < $(nproc) ? $2 : $(nproc))) -T "$3" "$4"
+    fi
+}
+
 leader_of() { # KIND: prints the node that now leads the workload's main table
-    case $1 in tpcc) table=district ;; serial) table=serial_rows ;; *) table=pgbench_accounts ;; esac
+    case $1 in
+    tpcc) table=district ;; serial) table=serial_rows ;; sysbench) table=sbtest1 ;; *) table=pgbench_accounts ;;
+    esac
     "$(dirname "$CAIRND")/cairnctl" tablet ls "$table" --plain --url "127.0.0.1:$((BASE + 200))" |
         awk -F '\t' 'NR == 1 { print $5 }' | grep -x '[123]'
 }
@@ -109,10 +130,9 @@ drive() {
     shift 3
     rm -f "$RUN"/out.*
     while [ $# -gt 0 ]; do
-        share=$((left / $#)) threads=$(nproc)
+        share=$((left / $#))
         left=$((left - share))
-        run_pgbench "$workload" -c "$share" -j $((share < threads ? share : threads)) -T "$seconds" "$1" \
-            >"$RUN/out.$#" 2>&1 &
+        run_clients "$workload" "$share" "$seconds" "$1" >"$RUN/out.$#" 2>&1 &
         pids="$pids $!"
         shift
     done
@@ -142,7 +162,8 @@ measure() { # KIND CLIENTS TARGET RUN
     drive "$1" "$2" "$SECS" $urls
     cpu_end
     [ $ok = 1 ] || return
-    tps=$(awk '/^tps =/ { sum += $3 } END { print sum + 0 }' "$RUN"/out.*)
+    tps=$(awk '/^tps =/ { sum += $3 } /^ *transactions:/ { sum += substr($3, 2) }
+        END { print sum + 0 }' "$RUN"/out.*)
     note "$1, $2 clients, $3: $tps transactions a second"
     fig "bench=cluster target=$3 load=$1 clients=$2 metric=tps value=$tps unit=tps rep=$4 foreign=$FOREIGN" >>"$OUT/figures"
 }
@@ -155,11 +176,14 @@ violations() { # URL
     ! has "$KINDS" serial || ask "$1" "SELECT 'a serial key was used twice' FROM serial_rows
         HAVING count(*) <> count(DISTINCT id)" 2>&1
     ! has "$KINDS" tpcc || tpcc_violations "$1"
+    ! has "$KINDS" sysbench || for n in 1 2 3 4; do
+        ask "$1" "SELECT 'sbtest$n has ' || count(*) || ' rows' FROM sbtest$n HAVING count(*) <> $BANK * 10000" 2>&1
+    done
 }
 
 # ---- the run ----
 
-for kind in $KINDS; do has "tpcb select serial tpcc" "$kind" || fail "there is no workload $kind"; done
+for kind in $KINDS; do has "tpcb select serial tpcc sysbench" "$kind" || fail "there is no workload $kind"; done
 for target in $TARGETS; do has "pg-sync leader other all" "$target" || fail "there is no target $target"; done
 [ -x "$CAIRND" ] || fail "$CAIRND is not built: make all bench-tools"
 mkdir -p "$OUT" "$BENCH_DIR"
