@@ -64,6 +64,7 @@ struct raft_progress {
     bool probe_sent;  /* PROBE: one append is out; the next heartbeat allows another */
     bool loading;     /* a load effect is out */
     bool quarantined; /* counted for nothing */
+    bool is_spare;    /* See raft_spare.h. */
     raft_index match; /* durable there and equal to ours */
     raft_index next;
     raft_index snapshot_index; /* SNAPSHOT: what we asked the driver to send, at least */

@@ -497,6 +497,21 @@ static void handle_reject(struct raft *r, struct raft_effects *out, struct raft_
     raft_replicate(r, out, pr);
 }
 
+/* Records whether the quorum needed the acknowledgment that has just raised pr->match. */
+static void note_spare(const struct raft *r, struct raft_progress *pr)
+{
+    uint64_t values[RAFT_MEMBERS_MAX];
+    for (int i = 0; i < r->conf.count; i++) {
+        const struct raft_progress *other = &r->progress[i];
+        /* The leader applies nothing before its own write is durable, so it always counts. */
+        if (other->id == r->config.replica_id)
+            values[i] = r->log.last;
+        else
+            values[i] = other == pr || other->quarantined ? 0 : other->match;
+    }
+    pr->is_spare = raft_quorum_value(&r->conf, values) >= pr->match;
+}
+
 static void handle_match(struct raft *r, struct raft_effects *out, struct raft_progress *pr,
                          const struct raft_message *msg)
 {
@@ -505,6 +520,7 @@ static void handle_match(struct raft *r, struct raft_effects *out, struct raft_p
     if (msg->match > pr->match) {
         pr->match = msg->match;
         free_inflight(pr);
+        note_spare(r, pr);
     }
     if (pr->state == PEER_SNAPSHOT && msg->index >= r->log.start)
         raft_progress_probe(r, pr);

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "raft/raft_spare.h"
 #include "storage/tablet/group_int.h"
 
 static void fire_timer(struct core *core, struct core_timer *timer);
@@ -115,7 +116,8 @@ static void act_on_effects(struct group *group)
 {
     struct raft_effects *effects = &group->effects;
     for (size_t i = 0; i < effects->messages.count; i++)
-        store_send(group->sc, &effects->messages.items[i]);
+        store_send(group->sc, &effects->messages.items[i],
+                   raft_spare_may_delay(group->raft, &effects->messages.items[i]));
     if (effects->persist.needed)
         group_persist(group);
     group_queue(group, effects->apply.entries, effects->apply.count);

@@ -335,6 +335,11 @@ void store_end_waits(struct task *task, struct store *store)
     call_groups(task, store, end_waits);
 }
 
+static void deliver_held(struct task *task, void *arg)
+{
+    store_deliver_held(arg);
+}
+
 void store_leave(struct task *task, struct store *store)
 {
     task_cancel(store->keeper, ERR_ADMIN_SHUTDOWN, "the store is closing");
@@ -344,6 +349,8 @@ void store_leave(struct task *task, struct store *store)
     if (!atomic_load(&store->failed))
         call_groups(task, store, hand_over);
     atomic_store(&store->stopping, true);
+    for (uint32_t i = 0; i < store->runtime->core_count; i++)
+        core_call(task, store->cores[i].core, TASK_CONSENSUS, deliver_held, &store->cores[i]);
     store_live_stop(store);
     task_cancel(store->upkeep, ERR_ADMIN_SHUTDOWN, "the store is closing");
     task_join(task, store->upkeep);

@@ -75,6 +75,9 @@ struct store_peer {
 struct store_out {
     struct buf bytes; /* encoded raft messages for one node, back to back */
     uint32_t count;
+    bool has_entries; /* The node will sync its WAL for `bytes`. */
+    struct buf spare; /* This turn's appends for spare followers on that node (store_net.c). */
+    struct buf held;  /* Such appends from that node, which have not been delivered yet. */
 };
 
 struct store_core {
@@ -88,6 +91,9 @@ struct store_core {
     struct core_msg tend; /* a node was lost, or this one is fenced: look at who leads */
     _Atomic bool tend_posted;
     struct starvation starvation; /* Only core 0 touches it. */
+    struct core_timer held_timer; /* It is armed while held_bytes is not 0. */
+    size_t held_bytes;            /* The size of all out[].held. */
+    mono_ns compete_at;           /* The next appends from then on are urgent for all followers. */
 };
 
 struct store_route_entry {
@@ -226,8 +232,10 @@ uint8_t store_route_list(const struct store_route_entry *entry, struct node_set 
 void store_fail(struct store *store, const struct err *err);
 
 /* store_net.c: raft messages out and in. */
-void store_send(struct store_core *sc, const struct raft_message *message);
+void store_send(struct store_core *sc, const struct raft_message *message, bool may_delay);
 void store_flush(struct store_core *sc);
+/* Delivers the appends that the core holds. A store that is stopping holds no further ones. */
+void store_deliver_held(struct store_core *sc);
 int store_on_raft(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
                   struct err *err);
 /* The group has effects to act on: at the end of this turn. */

@@ -4,13 +4,21 @@
  * end of the turn, after the groups that were stepped have acted. A frame is raft messages back to
  * back (raft_msg.h); each names its group. The receiver steps them where they are for a group of
  * its own core, and posts the others.
+ *
+ * Appends for spare followers (raft_spare.h) travel in a frame of their own, whose RPC message is
+ * one byte instead of empty (cluster version 13). The receiver holds such frames until the
+ * sender's next ordinary request, or for SPARE_DELAY_NS, and then syncs and acknowledges them
+ * together (transactions.md, C10). Once in that interval, the sender treats no follower as spare,
+ * so that all of them compete and the fastest ones form the quorum.
  */
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
 
 enum { FRAME_BYTES_HIGH = 1 << 20, FRAME_BYTES_KEPT = 2 << 20 };
+enum { SPARE_DELAY_NS = 10 * 1000 * 1000, SPARE_LEVEL = 13 };
 
 static void end_turn(struct core *core, struct core_defer *defer);
 
@@ -88,6 +96,7 @@ static void send_frame(struct store_core *sc, uint32_t node)
     /* What is dropped here raft sends again; nothing else to do about it. */
     (void)rpc_send(sc->core, sc->store->rpc, &message);
     out->count = 0;
+    out->has_entries = false;
     if (out->bytes.cap > FRAME_BYTES_KEPT) {
         buf_done(&out->bytes);
         buf_init(&out->bytes);
@@ -95,22 +104,63 @@ static void send_frame(struct store_core *sc, uint32_t node)
     buf_reset(&out->bytes);
 }
 
-void store_flush(struct store_core *sc)
+static void merge_spare(struct store_out *out)
 {
-    for (uint32_t node = 1; node <= sc->store->n_nodes; node++)
-        if (sc->out[node].count)
-            send_frame(sc, node);
+    if (!out->spare.len)
+        return;
+    buf_put(&out->bytes, out->spare.data, out->spare.len);
+    buf_reset(&out->spare);
+    out->count++;
 }
 
-void store_send(struct store_core *sc, const struct raft_message *message)
+static void send_spare_frame(struct store_core *sc, uint32_t node)
+{
+    struct buf *spare = &sc->out[node].spare;
+    struct rpc_call message = {.to = node,
+                               .method = STORE_METHOD_RAFT,
+                               .cls = RPC_CONSENSUS,
+                               .msg = "S",
+                               .msg_len = 1,
+                               .payload = spare->data,
+                               .payload_len = spare->len};
+    (void)rpc_send(sc->core, sc->store->rpc, &message);
+    buf_reset(spare);
+}
+
+void store_flush(struct store_core *sc)
+{
+    mono_ns now = sc->core->now;
+    bool all_compete = now >= sc->compete_at && !OPTIMIZATION_IS_FORCED(batched_spare_appends);
+    for (uint32_t node = 1; node <= sc->store->n_nodes; node++) {
+        struct store_out *out = &sc->out[node];
+        if (all_compete && out->spare.len)
+            sc->compete_at = now + SPARE_DELAY_NS;
+        if (all_compete || out->has_entries)
+            merge_spare(out);
+        if (out->count)
+            send_frame(sc, node);
+        if (out->spare.len)
+            send_spare_frame(sc, node);
+    }
+}
+
+void store_send(struct store_core *sc, const struct raft_message *message, bool may_delay)
 {
     uint32_t node = message->to_node;
     if (node == 0 || node > sc->store->n_nodes || node == sc->store->node)
         return;
     struct store_out *out = &sc->out[node];
     size_t size = raft_message_encoded_size(message);
+    if (may_delay && OPTIMIZATION(batched_spare_appends) && store_level(sc->store) >= SPARE_LEVEL &&
+        out->spare.len + size < (size_t)OPTIMIZATION(spare_append_bytes)) {
+        raft_message_encode(message, buf_extend(&out->spare, size));
+        return;
+    }
+    if (message->kind != RAFT_MSG_APPEND_RESP) /* The messages of a leader keep their order. */
+        merge_spare(out);
     raft_message_encode(message, buf_extend(&out->bytes, size));
     out->count++;
+    out->has_entries |= message->entries_count > 0;
     if (out->bytes.len > FRAME_BYTES_HIGH)
         send_frame(sc, node);
 }
@@ -149,6 +199,49 @@ static void deliver(struct store *store, struct core *here, struct raft_message 
     core_post(store->runtime->cores[route->core], &posted->msg, receive_posted);
 }
 
+static void deliver_held(struct store_core *sc, uint32_t node)
+{
+    struct buf *held = &sc->out[node].held;
+    for (size_t at = 0, used = 0; at < held->len; at += used) {
+        struct raft_message message;
+        struct err err;
+        if (raft_message_decode(held->data + at, held->len - at, &message, &used, &err)) {
+            log_event(sc->core->env->log, LOG_WARN, "rpc_oneway_failed", LOG_TEXT("method", "raft"),
+                      LOG_U64("from", node), LOG_ERR(&err));
+            break;
+        }
+        deliver(sc->store, sc->core, &message);
+    }
+    sc->held_bytes -= held->len;
+    buf_reset(held);
+    if (!sc->held_bytes)
+        core_timer_stop(sc->core, &sc->held_timer);
+}
+
+void store_deliver_held(struct store_core *sc)
+{
+    for (uint32_t node = 1; sc->held_bytes; node++)
+        deliver_held(sc, node);
+}
+
+static void fire_held_timer(struct core *core, struct core_timer *timer)
+{
+    store_deliver_held(container_of(timer, struct store_core, held_timer));
+}
+
+/* Returns false if the frame must be delivered now. */
+static bool hold_frame(struct store_core *sc, const struct rpc_in *in)
+{
+    if (!in->msg_len || !in->payload_len || atomic_load(&sc->store->stopping) ||
+        sc->held_bytes + in->payload_len > (size_t)OPTIMIZATION(spare_append_bytes))
+        return false;
+    if (!sc->held_bytes)
+        core_timer_start(sc->core, &sc->held_timer, sc->core->now + SPARE_DELAY_NS);
+    buf_put(&sc->out[in->from].held, in->payload, in->payload_len);
+    sc->held_bytes += in->payload_len;
+    return true;
+}
+
 int store_on_raft(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
                   struct err *err)
 {
@@ -156,6 +249,10 @@ int store_on_raft(struct task *task, void *ctx, const struct rpc_in *in, struct 
     struct store *store = atomic_load(&port->store);
     if (!store)
         return 0; /* not open yet, or no longer: as if the message was lost */
+    struct store_core *sc = &store->cores[task_core(task)->index];
+    bool is_member = in->from && in->from <= STORE_NODES_MAX;
+    if (is_member && hold_frame(sc, in))
+        return 0;
     size_t at = 0;
     int rc = 0;
     while (at < in->payload_len && !rc) {
@@ -165,6 +262,8 @@ int store_on_raft(struct task *task, void *ctx, const struct rpc_in *in, struct 
         if (rc)
             break;
         at += used;
+        if (is_member && sc->held_bytes && message.kind != RAFT_MSG_APPEND_RESP)
+            deliver_held(sc, in->from);
         deliver(store, task_core(task), &message);
         task_tick(task, TASK_BYTES(used));
     }
@@ -177,6 +276,7 @@ void store_core_init(struct store_core *sc, struct store *store, struct core *co
     sc->core = core;
     sc->dirty_tail = &sc->dirty_head;
     sc->out = mem_zalloc(STORE_NODES_MAX + 1, sizeof *sc->out);
+    core_timer_init(&sc->held_timer, fire_held_timer);
 }
 
 void store_core_settle(struct task *task, struct store_core *sc)
@@ -187,7 +287,10 @@ void store_core_settle(struct task *task, struct store_core *sc)
 
 void store_core_done(struct store_core *sc)
 {
-    for (uint32_t node = 0; sc->out && node <= STORE_NODES_MAX; node++)
+    for (uint32_t node = 0; sc->out && node <= STORE_NODES_MAX; node++) {
         buf_done(&sc->out[node].bytes);
+        buf_done(&sc->out[node].spare);
+        buf_done(&sc->out[node].held);
+    }
     free(sc->out);
 }

@@ -351,6 +351,10 @@ struct kv_core {
     struct clock_rounds clock;
     /* The oldest read timestamp of the core's transactions, or UINT64_MAX if there is none. */
     _Atomic uint64_t oldest_read;
+    struct lazy_resolve *lazy_resolves; /* The entries that wait for a commit (lazy_resolve.h). */
+    uint64_t concurrent_until_ns;       /* Until then, the core's leaders expect further commits. */
+    uint64_t proposal_turn;             /* The last event loop iteration with a proposal. */
+    uint32_t lazy_penalty;              /* It grows when requests wait for held entries. */
 };
 
 static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "storage/txn/group/lazy_resolve.h"
 #include "storage/txn/group/read_leases.h"
 
 static void wake_waiter(struct lock_waiter *waiter)
@@ -198,6 +199,7 @@ static int start_proposal(struct txn_group *g, const struct buf *command, struct
     }
     switch (group_propose_start(g->group, p)) {
     case GROUP_PROPOSE_ACCEPTED:
+        lazy_resolve_release(g);
         break;
     case GROUP_PROPOSE_NOT_LEADER:
     case GROUP_PROPOSE_TRANSFERRING:
@@ -223,11 +225,41 @@ static void await_proposal(struct proposing *p, uint8_t *status)
     *status = p->decoded ? TXN_OK : p->outcome == GROUP_LOST ? TXN_ELSEWHERE : TXN_UNSURE;
 }
 
+struct held_proposal {
+    struct lazy_resolve base;
+    struct proposing *proposing;
+    uint8_t *status;
+    struct err *err;
+    int code;
+};
+
+static void start_held(struct lazy_resolve *base)
+{
+    struct held_proposal *h = container_of(base, struct held_proposal, base);
+    h->code = start_proposal(base->g, base->command, &h->proposing->base, h->status, h->err);
+    if (*h->status != TXN_OK)
+        task_wake(h->proposing->task);
+}
+
+/* Acts as start_proposal, once the command is due (lazy_resolve.h). */
+static int start_lazily(struct txn_group *g, const struct buf *command, struct proposing *p,
+                        uint8_t *status, struct err *err)
+{
+    struct held_proposal held = {.base = {.g = g, .command = command, .propose = start_held},
+                                 .proposing = p,
+                                 .status = status,
+                                 .err = err};
+    lazy_resolve_hold(p->task, &held.base);
+    return held.code;
+}
+
 int txn_group_propose(struct task *task, struct txn_group *g, const struct buf *command,
                       uint8_t *status, struct txn_answer *answer, struct err *err)
 {
     struct proposing p = {.base = {.done = finish_proposal}, .task = task, .answer = answer};
-    int code = start_proposal(g, command, &p.base, status, err);
+    int code = lazy_resolve_is_worthwhile(g, command)
+                   ? start_lazily(g, command, &p, status, err)
+                   : start_proposal(g, command, &p.base, status, err);
     if (*status == TXN_OK)
         await_proposal(&p, status);
     return code;

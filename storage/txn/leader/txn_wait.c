@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "storage/kv_availability.h"
+#include "storage/txn/group/lazy_resolve.h"
 #include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/recovery/txn_recovery.h"
@@ -107,6 +108,7 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
     struct txn_sleeper sleeper = {task};
     struct lock_waiter waiter = {.owner = &sleeper, .since = since};
     lock_wait(&g->locks, &waiter, txn, row, mode);
+    lazy_resolve_note_waiter(g);
     while (!waiter.granted && !waiter.failed) {
         uint64_t now = env_mono_ns(env);
         if (now >= lock_until && lock_only_settles(txn, row, mode))
@@ -156,6 +158,7 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
     struct lock_watch watch = {.owner = &sleeper};
     uint64_t until = deadline_ns ? deadline_ns : TASK_FOREVER;
     lock_watch_add(&watch, other);
+    lazy_resolve_note_waiter(g);
     while (!watch.ended) {
         uint64_t now = env_mono_ns(env);
         if (now >= until) {

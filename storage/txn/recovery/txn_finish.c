@@ -1,6 +1,6 @@
 /* What happens behind a decided commit: every group is told, the record goes, then the markers.
  *
- * One queue per core and group; its fiber runs while there is something in it and puts all that
+ * One queue per core and group; a fiber runs while there is something in it and puts all that
  * waits into one entry, so under load resolving costs a small share of an entry a transaction.
  * Dropping markers alone is never urgent and waits for company. An aborted transaction keeps
  * record, markers and forbids: a prepare may still be on its way; they expire by age.
@@ -33,7 +33,8 @@ struct finisher {
     struct finisher *next;
     struct kv_core *core;
     uint32_t group;
-    bool running;
+    uint32_t running;     /* The number of its fibers. */
+    bool has_collector;   /* One of them has not taken its items yet. */
     uint32_t n_urgent;    /* resolves waiting */
     struct task *lingers; /* its fiber, while that waits for more to come */
     struct list items;
@@ -72,8 +73,11 @@ static void add_item(struct kv_core *core, uint32_t group, struct finish_txn *tx
     f->n_urgent += is_urgent(what);
     if (f->n_urgent && f->lingers)
         task_wake(f->lingers);
-    if (!f->running) {
-        f->running = true;
+    /* The leader may hold an earlier entry back (C9), and a new resolve must not wait for that. */
+    if (!f->has_collector &&
+        f->running < (f->n_urgent ? OPTIMIZATION(concurrent_resolve_entries) : 1)) {
+        f->running++;
+        f->has_collector = true;
         txn_background(core->kv, core->core, "kv_finish", run_finisher, f);
     }
 }
@@ -167,16 +171,19 @@ static void run_finisher(struct task *task, void *arg)
     struct finisher *f = arg;
     struct kv *kv = f->core->kv;
     struct err err;
-    while (!list_is_empty(&f->items) && !atomic_load(&kv->stopping)) {
+    f->has_collector = false;
+    while (!f->has_collector && !list_is_empty(&f->items) && !atomic_load(&kv->stopping)) {
         struct list taken;
         struct buf command = {0};
         struct txn_answer answer;
         uint8_t status = TXN_BUSY;
+        f->has_collector = true;
         f->lingers = task;
         for (uint32_t ms = 0; !f->n_urgent && ms < FINISH_LAZY_MS && !atomic_load(&kv->stopping);
              ms += 10)
             task_park(task, env_mono_ns(kv->env) + 10 * TXN_MS);
         f->lingers = NULL;
+        f->has_collector = false;
         list_init(&taken);
         put_items(f, &taken, &command);
         while (status != TXN_OK && !atomic_load(&kv->stopping)) {
@@ -191,7 +198,7 @@ static void run_finisher(struct task *task, void *arg)
             finish_item_done(f->core, container_of(node, struct finish_item, link));
         drop_items(f, &taken);
     }
-    f->running = false;
+    f->running--;
     txn_background_done(kv);
 }
 

@@ -593,7 +593,9 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
         return;
     }
     if (config->round_trips || config->forwarding) {
-        (config->forwarding ? forward_scene_run : round_trips_run)(w);
+        (config->forwarding ? forward_scene_run
+         : config->syncs    ? commit_costs_run
+                            : round_trips_run)(w);
         return;
     }
     if (config->members) /* In half of the runs, new nodes get the numbers of removed ones. */

@@ -56,6 +56,7 @@ struct cluster_config {
     bool queries;     /* Distributed queries run instead: cluster_queries.c. */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
+    bool syncs;       /* With `round_trips`, syncs are counted instead: cluster_commit_costs.c. */
 };
 
 struct cluster_result {

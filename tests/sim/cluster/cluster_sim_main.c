@@ -20,6 +20,7 @@
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
  *       --round-trips              measures typical transactions, and fails above their limits
+ *       --commit-costs             checks that concurrent commits share their WAL syncs
  *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
  *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
@@ -105,7 +106,7 @@ static int usage(void)
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
-                    "[--verbose]\n");
+                    "[--commit-costs] [--verbose]\n");
     return 2;
 }
 
@@ -219,6 +220,8 @@ static bool take_flag(struct orders *o, const char *name)
         return c->forwarding = true;
     if (!strcmp(name, "--freeze"))
         return c->freeze = c->forwarding = c->calm = true;
+    if (!strcmp(name, "--commit-costs"))
+        return c->calm = c->round_trips = c->syncs = true;
     if (!strcmp(name, "--round-trips")) {
         o->to = o->from;
         return c->calm = c->round_trips = true;

@@ -57,6 +57,8 @@ uint32_t world_count_settled(const struct world *w);
 
 /* Measures the round trips of typical transactions, instead of running the workload. */
 void round_trips_run(struct world *w);
+/* Measures the syncs of commits in several groups, instead of running the workload. */
+void commit_costs_run(struct world *w);
 /* Loses and recovers a Raft group, instead of running the workload. */
 void recovery_scene_run(struct world *w);
 /* Runs distributed queries while nodes fail, instead of running the workload. */
