@@ -4,8 +4,6 @@
 #include "storage/lsm/lsm_scan_int.h"
 #include "storage/sst/sst_index.h"
 
-enum { CACHE_LINE_BYTES = 64, PREFETCHED_BYTES = 4 * CACHE_LINE_BYTES };
-
 static void drop_block(struct scan_source *s)
 {
     if (s->positions.cache)
@@ -338,17 +336,7 @@ int scan_source_next(struct task *task, struct lsm_scan *scan, struct scan_sourc
         if (s->node)
             s->node = memtable_seek(s->mem, mem_node_key(s->node), s->node->key_len, HLC_MAX);
     } else {
-        enum { STEPS_MAX = 8 }; /* a row that was changed more often is searched past */
-        const struct mem_node *n = mem_node_next(s->node);
-        for (int steps = 0; n && key_compare(mem_node_key(n), n->key_len, s->key, s->key_len) == 0;
-             steps++)
-            n = steps == STEPS_MAX ? memtable_seek(s->mem, s->key, s->key_len, 0)
-                                   : mem_node_next(n);
-        s->node = n;
-        /* Neighbors in key order are far apart in memory, so the next one is requested early. */
-        const char *ahead = n ? (const char *)mem_node_next(n) : NULL;
-        for (size_t at = 0; ahead && at < PREFETCHED_BYTES; at += CACHE_LINE_BYTES)
-            __builtin_prefetch(ahead + at);
+        s->node = memtable_next_key(s->mem, s->node);
     }
     set_mem_key(s);
     return 0;

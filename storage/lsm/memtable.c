@@ -2,15 +2,26 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/encoding/key.h"
 #include "base/mem.h"
 #include "base/runtime/task.h"
 
+/* Returns the oldest version that the node's key had when the node was linked. */
+static const struct mem_node *oldest_of(const struct mem_node *n)
+{
+    return n->has_oldest ? ((const struct mem_node *const *)n)[-1] : n;
+}
+
 static struct mem_node *create_node(struct memtable *m, uint8_t height, uint32_t key_len,
-                                    uint32_t row_len)
+                                    uint32_t row_len, const struct mem_node *oldest)
 {
     size_t bytes = sizeof(struct mem_node) + height * sizeof(struct mem_link) + key_len + row_len;
-    struct mem_node *n = arena_alloc(&m->arena, bytes);
+    const struct mem_node **start = arena_alloc(&m->arena, bytes + (oldest ? sizeof *start : 0));
+    if (oldest)
+        *start++ = oldest;
+    struct mem_node *n = (struct mem_node *)start;
+    n->has_oldest = oldest != NULL;
     n->height = height;
     n->key_len = key_len;
     n->row_len = row_len;
@@ -23,7 +34,7 @@ struct memtable *memtable_create(void)
     atomic_init(&m->refs, 1);
     arena_init(&m->arena, NULL);
     prng_init(&m->prng, 0x6d656d);
-    m->head = create_node(m, MEMTABLE_HEIGHT_MAX, 0, 0);
+    m->head = create_node(m, MEMTABLE_HEIGHT_MAX, 0, 0, NULL);
     for (int i = 0; i < MEMTABLE_HEIGHT_MAX; i++) {
         atomic_init(&m->head->links[i].next, NULL);
         atomic_init(&m->head->links[i].prefix, UINT64_MAX);
@@ -152,7 +163,9 @@ bool memtable_insert(struct task *task, struct memtable *m, const void *key, uin
     if (has_older && after->ts == ts)
         return false;
     m->added_rows += !deleted - (has_older ? !after->deleted : deleted);
-    struct mem_node *n = create_node(m, height, key_len, row_len);
+    const struct mem_node *oldest =
+        has_older && OPTIMIZATION(memtable_version_links) ? oldest_of(after) : NULL;
+    struct mem_node *n = create_node(m, height, key_len, row_len, oldest);
     n->ts = ts;
     n->deleted = deleted;
     n->has_moved = has_moved;
@@ -180,6 +193,26 @@ struct mem_node *memtable_seek(const struct memtable *m, const void *key, uint32
 {
     struct target t = {key, key_len, ts, abbreviate(key, key_len)};
     return find_place(m, &t, NULL);
+}
+
+struct mem_node *memtable_next_key(const struct memtable *m, const struct mem_node *n)
+{
+    enum { CACHE_LINE_BYTES = 64, PREFETCHED_BYTES = 4 * CACHE_LINE_BYTES, STEPS_MAX = 8 };
+    struct mem_node *next = next_at(oldest_of(n), 0);
+    const uint8_t *key = mem_node_key(n);
+    /* Still older versions may have been inserted later. A search passes over many of them. */
+    for (int steps = 0;
+         next && key_compare(mem_node_key(next), next->key_len, key, n->key_len) == 0; steps++)
+        next = steps == STEPS_MAX ? memtable_seek(m, key, n->key_len, 0) : next_at(next, 0);
+    if (next && next->has_oldest) {
+        __builtin_prefetch(oldest_of(next)->links);
+        return next;
+    }
+    /* Neighbors in key order are far apart in memory, so the next one is requested early. */
+    const char *ahead = next ? (const char *)next_at(next, 0) : NULL;
+    for (size_t at = 0; ahead && at < PREFETCHED_BYTES; at += CACHE_LINE_BYTES)
+        __builtin_prefetch(ahead + at);
+    return next;
 }
 
 struct mem_node *memtable_first(const struct memtable *m)

@@ -41,6 +41,7 @@ struct mem_node {
     uint8_t deleted;
     uint8_t has_moved;
     uint8_t height;
+    bool has_oldest; /* A pointer to what was the oldest version of the key precedes the node. */
     struct mem_link links[];
     /* key bytes, row bytes behind links[height] */
 };
@@ -84,6 +85,8 @@ bool memtable_insert(struct task *task, struct memtable *m, const void *key, uin
  * NULL: none. */
 struct mem_node *memtable_seek(const struct memtable *m, const void *key, uint32_t key_len,
                                hlc_time ts);
+/* Returns the newest version of the key that follows the node's key, or NULL. */
+struct mem_node *memtable_next_key(const struct memtable *m, const struct mem_node *n);
 struct mem_node *memtable_first(const struct memtable *m);
 /* Last node whose key is < key (its key's oldest version); key NULL: the last of all. NULL:
  * none. */

@@ -37,7 +37,13 @@ static void unref_value(struct state_value *value)
 static int compare_keys(const void *a, size_t a_len, const void *b, size_t b_len)
 {
     size_t n = a_len < b_len ? a_len : b_len;
-    int c = n ? memcmp(a, b, n) : 0;
+    const uint8_t *x = a, *y = b;
+    for (; n >= 8; n -= 8, x += 8, y += 8) /* The keys are too short for a call to pay. */
+        if (load_be64(x) != load_be64(y))
+            return load_be64(x) < load_be64(y) ? -1 : 1;
+    int c = 0;
+    for (size_t i = 0; i < n && !c; i++)
+        c = x[i] - y[i];
     return c ? c : (a_len > b_len) - (a_len < b_len);
 }
 
