@@ -42,9 +42,13 @@ void buf_printf(struct buf *buf, const char *fmt, ...)
     va_list args, again;
     va_start(args, fmt);
     va_copy(again, args);
-    int n = vsnprintf(NULL, 0, fmt, args);
+    char text[128];
+    int n = vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
-    if (n > 0) {
+    if (n > 0 && (size_t)n < sizeof text) {
+        buf_put(buf, text, (size_t)n + 1);
+        buf->len--;
+    } else if (n > 0) {
         buf_reserve(buf, (size_t)n + 1);
         vsnprintf((char *)buf->data + buf->len, (size_t)n + 1, fmt, again);
         buf->len += (size_t)n;

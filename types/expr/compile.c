@@ -3,6 +3,7 @@
 #include "types/expr/expr.h"
 #include "types/expr/program_int.h"
 #include "types/expr/setting_reader.h"
+#include "types/func/math/small_numeric.h"
 #include "types/type/array.h"
 
 /* One node on its way through the compiler. Children are compiled one by one; `stage` counts them.
@@ -538,6 +539,26 @@ static int finish_plain(struct compiler *c, struct frame *f, struct err *err)
     return 0;
 }
 
+/* Returns the scale of the constant that the current node is compared with, if the node
+ * is a numeric division. Returns -1 otherwise. */
+static int32_t find_compared_scale(const struct compiler *c)
+{
+    enum { FUNC_NUMERIC_EQ = 1718, FUNC_NUMERIC_LE = 1723, FUNC_NUMERIC_DIV = 1727 };
+    const struct expr *e = c->frames[c->n_frames - 1].e;
+    if (e->func != FUNC_NUMERIC_DIV || c->n_frames < 2 || !OPTIMIZATION(compared_quotient))
+        return -1;
+    const struct frame *parent = &c->frames[c->n_frames - 2];
+    if (parent->e->op != EXPR_FUNC || parent->e->func < FUNC_NUMERIC_EQ ||
+        parent->e->func > FUNC_NUMERIC_LE)
+        return -1;
+    const struct expr *other = parent->e->args[parent->stage == 1];
+    if (other->op != EXPR_CONST || other->value.null)
+        return -1;
+    struct numeric value;
+    numeric_open(&other->value, c->arena, &value);
+    return value.scale;
+}
+
 static int step_plain(struct compiler *c, struct frame *f, struct err *err)
 {
     const struct expr *e = f->e;
@@ -555,6 +576,9 @@ static int step_plain(struct compiler *c, struct frame *f, struct err *err)
     if (rc)
         return rc;
     uint32_t out = emit_call(c, e->func, e, e->type, f->regs, e->args, e->n_args);
+    int32_t scale = find_compared_scale(c);
+    if (scale >= 0)
+        instr_at(c, count_instrs(c) - 1)->typmod = small_numeric_compared_typmod(scale);
     release_all(c, f, e->n_args);
     finish_node(c, out);
     return 0;

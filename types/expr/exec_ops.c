@@ -1,3 +1,4 @@
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "types/expr/exec_int.h"
 #include "types/type/array.h"
@@ -263,6 +264,7 @@ static int cast_array_value(struct expr_exec *x, const struct program_instr *in,
         array_shape(&b, a.n_dims, a.dims, a.lower);
     const struct cast_info *cast = f ? NULL : cast_find(a.elem, elem);
     bool as_text = !f && a.elem != elem && !(cast && cast->method == 'b');
+    bool widens = a.elem == TYPE_INT4 && elem == TYPE_INT8 && OPTIMIZATION(direct_conversions);
     enum phys_kind kind = exec_kind(elem);
     struct buf text = compute_buf();
     buf_reserve(&text, 64);
@@ -270,7 +272,9 @@ static int cast_array_value(struct expr_exec *x, const struct program_instr *in,
     int rc = 0;
     while (rc == 0 && array_next(&a, &d)) {
         r = d;
-        if (!d.null && f)
+        if (!d.null && widens)
+            r = (struct datum){.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = d.u.i32};
+        else if (!d.null && f)
             rc = call_values(x, f, in, &d, &a.elem, 1, &r);
         else if (!d.null && as_text)
             rc = cast_one(x, &d, a.elem, elem, in->typmod, &text, &r);

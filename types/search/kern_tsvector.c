@@ -19,12 +19,12 @@ ROW_KERNEL(ts_match_qv)
 
 /* ---- tsvector -------------------------------------------------------------------------------- */
 
-enum { OWN_WEIGHT = -1, ALL_WEIGHTS = 15 };
+enum { ALL_WEIGHTS = 15 };
 
 /* Adds a lexeme to the builder with those positions whose weight is in the mask `kept`. Each
- * position is increased by `shift` and gets `weight`, or keeps its weight if that is OWN_WEIGHT. */
+ * position is increased by `shift`. */
 static void add_lexeme(struct tsvector_builder *b, const struct ts_lexeme *l, uint32_t kept,
-                       uint32_t shift, int weight)
+                       uint32_t shift)
 {
     if (!l->n_positions && kept == ALL_WEIGHTS)
         tsvector_add(b, l->text, l->len, 0);
@@ -32,7 +32,7 @@ static void add_lexeme(struct tsvector_builder *b, const struct ts_lexeme *l, ui
         uint32_t own = ts_position(l, i) >> TS_WEIGHT_SHIFT;
         uint32_t place = (ts_position(l, i) & TS_POSITION_MAX) + shift;
         place = place < TS_POSITION_MAX ? place : TS_POSITION_MAX;
-        place |= (weight == OWN_WEIGHT ? own : (uint32_t)weight) << TS_WEIGHT_SHIFT;
+        place |= own << TS_WEIGHT_SHIFT;
         if (kept >> own & 1)
             tsvector_add(b, l->text, l->len, (uint16_t)place);
     }
@@ -78,12 +78,16 @@ ROW_KERNEL(tsvector_setweight)
     if (weight < 0)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized weight: %d", letter);
     const bool *named = r->n_args == 3 ? find_named(r, 2) : NULL;
-    struct tsvector_builder b = tsvector_begin(r->arena);
-    for (uint32_t i = 0; i < tsvector_count(view_at(r, 0)); i++) {
+    uint8_t *copy = arena_memdup(r->arena, row_data(r, 0), row_len(r, 0));
+    for (uint32_t i = 0; i < tsvector_count(view_at(r, 0)) && !compute_byte(i); i++) {
         struct ts_lexeme l = tsvector_lexeme(view_at(r, 0), i);
-        add_lexeme(&b, &l, ALL_WEIGHTS, 0, !named || named[i] ? weight : OWN_WEIGHT);
+        uint8_t *positions = copy + (l.positions - row_data(r, 0));
+        for (size_t k = 0; (!named || named[i]) && k < l.n_positions; k++)
+            store_le16(positions + 2 * k, (uint16_t)((ts_position(&l, k) & TS_POSITION_MAX) |
+                                                     weight << TS_WEIGHT_SHIFT));
     }
-    return tsvector_end(0, &b, &r->out, err);
+    r->out = datum_bytes(copy, row_len(r, 0));
+    return 0;
 }
 
 ROW_KERNEL(tsvector_delete)
@@ -93,7 +97,7 @@ ROW_KERNEL(tsvector_delete)
     for (uint32_t i = 0; i < tsvector_count(view_at(r, 0)); i++) {
         struct ts_lexeme l = tsvector_lexeme(view_at(r, 0), i);
         if (!named[i])
-            add_lexeme(&b, &l, ALL_WEIGHTS, 0, OWN_WEIGHT);
+            add_lexeme(&b, &l, ALL_WEIGHTS, 0);
     }
     return tsvector_end(0, &b, &r->out, err);
 }
@@ -117,7 +121,7 @@ ROW_KERNEL(tsvector_filter)
     struct tsvector_builder b = tsvector_begin(r->arena);
     for (uint32_t i = 0; i < tsvector_count(view_at(r, 0)); i++) {
         struct ts_lexeme l = tsvector_lexeme(view_at(r, 0), i);
-        add_lexeme(&b, &l, kept, 0, OWN_WEIGHT);
+        add_lexeme(&b, &l, kept, 0);
     }
     return tsvector_end(0, &b, &r->out, err);
 }
@@ -133,7 +137,7 @@ ROW_KERNEL(tsvector_concat)
             struct ts_lexeme l = tsvector_lexeme(view_at(r, arg), i);
             uint32_t end = l.n_positions ? ts_position(&l, l.n_positions - 1) & TS_POSITION_MAX : 0;
             last = arg == 0 && end > last ? end : last;
-            add_lexeme(&b, &l, ALL_WEIGHTS, arg ? last : 0, OWN_WEIGHT);
+            add_lexeme(&b, &l, ALL_WEIGHTS, arg ? last : 0);
         }
     }
     return tsvector_end(0, &b, &r->out, err);

@@ -64,7 +64,11 @@ struct datum array_slice(const struct bytes_view *v, const int32_t *from, const 
         dims[k] = some ? (int32_t)(last[k] - first[k]) + 1 : 0;
         lower[k] = 1;
     }
-    while (some && array_next(&a, &d)) {
+    if (some && a.n_dims == 1) {
+        some = skip_elements(&a, (size_t)first[0]);
+        place[0] = (int32_t)first[0];
+    }
+    while (some && place[0] <= last[0] && array_next(&a, &d)) {
         bool in = true;
         for (uint32_t k = 0; k < a.n_dims; k++)
             in &= place[k] >= first[k] && place[k] <= last[k];
@@ -131,12 +135,18 @@ bool array_next(struct array *a, struct datum *out)
     if (a->end - a->at < len)
         return false;
     *out = (struct datum){.kind = (uint8_t)kind, .dec_scale = -1};
-    if (kind == PHYS_BYTES)
-        out->u.bytes = view_of(a->at, (uint32_t)len);
-    else if (len == phys_width[kind])
-        memcpy(&out->u, a->at, (size_t)len);
-    else
+    if (kind != PHYS_BYTES && len != phys_width[kind])
         return false;
+    if (len == sizeof(uint32_t) && kind != PHYS_BYTES) {
+        memcpy(&out->u, a->at, sizeof(uint32_t));
+    } else if (kind != PHYS_BYTES) {
+        memcpy(&out->u, a->at, (size_t)len);
+    } else if (len <= VIEW_INLINE) { /* A view that is built in place need not be read back. */
+        out->u.bytes = (struct bytes_view){.len = (uint32_t)len};
+        memcpy(out->u.bytes.inl, a->at, (size_t)len);
+    } else {
+        out->u.bytes = view_of(a->at, (uint32_t)len);
+    }
     a->at += len;
     return true;
 }
@@ -154,30 +164,40 @@ void array_shape(struct array_builder *b, uint32_t n_dims, const int32_t *dims,
     memcpy(b->lower, lower, n_dims * sizeof *lower);
 }
 
+static void add_bytes(struct array_builder *b, const struct bytes_view *v)
+{
+    buf_put_le32(&b->bytes, v->len);
+    buf_put(&b->bytes, view_data(v), v->len);
+}
+
 void array_add(struct array_builder *b, const struct datum *value)
 {
-    b->n++;
-    compute_tick(!value->null && value->kind == PHYS_BYTES ? COMPUTE_BYTES(value->u.bytes.len) : 1);
+    enum { FIRST_BYTES = 256, TICK_ELEMENTS = 8 };
+    if (!b->bytes.cap)
+        buf_reserve(&b->bytes, FIRST_BYTES);
+    if (b->n++ % TICK_ELEMENTS == TICK_ELEMENTS - 1)
+        compute_tick(TICK_ELEMENTS);
     if (value->null) {
         buf_put_le32(&b->bytes, UINT32_MAX);
-        return;
-    }
-    struct datum v = *value;
-    struct arena scratch;
-    arena_init(&scratch, NULL);
-    if (b->elem == TYPE_NUMERIC && v.kind != PHYS_BYTES) {
+    } else if (value->kind == PHYS_BYTES) {
+        if (value->u.bytes.len > FIRST_BYTES)
+            compute_tick(COMPUTE_BYTES(value->u.bytes.len));
+        add_bytes(b, &value->u.bytes);
+    } else if (b->elem == TYPE_NUMERIC) {
+        struct arena scratch;
         struct numeric n;
-        numeric_open(&v, &scratch, &n);
-        v = numeric_close_num(&n, &scratch);
-    }
-    if (v.kind == PHYS_BYTES) {
-        buf_put_le32(&b->bytes, v.u.bytes.len);
-        buf_put(&b->bytes, view_data(&v.u.bytes), v.u.bytes.len);
+        arena_init(&scratch, NULL);
+        numeric_open(value, &scratch, &n);
+        struct datum num = numeric_close_num(&n, &scratch);
+        add_bytes(b, &num.u.bytes);
+        arena_done(&scratch);
+    } else if (phys_width[value->kind] == sizeof(uint32_t)) {
+        buf_put_le32(&b->bytes, sizeof(uint32_t));
+        buf_put(&b->bytes, &value->u, sizeof(uint32_t));
     } else {
-        buf_put_le32(&b->bytes, phys_width[v.kind]);
-        buf_put(&b->bytes, &v.u, phys_width[v.kind]);
+        buf_put_le32(&b->bytes, phys_width[value->kind]);
+        buf_put(&b->bytes, &value->u, phys_width[value->kind]);
     }
-    arena_done(&scratch);
 }
 
 int array_add_array(struct array_builder *b, const struct datum *value, struct err *err)
@@ -463,7 +483,7 @@ static void put_item(const struct buf *item, char delim, struct buf *out)
 {
     bool quote =
         item->len == 0 || (item->len == 4 && strncasecmp((char *)item->data, "null", 4) == 0);
-    for (size_t i = 0; i < item->len && !compute_byte(i); i++) {
+    for (size_t i = 0; !quote && i < item->len && !compute_byte(i); i++) {
         char c = (char)item->data[i];
         quote |= c == '"' || c == '\\' || c == '{' || c == '}' || c == delim || scalar_is_space(c);
     }

@@ -8,6 +8,8 @@
 #include "types/type/jsonb.h"
 #include "types/type/numeric/numeric.h"
 
+enum { USUAL_ITEMS = 32 }; /* Room for this many is made at once. */
+
 /* ---- values -------------------------------------------------------------------------------- */
 
 static struct jsonb_value copy_node(enum json_event kind, const void *data, size_t len,
@@ -126,6 +128,7 @@ struct datum jsonb_write(const struct jsonb_value *v, struct arena *arena)
 {
     uint8_t *bytes = arena_alloc(arena, v->len), *to = bytes;
     struct buf todo = compute_buf();
+    buf_reserve(&todo, USUAL_ITEMS * sizeof v);
     buf_put(&todo, &v, sizeof v);
     while (todo.len) {
         compute_tick(1);
@@ -170,6 +173,8 @@ void jsonb_build_abandon(struct jsonb_builder *b)
 
 void jsonb_build_add(struct jsonb_builder *b, const struct jsonb_value *v)
 {
+    if (!b->items.cap)
+        buf_reserve(&b->items, USUAL_ITEMS * sizeof *v);
     buf_put(&b->items, v, sizeof *v);
     b->bytes += v->at ? v->len : 0;
 }
@@ -192,11 +197,12 @@ struct pair {
     struct jsonb_value key, value;
 };
 
-/* By key; of equal ones the later first. (Both lie in one array: addresses tell.) */
+/* By key; of equal ones the later first. (Both lie in one array: addresses tell.)
+ * A sort of many pairs passes a `ctx`, and can then be canceled. */
 static int compare_pairs(const void *x, const void *y, void *ctx)
 {
     const struct pair *a = x, *b = y;
-    if (compute_over(1)) /* the order does not matter any more */
+    if (ctx && compute_over(1)) /* the order does not matter any more */
         return 0;
     if (a->key.len != b->key.len)
         return a->key.len < b->key.len ? -1 : 1;
@@ -207,19 +213,21 @@ static int compare_pairs(const void *x, const void *y, void *ctx)
 /* Puts pairs in order and keeps the last of each key. */
 static uint32_t order_pairs(const struct pair *pairs, uint32_t n, struct pair *out)
 {
-    const struct pair **order = mem_alloc(sizeof *order * (n + 1));
+    const struct pair *few[USUAL_ITEMS];
+    const struct pair **order = n <= USUAL_ITEMS ? few : mem_alloc(sizeof *order * n);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < n; i++) {
         order[i] = &pairs[i];
         compute_byte(i);
     }
-    sort_pointers((void **)order, n, compare_pairs, NULL, compute_over);
+    sort_pointers((void **)order, n, compare_pairs, order == few ? NULL : order, compute_over);
     for (uint32_t i = 0; i < n && !compute_over(1); i++) {
         const struct jsonb_value *key = &order[i]->key, *last = kept ? &out[kept - 1].key : NULL;
         if (!last || last->len != key->len || (key->len && memcmp(last->at, key->at, key->len)))
             out[kept++] = *order[i];
     }
-    free(order);
+    if (order != few)
+        free(order);
     return kept;
 }
 

@@ -97,7 +97,7 @@ static int refuse_text(struct err *err)
 static void put_field(const struct buf *text, struct buf *out)
 {
     bool quote = text->len == 0;
-    for (size_t i = 0; i < text->len && !compute_byte(i); i++) {
+    for (size_t i = 0; !quote && i < text->len && !compute_byte(i); i++) {
         char c = (char)text->data[i];
         quote |= c == '"' || c == '\\' || c == '(' || c == ')' || c == ',' || scalar_is_space(c);
     }
@@ -106,11 +106,15 @@ static void put_field(const struct buf *text, struct buf *out)
         return;
     }
     buf_put_u8(out, '"');
+    size_t from = 0;
     for (size_t i = 0; i < text->len && !compute_byte(i); i++) {
-        if (text->data[i] == '"' || text->data[i] == '\\')
-            buf_put_u8(out, text->data[i]);
-        buf_put_u8(out, text->data[i]);
+        if (text->data[i] == '"' || text->data[i] == '\\') {
+            buf_put(out, text->data + from, i + 1 - from);
+            from = i; /* The character is written twice. */
+        }
     }
+    if (text->len)
+        buf_put(out, text->data + from, text->len - from);
     buf_put_u8(out, '"');
 }
 

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/column.h"
+
 enum token {
     T_NONE,
     T_AD,
@@ -69,5 +71,18 @@ extern const char *const date_months[12], *const date_days[7], *const date_roman
 
 /* The piece at *at, which moves behind it; false at the end. */
 bool date_format_next(const uint8_t **at, const uint8_t *end, struct piece *out);
+
+enum { PARSED_PIECES_MAX = 32 };
+
+/* The first pieces of the last template. Further pieces are parsed for each row. */
+struct parsed_format {
+    const struct bytes_view *text;
+    const uint8_t *rest, *end;
+    uint32_t count;
+    struct piece pieces[PARSED_PIECES_MAX];
+};
+
+/* Parses `text` unless `format`, which starts zeroed, already holds it. */
+void date_format_parse(struct parsed_format *format, const struct bytes_view *text);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "types/func/datetime/date_format.h"
 #include "types/func/kern.h"
@@ -86,12 +87,21 @@ static int set_field(struct scan *s, const struct piece *p, int32_t *field, int3
 }
 
 /* Does a number end by itself here, or do digits of another field follow at once? */
-static bool ends_by_itself(const struct piece *p, const uint8_t *next, const uint8_t *end)
+static bool ends_by_itself(const struct piece *p, const struct piece *q)
 {
-    struct piece q;
-    if (p->ordinal || !date_format_next(&next, end, &q))
+    if (p->ordinal || !q)
         return true;
-    return q.token == T_NONE ? q.len == 0 || !is_digit((char)q.text[0]) : q.digits == 0;
+    return q->token == T_NONE ? q->len == 0 || !is_digit((char)q->text[0]) : q->digits == 0;
+}
+
+/* Reads piece number `i`. *rest is the start of the pieces that were not parsed in advance. */
+static bool read_piece(const struct parsed_format *format, uint32_t i, const uint8_t **rest,
+                       struct piece *out)
+{
+    if (i >= format->count)
+        return date_format_next(rest, format->end, out);
+    *out = format->pieces[i];
+    return true;
 }
 
 static int check_width(struct scan *s, const struct piece *p, int32_t want, int32_t got,
@@ -439,11 +449,15 @@ static void pass_literals(struct scan *s, const struct piece *p)
     }
 }
 
-static int read_text(struct scan *s, const struct bytes_view *format)
+static int read_text(struct scan *s, const struct parsed_format *format)
 {
-    const uint8_t *at = view_data(format), *end = at + format->len;
-    struct piece p;
-    for (bool first = true; s->p < s->end && date_format_next(&at, end, &p); first = false) {
+    const uint8_t *rest = format->rest;
+    struct piece next;
+    bool has_next = read_piece(format, 0, &rest, &next);
+    for (uint32_t i = 1; s->p < s->end && has_next; i++) {
+        struct piece p = next;
+        bool first = i == 1;
+        has_next = read_piece(format, i, &rest, &next);
         if (!s->fixed && p.token != T_FX && (p.token != T_NONE || first))
             skip_spaces(s);
         if (s->p == s->end)
@@ -452,7 +466,7 @@ static int read_text(struct scan *s, const struct bytes_view *format)
             pass_literals(s, &p);
             continue;
         }
-        int rc = take_piece(s, &p, p.fill || ends_by_itself(&p, at, end));
+        int rc = take_piece(s, &p, p.fill || ends_by_itself(&p, has_next ? &next : NULL));
         if (rc)
             return rc;
         if (!s->fixed) {
@@ -576,24 +590,27 @@ static int resolve(struct scan *s, const struct bytes_view *text, struct datetim
     return 0;
 }
 
-static int read_row(struct func_call *call, uint32_t row, struct scan *s, struct datetime *t,
-                    struct err *err)
+static int read_row(struct func_call *call, uint32_t row, struct parsed_format *format,
+                    struct scan *s, struct datetime *t, struct err *err)
 {
     const struct bytes_view *text = arg_bytes(call, 0, row);
     const char *p = (const char *)view_data(text);
     *s = (struct scan){.p = p, .end = p + text->len, .err = err};
-    int rc = read_text(s, arg_bytes(call, 1, row));
+    date_format_parse(format, arg_bytes(call, 1, row));
+    compute_tick(1 + format->count / 4);
+    int rc = read_text(s, format);
     return rc ? rc : resolve(s, text, t);
 }
 
 KERNEL(to_date)
 {
+    struct parsed_format format = {0};
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         const struct bytes_view *text = arg_bytes(call, 0, row);
         struct scan s;
         struct datetime t;
-        int rc = read_row(call, row, &s, &t, err);
+        int rc = read_row(call, row, &format, &s, &t, err);
         int32_t date = rc ? 0 : date_from_ymd(t.year, t.month, t.day);
         if (rc == 0 && !date_in_range(date))
             rc = err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "date out of range: \"%.*s\"",
@@ -607,12 +624,13 @@ KERNEL(to_date)
 
 KERNEL(to_timestamp)
 {
+    struct parsed_format format = {0};
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct scan s;
         struct datetime t;
         int64_t us = 0;
-        int rc = read_row(call, row, &s, &t, err);
+        int rc = read_row(call, row, &format, &s, &t, err);
         if (rc)
             return fail_row(call, i, rc);
         bool fits = datetime_join(&t, &us);

@@ -427,17 +427,7 @@ static int put_piece(struct buf *out, const struct piece *p, const struct moment
     return rc;
 }
 
-enum { PARSED_PIECES_MAX = 32 };
-
-/* The first pieces of the last template. Further pieces are parsed for each row. */
-struct parsed_format {
-    const struct bytes_view *text;
-    const uint8_t *rest, *end;
-    uint32_t count;
-    struct piece pieces[PARSED_PIECES_MAX];
-};
-
-static void parse_format(struct parsed_format *format, const struct bytes_view *text)
+void date_format_parse(struct parsed_format *format, const struct bytes_view *text)
 {
     if (format->text == text || (format->text && view_equal(format->text, text)))
         return;
@@ -505,7 +495,7 @@ static int to_char_rows(struct func_call *call, uint32_t type, struct err *err)
             continue;
         }
         buf_reset(&text);
-        parse_format(&format, arg_bytes(call, 1, row));
+        date_format_parse(&format, arg_bytes(call, 1, row));
         rc = write_moment(&format, &m, &text, err);
         if (rc)
             call->failed = i;

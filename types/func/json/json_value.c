@@ -2,8 +2,10 @@
  * are made of. */
 #include <stdio.h>
 
+#include "base/config/optimization.h"
 #include "types/func/json/kern_json.h"
 #include "types/type/numeric/numeric.h"
+#include "types/type/numeric/numeric_small.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
 
@@ -39,6 +41,11 @@ static enum shape shape_of(uint32_t type)
 bool json_is_structured(uint32_t type)
 {
     return shape_of(type) >= SHAPE_ARRAY;
+}
+
+static bool is_own_text(uint32_t type)
+{
+    return (type == TYPE_TEXT || type == TYPE_VARCHAR) && OPTIMIZATION(direct_conversions);
 }
 
 static int check_key(enum shape shape, struct err *err)
@@ -173,6 +180,10 @@ int json_put_value(const struct type_env *env, uint32_t type, const struct datum
         return json_put_lines(env, type, d, false, out, err);
     if (shape == SHAPE_JSON || (shape == SHAPE_BOOL && !key))
         return put_plain(env, type, d, out, err);
+    if (is_own_text(type)) {
+        json_put_string(view_data(&d->u.bytes), d->u.bytes.len, out);
+        return 0;
+    }
     struct buf text = compute_buf();
     rc = put_plain(env, type, d, &text, err);
     if (rc == 0 && shape == SHAPE_NUMBER && !key && is_number(&text))
@@ -224,7 +235,7 @@ static int add_row(const struct type_env *env, const struct bytes_view *v, struc
     jsonb_build_begin(b, JSON_OBJECT);
     for (uint32_t i = 1; rc == 0 && record_next(&r, &f); i++) {
         char name[16];
-        int len = snprintf(name, sizeof name, "f%u", i);
+        int len = f.name_len ? 0 : snprintf(name, sizeof name, "f%u", i);
         jsonb_build_key(b, f.name_len ? f.name : name, f.name_len ? f.name_len : (size_t)len);
         rc = json_add_value(env, f.type, &f.value, false, b, err);
     }
@@ -257,6 +268,32 @@ static int add_text(const struct type_env *env, uint32_t type, const struct datu
     return rc;
 }
 
+/* Adds a string or an exact number without printing it. Returns false for other values. */
+static bool add_directly(uint32_t type, const struct datum *d, bool key, struct jsonb_builder *b)
+{
+    struct jsonb_value v;
+    if (is_own_text(type) && key) {
+        jsonb_build_key(b, view_data(&d->u.bytes), d->u.bytes.len);
+        return true;
+    }
+    if (key || !OPTIMIZATION(direct_conversions))
+        return false;
+    if (is_own_text(type)) {
+        v = jsonb_value_string(view_data(&d->u.bytes), d->u.bytes.len, b->arena);
+    } else if (type == TYPE_INT4 || type == TYPE_INT8 ||
+               (type == TYPE_NUMERIC && d->kind == PHYS_INT64 && d->dec_scale >= 0 &&
+                d->u.i64 != NUMERIC_DEC64_NAN)) {
+        struct datum number = {.kind = PHYS_BYTES, .dec_scale = -1};
+        number.u.bytes = numeric_small_num(type == TYPE_INT4 ? d->u.i32 : d->u.i64,
+                                           type == TYPE_NUMERIC ? d->dec_scale : 0, b->arena);
+        v = jsonb_value_number(&number, b->arena);
+    } else {
+        return false;
+    }
+    jsonb_build_add(b, &v);
+    return true;
+}
+
 int json_add_value(const struct type_env *env, uint32_t type, const struct datum *d, bool key,
                    struct jsonb_builder *b, struct err *err)
 {
@@ -280,7 +317,7 @@ int json_add_value(const struct type_env *env, uint32_t type, const struct datum
         v.at = &words[d->u.b ? 2 : 1];
         v.kind = *v.at;
         jsonb_build_add(b, &v);
-    } else {
+    } else if (!add_directly(type, d, key, b)) {
         rc = add_text(env, type, d, key, b, err);
     }
     return rc;

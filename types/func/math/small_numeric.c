@@ -1,6 +1,8 @@
 /* small_numeric.c: arithmetic, rounding, comparison and casts of numerics in 128 bits. */
 #include "types/func/math/small_numeric.h"
 
+#include <math.h>
+
 #include "base/config/optimization.h"
 #include "types/func/kern.h"
 #include "types/type/numeric/numeric_small.h"
@@ -97,8 +99,46 @@ bool small_numeric_arithmetic(struct func_call *call, enum numeric_vec_op op)
     return true;
 }
 
+/* Truncates each quotient to `scale` digits, and appends a nonzero digit if there is a remainder.
+ * The scaled operands have at most 15 digits. Neither the 16 digits of numeric_div nor the 53 bits
+ * of a double can then round an inexact quotient to a multiple of the unit. */
+static bool divide_for_comparison(struct func_call *call, int32_t scale)
+{
+    enum { DIGITS_MAX = 15 };
+    const struct vec *a = &call->args[0], *b = &call->args[1];
+    int32_t shift = scale + b->dec_scale - a->dec_scale;
+    if (a->kind != PHYS_INT64 || b->kind != PHYS_INT64 || a->dec_scale < 0 || b->dec_scale < 0 ||
+        scale > DIGITS_MAX || shift > DIGITS_MAX || shift < -DIGITS_MAX)
+        return false;
+    double x_factor = (double)pow10_u64[shift > 0 ? shift : 0];
+    double y_factor = (double)pow10_u64[shift < 0 ? -shift : 0];
+    double limit = (double)pow10_u64[DIGITS_MAX];
+    struct vec out;
+    vec_alloc(&out, PHYS_INT64, call->out->n, call->arena);
+    out.dec_scale = (int16_t)(scale + 1);
+    const int64_t *xs = a->data, *ys = b->data;
+    int64_t *results = out.data;
+    const uint16_t *sel = call->sel;
+    uint32_t x_mask = a->form == VEC_CONST ? 0 : UINT32_MAX;
+    uint32_t y_mask = b->form == VEC_CONST ? 0 : UINT32_MAX;
+    for (uint32_t i = 0, n = call->n; i < n; i++) {
+        uint32_t row = sel ? sel[i] : i;
+        double x = (double)xs[row & x_mask] * x_factor, y = (double)ys[row & y_mask] * y_factor;
+        if (fabs(x) >= limit || fabs(y) >= limit || y == 0)
+            return false;
+        double quotient = x / y;
+        int64_t whole = (int64_t)quotient;
+        results[row] = whole * 10 + (quotient > (double)whole) - (quotient < (double)whole);
+    }
+    *call->out = out;
+    return true;
+}
+
 bool small_numeric_divide(struct func_call *call)
 {
+    if (call->result_typmod < -1 &&
+        divide_for_comparison(call, small_numeric_compared_typmod(call->result_typmod)))
+        return true;
     if (!OPTIMIZATION(small_numeric_division))
         return false;
     for (uint32_t i = 0; i < call->n; i++) {

@@ -13,6 +13,13 @@
 enum small_rounding { SMALL_NEAREST, SMALL_TRUNCATE, SMALL_FLOOR, SMALL_CEILING };
 
 bool small_numeric_arithmetic(struct func_call *call, enum numeric_vec_op op);
+/* The result typmod of a division whose quotient is only compared with values of at most `scale`
+ * fractional digits. The kernel may then return any value that compares in the same way. The
+ * function is its own inverse. */
+static inline int32_t small_numeric_compared_typmod(int32_t scale)
+{
+    return -2 - scale;
+}
 bool small_numeric_divide(struct func_call *call);
 bool small_numeric_modulo(struct func_call *call);
 /* Sets order[row] to -1, 0 or 1. */

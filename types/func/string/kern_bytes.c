@@ -171,7 +171,7 @@ static void escape_encode(const uint8_t *p, uint32_t len, struct buf *out)
         if (i % 1024 == 0 && compute_over(500))
             return;
         if (p[i] == 0 || p[i] >= 0x80)
-            buf_printf(out, "\\%03o", p[i]);
+            buf_put(out, (uint8_t[]){'\\', '0' + p[i] / 64, '0' + p[i] / 8 % 8, '0' + p[i] % 8}, 4);
         else if (p[i] == '\\')
             buf_put_text(out, "\\\\");
         else

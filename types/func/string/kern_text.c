@@ -802,26 +802,26 @@ KERNEL(byteaoverlay_no_len)
 
 /* ---- number texts ---------------------------------------------------------------------------- */
 
+static void out_hex(struct func_call *call, uint32_t row, uint64_t value)
+{
+    char text[16];
+    size_t at = sizeof text;
+    do
+        text[--at] = "0123456789abcdef"[value % 16];
+    while (value /= 16);
+    out_bytes(call, row, text + at, sizeof text - at);
+}
+
 KERNEL(to_hex32)
 {
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        struct buf text = compute_buf();
-        buf_printf(&text, "%x", (unsigned)arg_i32(call, 0, row));
-        out_bytes(call, row, text.data, text.len);
-        buf_done(&text);
-    }
+    for (uint32_t i = 0; i < call->n; i++)
+        out_hex(call, call_row(call, i), (uint32_t)arg_i32(call, 0, call_row(call, i)));
     return 0;
 }
 
 KERNEL(to_hex64)
 {
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        struct buf text = compute_buf();
-        buf_printf(&text, "%llx", (unsigned long long)arg_i64(call, 0, row));
-        out_bytes(call, row, text.data, text.len);
-        buf_done(&text);
-    }
+    for (uint32_t i = 0; i < call->n; i++)
+        out_hex(call, call_row(call, i), (uint64_t)arg_i64(call, 0, call_row(call, i)));
     return 0;
 }

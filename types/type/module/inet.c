@@ -1,5 +1,6 @@
 /* Text and binary input and output for inet and cidr. */
 #include "types/type/module/inet.h"
+#include "types/type/scalar/scalar_io.h"
 
 enum { WIRE_IPV4 = 2, WIRE_IPV6 = 3, NO_BITS = -1 };
 
@@ -178,8 +179,11 @@ static int inet_in(const struct type_module_input *in, struct datum *out, struct
 
 static void put_octets(const uint8_t *p, uint32_t n, struct buf *out)
 {
-    for (uint32_t i = 0; i < n; i++)
-        buf_printf(out, i ? ".%u" : "%u", p[i]);
+    for (uint32_t i = 0; i < n; i++) {
+        if (i)
+            buf_put_u8(out, '.');
+        scalar_put_int(out, p[i]);
+    }
 }
 
 /* Prints the first n 16-bit groups of an IPv6 address, replacing the longest run of at least
@@ -224,7 +228,8 @@ void inet_put_short(const struct inet *ip, struct buf *out)
         put_octets(ip->address, ip->bits ? (ip->bits + 7u) / 8 : 1, out);
     else
         put_words(ip->address, ip->bits <= 32 ? 2 : (ip->bits + 15u) / 16, 1, out);
-    buf_printf(out, "/%u", ip->bits);
+    buf_put_u8(out, '/');
+    scalar_put_int(out, ip->bits);
 }
 
 static int inet_out(const struct type_env *env, uint32_t type, const struct datum *value,

@@ -2,6 +2,7 @@
 #include "types/type/module/tsvector.h"
 
 #include "base/runtime/compute.h"
+#include "types/type/scalar/scalar_io.h"
 #include "types/type/sort.h"
 
 enum { TSVECTOR_BYTES_MAX = 1048575 };
@@ -118,6 +119,8 @@ int tsvector_end(int rc, struct tsvector_builder *b, struct datum *out, struct e
     size_t n = rc ? 0 : b->words.len / sizeof *words;
     struct buf value = compute_buf(), body = compute_buf();
     sort_items(words, n, sizeof *words, compare_words, NULL);
+    buf_reserve(&value, 256);
+    buf_reserve(&body, 256);
     buf_put_le32(&value, 0);
     for (size_t i = 0; i < n && body.len <= TSVECTOR_BYTES_MAX;) {
         i += put_lexeme(words + i, n - i, b->positions_max, &body);
@@ -236,7 +239,8 @@ static int tsvector_out(const struct type_env *env, uint32_t type, const struct 
         ts_put_word(l.text, l.len, out);
         for (uint32_t k = 0; k < l.n_positions; k++) {
             uint16_t position = ts_position(&l, k), weight = position >> TS_WEIGHT_SHIFT;
-            buf_printf(out, "%c%u", k ? ',' : ':', position & TS_POSITION_MAX);
+            buf_put_u8(out, k ? ',' : ':');
+            scalar_put_int(out, position & TS_POSITION_MAX);
             buf_put(out, &"DCBA"[weight], weight > 0);
         }
         compute_tick(1 + l.n_positions);

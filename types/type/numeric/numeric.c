@@ -527,7 +527,7 @@ int numeric_apply_typmod(struct numeric *n, int32_t typmod, struct arena *arena,
 
 int32_t numeric_min_scale(const struct numeric *a)
 {
-    if (a->n == 0)
+    if (a->n == 0 || a->scale == 0)
         return 0;
     struct arena scratch;
     arena_init(&scratch, NULL);

@@ -1,3 +1,4 @@
+#include "base/config/optimization.h"
 #include "types/type/numeric/numeric_int.h"
 #include "types/type/numeric/powers_of_ten.h"
 
@@ -37,6 +38,8 @@ struct mag mag_mul(struct mag a, struct mag b, struct arena *arena)
 
 struct mag mag_pow10(uint32_t k, struct arena *arena)
 {
+    if (k <= 2 * 19)
+        return mag_of_u128((uint128)pow10_u64[k / 2] * pow10_u64[k - k / 2], arena);
     struct mag out = mag_of_u128(pow10_u64[k % 19], arena);
     struct mag square = mag_of_u128(pow10_u64[19], arena);
     for (uint32_t groups = k / 19; groups; groups >>= 1) {
@@ -107,6 +110,20 @@ struct mag mag_scale(struct mag a, uint32_t k, struct arena *arena)
     return mag_mul(a, mag_pow10(k, arena), arena);
 }
 
+/* Drops up to 19 digits at a time. The last remainder has the digit that decides the rounding. */
+static struct mag unscale_by_limbs(struct mag a, uint32_t k, bool round, struct arena *arena)
+{
+    struct mag q = new_mag(a.n, arena);
+    bool is_half = false;
+    for (uint32_t step; k; k -= step, a = q) {
+        step = k < 19 ? k : 19;
+        is_half = mpn_divrem_1(q.limbs, 0, a.limbs, a.n, pow10_u64[step]) >= pow10_u64[step] / 2;
+    }
+    if (round && is_half)
+        mpn_add_1(q.limbs, q.limbs, q.n, 1);
+    return trim_mag(q);
+}
+
 struct mag mag_unscale(struct mag a, uint32_t k, bool round, struct arena *arena)
 {
     if (k == 0 || a.n == 0)
@@ -114,6 +131,8 @@ struct mag mag_unscale(struct mag a, uint32_t k, bool round, struct arena *arena
     /* More digits are dropped than there can be: zero, even rounded. */
     if (k > (uint64_t)a.n * 20 + 1)
         return (struct mag){NULL, 0};
+    if (k <= 3 * 19 && OPTIMIZATION(small_numeric_kernels))
+        return unscale_by_limbs(a, k, round, arena);
     struct mag p = mag_pow10(k, arena), q, r;
     mag_divrem(a, p, arena, &q, &r);
     if (round && mag_cmp(mag_add(r, r, arena), p) >= 0) {

@@ -1,5 +1,6 @@
 #include <math.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/numeric/numeric_int.h"
@@ -122,16 +123,15 @@ int numeric_sqrt(const struct numeric *a, struct arena *arena, struct numeric *o
  * series, square back. */
 static struct numeric fix_exp(const struct numeric *a, int32_t scale, struct arena *arena)
 {
-    double approx = numeric_to_f64(a) * 0.434294481903252;
+    double value = numeric_to_f64(a), approx = value * 0.434294481903252;
     int32_t int_digits = approx > 0 ? (int32_t)approx + 1 : 0;
     uint32_t halvings = 0;
-    for (double m = fabs(numeric_to_f64(a)); m > 0.01; m /= 2)
+    for (double m = fabs(value); m > 0.01; m /= 2)
         halvings++;
     int32_t work = scale + int_digits + (int32_t)halvings / 3 + 12;
     struct numeric x, one = small_int(1, arena);
     numeric_round(a, work, arena, &x);
-    for (uint32_t i = 0; i < halvings; i++)
-        x = fix_div_small(&x, 2, arena);
+    x = fix_div_small(&x, UINT32_C(1) << halvings, arena);
     struct numeric sum, term;
     numeric_round(&one, work, arena, &term);
     sum = term;
@@ -181,6 +181,13 @@ int numeric_exp(const struct numeric *a, struct arena *arena, struct numeric *ou
 
 /* ---- logarithm ------------------------------------------------------------------------------- */
 
+/* Returns ln(a) with the absolute error of a double, or NaN if a double cannot hold `a`. */
+static double estimate_ln(const struct numeric *a)
+{
+    double value = OPTIMIZATION(numeric_float_estimates) ? numeric_to_f64(a) : 0;
+    return isnormal(value) ? log(value) : (double)NAN;
+}
+
 /* ln(a) to `scale` digits, a > 0: square roots bring it near 1, then 2 atanh((y-1)/(y+1)). */
 static struct numeric fix_ln(const struct numeric *a, int32_t scale, struct arena *arena)
 {
@@ -192,9 +199,9 @@ static struct numeric fix_ln(const struct numeric *a, int32_t scale, struct aren
     for (int32_t m = magnitude; m; m /= 2)
         roots++;
     int32_t work = scale + (int32_t)roots / 3 + 15 + (weight < 0 ? magnitude : 0);
-    for (uint32_t i = 0; i < roots; i++) {
-        struct numeric d = fix_add(&y, &one, true, arena);
-        if (d.n == 0 || (numeric_weight10(&d) < -4))
+    double distance = fabs(estimate_ln(a)); /* Each root halves it. */
+    for (uint32_t i = 0; i < roots; i++, distance /= 2) {
+        if (distance < (work < 100 ? 1e-2 : 1e-4))
             roots = i;
         else
             y = fix_sqrt(&y, work, arena);
@@ -318,8 +325,12 @@ static int power_int(const struct numeric *base, int64_t n, int32_t scale, struc
      * otherwise. */
     struct numeric magnitude = *base;
     magnitude.neg = false;
-    struct numeric ln = fix_ln(&magnitude, 10, arena);
-    double weight = numeric_to_f64(&ln) * 0.434294481903252 * (double)n;
+    double ln = estimate_ln(&magnitude);
+    if (isnan(ln)) {
+        struct numeric rough = fix_ln(&magnitude, 10, arena);
+        ln = numeric_to_f64(&rough);
+    }
+    double weight = ln * 0.434294481903252 * (double)n;
     if (weight > NUMERIC_WEIGHT_MAX)
         return out_of_range(err);
     if (weight + 1 < -scale && weight < -NUMERIC_DSCALE_MAX) {
@@ -413,11 +424,15 @@ static int power_real(const struct numeric *a, const struct numeric *b, struct a
     struct numeric base = *a;
     bool neg = a->neg && is_odd(b, arena);
     base.neg = false;
-    /* Multiplied as decimals: either factor may be beyond a double where their product is not. */
-    int32_t zeros = max_scale(-estimate_ln_weight(&base, arena), 0);
-    struct numeric rough = fix_ln(&base, 30 + zeros, arena);
-    rough = fix_mul(&rough, b, 30, arena);
-    double ln = numeric_to_f64(&rough);
+    double exponent = numeric_to_f64(b), ln = estimate_ln(&base) * exponent;
+    /* The scale depends on the whole digits of the result, which the estimate may leave open. */
+    if (!(fabs(exponent) < 1e6 && fabs(remainder(ln * 0.434294481903252, 1)) > 1e-6)) {
+        /* Multiplied as decimals: a factor may be beyond a double where the product is not. */
+        int32_t zeros = max_scale(-estimate_ln_weight(&base, arena), 0);
+        struct numeric rough = fix_ln(&base, 30 + zeros, arena);
+        rough = fix_mul(&rough, b, 30, arena);
+        ln = numeric_to_f64(&rough);
+    }
     if (fabs(ln) > NUMERIC_RESULT_SCALE_MAX * 3.01) {
         if (ln > 0)
             return out_of_range(err);

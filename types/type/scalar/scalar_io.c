@@ -6,6 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/column.h"
+#include "base/config/optimization.h"
+
 static const char digit_pairs[] =
     "0001020304050607080910111213141516171819202122232425262728293031323334353637383940"
     "4142434445464748495051525354555657585960616263646566676869707172737475767778798081"
@@ -116,6 +119,40 @@ static bool reads_back(const char *text, double v, bool single)
     return single ? strtof(text, NULL) == (float)v : strtod(text, NULL) == v;
 }
 
+/* Finds the shortest decimal *digits / 10^*scale that lies strictly between the midpoints to the
+ * neighbors of `v`, as the Ryu algorithm does. Returns false if the exact products do not fit into
+ * 128 bits, which they do from about 1e-14 to 1e15. */
+static bool find_shortest(double v, int mantissa_bits, uint64_t *digits, int *scale)
+{
+    enum { SCALE_MAX = 31, LOG10_2_Q18 = 78913 };
+    int exponent;
+    uint64_t mantissa = (uint64_t)(frexp(v, &exponent) * (double)(UINT64_C(1) << mantissa_bits));
+    int k = 17 - ((exponent - 1) * LOG10_2_Q18 >> 18); /* v * 10^k has 18 or 19 digits. */
+    int shift = 2 + mantissa_bits - exponent - k;
+    if (k < 0 || k > SCALE_MAX || exponent > mantissa_bits)
+        return false;
+    uint128 unit = 1; /* It becomes 5^k, and the factor 2^k is part of the shift. */
+    for (uint64_t square = 5, bits = (uint64_t)k; bits; bits /= 2, square *= square)
+        unit *= bits % 2 ? square : 1;
+    if (shift < 0) {
+        unit <<= -shift;
+        shift = 0;
+    }
+    uint128 exact = unit * mantissa * 4;
+    /* Below a power of two, the gap is half as wide. */
+    uint64_t low = (uint64_t)((exact - (mantissa & (mantissa - 1) ? 2 * unit : unit)) >> shift);
+    uint64_t high = (uint64_t)((exact + 2 * unit - 1) >> shift);
+    uint64_t value = (uint64_t)(exact >> shift), dropped = 0;
+    bool has_more = (uint128)value << shift != exact;
+    for (; high / 10 > low / 10; high /= 10, low /= 10, value /= 10, k--) {
+        has_more |= dropped != 0;
+        dropped = value % 10;
+    }
+    *digits = value + (value == low || dropped > 5 || (dropped == 5 && (has_more || value % 2)));
+    *scale = k;
+    return true;
+}
+
 static void put_float(struct buf *out, double v, bool single, int digits_less)
 {
     int full = single ? FLT_DIG : DBL_DIG;
@@ -131,6 +168,19 @@ static void put_float(struct buf *out, double v, bool single, int digits_less)
         snprintf(text, sizeof text, "%.*e", precision - 1, mag);
         n = split_scientific(text, digits, &exponent);
         put_digits(out, signbit(v), digits, n, exponent, precision);
+        return;
+    }
+    uint64_t shortest;
+    int scale;
+    if (OPTIMIZATION(float_text_in_integers) &&
+        find_shortest(mag, single ? FLT_MANT_DIG : DBL_MANT_DIG, &shortest, &scale)) {
+        char *first = digits + sizeof digits;
+        n = 0;
+        do {
+            *--first = (char)('0' + shortest % 10);
+            n++;
+        } while (shortest /= 10);
+        put_digits(out, signbit(v), first, n, n - 1 - scale, full);
         return;
     }
     /* A subnormal may need very few digits; a normal value never fewer than the guaranteed ones
