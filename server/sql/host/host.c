@@ -488,6 +488,11 @@ void session_host_init(struct session_host *h, struct session *s, const struct c
         (struct system_source){.ctx = s, .rows = host_system_rows, .size = host_system_size};
 }
 
+void session_host_refresh(struct session_host *h)
+{
+    refresh_formats(&h->host.env, &h->session->type_env);
+}
+
 void host_session_done(struct session *s)
 {
     sequence_session_done(s);

@@ -22,6 +22,8 @@ struct session_host {
 /* Cheap: it runs for every statement. view and read outlive the host. */
 void session_host_init(struct session_host *h, struct session *s, const struct catalog_view *view,
                        int64_t statement_us);
+/* Adopts the session's current time zone and output formats. */
+void session_host_refresh(struct session_host *h);
 /* Makes `view` print definitions for the session's client, in PostgreSQL's canonical form. */
 void session_host_show(const struct session_host *h, const struct session *s,
                        struct catalog_view *view);

@@ -3,12 +3,20 @@
 #include "server/sql/run/portal_store.h"
 #include "server/sql/run/retry_point.h"
 
+/* A cursor computes its rows with the settings that are in effect when the first one is needed. */
+static void adopt_settings(struct portal *p)
+{
+    if (p->exec && !p->computes && !p->position && !p->stored_rows)
+        session_host_refresh(&p->host);
+}
+
 /* Before the commit that a held cursor outlives: everything it has left is stored. */
 static int hold(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     int rc = 0;
     if (p->exec)
         exec_set_task(p->exec, task);
+    adopt_settings(p);
     if (!p->stores && p->position) {
         /* Rows already given can never be fetched again: the store starts behind them. */
         p->position = 0;
@@ -191,6 +199,7 @@ int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t
                  struct row_target *target, struct err *err)
 {
     retry_point_note_cursor(s, p);
+    adopt_settings(p);
     int rc = move(task, s, p, dir, count, target, err);
     if (rc || !is_on_row(p))
         portal_key_forget(p);
