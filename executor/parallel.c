@@ -14,6 +14,8 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
 #include "executor/fragment.h"
+#include "executor/op/aggregate.h"
+#include "executor/op/scan.h"
 #include "executor/portable_env.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
@@ -84,6 +86,8 @@ struct lanes {
     uint32_t at_part;       /* The first morsel that is unfinished or still has rows to return. */
     parallel_take_fn *take; /* The consumer's callback, or NULL if rows are gathered. */
     void *ctx;
+    bool has_partitions; /* Some morsels are the partitions of a join. */
+    uint64_t cpu_ns;
     _Atomic uint32_t next_part;
     _Atomic bool pause;  /* Tells all workers to pause and return control to the statement. */
     _Atomic bool failed; /* A worker has failed, so no further morsel is started. */
@@ -175,7 +179,7 @@ static void call_worker(struct task *task, void *arg)
 
 /* ---- memory ---- */
 
-static uint64_t find_free_bytes(const struct exec *x)
+uint64_t parallel_free_bytes(const struct exec *x)
 {
     uint64_t room = mem_room(x->env.account), admitted = admit_room_bytes(x->env.task);
     return room < admitted ? room : admitted;
@@ -193,6 +197,9 @@ static void grant_memory(struct lanes *all, struct exec_worker *lane, uint64_t s
 {
     uint64_t used = lane->account.used_bytes;
     uint64_t wanted = all->take && used > GRANT_BYTES_FIRST ? used : GRANT_BYTES_FIRST;
+    /* A partition is much larger than other morsels, and so are its hash table and its rows. */
+    if (all->has_partitions)
+        wanted = share;
     lane->account.limit_bytes = used + share + 1;
     lane->grant_bytes = (wanted < share / 8 ? wanted : share / 8) + 1;
 }
@@ -238,7 +245,7 @@ static int run_round(struct lanes *all, struct err *err)
         return err->code;
     if (mem_is_over(x->env.account))
         return exec_no_memory(x, "a query", err);
-    uint64_t share = find_free_bytes(x) / all->n;
+    uint64_t share = parallel_free_bytes(x) / all->n;
     atomic_store(&all->pause, false);
     task_group_init(&group, task_core(x->env.task));
     /* Start worker 0 last, so that the other cores are notified before this core gets busy. */
@@ -254,6 +261,7 @@ static int run_round(struct lanes *all, struct err *err)
         charge_statement(all->lanes[i]);
         /* The workers' CPU time counts for the operators that have waited for them. */
         x->cpu.ns += all->lanes[i]->round_cpu_ns;
+        all->cpu_ns += all->lanes[i]->round_cpu_ns;
     }
     return rc;
 }
@@ -286,19 +294,6 @@ static int skip_finished_parts(struct lanes *all, struct err *err)
     return 0;
 }
 
-int parallel_feed(struct lanes *lanes, parallel_take_fn *take, void *ctx, bool *ended,
-                  struct err *err)
-{
-    lanes->take = take;
-    lanes->ctx = ctx;
-    int rc = run_round(lanes, err);
-    lanes->take = NULL;
-    if (!rc)
-        rc = skip_finished_parts(lanes, err);
-    *ended = lanes->at_part == lanes->n_parts;
-    return rc;
-}
-
 /* Removes the morsel's next batch and moves its memory charge from the worker's account to the
  * statement's account. */
 static struct batch *take_batch(struct lanes *all, struct part *part)
@@ -311,6 +306,37 @@ static struct batch *take_batch(struct lanes *all, struct part *part)
     mem_release(&lane->account, b->arena->total_bytes);
     b->arena->account = all->top->x->env.account;
     return b;
+}
+
+/* Passes on the rows that were gathered before the consumer switched to parallel_feed. */
+static int feed_gathered(struct lanes *all, bool *enough, struct err *err)
+{
+    for (uint32_t i = all->at_part; i < all->n_parts && all->parts[i].lane; i++) {
+        struct part *part = &all->parts[i];
+        while (!*enough && part->taken < part->rows.n) {
+            struct batch *b = take_batch(all, part);
+            all->top->actual.rows += batch_count(b);
+            if (all->take(all->top->x->env.task, all->ctx, 0, b, enough, err))
+                return err->code;
+        }
+    }
+    return 0;
+}
+
+int parallel_feed(struct lanes *lanes, parallel_take_fn *take, void *ctx, bool *ended,
+                  struct err *err)
+{
+    bool enough = false;
+    lanes->take = take;
+    lanes->ctx = ctx;
+    int rc = feed_gathered(lanes, &enough, err);
+    if (!rc && !enough)
+        rc = run_round(lanes, err);
+    lanes->take = NULL;
+    if (!rc)
+        rc = skip_finished_parts(lanes, err);
+    *ended = lanes->at_part == lanes->n_parts;
+    return rc;
 }
 
 int parallel_next(struct op *op, struct batch **out, struct err *err)
@@ -369,10 +395,12 @@ static bool streams(uint16_t join_type)
            join_type != PLAN_JOIN_RIGHT_ANTI;
 }
 
+static bool groups_by_morsel(struct op *aggregate);
+
 /* Returns the operator whose rows stream through `op`, or NULL if `op` cannot run in a worker. */
 static struct op *find_source(struct op *op)
 {
-    if (op->stays)
+    if (op->stays || op->vt->cut)
         return NULL;
     switch (op->plan->kind) {
     case PLAN_OP_FILTER:
@@ -390,11 +418,30 @@ static struct op *find_source(struct op *op)
     case PLAN_OP_NESTED_JOIN:
         return streams(((const struct plan_nested_join *)op->plan)->join_type) ? op->child[0]
                                                                                : NULL;
+    case PLAN_OP_AGGREGATE:
+        return op->x->env.lane_of || groups_by_morsel(op) ? op->child[0] : NULL;
     case PLAN_OP_EXCHANGE:
         return op->vt->in_place(op);
     default:
         return NULL;
     }
+}
+
+static bool groups_by_morsel(struct op *aggregate)
+{
+    struct op *op = aggregate->child[0];
+    while (op && !op->vt->cut && op->plan->kind != PLAN_OP_AGGREGATE &&
+           op->plan->kind != PLAN_OP_APPEND)
+        op = find_source(op);
+    return op && op->plan->kind == PLAN_OP_SCAN && aggregate_follows_key(aggregate, op);
+}
+
+/* Returns the aggregation in a branch, or NULL. There is at most one. */
+static struct op *find_aggregate(struct op *op)
+{
+    while (op && op->plan->kind != PLAN_OP_AGGREGATE)
+        op = find_source(op);
+    return op;
 }
 
 static bool is_join(const struct op *op)
@@ -472,11 +519,11 @@ static int build_joins(struct op *top, bool *shared, struct err *err)
     return rc;
 }
 
-static uint32_t count_workers(const struct exec *x)
+uint32_t parallel_workers_available(const struct exec *x)
 {
     const struct core *core = task_core(x->env.task);
     uint64_t n = core ? core->runtime->core_count : 1;
-    uint64_t fitting = find_free_bytes(x) / WORKER_BYTES_MIN;
+    uint64_t fitting = parallel_free_bytes(x) / WORKER_BYTES_MIN;
     n = n < x->env.lanes.count_max ? n : x->env.lanes.count_max;
     return (uint32_t)(n < fitting ? n : fitting);
 }
@@ -498,6 +545,7 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
                            .n_params = x->env.n_params,
                            .types = &all->types,
                            .account = &lane->account,
+                           .spill = x->env.spill,
                            .timing = x->env.timing,
                            .lane_of = all->top};
     int rc = exec_open(x->plan, &env, &lane->x, err);
@@ -528,13 +576,17 @@ static int prepare_branch(struct op *start, struct op *scan, uint32_t *n_parts, 
     bool shared;
     *n_parts = 0;
     int rc = build_joins(start, &shared, err);
-    uint32_t n = count_workers(start->x);
+    uint32_t n = parallel_workers_available(start->x);
     if (rc || !shared || n < 2)
         return rc;
     double by_rows = estimate_rows_scanned(scan) / PART_ROWS;
     uint32_t wanted = by_rows < PARTS_MAX ? (uint32_t)by_rows : PARTS_MAX;
-    return scan->vt->cut(scan, wanted > n * PARTS_A_WORKER_MIN ? wanted : n * PARTS_A_WORKER_MIN,
-                         n_parts, err);
+    rc = scan->vt->cut(scan, wanted > n * PARTS_A_WORKER_MIN ? wanted : n * PARTS_A_WORKER_MIN,
+                       n_parts, err);
+    struct op *aggregate = find_aggregate(start);
+    if (!rc && aggregate && *n_parts)
+        *n_parts = scan_align_parts(scan);
+    return rc;
 }
 
 /* Returns the number of morsels, or 0 if the pipeline cannot run in workers. The error of a branch
@@ -558,7 +610,7 @@ static uint32_t prepare_branches(const struct pipeline *pipeline, uint32_t *part
 static int open_workers(struct op *top, const struct pipeline *pipeline, struct err *err)
 {
     uint32_t part_ends[SCANS_MAX] = {0}, n_parts = prepare_branches(pipeline, part_ends);
-    uint32_t n = count_workers(top->x);
+    uint32_t n = parallel_workers_available(top->x);
     int rc = 0;
     if (top->failed) {
         top->failed = false;
@@ -574,6 +626,8 @@ static int open_workers(struct op *top, const struct pipeline *pipeline, struct 
     all->top = top;
     all->pipeline = *pipeline;
     memcpy(all->part_ends, part_ends, sizeof part_ends);
+    for (uint32_t i = 0; i < pipeline->count; i++)
+        all->has_partitions |= pipeline->scans[i]->plan->kind == PLAN_OP_HASH_JOIN;
     all->n_parts = n_parts;
     all->parts = mem_zalloc(n_parts, sizeof *all->parts);
     all->lanes = mem_zalloc(n, sizeof(struct exec_worker *));
@@ -604,17 +658,41 @@ int parallel_try(struct op *op, struct err *err)
     op->lanes_tried = true;
     if (tried || op->ended ||
         !OPTIMIZATION_CHOOSES(parallel_scan, (double)op->plan->cost_est >= x->env.lanes.cost_min) ||
-        count_workers(x) < 2 || x->sees_writes)
+        parallel_workers_available(x) < 2 || x->sees_writes)
         return 0;
-    struct pipeline pipeline;
-    if (!find_pipeline(op, &pipeline) || !is_worth_workers(&pipeline)) {
-        drain_sources(op);
-        return 0;
+    struct pipeline pipeline, before = {0};
+    /* A join that spills while it is built becomes the start of a shorter pipeline. */
+    while (find_pipeline(op, &pipeline) && is_worth_workers(&pipeline)) {
+        if (pipeline.count == before.count &&
+            memcmp(pipeline.scans, before.scans, pipeline.count * sizeof(struct op *)) == 0) {
+            if (pipeline.count > 1) /* Single branches may still run in parallel. */
+                break;
+            return 0;
+        }
+        int rc = open_workers(op, &pipeline, err);
+        if (rc || op->lanes)
+            return rc;
+        before = pipeline;
     }
-    int rc = open_workers(op, &pipeline, err);
-    if (!rc && !op->lanes && pipeline.count > 1) /* Single branches may still run in parallel. */
-        drain_sources(op);
-    return rc;
+    drain_sources(op);
+    return 0;
+}
+
+/* The cost model counts the time below an aggregation as the time to build it. */
+static void add_build_time(const struct lanes *all)
+{
+    for (uint32_t i = 0; i < all->pipeline.count; i++) {
+        struct op *aggregate = find_aggregate(all->pipeline.starts[i]);
+        if (!aggregate)
+            continue;
+        struct plan_actual *actual = &aggregate->actual;
+        actual->build_cpu_ns = all->cpu_ns / all->pipeline.count;
+        actual->build_ns = actual->build_cpu_ns / all->n;
+        for (struct op *op = aggregate->child[0]; op; op = find_source(op)) {
+            actual->build_cpu_ns += op->actual.build_cpu_ns;
+            actual->build_ns += op->actual.build_ns;
+        }
+    }
 }
 
 static void add_actuals(const struct lanes *all, const struct exec_worker *lane)
@@ -641,6 +719,9 @@ static void add_actuals(const struct lanes *all, const struct exec_worker *lane)
         to->remote_requests += from->remote_requests;
         if (from->columns_decoded > to->columns_decoded)
             to->columns_decoded = from->columns_decoded;
+        to->spilled_bytes += from->spilled_bytes;
+        if (from->memory_bytes > to->memory_bytes)
+            to->memory_bytes = from->memory_bytes;
         to->executed |= from->executed;
     }
 }
@@ -678,6 +759,8 @@ void parallel_close(struct op *op)
         batch_list_clear(&all->parts[i].rows);
     for (uint32_t i = 0; i < all->n; i++)
         close_lane(all, all->lanes[i]);
+    if (op->x->timing)
+        add_build_time(all);
     for (uint32_t i = 0; i < all->pipeline.count; i++) {
         struct op *scan = all->pipeline.scans[i];
         scan->vt->rewind(scan);

@@ -7,7 +7,7 @@
  * worker (a "lane"), which is a separate execution of the same operators. A worker reads the shared
  * hash tables and takes the next morsel whenever it finishes one.
  *
- * The scan may also be that of a WITH query whose rows are in memory. A pipeline that passes
+ * The scan may also be that of a WITH query whose rows are in memory. A hash join that has spilled takes the place of the scan, with its partitions as morsels. An aggregation is part of a pipeline if each group lies within one morsel (op/aggregate.h). A pipeline that passes
  * through APPEND has a scan for each branch, and the morsels are numbered branch by branch.
  *
  *     statement  -- build -- split -+. . . . . . +-- takes rows --+. . . . . +-- takes rows -->
@@ -25,7 +25,7 @@
  *
  * Invariants:
  * 1. Gathered rows, and any error that follows them, are the same and in the same order as in a
- *    serial execution.
+ *    serial execution. Only the order within the partitions of a spilled join may vary.
  * 2. Workers run only programs that do not need session state (see op->stays).
  * 3. Each worker has its own memory account, which is charged to the statement's account at the end
  *    of each round. Together, the workers never use more than the statement had free.
@@ -56,6 +56,10 @@ void parallel_close(struct op *op);
 typedef int parallel_change_fn(struct op *original, struct err *err);
 void parallel_request_change(const struct op *op, parallel_change_fn *change);
 
+/* Returns how much more memory the statement can use without failing or waiting. */
+uint64_t parallel_free_bytes(const struct exec *x);
+/* Returns how many workers a pipeline would get now. */
+uint32_t parallel_workers_available(const struct exec *x);
 uint32_t parallel_worker_count(const struct lanes *lanes);
 uint64_t parallel_bytes(const struct lanes *lanes);
 /* Opens a per-worker instance of the operator `consumer`, without children, in the execution of
@@ -70,9 +74,8 @@ void parallel_close_instance(struct lanes *lanes, uint32_t lane);
  * to the statement. */
 typedef int parallel_take_fn(struct task *task, void *ctx, uint32_t lane, struct batch *take_batch,
                              bool *enough, struct err *err);
-/* Runs the workers until they finish or pause (one round), and passes their batches to `take`. The
- * remaining rows can be gathered with parallel_next afterward, but parallel_feed must not be called
- * once gathering has begun. */
+/* Runs the workers until they finish or pause (one round), and passes their batches to `take`. Rows
+ * that were gathered but not yet returned are passed first, in the caller's fiber as worker 0. The remaining rows can be gathered with parallel_next afterward. */
 MUST_CHECK int parallel_feed(struct lanes *lanes, parallel_take_fn *take, void *ctx, bool *ended,
                              struct err *err);
 

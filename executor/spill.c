@@ -10,6 +10,7 @@
 #include "base/runtime/env.h"
 #include "executor/exec_int.h"
 #include "executor/rows/batch_codec.h"
+#include "executor/spill_int.h"
 
 enum { BLOCK = 64 * 1024, SHARE_BYTES_MIN = 1024 * 1024 };
 
@@ -23,6 +24,7 @@ struct spill {
     bool reading;
     struct buf cache; /* The part of the file that spill_read_at read last. */
     uint64_t cache_offset;
+    uint64_t record_bytes_max;
 };
 
 int spill_space_open(struct task *task, struct spill_space *space, const char *dir, struct err *err)
@@ -70,9 +72,9 @@ struct spill *spill_create(struct exec *x)
     return s;
 }
 
-static int write_out(struct spill *s, struct err *err)
+static int write_records(struct task *task, struct spill *s, const struct buf *records,
+                         struct err *err)
 {
-    struct task *task = s->x->env.task;
     if (!s->file) {
         enum fs_result result;
         struct spill_space *space = s->x->env.spill;
@@ -83,20 +85,59 @@ static int write_out(struct spill *s, struct err *err)
         if (rc)
             return rc;
     }
-    int rc = file_pwrite(task, s->file, s->buf.data, s->buf.len, s->size, err);
+    int rc = file_pwrite(task, s->file, records->data, records->len, s->size, err);
     if (rc == 0)
-        s->size += s->buf.len;
+        s->size += records->len;
+    return rc;
+}
+
+static int write_out(struct task *task, struct spill *s, struct err *err)
+{
+    int rc = write_records(task, s, &s->buf, err);
     buf_reset(&s->buf);
     return rc;
+}
+
+void spill_encode(struct batch *batch, struct buf *records)
+{
+    size_t at = records->len;
+    buf_extend(records, 4);
+    batch_encode(batch, records);
+    store_le32(records->data + at, (uint32_t)(records->len - at - 4));
+}
+
+static void measure_records(struct spill *s, const struct buf *records, size_t at)
+{
+    for (size_t len; at < records->len; at += 4 + len) {
+        len = load_le32(records->data + at);
+        if (len > s->record_bytes_max)
+            s->record_bytes_max = len;
+    }
+}
+
+static bool fills_buffer(size_t bytes)
+{
+    return bytes >= (size_t)OPTIMIZATION(spill_buffer_bytes);
 }
 
 int spill_put(struct spill *s, struct batch *b, struct err *err)
 {
     size_t at = s->buf.len;
-    buf_extend(&s->buf, 4);
-    batch_encode(b, &s->buf);
-    store_le32(s->buf.data + at, (uint32_t)(s->buf.len - at - 4));
-    return s->buf.len >= (size_t)OPTIMIZATION(spill_buffer_bytes) ? write_out(s, err) : 0;
+    spill_encode(b, &s->buf);
+    measure_records(s, &s->buf, at);
+    return fills_buffer(s->buf.len) ? write_out(s->x->env.task, s, err) : 0;
+}
+
+int spill_append(struct task *task, struct spill *s, const struct buf *records, struct err *err)
+{
+    measure_records(s, records, 0);
+    if (!fills_buffer(records->len)) {
+        buf_put(&s->buf, records->data, records->len);
+        return fills_buffer(s->buf.len) ? write_out(task, s, err) : 0;
+    }
+    if (s->buf.len && write_out(task, s, err))
+        return err->code;
+    return write_records(task, s, records, err);
 }
 
 /* Makes `n` bytes behind `taken` present. */
@@ -105,7 +146,8 @@ static int need(struct spill *s, size_t n, struct err *err)
     size_t left = s->buf.len - s->taken;
     if (left >= n)
         return 0;
-    memmove(s->buf.data, s->buf.data + s->taken, left);
+    if (left)
+        memmove(s->buf.data, s->buf.data + s->taken, left);
     s->buf.len = left;
     s->taken = 0;
     uint64_t more = s->size - s->read, wanted = n - left > BLOCK ? n - left : BLOCK;
@@ -123,7 +165,7 @@ int spill_next(struct spill *s, struct batch **out, struct err *err)
     int rc = 0;
     *out = NULL;
     if (!s->reading && s->file && s->buf.len)
-        rc = write_out(s, err);
+        rc = write_out(s->x->env.task, s, err);
     s->reading = true;
     if (rc || (s->taken == s->buf.len && s->read == s->size))
         return rc;
@@ -210,29 +252,56 @@ void spill_destroy(struct spill *s)
 
 /* ---- parts ---- */
 
-int spill_parts_put(struct spill_parts *s, struct exec *x, struct batch *b, const uint64_t *hashes,
-                    const uint16_t *rows, uint32_t n, struct err *err)
+void spill_divide(uint32_t level, struct batch *b, const uint64_t *hashes, const uint16_t *rows,
+                  uint32_t n, struct batch views[SPILL_PARTS])
 {
-    uint32_t n_part[SPILL_PARTS] = {0}, shift = 64 - SPILL_PARTS_LOG2 * (s->now.level + 1);
-    uint16_t *sel = arena_array(b->arena, uint16_t, (size_t)n * SPILL_PARTS + 1);
-    int rc = 0;
+    uint32_t n_part[SPILL_PARTS] = {0}, shift = 64 - SPILL_PARTS_LOG2 * (level + 1);
+    uint16_t *sel = arena_alloc(b->arena, ((size_t)n * SPILL_PARTS + 1) * sizeof *sel);
     for (uint32_t c = 0; c < b->n_cols; c++)
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     for (uint32_t i = 0; i < n; i++) {
         uint32_t row = rows ? rows[i] : i, part = (uint32_t)(hashes[row] >> shift) % SPILL_PARTS;
         sel[part * n + n_part[part]++] = (uint16_t)batch_row(b, row);
     }
+    for (uint32_t p = 0; p < SPILL_PARTS; p++) {
+        views[p] = *b;
+        views[p].sel = sel + (size_t)p * n;
+        views[p].n_sel = n_part[p];
+    }
+}
+
+int spill_parts_put(struct spill_parts *s, struct exec *x, struct batch *b, const uint64_t *hashes,
+                    const uint16_t *rows, uint32_t n, struct err *err)
+{
+    struct batch views[SPILL_PARTS];
+    int rc = 0;
+    spill_divide(s->now.level, b, hashes, rows, n, views);
     for (uint32_t p = 0; p < SPILL_PARTS && rc == 0; p++) {
-        struct batch view = *b;
-        view.sel = sel + (size_t)p * n;
-        view.n_sel = n_part[p];
-        if (!n_part[p])
+        if (!views[p].n_sel)
             continue;
         if (!s->writing[p])
             s->writing[p] = spill_create(x);
-        rc = spill_put(s->writing[p], &view, err);
+        rc = spill_put(s->writing[p], &views[p], err);
     }
     return rc;
+}
+
+struct spill_part spill_parts_take(struct spill_parts *s, uint32_t index, struct exec *reader)
+{
+    struct spill_part part = s->waiting[index];
+    s->waiting[index].file = NULL;
+    if (part.file)
+        part.file->x = reader;
+    return part;
+}
+
+uint64_t spill_parts_largest_batch(const struct spill_parts *s)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < s->n; i++)
+        if (s->waiting[i].file && s->waiting[i].file->record_bytes_max > bytes)
+            bytes = s->waiting[i].file->record_bytes_max;
+    return bytes;
 }
 
 uint64_t spill_parts_end(struct spill_parts *s, bool empty)

@@ -1,5 +1,4 @@
-/* kv_scan_narrow.h: opens a part of a split scan with a condition that was learned after the split.
- */
+/* kv_scan_narrow.h: adjusts the conditions and bounds of the parts of a split scan. */
 #ifndef CAIRN_STORAGE_KV_SCAN_NARROW_H
 #define CAIRN_STORAGE_KV_SCAN_NARROW_H
 
@@ -10,5 +9,10 @@
 MUST_CHECK int kv_scan_part_open_narrowed(struct task *task, const struct kv_scan_parts *cut,
                                           uint32_t part, const struct kv_test *test,
                                           struct kv_scan **out, struct err *err);
+
+/* Moves the bounds of the parts, so that the rows of a shard with one value of the first key column
+ * are in one part. No part may be open. Returns the new number of parts, or 0 if that is impossible
+ * or would leave much of the work in one part. The scan may then be read or split again. */
+uint32_t kv_scan_align_parts(struct kv_scan *scan, const struct kv_scan_parts **cut);
 
 #endif

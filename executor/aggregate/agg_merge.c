@@ -192,16 +192,6 @@ static int run_round(struct agg_merger *merger, struct err *err)
     return rc;
 }
 
-/* Removes the next batch of a partition. The statement has already been charged for it. */
-static struct batch *take_result(struct agg_merger *merger, struct merged_partition *partition)
-{
-    struct batch *batch = partition->results[partition->next_result++];
-    mem_release(&partition->account.own, batch->arena->total_bytes);
-    partition->account.charged_bytes -= batch->arena->total_bytes;
-    batch->arena->account = merger->x->env.account;
-    return batch;
-}
-
 int agg_merger_next(struct agg_merger *merger, struct batch **out, struct err *err)
 {
     *out = NULL;
@@ -210,7 +200,8 @@ int agg_merger_next(struct agg_merger *merger, struct batch **out, struct err *e
             return err->code;
         struct merged_partition *partition = &merger->round[merger->current];
         if (partition->next_result < partition->result_count) {
-            *out = take_result(merger, partition);
+            *out = partition->results[partition->next_result++];
+            agg_account_move_batch(&partition->account, *out, merger->x->env.account);
             return 0;
         }
         clear_partition(merger, partition);

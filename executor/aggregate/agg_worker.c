@@ -15,6 +15,14 @@ void agg_account_settle(struct agg_account *account, struct mem_account *stateme
     mem_charge_always(statement, account->charged_bytes);
 }
 
+void agg_account_move_batch(struct agg_account *account, struct batch *batch,
+                            struct mem_account *statement)
+{
+    mem_release(&account->own, batch->arena->total_bytes);
+    account->charged_bytes -= batch->arena->total_bytes;
+    batch->arena->account = statement;
+}
+
 void agg_worker_init(struct agg_worker *worker, const struct agg_spec *spec, struct op *op,
                      struct mem_account *account)
 {

@@ -20,6 +20,9 @@ struct agg_account {
 
 /* Charges the account's current use to the statement. No worker may be running. */
 void agg_account_settle(struct agg_account *account, struct mem_account *statement);
+/* Moves a batch from a settled account to the statement's, which has been charged for it. */
+void agg_account_move_batch(struct agg_account *account, struct batch *batch,
+                            struct mem_account *statement);
 
 enum agg_worker_mode {
     AGG_WORKER_TRIAL,     /* Rows go to the table as long as it reduces them. */

@@ -7,7 +7,9 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/aggregate/agg_merge.h"
+#include "executor/aggregate/agg_files.h"
 #include "executor/exec_int.h"
+#include "executor/parallel_spill.h"
 
 _Static_assert((int)SPILL_PARTS_LOG2 <= (int)ROW_PARTITION_BITS, "a partition goes to one file");
 
@@ -54,6 +56,8 @@ static void clear_groups(struct hash_agg *agg)
 void hash_agg_clear(struct hash_agg *agg)
 {
     clear_groups(agg);
+    agg_files_destroy(agg->readers);
+    agg->readers = NULL;
     spill_parts_drop(&agg->files);
     for (uint32_t i = 1; i < agg->worker_count; i++)
         free(agg->workers[i]);
@@ -74,15 +78,22 @@ static bool may_divide_groups(const struct hash_agg *agg)
            !agg->has_input_ended;
 }
 
-/* Writes `count` rows to the files. `rows` has their positions among the live rows, or is NULL. */
-static int spill_rows(struct hash_agg *agg, uint32_t input, const struct batch *batch,
-                      const uint64_t *hashes, const uint16_t *rows, uint32_t count, struct err *err)
+/* Returns a view of a batch with its input number as an additional column. */
+static struct batch tag_batch(uint32_t input, const struct batch *batch)
 {
     struct datum tag = {.kind = PHYS_INT16, .dec_scale = -1, .u.i16 = (int16_t)input};
     struct batch tagged = *batch;
     tagged.cols = arena_array(batch->arena, struct vec, ++tagged.n_cols);
     memcpy(tagged.cols, batch->cols, batch->n_cols * sizeof *batch->cols);
     vec_const(&tagged.cols[batch->n_cols], &tag, batch->n_rows, batch->arena);
+    return tagged;
+}
+
+/* Writes `count` rows to the files. `rows` has their positions among the live rows. */
+static int spill_rows(struct hash_agg *agg, uint32_t input, const struct batch *batch,
+                      const uint64_t *hashes, const uint16_t *rows, uint32_t count, struct err *err)
+{
+    struct batch tagged = tag_batch(input, batch);
     if (spill_parts_put(&agg->files, agg->op->x, &tagged, hashes, rows, count, err))
         return err->code;
     return compute_check(1 + count / 16, err);
@@ -161,36 +172,55 @@ bool hash_agg_is_full(const struct hash_agg *agg)
            more > mem_room(x->env.account) || spill_wanted(x, bytes, more);
 }
 
-static int flush_table(struct hash_agg *agg, struct group_table *table, struct err *err)
+static int put_groups(void *ctx, uint32_t chunk, struct spill_buffer *buffer, struct err *err)
 {
-    int rc = 0;
-    for (uint32_t first = 0; !rc && first < table->count; first += BATCH_ROWS) {
-        uint32_t count = table->count - first < BATCH_ROWS ? table->count - first : BATCH_ROWS;
-        struct batch *batch = group_table_serialize(table, first, count);
-        uint64_t *hashes = arena_alloc(batch->arena, count * sizeof *hashes);
-        for (uint32_t i = 0; i < count; i++)
-            hashes[i] = key_table_hash(&table->keys, first + i);
-        rc = spill_rows(agg, AGG_INPUT_SERIALIZED, batch, hashes, NULL, count, err);
-        batch_destroy(batch);
-    }
-    return rc;
+    /* The copy keeps this core from using the table's memory account. */
+    struct group_table table = *(const struct group_table *)ctx;
+    arena_init(&table.arena, NULL);
+    uint32_t first = chunk * BATCH_ROWS;
+    uint32_t count = table.count - first < BATCH_ROWS ? table.count - first : BATCH_ROWS;
+    struct batch *batch = group_table_serialize(&table, first, count);
+    struct batch tagged = tag_batch(AGG_INPUT_SERIALIZED, batch);
+    spill_buffer_put(buffer, &tagged,
+                     key_table_rows(&table.keys, first, count, batch->arena).hashes);
+    batch_destroy(batch);
+    arena_done(&table.arena);
+    return 0;
 }
 
-static int flush_partition(struct hash_agg *agg, const struct row_partitions *buffer,
-                           uint32_t partition, struct err *err)
+static int put_buffered_rows(void *ctx, uint32_t chunk, struct spill_buffer *buffer,
+                             struct err *err)
 {
-    struct row_partition_reader reader = row_partitions_reader(buffer, partition);
-    struct batch *batch;
-    int rc = 0;
-    while (!rc && (batch = row_partitions_read(&reader, agg->op->x->env.account))) {
+    /* Consecutive chunks go to different files, so that all cores have one to write. */
+    uint32_t partition = chunk % SPILL_PARTS * (ROW_PARTITIONS / SPILL_PARTS) + chunk / SPILL_PARTS;
+    struct row_partition_reader reader = row_partitions_reader(ctx, partition);
+    for (struct batch *batch; (batch = row_partitions_read(&reader, NULL));) {
         /* Only the highest bits of a hash select the file. */
         uint64_t *hashes = arena_alloc(batch->arena, batch->n_rows * sizeof *hashes);
         for (uint32_t i = 0; i < batch->n_rows; i++)
             hashes[i] = (uint64_t)partition << (64 - ROW_PARTITION_BITS);
-        rc = spill_rows(agg, reader.tag, batch, hashes, NULL, batch->n_rows, err);
+        struct batch tagged = tag_batch(reader.tag, batch);
+        spill_buffer_put(buffer, &tagged, hashes);
         batch_destroy(batch);
     }
-    return rc;
+    return 0;
+}
+
+static int write_worker(struct hash_agg *agg, struct agg_worker *worker, struct err *err)
+{
+    struct spill_chunks groups = {.count = (worker->table.count + BATCH_ROWS - 1) / BATCH_ROWS,
+                                  .row_count = worker->table.count,
+                                  .size_bytes = group_table_bytes(&worker->table),
+                                  .put = put_groups,
+                                  .ctx = &worker->table};
+    struct spill_chunks rows = {.count = ROW_PARTITIONS,
+                                .row_count = worker->buffer.row_count,
+                                .size_bytes = worker->buffer.arena.total_bytes,
+                                .put = put_buffered_rows,
+                                .ctx = &worker->buffer};
+    if (parallel_spill_chunks(&agg->files, agg->op->x, &groups, err))
+        return err->code;
+    return parallel_spill_chunks(&agg->files, agg->op->x, &rows, err);
 }
 
 /* Moves the groups and the buffered rows of all workers to the files. */
@@ -199,11 +229,8 @@ static int flush_workers(struct hash_agg *agg, struct err *err)
     agg->has_flushed = true;
     for (uint32_t i = 0; i < agg->worker_count; i++) {
         struct agg_worker *worker = agg->workers[i];
-        if (flush_table(agg, &worker->table, err))
+        if (write_worker(agg, worker, err))
             return err->code;
-        for (uint32_t p = 0; worker->buffer.row_count && p < ROW_PARTITIONS; p++)
-            if (flush_partition(agg, &worker->buffer, p, err))
-                return err->code;
         /* Rows are cheaper to write than the same number of serialized states. */
         if (worker->table.count && !agg_worker_is_reducing(worker) &&
             OPTIMIZATION(aggregate_partition_groups) != OPTIMIZATION_NEVER)
@@ -218,8 +245,8 @@ static int flush_workers(struct hash_agg *agg, struct err *err)
 static bool skips_forced_spill(const struct hash_agg *agg, uint64_t bytes)
 {
     enum { SMALL_BYTES = 1 << 20 };
-    return OPTIMIZATION(operator_memory_bytes) < OPTIMIZATION_NEVER && agg->files.n &&
-           bytes < SMALL_BYTES;
+    return OPTIMIZATION(operator_memory_bytes) < OPTIMIZATION_NEVER &&
+           (agg->files.n || (agg->parent && agg->parent->files.n)) && bytes < SMALL_BYTES;
 }
 
 int hash_agg_limit_memory(struct hash_agg *agg, struct err *err)
@@ -281,6 +308,8 @@ static int end_input(struct hash_agg *agg, struct err *err)
     if (agg->has_flushed && flush_workers(agg, err))
         return err->code;
     agg->op->actual.spilled_bytes += spill_parts_end(&agg->files, false);
+    if (agg->has_flushed)
+        agg->readers = agg_files_create(agg);
     if (!agg->spec.key_count)
         group_table_add_total(&agg->local.table);
     if (needs_partitioned_merge(agg)) {
@@ -315,6 +344,16 @@ static int drain_last_worker(struct hash_agg *agg, struct batch **out, struct er
     return 0;
 }
 
+/* A reader's share of the memory only decides when it spills. The statement's limit applies. */
+static bool exceeds_limit(const struct hash_agg *agg)
+{
+    const struct mem_account *own = agg->op->x->env.account;
+    if (!agg->parent)
+        return mem_is_over(own);
+    const struct mem_account *statement = agg->parent->op->x->env.account;
+    return statement && statement->limit_bytes && own->used_bytes > statement->limit_bytes;
+}
+
 static int aggregate_file(struct hash_agg *agg, struct err *err)
 {
     for (;;) {
@@ -328,7 +367,7 @@ static int aggregate_file(struct hash_agg *agg, struct err *err)
         batch_destroy(batch);
         if (rc || hash_agg_limit_memory(agg, err))
             return err->code;
-        if (mem_is_over(agg->op->x->env.account))
+        if (exceeds_limit(agg))
             return exec_no_memory(agg->op->x, "aggregation", err);
     }
     agg->op->actual.spilled_bytes += spill_parts_end(&agg->files, false);
@@ -340,13 +379,15 @@ int hash_agg_next(struct hash_agg *agg, uint32_t rows_wanted, struct batch **out
     *out = NULL;
     if (!agg->has_input_ended && end_input(agg, err))
         return err->code;
+    if (agg->readers)
+        return agg_files_next(agg->readers, out, err);
     if (agg->merger)
         return agg_merger_next(agg->merger, out, err);
     int rc = agg->draining ? drain_last_worker(agg, out, err) : 0;
     if (rc || *out)
         return rc;
     while (agg->next_group == agg->local.table.count) {
-        if (!spill_parts_next(&agg->files))
+        if (!agg->files.now.file && !spill_parts_next(&agg->files))
             return 0;
         clear_groups(agg);
         if (aggregate_file(agg, err))

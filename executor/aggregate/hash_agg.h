@@ -8,7 +8,7 @@
  * - Otherwise the table is frozen. It accepts no new groups, and their rows go to the files. All
  *   rows of a group thus reach one state in their original order.
  *
- * Each file is later aggregated on its own. If it is too large, its table is frozen too, so every
+ * Each file is later aggregated on its own, in the first case on any core (agg_files.h). If it is too large, its table is frozen too, so every
  * pass completes some groups. A batch in a file has its input number as an additional column.
  */
 #ifndef CAIRN_EXECUTOR_AGGREGATE_HASH_AGG_H
@@ -27,7 +27,9 @@ struct hash_agg {
     uint32_t worker_count;
     bool is_frozen, has_flushed, has_input_ended;
     struct spill_parts files;
-    struct agg_merger *merger;          /* NULL if the results come from the table of worker 0. */
+    struct agg_files *readers;     /* NULL unless several cores read the files. */
+    const struct hash_agg *parent; /* For such a reader, the aggregation that wrote the files. */
+    struct agg_merger *merger;     /* NULL if the results come from the table of worker 0. */
     const struct group_table *draining; /* The last worker's table while it is read, or NULL. */
     uint32_t next_group;
 };

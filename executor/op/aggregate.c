@@ -8,10 +8,14 @@
  * memory is full. Input that is sorted by grouping columns is split between groups
  * (../aggregate/agg_runs.h), so that a LIMIT can stop it early.
  */
+#include "executor/op/aggregate.h"
+
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/admit_queue.h"
 #include "executor/aggregate/agg_graph.h"
 #include "executor/aggregate/agg_runs.h"
+#include "executor/op/scan.h"
 #include "executor/parallel.h"
 
 enum { GRANT_BYTES_FIRST = 4 * 1024 * 1024 };
@@ -159,6 +163,22 @@ static bool may_run_in_workers(const struct agg_graph *graph)
         if (!feed->target->agg.spec.functions->may_combine)
             return false;
     return graph->expanded_set_count <= EXPANDED_SETS_MAX;
+}
+
+bool aggregate_follows_key(struct op *op, const struct op *scan)
+{
+    const struct aggregate_op *a = (const struct aggregate_op *)op;
+    const struct plan_col *cols = plan_at(&op->x->plan->plan, op->plan->cols, struct plan_col);
+    if (op->plan->rows_est < OPTIMIZATION(morsel_aggregation_groups) || a->plan->sets.n ||
+        !a->graph.functions.may_combine || !may_run_in_workers(&a->graph))
+        return false;
+    for (uint32_t k = 0; k < a->plan->groups.n; k++) {
+        uint32_t column = k;
+        if (agg_column_is_uniform(&cols[k]) && key_filter_target(op, &column) == scan &&
+            scan_is_clustered_by(scan, column))
+            return true;
+    }
+    return false;
 }
 
 static int start_workers(struct aggregate_op *a, struct err *err)

@@ -31,6 +31,9 @@
 
 enum { WARM_CHAINS = 32, WARM_LINKS = 32 };
 
+/* A join has the second from when it has spilled until it reads a partition itself. */
+static const struct op_vtable join_vtable, partitioned_vtable;
+
 static bool gives_left(const struct join_op *j)
 {
     return j->type == PLAN_JOIN_SEMI || j->type == PLAN_JOIN_ANTI;
@@ -79,7 +82,7 @@ static int fill_table(struct join_op *j, struct err *err)
         if (rc || !b)
             return rc;
         j->has_right = true;
-        row_store_add(&j->table->rows, b, NULL);
+        join_table_add(j->table, b);
         batch_destroy(b);
         if (join_is_full(j))
             return join_spill(j, err);
@@ -162,21 +165,27 @@ static int build(struct join_op *j, struct err *err)
     int rc = fill_table(j, err);
     if (rc && j->has_right_failed)
         rc = fail_unless_left_is_empty(j, err);
+    uint32_t level = j->parts[LEFT].now.level;
+    if (!rc && !level)
+        j->rows_probed = estimate_rows_probed(j);
     if (!rc)
-        rc = join_table_link(j->table, has_marks(j), estimate_rows_probed(j), err);
+        rc = join_table_link(j->table, has_marks(j), j->rows_probed / (level ? SPILL_PARTS : 1),
+                             err);
     if (!rc)
         rc = check_memory(j, err);
     if (rc)
         return rc;
     j->built = true;
+    if (!level && j->parts[LEFT].n && j->hash && !j->keeps_order)
+        j->op.vt = &partitioned_vtable;
     j->has_null_key |= j->table->has_null_key;
     if (join_table_bytes(j->table) > j->op.actual.memory_bytes)
         j->op.actual.memory_bytes = join_table_bytes(j->table);
     if (!drops_left(j) || j->left_done || j->right_file)
         return 0;
     if (!j->table->rows.n)
-        j->left_done = !left->in_turn && (j->hash || left->pure);
-    else if (!j->parts[LEFT].now.level)
+        j->left_done = level || (!left->in_turn && (j->hash || left->pure));
+    else if (!level)
         pass_on_filters(j);
     return 0;
 }
@@ -254,7 +263,8 @@ static struct batch *take_left(struct join_op *j)
 static int load_left(struct join_op *j, uint32_t rows_max, struct err *err)
 {
     struct batch *b;
-    uint32_t wanted = gives_right(j) ? BATCH_ROWS : op_want(j->op.child[LEFT], rows_max);
+    uint32_t wanted =
+        gives_right(j) || j->reads_partitions ? BATCH_ROWS : op_want(j->op.child[LEFT], rows_max);
     if (j->right_file && !gives_left(j))
         wanted = j->range && !j->keeps_order && !j->op.in_turn ? op_want(&j->op, rows_max) : 1;
     int rc = join_pull(j, LEFT, wanted, &b, err);
@@ -676,7 +686,8 @@ static int next_of_part(struct join_op *j, uint32_t rows_max, struct batch **out
             rc = join_read_right_file(j, err);
         else if (j->left)
             *out = finish_left(j);
-        else if (!j->left_done && gives_right(j) && !op->child[LEFT]->lanes_tried)
+        else if (!j->left_done && gives_right(j) && !j->reads_partitions &&
+                 !op->child[LEFT]->lanes_tried)
             rc = mark_in_lanes(j, err);
         else if (!j->left_done)
             rc = load_left(j, rows_max, err);
@@ -739,6 +750,13 @@ static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struc
         rc = next_of_part(j, rows_max, out, err);
         if (rc || *out)
             break;
+        if (op->vt == &partitioned_vtable && !j->reads_partitions) {
+            op->lanes_tried = false;
+            rc = op->drained ? parallel_try(op, err) : 0;
+            if (rc || op->lanes)
+                return rc ? rc : parallel_next(op, out, err);
+            op->vt = &join_vtable;
+        }
         if (j->keeps_order && j->parts[LEFT].n)
             rc = write_runs(j, err);
         else if (!next_part(j))
@@ -750,7 +768,9 @@ static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struc
 static void rewind_join(struct op *op)
 {
     struct join_op *j = (struct join_op *)op;
-    if (op->x->env.lane_of) {
+    if (!op->x->env.lane_of) {
+        op->vt = &join_vtable;
+    } else if (!j->reads_partitions) {
         batch_destroy(take_left(j));
         j->left_done = false;
         return;
@@ -771,6 +791,9 @@ static void close_join(struct op *op)
 
 static const struct op_vtable join_vtable = {next_join, rewind_join, close_join,
                                              .build = build_for_lanes};
+static const struct op_vtable partitioned_vtable = {next_join, rewind_join, close_join,
+                                                    .cut = join_count_partitions,
+                                                    .set_part = join_take_partition};
 
 static void find_needed(struct join_op *j, plan_off residual)
 {
@@ -790,7 +813,7 @@ static void open_table(struct join_op *j)
 {
     struct exec *x = j->op.x;
     const struct join_op *original = (const struct join_op *)op_original(&j->op);
-    if (original) {
+    if (original && !j->reads_partitions) {
         j->table = original->table;
         j->has_null_key = original->has_null_key;
         j->has_right = original->has_right;
@@ -803,6 +826,8 @@ static void open_table(struct join_op *j)
     j->table = op_alloc(x, sizeof *j->table);
     join_table_init(j->table, j->n_cols[RIGHT], j->cols[RIGHT], types, j->n_keys, &x->arena);
     j->table->exec = x;
+    if (original)
+        return;
     j->op.child[RIGHT]->drained = true;
     j->op.child[LEFT]->drained = gives_right(j);
 }
@@ -811,11 +836,16 @@ static void open_table(struct join_op *j)
 static int open_join(struct exec *x, const struct plan_op *plan, const struct plan_hash_join *as,
                      struct op **out, struct err *err)
 {
-    int rc = op_new(x, plan, sizeof(struct join_op), &join_vtable, out, err);
+    const struct op_vtable *vt =
+        x->env.lane_of ? x->env.lane_of->x->ops[plan->id]->vt : &join_vtable;
+    if (vt == &partitioned_vtable)
+        x->fed = plan;
+    int rc = op_new(x, plan, sizeof(struct join_op), vt, out, err);
     if (rc)
         return rc;
     struct join_op *j = (struct join_op *)*out;
     const struct plan *bytes = &x->plan->plan;
+    j->reads_partitions = vt == &partitioned_vtable;
     j->type = (uint8_t)as->join_type;
     j->null_aware = as->null_aware;
     j->keeps_order = as->keeps_order;

@@ -46,9 +46,12 @@ struct join_op {
     struct join_blocks blocks;
     struct spill *right_file; /* The whole right side of a nested loop, or NULL. */
     struct runs *runs;        /* The results of the partitions if the join keeps its order. */
-    uint64_t n_numbered, null_key_count;
+    uint64_t n_numbered;
+    _Atomic uint64_t null_batch_rows[2]; /* The rows in spilled batches that have a null key. */
+    bool reads_partitions; /* This is a worker's instance, with its own table and no children. */
 
     /* The probe side. */
+    double rows_probed; /* The estimated number of rows that the key filters test. */
     struct batch *left;
     uint32_t *cursors; /* The next candidate of each live left row. */
     bool *matched;     /* Whether each live left row has a match. */
@@ -76,6 +79,11 @@ MUST_CHECK int join_spill(struct join_op *j, struct err *err);
 /* Moves to the next block or pair of partitions. Returns false if there is none. */
 bool join_advance(struct join_op *j);
 void join_drop_files(struct join_op *j);
+
+/* These make the pairs of partitions the morsels of a parallel pipeline (struct op_vtable). */
+MUST_CHECK int join_count_partitions(struct op *op, uint32_t n_wanted, uint32_t *n_parts,
+                                     struct err *err);
+void join_take_partition(struct op *op, uint32_t part);
 
 /* These carry the matches of the left batch from one block of a partition to the next. */
 void join_recall_matches(struct join_op *j);

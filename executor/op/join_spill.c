@@ -6,7 +6,7 @@
  * distribution of keys. Left rows without a match are returned in the last pass.
  *
  * If the join keeps the order of its left side, the left rows carry their row number. The result of
- * each pass is then a sorted run, and the runs are merged (../runs.h).
+ * each pass is then a sorted run, and the runs are merged (../runs.h). Other hash joins let the workers of their inputs partition the rows (../parallel_spill.h), and parallel workers then take one pair of partitions at a time.
  *
  * A nested loop must keep the order of its left side and must not read ahead in it. It writes only
  * the right side to a file, which it reads once for each left row. A semi join or anti join reads
@@ -20,6 +20,9 @@
 #include "base/runtime/compute.h"
 #include "executor/op/join_int.h"
 #include "executor/op/join_range.h"
+#include "executor/parallel.h"
+#include "executor/parallel_spill.h"
+#include "executor/spill_int.h"
 
 int join_pull(struct join_op *j, int side, uint32_t rows_max, struct batch **out, struct err *err)
 {
@@ -51,21 +54,48 @@ static void number_rows(struct join_op *j, struct batch *b)
     }
 }
 
+/* Parallel workers call this function too. */
+static int hash_keys(struct join_op *j, int side, struct batch *b, struct key_rows *keys,
+                     struct err *err)
+{
+    *keys = (struct key_rows){.n = batch_count(b)};
+    if (!j->n_keys)
+        keys->hashes = arena_array(b->arena, uint64_t, keys->n);
+    else if (key_rows_of(&j->table->codec, b, j->cols[side], keys, err))
+        return err->code;
+    if (!keys->null)
+        return 0;
+    /* A null key matches nothing, so such rows are spread over all partitions. */
+    uint64_t first = atomic_fetch_add(&j->null_batch_rows[side], keys->n);
+    for (uint32_t i = 0; i < keys->n; i++)
+        if (keys->null[i])
+            keys->hashes[i] = hash_u64(first + i, 0);
+    return 0;
+}
+
 static int partition_batch(struct join_op *j, int side, struct batch *b, struct err *err)
 {
-    struct key_rows keys = {.n = batch_count(b)};
+    struct key_rows keys;
     if (side == LEFT && j->keeps_order && !join_is_numbered(j))
         number_rows(j, b);
-    if (!j->n_keys)
-        keys.hashes = arena_array(b->arena, uint64_t, keys.n);
-    else if (key_rows_of(&j->table->codec, b, j->cols[side], &keys, err))
+    if (hash_keys(j, side, b, &keys, err))
         return err->code;
-    j->has_null_key |= side == RIGHT && keys.null;
-    /* A null key matches nothing, so such rows are spread over all partitions. */
-    for (uint32_t i = 0; keys.null && i < keys.n; i++)
-        if (keys.null[i])
-            keys.hashes[i] = hash_u64(j->null_key_count++, 0);
     return spill_parts_put(&j->parts[side], j->op.x, b, keys.hashes, NULL, keys.n, err);
+}
+
+struct join_side {
+    struct join_op *join;
+    int side;
+};
+
+static int put_batch(void *ctx, struct batch *b, struct spill_buffer *buffer, struct err *err)
+{
+    const struct join_side *input = ctx;
+    struct key_rows keys;
+    if (hash_keys(input->join, input->side, b, &keys, err))
+        return err->code;
+    spill_buffer_put(buffer, b, keys.hashes);
+    return 0;
 }
 
 static int write_batch(struct join_op *j, int side, struct batch *take_batch, struct err *err)
@@ -78,6 +108,9 @@ static int write_batch(struct join_op *j, int side, struct batch *take_batch, st
 
 static int write_rest(struct join_op *j, int side, struct err *err)
 {
+    struct op *child = j->op.child[side];
+    bool may_feed =
+        j->hash && !j->keeps_order && !j->parts[side].now.level && OPTIMIZATION(parallel_spill);
     for (;;) {
         struct batch *b;
         int rc = join_pull(j, side, BATCH_ROWS, &b, err);
@@ -85,21 +118,49 @@ static int write_rest(struct join_op *j, int side, struct err *err)
             return rc;
         if (write_batch(j, side, b, err))
             return err->code;
+        if (!may_feed || !child->lanes)
+            continue;
+        may_feed = false;
+        if (parallel_spill_input(&j->parts[side], child, put_batch, &(struct join_side){j, side},
+                                 err))
+            return err->code;
     }
+}
+
+static uint32_t count_chunk_rows(const struct row_store *rows)
+{
+    enum { BATCHES_MIN = 4 }; /* A few wide rows must not come back as one batch. */
+    return rows->n / BATCHES_MIN < BATCH_ROWS ? rows->n / BATCHES_MIN + 1 : BATCH_ROWS;
+}
+
+static struct batch *read_chunk(const struct row_store *rows, uint32_t chunk)
+{
+    uint32_t step = count_chunk_rows(rows), first = chunk * step;
+    return row_store_batch(rows, first, rows->n - first < step ? rows->n - first : step, false,
+                           NULL);
+}
+
+static int put_chunk(void *ctx, uint32_t chunk, struct spill_buffer *buffer, struct err *err)
+{
+    struct join_op *j = ctx;
+    struct batch *b = read_chunk(&j->table->rows, chunk);
+    int rc = put_batch(&(struct join_side){j, RIGHT}, b, buffer, err);
+    batch_destroy(b);
+    return rc;
 }
 
 /* Moves the rows of the table and the rest of the right side to files. */
 static int write_right(struct join_op *j, struct err *err)
 {
-    enum { BATCHES_MIN = 4 }; /* A few wide rows must not come back as one batch. */
     const struct row_store *rows = &j->table->rows;
-    uint32_t step = rows->n / BATCHES_MIN < BATCH_ROWS ? rows->n / BATCHES_MIN + 1 : BATCH_ROWS;
-    int rc = 0;
-    for (uint32_t first = 0; first < rows->n && !rc; first += step) {
-        uint32_t n = rows->n - first < step ? rows->n - first : step;
-        struct batch *b = row_store_batch(rows, first, n, false, j->op.x->env.account);
-        rc = write_batch(j, RIGHT, b, err);
-    }
+    struct spill_chunks chunks = {.count = (rows->n - 1) / count_chunk_rows(rows) + 1,
+                                  .row_count = rows->n,
+                                  .size_bytes = row_store_bytes(rows),
+                                  .put = put_chunk,
+                                  .ctx = j};
+    int rc = j->right_file ? 0 : parallel_spill_chunks(&j->parts[RIGHT], j->op.x, &chunks, err);
+    for (uint32_t i = 0; j->right_file && i < chunks.count && !rc; i++)
+        rc = write_batch(j, RIGHT, read_chunk(rows, i), err);
     join_table_clear(j->table);
     return rc ? rc : write_rest(j, RIGHT, err);
 }
@@ -107,12 +168,43 @@ static int write_right(struct join_op *j, struct err *err)
 static int partition_sides(struct join_op *j, struct err *err)
 {
     j->left_done = true;
-    if (write_right(j, err) || write_rest(j, LEFT, err))
+    if (write_right(j, err))
+        return err->code;
+    j->has_null_key |= j->null_batch_rows[RIGHT] != 0;
+    /* All left rows are read now, however few the consumer wants. */
+    if (!j->parts[LEFT].now.level && parallel_try(j->op.child[LEFT], err))
+        return err->code;
+    if (write_rest(j, LEFT, err))
         return err->code;
     uint64_t right_bytes = spill_parts_end(&j->parts[RIGHT], true);
     j->partitioned_bytes[j->parts[RIGHT].now.level] = right_bytes;
     j->op.actual.spilled_bytes += right_bytes + spill_parts_end(&j->parts[LEFT], true);
     return 0;
+}
+
+/* ---- partitions as morsels ---- */
+
+int join_count_partitions(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err)
+{
+    const struct join_op *j = (const struct join_op *)op;
+    uint32_t count = parallel_workers_available(op->x);
+    count = count < SPILL_PARTS ? count : SPILL_PARTS;
+    bool fits = count && parallel_spill_may_read(&j->parts[LEFT], op->x, count) &&
+                parallel_spill_may_read(&j->parts[RIGHT], op->x, count);
+    *n_parts = fits ? j->parts[LEFT].n : 0;
+    return 0;
+}
+
+void join_take_partition(struct op *op, uint32_t part)
+{
+    struct join_op *j = (struct join_op *)op, *original = (struct join_op *)op_original(op);
+    for (int side = LEFT; side <= RIGHT; side++) {
+        struct spill_parts *parts = &original->parts[side];
+        j->parts[side].now = spill_parts_take(parts, parts->n - 1 - part, op->x);
+    }
+    j->has_null_key = original->has_null_key;
+    j->has_right = original->has_right;
+    j->rows_probed = original->rows_probed;
 }
 
 /* ---- choosing the method ---- */
@@ -192,6 +284,7 @@ void join_drop_files(struct join_op *j)
     spill_parts_drop(&j->parts[RIGHT]);
     spill_destroy(j->right_file);
     j->right_file = NULL;
+    atomic_init(&j->null_batch_rows[RIGHT], 0);
     reset_blocks(j);
 }
 

@@ -61,10 +61,37 @@ uint64_t join_table_bytes(const struct join_table *table)
     return bytes + row_store_bytes(&table->rows);
 }
 
+void join_table_add(struct join_table *table, struct batch *b)
+{
+    row_store_add(&table->rows, b, NULL);
+    if (table->rows.n < BATCH_ROWS || table->codec.n_keys != 1 ||
+        !key_filter_suits(table->codec.places->type))
+        return;
+    const struct stored_column *keys = &table->rows.cols[table->cols[0]];
+    if (!keys->has_value)
+        return;
+    if (!table->bounded_count) {
+        table->key_min = INT64_MAX;
+        table->key_max = INT64_MIN;
+    }
+    /* The values of null rows can only widen the bounds. */
+    size_t width = phys_width[keys->values.kind];
+    simd_integers(width)->extend_bounds(
+        (const char *)keys->values.data + table->bounded_count * width,
+        table->rows.n - table->bounded_count, &table->key_min, &table->key_max);
+    table->bounded_count = table->rows.n;
+}
+
 uint64_t join_table_growth(const struct join_table *table)
 {
     /* The estimated bytes per row and per key word, which includes the filters. */
     enum { LINK_BYTES = 32, WORD_BYTES = 16 };
+    /* Dense keys need an exact filter, and at most a head, a link, a rank and a mark per row. */
+    enum { RANKED_BYTES = 13 };
+    uint64_t words = ((uint64_t)table->key_max - (uint64_t)table->key_min) / 32 + 1;
+    if (words <= 2 * (uint64_t)table->bounded_count)
+        return row_store_growth(&table->rows) + words * sizeof(struct key_word) +
+               (uint64_t)table->rows.n * RANKED_BYTES;
     uint64_t long_keys = table->codec.n_views ? table->rows.bytes.total_bytes : 0;
     return row_store_growth(&table->rows) + long_keys +
            (uint64_t)table->rows.n * (LINK_BYTES + WORD_BYTES * table->codec.n_words);

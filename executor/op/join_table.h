@@ -51,6 +51,9 @@ struct join_table {
     /* For each row, whether it has been matched. NULL unless the join needs it. */
     _Atomic uint8_t *marks;
     bool has_null_key;
+    /* The bounds of a single integer key in the rows that join_table_add has seen. */
+    int64_t key_min, key_max;
+    uint32_t bounded_count;
     uint64_t charged_bytes; /* The memory charged apart from `rows` and `filters`. */
 };
 
@@ -59,6 +62,8 @@ void join_table_init(struct join_table *table, uint32_t n_cols, const uint32_t *
 /* Frees all memory of the table and leaves it empty and reusable. There is no separate destructor.
  */
 void join_table_clear(struct join_table *table);
+/* Adds the live rows of a batch. Unlike row_store_add, it lets join_table_growth see dense keys. */
+void join_table_add(struct join_table *table, struct batch *b);
 uint64_t join_table_bytes(const struct join_table *table);
 /* Estimates the additional bytes needed to add one more batch and then call join_table_link. */
 uint64_t join_table_growth(const struct join_table *table);

@@ -478,6 +478,20 @@ static int cut_scan(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct 
     return kv_scan_split(op->x->env.task, s->scan, n_wanted, &s->cut, n_parts, err);
 }
 
+bool scan_is_clustered_by(const struct op *op, uint32_t column)
+{
+    const struct kv_scan_spec *spec = &((const struct scan_op *)op)->spec;
+    const struct kv_schema *schema = spec->schema;
+    return column < spec->n_columns && schema->n_hash_parts <= 1 &&
+           spec->column_ids[column] == schema->columns[schema->key->column].id;
+}
+
+uint32_t scan_align_parts(struct op *op)
+{
+    struct scan_op *s = (struct scan_op *)op;
+    return kv_scan_align_parts(s->scan, &s->cut);
+}
+
 static void set_part(struct op *op, uint32_t part)
 {
     ((struct scan_op *)op)->part = part;

@@ -10,6 +10,11 @@
  * before the first row is requested. The scan stops using the filter at the next rewind. */
 void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *filter);
 
+/* Returns whether `column` is the first key column, and each of its values is in one shard. */
+bool scan_is_clustered_by(const struct op *op, uint32_t column);
+/* Applies kv_scan_align_parts to a scan that has been split, and returns its result. */
+uint32_t scan_align_parts(struct op *op);
+
 struct topn_threshold;
 
 /* Announces that only the rows of `op` that pass a top-N sort's threshold matter. If `op` is a

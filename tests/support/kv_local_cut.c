@@ -9,6 +9,11 @@ int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
     return 0;
 }
 
+uint32_t kv_scan_align_parts(struct kv_scan *scan, const struct kv_scan_parts **cut)
+{
+    return 0;
+}
+
 int kv_scan_part_open(struct task *task, const struct kv_scan_parts *cut, uint32_t part,
                       struct kv_scan **out, struct err *err)
 {

@@ -1,6 +1,7 @@
 /* kv_scan_split.c: splits a scan into parts for parallel workers (storage/kv_scan_split.h). */
 #include "storage/kv_scan_split.h"
 
+#include "base/encoding/key.h"
 #include "base/mem.h"
 #include "storage/kv_scan_narrow.h"
 #include "storage/txn/gateway/kv_scan.h"
@@ -87,6 +88,52 @@ int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
     *out = cut;
     *n_parts = cut->n;
     return 0;
+}
+
+/* Shortens a span's start to its first key column. A start that ends within that column already
+ * divides no value. */
+static void shorten_start(struct kv_scan *scan, struct kv_span *span)
+{
+    const struct kv_schema *schema = scan->spec->schema;
+    struct key_part first = {.kind = schema->columns[schema->key->column].kind,
+                             .desc = schema->key->desc,
+                             .nulls_first = schema->key->nulls_first};
+    const uint8_t *start = span->start, *at = start;
+    struct datum value;
+    if (key_decode(&at, start + span->start_len, &first, &value, &scan->arena))
+        span->start_len = (uint32_t)(at - start);
+}
+
+uint32_t kv_scan_align_parts(struct kv_scan *scan, const struct kv_scan_parts **cut)
+{
+    enum { MERGED_SHARE_MAX = 8 };
+    const struct kv_scan_parts *old = *cut;
+    struct kv_span *spans = arena_array(&scan->arena, struct kv_span, old->n);
+    struct scan_part *parts = arena_array(&scan->arena, struct scan_part, old->n);
+    uint32_t count = 0;
+    for (const struct scan_part *part = old->parts; part < old->parts + old->n; part++) {
+        if (part->stream->spec.n_spans > 1)
+            return 0;
+        struct kv_span span = *part->spans;
+        if (count && parts[count - 1].stream == part->stream) {
+            struct kv_span *last = &spans[count - 1];
+            shorten_start(scan, &span);
+            bool is_merged =
+                key_compare(span.start, span.start_len, last->start, last->start_len) <= 0;
+            last->end = is_merged ? span.end : span.start;
+            last->end_len = is_merged ? span.end_len : span.start_len;
+            if (is_merged)
+                continue;
+        }
+        spans[count] = span;
+        parts[count] = (struct scan_part){part->stream, &spans[count], 1};
+        count++;
+    }
+    if (old->n - count > old->n / MERGED_SHARE_MAX)
+        return 0;
+    struct kv_scan_parts aligned = {scan, parts, count};
+    *cut = arena_memdup(&scan->arena, &aligned, sizeof aligned);
+    return count;
 }
 
 int kv_scan_part_open(struct task *task, const struct kv_scan_parts *cut, uint32_t part,
