@@ -73,7 +73,7 @@ spills groups "$(groups "SELECT s, b, sum(k) FROM t GROUP BY ROLLUP (1, 2)")"
 spills groups "$(groups "SELECT k / 2, count(DISTINCT s || b), sum(a) FROM t GROUP BY 1")"
 alike "SELECT count(*) FROM (SELECT s, b, count(*) FROM t GROUP BY 1, 2 LIMIT 9) g"
 
-spills '' "$(groups "SELECT a, s, avg(k), max(s) FROM t GROUP BY 1, 2")"
+spills '' "$(groups "SELECT a, k, avg(b), max(b) FROM t GROUP BY 1, 2")"
 alike "$(groups "SELECT a, count(DISTINCT k / 9), sum(k) FILTER (WHERE b > 0) FROM t
     WHERE a BETWEEN 77 AND 90000 GROUP BY a HAVING count(k) = 3")"
 alike "SELECT md5(string_agg(g::text, '')) FROM (SELECT a, sum(k) FROM t GROUP BY a ORDER BY a) g"
