@@ -212,11 +212,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     (m->is_postponed ? move_postponed : move_buffered)(m->on, from, taker);
 }
 
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
-}
-
 static bool is_at_rest(const void *model, const void *state)
 {
     const struct state *s = state;
@@ -243,16 +238,4 @@ static const struct planted planted[] = {
     {"postponed", {"durable"}, WRONG_OUTCOME},     {"postponed", {"asks"}, WRONG_OUTCOME},
 };
 
-const struct protocol protocol = {
-    .program = "buffer_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(worlds)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("buffer_explorer", COUNT(worlds), NULL, make_model);

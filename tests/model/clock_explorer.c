@@ -13,8 +13,6 @@
  * of the acknowledgment. In the scenario "growth", the cluster begins to use the service, and the
  * gateway does not learn of it. The model has no clock drift.
  */
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { OFFSET = 2, GRANT = 2, LEASE = 1, TIME_MAX = 8 };
@@ -220,11 +218,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     move_failures(m, s, taker);
 }
 
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
-}
-
 static struct world world_at(int i)
 {
     return worlds[i];
@@ -246,16 +239,4 @@ static const struct planted planted[] = {
     {"reader", {"aged"}, STALE},        {"growth", {"supported"}, STALE},
 };
 
-const struct protocol protocol = {
-    .program = "clock_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){SCENARIOS},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-    .make_model = make_model,
-};
+const struct protocol protocol = PROTOCOL("clock_explorer", SCENARIOS, NULL, make_model);

@@ -10,7 +10,6 @@
  * entry is sent again, so a duplicate may arrive at any time. The target's leader also compacts the
  * copy, and drops it if the copier's lock is gone.
  */
-#include <stdio.h>
 #include <string.h>
 
 #include "tests/model/explorer.h"
@@ -80,11 +79,6 @@ struct state {
     bool is_lock_lost, is_truncated;
 };
 
-static void take(struct taker *taker, const struct state *next, const char *what)
-{
-    taker->take(taker, next, what);
-}
-
 static uint8_t newest_value(const struct state *s)
 {
     return s->n_versions ? s->value[s->n_versions - 1] : DELETED;
@@ -96,19 +90,19 @@ static void move_writer(const struct state *s, int writers, struct taker *taker)
     if (s->writer == IDLE && !s->gate && s->n_writers < writers) {
         next.writer = LOCKED;
         next.n_writers++;
-        take(taker, &next, "a writer locks the row");
+        taker->take(taker, &next, "a writer locks the row");
     } else if (s->writer == LOCKED) {
         next.writer = PREPARED;
         next.writer_ts = ++next.clock;
-        take(taker, &next, "he prepares");
+        taker->take(taker, &next, "he prepares");
     } else if (s->writer == PREPARED) {
         next.writer = IDLE;
         next.writer_ts = 0;
-        take(taker, &next, "he aborts");
+        taker->take(taker, &next, "he aborts");
         next.ts[next.n_versions++] = s->writer_ts;
-        take(taker, &next, "his delete is applied");
+        taker->take(taker, &next, "his delete is applied");
         next.value[s->n_versions] = s->n_writers;
-        take(taker, &next, "his put is applied");
+        taker->take(taker, &next, "his put is applied");
     }
 }
 
@@ -122,7 +116,7 @@ static void collect(const bool *on, const struct state *s, struct taker *taker)
     next.n_versions = 0;
     memset(next.ts, 0, sizeof next.ts);
     memset(next.value, 0, sizeof next.value);
-    take(taker, &next, "the row is collected");
+    taker->take(taker, &next, "the row is collected");
 }
 
 static void read_round(const bool *on, const struct state *s, struct taker *taker)
@@ -142,7 +136,7 @@ static void read_round(const bool *on, const struct state *s, struct taker *take
     }
     next.known = s->round_ts;
     next.copier = BETWEEN;
-    take(taker, &next, "the round reads and writes");
+    taker->take(taker, &next, "the round reads and writes");
 }
 
 static void move_copier(const bool *on, const struct state *s, int rounds, struct taker *taker)
@@ -151,12 +145,12 @@ static void move_copier(const bool *on, const struct state *s, int rounds, struc
     if (s->gate && (s->is_last || !on[LAST_ROUND])) {
         next.copier = SWAPPED;
         next.violation = s->copy_value == newest_value(s) ? NONE : DIFFERS;
-        take(taker, &next, "the copy takes the table's place");
+        taker->take(taker, &next, "the copy takes the table's place");
         return;
     }
     if (!s->gate && s->rounds && s->writer == IDLE) {
         next.gate = true;
-        take(taker, &next, "the gate closes");
+        taker->take(taker, &next, "the gate closes");
     }
     /* The copy round's timestamp may be ahead of this Raft group's clock, because it can come from
      * another group. */
@@ -166,7 +160,7 @@ static void move_copier(const bool *on, const struct state *s, int rounds, struc
         next.rounds++;
         next.is_last = s->gate;
         next.round_ts = (uint8_t)((s->clock > s->known ? s->clock : s->known) + ahead);
-        take(taker, &next, "a round begins");
+        taker->take(taker, &next, "a round begins");
     }
 }
 
@@ -204,7 +198,7 @@ static void read_versions(const bool *on, const struct state *s, struct taker *t
     next.clock = s->clock > s->round_ts ? s->clock : s->round_ts;
     next.known = s->round_ts;
     next.copier = BETWEEN;
-    take(taker, &next, "the round reads");
+    taker->take(taker, &next, "the round reads");
     int newest = version_at(s, next.unsent, s->round_ts);
     if (newest < 0 || next.unsent == 1 << newest)
         return;
@@ -212,7 +206,7 @@ static void read_versions(const bool *on, const struct state *s, struct taker *t
     next.is_truncated = true;
     if (on[AGE])
         next.complete_from = s->ts[newest];
-    take(taker, &next, "the round reads more versions than an entry holds");
+    taker->take(taker, &next, "the round reads more versions than an entry holds");
 }
 
 static void send_versions(const bool *on, const struct state *s, struct taker *taker)
@@ -222,10 +216,10 @@ static void send_versions(const bool *on, const struct state *s, struct taker *t
     next.unsent &= (uint8_t)~entry;
     next.copied |= entry;
     next.applied_round = s->rounds;
-    take(taker, &next, "an entry is applied");
+    taker->take(taker, &next, "an entry is applied");
     next.duplicate = entry;
     next.duplicate_round = s->rounds;
-    take(taker, &next, "an entry is applied, and sent again to a new leader");
+    taker->take(taker, &next, "an entry is applied, and sent again to a new leader");
 }
 
 static void move_target(const bool *on, const struct state *s, struct taker *taker)
@@ -235,28 +229,28 @@ static void move_target(const bool *on, const struct state *s, struct taker *tak
         if (!on[NUMBERED] || s->duplicate_round >= s->applied_round)
             next.copied |= s->duplicate;
         next.duplicate = next.duplicate_round = 0;
-        take(taker, &next, "the duplicate arrives");
+        taker->take(taker, &next, "the duplicate arrives");
     }
     next = *s;
     int at = version_at(s, s->copied, s->threshold);
     if (at >= 0)
         next.copied &= (uint8_t)(ALL_VERSIONS << (at + (s->value[at] == DELETED)));
     if (next.copied != s->copied)
-        take(taker, &next, "the copy is compacted");
+        taker->take(taker, &next, "the copy is compacted");
     next = *s;
     /* The copier's own snapshots hold the threshold back only as far as T4 demands. */
     if (s->threshold < (s->copier == READING && !s->known ? s->round_ts
                         : s->rounds                       ? s->known
                                                           : s->clock)) {
         next.threshold++;
-        take(taker, &next, "the collection threshold rises");
+        taker->take(taker, &next, "the collection threshold rises");
     }
     if (s->is_lock_lost)
         return;
     next = *s;
     next.is_lock_lost = true;
     next.copied = 0;
-    take(taker, &next, "the lock is lost, and the copy is dropped and later forgotten");
+    taker->take(taker, &next, "the lock is lost, and the copy is dropped and later forgotten");
 }
 
 static void swap_versions(const bool *on, const struct state *s, struct taker *taker)
@@ -264,7 +258,7 @@ static void swap_versions(const bool *on, const struct state *s, struct taker *t
     struct state next = *s;
     next.copier = SWAPPED;
     if (s->is_lock_lost && on[LOCK]) {
-        take(taker, &next, "the commit fails");
+        taker->take(taker, &next, "the commit fails");
         return;
     }
     if (s->complete_from > s->threshold && !s->is_truncated)
@@ -272,7 +266,7 @@ static void swap_versions(const bool *on, const struct state *s, struct taker *t
     for (uint8_t ts = s->threshold; ts <= s->clock; ts++)
         if (ts >= s->complete_from && value_at(s, s->copied, ts) != value_at(s, ALL_VERSIONS, ts))
             next.violation = DIFFERS;
-    take(taker, &next, "the copy takes the table's place");
+    taker->take(taker, &next, "the copy takes the table's place");
 }
 
 static void move_versions(const bool *on, const struct state *s, struct taker *taker)
@@ -319,7 +313,7 @@ static const void *make_model(int i, const bool *on)
 
 static void start(const void *model, void *state)
 {
-    struct state *s = memset(state, 0, sizeof *s);
+    struct state *s = state;
     s->clock = s->ts[0] = s->n_versions = 1;
     s->value[0] = FIRST_VALUE;
 }
@@ -343,16 +337,4 @@ static const struct planted planted[] = {
     {"versions", {"lock"}, DIFFERS},
 };
 
-const struct protocol protocol = {
-    .program = "copy_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(worlds)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("copy_explorer", COUNT(worlds), start, make_model);

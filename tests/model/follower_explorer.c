@@ -7,8 +7,6 @@
  * The follower has applied every write at or below its closed timestamp. While it holds a lease, no
  * committed write is above that timestamp.
  */
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { WRITES_MAX = 3 };
@@ -213,7 +211,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 
 static void start(const void *model, void *state)
 {
-    struct state *s = memset(state, 0, sizeof *s);
+    struct state *s = state;
     s->clock = 1;
 }
 
@@ -244,16 +242,4 @@ static const struct planted planted[] = {
     {"leases", {"keep-key"}, STALE_LEASE},
 };
 
-const struct protocol protocol = {
-    .program = "follower_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(scenarios)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("follower_explorer", COUNT(scenarios), start, make_model);

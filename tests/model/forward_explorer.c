@@ -4,8 +4,6 @@
  * names the commit of transaction n. Any message may be delayed forever, and the origin may give up
  * at any moment. The record of an abort expires, and a later commit may overwrite an outcome slot.
  */
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { TICKETS = 4 };
@@ -148,7 +146,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 
 static void start(const void *model, void *state)
 {
-    struct state *s = memset(state, 0, sizeof *s);
+    struct state *s = state;
     s->held = s->confirmed = ((const struct model *)model)->scenario->first_ticket;
     s->current = 1;
 }
@@ -177,16 +175,4 @@ static const struct planted planted[] = {
     {"reused", {"expires"}, TWICE},   {"reused", {"gone-unknown"}, TWICE},
 };
 
-const struct protocol protocol = {
-    .program = "forward_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(scenarios)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("forward_explorer", COUNT(scenarios), start, make_model);

@@ -6,7 +6,6 @@
  * instance first fetches its input from both nodes, and a second run of the producers may divide
  * the rows differently. The client must receive every row exactly once.
  */
-#include <stdio.h>
 #include <string.h>
 
 #include "tests/model/explorer.h"
@@ -70,12 +69,9 @@ static bool is_at_rest(const void *model, const void *state)
 
 static void take(struct taker *taker, struct state next, const char *words, int i)
 {
-    char what[TEXT_MAX] = "";
     if (!next.violation && is_at_rest(NULL, &next) && next.delivered != ALL_ROWS)
         next.violation = MISSING;
-    if (taker->describe)
-        (void)snprintf(what, sizeof what, "instance %d %s", i, words);
-    taker->take(taker, &next, what);
+    taker_step(taker, &next, "instance %d %s", i, words);
 }
 
 static void deliver(struct state *s, int i, uint8_t rows)
@@ -171,7 +167,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 static void start(const void *model, void *state)
 {
     const struct model *m = model;
-    struct state *s = memset(state, 0, sizeof *s);
+    struct state *s = state;
     for (int i = 0; i < NODES; i++) {
         s->instances[i].unsent = shares[0][i];
         s->instances[i].unfetched = m->shape == SHUFFLE ? ALL_NODES : 0;
@@ -201,16 +197,4 @@ static const struct planted planted[] = {{"scan", {"skip"}, TWICE},
                                          {"shuffle", {"barrier"}, TWICE},
                                          {"shuffle", {"ticket"}, FOREIGN}};
 
-const struct protocol protocol = {
-    .program = "fragment_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){SHAPES},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-    .make_model = make_model,
-};
+const struct protocol protocol = PROTOCOL("fragment_explorer", SHAPES, start, make_model);

@@ -8,8 +8,6 @@
  * A separate part of the model has a check through a unique index, and a transaction that locks the
  * parent FOR UPDATE and then deletes its index entry.
  */
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum rule {
@@ -65,11 +63,6 @@ struct state {
     uint8_t index_step, row_holder, entry_holder;
 };
 
-static void take(struct taker *taker, const struct state *next, const char *what)
-{
-    taker->take(taker, next, what);
-}
-
 static bool sees_row(const struct state *s)
 {
     return s->now.own_write ? s->now.own_write == PUT : s->exists;
@@ -80,18 +73,18 @@ static void move_others(const struct state *s, struct taker *taker)
     struct state next = *s;
     if (s->other_holds) {
         next.other_holds = false;
-        take(taker, &next, "another transaction aborts");
+        taker->take(taker, &next, "another transaction aborts");
         next.exists = !s->exists;
         next.is_newer = true;
-        take(taker, &next, "another transaction commits");
+        taker->take(taker, &next, "another transaction commits");
     } else if (!s->now.is_locked || s->has_lost_locks) {
         next.other_holds = true;
-        take(taker, &next, "another transaction locks the parent");
+        taker->take(taker, &next, "another transaction locks the parent");
     }
     next = *s;
     next.has_lost_locks = s->has_locks;
     next.other_holds = false;
-    take(taker, &next, "the leader changes");
+    taker->take(taker, &next, "the leader changes");
 }
 
 /* Inserts a child if the fast path accepts it. The ordinary check handles the other cases. */
@@ -109,7 +102,8 @@ static void check_parent(const bool *on, const struct state *s, struct taker *ta
     }
     next.now.has_child = true;
     next.now.is_unseen |= s->is_repeatable && !s->now.own_write && !s->was_visible;
-    take(taker, &next, s->is_held ? "the gateway accepts a child" : "the leader accepts a child");
+    taker->take(taker, &next,
+                s->is_held ? "the gateway accepts a child" : "the leader accepts a child");
 }
 
 /* Deleting a parent that has a child fails its own check, so that step is left out. */
@@ -121,10 +115,10 @@ static void write_parent(const bool *on, const struct state *s, struct taker *ta
     next.now.is_locked = next.has_locks = true;
     next.now.own_write = PUT;
     next.is_held = true;
-    take(taker, &next, "the transaction writes the parent");
+    taker->take(taker, &next, "the transaction writes the parent");
     next.now.own_write = DELETED;
     next.is_held = s->is_held && !on[FORGET_DELETED];
-    take(taker, &next, "the transaction deletes the parent");
+    taker->take(taker, &next, "the transaction deletes the parent");
 }
 
 static void move_transaction(const bool *on, const struct state *s, struct taker *taker)
@@ -132,19 +126,19 @@ static void move_transaction(const bool *on, const struct state *s, struct taker
     struct state next = *s;
     next.has_savepoint = true;
     next.saved = s->now;
-    take(taker, &next, "SAVEPOINT");
+    taker->take(taker, &next, "SAVEPOINT");
     next = *s;
     next.now = s->saved;
     next.is_held = s->is_held && !on[FORGET_ROLLED_BACK];
     if (s->has_savepoint)
-        take(taker, &next, "ROLLBACK TO");
+        taker->take(taker, &next, "ROLLBACK TO");
     next = *s;
     next.is_held = false;
-    take(taker, &next, "the gateway's memory overflows");
+    taker->take(taker, &next, "the gateway's memory overflows");
     next.has_ended = true;
     if (s->now.has_child && (!s->has_lost_locks || !on[LOST_LOCKS]))
         next.violation = !sees_row(s) ? ORPHAN : s->now.is_unseen ? UNSEEN : NONE;
-    take(taker, &next, "COMMIT");
+    taker->take(taker, &next, "COMMIT");
 }
 
 static void move_deleter(const struct state *s, struct taker *taker)
@@ -152,13 +146,13 @@ static void move_deleter(const struct state *s, struct taker *taker)
     struct state next = *s;
     if (s->row_holder == FREE) {
         next.row_holder = DELETER;
-        take(taker, &next, "another transaction locks the row");
+        taker->take(taker, &next, "another transaction locks the row");
     } else if (s->row_holder == DELETER && s->entry_holder == FREE) {
         next.entry_holder = DELETER;
-        take(taker, &next, "it deletes the entry");
+        taker->take(taker, &next, "it deletes the entry");
     } else if (s->entry_holder == DELETER) {
         next.row_holder = next.entry_holder = FREE;
-        take(taker, &next, "it aborts");
+        taker->take(taker, &next, "it aborts");
     }
 }
 
@@ -170,18 +164,19 @@ static void check_through_index(const bool *on, const struct state *s, struct ta
     if (s->index_step == ACCEPTED) {
         next.has_ended = true;
         next.violation = s->row_holder == DELETER ? UNLOCKED : NONE;
-        take(taker, &next, "COMMIT");
+        taker->take(taker, &next, "COMMIT");
     } else if (*holder != DELETER) {
         *holder = CHECKER;
         bool is_done =
             next.entry_holder == CHECKER && (next.row_holder == CHECKER || !on[LOCKS_ROW]);
         next.index_step = is_done ? ACCEPTED : s->index_step + 1;
-        take(taker, &next, wants_entry ? "the check locks the entry" : "the check locks the row");
+        taker->take(taker, &next,
+                    wants_entry ? "the check locks the entry" : "the check locks the row");
     } else if (s->index_step < AWAITS_ROW) {
         next.index_step = AWAITS_ROW;
         if (s->entry_holder == CHECKER && on[ROW_FIRST])
             next.entry_holder = FREE;
-        take(taker, &next, "the check leaves the fast path");
+        taker->take(taker, &next, "the check leaves the fast path");
     }
 }
 
@@ -193,11 +188,11 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         next.has_begun = true;
         next.is_repeatable = choice & 1;
         next.exists = next.was_visible = choice & 2;
-        take(taker, &next, next.is_repeatable ? "BEGIN, REPEATABLE READ" : "BEGIN");
+        taker->take(taker, &next, next.is_repeatable ? "BEGIN, REPEATABLE READ" : "BEGIN");
     }
     if (!s->has_begun)
-        take(taker, &(struct state){.has_begun = true, .index_step = TRIES_ENTRY},
-             "BEGIN, with an index");
+        taker->take(taker, &(struct state){.has_begun = true, .index_step = TRIES_ENTRY},
+                    "BEGIN, with an index");
     if (!s->has_begun || s->has_ended)
         return;
     if (s->index_step != NO_INDEX) {
@@ -209,11 +204,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     check_parent(model, s, taker);
     write_parent(model, s, taker);
     move_transaction(model, s, taker);
-}
-
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
 }
 
 static bool is_at_rest(const void *model, const void *state)
@@ -237,15 +227,4 @@ static const struct planted planted[] = {
     {"keys", {"row-first"}, STUCK},
 };
 
-const struct protocol protocol = {
-    .program = "keys_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){1},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("keys_explorer", 1, NULL, NULL);

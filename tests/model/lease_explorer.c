@@ -8,9 +8,6 @@
  * considers its locks intact. At any time, promises can expire, replies can be delayed or lost, and
  * peers can restart.
  */
-#include <stdio.h>
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { PEERS_MAX = 4 };
@@ -76,16 +73,13 @@ static bool has_lease(const struct model *m, const struct state *s)
 static void take(const struct model *m, struct taker *taker, struct state next, int peer,
                  const char *words)
 {
-    char what[TEXT_MAX] = "";
     int over = 0;
     for (int i = 0; i < m->scenario->peers; i++)
         over += next.peers[i].said_over;
     next.locks_ignored |= is_majority(m, over);
     if (next.locks_ignored && !next.locks_lost && has_lease(m, &next))
         next.violation = IGNORED_LOCKS;
-    if (taker->describe)
-        (void)snprintf(what, sizeof what, "peer %d %s", peer + 1, words);
-    taker->take(taker, &next, what);
+    taker_step(taker, &next, "peer %d %s", peer + 1, words);
 }
 
 static void receive_answer(const struct model *m, struct state *s, struct peer *p)
@@ -178,7 +172,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 
 static void start(const void *model, void *state)
 {
-    struct state *s = memset(state, 0, sizeof *s);
+    struct state *s = state;
     for (int i = 0; i < ((const struct model *)model)->scenario->peers; i++)
         s->peers[i].has_promised = s->peers[i].supports = true;
 }
@@ -207,16 +201,4 @@ static const struct planted planted[] = {
     {"five", {"majority"}, IGNORED_LOCKS},
 };
 
-const struct protocol protocol = {
-    .program = "lease_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(scenarios)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("lease_explorer", COUNT(scenarios), start, make_model);

@@ -4,9 +4,6 @@
  * because they may have seen the table before and after resharding. Requests and releases arrive
  * in any order. From every state, all transactions must be able to finish.
  */
-#include <stdio.h>
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { TXNS = 3, ALL_GROUPS = 7 };
@@ -34,10 +31,7 @@ struct state {
 
 static void take(struct taker *taker, const struct state *next, int txn, const char *words, int set)
 {
-    char what[TEXT_MAX] = "";
-    if (taker->describe)
-        (void)snprintf(what, sizeof what, "transaction %d %s %d", txn, words, set);
-    taker->take(taker, next, what);
+    taker_step(taker, next, "transaction %d %s %d", txn, words, set);
 }
 
 static void start_next_phase(const bool *on, struct txn *t)
@@ -84,11 +78,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         move_txn(model, from, i, taker);
 }
 
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
-}
-
 static bool is_at_rest(const void *model, const void *state)
 {
     const struct state *s = state;
@@ -104,24 +93,7 @@ static struct world world_at(int i)
                           7266};
 }
 
-static const void *make_model(int i, const bool *on)
-{
-    return on;
-}
-
 static const struct planted planted[] = {{"layouts", {"no-wait"}, STUCK},
                                          {"layouts", {"release"}, STUCK}};
 
-const struct protocol protocol = {
-    .program = "lock_order_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){1},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("lock_order_explorer", 1, NULL, NULL);

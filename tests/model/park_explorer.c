@@ -8,8 +8,6 @@
  * simplified to prepare, decide and resolve, because txn_explorer checks that protocol. The group
  * with the rows may be recovered from a replica that lacks them.
  */
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { ANCHOR, ROWS, GROUPS };
@@ -212,7 +210,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 
 static void start(const void *model, void *state)
 {
-    struct state *s = memset(state, 0, sizeof *s);
+    struct state *s = state;
     s->groups[ANCHOR].held = s->groups[ROWS].held = LOCKED;
 }
 
@@ -239,15 +237,4 @@ static const struct planted planted[] = {
     {"park", {"only-rollback"}, PARTIAL}, {"park", {"loss-confirmed"}, FALSE_LOSS},
 };
 
-const struct protocol protocol = {
-    .program = "park_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){1},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("park_explorer", 1, start, NULL);

@@ -8,9 +8,6 @@
  * for as long as it has seen no higher term. Catalog leases are reduced to their result (M4): once
  * a record has propagated, no node with an older record serves statements.
  */
-#include <stdio.h>
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { NODES = 4, OLD_VOTERS = 7, RECORDS_MAX = 6 };
@@ -54,12 +51,10 @@ static bool has(unsigned set, int node)
 
 static void take(struct taker *taker, const struct state *next, int node, const char *words)
 {
-    char what[TEXT_MAX] = "";
-    if (taker->describe && node < 0)
-        (void)snprintf(what, sizeof what, "the controller %s", words);
-    else if (taker->describe)
-        (void)snprintf(what, sizeof what, "node %d %s", node + 1, words);
-    taker->take(taker, next, what);
+    if (node < 0)
+        taker_step(taker, next, "the controller %s", words);
+    else
+        taker_step(taker, next, "node %d %s", node + 1, words);
 }
 
 static void commit(const struct state *s, struct record record, struct taker *taker,
@@ -178,7 +173,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 static void start(const void *model, void *state)
 {
     struct state *s = state;
-    memset(s, 0, sizeof *s);
     s->records[0].holders = OLD_VOTERS;
 }
 
@@ -199,15 +193,4 @@ static const struct planted planted[] = {
     {"return", {"aware-holders"}, OLD_SERVES}, {"return", {"one-survivor"}, TWO_SURVIVORS},
 };
 
-const struct protocol protocol = {
-    .program = "recovery_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){1},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("recovery_explorer", 1, start, NULL);

@@ -6,9 +6,6 @@
  * at any step, and a chain can be corrupt from the start. Once there is an intact chain, there must
  * always be one, and no incremental file may outlive its base.
  */
-#include <stdio.h>
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { RUNNERS = 2, CHAINS = 3, BASE = 1, INCREMENT = 2, CORRUPT = 4 };
@@ -43,10 +40,7 @@ static bool has_backup(const struct state *s)
 
 static void take(struct taker *taker, const struct state *next, const char *words, int number)
 {
-    char what[TEXT_MAX] = "";
-    if (taker->describe)
-        (void)snprintf(what, sizeof what, "%s %d", words, number);
-    taker->take(taker, next, what);
+    taker_step(taker, next, "%s %d", words, number);
 }
 
 static void move_runner(const bool *on, const struct state *s, int runner, int chain,
@@ -86,11 +80,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     }
 }
 
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
-}
-
 static bool is_at_rest(const void *model, const void *state)
 {
     const struct state *s = state;
@@ -106,15 +95,4 @@ static const struct planted planted[] = {{"unlocked", {"verify"}, LOST},
                                          {"unlocked", {"older"}, LOST},
                                          {"unlocked", {"backward"}, ORPHAN}};
 
-const struct protocol protocol = {
-    .program = "retention_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){1},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("retention_explorer", 1, NULL, NULL);

@@ -8,9 +8,6 @@
  *     lease   Node 1 may not hold a lease that the new holder of number 2 has not promised.
  *     ids     The two holders of number 2 may not assign the same row ID or transaction ID.
  */
-#include <stdio.h>
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum rule { REPLICA_ID, INITIAL, FENCE, FORGET, EPOCH, CLOCK, LEASE_OVER, RULES };
@@ -65,10 +62,7 @@ struct state {
 
 static void take(struct taker *taker, const struct state *next, const char *words, int number)
 {
-    char what[TEXT_MAX] = "";
-    if (taker->describe)
-        (void)snprintf(what, sizeof what, "%s %d", words, number);
-    taker->take(taker, next, what);
+    taker_step(taker, next, "%s %d", words, number);
 }
 
 /* ---- votes ---- */
@@ -226,11 +220,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
                             : move_ids)(m, from, taker);
 }
 
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
-}
-
 static bool is_at_rest(const void *model, const void *state)
 {
     return true;
@@ -255,16 +244,4 @@ static const struct planted planted[] = {
     {"ids", {"lease-over"}, SAME_ROW_ID},
 };
 
-const struct protocol protocol = {
-    .program = "reuse_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(worlds)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("reuse_explorer", COUNT(worlds), NULL, make_model);

@@ -9,8 +9,6 @@
  * the first may place a tablet.
  */
 #include <ctype.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "tests/model/explorer.h"
 
@@ -162,11 +160,8 @@ static enum violation judge(const struct model *m, const struct state *s)
 static void take(const struct model *m, struct taker *taker, struct state next, const char *words,
                  int first, int second)
 {
-    char what[TEXT_MAX] = "";
-    if (taker->describe)
-        snprintf(what, sizeof what, "%d %s %d", first, words, second);
     next.violation = (uint8_t)judge(m, &next);
-    taker->take(taker, &next, what);
+    taker_step(taker, &next, "%d %s %d", first, words, second);
 }
 
 static bool has_propagated(const struct model *m, const struct state *s)
@@ -221,11 +216,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         move_node(m, s, i, taker);
 }
 
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
-}
-
 static bool is_at_rest(const void *model, const void *state)
 {
     return ((const struct state *)state)->committed + 1 ==
@@ -252,16 +242,4 @@ static const struct planted planted[] = {
     {"shrink", {"strict"}, TAKEN_FOR_OUT},  {"group", {"closed-first"}, UNSEEN},
 };
 
-const struct protocol protocol = {
-    .program = "roster_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(scripts)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("roster_explorer", COUNT(scripts), NULL, make_model);

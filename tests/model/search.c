@@ -2,9 +2,30 @@
 #include "tests/model/search.h"
 
 #include <assert.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+void taker_step(struct taker *taker, const void *next, const char *format, ...)
+{
+    char what[TEXT_MAX];
+    what[0] = 0;
+    if (taker->describe) {
+        va_list args;
+        va_start(args, format);
+        (void)vsnprintf(what, sizeof what, format, args);
+        va_end(args);
+    }
+    taker->take(taker, next, what);
+}
+
+static void make_initial_state(const struct machine *machine, const void *model, void *state)
+{
+    memset(state, 0, machine->state_size);
+    if (machine->start)
+        machine->start(model, state);
+}
 
 enum { NONE = UINT32_MAX, TABLE_FIRST = 1 << 16 };
 
@@ -176,7 +197,7 @@ static void trace_back(struct search *s, uint32_t id, struct search_result *resu
         steps[count++] = s->step[id];
     }
     _Alignas(8) unsigned char from[STATE_MAX], to[STATE_MAX];
-    m->start(s->model, from);
+    make_initial_state(m, s->model, from);
     result->steps = count;
     for (int i = 0; i < count; i++) {
         struct replay r = {.taker = {true, replay_move},
@@ -256,7 +277,7 @@ void search_run(const struct machine *machine, const void *model, uint64_t state
     _Alignas(8) unsigned char start[STATE_MAX];
     assert(machine->state_size <= STATE_MAX);
     memset(result, 0, sizeof *result);
-    machine->start(model, start);
+    make_initial_state(machine, model, start);
     grow_table(&s);
     uint32_t first = add_state(&s, start, NONE, 0);
     uint64_t hash = hash_state(start, machine->state_size);

@@ -32,8 +32,13 @@ struct taker {
     void (*take)(struct taker *taker, const void *next, const char *what);
 };
 
+/* Passes a successor to `taker`. The description is formatted only if the taker wants it. */
+void taker_step(struct taker *taker, const void *next, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 struct machine {
     size_t state_size; /* at most STATE_MAX */
+    /* Completes the initial state, which starts as all zeros. May be NULL. */
     void (*start)(const void *model, void *state);
     void (*moves)(const void *model, const void *from, struct taker *taker);
     /* Returns true for a terminal state, in which no work or cleanup remains. */

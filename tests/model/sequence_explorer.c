@@ -10,9 +10,6 @@
  * definition is a step backward. A restored backup continues after the row, so the row must cover
  * every value that was returned.
  */
-#include <stdio.h>
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { SESSIONS = 2, START = 24, CALLS_MAX = 4, FAULTS_MAX = 2, SETVAL_STEP = 2, RESERVE = 2 };
@@ -101,12 +98,10 @@ struct model {
 
 static void take(struct taker *taker, const struct state *next, int session, const char *words)
 {
-    char what[TEXT_MAX] = "";
-    if (taker->describe && session < 0)
-        (void)snprintf(what, sizeof what, "%s", words);
-    else if (taker->describe)
-        (void)snprintf(what, sizeof what, "session %d %s", session + 1, words);
-    taker->take(taker, next, what);
+    if (session < 0)
+        taker_step(taker, next, "%s", words);
+    else
+        taker_step(taker, next, "session %d %s", session + 1, words);
 }
 
 static bool is_beyond(const struct state *s, int value, int other)
@@ -367,7 +362,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 
 static void start(const void *model, void *state)
 {
-    struct state *s = memset(state, 0, sizeof *s);
+    struct state *s = state;
     s->row = s->furthest = s->exact = START;
     s->direction = -1;
 }
@@ -397,16 +392,4 @@ static const struct planted planted[] = {
     {"transfer", {"write-back"}, GAP},           {"cache", {"cache-version"}, OUT_OF_ORDER},
 };
 
-const struct protocol protocol = {
-    .program = "sequence_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(scenarios)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("sequence_explorer", COUNT(scenarios), start, make_model);

@@ -456,7 +456,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 
 static void start(const void *model, void *state)
 {
-    struct state *s = memset(state, 0, sizeof *s);
+    struct state *s = state;
     for (int t = 0; t < TXNS; t++)
         s->txns[t].phase = reads(model, t) | writes(model, t) ? NEW : GONE;
 }
@@ -501,16 +501,4 @@ static const struct planted planted[] = {
     {"drop-skew", {"floor"}, CIRCLE},
 };
 
-const struct protocol protocol = {
-    .program = "serial_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){COUNT(scenarios)},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .make_model = make_model,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-};
+const struct protocol protocol = PROTOCOL("serial_explorer", COUNT(scenarios), start, make_model);

@@ -12,8 +12,6 @@
  * Table locks and leader changes are left to schema_explorer and txn_explorer, because the combined
  * request executes the same steps as the separate ones.
  */
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { GROUPS = 2, SCANS = 2, COPIES = 2, SKEW_MAX = 3 };
@@ -65,11 +63,6 @@ struct state {
     struct execution copies[COPIES];
 };
 
-static void take(struct taker *taker, const struct state *next, const char *what)
-{
-    taker->take(taker, next, what);
-}
-
 static uint8_t later(uint8_t a, uint8_t b)
 {
     return a > b ? a : b;
@@ -82,14 +75,14 @@ static void move_writer(const struct state *s, int group, struct taker *taker)
     struct state next = *s;
     if (!s->prepare_ts[group]) {
         next.prepare_ts[group] = ++next.clock[group];
-        take(taker, &next, "the writer prepares in a group");
+        taker->take(taker, &next, "the writer prepares in a group");
     } else if (s->commit_ts && !s->resolved[group]) {
         next.resolved[group] = true;
         next.clock[group] = later(s->clock[group], s->commit_ts);
-        take(taker, &next, "a group resolves the writer");
+        taker->take(taker, &next, "a group resolves the writer");
     } else if (!s->commit_ts && group == 0 && s->prepare_ts[1]) {
         next.commit_ts = later(s->prepare_ts[0], s->prepare_ts[1]);
-        take(taker, &next, "the commit is acknowledged");
+        taker->take(taker, &next, "the commit is acknowledged");
     }
 }
 
@@ -101,9 +94,9 @@ static void acquire(const bool *on, const struct state *s, int group, struct tak
     next.first_ts = on[LEADER_CLOCK] ? next.clock[group] : s->ts;
     next.ts = on[SAME_SNAPSHOT] ? next.first_ts : s->ts;
     next.pending = on[PENDING] && s->prepare_ts[group] && !s->resolved[group];
-    take(taker, &next, "the first scan acquires the snapshot");
+    taker->take(taker, &next, "the first scan acquires the snapshot");
     next.scans = 1;
-    take(taker, &next, "the first scan acquires the snapshot and reads an unrelated row");
+    taker->take(taker, &next, "the first scan acquires the snapshot and reads an unrelated row");
 }
 
 static void scan(const bool *on, const struct state *s, int group, struct taker *taker)
@@ -117,7 +110,7 @@ static void scan(const bool *on, const struct state *s, int group, struct taker 
     bool sees = s->resolved[group] && s->commit_ts <= ts;
     if (s->resolved[group] && !sees && (!is_certain || (s->pending && s->asked == 1 + group))) {
         next.progress = ENDED;
-        take(taker, &next, "the statement restarts");
+        taker->take(taker, &next, "the statement restarts");
         return;
     }
     next.seen |= sees;
@@ -126,7 +119,7 @@ static void scan(const bool *on, const struct state *s, int group, struct taker 
                      : next.missed && next.seen ? FRACTURED
                                                 : NONE;
     next.progress = ++next.scans == SCANS ? ENDED : RUNNING;
-    take(taker, &next, "a scan reads the writer's row in a group");
+    taker->take(taker, &next, "a scan reads the writer's row in a group");
 }
 
 static void move_reading(const bool *on, const struct state *s, struct taker *taker)
@@ -136,17 +129,17 @@ static void move_reading(const bool *on, const struct state *s, struct taker *ta
         next.progress = RUNNING;
         next.ts = ++next.gateway_clock;
         next.must_see = s->commit_ts != 0;
-        take(taker, &next, "the statement begins with a provisional snapshot");
+        taker->take(taker, &next, "the statement begins with a provisional snapshot");
     }
     if (s->progress == IDLE && s->gateway_clock < SKEW_MAX) {
         next = *s;
         next.gateway_clock++;
-        take(taker, &next, "the gateway's clock advances");
+        taker->take(taker, &next, "the gateway's clock advances");
     }
     for (int group = 0; group < GROUPS; group++) {
         next = *s;
         if (next.clock[group]++ < SKEW_MAX)
-            take(taker, &next, "a leader's clock advances");
+            taker->take(taker, &next, "a leader's clock advances");
         move_writer(s, group, taker);
         if (s->progress == RUNNING && !s->asked)
             acquire(on, s, group, taker);
@@ -163,13 +156,13 @@ static void move_other(const struct state *s, struct taker *taker)
     if (s->other == IDLE && s->holder == NOBODY) {
         next.other = RUNNING;
         next.holder = OTHER;
-        take(taker, &next, "another transaction locks the counter");
+        taker->take(taker, &next, "another transaction locks the counter");
     } else if (s->other == RUNNING) {
         next.other = ENDED;
         next.holder = NOBODY;
         next.value++;
         next.version_ts = ++next.clock[0];
-        take(taker, &next, "the other transaction commits its increment");
+        taker->take(taker, &next, "the other transaction commits its increment");
     }
 }
 
@@ -179,24 +172,24 @@ static void move_copy(const bool *on, const struct state *s, int i, struct taker
     struct execution *copy = &next.copies[i];
     if (copy->progress == IDLE) {
         *copy = (struct execution){RUNNING, ++next.clock[0], s->value, false};
-        take(taker, &next, "a copy of the request acquires a snapshot and scans");
+        taker->take(taker, &next, "a copy of the request acquires a snapshot and scans");
     } else if (copy->progress == RUNNING && s->saved) {
         const struct execution *original = &s->copies[s->saved - 1];
         copy->progress = ENDED;
         copy->changed = original->changed;
         copy->value = on[WHOLE_RESPONSE] ? original->value : copy->value;
-        take(taker, &next, "a copy is answered as a duplicate");
+        taker->take(taker, &next, "a copy is answered as a duplicate");
     } else if (copy->progress == RUNNING && s->holder == NOBODY) {
         copy->progress = ENDED;
         copy->changed = on[JUDGED] && s->version_ts > copy->ts;
         next.holder = STATEMENT;
         next.saved = (uint8_t)(1 + i);
-        take(taker, &next, "a copy locks the counter");
+        taker->take(taker, &next, "a copy locks the counter");
     } else if (copy->progress == ENDED) {
         next.value = (uint8_t)((copy->changed ? s->value : copy->value) + 1);
         next.violation = next.value == s->value + 1 ? NONE : LOST_UPDATE;
         next.progress = ENDED;
-        take(taker, &next, "the gateway gets a copy's response and commits its increment");
+        taker->take(taker, &next, "the gateway gets a copy's response and commits its increment");
     }
 }
 
@@ -215,11 +208,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     move_other(s, taker);
     for (int i = 0; i < COPIES; i++)
         move_copy(m->on, s, i, taker);
-}
-
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
 }
 
 static bool is_at_rest(const void *model, const void *state)
@@ -245,16 +233,4 @@ static const struct planted planted[] = {
     {"update", {"judged"}, LOST_UPDATE}, {"update", {"whole-response"}, LOST_UPDATE},
 };
 
-const struct protocol protocol = {
-    .program = "snapshot_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){SCENARIOS},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-    .make_model = make_model,
-};
+const struct protocol protocol = PROTOCOL("snapshot_explorer", SCENARIOS, NULL, make_model);

@@ -194,11 +194,6 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     }
 }
 
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
-}
-
 static bool is_at_rest(const void *model, const void *state)
 {
     return ((const struct state *)state)->attempt.phase == ENDED;
@@ -223,16 +218,4 @@ static const struct planted planted[] = {
     {"function", {"shared"}, FRACTURED},
 };
 
-const struct protocol protocol = {
-    .program = "stream_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){SCENARIOS},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-    .make_model = make_model,
-};
+const struct protocol protocol = PROTOCOL("stream_explorer", SCENARIOS, NULL, make_model);

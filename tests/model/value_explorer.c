@@ -5,9 +5,6 @@
  * read it, and an instance reads only while it waits for a value. If an instance is lost, the
  * gateway finishes its work. No value may be computed needlessly or twice, and the query must end.
  */
-#include <stdio.h>
-#include <string.h>
-
 #include "tests/model/explorer.h"
 
 enum { NODES = 2, SMALL = 1, LARGE = 2 };
@@ -43,10 +40,7 @@ struct state {
 
 static void take(struct taker *taker, struct state next, const char *words, int i)
 {
-    char what[TEXT_MAX] = "";
-    if (taker->describe)
-        (void)snprintf(what, sizeof what, "instance %d %s", i, words);
-    taker->take(taker, &next, what);
+    taker_step(taker, &next, "instance %d %s", i, words);
 }
 
 static void send_value(const bool *on, struct state *s, int i, uint8_t value)
@@ -135,17 +129,6 @@ static bool is_at_rest(const void *model, const void *state)
     return ((const struct state *)state)->instances[NODES - 1].phase == ENDED;
 }
 
-static void start(const void *model, void *state)
-{
-    memset(state, 0, sizeof(struct state));
-}
-
-static const void *make_model(int i, const bool *on)
-{
-    static bool model[RULES];
-    return memcpy(model, on, sizeof model);
-}
-
 static struct world world_at(int i)
 {
     return (struct world){"values", "two instances may need two values", true, true, 0};
@@ -156,16 +139,4 @@ static const struct planted planted[] = {{"values", {"demand"}, NEEDLESS},
                                          {"values", {"once"}, RECEIVED_TWICE},
                                          {"values", {"window"}, BLOCKED}};
 
-const struct protocol protocol = {
-    .program = "value_explorer",
-    .rules = rules,
-    .n_rules = RULES,
-    .n_worlds = &(const int){1},
-    .n_planted = COUNT(planted),
-    .violations = violations,
-    .stuck = STUCK,
-    .planted = planted,
-    .world = world_at,
-    .machine = MACHINE(struct state, start, make_moves, is_at_rest),
-    .make_model = make_model,
-};
+const struct protocol protocol = PROTOCOL("value_explorer", 1, NULL, NULL);
