@@ -71,13 +71,6 @@ reads $ALL 30000 'PREPARE q(bigint) AS SELECT count(at) FROM issue WHERE tenant 
 # PostgreSQL raises this error while it estimates the condition.
 [ -n "${REFERENCE:-}" ] || reads $ALL 0 "$recent serial IS NULL AND at > now() - \$1" "EXECUTE q('9000 years')"
 
-# ---- Several indexes ----
-
-for condition in 'tenant = 5 AND author = 5' 'tenant = 5 AND (author = 5 OR rank = -1)'; do
-    reads $ALL '27|402732' "SELECT count(*), sum(serial) FROM issue WHERE $condition"
-done
-reads $ALL '24|350916' "SELECT count(*), sum(serial) FROM issue WHERE tenant = 5 AND tags @> '{5}'"
-
 # ---- Ranges and patterns as parameters ----
 
 ranges='PREPARE q(int, int) AS SELECT sum(serial) FROM issue WHERE rank < $1 AND project < $2'
@@ -99,5 +92,30 @@ pairs='5 < (SELECT count(*) FROM issue a JOIN issue b USING (tenant) WHERE a.ser
 reads 65000 n77 "SELECT name FROM issue o WHERE id = 77 AND $pairs"
 shows 0 'Group Key' "EXPLAIN SELECT name FROM issue o WHERE id = 77 AND $pairs"
 shows 0 SubPlan "EXPLAIN SELECT name FROM issue o WHERE $pairs"
+sql "$url" -c "CREATE TABLE tenant (id int PRIMARY KEY, label text);
+    INSERT INTO tenant SELECT g, 't' || g FROM generate_series(0, 599) g" -c 'ANALYZE tenant' || exit 1
+# Scanning all issues would spare the tenants their predicate locks.
+reads 5000 n36 'SET TRANSACTION ISOLATION LEVEL SERIALIZABLE' "SELECT name FROM tenant t JOIN issue i ON i.tenant = t.id
+    WHERE label = 't5' AND md5(md5(md5(upper(name)))) = md5(md5(md5('N36')))"
+shows 1 'Range Cond' 'EXPLAIN SELECT sum(serial) FROM tenant t JOIN issue i ON i.rank >= t.id AND i.rank < t.id + 99'
+
+# ---- Several indexes ----
+
+# The table is too small for an intersection to win by cost.
+if [ -z "${REFERENCE:-}${OPTIMIZATIONS:-}" ]; then
+    stop_cluster
+    OPTIMIZATIONS=index_intersection=eager,index_intersection_cost=eager FIXED_LEADERS=1 start_cluster "$1"
+    url=${URLS##*,} OPTIMIZATIONS=
+fi
+intersects() { # ROWS SUM CONDITION
+    query="SELECT count(*), sum(serial) FROM issue WHERE $3"
+    reads 4000 "$1|$2" "$query"
+    shows 1 "Key Set Scan.*actual rows=$1 " "EXPLAIN (ANALYZE, TIMING OFF) $query"
+}
+intersects 27 402732 'tenant = 5 AND author = 5'
+intersects 27 402732 'tenant = 5 AND (author = 5 OR rank = -1)'
+intersects 1 5 'tenant = 5 AND author = 5 AND project = 0'
+intersects 24 350916 "tenant = 5 AND tags @> '{5}'"
+intersects 0 '' 'tenant = 99 AND author = 5'
 
 end_rounds

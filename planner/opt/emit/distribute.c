@@ -15,7 +15,10 @@ enum {
 
 static bool reads_few_rows(const struct pnode *scan)
 {
-    return scan->n_spans && scan->rows <= FEW_ROWS * (1 - scan->sifted);
+    /* A fragment would start on all nodes of a sharded table, although one tablet has the rows. */
+    bool is_one_request = scan->work.tablets == 1 && scan->schema->n_shards > 1 &&
+                          scan->fetched < (double)OPTIMIZATION(one_tablet_fragment_rows);
+    return scan->n_spans && (is_one_request || scan->rows <= FEW_ROWS * (1 - scan->sifted));
 }
 
 /* ---- the rule for single scans ---- */

@@ -270,12 +270,27 @@ static double count_spans(const struct pnode *n)
     return n->n_spans * (each ? count_items(n->spans->eq[n->spans->each - 1]) : 1);
 }
 
+/* A span that fixes the hashed key parts lies in one tablet, and so does a row's key. */
+static uint16_t count_tablets(const struct pnode *n)
+{
+    if (!n->schema)
+        return 1;
+    double most = n->schema->n_shards;
+    if (n->kind == PLAN_OP_SCAN && n->n_spans && n->spans->n_eq >= n->schema->n_hash_parts)
+        most = fmin(most, count_spans(n));
+    else if (n->kind == PLAN_OP_KEY_SCAN)
+        most = fmin(most, n->scanned);
+    else if (n->kind == PLAN_OP_LOOKUP_JOIN && n->n_keys >= n->schema->n_hash_parts)
+        most = fmin(most, fmax(n->child[0]->rows, n->through ? n->scanned : 0));
+    return clamp_u16(fmax(ceil(most), 1));
+}
+
 static void fill_storage(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
     w->columns = clamp_u8(n->n_ids);
     w->tests = clamp_u8(n->n_tests);
     w->spans = clamp_u16(count_spans(n));
-    w->tablets = n->schema ? n->schema->n_shards : 1;
+    w->tablets = count_tablets(n);
     w->flags |= p->opt->remote && n->schema ? PLAN_WORK_REMOTE : 0;
     w->calls = n->through;
     if (n->rel->object->relation->system)

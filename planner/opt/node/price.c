@@ -70,15 +70,29 @@ static double limit_network_cost(const struct planner *p, const struct pnode *n,
     return may_stay ? scan_us_max : cost;
 }
 
+static bool merges_tablets(const struct pnode *n)
+{
+    return n->kind == PLAN_OP_SCAN && n->ordered && n->work.tablets > 1;
+}
+
+/* A merge reads its tablets in short pieces, and copies each row before the filter sees it. This
+ * prices the rows that are then dropped, which a sort would never get. */
+static double price_merged(const struct pnode *n)
+{
+    const double tested_us = 0.008, copied_us = 0.1;
+    if (!merges_tablets(n))
+        return 0;
+    return fmax(n->scanned - n->fetched, 0) * tested_us + fmax(n->fetched - n->rows, 0) * copied_us;
+}
+
 /* Returns the share of an ordered scan that is read before its first row. The merge needs a
  * matching row from every tablet, and asks for spare ones from other nodes. */
 static double share_read_ahead(const struct planner *p, const struct pnode *n)
 {
-    enum { REMOTE_ROWS = 8 };
-    if (n->kind != PLAN_OP_SCAN || !n->ordered || !n->n_tests || n->schema->n_shards < 2 ||
-        (n->n_spans && n->spans->n_eq >= n->schema->n_hash_parts))
+    enum { REMOTE_ROWS = 16 };
+    if (!merges_tablets(n) || !n->n_tests)
         return 0;
-    return fmin(n->schema->n_shards * (p->opt->remote ? REMOTE_ROWS : 1) / fmax(n->fetched, 1), 1);
+    return fmin(n->work.tablets * (p->opt->remote ? REMOTE_ROWS : 1) / fmax(n->fetched, 1), 1);
 }
 
 void node_price(struct planner *p, struct pnode *n)
@@ -97,6 +111,7 @@ void node_price(struct planner *p, struct pnode *n)
     run.network = limit_network_cost(p, n, run.network);
     n->startup = cost_sum(&build);
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
+    n->cost += price_merged(n);
     n->startup += n->cost * share_read_ahead(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {
         double times = n->kind == PLAN_OP_APPLY && i == 1 ? l->rows : 1;
