@@ -9,9 +9,11 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "planner/opt/key_hints.h"
 #include "planner/opt/limit_pushdown.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
+#include "planner/opt/parameterized_path.h"
 #include "planner/opt/partitioned.h"
 
 static int plan_tree(struct planner *p, struct join_node *from, struct expr **terms,
@@ -24,7 +26,7 @@ static void filter_unit(struct planner *p, struct unit *u, struct expr **terms, 
     if (n == 0)
         return;
     u->node = node_filter(p, u->node, terms, n);
-    if (!u->rel && !u->again)
+    if (!u->rel && !u->again && !u->tree)
         return;
     struct expr **all = arena_array(p->arena, struct expr *, u->n_terms + n);
     if (u->n_terms)
@@ -76,8 +78,11 @@ static int plan_subquery(struct planner *p, const struct rel *rel, struct unit *
     int rc = push_terms(p, rel, &u->terms, &u->n_terms, err);
     if (rc == 0)
         rc = settle_params(p, rel->query, err);
+    const struct search *outer_hints = p->key_hints;
+    p->key_hints = key_hints_find(p, rel, u->terms, u->n_terms);
     if (rc == 0)
         rc = plan_query(p, rel->query, false, out, err);
+    p->key_hints = outer_hints;
     if (rc == 0)
         limit_ranks(p, rel, u->terms, u->n_terms, *out);
     u->params = rel->query->params;
@@ -288,6 +293,11 @@ static int plan_right(struct planner *p, struct join_node *j, struct join_reques
     p->limit = NULL;
     int rc = plan_tree(p, j->right, own, n_own, NULL, 0, out, err);
     p->limit = limit;
+    if (!rc && !out->rel && !out->again && count_parameterized_join(p, j->right)) {
+        out->tree = arena_memdup(p->arena, j->right, sizeof *j->right);
+        out->terms = own;
+        out->n_terms = n_own;
+    }
     return rc;
 }
 

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/system_table.h"
+#include "planner/opt/access/access_int.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/guided_search.h"
@@ -245,7 +246,7 @@ static struct pnode *drop_computed_columns(struct planner *p, struct pnode *join
 
 struct outer_values {
     struct planner *p;
-    const struct rel *rel;
+    const struct relset *inner;
     struct unit *fed;
     uint32_t cap;
 };
@@ -254,7 +255,7 @@ static struct expr *take_from_outer(struct expr *e, void *arg, struct err *err)
 {
     struct outer_values *o = arg;
     struct unit *fed = o->fed;
-    if (e->op != EXPR_COLUMN || e->rel == o->rel->number)
+    if (e->op != EXPR_COLUMN || relset_has(o->inner, e->rel))
         return e;
     uint32_t at = 0;
     while (at < fed->n_params && !expr_equal(fed->params[at].from, e))
@@ -277,6 +278,19 @@ static bool is_indexed(const struct rel *rel, const struct expr *e)
         for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
             if (r->indexes[i].keys[k].attnum == rel->columns[e->index].attnum)
                 return true;
+    return false;
+}
+
+/* Returns whether `e` is a key of an inverted index of `rel`. */
+static bool is_searchable(struct planner *p, struct rel *rel, const struct expr *e)
+{
+    const struct cat_relation *r = rel->object->relation;
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        const struct bound_index *trees = x->form == INDEX_INVERTED ? index_trees(p, rel, x) : NULL;
+        for (uint32_t k = 0; trees && k < x->n_keys; k++)
+            if (expr_equal(expr_bare(trees->keys[k]), expr_bare(e)))
+                return true;
+    }
     return false;
 }
 
@@ -303,8 +317,7 @@ static bool joins_by_ctid(const struct planner *p, const struct rel *rel,
 
 /* Returns whether a join condition gives the ctid of `rel`, or refers to an indexed column other
  * than by a plain equality. Returns false if any condition is volatile or has a subquery. */
-static bool may_bound_index(const struct planner *p, const struct rel *rel,
-                            const struct join_request *ask)
+static bool may_bound_index(struct planner *p, struct rel *rel, const struct join_request *ask)
 {
     struct indexed_search within = {.rel = rel};
     bool any = false;
@@ -316,6 +329,8 @@ static bool may_bound_index(const struct planner *p, const struct rel *rel,
             (e->op == EXPR_FUNC && e->oper && e->n_args == 2 &&
              oper_strategy(e->oper) != STRATEGY_NONE && oper_strategy(e->oper) != STRATEGY_EQ))
             any |= is_indexed(rel, e->args[0]) || is_indexed(rel, e->args[1]);
+        if (e->op == EXPR_FUNC && e->oper && e->n_args == 2)
+            any |= is_searchable(p, rel, e->args[0]) || is_searchable(p, rel, e->args[1]);
         if (e->op == EXPR_OR || e->op == EXPR_IN || e->op == EXPR_ROW_COMPARE)
             expr_walk(e, find_indexed, &within);
     }
@@ -329,13 +344,14 @@ static bool may_parameterize(const struct planner *p, const struct unit *l, cons
 {
     enum { OPEN_US = 10 };
     uint32_t traits = 0;
-    double opened = 2 * l->node->rows * OPEN_US;
-    if (!r->again || !ask->n_terms ||
+    double opened = 2 * l->node->rows * (l->leads ? 1 - p->unread_in_order : 1) * OPEN_US;
+    if (!(r->again || r->tree) || !ask->n_terms ||
         !OPTIMIZATION_CHOOSES(parameterized_subquery, opened < r->node->cost))
         return false;
     for (uint32_t i = 0; i < ask->n_terms + r->n_terms; i++)
         traits |= expr_traits(i < r->n_terms ? r->terms[i] : ask->terms[i - r->n_terms]);
-    uint32_t n_tables = count_parameterized_tables(p, r->again);
+    uint32_t n_tables =
+        r->tree ? count_parameterized_join(p, r->tree) : count_parameterized_tables(p, r->again);
     return n_tables &&
            OPTIMIZATION_CHOOSES(parameterized_subquery, opened * n_tables < r->node->cost) &&
            !(traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
@@ -378,7 +394,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
         !(r->rel ? is_short || may_bound_index(p, r->rel, ask) : may_parameterize(p, l, r, ask)))
         return NULL;
     struct unit fed = {0};
-    struct outer_values values = {.p = p, .rel = r->rel ? r->rel : r->again, .fed = &fed};
+    struct outer_values values = {.p = p, .inner = &r->rels, .fed = &fed};
     struct expr **all = arena_array(p->arena, struct expr *, r->n_terms + ask->n_terms);
     struct expr *limit = p->limit, *offset = p->offset;
     struct err ignored;
@@ -389,9 +405,10 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     for (uint32_t i = 0; !rc && i < ask->n_terms; i++)
         rc = expr_rewrite(p->arena, ask->terms[i], take_from_outer, &values, &all[n++], &ignored);
     p->limit = p->offset = NULL;
-    rc = rc       ? rc
-         : r->rel ? plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored)
-                  : plan_parameterized(p, r->again, all, n, &fed.node, &ignored);
+    rc = rc        ? rc
+         : r->rel  ? plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored)
+         : r->tree ? plan_parameterized_join(p, r->tree, all, n, &fed.node, &ignored)
+                   : plan_parameterized(p, r->again, all, n, &fed.node, &ignored);
     p->limit = limit;
     p->offset = offset;
     if (!rc && is_short)
@@ -403,7 +420,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
         return NULL;
     }
     struct pnode *join = apply_join(p, l, &fed, NULL, 0, ask->type);
-    join->n_order = 0;
+    join->n_order = l->leads ? join->n_order : 0;
     join->rows = fmin(join->rows, rows);
     node_price(p, join);
     return join;
@@ -586,7 +603,7 @@ static void offer_lookups(struct choice *c, const struct unit *l, const struct u
 {
     const struct join_request *a = c->ask;
     offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
-    if (t->n_rest || r->again || joins_by_ctid(c->p, r->rel, a))
+    if (t->n_rest || r->again || r->tree || joins_by_ctid(c->p, r->rel, a))
         offer(c, range_join(c->p, l, r, a, t->rows), l, NULL);
     if (a->type == PLAN_JOIN_INNER)
         offer(c, lookup_join(c->p, r, l, a->terms, a->n_terms, t->rows, a->type), r, NULL);
@@ -656,6 +673,8 @@ static void offer_order_preserving(struct choice *c, const struct unit *l, const
     const struct join_request *a = c->ask;
     if (!a->null_aware)
         offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
+    if (!a->null_aware && (r->again || r->tree) && OPTIMIZATION(lookup_join))
+        offer(c, range_join(c->p, l, r, a, t->rows), l, NULL);
     /* A left join with non-key conditions emits its null-extended rows late, which breaks the
      * order. */
     bool pads_late = a->type == PLAN_JOIN_LEFT && (!t->n_hash || t->n_rest);

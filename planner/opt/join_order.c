@@ -95,7 +95,7 @@ static double score_without_subqueries(const struct unit *u)
 
 static bool may_be_looked_up(const struct unit *u)
 {
-    return u->rel ||
+    return u->rel || u->tree ||
            (u->again && u->again->kind == REL_TABLE && u->again->object->relation->system);
 }
 

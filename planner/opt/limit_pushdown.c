@@ -452,7 +452,8 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
     const struct query *q = l->q;
     double all_rows = (*rows)->rows;
     uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
-    if ((*rows)->n_order || (*rows)->cost < OPTIMIZATION(limit_prefix_cost) || q->n_sets ||
+    if ((*rows)->n_order ||
+        (*rows)->cost + all_rows * ROW_ABOVE < OPTIMIZATION(limit_prefix_cost) || q->n_sets ||
         !has_tables_only(l->p, from, &n_tables))
         return 0;
     if (q->having)

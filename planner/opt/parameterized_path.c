@@ -1,6 +1,7 @@
-/* parameterized_path.c: parameterized plans for partitioned tables and subqueries. */
+/* parameterized_path.c: parameterized plans for partitioned tables, subqueries and joins. */
 #include "planner/opt/parameterized_path.h"
 
+#include "base/config/optimization.h"
 #include "planner/catalog/system_table.h"
 #include "planner/opt/partitioned.h"
 
@@ -100,5 +101,56 @@ int plan_parameterized(struct planner *p, struct rel *rel, struct expr **terms, 
     int rc = plan_from(p, &leaf, terms, n_terms, NULL, 0, out, err);
     *rel = before;
     p->known[rel->number] = known;
+    return rc;
+}
+
+/* ---- joins ---- */
+
+static bool may_repeat(const struct planner *p, const struct join_node *j)
+{
+    if (!j)
+        return true;
+    if (j == p->planned.join)
+        return false;
+    if (j->is_leaf)
+        return !p->b->rels[j->rel]->lock && !p->b->rels[j->rel]->object->relation->system;
+    return !(j->on && (expr_traits(j->on) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))) &&
+           may_repeat(p, j->left) && may_repeat(p, j->right);
+}
+
+uint32_t count_parameterized_join(const struct planner *p, const struct join_node *tree)
+{
+    uint32_t room = JOINED_MAX, n = count_joined(p, tree, &room);
+    return OPTIMIZATION(parameterized_join) && n <= TABLES_MAX && may_repeat(p, tree) ? n : 0;
+}
+
+struct saved_relations {
+    uint32_t count;
+    struct rel rels[JOINED_MAX];
+    struct known known[JOINED_MAX];
+};
+
+static void save_relations(const struct planner *p, const struct join_node *j,
+                           struct saved_relations *saved)
+{
+    if (j && j->is_leaf) {
+        saved->rels[saved->count] = *p->b->rels[j->rel];
+        saved->known[saved->count++] = p->known[j->rel];
+    } else if (j) {
+        save_relations(p, j->left, saved);
+        save_relations(p, j->right, saved);
+    }
+}
+
+int plan_parameterized_join(struct planner *p, struct join_node *tree, struct expr **terms,
+                            uint32_t n_terms, struct pnode **out, struct err *err)
+{
+    struct saved_relations *saved = arena_new(p->arena, struct saved_relations);
+    save_relations(p, tree, saved);
+    int rc = plan_from(p, tree, terms, n_terms, NULL, 0, out, err);
+    for (uint32_t i = 0; i < saved->count; i++) {
+        *p->b->rels[saved->rels[i].number] = saved->rels[i];
+        p->known[saved->rels[i].number] = saved->known[i];
+    }
     return rc;
 }

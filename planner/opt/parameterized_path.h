@@ -3,6 +3,7 @@
  *
  * This serves relations that a lookup join cannot read: partitioned tables, and subqueries whose
  * arms each read a few tables (UNION ALL, a view with GROUP BY, or a table behind its policies).
+ * It also serves a join of a few tables inside an outer join or an EXISTS.
  * A join with a few outer rows can then use the relation's indexes instead of reading all of it.
  */
 #ifndef CAIRN_PLANNER_OPT_PARAMETERIZED_PATH_H
@@ -17,5 +18,13 @@ uint32_t count_parameterized_tables(const struct planner *p, const struct rel *r
  * code. */
 int plan_parameterized(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                        struct pnode **out, struct err *err) MUST_CHECK;
+
+/* Returns the number of tables that the join `tree` reads, or 0 if it cannot have a parameterized
+ * plan. The join must already have been planned once. */
+uint32_t count_parameterized_join(const struct planner *p, const struct join_node *tree);
+/* Plans `tree` again with the conditions `terms`, and leaves its relations unchanged. Returns 0 or
+ * an error code. */
+int plan_parameterized_join(struct planner *p, struct join_node *tree, struct expr **terms,
+                            uint32_t n_terms, struct pnode **out, struct err *err) MUST_CHECK;
 
 #endif

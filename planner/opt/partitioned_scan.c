@@ -1,7 +1,11 @@
 /* partitioned_scan.c: scans the partitions that remain after pruning, one after another or merged
  * in the order that a LIMIT asks for. */
+#include <string.h>
+
 #include "base/config/optimization.h"
+#include "base/sort.h"
 #include "planner/bind/leakproof.h"
+#include "planner/catalog/deparse/partition_index.h"
 #include "planner/opt/partitioned.h"
 #include "planner/stat/stat_combine.h"
 
@@ -15,7 +19,9 @@ struct scan {
     uint32_t n_order;
     struct expr **outs;
     uint32_t n_outs;
-    bool has_exact_limit, is_merged;
+    bool has_exact_limit;
+    bool is_ordered;    /* The combined rows come in the order that is asked for. */
+    bool is_sequential; /* The partitions follow each other in that order, and need no merge. */
     uint32_t partition_count;
     struct stat_combine *columns; /* The statistics so far, by column position. */
     struct known known;           /* The size estimates, summed over all scanned partitions. */
@@ -94,7 +100,7 @@ static struct pnode *complete_rows(const struct scan *s, const struct rel *part,
     bool same = rows->n_outs == s->n_outs;
     n->outs = s->outs;
     n->n_outs = s->n_outs;
-    n->n_order = s->is_merged ? rows->n_order : 0;
+    n->n_order = s->is_ordered ? rows->n_order : 0;
     n->defs = arena_array(s->p->arena, struct expr *, s->n_outs + 1);
     for (uint32_t i = 0; i < s->n_outs; i++) {
         struct expr *e = s->outs[i];
@@ -184,8 +190,9 @@ static struct pnode *finish_partition(const struct scan *s, const struct partiti
                                       const struct rel *part, struct pnode *rows)
 {
     struct planner *p = s->p;
-    rows =
-        s->is_merged ? node_sort(p, rows, s->order, s->n_order, NULL, NULL) : take_first(s, rows);
+    rows = s->is_ordered && !s->has_exact_limit
+               ? node_sort(p, rows, s->order, s->n_order, NULL, NULL)
+               : take_first(s, rows);
     return node_filter(p, complete_rows(s, part, rows),
                        arena_memdup(p->arena, &node->when, sizeof(struct expr *)),
                        node->when != NULL);
@@ -200,10 +207,13 @@ static struct pnode *append_all(const struct scan *s, struct pnode **scans, uint
         return scans[0];
     struct pnode *first = append_all(s, scans, n / 2),
                  *second = append_all(s, scans + n / 2, n - n / 2);
+    bool is_merged = s->is_ordered && !s->is_sequential;
     struct pnode *both =
-        node_new(p, s->is_merged ? PLAN_OP_MERGE_APPEND : PLAN_OP_APPEND, first, second);
+        node_new(p, is_merged ? PLAN_OP_MERGE_APPEND : PLAN_OP_APPEND, first, second);
     both->sort = both->order;
-    both->n_sort = both->n_order = s->is_merged ? s->n_order : 0;
+    both->n_order = s->is_ordered ? s->n_order : 0;
+    both->n_sort = is_merged ? s->n_order : 0;
+    both->ordered = s->is_ordered;
     both->rows = first->rows + second->rows;
     node_price(p, both);
     return both;
@@ -225,6 +235,62 @@ static struct partition_node *keep_leaves(struct partition_node *root, uint32_t 
     bool with_root = !root->next || !is_partitioned(root->table);
     *n += with_root;
     return with_root ? root : root->next;
+}
+
+/* Returns whether a LIMIT wants the rows in the order of the only column of a range key. */
+static bool is_ordered_by_key(const struct scan *s)
+{
+    const struct cat_object *table = s->rel->object;
+    const struct cat_texts *key = &table->relation->partition_key;
+    if (!s->n_order || !s->p->limit || s->partition_count < 2 || !is_partitioned(table) ||
+        partition_kind(key) != PARTITION_RANGE || partition_count(key) != 1)
+        return false;
+    const struct expr *first = s->order->expr;
+    const struct type_info *type = type_info(first->type);
+    return OPTIMIZATION(ordered_append) && first->op == EXPR_COLUMN &&
+           first->rel == s->rel->number && type &&
+           (type->category == 'N' || type->category == 'D' || first->type == TYPE_UUID) &&
+           s->rel->columns[first->index].attnum == partition_key_column(table, 0);
+}
+
+struct range_start {
+    struct partition_node *node;
+    struct partition_limit low;
+};
+
+static int compare_starts(const void *first, const void *second, void *scan)
+{
+    const struct expr_order *order = ((const struct scan *)scan)->order;
+    const struct range_start *a = order->desc ? second : first, *b = order->desc ? first : second;
+    return a->low.infinite || b->low.infinite
+               ? a->low.infinite - b->low.infinite
+               : type_compare(order->expr->type, &a->low.value, &b->low.value);
+}
+
+/* Sorts s->rel->read by the partitions' ranges. Returns false and leaves the list unchanged if it
+ * has a default partition or subpartitions, whose keys may lie between those of others. */
+static bool sort_partitions(struct scan *s)
+{
+    struct range_start *starts = arena_array(s->p->arena, struct range_start, s->partition_count);
+    uint32_t n = 0;
+    for (struct partition_node *node = s->rel->read; node; node = node->next, n++) {
+        const struct cat_texts *bound = &node->table->relation->partition_bound;
+        if (node->table->parent_oid != s->rel->object->oid ||
+            partition_kind(bound) != PARTITION_RANGE)
+            return false;
+        const char *text = partition_item(bound, 0);
+        struct err ignored;
+        starts[n].node = node;
+        if (*text == PARTITION_MIN)
+            starts[n].low.infinite = -1;
+        else if (type_in(s->p->opt->env, s->order->expr->type, -1, text + 1, strlen(text + 1),
+                         s->p->arena, &starts[n].low.value, &ignored))
+            return false;
+    }
+    sort_stable(starts, n, sizeof *starts, compare_starts, s, NULL);
+    for (s->rel->read = NULL; n-- > 0; s->rel->read = starts[n].node)
+        starts[n].node->next = s->rel->read;
+    return true;
 }
 
 int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
@@ -249,6 +315,7 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
         return rc;
     rel->read = keep_leaves(rel->read, &n);
     s.partition_count = n;
+    s.is_sequential = is_ordered_by_key(&s) && sort_partitions(&s);
     s.columns = arena_array(p->arena, struct stat_combine, rel->n_columns);
     struct pnode **scans = arena_array(p->arena, struct pnode *, n);
     struct rel **parts = arena_array(p->arena, struct rel *, n);
@@ -260,8 +327,8 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
     }
     s.known.stats = combine_statistics(&s);
     p->known[rel->number] = s.known;
-    s.is_merged = should_merge(&s, scans, n);
-    for (uint32_t i = 0; s.is_merged && i < n_order; i++)
+    s.is_ordered = (s.is_sequential && s.has_exact_limit) || should_merge(&s, scans, n);
+    for (uint32_t i = 0; s.is_ordered && i < n_order; i++)
         if (order[i].expr->op != EXPR_COLUMN)
             s.outs[s.n_outs++] = order[i].expr;
     node = rel->read;

@@ -1,3 +1,4 @@
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "types/expr/exec_int.h"
 #include "types/type/array.h"
@@ -18,6 +19,7 @@ struct exec_set {
     uint64_t *words;          /* [n] */
     struct bytes_view *views; /* [n] */
     uint32_t *slots;          /* index + 1; 0 = free */
+    uint64_t *bitmap;         /* A bit for the hash of each word, or NULL before it is needed. */
     /* Of an array: */
     bool is_built;       /* from `array` */
     struct datum array;  /* what the set was made of */
@@ -97,6 +99,7 @@ static void start_set(struct exec_set *set, uint32_t n, struct arena *arena)
         slots *= 2;
     set->mask = slots - 1;
     set->n = 0;
+    set->bitmap = NULL;
     set->has_null = false;
     set->slots = arena_array(arena, uint32_t, slots);
     set->words = arena_array(arena, uint64_t, n + 1);
@@ -166,6 +169,43 @@ static void probe_rows(struct expr_exec *x, const struct program_instr *in,
     }
 }
 
+enum { BITMAP_LOG = 14, BITMAP_WORDS = 1 << (BITMAP_LOG - 6), BITMAP_VALUES_MAX = 2048 };
+
+static uint32_t bit_of_word(uint64_t word)
+{
+    return (uint32_t)(word * UINT64_C(0x9e3779b97f4a7c15) >> (64 - BITMAP_LOG));
+}
+
+/* Probes many integers, and returns false if the set or the rows do not qualify. Most rows are
+ * usually not members. A sparse bitmap rejects them with a branch that is easy to predict. */
+static bool probe_bitmap(struct expr_exec *x, const struct program_instr *in, struct exec_set *set,
+                         const struct vec *v)
+{
+    const struct exec_scope scope = *exec_scope(x);
+    if (scope.n < OPTIMIZATION(value_set_bitmap_rows) || set->wide || set->has_null || !set->n ||
+        set->n > BITMAP_VALUES_MAX || v->form == VEC_CONST || v->valid ||
+        (v->kind != PHYS_INT32 && v->kind != PHYS_INT64))
+        return false;
+    if (!set->bitmap) {
+        set->bitmap = arena_array(set->is_built ? &set->memory : x->arena, uint64_t, BITMAP_WORDS);
+        for (uint32_t i = 0; i < set->n; i++) {
+            uint32_t bit = bit_of_word(set->words[i]);
+            set->bitmap[bit / 64] |= UINT64_C(1) << (bit % 64);
+        }
+    }
+    uint8_t *to = exec_result(x, in, PHYS_BOOL)->data;
+    const uint64_t *bitmap = set->bitmap;
+    const void *data = v->data;
+    bool is_negated = in->sub, is_short = v->kind == PHYS_INT32;
+    for (uint32_t i = 0; i < scope.n; i++) {
+        uint32_t row = scope_row(&scope, i);
+        uint64_t word = value_word(data, is_short ? PHYS_INT32 : PHYS_INT64, row);
+        uint32_t bit = bit_of_word(word);
+        to[row] = ((bitmap[bit / 64] >> (bit % 64) & 1) && find_word(set, word)) != is_negated;
+    }
+    return true;
+}
+
 /* Membership of each dictionary entry, then of the rows by their codes. */
 static bool probe_dict(struct expr_exec *x, const struct program_instr *in,
                        const struct exec_set *set, const struct vec *v)
@@ -185,8 +225,7 @@ static bool probe_dict(struct expr_exec *x, const struct program_instr *in,
     return true;
 }
 
-static void probe_set(struct expr_exec *x, const struct program_instr *in,
-                      const struct exec_set *set)
+static void probe_set(struct expr_exec *x, const struct program_instr *in, struct exec_set *set)
 {
     const struct vec *arg = exec_arg(x, in, 0);
     const struct type_info *t = type_info(set->type);
@@ -206,7 +245,8 @@ static void probe_set(struct expr_exec *x, const struct program_instr *in,
         type_canon(set->type, -1, &v, s->sel, s->n, x->out_arena, &canon);
         v = canon;
     }
-    probe_rows(x, in, set, &v);
+    if (!probe_bitmap(x, in, set, &v))
+        probe_rows(x, in, set, &v);
 }
 
 int exec_in(struct expr_exec *x, const struct program_instr *in)

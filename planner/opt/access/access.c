@@ -444,7 +444,8 @@ static struct pnode *make_spans_scan(struct planner *p, const struct search *s,
     n->schema = a->index ? a->index->schema : s->rel->object->relation->schema;
     add_spans(p, n, s, a, consumed);
     for (uint32_t t = 0; t < s->n_terms; t++)
-        consumed[t] |= index_guarantees(p, s->rel, a->index, s->terms[t]);
+        consumed[t] |=
+            t >= s->n_terms - s->n_hints || index_guarantees(p, s->rel, a->index, s->terms[t]);
     n->scanned = rows_in_spans(p, s, a);
     push_tests(p, n, s, a->covers && !a->fixed, consumed);
     n->fetched = n->n_tests ? fmin(rows_passing(p, s, consumed), n->scanned) : n->scanned;
@@ -767,6 +768,37 @@ static struct pnode *try_guarded(struct planner *p, const struct search *s, stru
     return best_guard ? node_either(p, s, best_guard, choice.best, sure) : sure;
 }
 
+/* Offers the indexes that a key hint bounds (../key_hints.h). */
+static void try_key_hints(struct planner *p, const struct search *plain, struct choice *choice)
+{
+    const struct search *hints = p->key_hints;
+    const struct cat_relation *r = plain->rel->object->relation;
+    if (!hints || hints->rel->number != plain->rel->number)
+        return;
+    struct search s = {.rel = plain->rel,
+                       .n_terms = plain->n_terms + hints->n_terms,
+                       .n_order = plain->n_order,
+                       .order = plain->order,
+                       .n_hints = hints->n_terms};
+    s.terms = arena_array(p->arena, struct expr *, s.n_terms);
+    for (uint32_t t = 0; t < s.n_terms; t++)
+        s.terms[t] = t < plain->n_terms ? plain->terms[t] : hints->terms[t - plain->n_terms];
+    read_bounds(p, &s);
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        const struct bound *bounds[PARTS_MAX + 2];
+        struct access a;
+        bool is_hinted = false;
+        if (!is_ordered_index(p, plain, x))
+            continue;
+        init_access(p, s.rel, x, &a);
+        match_parts(&s, &a);
+        for (uint32_t i = list_bounds(&a, bounds); i-- > 0;)
+            is_hinted |= bounds[i]->term >= plain->n_terms;
+        if (is_hinted)
+            try_access(p, &s, x, choice);
+    }
+}
+
 /* Under SERIALIZABLE, each further index would widen what counts as read. */
 static void try_intersection(struct planner *p, const struct search *s,
                              const struct key_scans *by_keys, struct choice *choice)
@@ -806,6 +838,7 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
             try_access(p, &s, &r->indexes[i], &choice);
     for (uint32_t i = 0; OPTIMIZATION(key_set_scan) && i < by_keys.n; i++)
         offer(p, &s, by_keys.nodes[i], 0, &choice);
+    try_key_hints(p, &s, &choice);
     try_intersection(p, &s, &by_keys, &choice);
     *out = try_guarded(p, &s, choice);
     if (*out == choice.best && choice.bounded && !may_be_batched(p, &s))

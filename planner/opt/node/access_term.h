@@ -39,6 +39,7 @@ struct search {
     struct expr **terms;
     struct bound *bounds; /* The bounds derived from `terms`, in the same order. */
     const struct expr_order *order;
+    uint32_t n_hints; /* So many terms at the end may bound spans, and are not evaluated. */
 };
 
 /* ---- access_term.c ---- */

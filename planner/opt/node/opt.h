@@ -175,6 +175,7 @@ struct planner {
     double unread_in_order;   /* the same, of rows that come in the LIMIT's order */
     struct unit **subqueries; /* by relation: as the first time made them; NULL: no second comes */
     struct planned_join planned;
+    const struct search *key_hints; /* See ../key_hints.h. It is usually NULL. */
     /* A bit for the slot of each WITH query that is spooled only because it has several readers. */
     uint64_t shared_ctes;
     /* Terms that were last tried on a column's values: each way to the rows asks again. */
