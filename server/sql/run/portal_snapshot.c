@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "executor/exec_snapshot.h"
 #include "server/sql/run/portal_follower.h"
+#include "storage/kv_closed_snapshot.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
 
@@ -59,6 +60,16 @@ static bool needs_final_snapshot(const struct portal *p, bool can_retry)
                (float)OPTIMIZATION(final_snapshot_cost_us);
 }
 
+/* Returns whether the plan is too short to gain from the processors of other nodes. Most of the
+ * cost of a write is on this node in any case. */
+static bool is_short(const struct cached_plan *plan)
+{
+    enum { WRITE_FACTOR = 4 };
+    return plan_head(exec_plan_bytes(plan->exec))->cost_est <
+           (float)OPTIMIZATION(local_plan_cost_us) *
+               (float)(plan->command == PLAN_SELECT ? 1 : WRITE_FACTOR);
+}
+
 /* Begins a statement of a STABLE routine. Without `shared`, it is the routine's first statement. */
 static int begin_in_routine(struct task *task, struct session *s, struct portal *p,
                             const struct kv_read *shared, struct err *err)
@@ -66,7 +77,12 @@ static int begin_in_routine(struct task *task, struct session *s, struct portal 
     uint32_t n;
     const struct kv_schema *const *schemas = exec_plan_schemas(p->plan->exec, &n);
     const uint8_t *modes = p->plan->schema_locks;
+    /* As under REPEATABLE READ, the scans themselves check the table locks. */
+    bool asks_nothing = shared && p->plan->flags & PLAN_READ_ONLY &&
+                        kv_may_defer_snapshot(session_kv(s), schemas, n, KV_SNAPSHOT_UNUSED);
     int rc = p->follower.kind == KV_FOLLOWER_STALE ? portal_begin_on_follower(task, s, p, err)
+             : asks_nothing
+                 ? kv_stmt_begin_provisional(task, session_kv(s), schemas, n, modes, &p->read, err)
              : shared
                  ? kv_stmt_begin(task, session_kv(s), schemas, n, modes, &p->read, err)
                  : kv_stmt_begin_all_groups(task, session_kv(s), schemas, n, modes, &p->read, err);
@@ -118,6 +134,8 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
         p->reads_locally = false; /* The later timestamp is not closed. */
         return kv_read_finalize(task, kv, &p->read, err);
     }
+    if (!uses_follower)
+        p->reads_locally = is_short(p->plan) && kv_closed_snapshot_is_local(kv, &p->read);
     p->snapshot.may_restart = scans && !finalizes && !calls_stable &&
                               (!kv_read_is_final(&p->read) || OPTIMIZATION(snapshot_not_final));
     return 0;

@@ -6,6 +6,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_first_scan.h"
 
@@ -66,7 +67,7 @@ void kv_snapshot_publish(struct kv_txn *txn)
 int kv_snapshot_acquire_from(struct task *task, struct kv_txn *txn, const uint32_t *groups,
                              uint32_t n_groups, struct err *err)
 {
-    int code = kv_txn_open_groups(task, txn, true, groups, n_groups, false, err);
+    int code = kv_closed_snapshot_acquire(task, txn, groups, n_groups, false, err);
     if (!code)
         kv_snapshot_publish(txn);
     return code;

@@ -254,9 +254,10 @@ int kv_follower_open_group(struct task *task, struct kv_txn *txn, struct txn_cal
                            struct txn_result *result, struct err *err)
 {
     const struct kv_follower_start *start = txn->follower.start;
-    assert(start->choice->kind == KV_FOLLOWER_READ_INDEX && start->choice->group == call->group);
-    return read_index_open(task, txn_local_group(txn->kv, call->group), &start->tables, call,
-                           result, err);
+    assert(start->wanted_ts ||
+           (start->choice->kind == KV_FOLLOWER_READ_INDEX && start->choice->group == call->group));
+    return read_index_open(task, txn_local_group(txn->kv, call->group), &start->tables,
+                           start->wanted_ts, call, result, err);
 }
 
 static bool is_closed(struct kv *kv, const struct kv_follower_start *start, hlc_time ts)

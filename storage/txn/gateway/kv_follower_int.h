@@ -6,10 +6,11 @@
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/route/read_index_request.h"
 
-/* Exists during kv_stmt_begin_on_follower, as txn->follower.start. */
+/* This is txn->follower.start in kv_stmt_begin_on_follower and kv_closed_snapshot_acquire. */
 struct kv_follower_start {
     const struct kv_follower_choice *choice;
     struct table_list tables;
+    hlc_time wanted_ts; /* As in read_index_open. `choice` is NULL if this is set. */
 };
 
 /* Returns whether a replica, which knows no uncommitted rows, may serve the table to the
@@ -23,6 +24,11 @@ bool kv_follower_take_shard_lease(const struct kv_scan *scan);
 /* Sends a TXN_OP_OPEN of a statement for which txn->follower.start is set. */
 int kv_follower_open_group(struct task *task, struct kv_txn *txn, struct txn_call *call,
                            struct txn_result *result, struct err *err) MUST_CHECK;
+
+/* Acts as kv_txn_open_groups for the statement that began last. If possible, the same requests make
+ * the snapshot closed at this node's replicas of all the groups (F10). */
+int kv_closed_snapshot_acquire(struct task *task, struct kv_txn *txn, const uint32_t *groups,
+                               uint32_t count, bool are_all, struct err *err) MUST_CHECK;
 
 /* For a large scan or one in a plan fragment, asks the leaders for the closed timestamps with which
  * the local replicas can serve it (F4). It fails only if the statement is canceled. */

@@ -11,6 +11,21 @@
  * more if that was in vain. */
 enum { SCANS_BEFORE_REQUEST = 2, SCANS_BETWEEN_REQUESTS = 8 };
 
+/* Another group may have raised the snapshot above commits that followed the loss of the
+ * transaction's locks in the stream's group. Only the leader would notice that (L3). */
+static bool needs_lock_check(const struct kv_stream *s)
+{
+    const struct kv_txn *txn = s->scan->txn;
+    const struct kv_read *read = &s->scan->read;
+    if (read->isolation != KV_READ_COMMITTED || read->n_opened < 2 ||
+        (txn->follower.is_below_lock_checks && read->read_ts <= txn->read_ts))
+        return false;
+    for (uint32_t i = 0; i < read->n_holds; i++)
+        if (read->holds[i].group == s->group)
+            return true;
+    return false;
+}
+
 /* Returns the local replica if the stream may be read there once its snapshot is closed. */
 static struct txn_group *find_replica(const struct kv_stream *s)
 {
@@ -19,7 +34,7 @@ static struct txn_group *find_replica(const struct kv_stream *s)
     struct txn_group *g = txn_local_group(scan->kv, s->group);
     if (!g || (g->leading && scan->read.read_ts > atomic_load(&g->closed.newest)))
         return NULL;
-    bool may_read = scan->txn ? kv_follower_may_read(scan->txn, schema)
+    bool may_read = scan->txn ? kv_follower_may_read(scan->txn, schema) && !needs_lock_check(s)
                               : !scan->read.has_writes && schema->home >= PLACE_SYSTEM_STORAGES;
     return may_read && !scan->spec->lock && scan->read.isolation != KV_SERIALIZABLE &&
                    kv_read_is_opened(&scan->read, s->group)

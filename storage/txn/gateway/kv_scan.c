@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/kv_lock_order.h"
 #include "storage/kv_scan_fill.h"
 #include "storage/lsm/lsm_prefetch.h"
 #include "storage/txn/gateway/kv_certify.h"
@@ -55,26 +56,45 @@ static uint32_t *order_spans(struct kv_scan *scan)
     return order;
 }
 
-/* Whether a span may hold rows of the shard. */
-static bool span_touches(const struct kv_scan_spec *spec, uint32_t span, uint32_t shard)
-{
-    int only = kv_schema_shard_of_span(spec->schema, &spec->spans[span]);
-    return only < 0 || (uint32_t)only == shard;
-}
+/* How the spans of a scan are divided among its shards. */
+struct span_routes {
+    const uint32_t *order; /* From order_spans. */
+    /* The only shard of each span, or -1 if it touches all. NULL if the table has one shard. */
+    int *shards;
+};
 
-static bool add_spans(struct kv_scan *scan, struct kv_stream *s, const uint32_t *order)
+static struct span_routes route_spans(struct kv_scan *scan)
 {
     const struct kv_scan_spec *spec = scan->spec;
+    struct span_routes routes = {.order = order_spans(scan)};
+    if (spec->schema->n_shards > 1 && spec->n_spans)
+        routes.shards = arena_alloc(&scan->arena, spec->n_spans * sizeof *routes.shards);
+    for (uint32_t i = 0; routes.shards && i < spec->n_spans; i++)
+        routes.shards[i] = kv_schema_shard_of_span(spec->schema, &spec->spans[i]);
+    return routes;
+}
+
+/* Whether a span may hold rows of the shard. */
+static bool span_touches(const struct span_routes *routes, uint32_t span, int shard)
+{
+    return !routes->shards || routes->shards[span] < 0 || routes->shards[span] == shard;
+}
+
+static void add_spans(struct kv_scan *scan, struct kv_stream *s, const struct span_routes *routes,
+                      uint32_t count)
+{
+    const struct kv_scan_spec *spec = scan->spec;
+    const uint32_t *order = routes->order;
     uint32_t n = 0;
-    s->spans = arena_array(&scan->arena, struct kv_span, spec->n_spans ? spec->n_spans : 1);
+    s->spans = arena_alloc(&scan->arena, count * sizeof *s->spans);
     if (!spec->n_spans) {
         s->spans[n++] = (struct kv_span){.start = (const uint8_t *)""};
     } else {
-        bool all = spec->schema->n_shards == 1;
-        s->ordinals = all && !order ? NULL : arena_array(&scan->arena, uint32_t, spec->n_spans);
+        bool all = count == spec->n_spans;
+        s->ordinals = all && !order ? NULL : arena_array(&scan->arena, uint32_t, count);
         for (uint32_t i = 0; i < spec->n_spans; i++) {
             uint32_t span = order ? order[i] : i;
-            if (!all && !span_touches(spec, span, s->spec.shard))
+            if (!all && !span_touches(routes, span, s->spec.shard))
                 continue;
             if (s->ordinals)
                 s->ordinals[n] = span;
@@ -86,13 +106,17 @@ static bool add_spans(struct kv_scan *scan, struct kv_stream *s, const uint32_t 
     }
     s->spec.spans = s->spans;
     s->spec.n_spans = n;
-    return n > 0;
 }
 
-static void add_stream(struct kv_scan *scan, uint16_t shard, const uint32_t *order)
+static void add_stream(struct kv_scan *scan, uint16_t shard, const struct span_routes *routes)
 {
     const struct kv_scan_spec *spec = scan->spec;
-    struct kv_stream *s = &scan->streams[scan->n_streams];
+    uint32_t count = !spec->n_spans;
+    for (uint32_t i = 0; i < spec->n_spans; i++)
+        count += span_touches(routes, i, shard);
+    if (!count)
+        return;
+    struct kv_stream *s = memset(&scan->streams[scan->n_streams++], 0, sizeof *s);
     assert(shard < spec->schema->n_shards);
     s->scan = scan;
     s->group = kv_group_of(scan->kv, spec->schema, shard);
@@ -109,8 +133,26 @@ static void add_stream(struct kv_scan *scan, uint16_t shard, const uint32_t *ord
         .shard = shard,
         .rows_wanted = s->limit <= BATCH_ROWS ? (uint32_t)s->limit : 0,
     };
-    if (add_spans(scan, s, order))
-        scan->n_streams++;
+    add_spans(scan, s, routes, count);
+}
+
+static int compare_streams(const void *left, const void *right)
+{
+    const struct kv_stream *a = left, *b = right;
+    return a->group != b->group ? (int)a->group - (int)b->group : a->spec.shard - b->spec.shard;
+}
+
+static void add_streams(struct kv_scan *scan, uint32_t shard_count)
+{
+    const struct kv_scan_spec *spec = scan->spec;
+    struct span_routes routes = route_spans(scan);
+    bool is_one = routes.shards && spec->n_spans == 1 && routes.shards[0] >= 0;
+    scan->streams = arena_alloc(&scan->arena, (is_one ? 1 : shard_count) * sizeof *scan->streams);
+    for (uint32_t i = 0; i < shard_count; i++)
+        add_stream(scan, spec->shards ? spec->shards[i] : (uint16_t)i, &routes);
+    /* Rows that may be locked come in the order in which kv_lock visits the groups (W7). */
+    if (scan->n_streams > 1 && scan->txn && spec->with_key && !spec->shards && !scan->merges)
+        qsort(scan->streams, scan->n_streams, sizeof *scan->streams, compare_streams);
 }
 
 static int enroll_streams(struct task *task, struct kv_scan *scan, struct err *err)
@@ -136,14 +178,11 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     scan->spec = spec;
     scan->merges = spec->ordered && n > 1;
     scan->with_key = spec->with_key || scan->merges || spec->lock;
-    scan->streams = arena_array(&scan->arena, struct kv_stream, n);
     if (txn)
         txn->retry = KV_RETRY_NONE;
     if (txn && txn->serial)
         kv_serial_use(txn, spec->schema);
-    const uint32_t *order = order_spans(scan);
-    for (uint32_t i = 0; i < n; i++)
-        add_stream(scan, spec->shards ? spec->shards[i] : (uint16_t)i, order);
+    add_streams(scan, n);
     scan->merges &= scan->n_streams > 1;
     int code = txn && txn->deferred_read == read ? kv_first_scan_prepare(task, scan, err) : 0;
     if (!code && txn && txn->serial && !kv_is_temp(spec->schema->id))
@@ -190,7 +229,10 @@ static int next_in_turn(struct task *task, struct kv_scan *scan, uint32_t rows_m
 {
     *out = NULL;
     while (scan->at_stream < scan->n_streams) {
-        int code = kv_stream_next(task, &scan->streams[scan->at_stream], rows_max, out, err);
+        struct kv_stream *s = &scan->streams[scan->at_stream];
+        *out = s->batch; /* next_gathered had no room for it. */
+        s->batch = NULL;
+        int code = *out ? 0 : kv_stream_next(task, s, rows_max, out, err);
         if (code || *out)
             return code;
         code = prefetch_streams(task, scan, ++scan->at_stream, err);
@@ -243,6 +285,73 @@ static void set_rows(struct batch *batch, uint32_t n)
     batch->n_rows = n;
     for (uint32_t c = 0; c < batch->n_cols; c++)
         batch->cols[c].n = n;
+}
+
+/* Returns whether the scan may read beyond a short batch. With tests, the next row of a range could
+ * be far away. */
+static bool may_gather(const struct kv_scan *scan)
+{
+    const struct kv_scan_spec *spec = scan->spec;
+    return scan->n_streams > 1 && spec->n_spans && (spec->spans->point || !spec->n_tests) &&
+           OPTIMIZATION(gathered_shard_rows);
+}
+
+/* Flattens the batch, and returns the size of its values of variable length. */
+static uint64_t flatten_batch(struct batch *batch)
+{
+    uint64_t bytes = 0;
+    for (struct vec *v = batch->cols; v < batch->cols + batch->n_cols; v++) {
+        vec_flatten(v, batch->sel, batch->n_sel, batch->arena);
+        for (uint32_t i = 0; v->kind == PHYS_BYTES && i < batch_count(batch); i++)
+            if (!vec_is_null(v, batch_row(batch, i)))
+                bytes += ((const struct bytes_view *)v->data)[batch_row(batch, i)].len;
+    }
+    return bytes;
+}
+
+static void append_rows(struct batch *to, const struct batch *from)
+{
+    for (uint32_t c = 0; c < to->n_cols; c++) {
+        for (uint32_t i = 0; i < batch_count(from); i++) {
+            struct datum value = vec_datum(&from->cols[c], batch_row(from, i));
+            vec_put(&to->cols[c], to->n_rows + i, &value, to->arena);
+        }
+    }
+    to->n_rows += batch_count(from);
+}
+
+/* Acts as next_in_turn, but combines the short batches of consecutive shards. The consumer then
+ * makes one lookup, lock request or write for all of them. */
+static int next_gathered(struct task *task, struct kv_scan *scan, uint32_t rows_max,
+                         struct batch **out, struct err *err)
+{
+    enum { BATCHES_MAX = 64, SHORT_ROWS = 64, BYTES_MAX = 128 << 10 };
+    struct batch *batches[BATCHES_MAX], *next = NULL;
+    uint32_t count = 0, rows = 0, room = rows_max < KV_ORDERED_ROWS ? rows_max : KV_ORDERED_ROWS;
+    uint64_t bytes = 0;
+    int code = 0;
+    while (count < BATCHES_MAX && rows < room &&
+           !(code = next_in_turn(task, scan, rows_max - rows, &next, err)) && next) {
+        if (batch_count(next) > SHORT_ROWS || rows + batch_count(next) > room ||
+            (bytes += flatten_batch(next)) > BYTES_MAX)
+            break;
+        rows += batch_count(next);
+        batches[count++] = next;
+        next = NULL;
+    }
+    if (!code && count && next)
+        scan->streams[scan->at_stream].batch = next;
+    if (!code && count <= 1) {
+        *out = count ? batches[0] : next;
+        return 0;
+    }
+    *out = code ? NULL : make_output(scan, rows);
+    for (uint32_t i = 0; i < count; i++) {
+        if (*out)
+            append_rows(*out, batches[i]);
+        batch_destroy(batches[i]);
+    }
+    return code;
 }
 
 static bool precedes(const struct kv_scan *scan, const struct kv_stream *a,
@@ -461,8 +570,9 @@ int kv_scan_next(struct task *task, struct kv_scan *scan, uint32_t rows_max, str
         expect_few_rows(scan, rows);
     scan->begun = true;
     for (;;) {
-        int code = scan->merges ? next_merged(task, scan, rows, &batch, err)
-                                : next_in_turn(task, scan, rows, &batch, err);
+        int code = scan->merges       ? next_merged(task, scan, rows, &batch, err)
+                   : may_gather(scan) ? next_gathered(task, scan, rows, &batch, err)
+                                      : next_in_turn(task, scan, rows, &batch, err);
         if (!code && batch && scan->spec->lock) {
             code = lock_batch(task, scan, batch, &batch, err);
             if (!code && !batch)

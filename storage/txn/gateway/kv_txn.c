@@ -466,7 +466,8 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bo
         return kv_lazy_snapshot_acquire(task, txn, &request, err);
     if (all)
         n = list_groups(txn, true, schemas, n_schemas, groups, max);
-    return kv_txn_open_groups(task, txn, names, groups, n, n == max, err);
+    return names ? kv_closed_snapshot_acquire(task, txn, groups, n, n == max, err)
+                 : kv_txn_open_groups(task, txn, false, groups, n, n == max, err);
 }
 
 void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,

@@ -1,9 +1,11 @@
 /* Writing and locking at the gateway: one request a group for each batch of rows. */
 #include <assert.h>
+#include <stdlib.h>
 
 #include "base/buf.h"
 #include "base/config/optimization.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_lock_order.h"
 #include "storage/kv_row.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store_stall.h"
@@ -105,7 +107,24 @@ static void run_share(struct task *task, void *arg)
         task_group_fail(call->children, &err);
 }
 
-/* Groups led elsewhere are asked at the same time. */
+/* Two statements that lock the same rows in all groups at once could each win in one group, and
+ * would then deadlock (transactions.md, W7). */
+static bool needs_order(const struct share_work *work)
+{
+    const struct kv_lock_request *request = work->request;
+    const struct kv_write *write = work->write;
+    if (write)
+        return (work->flags & TXN_WRITE_UNCHANGED || write->op == KV_INSERT) &&
+               write->wait == KV_WAIT && write->n_rows <= KV_ORDERED_ROWS;
+    return request->wait == KV_WAIT && request->n_rows <= KV_ORDERED_ROWS;
+}
+
+static int compare_shares(const void *a, const void *b)
+{
+    return (int)((const struct share *)a)->group - (int)((const struct share *)b)->group;
+}
+
+/* Asks the groups at the same time, unless their order matters. */
 static int do_shares(struct task *task, const struct share_work *work, const struct shares *shares,
                      struct err *err)
 {
@@ -113,6 +132,12 @@ static int do_shares(struct task *task, const struct share_work *work, const str
     int code = 0;
     if (shares->n <= 1)
         return shares->n ? do_share(task, work, &shares->list[0], err) : 0;
+    if (needs_order(work)) {
+        qsort(shares->list, shares->n, sizeof *shares->list, compare_shares);
+        for (uint32_t s = 0; s < shares->n && !code; s++)
+            code = do_share(task, work, &shares->list[s], err);
+        return code;
+    }
     struct share_call calls[shares->n];
     for (uint32_t s = 0; s < shares->n; s++) /* the array of parts may not move any more */
         (void)kv_txn_part(work->txn, shares->list[s].group);

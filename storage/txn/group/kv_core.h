@@ -235,6 +235,9 @@ struct kv_follower_state {
     hlc_time counted_ts;
     uint8_t remote_scans[16];
     bool may_lease_shard; /* See kv_follower_allow_shard_lease. */
+    /* Whether the last statement's snapshot is below the clocks at which its groups checked the
+     * transaction's locks (F10). */
+    bool is_below_lock_checks;
 };
 
 struct kv_txn {

@@ -43,6 +43,17 @@ static void put_closed(struct txn_group *g, const struct table_list *tables, nod
     buf_put_le64(out, g->applied);
 }
 
+/* Returns a readable timestamp at or above every commit that the group has applied (F10). */
+static hlc_time find_floor(const struct txn_group *g)
+{
+    const hlc_time bounds[] = {g->newest_ts, g->start_clock, g->young,
+                               group_gc_threshold(g->group)};
+    hlc_time ts = 0;
+    for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
+        ts = bounds[i] > ts ? bounds[i] : ts;
+    return ts;
+}
+
 int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn_call *call,
                         struct txn_result *result, struct err *err)
 {
@@ -59,6 +70,7 @@ int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn
         return err_set(err, ERR_PROTOCOL_VIOLATION, "read index request is malformed");
     for (uint32_t i = 0; flags & READ_INDEX_LEASES && i < tables.n; i++)
         read_leases_prepare(task, g, tables.ids[i]);
+    raft_index applied = g->applied;
     if (flags & READ_INDEX_OPENS) {
         struct txn_call open = *call;
         open.op = TXN_OP_OPEN;
@@ -70,7 +82,12 @@ int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn
     }
     if (!txn_is_serving(g, result))
         return 0;
+    /* The body lists the undecided transactions. If entries were applied, the request has waited
+     * for the holder of a table lock, which may have committed in other groups only. */
+    bool needs_clock = result->body.len || g->applied != applied;
     put_closed(g, &tables, flags & READ_INDEX_LEASES ? call->txn.gateway : 0, &result->body);
+    if (flags & READ_INDEX_FLOOR)
+        buf_put_le64(&result->body, needs_clock ? result->clock : find_floor(g));
     /* The leader may have been paused since the check above (R5). */
     if (txn_is_serving(g, result) && known_index < g->applied && call->txn.gateway != g->kv->self)
         group_announce_commit(g->group);

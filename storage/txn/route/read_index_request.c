@@ -16,6 +16,7 @@ struct request {
     struct table_list tables;
     uint8_t flags;
     struct read_index response;
+    hlc_time snapshot_ts; /* With READ_INDEX_FLOOR, the response raises it to the floor. */
     bool has_caught_up;
 };
 
@@ -36,6 +37,7 @@ struct txn_group *read_index_replica(struct kv *kv, uint32_t group)
 static bool take_response(struct request *r, struct buf *body)
 {
     size_t len = (size_t)r->tables.n * READ_INDEX_TABLE_BYTES + READ_INDEX_GROUP_BYTES;
+    len += r->flags & READ_INDEX_FLOOR ? sizeof(hlc_time) : 0;
     if (body->len < len)
         return false;
     body->len -= len;
@@ -46,6 +48,8 @@ static bool take_response(struct request *r, struct buf *body)
     }
     r->response.group_ts = buf_take_le64(&in);
     r->response.index = buf_take_le64(&in);
+    hlc_time floor_ts = r->flags & READ_INDEX_FLOOR ? buf_take_le64(&in) : 0;
+    r->snapshot_ts = floor_ts > r->snapshot_ts ? floor_ts : r->snapshot_ts;
     return true;
 }
 
@@ -109,6 +113,8 @@ static int send_request(struct task *task, struct request *r, struct txn_call ca
         return code;
     if (!take_response(r, &result->body))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "read index response is malformed");
+    if (r->flags & READ_INDEX_FLOOR)
+        result->clock = r->snapshot_ts;
     if (!opens || closes(r, result->clock))
         store_response(task, r, &start);
     if (!r->has_caught_up)
@@ -117,9 +123,13 @@ static int send_request(struct task *task, struct request *r, struct txn_call ca
 }
 
 int read_index_open(struct task *task, struct txn_group *g, const struct table_list *tables,
-                    const struct txn_call *open, struct txn_result *result, struct err *err)
+                    hlc_time wanted_ts, const struct txn_call *open, struct txn_result *result,
+                    struct err *err)
 {
-    struct request r = {.g = g, .tables = *tables, .flags = READ_INDEX_OPENS};
+    struct request r = {.g = g,
+                        .tables = *tables,
+                        .flags = READ_INDEX_OPENS | (wanted_ts ? READ_INDEX_FLOOR : 0),
+                        .snapshot_ts = wanted_ts};
     return send_request(task, &r, *open, result, err);
 }
 

@@ -13,9 +13,10 @@ static inline uint64_t read_index_clock_us(const struct kv *kv)
 /* Returns this node's replica of the group if follower reads can use it, and otherwise NULL. */
 struct txn_group *read_index_replica(struct kv *kv, uint32_t group);
 /* Sends a snapshot request (TXN_OP_OPEN) as txn_send does, and asks for closed timestamps of the
- * tables in the same message. */
+ * tables in the same message. If `wanted_ts` is not 0, result->clock is the larger of that
+ * timestamp and the group's snapshot floor, instead of the leader's clock. */
 int read_index_open(struct task *task, struct txn_group *g, const struct table_list *tables,
-                    const struct txn_call *open, struct txn_result *result,
+                    hlc_time wanted_ts, const struct txn_call *open, struct txn_result *result,
                     struct err *err) MUST_CHECK;
 /* Asks for closed timestamps, and gives up silently after a short time. */
 void read_index_request(struct task *task, struct txn_group *g, const struct table_list *tables);
