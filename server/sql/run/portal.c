@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "executor/exec_first_rows.h"
 #include "executor/exec_snapshot.h"
 #include "executor/exec_timing.h"
 #include "planner/catalog/catalog_temp.h"
@@ -416,6 +417,8 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
         exec_measure_total(p->exec);
     if (defers)
         exec_defer_snapshot(p->exec);
+    if (p->is_cursor)
+        exec_prefer_first_rows(p->exec);
     p->state = PORTAL_OPEN;
     return 0;
 }
@@ -626,6 +629,8 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
         exec_set_task(p->exec, task);
     if (p->stores)
         return run_stored(task, s, p, target, err);
+    if (p->exec && target->rows_max)
+        exec_prefer_first_rows(p->exec);
     while (p->exec) {
         uint64_t want = target->rows_max ? target->rows_max - target->rows : BATCH_ROWS;
         if (!want) {

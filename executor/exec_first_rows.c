@@ -1,0 +1,36 @@
+/* exec_first_rows.c: finds the fragments that would delay the first rows of a plan. */
+#include "executor/exec_first_rows.h"
+
+#include "base/config/optimization.h"
+#include "executor/exec_int.h"
+#include "executor/fragment.h"
+#include "planner/cost/cost.h"
+
+enum { DEPTH_MAX = 64 }; /* Deeper operators are not examined. */
+
+/* Returns whether rows could stream from a leaf of the subtree to the client, but for an exchange
+ * that collects them. `is_collected` says that there is such an exchange above the subtree. */
+static bool delays_rows(const struct exec_plan *plan, const struct plan_op *op, bool is_collected,
+                        uint32_t depth)
+{
+    while (op->kind == PLAN_OP_EXCHANGE) {
+        const struct plan_exchange *exchange = (const struct plan_exchange *)op;
+        is_collected |= !exchange->repeats_order;
+        op = plan_at(&plan->plan, fragment_of(plan, exchange)->root, struct plan_op);
+    }
+    for (int i = 0; i < op->n_children && depth < DEPTH_MAX; i++)
+        if (!cost_is_breaker(op->kind, i) &&
+            delays_rows(plan, plan_at(&plan->plan, op->children[i], struct plan_op), is_collected,
+                        depth + 1))
+            return true;
+    return is_collected && !op->n_children;
+}
+
+void exec_prefer_first_rows(struct exec *x)
+{
+    if (x->env.remote && x->plan->head->fragments.n > 1 && !x->root->actual.executed &&
+        x->plan->head->command == PLAN_SELECT &&
+        x->plan->head->cost_est >= (float)OPTIMIZATION(first_rows_cost_us) &&
+        delays_rows(x->plan, x->root->plan, false, 0))
+        x->env.remote = NULL;
+}
