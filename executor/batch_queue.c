@@ -1,6 +1,7 @@
 /* batch_queue.c: a queue of batches that continues in a temporary file when memory is short. */
 #include "executor/batch_queue.h"
 
+#include "executor/rows/row_store.h"
 #include "executor/spill.h"
 
 int batch_queue_push(struct exec *x, struct batch_queue *queue, const struct batch *rows,
@@ -48,6 +49,42 @@ int batch_queue_pop(struct exec *x, struct batch_queue *queue, struct batch **ou
         *out = decoded;
     }
     if (++queue->popped_count == queue->pushed_count)
+        batch_queue_clear(queue);
+    return 0;
+}
+
+/* Returns how many of the oldest batches are in memory and fit into one batch. */
+static uint32_t count_fitting(const struct batch_queue *queue, uint32_t rows_max)
+{
+    enum { BYTES_MAX = 512 << 10 };
+    uint64_t rows = 0, bytes = 0, end = queue->popped_count;
+    for (; end < queue->memory.n; end++) {
+        rows += queue->memory.batches[end]->n_rows;
+        bytes += queue->memory.batches[end]->arena->total_bytes;
+        if (rows > rows_max || bytes > BYTES_MAX)
+            break;
+    }
+    return (uint32_t)(end - queue->popped_count);
+}
+
+int batch_queue_pop_combined(struct exec *x, struct batch_queue *queue, uint32_t rows_max,
+                             struct batch **out, struct err *err)
+{
+    uint32_t count = queue->file ? 0 : count_fitting(queue, rows_max);
+    if (count < 2)
+        return batch_queue_pop(x, queue, out, err);
+    struct batch **batches = queue->memory.batches + queue->popped_count;
+    struct row_store rows;
+    row_store_init(&rows, batches[0]->n_cols, x->env.account);
+    for (uint32_t i = 0; i < count; i++) {
+        row_store_add(&rows, batches[i], NULL);
+        batch_destroy(batches[i]);
+        batches[i] = NULL;
+    }
+    *out = row_store_batch(&rows, 0, rows.n, true, x->env.account);
+    row_store_clear(&rows);
+    queue->popped_count += count;
+    if (batch_queue_is_empty(queue))
         batch_queue_clear(queue);
     return 0;
 }

@@ -29,6 +29,9 @@ MUST_CHECK int batch_queue_fill(struct batch_queue *queue, struct op *child, con
 /* Removes the oldest batch and gives it to the caller. *out is NULL if the queue is empty. */
 MUST_CHECK int batch_queue_pop(struct exec *x, struct batch_queue *queue, struct batch **out,
                                struct err *err);
+/* Acts as batch_queue_pop, but combines short batches into one of up to `rows_max` rows. */
+MUST_CHECK int batch_queue_pop_combined(struct exec *x, struct batch_queue *queue,
+                                        uint32_t rows_max, struct batch **out, struct err *err);
 /* Drops all batches and removes the file. */
 void batch_queue_clear(struct batch_queue *queue);
 

@@ -55,8 +55,10 @@ struct exec_foreign {
     const uint32_t *types;       /* of the values, in the constraint's order */
     const struct datum *key;     /* the referenced key: removed, changed or missing */
     const struct datum *new_key; /* NULL: the row was deleted, or a violation */
-    uint32_t key_count;          /* An ON DELETE action may have several consecutive keys. */
-    bool is_immediate;           /* The violation may not be deferred. */
+    /* An action may have several consecutive keys. The session may leave an ON UPDATE action with
+     * several keys unsettled, and is then asked for one key at a time. */
+    uint32_t key_count;
+    bool is_immediate; /* The violation may not be deferred. */
     /* The violation is void if the referenced key exists again (reverse), or if no row references
      * the missing key any more. */
     bool rechecks;

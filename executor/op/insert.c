@@ -94,6 +94,23 @@ static int check_null_keys(struct insert_op *ins, uint32_t index, struct batch *
     return row < rows->n_rows ? target_duplicate(t, 0, rows, row, err) : 0;
 }
 
+/* Writes the live rows to the indexes from ins->order[*at] on in which they cannot conflict, and
+ * advances *at past these. */
+static int write_plain_entries(struct insert_op *ins, struct batch *rows, const bool *live,
+                               uint32_t *at, struct err *err)
+{
+    struct target *t = &ins->target;
+    struct index_write *puts = arena_array(rows->arena, struct index_write, t->n_indexes - *at);
+    uint32_t count = 0;
+    for (; *at < t->n_indexes; ++*at) {
+        uint32_t x = ins->order[*at];
+        if (t->indexes[x].plan->unique || t->indexes[x].exclusion)
+            break;
+        puts[count++] = (struct index_write){.index = x, .op = KV_PUT, .rows = rows, .pick = live};
+    }
+    return target_write_all(t, puts, count, rows->arena, err);
+}
+
 /* Writes rows one index after another; on a conflict in an arbiter the row is taken out again, and
  * conflict_at says where in ins->order that was. */
 static int write_rows(struct insert_op *ins, struct batch *rows, bool *live, uint32_t *conflict_at,
@@ -105,6 +122,10 @@ static int write_rows(struct insert_op *ins, struct batch *rows, bool *live, uin
         return target_insert(t, &ins->op, rows, err);
     uint8_t *results = arena_array(rows->arena, uint8_t, n + 1);
     for (uint32_t at = 0; at < t->n_indexes; at++) {
+        if (at && !ins->bulk && write_plain_entries(ins, rows, live, &at, err))
+            return err->code;
+        if (at == t->n_indexes)
+            break;
         uint32_t x = ins->order[at];
         bool unique = t->indexes[x].plan->unique;
         int rc = t->indexes[x].exclusion

@@ -28,6 +28,7 @@
 #include "executor/write/update_lock.h"
 #include "executor/write/write_all.h"
 #include "executor/write/writers.h"
+#include "storage/kv_lock_order.h"
 #include "types/type/type.h"
 
 struct modify_op {
@@ -184,7 +185,10 @@ static int follow_table(struct modify_op *m, struct batch *old, struct batch *ne
 {
     struct target *t = &m->target;
     t->first_index = 1;
+    bool is_few = OPTIMIZATION(combined_requests) && !m->op.actual.deleted &&
+                  old->n_rows <= KV_ORDERED_ROWS;
     int rc = new_rows ? target_replace(t, old, new_rows, err)
+             : is_few ? target_remove(t, old, NULL, err)
                       : index_delete_batch_add(&m->removals, t, old, err);
     t->first_index = 0;
     return rc ? rc : report_rows(m, old, new_rows, err);
@@ -484,7 +488,10 @@ static int modify_all(struct modify_op *m, struct err *err)
     struct batch *rows;
     int rc = 0;
     group.count = group.row_count = 0;
-    while (!rc && !(rc = batch_queue_pop(m->op.x, &m->in, &rows, err)) && rows) {
+    /* Every batch costs requests to all the groups of its rows and of their index entries. */
+    bool combines = OPTIMIZATION(batch_merging) && !m->plan->role.leaves;
+    uint32_t most = combines ? KV_ORDERED_ROWS : 0;
+    while (!rc && !(rc = batch_queue_pop_combined(m->op.x, &m->in, most, &rows, err)) && rows) {
         bool may_group = !m->update && !m->may_repeat && may_write_at_once(m, rows);
         if (!may_group || group.count == sizeof group.batches / sizeof(struct batch *) ||
             group.row_count + rows->n_rows > INDEX_DELETE_REQUEST_ROWS)

@@ -10,7 +10,8 @@
  *   that do not pass stay pending and report their errors in order. The referenced rows of all
  *   foreign keys are first looked for together (lock_parents), which settles nearly all checks.
  * - ON DELETE actions run as one statement for many keys if the session finds that the order of all
- *   the cascades does not matter (trigger_host.is_order_free).
+ *   the cascades does not matter (trigger_host.is_order_free). So do the ON UPDATE actions of
+ *   an UPDATE without AFTER triggers in which no row takes the key of another.
  */
 #include <stdlib.h>
 
@@ -250,6 +251,23 @@ static bool may_batch_actions(struct firing *firing)
     return firing->may_batch_actions;
 }
 
+/* Returns whether the session may be offered the ON UPDATE actions of `step` together. */
+static bool may_batch_updates(const struct firing *firing, const struct event *events,
+                              uint32_t count, const struct after_step *step)
+{
+    const struct after_source *source = events[0].source;
+    if (firing->root_count != 1 || source != firing->queue->sources[0] ||
+        (step->moves && !key_moves_are_independent(step->moves)))
+        return false;
+    for (uint32_t k = 0; k < source->step_count; k++)
+        if (source->steps[k].trigger)
+            return false;
+    for (uint32_t i = 0; i < count; i++)
+        if (events[i].source == source && (events[i].type & TRIGGER_EVENTS) != TRIGGER_UPDATE)
+            return false;
+    return true;
+}
+
 /* Counts the events of the written table events[0].source in which step `index` is in `state`. */
 static uint32_t count_steps(const struct event *events, uint32_t count, uint32_t index,
                             uint8_t state)
@@ -277,6 +295,20 @@ static struct datum *collect_keys(struct event *events, uint32_t index, uint8_t 
                  keys + (size_t)k * plan->columns.n);
         states[k++] = &events[i].states[index];
     }
+    return keys;
+}
+
+/* Returns the updated keys of the `n` UPDATE events in which step `index` is pending. */
+static struct datum *collect_new_keys(const struct event *events, uint32_t index, uint32_t n,
+                                      struct arena *arena)
+{
+    const struct after_source *source = events[0].source;
+    const struct after_step *step = &source->steps[index];
+    size_t width = step->key.plan->columns.n;
+    struct datum *keys = arena_array(arena, struct datum, n * width);
+    for (uint32_t i = 0, k = 0; k < n; i++)
+        if (events[i].source == source && events[i].states[index] == AFTER_STEP_PENDING)
+            copy_key(source, step, decode_event(&events[i]).new_row, keys + k++ * width);
     return keys;
 }
 
@@ -348,8 +380,10 @@ static int batch_step(struct firing *firing, struct event *events, uint32_t coun
     const struct plan_foreign_key *plan = step->key.plan;
     bool acts = plan->action && state == AFTER_STEP_PENDING;
     uint32_t n = count_steps(events, count, index, state);
-    if (n < (acts ? OPTIMIZATION(foreign_key_action_rows) : OPTIMIZATION(foreign_key_check_rows)) ||
-        (acts && !may_batch_actions(firing)))
+    if (n < (acts ? OPTIMIZATION(foreign_key_action_rows) : OPTIMIZATION(foreign_key_check_rows)))
+        return 0;
+    bool updates = acts && may_batch_updates(firing, events, count, step), has_acted = false;
+    if (acts && !updates && !may_batch_actions(firing))
         return 0;
     struct arena arena;
     arena_init(&arena, firing->arena.account);
@@ -357,11 +391,12 @@ static int batch_step(struct firing *firing, struct event *events, uint32_t coun
     struct datum *keys = collect_keys(events, index, state, n, states, &arena);
     bool *passes = arena_array(&arena, bool, n);
     struct foreign_key *key = prepare_key(firing->queue, source, step);
-    int rc = acts ? foreign_act(key, keys, NULL, n, err)
+    struct datum *new_keys = updates ? collect_new_keys(events, index, n, &arena) : NULL;
+    int rc = acts ? foreign_act(key, keys, new_keys, n, &has_acted, err)
                   : foreign_check_batch(key, keys, n, passes, &arena, err);
     firing->queue->epoch += acts;
     for (uint32_t k = 0; k < n; k++) {
-        if (acts)
+        if (has_acted)
             *states[k] = foreign_checks_action(key) ? AFTER_STEP_ACTED : AFTER_STEP_DONE;
         else if (passes[k])
             *states[k] = AFTER_STEP_DONE;

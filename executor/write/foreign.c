@@ -400,14 +400,15 @@ static int ask_session(struct foreign_key *key, struct exec_foreign event,
     if (bug_if(!x->env.foreign, err))
         return err->code;
     arena_init(&arena, x->env.account);
-    struct datum *keys = arena_array(&arena, struct datum, (size_t)(event.key_count + 1) * n);
+    size_t value_count = (size_t)event.key_count * n;
+    struct datum *keys = arena_array(&arena, struct datum, (new_values ? 2 : 1) * value_count);
     for (uint32_t k = 0; k < n; k++) {
         uint32_t at = plan_list_get(&x->plan->plan, f->places, k);
         types[at] = own_type(key->target, f, k);
         for (size_t i = 0; i < event.key_count; i++)
             keys[i * n + at] = values[i * n + k];
-        if (new_values)
-            keys[n + at] = new_values[k];
+        for (size_t i = 0; new_values && i < event.key_count; i++)
+            keys[value_count + i * n + at] = new_values[i * n + k];
     }
     event.constraint_oid = f->oid;
     event.child_oid = f->reverse ? f->other_oid : key->target->plan->table_oid;
@@ -415,7 +416,7 @@ static int ask_session(struct foreign_key *key, struct exec_foreign event,
     event.n = n;
     event.types = types;
     event.key = keys;
-    event.new_key = new_values ? keys + n : NULL;
+    event.new_key = new_values ? keys + value_count : NULL;
     bool computes = compute_hold(x->env.task);
     int rc = x->env.foreign(x->env.foreign_ctx, x->env.task, &event, settled, err);
     compute_close(x->env.task, computes);
@@ -424,15 +425,14 @@ static int ask_session(struct foreign_key *key, struct exec_foreign event,
 }
 
 int foreign_act(struct foreign_key *key, const struct datum *values, const struct datum *new_values,
-                uint32_t count, struct err *err)
+                uint32_t count, bool *has_acted, struct err *err)
 {
     struct trigger_host *host = key->target->x->env.triggers;
     struct exec_foreign event = {.action = key->plan->action, .key_count = count};
-    bool settled;
     if (bug_if(!host, err))
         return err->code;
     host->action_queue = key->queue;
-    int rc = ask_session(key, event, values, new_values, &settled, err);
+    int rc = ask_session(key, event, values, new_values, has_acted, err);
     host->action_queue = NULL;
     key->searched = NULL;
     return rc;
@@ -448,7 +448,8 @@ bool foreign_checks_action(const struct foreign_key *key)
 int foreign_enforce(struct foreign_key *key, const struct datum *values,
                     const struct datum *new_values, struct err *err)
 {
-    if (foreign_act(key, values, new_values, 1, err))
+    bool has_acted;
+    if (foreign_act(key, values, new_values, 1, &has_acted, err))
         return err->code;
     if (!foreign_checks_action(key) ||
         (new_values && is_equal_key(key->target, key->plan, values, new_values)))

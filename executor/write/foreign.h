@@ -38,9 +38,10 @@ bool foreign_is_affected(struct target *t, const struct plan_foreign_key *f,
 MUST_CHECK int foreign_check(struct foreign_key *key, const struct datum *values, struct err *err);
 /* Runs the referential action, such as CASCADE, for `count` keys that are stored one after another
  * in `values`. `new_values` is NULL if the referenced rows were deleted. Otherwise it holds the
- * updated key, and `count` must be 1. */
+ * updated keys. *has_acted is false if several updated keys must be passed one at a time. */
 MUST_CHECK int foreign_act(struct foreign_key *key, const struct datum *values,
-                           const struct datum *new_values, uint32_t count, struct err *err);
+                           const struct datum *new_values, uint32_t count, bool *has_acted,
+                           struct err *err);
 /* Returns whether the constraint must still be checked with foreign_check after foreign_act has run
  * its referential action. */
 bool foreign_checks_action(const struct foreign_key *key);

@@ -32,6 +32,7 @@ struct key_moves {
     struct key_use *uses; /* The moves that use each key, indexed by its entry number in `keys`. */
     uint32_t use_capacity;
     struct move *first, *last; /* `first` is the oldest move whose event has not fired. */
+    bool reuses_keys;
 };
 
 struct key_moves *key_moves_create(uint32_t column_count, struct mem_account *account)
@@ -104,13 +105,20 @@ void key_moves_add(struct key_moves *moves, uint64_t statement, uint64_t offset,
     moves->last = move;
 
     struct key_use *use = find_use(moves, statement, types, key);
+    moves->reuses_keys |= use->giver || use->taker;
     use->giver = move;
     if (use->taker)
         use->taker->waits_for = move;
     use = find_use(moves, statement, types, new_key);
+    moves->reuses_keys |= use->giver != NULL;
     use->taker = move;
     if (use->giver != move)
         move->waits_for = use->giver;
+}
+
+bool key_moves_are_independent(const struct key_moves *moves)
+{
+    return !moves->reuses_keys;
 }
 
 static int refuse_cycle(const struct foreign_key *key, struct err *err)

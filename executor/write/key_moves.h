@@ -21,6 +21,8 @@ void key_moves_destroy(struct key_moves *moves); /* Accepts NULL. */
  * changes with the same `statement` number are ordered relative to each other. */
 void key_moves_add(struct key_moves *moves, uint64_t statement, uint64_t offset,
                    const uint32_t *types, const struct datum *key, const struct datum *new_key);
+/* Returns whether no new key equals an old key, so that the cascades may run in any order. */
+bool key_moves_are_independent(const struct key_moves *moves);
 /* Runs ON UPDATE CASCADE for the key change that is queued at `offset`, after the cascades that
  * must free its new key first. Does nothing if it has already run. Keys that are exchanged in a
  * cycle fail with feature_not_supported. */

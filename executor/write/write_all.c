@@ -7,6 +7,7 @@
 #include "executor/write/duplicate.h"
 #include "executor/write/trigger.h"
 #include "storage/kv_write_many.h"
+#include "types/index/index_class.h"
 
 /* The state of one call of target_write_all. */
 struct writing {
@@ -22,6 +23,8 @@ struct writing {
     uint32_t *sources, **positions;
     /* For each encoded write, the enum kv_row_result of each row of its batch. */
     uint8_t **results;
+    /* For each encoded write to an inverted index, the entries that are not written yet. */
+    struct item_list *entries;
     /* The error from encoding the next write, or NULL. A violation in an earlier write precedes it.
      */
     struct err *failure;
@@ -71,22 +74,57 @@ static uint8_t classify(const struct target *t, const struct index_write *write)
     return is_watched ? KV_WRITE_LOCKED : KV_WRITE_BUFFERABLE;
 }
 
-/* Encodes the writes up to the first that has entries in an inverted index. */
+static bool is_inverted(const struct writing *w, uint32_t at)
+{
+    return w->t->indexes[w->writes[at].index].plan->items.n > 0;
+}
+
+/* Returns whether the rows are so small that their inverted index entries can be listed at once. */
+static bool has_few_items(struct batch *rows)
+{
+    enum { ROW_BYTES = 128 };
+    int64_t room = OPTIMIZATION(combined_item_bytes) - (int64_t)rows->n_rows * ROW_BYTES;
+    for (const struct vec *v = rows->cols; room >= 0 && v < rows->cols + rows->n_cols; v++)
+        for (uint32_t r = 0; v->kind == PHYS_BYTES && r < rows->n_rows; r++)
+            room -= vec_is_null(v, r) ? 0 : vec_datum(v, r).u.bytes.len;
+    return room >= 0;
+}
+
+static int encode_next_write(struct writing *w, struct kv_write *out, struct err *err)
+{
+    static const struct vec no_columns;
+    const struct index_write *write = &w->writes[w->encoded_count];
+    if (!is_inverted(w, w->encoded_count))
+        return target_encode_write(w->t, write, w->arena, out, &w->positions[w->listed_count], err);
+    struct item_list *entries = &w->entries[w->encoded_count];
+    *entries = write->entries ? *write->entries : (struct item_list){.arena = w->arena};
+    if (!write->entries && target_list_entries(w->t, write, entries, err))
+        return err->code;
+    *out = (struct kv_write){.schema = w->t->indexes[write->index].schema,
+                             .op = write->op,
+                             .wait = KV_WAIT,
+                             .n_rows = entries->n,
+                             .keys = entries->items,
+                             .columns = write->op == KV_PUT ? &no_columns : NULL};
+    return 0;
+}
+
+/* Encodes the writes up to the first that may have many entries in an inverted index. */
 static int encode_writes(struct writing *w, struct err *err)
 {
     w->listed = arena_array(w->arena, struct kv_listed_write, w->count);
     w->sources = arena_array(w->arena, uint32_t, w->count);
     w->positions = arena_array(w->arena, uint32_t *, w->count);
     w->results = arena_array(w->arena, uint8_t *, w->count);
+    w->entries = arena_array(w->arena, struct item_list, w->count);
     for (; w->encoded_count < w->count; w->encoded_count++) {
         const struct index_write *write = &w->writes[w->encoded_count];
         struct kv_listed_write *listed = &w->listed[w->listed_count];
         if (is_empty(write))
             continue;
-        if (w->t->indexes[write->index].plan->items.n)
+        if (is_inverted(w, w->encoded_count) && !has_few_items(write->rows))
             break;
-        if (target_encode_write(w->t, write, w->arena, &listed->write,
-                                &w->positions[w->listed_count], err)) {
+        if (encode_next_write(w, &listed->write, err)) {
             if (kv_txn_retry(w->t->x->env.txn) != KV_RETRY_NONE)
                 return err->code;
             w->failure = arena_memdup(w->arena, err, sizeof *err);
@@ -199,6 +237,20 @@ static bool try_postpone(struct writing *w)
     return true;
 }
 
+/* Records what is left to do of the listed write `i`. */
+static void note_results(struct writing *w, uint32_t i)
+{
+    const struct kv_listed_write *listed = &w->listed[i];
+    uint32_t at = w->sources[i];
+    w->entries[at] = (struct item_list){.arena = w->arena};
+    for (uint32_t r = 0; r < listed->write.n_rows; r++) {
+        if (!is_inverted(w, at))
+            w->results[at][w->positions[i][r]] = listed->results[r];
+        else if (listed->results[r] == KV_ROW_SKIPPED)
+            item_list_push(&w->entries[at], listed->write.keys[r]);
+    }
+}
+
 static int write_together(struct writing *w, struct err *err)
 {
     struct exec *x = w->t->x;
@@ -212,8 +264,7 @@ static int write_together(struct writing *w, struct err *err)
         rc = kv_write_many(x->env.task, x->env.txn, w->listed, w->listed_count,
                            is_complete ? x->read.read_seq : 0, err);
     for (uint32_t i = 0; !rc && i < w->listed_count; i++)
-        for (uint32_t r = 0; r < w->listed[i].write.n_rows; r++)
-            w->results[w->sources[i]][w->positions[i][r]] = w->listed[i].results[r];
+        note_results(w, i);
     return rc;
 }
 
@@ -224,6 +275,8 @@ static int write_together(struct writing *w, struct err *err)
 static int finish_write(struct writing *w, uint32_t at, uint32_t *limit, struct err *err)
 {
     struct index_write write = w->writes[at];
+    if (at < w->encoded_count && is_inverted(w, at))
+        write.entries = &w->entries[at];
     if (write.entries)
         return target_write_entries(w->t, write.index, write.op, false, write.entries, err);
     uint32_t n = write.rows->n_rows;

@@ -38,6 +38,10 @@ int target_insert(struct target *t, const struct op *op, struct batch *rows,
 int target_encode_write(struct target *t, const struct index_write *write, struct arena *arena,
                         struct kv_write *out, uint32_t **positions, struct err *err) MUST_CHECK;
 
+/* Appends the sorted entries of a write to an inverted index to `out` (write_item.c). */
+int target_list_entries(struct target *t, const struct index_write *write, struct item_list *out,
+                        struct err *err) MUST_CHECK;
+
 /* Keeps the statement's row locks from announcing writes (transactions.md, W4) if it may wait for
  * another transaction, or skip the row, between a lock and its write. `programs` run in between. */
 void target_limit_announcements(struct target *t, const struct program *programs, uint32_t count);

@@ -9,7 +9,7 @@
 #include "base/runtime/compute.h"
 #include "executor/item_key.h"
 #include "executor/write/postings.h"
-#include "executor/write/write_int.h"
+#include "executor/write/write_all.h"
 #include "types/index/index_class.h"
 
 /* The destination for computed entries. Exactly one of `keys` and `postings` is set. */
@@ -79,6 +79,16 @@ int target_postings(struct target *t, uint32_t index, struct batch *rows, const 
                     struct postings *out, struct err *err)
 {
     return make_entries(t, index, rows, pick, (struct entry_maker){.postings = out}, err);
+}
+
+int target_list_entries(struct target *t, const struct index_write *write, struct item_list *out,
+                        struct err *err)
+{
+    if (make_entries(t, write->index, write->rows, write->pick, (struct entry_maker){.keys = out},
+                     err))
+        return err->code;
+    item_list_sort(out);
+    return compute_check(0, err);
 }
 
 /* A write request holds more index entries than a batch has rows, because in a large transaction

@@ -331,7 +331,7 @@ int target_delete_entries(struct target *t, uint32_t index, struct batch *old,
 int target_remove(struct target *t, struct batch *old, const struct bytes_view *leaving,
                   struct err *err)
 {
-    return delete_entries(t, 0, t->n_indexes, old, leaving, err);
+    return delete_entries(t, t->first_index, t->n_indexes, old, leaving, err);
 }
 
 /* ---- fetching ---- */

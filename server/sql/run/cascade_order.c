@@ -134,3 +134,35 @@ bool cascade_is_order_free(void *session, const uint32_t *table_oids, uint32_t c
     arena_done(&walk.arena);
     return is_free;
 }
+
+static bool may_update_together(struct walk *walk, const struct cat_object *parent,
+                                const struct cat_object *child)
+{
+    uint32_t key_count = 0;
+    for (uint32_t k = 0; k < child->relation->n_constraints; k++) {
+        const struct cat_constraint *key = &child->relation->constraints[k];
+        if (key->kind != 'f' || key->ref_table != parent->oid)
+            continue;
+        if (key_count++ || key->on_update == 'd' || !fits_arrays(parent, child, key))
+            return false;
+        for (uint32_t c = 0; c < key->n_columns; c++)
+            if (is_referenced(walk, child, key->columns[c]))
+                return false;
+    }
+    return child->oid != parent->oid && !is_partitioned(child) && !is_partition(child) &&
+           !is_observed(walk, child, TRIGGER_UPDATE);
+}
+
+bool cascade_is_update_order_free(struct session *s, const struct cat_object *parent)
+{
+    struct walk walk = {.view = &s->view};
+    bool is_free = !is_partitioned(parent) && !is_partition(parent);
+    arena_init(&walk.arena, &s->account);
+    for (uint32_t i = 0; is_free && i < parent->relation->n_referenced_by; i++) {
+        const struct cat_object *child =
+            catalog_view_object(walk.view, parent->relation->referenced_by[i]);
+        is_free = !child || may_update_together(&walk, parent, child);
+    }
+    arena_done(&walk.arena);
+    return is_free;
+}

@@ -15,6 +15,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/routine.h"
+#include "server/sql/run/cascade_order.h"
 #include "server/sql/run/deferred_events.h"
 #include "server/sql/run/deferred_rows.h"
 #include "server/sql/run/portal_access.h"
@@ -120,6 +121,22 @@ static void put_match_any(const struct key *k, struct buf *sql)
     buf_put_text(sql, ")");
 }
 
+/* Joins the referencing table to the arrays of old keys and of new keys. */
+static void put_match_moves(const struct key *k, struct buf *sql)
+{
+    const struct cat_constraint *c = k->constraint;
+    buf_put_text(sql, " FROM ROWS FROM (");
+    for (uint32_t i = 0; i < 2 * c->n_columns; i++)
+        buf_printf(sql, "%spg_catalog.unnest($%u)", i ? ", " : "", i + 1);
+    for (uint32_t i = 0; i < 2 * c->n_columns; i++)
+        buf_printf(sql, "%sk%u", i ? ", " : ") AS moves (", i + 1);
+    for (uint32_t i = 0; i < c->n_columns; i++) {
+        buf_put_text(sql, i ? " AND x." : ") WHERE x.");
+        system_def_name(sql, cat_column_at(k->child->relation, c->columns[i])->name);
+        buf_printf(sql, " = moves.k%u", i + 1);
+    }
+}
+
 static void put_action(struct session *s, const struct key *k, const struct exec_foreign *e,
                        struct buf *sql)
 {
@@ -128,17 +145,21 @@ static void put_action(struct session *s, const struct key *k, const struct exec
     buf_put_text(sql, removes ? "DELETE FROM " : "UPDATE ");
     buf_put_text(sql, is_partitioned(k->child) ? "" : "ONLY ");
     put_table(s, k->child, sql);
+    bool joins = e->action == 'c' && e->new_key && e->key_count > 1;
+    buf_put_text(sql, joins ? " AS x" : "");
     bool some = c->n_set_columns && !e->new_key;
     for (uint32_t i = 0; !removes && i < (some ? c->n_set_columns : c->n_columns); i++) {
         int32_t attnum = some ? c->set_columns[i] : c->columns[i];
         buf_put_text(sql, i ? ", " : " SET ");
         system_def_name(sql, cat_column_at(k->child->relation, attnum)->name);
         if (e->action == 'c')
-            buf_printf(sql, " = $%u", c->n_columns + i + 1);
+            buf_printf(sql, " = %s%u", joins ? "moves.k" : "$", c->n_columns + i + 1);
         else
             buf_put_text(sql, e->action == 'n' ? " = NULL" : " = DEFAULT");
     }
-    if (e->key_count > 1)
+    if (joins)
+        put_match_moves(k, sql);
+    else if (e->key_count > 1)
         put_match_any(k, sql);
     else
         put_match(k, k->child, c->columns, e->types, sql);
@@ -153,13 +174,13 @@ struct action {
     struct err *err;
 };
 
-static struct datum make_key_array(const struct exec_foreign *e, uint32_t column,
-                                   struct arena *arena)
+static struct datum make_key_array(const struct exec_foreign *e, const struct datum *keys,
+                                   uint32_t column, struct arena *arena)
 {
     struct array_builder values;
     array_begin(&values, e->types[column]);
     for (size_t i = 0; i < e->key_count; i++)
-        array_add(&values, &e->key[i * e->n + column]);
+        array_add(&values, &keys[i * e->n + column]);
     return array_end(&values, arena);
 }
 
@@ -180,8 +201,8 @@ static int run_action(void *arg)
         types[i] = e->types[i % e->n];
         values[i] = i < e->n ? e->key[i] : e->new_key[i - e->n];
         if (e->key_count > 1) {
-            types[i] = array_type_of(e->types[i]);
-            values[i] = make_key_array(e, i, &arena);
+            types[i] = array_type_of(types[i]);
+            values[i] = make_key_array(e, i < e->n ? e->key : e->new_key, i % e->n, &arena);
         }
     }
     put_action(a->s, &k, e, &sql);
@@ -488,7 +509,12 @@ int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event
     struct session *s = ctx;
     if (!event->action)
         return judge_violation(task, s, event, settled, err);
-    *settled = true;
+    struct key k;
+    *settled = event->key_count == 1 || !event->new_key ||
+               (find_key(s, event->child_oid, event->constraint_oid, &k) && !may_round(&k) &&
+                cascade_is_update_order_free(s, k.parent));
+    if (!*settled)
+        return 0;
     if (s->txn.foreign_depth == ACTION_DEPTH_MAX)
         return err_set(
             err, ERR_STATEMENT_TOO_COMPLEX,
