@@ -398,8 +398,14 @@ static double in_share(struct planner *p, struct expr *e)
         struct stat_column room;
         const struct stat_column *s = column_stats(p, rel, c, &room);
         nulls = s ? s->null_frac : 0;
-        for (uint32_t i = 1; i < e->n_args; i++)
-            share += stat_equal(s, rel_known(p, rel)->rows, known_value(p, e->args[i], c->type));
+        for (uint32_t i = 1; i < e->n_args; i++) {
+            enum { PROBED_ITEMS_MAX = 3 }; /* Each item multiplies the possible plan variants. */
+            struct comparison item = {
+                .column = c, .value = e->args[i], .known = known_value(p, e->args[i], c->type)};
+            double rows = rel_known(p, rel)->rows;
+            share += stat_equal(s, rows, item.known) *
+                     (e->n_args - 1 <= PROBED_ITEMS_MAX ? param_frequency(p, &item, s, rows) : 1);
+        }
     }
     share = share < 1 - nulls ? share : 1 - nulls;
     return e->sub ? 1 - nulls - share : share;

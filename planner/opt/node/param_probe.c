@@ -151,6 +151,8 @@ static bool is_skewed(const struct stat_column *column, double table_rows)
     for (uint32_t i = 0; i < column->n_common; i++)
         rest -= (double)column->common_frac[i];
     double least = others >= 1 ? rest / others : (double)column->common_frac[column->n_common - 1];
+    if (others < 1 && column->n_common == 1)
+        least = 0; /* A query usually asks such a column for a value that it does not have. */
     return most * table_rows >= (double)OPTIMIZATION(skewed_value_rows) &&
            most >= least * FREQUENCY_STEP;
 }
