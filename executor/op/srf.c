@@ -198,7 +198,7 @@ static void close_generator(struct generator *g)
 static int start_generator(struct exec *x, struct generator *g, uint32_t func,
                            const struct datum *args, uint32_t n, struct err *err)
 {
-    close_generator(g);
+    json_rows_close(&g->json);
     arena_reset(&g->arena);
     g->func = func;
     g->running = g->done_after = false;

@@ -188,18 +188,16 @@ int json_record_query(struct binder *b, const struct ast_range_function *f, stru
                    r.prefix, r.prefix, type_name(r.row_type, b->arena));
         return 0;
     }
-    /* Every column refers to the object. Unless the argument is a plain column, evaluate it once in
-     * a one-row FROM item. */
-    bool once = !r.set && !ast_is(column_ref, r.arg);
-    const char *object = r.set || once ? "o" : arena_printf(b->arena, "($1)::%s", r.prefix);
+    /* Every column refers to the object, which a FROM item evaluates once. A lateral join also runs
+     * such an item for many outer rows at a time. */
     buf_put_text(sql, "SELECT ");
     for (uint32_t i = 0; i < r.n; i++) {
         buf_put_text(sql, i ? ", " : "");
-        put_member(b, &r.members[i], object, r.prefix, sql);
+        put_member(b, &r.members[i], "o", r.prefix, sql);
     }
     if (r.set)
         buf_printf(sql, " FROM pg_catalog.%s_array_elements($1) AS o", r.prefix);
-    if (once)
+    else
         buf_printf(sql, " FROM pg_catalog.unnest(ARRAY[($1)::%s]) AS o", r.prefix);
     return 0;
 }

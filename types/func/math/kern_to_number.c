@@ -784,7 +784,9 @@ KERNEL(numeric_to_number)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct datum d;
-        int rc = parse_format(arg_bytes(call, 1, row), f, err);
+        int rc = 0;
+        if (i == 0 || call->args[1].form != VEC_CONST)
+            rc = parse_format(arg_bytes(call, 1, row), f, err);
         if (rc == 0 && (f->roman || f->scientific))
             rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"%s\" not supported for input",
                          f->roman ? "RN" : "EEEE");

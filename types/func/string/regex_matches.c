@@ -105,15 +105,23 @@ int regex_rows_open(struct regex_rows *rows, uint32_t func, const struct datum *
                     struct arena *arena, struct err *err)
 {
     struct regex_options options = {.flags = REGEX_ARE};
-    struct regex *re;
     int rc = n > 2 ? regex_options_read(&args[2].u.bytes, &options, err) : 0;
-    *rows = (struct regex_rows){.splits = func >= FUNC_SPLIT, .global = options.global};
+    rows->splits = func >= FUNC_SPLIT;
+    rows->global = options.global;
+    rows->ended = false;
     if (rc == 0 && rows->splits && options.global)
         rc = err_set(err, ERR_INVALID_PARAMETER_VALUE,
                      "regexp_split_to_table() does not support the \"global\" option");
     const struct bytes_view *pattern = &args[1].u.bytes;
-    if (rc == 0)
+    struct bytes_view last = view_of(rows->pattern.data, (uint32_t)rows->pattern.len);
+    struct regex *re = rows->m.re;
+    if (rc == 0 && !(re && rows->flags == options.flags && view_equal(&last, pattern))) {
+        regex_rows_close(rows);
         rc = regex_open(view_data(pattern), pattern->len, options.flags, arena->account, &re, err);
+        if (rc == 0)
+            buf_put(&rows->pattern, view_data(pattern), pattern->len);
+        rows->flags = options.flags;
+    }
     if (rc == 0)
         regex_matches_open(&rows->m, re, &args[0].u.bytes, 0, !rows->splits, arena);
     return rc;
@@ -140,4 +148,5 @@ void regex_rows_close(struct regex_rows *rows)
 {
     regex_close(rows->m.re);
     rows->m.re = NULL;
+    buf_done(&rows->pattern);
 }

@@ -57,10 +57,13 @@ struct datum regex_matches_group(const struct regex_matches *m, uint32_t g);
 struct regex_rows {
     struct regex_matches m;
     bool splits, global, ended;
+    struct buf pattern; /* The source of m.re, which was compiled with `flags`. */
+    uint32_t flags;
 };
 
 bool regex_rows_is(uint32_t func);
-/* args: text, pattern and maybe letters, which must stay where they are. */
+/* args: text, pattern and maybe letters, which must stay where they are. `rows` is zeroed or still
+ * open, and then keeps its compiled pattern if that is the same. */
 int regex_rows_open(struct regex_rows *rows, uint32_t func, const struct datum *args, uint32_t n,
                     struct arena *arena, struct err *err) MUST_CHECK;
 int regex_rows_next(struct regex_rows *rows, struct arena *arena, struct datum *out, bool *more,
