@@ -37,7 +37,9 @@ SQL
 
 for order in 'id DESC' 'id DESC, project'; do
     reads 250 n399 "SELECT name FROM issue WHERE project = 1 ORDER BY $order LIMIT 1"
+    shows 1 issue_project_idx "EXPLAIN SELECT name FROM issue WHERE project = 1 ORDER BY $order LIMIT 1"
 done
+shows 1 'Seq Scan' 'EXPLAIN SELECT name FROM issue WHERE serial = 9 ORDER BY id LIMIT 5'
 reads 250 'n396 n395' 'PREPARE q(int, int) AS SELECT name FROM issue WHERE project = $1
     ORDER BY id DESC LIMIT $2 OFFSET 3' 'EXECUTE q(1, 2)'
 reads 450 'n376 n329' 'SELECT name FROM issue WHERE project = 1 AND gone IS NOT NULL ORDER BY id DESC LIMIT 2'

@@ -719,7 +719,13 @@ static bool try_access(struct planner *p, const struct search *s, const struct c
         choice->unsure = n;
     if (!a.covers && !a.ordered && s->n_order && p->limit && !may_be_batched(p, s))
         n = sort_index_entries(p, s, n);
-    return offer(p, s, n, choice->row_cost > 0 ? rows_in_spans(p, s, &a) : 0, choice);
+    double rows_asked = choice->row_cost > 0 ? rows_in_spans(p, s, &a) : 0;
+    bool is_best = offer(p, s, n, rows_asked, choice);
+    if (!is_best || !may_sort_instead(p, n))
+        return is_best;
+    a.ordered = a.reverse = false;
+    offer(p, s, make_scan(p, s, &a), rows_asked, choice);
+    return true;
 }
 
 /* Where reading all of the table has won by a guess, the execution decides. Each way has its own

@@ -72,6 +72,8 @@ void push_tests(struct planner *p, struct pnode *scan, const struct search *s, b
 
 /* Returns whether `path` reads only a part of an index, without using its order. */
 bool is_bounded_path(const struct pnode *path);
+/* Returns whether the ordered scan `path` keeps so few rows that a plain scan may be cheaper. */
+bool may_sort_instead(const struct planner *p, const struct pnode *path);
 /* Returns `path`, which fetches rows by an index, or a copy that sorts the entries first. */
 struct pnode *sort_index_entries(struct planner *p, const struct search *s, struct pnode *path);
 /* Returns `best`, unless it is an ordered scan that may read far more than expected. It then

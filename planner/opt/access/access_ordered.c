@@ -9,6 +9,7 @@
 #include "base/config/optimization.h"
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/node/guided_search.h"
+#include "planner/opt/node/speculation.h"
 
 enum {
     SELECTIVE_RATIO =
@@ -29,6 +30,18 @@ bool is_bounded_path(const struct pnode *path)
     const struct pnode *n = find_source(path);
     return !n->ordered &&
            (n->kind == PLAN_OP_KEY_SCAN || n->n_spans || (n->index && n->index->predicate));
+}
+
+/* The rows beyond the LIMIT would be filtered too, which must have no visible effect. */
+bool may_sort_instead(const struct planner *p, const struct pnode *path)
+{
+    if (!p->limit || path->kind != PLAN_OP_SCAN || !path->ordered || path->work.tablets < 2 ||
+        path->rows * SELECTIVE_RATIO > path->scanned || !OPTIMIZATION(ordered_scan_risk))
+        return false;
+    for (uint32_t i = 0; i < path->n_terms; i++)
+        if (!may_speculate(path->terms[i]))
+            return false;
+    return true;
 }
 
 static struct pnode *insert_sort(struct planner *p, const struct search *s, struct pnode *n)
