@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "base/crypto/base64.h"
 #include "base/mem.h"
 #include "client/s3/s3_sign.h"
 
@@ -235,12 +236,14 @@ static void sign_request(const struct s3 *s3, struct transfer *t, const char *ho
 static void add_checksum(struct transfer *t)
 {
     const struct s3_request *r = t->request;
-    uint8_t digest[EVP_MAX_MD_SIZE], text[2 * EVP_MAX_MD_SIZE];
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    struct buf text = {0};
     unsigned len;
     if (!EVP_Digest(r->body_len ? r->body : "", r->body_len, digest, &len, EVP_md5(), NULL))
         return;
-    EVP_EncodeBlock(text, digest, (int)len);
-    add_header(t, "Content-MD5: %s", (const char *)text);
+    base64_put(&text, digest, len);
+    add_header(t, "Content-MD5: %s", buf_text(&text));
+    buf_done(&text);
 }
 
 static void set_headers(struct transfer *t)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <stringprep.h>
 
+#include "base/crypto/base64.h"
 #include "base/utf8.h"
 
 static const char prefix[] = SCRAM_PLAIN "$";
@@ -14,25 +15,22 @@ static const char binding_header[] = "p=tls-server-end-point,";
 
 /* ---- Base64 ---- */
 
-static void encode(struct buf *out, const void *data, size_t len)
-{
-    buf_reserve(out, (len + 2) / 3 * 4 + 1);
-    out->len += (size_t)EVP_EncodeBlock(out->data + out->len, data, (int)len);
-}
-
 bool scram_decode(const char *text, size_t len, uint8_t *out, size_t size, size_t *out_len)
 {
-    size_t padding = len >= 4 ? (text[len - 1] == '=') + (text[len - 2] == '=') : 0;
-    if (!len || len % 4 || len / 4 * 3 - padding > size || memchr(text, '=', len - padding))
-        return false;
-    *out_len = len / 4 * 3 - padding;
-    for (size_t at = 0, to = 0; at < len; at += 4, to += 3) {
-        uint8_t three[3];
-        if (EVP_DecodeBlock(three, (const uint8_t *)text + at, 4) != 3)
-            return false;
-        memcpy(out + to, three, *out_len - to < 3 ? *out_len - to : 3);
+    struct buf bytes = {0};
+    struct err ignored;
+    /* The last two conditions rule out white space and padding in the middle. */
+    bool is_valid = len && len <= (size + 2) / 3 * 4 &&
+                    !base64_decode((const uint8_t *)text, (uint32_t)len, &bytes, &ignored) &&
+                    bytes.len <= size && len == (bytes.len + 2) / 3 * 4 &&
+                    !memchr(text, '=', len - 2);
+    if (is_valid) {
+        memcpy(out, bytes.data, bytes.len);
+        *out_len = bytes.len;
     }
-    return true;
+    OPENSSL_cleanse(bytes.data, bytes.len);
+    buf_done(&bytes);
+    return is_valid;
 }
 
 static bool decode_key(const char *text, size_t len, uint8_t out[SCRAM_KEY_BYTES])
@@ -72,11 +70,11 @@ bool scram_verifier_parse(const char *text, struct scram_verifier *out)
 void scram_verifier_format(const struct scram_verifier *v, struct buf *out)
 {
     buf_printf(out, "%s%d:", prefix, v->iterations);
-    encode(out, v->salt, v->salt_len);
+    base64_put(out, v->salt, v->salt_len);
     buf_put_u8(out, '$');
-    encode(out, v->stored_key, sizeof v->stored_key);
+    base64_put(out, v->stored_key, sizeof v->stored_key);
     buf_put_u8(out, ':');
-    encode(out, v->server_key, sizeof v->server_key);
+    base64_put(out, v->server_key, sizeof v->server_key);
 }
 
 void scram_verifier_mock(const uint8_t secret[16], const char *role, struct scram_verifier *out)
@@ -215,10 +213,10 @@ int scram_first(struct scram *s, const char *mechanism, const char *message, siz
         if (nonce[i] < 0x21 || nonce[i] > 0x7e)
             return err_set(err, ERR_PROTOCOL_VIOLATION, "non-printable characters in SCRAM nonce");
     buf_put(&s->nonces, nonce, n);
-    encode(&s->nonces, s->nonce, sizeof s->nonce);
+    base64_put(&s->nonces, s->nonce, sizeof s->nonce);
     size_t begin = answer->len;
     buf_printf(answer, "r=%s,s=", buf_text(&s->nonces));
-    encode(answer, s->verifier.salt, s->verifier.salt_len);
+    base64_put(answer, s->verifier.salt, s->verifier.salt_len);
     buf_printf(answer, ",i=%d", s->verifier.iterations);
     buf_put(&s->said, answer->data + begin, answer->len - begin);
     buf_put_u8(&s->said, ',');
@@ -263,7 +261,7 @@ int scram_final(struct scram *s, const char *message, size_t len, bool *proved, 
         return 0;
     sign(s->verifier.server_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, proof);
     buf_put_text(answer, "v=");
-    encode(answer, proof, sizeof proof);
+    base64_put(answer, proof, sizeof proof);
     return 0;
 }
 

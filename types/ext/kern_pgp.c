@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <zlib.h>
 
+#include "base/crypto/base64.h"
 #include "types/func/kern.h"
 #include "types/func/kern_row.h"
 #include "types/type/scalar/scalar_io.h"
@@ -387,7 +388,7 @@ ROW_KERNEL(pgp_sym_decrypt)
 
 enum { ENCODE = 1946, DECODE = 1947 };
 
-static void armor_crc(const struct bytes_view *v, char out[5])
+static void armor_crc(const struct bytes_view *v, struct buf *out)
 {
     uint32_t crc = 0xb704ce;
     uint8_t bytes[4];
@@ -397,21 +398,21 @@ static void armor_crc(const struct bytes_view *v, char out[5])
             crc = crc << 1 ^ (crc & 0x800000 ? 0x1864cfb : 0);
     }
     store_be32(bytes, crc << 8);
-    EVP_EncodeBlock((uint8_t *)out, bytes, 3);
+    base64_put(out, bytes, 3);
 }
 
 ROW_KERNEL(pg_armor)
 {
     struct datum text, args[] = {r->arg[0], datum_bytes("base64", 6)};
-    char sum[5];
     int rc = kern_row_call(r, ENCODE, args, &text, err);
     if (rc)
         return rc;
-    armor_crc(&r->arg[0].u.bytes, sum);
     buf_put_text(r->text, "-----BEGIN PGP MESSAGE-----\n\n");
     buf_put(r->text, view_data(&text.u.bytes), text.u.bytes.len);
     buf_put(r->text, "\n", r->text->data[r->text->len - 1] != '\n');
-    buf_printf(r->text, "=%s\n-----END PGP MESSAGE-----\n", sum);
+    buf_put_text(r->text, "=");
+    armor_crc(&r->arg[0].u.bytes, r->text);
+    buf_put_text(r->text, "\n-----END PGP MESSAGE-----\n");
     return give_text(r);
 }
 
@@ -426,9 +427,11 @@ ROW_KERNEL(pg_dearmor)
     const uint8_t *given = end ? memrchr(line, '=', (size_t)(end - line)) : NULL;
     struct datum args[] = {datum_bytes(line, given ? (uint32_t)(given - line) : 0),
                            datum_bytes("base64", 6)};
-    char sum[5];
+    struct buf sum = {0};
     if (!given || kern_row_call(r, DECODE, args, &r->out, err))
         return refuse("Corrupt ascii-armor", err);
-    armor_crc(&r->out.u.bytes, sum);
-    return memcmp(given + 1, sum, 4) == 0 ? 0 : refuse("Corrupt ascii-armor", err);
+    armor_crc(&r->out.u.bytes, &sum);
+    bool is_intact = memcmp(given + 1, sum.data, sum.len) == 0;
+    buf_done(&sum);
+    return is_intact ? 0 : refuse("Corrupt ascii-armor", err);
 }

@@ -2,6 +2,7 @@
  * hold no state. */
 #include <openssl/evp.h>
 
+#include "base/crypto/base64.h"
 #include "types/func/kern.h"
 #include "types/type/scalar/text.h"
 
@@ -95,72 +96,15 @@ static int unknown_encoding(const struct bytes_view *v, struct err *err)
                    err_shown(v->len), (const char *)view_data(v));
 }
 
-static const char base64_digits[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
 /* Lines of 76 characters, as MIME has them. */
 static void base64_encode(const uint8_t *p, uint32_t len, struct buf *out)
 {
-    uint32_t line = 0;
-    for (uint32_t i = 0; i < len; i += 3) {
-        if (i % 4096 == 0 && compute_over(150))
-            return;
-        uint32_t v = (uint32_t)p[i] << 16 | (i + 1 < len ? (uint32_t)p[i + 1] << 8 : 0) |
-                     (i + 2 < len ? p[i + 2] : 0);
-        buf_put_u8(out, (uint8_t)base64_digits[v >> 18]);
-        buf_put_u8(out, (uint8_t)base64_digits[v >> 12 & 63]);
-        buf_put_u8(out, (uint8_t)(i + 1 < len ? base64_digits[v >> 6 & 63] : '='));
-        buf_put_u8(out, (uint8_t)(i + 2 < len ? base64_digits[v & 63] : '='));
-        line += 4;
-        if (line >= 76) {
+    enum { LINE_BYTES = 57 };
+    for (uint32_t i = 0; i < len && !compute_over(1); i += LINE_BYTES) {
+        base64_put(out, p + i, len - i < LINE_BYTES ? len - i : LINE_BYTES);
+        if (len - i >= LINE_BYTES)
             buf_put_u8(out, '\n');
-            line = 0;
-        }
     }
-}
-
-static int base64_decode(const uint8_t *p, uint32_t len, struct buf *out, struct err *err)
-{
-    uint32_t v = 0, have = 0, pad = 0;
-    for (uint32_t i = 0; i < len; i++) {
-        uint8_t c = p[i];
-        int late = i % 4096 == 4095 ? compute_check(200, err) : 0;
-        if (late)
-            return late;
-        if (c == ' ' || c == '\t' || c == '\n' || c == '\r')
-            continue;
-        uint32_t digit = 0;
-        if (c == '=') {
-            if (have < 2 || (pad && have + pad != 3))
-                return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                               "unexpected \"=\" while decoding base64 sequence");
-            pad++;
-        } else {
-            const char *at = c && !pad ? strchr(base64_digits, c) : NULL;
-            if (!at)
-                return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                               "invalid symbol \"%.*s\" found while decoding "
-                               "base64 sequence",
-                               (int)text_char_len(p + i, p + len), p + i);
-            digit = (uint32_t)(at - base64_digits);
-            have++;
-        }
-        v = v << 6 | digit;
-        if (have + pad == 4) {
-            buf_put_u8(out, (uint8_t)(v >> 16));
-            if (pad < 2)
-                buf_put_u8(out, (uint8_t)(v >> 8));
-            if (pad < 1)
-                buf_put_u8(out, (uint8_t)v);
-            v = have = pad = 0;
-        }
-    }
-    if (have + pad) {
-        err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid base64 end sequence");
-        return err_hint(err,
-                        "Input data is missing padding, is truncated, or is otherwise corrupted.");
-    }
-    return 0;
 }
 
 /* escape shows zero bytes and those above 127 in octal; unlike bytea's own form it leaves control
