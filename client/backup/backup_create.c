@@ -372,10 +372,11 @@ static void report(const struct round *r, size_t first)
         bytes += job->chain.files[i]->size_bytes;
     }
     if (job->json)
-        printf("{\"as_of\":\"%s\",\"from\":\"%s\",\"incremental\":%s,\"tables\":%u,\"rows\":%llu,"
-               "\"bytes\":%llu,\"dry_run\":%s",
-               backup_text_timestamp(r->file.ts).s, backup_text_timestamp(r->file.from).s,
-               first ? "true" : "false", r->n_tables, rows, bytes, job->dry_run ? "true" : "false");
+        print_json(
+            "{\"as_of\":\"%s\",\"from\":\"%s\",\"incremental\":%s,\"tables\":%u,\"rows\":%llu,"
+            "\"bytes\":%llu,\"dry_run\":%s",
+            backup_text_timestamp(r->file.ts).s, backup_text_timestamp(r->file.from).s,
+            first ? "true" : "false", r->n_tables, rows, bytes, job->dry_run ? "true" : "false");
     else if (job->dry_run)
         printf("would back up %s of %u tables of cluster %.8s to %s\n",
                first ? "the changes" : "all rows", r->n_tables, r->file.cluster,

@@ -43,7 +43,7 @@ static void end_json(const struct backup_job *job, const char *closing)
 {
     printf("%s%s", closing, job->names_place ? ",\"place\":" : "");
     if (job->names_place)
-        backup_text_print_json(job->chain.store->place);
+        print_json("\"%s\"", job->chain.store->place);
     printf("}\n");
 }
 
@@ -52,17 +52,18 @@ int backup_list(struct backup_job *job, struct err *err)
     const struct backup_chain *c = &job->chain;
     struct restorable_range s;
     if (job->json)
-        printf("{\"cluster\":\"%s\",\"files\":%zu,\"bytes\":%llu,\"moments\":[",
-               c->files[0]->cluster, c->n_files, count_bytes(c));
+        print_json("{\"cluster\":\"%s\",\"files\":%zu,\"bytes\":%llu,\"moments\":[",
+                   c->files[0]->cluster, c->n_files, count_bytes(c));
     else
         printf("backup of cluster %.8s, %s\n%-29s  %-29s  %6s  %12s  %9s\n", c->files[0]->cluster,
                backup_text_size(count_bytes(c)).s, "restorable as of", "and every moment up to",
                "files", "rows", "size");
     for (size_t at = 0, n = 0; next_restorable_range(c, &at, &s); n++) {
         if (job->json)
-            printf("%s{\"from\":\"%s\",\"to\":\"%s\",\"files\":%llu,\"rows\":%llu,\"bytes\":%llu",
-                   n ? "," : "", backup_text_timestamp(s.from).s, backup_text_timestamp(s.to).s,
-                   s.files, s.rows, s.bytes);
+            print_json(
+                "%s{\"from\":\"%s\",\"to\":\"%s\",\"files\":%llu,\"rows\":%llu,\"bytes\":%llu",
+                n ? "," : "", backup_text_timestamp(s.from).s, backup_text_timestamp(s.to).s,
+                s.files, s.rows, s.bytes);
         else
             printf("%-29s  %-29s  %6llu  %12llu  %9s\n", backup_text_timestamp(s.from).s,
                    s.to > s.from ? backup_text_timestamp(s.to).s : "", s.files, s.rows,
@@ -121,8 +122,8 @@ int backup_verify(struct backup_job *job, struct err *err)
     if (!latest)
         return err_set(err, ERR_SERIALIZATION_FAILURE, "the first backup was not finished");
     if (job->json)
-        printf("{\"as_of\":\"%s\",\"files\":%zu,\"bytes\":%llu", backup_text_timestamp(good).s,
-               c->n_files, count_bytes(c));
+        print_json("{\"as_of\":\"%s\",\"files\":%zu,\"bytes\":%llu", backup_text_timestamp(good).s,
+                   c->n_files, count_bytes(c));
     else
         printf("%s up to %s: every byte of %zu files is as it was written, %s\n",
                backup_is_whole(latest) ? "whole" : "PARTIAL", backup_text_timestamp(good).s,

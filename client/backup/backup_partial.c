@@ -48,7 +48,7 @@ void backup_print_missing(const struct backup_file *f, const char *intro, bool j
     for (struct buf_reader in = f->missing; backup_table_take(&in, &table); count++) {
         printf("%s", count ? "," : "");
         if (json)
-            backup_text_print_json(table.name);
+            print_json("\"%s\"", table.name);
         else
             printf(" %s", table.name);
     }

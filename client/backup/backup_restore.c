@@ -191,8 +191,8 @@ int backup_restore(struct backup_job *job, struct err *err)
     const char *done = job->dry_run ? "would restore" : "restored";
     struct backup_text moment = backup_text_timestamp(r.moment);
     if (job->json)
-        printf("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s", moment.s, r.n_tables,
-               r.n_rows, job->dry_run ? "true" : "false");
+        print_json("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s", moment.s,
+                   r.n_tables, r.n_rows, job->dry_run ? "true" : "false");
     else if (*job->as.table)
         printf("%s %s.%s as of %s: %llu rows, keys and indexes; no defaults, checks or foreign "
                "keys\n",

@@ -7,7 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "client/backup/backup_env.h"
 
 enum { SECOND_US = 1000000 };
@@ -54,10 +54,13 @@ hlc_time backup_text_parse_timestamp(const char *text)
     return hlc_make((uint64_t)seconds * SECOND_US + micros, UINT32_MAX);
 }
 
-void backup_text_print_json(const char *text)
+void print_json(const char *format, ...)
 {
     struct buf json = {0};
-    json_string_put(&json, text, strlen(text));
+    va_list args;
+    va_start(args, format);
+    json_vprintf(&json, format, args);
+    va_end(args);
     fputs(buf_text(&json), stdout);
     buf_done(&json);
 }

@@ -17,8 +17,8 @@ struct backup_text backup_text_size(uint64_t bytes);
 /* Parses a time with a time zone in PostgreSQL's or RFC 3339 format. Returns the last HLC timestamp
  * within that microsecond, or 0 if the text is invalid. */
 hlc_time backup_text_parse_timestamp(const char *text);
-/* Prints `text` to standard output as a quoted JSON string. */
-void backup_text_print_json(const char *text);
+/* Prints to the standard output what json_printf would append. */
+void print_json(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Prints a progress message to standard error. On a terminal it overwrites a single line, and
  * otherwise it prints a line every ten seconds. The caller keeps *shown_us between calls and

@@ -37,11 +37,9 @@ void ctl_print_error(const char *message, const char *hint, const char *sqlstate
     fprintf(stderr, "cairnctl: %s\n%s%s", message, hint, *hint ? "\n" : "");
     if (!json)
         return;
-    printf("{\"error\":");
-    backup_text_print_json(message);
-    printf(",\"hint\":");
-    backup_text_print_json(hint);
-    printf(",\"sqlstate\":\"%s\"}\n", sqlstate);
+    print_json("{\"error\":\"%s\"", message);
+    print_json(",\"hint\":\"%s\"", hint);
+    print_json(",\"sqlstate\":\"%s\"}\n", sqlstate);
 }
 
 static enum ctl_exit fail(struct answer *a, const char *sqlstate, const char *message)

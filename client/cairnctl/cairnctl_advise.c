@@ -240,8 +240,7 @@ static struct advised *take_best(struct advisor *a)
 static void print_index(const struct advised *x, bool tried, bool is_recorded, bool json)
 {
     if (json) {
-        printf("{\"index\":");
-        backup_text_print_json(x->create);
+        print_json("{\"index\":\"%s\"", x->create);
     } else {
         printf("%s%s;", gain_ms(x) < 0 ? "-- not worth its writes: " : "", x->create);
     }
@@ -251,7 +250,7 @@ static void print_index(const struct advised *x, bool tried, bool is_recorded, b
     if (is_recorded)
         printf(json ? ",\"write_ms\":%.3f" : ", writes: +%.3f ms", x->write_ms);
     if (is_recorded && json)
-        printf(",\"recommended\":%s", gain_ms(x) < 0 ? "false" : "true");
+        print_json(",\"recommended\":%s", gain_ms(x) < 0 ? "false" : "true");
     if (tried)
         printf(json ? ",\"measured_ms\":[%.3f,%.3f]" : ", measured: %.3f -> %.3f ms",
                x->measured_ms[0], x->measured_ms[1]);

@@ -345,11 +345,10 @@ static int report_error(struct err *err, bool json)
         if (*texts[i])
             fprintf(stderr, "%s%s\n", i ? "" : "cairnctl: ", texts[i]);
     for (int i = 0; json && i < 3; i++) {
-        printf("%c\"%s\":", i ? ',' : '{', names[i]);
-        backup_text_print_json(texts[i]);
+        print_json("%c\"%s\":\"%s\"", i ? ',' : '{', names[i], texts[i]);
     }
     if (json)
-        printf(",\"sqlstate\":\"%s\"}\n", err_sqlstate(err->code));
+        print_json(",\"sqlstate\":\"%s\"}\n", err_sqlstate(err->code));
     return status;
 }
 

@@ -125,11 +125,11 @@ static void print_summary(struct checking *c)
 {
     bool is_ok = !c->finding_count && !c->skipped_count;
     if (c->json) {
-        printf("{\"ok\":%s", is_ok ? "true" : "false");
+        print_json("{\"ok\":%s", is_ok ? "true" : "false");
         for (int i = 0; i < COUNTER_COUNT; i++)
-            printf(",\"%s\":%llu", counter_names[i], (unsigned long long)c->counters[i]);
-        printf(",\"findings\":[%s],", buf_text(&c->findings));
-        printf("\"skipped\":[%s],\"cluster\":\"%s\"}\n", buf_text(&c->skipped), c->cluster.id);
+            print_json(",\"%s\":%llu", counter_names[i], (unsigned long long)c->counters[i]);
+        print_json(",\"findings\":[%s],", buf_text(&c->findings));
+        print_json("\"skipped\":[%s],\"cluster\":\"%s\"}\n", buf_text(&c->skipped), c->cluster.id);
     } else if (!c->plain) {
         printf("findings: %llu, skipped: %llu (checked", (unsigned long long)c->finding_count,
                (unsigned long long)c->skipped_count);

@@ -17,16 +17,15 @@ static const char *choose_statement(const char *verb)
                                           : "ROLLBACK COST MODEL";
 }
 
-static void print_json(const PGresult *r, const char *done)
+static void print_models_as_json(const PGresult *r, const char *done)
 {
-    printf("{\"text\":");
-    backup_text_print_json(done);
-    printf(",\"models\":[");
+    print_json("{\"text\":\"%s\"", done);
+    print_json(",\"models\":[");
     for (int row = 0; row < PQntuples(r); row++) {
         for (int c = 0; c < PQnfields(r); c++) {
-            printf("%s\"%s\":", c ? "," : row ? ",{" : "{", PQfname(r, c));
+            print_json("%s\"%s\":", c ? "," : row ? ",{" : "{", PQfname(r, c));
             if (c < 2)
-                backup_text_print_json(PQgetvalue(r, row, c));
+                print_json("\"%s\"", PQgetvalue(r, row, c));
             else
                 fputs(PQgetisnull(r, row, c) ? "null" : PQgetvalue(r, row, c), stdout);
         }
@@ -101,7 +100,7 @@ static enum ctl_exit send_statement(PGconn *conn, const struct ctl_command *orde
     if (PQresultStatus(r) != PGRES_COMMAND_OK && PQresultStatus(r) != PGRES_TUPLES_OK)
         status = ctl_report_failure(conn, r, order->json);
     else if (order->json)
-        print_json(r, done);
+        print_models_as_json(r, done);
     else if (PQntuples(r))
         print_table(r);
     else

@@ -137,8 +137,8 @@ int ctl_import_file_main(int argc, char **argv)
     if (code)
         return report_failure(&a, &err);
     if (ctl_argument(&a, "--json"))
-        printf("{\"rows\":%" PRIu64 ",\"rejected\":%" PRIu64 ",\"dry_run\":%s}\n", totals.loaded,
-               totals.rejected, o.is_dry_run ? "true" : "false");
+        print_json("{\"rows\":%" PRIu64 ",\"rejected\":%" PRIu64 ",\"dry_run\":%s}\n",
+                   totals.loaded, totals.rejected, o.is_dry_run ? "true" : "false");
     else
         printf("%s %" PRIu64 " row%s.\n", o.is_dry_run ? "Would import" : "Imported", totals.loaded,
                totals.loaded == 1 ? "" : "s");

@@ -8,16 +8,15 @@
 #include "client/backup/backup_text.h"
 #include "client/cairnsql/cairnsql_print.h"
 
-static void print_json(const char *name, const struct cairnsql_table *table)
+static void print_table_as_json(const char *name, const struct cairnsql_table *table)
 {
-    printf("{\"%s\":[", name);
+    print_json("{\"%s\":[", name);
     for (int i = 0; i < table->rows * table->columns; i++) {
-        printf("%s\"%s\":",
-               i % table->columns ? ","
-               : i                ? "},{"
-                                  : "{",
-               table->headers[i % table->columns]);
-        backup_text_print_json(table->cells[i]);
+        print_json("%s\"%s\":\"%s\"",
+                   i % table->columns ? ","
+                   : i                ? "},{"
+                                      : "{",
+                   table->headers[i % table->columns], table->cells[i]);
     }
     printf("%s]}\n", table->rows ? "}" : "");
 }
@@ -47,7 +46,7 @@ void ctl_listing_print(const struct ctl_arguments *a, const char *name, const ch
                                    .cells = cells,
                                    .right = right};
     if (ctl_argument(a, "--json"))
-        print_json(name, &table);
+        print_table_as_json(name, &table);
     else if (ctl_argument(a, "--plain"))
         print_plain(&table);
     else

@@ -245,13 +245,12 @@ static void print_node_json(const struct ctl_cluster *c, const struct ctl_node *
                                 {"sql", n->sql},
                                 {"http", n->http},
                                 {"rpc", n->rpc}};
-    printf("%s{\"id\":%u", n > c->nodes ? "," : "", n->id);
+    print_json("%s{\"id\":%u", n > c->nodes ? "," : "", n->id);
     for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
-        printf(",\"%s\":", members[i][0]);
-        backup_text_print_json(members[i][1]);
+        print_json(",\"%s\":\"%s\"", members[i][0], members[i][1]);
     }
-    printf(",\"leaving\":%s,\"self\":%s,\"leads\":%u}", n->leaving ? "true" : "false",
-           n->id == c->first ? "true" : "false", n->leads);
+    print_json(",\"leaving\":%s,\"self\":%s,\"leads\":%u}", n->leaving ? "true" : "false",
+               n->id == c->first ? "true" : "false", n->leads);
 }
 
 static int run_node_list(struct ctl_cluster *c, const struct options *o)
@@ -259,7 +258,7 @@ static int run_node_list(struct ctl_cluster *c, const struct options *o)
     static const char *const headers[] = {">node", "host", "state", "membership", "zone",
                                           "sql",   "http", "rpc",   ">leads",     NULL};
     if (o->json) {
-        printf("{\"nodes\":[");
+        print_json("{\"nodes\":[");
         for (int i = 0; i < c->n_nodes; i++)
             print_node_json(c, &c->nodes[i]);
         printf("]}\n");
@@ -507,12 +506,11 @@ static enum ctl_exit exit_of(const struct ctl_cluster *c)
 static void print_notes_json(const char *name, const char *list)
 {
     char kind[32], text[500];
-    printf(",\"%s\":[", name);
+    print_json(",\"%s\":[", name);
     for (const char *first = json_next(list, NULL), *t = first; t; t = json_next(list, t)) {
-        printf("%s{\"kind\":", t == first ? "" : ",");
-        backup_text_print_json(json_text(t, "kind", kind, sizeof kind));
-        printf(",\"text\":");
-        backup_text_print_json(json_text(t, "text", text, sizeof text));
+        print_json("%s{\"kind\":\"%s\"", t == first ? "" : ",",
+                   json_text(t, "kind", kind, sizeof kind));
+        print_json(",\"text\":\"%s\"", json_text(t, "text", text, sizeof text));
         printf("}");
     }
     printf("]");
@@ -523,17 +521,15 @@ static void begin_json(const struct ctl_cluster *c, const char *first)
 {
     static const char *const states[] = {"healthy", "degraded", "unavailable"};
     const char *end = strrchr(first, '}');
-    printf("%.*s,\"verdict\":{\"state\":\"%s\",\"text\":", end ? (int)(end - first) : 0, first,
-           states[c->state]);
-    backup_text_print_json(c->summary);
+    print_json("%.*s,\"verdict\":{\"state\":\"%s\",\"text\":\"%s\"", end ? (int)(end - first) : 0,
+               first, states[c->state], c->summary);
     struct ctl_survival survival;
     cluster_survival(c, &survival);
-    printf(",\"survives\":{\"nodes\":%d,\"zone\":%s,\"text\":", survival.nodes,
-           survival.zone ? "true" : "false");
-    backup_text_print_json(survival.text);
-    printf("},\"nodes\":[");
+    print_json(",\"survives\":{\"nodes\":%d,\"zone\":%s,\"text\":\"%s\"", survival.nodes,
+               survival.zone ? "true" : "false", survival.text);
+    print_json("},\"nodes\":[");
     for (const struct ctl_node *n = c->nodes; n < c->nodes + c->n_nodes; n++) {
-        printf("%s{\"id\":%u,\"state\":\"%s\"", n > c->nodes ? "," : "", n->id, state_of(n));
+        print_json("%s{\"id\":%u,\"state\":\"%s\"", n > c->nodes ? "," : "", n->id, state_of(n));
         print_notes_json("troubles", n->troubles);
         print_notes_json("warnings", n->warnings);
         printf("}");
@@ -580,19 +576,17 @@ static int print_tablets_json(const struct ctl_cluster *c, const char *first, co
     size_t n, shown = 0;
     struct part *parts = list_parts(c, &n);
     begin_json(c, first);
-    printf(",\"tablets\":[");
+    print_json(",\"tablets\":[");
     for (size_t i = 0; i < n; i++) {
         const struct part *p = &parts[i];
         char name[CELL + 64];
         if (!is_meant(p, table))
             continue;
-        printf("%s{\"table\":", shown++ ? "," : "");
-        backup_text_print_json(table_name(p, name));
-        printf(",\"index\":");
-        backup_text_print_json(p->index);
-        printf(",\"shard\":%llu,\"group\":%u,\"leader\":%u,\"rows\":%llu,\"bytes\":%llu}",
-               (unsigned long long)p->shard, p->group->id, p->group->leader,
-               (unsigned long long)p->rows, (unsigned long long)p->bytes);
+        print_json("%s{\"table\":\"%s\"", shown++ ? "," : "", table_name(p, name));
+        print_json(",\"index\":\"%s\"", p->index);
+        print_json(",\"shard\":%llu,\"group\":%u,\"leader\":%u,\"rows\":%llu,\"bytes\":%llu}",
+                   (unsigned long long)p->shard, p->group->id, p->group->leader,
+                   (unsigned long long)p->rows, (unsigned long long)p->bytes);
     }
     printf("]}\n");
     free(parts);

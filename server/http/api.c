@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "base/hash.h"
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "base/runtime/compute.h"
 #include "server/http/api_body.h"
 #include "server/http/http_int.h"
@@ -78,13 +78,10 @@ void api_session(struct task *task, const struct http_request *r, struct http_an
 {
     struct http_client client;
     access_identify(r, &client);
-    buf_printf(&a->body, "{\"secure\":%s,\"user\":", r->node->login ? "true" : "false");
-    if (client.has_token)
-        json_string_put(&a->body, client.role, strlen(client.role));
-    else
-        buf_put_text(&a->body, "null");
-    buf_printf(&a->body, ",\"node\":%u,\"version\":\"%s\"}\n", store_node_id(r->node->store),
-               CAIRN_VERSION);
+    json_printf(&a->body, "{\"secure\":%s,\"user\":\"%s\"", r->node->login ? "true" : "false",
+                client.has_token ? client.role : NULL);
+    json_printf(&a->body, ",\"node\":%u,\"version\":\"%s\"}\n", store_node_id(r->node->store),
+                CAIRN_VERSION);
 }
 
 static void log_in(struct task *task, const struct http_request *r, const struct api_body *body,
@@ -100,10 +97,9 @@ static void log_in(struct task *task, const struct http_request *r, const struct
     if (!access_authenticate(task, r, &client, a) || !api_run(task, r, &client, body, a))
         return;
     buf_reset(&a->body);
-    buf_printf(&a->body, "{\"token\":\"%s\",\"user\":",
-               bearer_token_issue(&r->conn->http->tokens, task->env, &client.grant));
-    json_string_put(&a->body, client.role, strlen(client.role));
-    buf_printf(&a->body, ",\"expires_in\":%d}\n", BEARER_TOKEN_LIFE_S);
+    json_printf(&a->body, "{\"token\":\"%s\",\"user\":\"%s\"",
+                bearer_token_issue(&r->conn->http->tokens, task->env, &client.grant), client.role);
+    json_printf(&a->body, ",\"expires_in\":%d}\n", BEARER_TOKEN_LIFE_S);
 }
 
 void api_login(struct task *task, const struct http_request *r, struct http_answer *a)

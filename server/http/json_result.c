@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "base/metric.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_type.h"
@@ -22,24 +22,19 @@ static uint64_t offset_of(const struct json_result *result)
     return result->flushed_bytes + result->out->len;
 }
 
-/* Appends a comma and a member, unless the text is empty. */
 static void put_member(struct buf *out, const char *name, const char *text)
 {
-    if (!*text)
-        return;
-    buf_printf(out, ",\"%s\":", name);
-    json_string_put(out, text, strlen(text));
+    json_put_member(out, name, *text ? text : NULL);
 }
 
 void json_result_put_error(struct buf *out, const struct err *err, const char *severity)
 {
-    buf_printf(out, "{\"severity\":\"%s\",\"code\":\"%s\",\"message\":", severity,
-               err->code ? err_sqlstate(err->code) : "00000");
-    json_string_put(out, err->message, strlen(err->message));
+    json_printf(out, "{\"severity\":\"%s\",\"code\":\"%s\",\"message\":\"%s\"", severity,
+                err->code ? err_sqlstate(err->code) : "00000", err->message);
     put_member(out, "detail", err->detail);
     put_member(out, "hint", err->hint);
     if (err->position > 0)
-        buf_printf(out, ",\"position\":%d", err->position);
+        json_printf(out, ",\"position\":%d", err->position);
     put_member(out, "context", err->where);
     put_member(out, "schema", err->schema_name);
     put_member(out, "table", err->table_name);
@@ -57,9 +52,9 @@ static void put_column(struct json_result *result, const struct result_column *c
     if (!catalog_type_format(&result->session->view, column->type_oid, column->typmod, &type))
         buf_put_text(&type, "unknown"); /* The type has been dropped meanwhile. */
     buf_put_text(result->out, "{\"name\":");
-    json_string_put(result->out, column->name, strlen(column->name));
+    json_printf(result->out, "\"%s\"", column->name);
     put_member(result->out, "type", buf_text(&type));
-    buf_printf(result->out, ",\"type_oid\":%u}", column->type_oid);
+    json_printf(result->out, ",\"type_oid\":%u}", column->type_oid);
     buf_done(&type);
 }
 
@@ -68,7 +63,7 @@ static void open_result(struct session_client *client, const struct result_shape
     struct json_result *result = result_of(client);
     if (result->is_in_result)
         return;
-    buf_printf(result->out, "%s{\"columns\":[", result->has_results ? ",\n" : "");
+    json_printf(result->out, "%s{\"columns\":[", result->has_results ? ",\n" : "");
     for (uint32_t i = 0; i < shape->n; i++) {
         buf_put_text(result->out, i ? "," : "");
         put_column(result, &shape->columns[i]);
@@ -88,9 +83,9 @@ static void close_result(struct session_client *client, const char *tag)
     open_result(client, &(struct result_shape){0});
     buf_put_u8(result->out, ']');
     put_member(result->out, "command", tag);
-    buf_printf(result->out, ",\"row_count\":%" PRIu64 ",\"truncated\":%s}",
-               affected ? affected : result->row_count,
-               result->rows_max && result->row_count > result->rows_max ? "true" : "false");
+    json_printf(result->out, ",\"row_count\":%" PRIu64 ",\"truncated\":%s}",
+                affected ? affected : result->row_count,
+                result->rows_max && result->row_count > result->rows_max ? "true" : "false");
     result->result_offset = offset_of(result);
     result->has_results = true;
     result->is_in_result = false;
@@ -306,10 +301,10 @@ void json_result_end(struct json_result *result, uint64_t duration_ns)
     struct buf *out = result->out;
     if (!rewind_output(result, result->result_offset))
         close_result(&result->client, "");
-    buf_printf(out, "],\n\"notices\":[%s]", buf_text(&result->notices));
+    json_printf(out, "],\n\"notices\":[%s]", buf_text(&result->notices));
     if (result->omitted_notice_count)
-        buf_printf(out, ",\"notices_omitted\":%" PRIu64, result->omitted_notice_count);
-    buf_printf(out, ",\"duration_ms\":%.3f", (double)duration_ns / 1e6);
+        json_printf(out, ",\"notices_omitted\":%" PRIu64, result->omitted_notice_count);
+    json_printf(out, ",\"duration_ms\":%.3f", (double)duration_ns / 1e6);
     if (result->failure.code) {
         buf_put_text(out, ",\"error\":");
         json_result_put_error(out, &result->failure, "ERROR");

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/log.h"
@@ -589,15 +590,15 @@ static void put_nodes(const struct balancer *b, struct node_set known, struct bu
 {
     struct balance_share shares[NODE_SET_MAX + 1];
     balance_count(&b->view, shares);
-    buf_printf(out, "\"data_groups\":%u,\"nodes\":[", b->view.n_groups - 1);
+    json_printf(out, "\"data_groups\":%u,\"nodes\":[", b->view.n_groups - 1);
     for (uint32_t node = 0, n = 0; (node = node_set_next(known, node)); n++)
-        buf_printf(out,
-                   "%s{\"id\":%u,\"copies\":%u,\"leads\":%u,\"bytes\":%llu,\"sync_us\":%llu,"
-                   "\"slow\":%s}",
-                   n ? "," : "", node, shares[node].copies, shares[node].leads,
-                   (unsigned long long)shares[node].bytes,
-                   (unsigned long long)b->seen.of_node[node].mean_sync_ns / 1000,
-                   node_set_has(b->view.slow, node) ? "true" : "false");
+        json_printf(out,
+                    "%s{\"id\":%u,\"copies\":%u,\"leads\":%u,\"bytes\":%llu,\"sync_us\":%llu,"
+                    "\"slow\":%s}",
+                    n ? "," : "", node, shares[node].copies, shares[node].leads,
+                    (unsigned long long)shares[node].bytes,
+                    (unsigned long long)b->seen.of_node[node].mean_sync_ns / 1000,
+                    node_set_has(b->view.slow, node) ? "true" : "false");
     buf_put_text(out, "],");
 }
 
@@ -606,7 +607,7 @@ static void put_steps(struct balance_view *view, struct balance_step step, struc
 {
     buf_put_text(out, "\"steps\":[");
     for (uint32_t n = 0; step.kind && n < PLAN_STEPS_MAX; n++) {
-        buf_printf(out, "%s\"%s\"", n ? "," : "", step.text);
+        json_printf(out, "%s\"%s\"", n ? "," : "", step.text);
         balance_apply(view, &step);
         balance_next(view, &step);
     }

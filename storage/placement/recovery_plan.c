@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "raft/raft.h"
 
@@ -102,15 +103,15 @@ static void describe_group(struct planner *p, uint32_t group, enum action action
                                   : p->id->roster.holders[group - 1];
     struct node_set down = node_set_minus(members, p->survey->answered);
     struct buf json = {0};
-    buf_printf(&json, "\"action\":\"%s\",\"node\":%u,\"down\":[", names[action], node);
+    json_printf(&json, "\"action\":\"%s\",\"node\":%u,\"down\":[", names[action], node);
     for (uint32_t other = 0, i = 0; (other = node_set_next(down, other)); i++)
         buf_printf(&json, "%s%u", i ? "," : "", other);
     buf_put_u8(&json, ']');
     if (action == USE_REPLICA)
-        buf_printf(&json, ",\"last_index\":%llu,\"corrupt_log\":%s",
-                   (unsigned long long)best->last_index, best->is_quarantined ? "true" : "false");
+        json_printf(&json, ",\"last_index\":%llu,\"corrupt_log\":%s",
+                    (unsigned long long)best->last_index, best->is_quarantined ? "true" : "false");
     if (action == USE_REPLICA && best->contact_age_ms != UINT64_MAX)
-        buf_printf(&json, ",\"last_contact_ms\":%llu", (unsigned long long)best->contact_age_ms);
+        json_printf(&json, ",\"last_contact_ms\":%llu", (unsigned long long)best->contact_age_ms);
     buf_put_le32(&p->groups, group);
     buf_put_sized(&p->groups, json.data, json.len);
     buf_done(&json);

@@ -2,6 +2,7 @@
  * order of the steps. */
 #include "server/sql/check/check.h"
 
+#include "base/json_writer.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/partition.h"
@@ -196,7 +197,7 @@ static int run_repair(struct ddl *d, enum host_func func, const struct datum *ar
     if (func == HOST_REPAIR_REPLICA)
         return repair_replica(d, args, json, err);
     int rc = ddl_repair_types(d, &count, err);
-    buf_printf(json, "{\"repaired\":%u}", count);
+    json_printf(json, "{\"repaired\":%u}", count);
     return rc;
 }
 

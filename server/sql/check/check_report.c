@@ -2,26 +2,21 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/json_writer.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/check/check_int.h"
 #include "server/sql/ddl/rows/writer_settings.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
-#include "types/type/json.h"
 
 #define PROGRESS_NS UINT64_C(2000000000)
 
-static void put_member(struct buf *json, const char *before, const char *name, const char *value)
-{
-    buf_printf(json, "%s\"%s\":", before, name);
-    json_put_string(value, strlen(value), json);
-}
-
 static void begin_entry(const struct check *c, struct buf *list, const char *object)
 {
-    put_member(list, list->len ? ",{" : "{", "database", c->d.s->database);
-    put_member(list, ",", "table", c->table_name);
-    put_member(list, ",", "object", object);
+    buf_put_text(list, list->len ? ",{" : "{");
+    json_put_member(list, "database", c->d.s->database);
+    json_put_member(list, "table", c->table_name);
+    json_put_member(list, "object", object);
 }
 
 void check_add_finding(struct check *c, struct finding finding)
@@ -30,16 +25,16 @@ void check_add_finding(struct check *c, struct finding finding)
         finding.repair =
             writer_settings_wrap(c->settings, c->settings_path, finding.repair, c->d.arena);
     begin_entry(c, &c->findings, finding.object);
-    put_member(&c->findings, ",", "kind", finding.kind);
-    put_member(&c->findings, ",", "text", finding.text);
-    put_member(&c->findings, ",", "repair", finding.repair);
+    json_put_member(&c->findings, "kind", finding.kind);
+    json_put_member(&c->findings, "text", finding.text);
+    json_put_member(&c->findings, "repair", finding.repair);
     buf_put_text(&c->findings, "}");
 }
 
 void check_add_skipped(struct check *c, const char *object, const char *why)
 {
     begin_entry(c, &c->skipped, object);
-    put_member(&c->skipped, ",", "text", why);
+    json_put_member(&c->skipped, "text", why);
     buf_put_text(&c->skipped, "}");
 }
 
@@ -71,18 +66,18 @@ void check_progress(struct check *c, const char *format, ...)
 void check_put_result(const struct check *c, struct buf *json)
 {
     char cluster[33];
-    buf_printf(json,
-               "{\"ok\":%s,\"tables\":%llu,\"rows\":%llu,\"indexes\":%llu,\"constraints\":%llu,"
-               "\"tablets\":%llu,\"findings\":[",
-               c->findings.len || c->skipped.len ? "false" : "true",
-               (unsigned long long)c->table_count, (unsigned long long)c->row_count,
-               (unsigned long long)c->index_count, (unsigned long long)c->constraint_count,
-               (unsigned long long)c->tablet_count);
+    json_printf(json,
+                "{\"ok\":%s,\"tables\":%llu,\"rows\":%llu,\"indexes\":%llu,\"constraints\":%llu,"
+                "\"tablets\":%llu,\"findings\":[",
+                c->findings.len || c->skipped.len ? "false" : "true",
+                (unsigned long long)c->table_count, (unsigned long long)c->row_count,
+                (unsigned long long)c->index_count, (unsigned long long)c->constraint_count,
+                (unsigned long long)c->tablet_count);
     buf_put(json, c->findings.data, c->findings.len);
     buf_put_text(json, "],\"skipped\":[");
     buf_put(json, c->skipped.data, c->skipped.len);
     store_cluster_text(store_cluster_id(c->d.s->node->store), cluster);
-    buf_printf(json, "],\"cluster\":\"%s\"}", cluster);
+    json_printf(json, "],\"cluster\":\"%s\"}", cluster);
 }
 
 /* ---- SQL text ---- */

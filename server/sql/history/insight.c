@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <math.h>
 
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "types/type/jsonb.h"
@@ -18,16 +18,13 @@ enum { STATEMENTS_MAX = 500 };
 
 void insight_put_number(struct insight_report *report, const char *name, double value)
 {
-    buf_printf(&report->evidence, "%s\"%s\":%.*f", report->evidence.len ? "," : "", name,
-               value >= 100 || value == floor(value) ? 0 : 3, value);
+    json_printf(&report->evidence, "%s\"%s\":%.*f", report->evidence.len ? "," : "", name,
+                value >= 100 || value == floor(value) ? 0 : 3, value);
 }
 
 void insight_put_text(struct insight_report *report, const char *name, const char *text)
 {
-    if (!text)
-        return;
-    buf_printf(&report->evidence, "%s\"%s\":", report->evidence.len ? "," : "", name);
-    json_string_put(&report->evidence, text, strlen(text));
+    json_put_member(&report->evidence, name, text);
 }
 
 const char *insight_object_name(const struct insight_report *report, uint64_t oid)

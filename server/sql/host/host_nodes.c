@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_writer.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/status/encryption.h"
@@ -32,16 +33,15 @@ static uint8_t verb_of(enum host_func func)
     }
 }
 
-/* Completes the JSON object begun in `take_json` and makes it the function's result. The outcome's
- * text consists of fixed words and numbers, so it needs no escaping. */
+/* Completes the JSON object begun in `take_json` and makes it the function's result. */
 static void answer_outcome(struct host_answer *a, const struct admin_result *outcome,
                            struct buf *take_json)
 {
     char cluster[33];
     store_cluster_text(store_cluster_id(a->host->session->node->store), cluster);
-    buf_printf(take_json, "\"changed\":%s,\"done\":%s,\"text\":\"%s\",\"cluster\":\"%s\"}",
-               outcome->changed ? "true" : "false", outcome->done ? "true" : "false", outcome->text,
-               cluster);
+    json_printf(take_json, "\"changed\":%s,\"done\":%s,\"text\":\"%s\",\"cluster\":\"%s\"}",
+                outcome->changed ? "true" : "false", outcome->done ? "true" : "false",
+                outcome->text, cluster);
     answer_buf(a, take_json);
 }
 
@@ -70,7 +70,7 @@ static int run_node_command(struct task *task, struct host_answer *a, uint8_t ve
                                 &outcome, err))
         return err->code;
     struct buf json = {0};
-    buf_printf(&json, "{\"node\":%u,", outcome.node);
+    json_printf(&json, "{\"node\":%u,", outcome.node);
     answer_outcome(a, &outcome, &json);
     return 0;
 }
@@ -86,7 +86,7 @@ static int set_replication(struct task *task, struct host_answer *a, struct err 
                                 &outcome, err))
         return err->code;
     struct buf json = {0};
-    buf_printf(&json, "{\"replication_factor\":%u,", order.node.id);
+    json_printf(&json, "{\"replication_factor\":%u,", order.node.id);
     answer_outcome(a, &outcome, &json);
     return 0;
 }
@@ -114,7 +114,7 @@ static void put_recovery_plan(struct task *task, struct sql_node *node, const st
     struct buf_reader in = buf_reader_of(report->data, report->len);
     unsigned long long plan = buf_take_le64(&in);
     if (plan)
-        buf_printf(json, "\"plan\":\"%016llx\",", plan);
+        json_printf(json, "\"plan\":\"%016llx\",", plan);
     buf_put_text(json, "\"groups\":[");
     for (uint32_t i = 0; !in.bad && buf_reader_left(&in); i++) {
         size_t len;
@@ -122,7 +122,7 @@ static void put_recovery_plan(struct task *task, struct sql_node *node, const st
         const uint8_t *members = buf_take_sized(&in, &len);
         if (!members)
             break;
-        buf_printf(json, "%s{\"id\":%u,%.*s,\"tables\":", i ? "," : "", group, (int)len, members);
+        json_printf(json, "%s{\"id\":%u,%.*s,\"tables\":", i ? "," : "", group, (int)len, members);
         group_tables_put(task, node, group, json);
         buf_put_u8(json, '}');
     }
@@ -163,11 +163,11 @@ static void answer_levels(struct host_answer *a, const struct admin_result *outc
 {
     struct sql_node *node = a->host->session->node;
     struct buf json = {0};
-    buf_printf(&json, "{\"level\":%u,\"nodes\":[", store_level(node->store));
+    json_printf(&json, "{\"level\":%u,\"nodes\":[", store_level(node->store));
     for (uint32_t id = 0, i = 0; (id = node_set_next(store_nodes(node->store), id)); i++)
-        buf_printf(&json, "%s{\"id\":%u,\"alive\":%s,\"level\":%u}", i ? "," : "", id,
-                   store_node_alive(node->store, id) ? "true" : "false",
-                   rpc_version_of(node->rpc, id).level);
+        json_printf(&json, "%s{\"id\":%u,\"alive\":%s,\"level\":%u}", i ? "," : "", id,
+                    store_node_alive(node->store, id) ? "true" : "false",
+                    rpc_version_of(node->rpc, id).level);
     buf_put_text(&json, "],");
     answer_outcome(a, outcome, &json);
 }

@@ -5,7 +5,7 @@
 #include <math.h>
 
 #include "base/hash.h"
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/plan/plan_index.h"
 #include "planner/plan/plan_op.h"
@@ -131,7 +131,7 @@ static void put_column(const struct cat_object *table, uint32_t id, struct buf *
         return;
     size_t before = list->len;
     buf_put_u8(list, before ? ',' : '[');
-    json_string_put(list, column->name, strlen(column->name));
+    json_printf(list, "\"%s\"", column->name);
     if (memmem(list->data, before, list->data + before + 1, list->len - before - 1))
         list->len = before;
 }
@@ -374,38 +374,31 @@ uint64_t plan_outline_count_runs(const struct outline_node *node, const struct p
 
 /* ---- printing ---- */
 
-static void put_member(struct buf *out, const char *label, const char *text)
-{
-    if (!text)
-        return;
-    buf_printf(out, ",\"%s\":", label);
-    json_string_put(out, text, strlen(text));
-}
-
 /* Leaves the node's JSON object open. */
 static void put_node(const struct outline_node *node, const struct plan_actual *actual,
                      struct buf *out)
 {
-    buf_printf(out, "{\"Node Type\":\"%s\"", node->type);
-    put_member(out, "Operation", node->operation);
-    put_member(out, "Join Type", node->join_type);
-    put_member(out, "Relation Name", node->table);
-    put_member(out, "Index Name", node->index);
-    put_member(out, "Parent Relationship", node->is_subplan ? "SubPlan" : NULL);
+    json_printf(out, "{\"Node Type\":\"%s\"", node->type);
+    json_put_member(out, "Operation", node->operation);
+    json_put_member(out, "Join Type", node->join_type);
+    json_put_member(out, "Relation Name", node->table);
+    json_put_member(out, "Index Name", node->index);
+    json_put_member(out, "Parent Relationship", node->is_subplan ? "SubPlan" : NULL);
     if (node->filter_columns)
-        buf_printf(out, ",\"Filter Columns\":%s", node->filter_columns);
+        json_printf(out, ",\"Filter Columns\":%s", node->filter_columns);
     if (node->has_filter_expression)
         buf_put_text(out, ",\"Filter On\":\"Expression\"");
     /* An estimate may be infinite, which JSON cannot express. */
-    buf_printf(out, ",\"Total Cost\":%.2f,\"Plan Rows\":%.0f",
-               (double)fminf(node->op->cost_est, FLT_MAX),
-               (double)fminf(node->op->rows_est, FLT_MAX));
-    buf_printf(out, ",\"Actual Rows\":%llu,\"Actual Loops\":%llu", (unsigned long long)actual->rows,
-               (unsigned long long)plan_outline_count_runs(node, actual));
+    json_printf(out, ",\"Total Cost\":%.2f,\"Plan Rows\":%.0f",
+                (double)fminf(node->op->cost_est, FLT_MAX),
+                (double)fminf(node->op->rows_est, FLT_MAX));
+    json_printf(out, ",\"Actual Rows\":%llu,\"Actual Loops\":%llu",
+                (unsigned long long)actual->rows,
+                (unsigned long long)plan_outline_count_runs(node, actual));
     if (node->access != OUTLINE_NO_TABLE && node->access != OUTLINE_WRITE)
-        buf_printf(out, ",\"Rows Read\":%llu", (unsigned long long)actual->scanned);
+        json_printf(out, ",\"Rows Read\":%llu", (unsigned long long)actual->scanned);
     if (actual->time_ns)
-        buf_printf(out, ",\"Actual Total Time\":%.3f", (double)actual->time_ns / 1e6);
+        json_printf(out, ",\"Actual Total Time\":%.3f", (double)actual->time_ns / 1e6);
 }
 
 void plan_outline_put_json(const struct plan_outline *outline, const struct plan_actual *actuals,

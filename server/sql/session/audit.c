@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "base/metric.h"
 #include "base/runtime/log_session.h"
 #include "base/utf8.h"
@@ -75,21 +75,21 @@ static void put_field(struct buf *line, const char *key, const char *text)
 {
     if (!text || !*text)
         return;
-    buf_printf(line, ",\"%s\":", key);
+    json_printf(line, ",\"%s\":", key);
     put_string(line, text);
 }
 
 static void begin_line(struct buf *line, struct sql_node *node, enum audit_class class)
 {
     uint64_t us = env_wall_us(node->env);
-    buf_printf(line, "{\"audit\":\"%s\",\"time\":%llu.%06llu,\"node\":%u",
-               class_names[__builtin_ctz(class)], (unsigned long long)(us / 1000000),
-               (unsigned long long)(us % 1000000), kv_self(node->kv));
+    json_printf(line, "{\"audit\":\"%s\",\"time\":%llu.%06llu,\"node\":%u",
+                class_names[__builtin_ctz(class)], (unsigned long long)(us / 1000000),
+                (unsigned long long)(us % 1000000), kv_self(node->kv));
 }
 
 static void put_session(struct buf *line, const struct session *s)
 {
-    buf_printf(line, ",\"pid\":%u", s->pid);
+    json_printf(line, ",\"pid\":%u", s->pid);
     put_field(line, "login", role_name(&s->view, s->who.login_role_oid));
     put_field(line, "role", s->role);
     put_field(line, "database", s->database);
@@ -202,7 +202,7 @@ static void write_refusal(struct session *s, const struct err *refusal, bool is_
     put_field(&line, "reason", is_raised ? NULL : refusal->message);
     put_field(&line, "grant", is_raised ? NULL : strstr(refusal->hint, "GRANT "));
     buf_put_text(&line, is_raised ? ",\"raised\":true" : "");
-    buf_printf(&line, ",\"enforced\":%s", is_enforced ? "true" : "false");
+    json_printf(&line, ",\"enforced\":%s", is_enforced ? "true" : "false");
     const char *text = s->query ? s->query : s->statement_text;
     put_statement(&line, text, strlen(text));
     end_line(&line, s->node, refusal);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "base/metric.h"
 #include "base/utf8.h"
@@ -171,15 +171,6 @@ static long long age_seconds(const struct sql_node *node, enum backup_event_kind
     return now_us > event->time_us ? (long long)((now_us - event->time_us) / SECOND_US) : 0;
 }
 
-static void put_text(struct buf *out, const char *prefix, const char *text)
-{
-    buf_put_text(out, prefix);
-    if (text)
-        json_string_put(out, text, strlen(text));
-    else
-        buf_put_text(out, "null");
-}
-
 void backup_status_put_json(struct sql_node *node, struct buf *out)
 {
     static const char *const names[BACKUP_EVENT_RUNNING] = {
@@ -190,19 +181,22 @@ void backup_status_put_json(struct sql_node *node, struct buf *out)
     struct backup_status *s = node->backups;
     const struct backup_event *run = backup_status_last_run(s);
     uint64_t next_us = s->schedule_hash ? backup_status_due_us(s, env_wall_us(node->env)) : 0;
-    put_text(out,
-             ",\"backup\":{\"schedule\":", s->schedule_hash ? buf_text(&s->declaration) : NULL);
-    put_text(out, ",\"problem\":", has_problem ? problem : NULL);
-    put_text(out, ",\"last_result\":", !run ? NULL : run->attempts ? "failure" : "success");
-    buf_printf(out, ",\"next_us\":%llu,\"running_on\":%u", (unsigned long long)next_us, runner);
+    json_printf(out, ",\"backup\":{\"schedule\":\"%s\"",
+                s->schedule_hash ? buf_text(&s->declaration) : NULL);
+    json_printf(out, ",\"problem\":\"%s\"", has_problem ? problem : NULL);
+    json_printf(out, ",\"last_result\":\"%s\"",
+                !run            ? NULL
+                : run->attempts ? "failure"
+                                : "success");
+    json_printf(out, ",\"next_us\":%llu,\"running_on\":%u", (unsigned long long)next_us, runner);
     for (int kind = 0; kind < BACKUP_EVENT_RUNNING; kind++) {
         const struct backup_event *event = &s->events.last[kind];
-        buf_printf(out, ",\"%s\":%s", names[kind], event->order ? "{" : "null");
+        json_printf(out, ",\"%s\":%s", names[kind], event->order ? "{" : "null");
         if (!event->order)
             continue;
-        buf_printf(out, "\"time_us\":%llu,\"age_seconds\":%lld,\"node\":%u",
-                   (unsigned long long)event->time_us, age_seconds(node, kind), event->node);
-        put_text(out, ",\"text\":", event->text);
+        json_printf(out, "\"time_us\":%llu,\"age_seconds\":%lld,\"node\":%u",
+                    (unsigned long long)event->time_us, age_seconds(node, kind), event->node);
+        json_printf(out, ",\"text\":\"%s\"", event->text);
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, '}');

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/crypto/keyring.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store_reencrypt.h"
@@ -278,12 +279,12 @@ static int ask_all(struct task *task, struct sql_node *node, enum encryption_ver
         t->off += answered && !(r.flags & IS_ON);
         t->behind += r.flags & IS_ON && !is_all_new(&r);
         t->changed += (r.flags & HAS_CHANGED) != 0;
-        buf_printf(json,
-                   "%s{\"id\":%u,\"answered\":%s,\"on\":%s,\"key\":%u,\"files\":%u,\"plain\":%u,"
-                   "\"older\":%u,\"unread\":%u,\"log_renewed\":%s,\"rewriting\":%s}",
-                   t->nodes ? "," : "", id, truth(answered), truth(r.flags & IS_ON), r.key_number,
-                   r.keys.files, r.keys.plain, r.keys.older, r.keys.unread,
-                   truth(r.flags & IS_RENEWED), truth(r.flags & IS_REWRITING));
+        json_printf(json,
+                    "%s{\"id\":%u,\"answered\":%s,\"on\":%s,\"key\":%u,\"files\":%u,\"plain\":%u,"
+                    "\"older\":%u,\"unread\":%u,\"log_renewed\":%s,\"rewriting\":%s}",
+                    t->nodes ? "," : "", id, truth(answered), truth(r.flags & IS_ON), r.key_number,
+                    r.keys.files, r.keys.plain, r.keys.older, r.keys.unread,
+                    truth(r.flags & IS_RENEWED), truth(r.flags & IS_REWRITING));
     }
     return 0;
 }

@@ -1,7 +1,7 @@
 /* group_tables.c: lists the tables of a Raft group, and re-creates their missing tablets. */
 #include "server/sql/status/group_tables.h"
 
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/status/status.h"
 #include "storage/kv_recovery.h"
@@ -44,9 +44,7 @@ void group_tables_put(struct task *task, struct sql_node *node, uint32_t group, 
         buf_reset(&name);
         buf_printf(&name, "%s.%s.%s", name_of(catalog, obj->db_oid),
                    name_of(catalog, obj->namespace_oid), obj->name);
-        buf_printf(out, "%s{\"name\":", separator);
-        json_string_put(out, (const char *)name.data, name.len);
-        buf_put_u8(out, '}');
+        json_printf(out, "%s{\"name\":\"%s\"}", separator, buf_text(&name));
         separator = ",";
     }
     buf_put_u8(out, ']');

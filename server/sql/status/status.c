@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/json_string.h"
+#include "base/json_writer.h"
 #include "raft/raft.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/activity.h"
@@ -16,17 +16,6 @@
 
 /* ---- JSON ---- */
 
-static void put_string(struct buf *out, const char *text)
-{
-    json_string_put(out, text, strlen(text));
-}
-
-static void put_member(struct buf *out, const char *name, const char *value, bool first)
-{
-    buf_printf(out, "%s\"%s\":", first ? "" : ",", name);
-    put_string(out, value);
-}
-
 static void put_nodes(struct task *task, struct sql_node *node, struct arena *arena,
                       struct buf *out)
 {
@@ -39,22 +28,22 @@ static void put_nodes(struct task *task, struct sql_node *node, struct arena *ar
     for (size_t i = 0; i < n; i++) {
         bool alive = store_node_alive(node->store, nodes[i].id);
         char why[RPC_WHY_MAX];
-        buf_printf(out, "%s{\"id\":%u,\"alive\":%s,\"self\":%s", i ? "," : "", nodes[i].id,
-                   alive ? "true" : "false",
-                   nodes[i].id == store_node_id(node->store) ? "true" : "false");
+        json_printf(out, "%s{\"id\":%u,\"alive\":%s,\"self\":%s", i ? "," : "", nodes[i].id,
+                    alive ? "true" : "false",
+                    nodes[i].id == store_node_id(node->store) ? "true" : "false");
         if (node_set_has(store_nodes_leaving(node->store), nodes[i].id))
             buf_put_text(out, ",\"leaving\":true");
         rpc_peer_why(task, node->rpc, nodes[i].id, why);
         if (!alive && why[0])
-            put_member(out, "why", why, false);
-        buf_printf(out, ",\"level\":%u", rpc_version_of(node->rpc, nodes[i].id).level);
+            json_put_member(out, "why", why);
+        json_printf(out, ",\"level\":%u", rpc_version_of(node->rpc, nodes[i].id).level);
         bool votes = node_set_has(store_nodes_counted(node->store), nodes[i].id);
-        buf_printf(out, ",\"votes\":%s", votes ? "true" : "false");
+        json_printf(out, ",\"votes\":%s", votes ? "true" : "false");
         if (nodes[i].zone[0])
-            put_member(out, "zone", nodes[i].zone, false);
-        put_member(out, "rpc", nodes[i].rpc, false);
-        put_member(out, "sql", nodes[i].sql, false);
-        put_member(out, "http", nodes[i].http, false);
+            json_put_member(out, "zone", nodes[i].zone);
+        json_put_member(out, "rpc", nodes[i].rpc);
+        json_put_member(out, "sql", nodes[i].sql);
+        json_put_member(out, "http", nodes[i].http);
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, ']');
@@ -130,13 +119,13 @@ static void put_owner(const struct owners *owners, uint64_t storage, struct buf 
                                         "sequences"};
     const struct owner *owner = find_owner(owners, storage);
     if (storage >= CATALOG_OBJECT && storage <= CATALOG_SEQUENCE) {
-        put_member(out, "table", fixed[storage], false);
+        json_put_member(out, "table", fixed[storage]);
     } else if (owner) {
-        put_member(out, "database", object_name(owners->catalog, owner->table->db_oid), false);
-        put_member(out, "schema", object_name(owners->catalog, owner->table->namespace_oid), false);
-        put_member(out, "table", owner->table->name, false);
+        json_put_member(out, "database", object_name(owners->catalog, owner->table->db_oid));
+        json_put_member(out, "schema", object_name(owners->catalog, owner->table->namespace_oid));
+        json_put_member(out, "table", owner->table->name);
         if (owner->index)
-            put_member(out, "index", owner->index, false);
+            json_put_member(out, "index", owner->index);
     }
 }
 
@@ -145,7 +134,8 @@ static void put_tablet_totals(const struct store_group_status *g, struct buf *ou
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < g->n_tablets; i++)
         bytes += g->tablets[i].bytes;
-    buf_printf(out, ",\"tablet_count\":%u,\"bytes\":%llu", g->n_tablets, (unsigned long long)bytes);
+    json_printf(out, ",\"tablet_count\":%u,\"bytes\":%llu", g->n_tablets,
+                (unsigned long long)bytes);
 }
 
 /* The tablets are listed only if `owners` is not NULL. */
@@ -156,7 +146,7 @@ static void put_group(const struct store_group_status *g, const struct owners *o
                                         [RAFT_PRECANDIDATE] = "pre-candidate",
                                         [RAFT_CANDIDATE] = "candidate",
                                         [RAFT_LEADER] = "leader"};
-    buf_printf(
+    json_printf(
         out,
         "%s{\"id\":%u,\"core\":%u,\"role\":\"%s\",\"leader\":%u,\"term\":%llu,\"applied\":%llu,"
         "\"committed\":%llu,\"last\":%llu,\"checkpoint\":%llu,\"quarantined\":%s,\"replicas\":[",
@@ -179,9 +169,9 @@ static void put_group(const struct store_group_status *g, const struct owners *o
     buf_put_text(out, ",\"tablets\":[");
     for (uint32_t i = 0; i < g->n_tablets; i++) {
         const struct store_tablet_status *t = &g->tablets[i];
-        buf_printf(out, "%s{\"storage\":%llu,\"shard\":%u,\"rows\":%llu,\"bytes\":%llu",
-                   i ? "," : "", (unsigned long long)t->storage, t->shard,
-                   (unsigned long long)t->rows, (unsigned long long)t->bytes);
+        json_printf(out, "%s{\"storage\":%llu,\"shard\":%u,\"rows\":%llu,\"bytes\":%llu",
+                    i ? "," : "", (unsigned long long)t->storage, t->shard,
+                    (unsigned long long)t->rows, (unsigned long long)t->bytes);
         put_owner(owners, t->storage, out);
         buf_put_u8(out, '}');
     }
@@ -208,7 +198,7 @@ static void put_leaderless(struct task *task, struct sql_node *node,
         if (2 * n_alive > node_set_count(holders) &&
             (!is_local || store_node_alive(store, local[at].leader_node)))
             continue;
-        buf_printf(out, "%s{\"id\":%u,\"replicas\":[", separator, id);
+        json_printf(out, "%s{\"id\":%u,\"replicas\":[", separator, id);
         for (uint32_t holder = 0, i = 0; (holder = node_set_next(holders, holder)); i++)
             buf_printf(out, "%s%u", i ? "," : "", holder);
         buf_put_text(out, "],\"tables\":");
@@ -250,26 +240,26 @@ static void put_sessions(struct task *task, struct sql_node *node, struct arena 
     if (activity_list(task, node, false, arena, &infos, &n, &err))
         n = 0;
     for (uint32_t i = 0; i < n; i++) {
-        buf_printf(out, "%s{\"pid\":%u", i ? "," : "", infos[i].pid);
-        put_member(out, "database", infos[i].database, false);
-        put_member(out, "role", infos[i].role, false);
-        put_member(out, "application", infos[i].application_name, false);
-        put_member(out, "client", infos[i].client_address, false);
-        put_member(out, "state", infos[i].state, false);
-        buf_printf(out, ",\"statement_us\":%llu}", (unsigned long long)infos[i].statement_us);
+        json_printf(out, "%s{\"pid\":%u", i ? "," : "", infos[i].pid);
+        json_put_member(out, "database", infos[i].database);
+        json_put_member(out, "role", infos[i].role);
+        json_put_member(out, "application", infos[i].application_name);
+        json_put_member(out, "client", infos[i].client_address);
+        json_put_member(out, "state", infos[i].state);
+        json_printf(out, ",\"statement_us\":%llu}", (unsigned long long)infos[i].statement_us);
     }
     buf_put_u8(out, ']');
 }
 
 static void put_troubles(const struct trouble *list, size_t n, bool warnings, struct buf *out)
 {
-    buf_printf(out, ",\"%s\":[", warnings ? "warnings" : "troubles");
+    json_printf(out, ",\"%s\":[", warnings ? "warnings" : "troubles");
     for (size_t i = 0, shown = 0; i < n; i++) {
         if (trouble_is_warning(list[i].kind) != warnings)
             continue;
         buf_put_text(out, shown++ ? ",{" : "{");
-        put_member(out, "kind", trouble_name(list[i].kind), true);
-        put_member(out, "text", list[i].text, false);
+        json_put_member(out, "kind", trouble_name(list[i].kind));
+        json_put_member(out, "text", list[i].text);
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, ']');
@@ -282,8 +272,8 @@ static void put_disk(struct task *task, const struct sql_node *node, struct buf 
     struct err err;
     if (!store_log_stalled_ms(node->store) && !store_stall_blocks_disk(node->store) &&
         !fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err))
-        buf_printf(out, ",\"disk\":{\"free_bytes\":%llu,\"total_bytes\":%llu}",
-                   (unsigned long long)free_bytes, (unsigned long long)total_bytes);
+        json_printf(out, ",\"disk\":{\"free_bytes\":%llu,\"total_bytes\":%llu}",
+                    (unsigned long long)free_bytes, (unsigned long long)total_bytes);
 }
 
 static void put_status(struct task *task, struct sql_node *node, bool is_summary, struct buf *out)
@@ -291,7 +281,7 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
     bool ready = atomic_load(&node->accepting);
     struct env_memory memory;
     env_memory(node->env, &memory);
-    buf_printf(
+    json_printf(
         out,
         "{\"version\":\"%s\",\"ready\":%s,\"uptime_us\":%llu,\"memory_bytes\":%llu,\"cores\":%u",
         CAIRN_VERSION, ready ? "true" : "false",
@@ -306,15 +296,15 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
     if (ready) {
         char cluster[33];
         store_cluster_text(store_cluster_id(node->store), cluster);
-        buf_printf(out, ",\"cluster\":\"%s\",\"node\":%u,\"epoch\":%u,\"quorum\":%s", cluster,
-                   store_node_id(node->store), store_boot_epoch(node->store),
-                   store_has_quorum(node->store) ? "true" : "false");
-        buf_printf(out, ",\"level\":%u", store_level(node->store));
+        json_printf(out, ",\"cluster\":\"%s\",\"node\":%u,\"epoch\":%u,\"quorum\":%s", cluster,
+                    store_node_id(node->store), store_boot_epoch(node->store),
+                    store_has_quorum(node->store) ? "true" : "false");
+        json_printf(out, ",\"level\":%u", store_level(node->store));
         struct store_scrub scrub;
         store_scrub_get(node->store, &scrub);
-        buf_printf(out, ",\"scrub\":{\"files\":%llu,\"bytes\":%llu,\"damaged\":%llu}",
-                   (unsigned long long)scrub.files, (unsigned long long)scrub.bytes,
-                   (unsigned long long)scrub.damaged);
+        json_printf(out, ",\"scrub\":{\"files\":%llu,\"bytes\":%llu,\"damaged\":%llu}",
+                    (unsigned long long)scrub.files, (unsigned long long)scrub.bytes,
+                    (unsigned long long)scrub.damaged);
         backup_status_put_json(node, out);
         storage_status_put_json(task, node, out);
         put_nodes(task, node, &arena, out);

@@ -1,6 +1,7 @@
 /* storage_status.c: collects and prints the figures of compaction. */
 #include "server/sql/status/storage_status.h"
 
+#include "base/json_writer.h"
 #include "base/metric.h"
 #include "storage/kv_inspect.h"
 #include "storage/lsm/lsm.h"
@@ -56,7 +57,7 @@ static void put_figures(struct task *task, const struct sql_node *node, bool is_
     };
     for (const struct figure *f = figures; f < figures + sizeof figures / sizeof *f; f++) {
         if (is_json)
-            buf_printf(out, "%s\"%s\":%.15g", f == figures ? "" : ",", f->name, f->value);
+            json_printf(out, "%s\"%s\":%.15g", f == figures ? "" : ",", f->name, f->value);
         else
             metric_print(out, f->name, f->help, f->kind, f->value);
     }
