@@ -217,11 +217,11 @@ static bool reads_relation(struct expr *const *terms, uint32_t n)
 }
 
 /* Returns whether `e` is NULL in a null-extended row of an outer join, as a plain column is. A
- * constant, for example, is not. */
+ * constant, for example, is not. A call is a partial result (eager_aggregation.h). */
 static bool turns_null(const struct expr *e)
 {
     struct relset s = relset_of(e);
-    bool null = e->op == EXPR_COLUMN;
+    bool null = e->op == EXPR_COLUMN || e->op == EXPR_AGG;
     for (uint32_t i = 0; i < REL_MAX && !null && e->type != TYPE_BOOL; i++)
         null = relset_has(&s, i) && expr_strict_in(e, i);
     return null;

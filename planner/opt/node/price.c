@@ -47,6 +47,19 @@ static double price_scattered(struct planner *p, const struct pnode *n)
     return caches > 1 ? n->scanned * row_us * fmin(log2(caches), DOUBLINGS_MAX) : 0;
 }
 
+/* The rows of a large hash table go to memory that is new to the process, and one core stores them
+ * while the others wait. The formulas are fitted to smaller tables. */
+static double price_large_build(const struct pnode *n)
+{
+    enum { SMALL_BYTES = 8 << 20, LINK_BYTES = 8, HASHED_LINK_BYTES = 32 };
+    const double byte_us = 0.002;
+    if (n->kind != PLAN_OP_HASH_JOIN)
+        return 0;
+    double width = (double)n->child[1]->work.live +
+                   (n->work.flags & PLAN_WORK_INTEGER ? LINK_BYTES : HASHED_LINK_BYTES);
+    return fmax(n->child[1]->rows * width - SMALL_BYTES, 0) * byte_us;
+}
+
 /* The formulas charge a hash join's terms for the rows it gives. A subquery among them is too dear
  * to overlook the pairs that it turns down. */
 static double price_turned_down(struct planner *p, const struct pnode *n)
@@ -109,7 +122,7 @@ void node_price(struct planner *p, struct pnode *n)
         .out = n->rows};
     cost_op_scaled(&p->opt->machine, learned_scales(p), n->kind, &n->work, &rows, &run, &build);
     run.network = limit_network_cost(p, n, run.network);
-    n->startup = cost_sum(&build);
+    n->startup = cost_sum(&build) + price_large_build(n);
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
     n->cost += price_merged(n);
     n->startup += n->cost * share_read_ahead(p, n);
