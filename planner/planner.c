@@ -11,6 +11,7 @@
 #include "planner/bind/bind_inline_set.h"
 #include "planner/bind/bind_rule.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/stored_context.h"
 #include "planner/catalog/relkind.h"
 #include "planner/cost/choice.h"
 #include "planner/opt/decorrelation_cost.h"
@@ -21,6 +22,7 @@
 #include "planner/opt/shared_cte.h"
 #include "planner/rewrite/used.h"
 #include "planner/rule_plan.h"
+#include "types/stored/stored_name.h"
 
 static int check_params(struct binder *b, struct err *err)
 {
@@ -122,12 +124,14 @@ static int plan_bound(struct binder *b, struct query *q, struct arena *arena, st
 }
 
 /* Nothing else inserts into a materialized view, and it goes by the OID. */
-static bool is_refresh(const struct catalog_view *view, const struct ast_node *stmt)
+static const char *find_refreshed_query(const struct catalog_view *view,
+                                        const struct ast_node *stmt)
 {
     const char *name = ast_is(insert_stmt, stmt) ? ast_to(insert_stmt, stmt)->relation->name : "";
     const struct cat_object *obj =
-        name[0] == 1 ? catalog_view_object(view, (uint32_t)strtoul(name + 1, NULL, 10)) : NULL;
-    return obj && obj->relation && cat_relkind(obj->relation) == 'm';
+        stored_name_oid(name) ? catalog_view_object(view, stored_name_oid(name)) : NULL;
+    bool is_refresh = obj && obj->relation && cat_relkind(obj->relation) == 'm';
+    return is_refresh ? obj->relation->view_query : NULL;
 }
 
 /* A row that only goes to the client is never compared, so its literals need no type. */
@@ -153,8 +157,10 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
     struct query *q;
     bind_init(&b, options, arena);
     b.bind_writer = bind_rule_writer;
-    b.is_refresh = is_refresh(b.view, stmt);
-    b.view_depth = b.is_refresh;
+    const char *refreshed = find_refreshed_query(b.view, stmt);
+    b.is_refresh = refreshed != NULL;
+    if (refreshed)
+        bind_enter_stored(&b, refreshed);
     int rc = bind_statement(&b, NULL, stmt, &q, err);
     const struct cat_object **rules;
     if (!rc)

@@ -10,10 +10,13 @@
 #include "planner/bind/bind_index.h"
 #include "planner/bind/bind_partition.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/rule_context.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/relkind.h"
+#include "types/stored/stored_name.h"
 
 enum { FUNC_NEXTVAL = 1574 };
 
@@ -30,13 +33,25 @@ int bind_stored(struct binder *b, const struct cat_object *table, uint32_t rel, 
     uint32_t rel_before = b->bound_rel;
     b->bound_table = table;
     b->bound_rel = rel;
-    b->view_depth++;
+    const char *casts = bind_enter_stored(b, NULL);
     struct query q = {0};
     struct scope s = {.query = &q, .clause = CLAUSE_SELECT};
     rc = bind_expr(b, &s, tree, out, err);
-    b->view_depth--;
+    bind_leave_stored(b, casts);
     b->bound_table = table_before;
     b->bound_rel = rel_before;
+    return rc;
+}
+
+int bind_stored_value(struct binder *b, const struct cat_object *table, uint32_t rel,
+                      const char *bound, const struct cat_column *column, struct expr **out,
+                      struct err *err)
+{
+    if (bind_stored(b, table, rel, bound, out, err))
+        return err->code;
+    const char *casts = bind_enter_stored(b, bound);
+    int rc = coerce_column(b, *out, column, out, err);
+    bind_leave_stored(b, casts);
     return rc;
 }
 
@@ -58,7 +73,7 @@ int bind_default_of(struct binder *b, const struct cat_object *table,
     if (column->identity)
         rc = make_nextval(b, column->sequence_oid, &e, err);
     else if (column->has_default && column->default_expr)
-        rc = bind_stored(b, table, UINT32_MAX, column->default_expr, &e, err);
+        return bind_stored_value(b, table, UINT32_MAX, column->default_expr, column, out, err);
     else if (column->generated_expr) {
         *out = expr_const_null(b->arena, column->type_oid, column->typmod);
         return 0;
@@ -91,7 +106,8 @@ int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char
     }
     /* REFRESH goes by its OID, as its owner. */
     if (cat_relkind(obj->relation) == 'm' &&
-        (rv->name[0] != 1 || !role_acts_as(b->view, b->view->role_oid, obj->owner))) {
+        (!stored_name_is_marker(rv->name) ||
+         !role_acts_as(b->view, b->view->role_oid, obj->owner))) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot change materialized view \"%s\"", obj->name);
         return bind_error(b, &rv->node, err);
     }
@@ -242,8 +258,11 @@ static int bind_insert_values(struct binder *b, struct scope *s, const struct as
                               const struct cat_column **columns, uint32_t n_columns,
                               struct rel **out, struct err *err)
 {
+    struct ast_select_stmt *written = (struct ast_select_stmt *)values;
     if (bind_spread_values(b, s, &values, err))
         return err->code;
+    if (bind_stores(b))
+        written->values = values->values;
     uint32_t n_rows = ast_count(values->values);
     uint32_t given = ast_count(ast_to(node_list, values->values->items[0])->items);
     struct rel *rel = bind_new_rel(b, REL_VALUES, "*VALUES*");
@@ -400,7 +419,7 @@ static int bind_on_conflict(struct binder *b, struct scope *s, struct query *q,
     int rc = bind_arbiters(b, s, target, write_view_conflict(b, target, c), out, err);
     if (rc || c->action == AST_CONFLICT_NOTHING)
         return rc;
-    if (out->n_arbiters == 0) {
+    if (!c->constraint && !ast_count(c->index_elems)) {
         err_set(err, ERR_SYNTAX_ERROR,
                 "ON CONFLICT DO UPDATE requires inference specification or constraint name");
         err_hint(err, "For example, ON CONFLICT (column_name).");
@@ -450,7 +469,12 @@ int bind_insert_rows(struct binder *b, struct scope *s, const struct ast_insert_
     q->n_given = source ? source->n_columns : 0;
     for (uint32_t i = 0; rc == 0 && source && i < source->n_columns; i++)
         bind_access_write(b, target, ACL_INSERT, columns[i]->attnum);
-    return rc ? rc : make_insert_row(b, q, target, source, columns, stmt, err);
+    if (rc || make_insert_row(b, q, target, source, columns, stmt, err))
+        return err->code;
+    if (bind_stores(b) && !stmt->columns)
+        ((struct ast_insert_stmt *)stmt)->columns =
+            bound_write_columns(b->arena, write_view_named(target), q->n_given);
+    return 0;
 }
 
 static int bind_insert(struct binder *b, struct scope *parent, const struct ast_insert_stmt *stmt,

@@ -6,6 +6,8 @@
 #include "planner/bind/bind_access.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
+#include "types/stored/stored_name.h"
 
 enum { FUNC_DOMAIN_CHECK = 12960, FUNC_DOMAIN_CHECK_ITEMS = 12961 };
 /* Limits the nesting of domains within domain checks, counting any enclosing views. */
@@ -15,7 +17,7 @@ int bind_domain_check(struct binder *b, const struct ast_node *check, struct exp
                       struct expr **out, struct err *err)
 {
     struct scope_column names[] = {{.name = "value", .expr = value},
-                                   {.name = CAT_DOMAIN_VALUE, .expr = value}};
+                                   {.name = stored_name_value, .expr = value}};
     struct query q = {0};
     struct scope s = {.query = &q, .columns = names, .n_columns = 2};
     return bind_bool(b, &s, check, CLAUSE_CHECK, "CHECK", out, err);
@@ -67,10 +69,10 @@ static int add_check(struct binder *b, struct tests *t, const struct cat_constra
     int rc = parse_expression(c->check_expr, strlen(c->check_expr), b->arena, &tree, err);
     if (rc)
         return rc;
-    b->view_depth++;
+    const char *casts = bind_enter_stored(b, NULL);
     rc = bind_domain_check(b, tree, collate_declared(b, t->value, t->shown->type->base.collation),
                            &passes, err);
-    b->view_depth--;
+    bind_leave_stored(b, casts);
     if (!rc)
         add_test(b, t, make_test(b, passes, t->shown, c->name));
     return rc;
@@ -162,6 +164,6 @@ int bind_type_default(struct binder *b, const struct cat_column *column, struct 
     if (!domain)
         return 0;
     const char *bound = domain->oid == column->domain_oid ? domain->type->base.default_expr : NULL;
-    int rc = bound ? bind_stored(b, NULL, UINT32_MAX, bound, out, err) : 0;
-    return rc ? rc : coerce_column(b, *out, column, out, err);
+    return bound ? bind_stored_value(b, NULL, UINT32_MAX, bound, column, out, err)
+                 : coerce_column(b, *out, column, out, err);
 }

@@ -12,6 +12,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/catalog/stored_tree.h"
 #include "types/type/array.h"
 
 static int bind_node(struct binder *b, struct scope *s, const struct ast_node *node,
@@ -837,7 +838,24 @@ static int bind_column(struct binder *b, struct scope *s, const struct ast_colum
     row->fields = ast_list_add(b->arena, NULL, ref->fields->items[n - 2]);
     call->name = ast_name_list(b->arena, NULL, ast_string_at(ref->fields, n - 1));
     call->args = ast_list_add(b->arena, NULL, row);
-    return bind_call(b, s, call, out, &why) ? rc : 0;
+    if (bind_call(b, s, call, out, &why))
+        return rc;
+    if (bind_stores(b))
+        b->replaced =
+            ast_list_add(b->arena, ast_list_add(b->arena, b->replaced, (void *)ref), call);
+    return 0;
+}
+
+/* Binds a call, or an expression that is enclosed in its list of casts. */
+static int bind_call_or_casts(struct binder *b, struct scope *s, const struct ast_node *node,
+                              struct expr **out, struct err *err)
+{
+    const char *outer = b->casts;
+    const struct ast_node *enclosed = stored_tree_enclosed(node, &b->casts);
+    int rc = enclosed == node ? bind_call(b, s, ast_to(func_call, node), out, err)
+                              : bind_expr(b, s, enclosed, out, err);
+    b->casts = outer;
+    return rc;
 }
 
 static int bind_node(struct binder *b, struct scope *s, const struct ast_node *node,
@@ -859,7 +877,7 @@ static int bind_node(struct binder *b, struct scope *s, const struct ast_node *n
     case AST_boolean_test:
         return bind_boolean_test(b, s, ast_to(boolean_test, node), out, err);
     case AST_func_call:
-        return bind_call(b, s, ast_to(func_call, node), out, err);
+        return bind_call_or_casts(b, s, node, out, err);
     case AST_type_cast:
         return bind_cast(b, s, ast_to(type_cast, node), out, err);
     case AST_collate_clause:

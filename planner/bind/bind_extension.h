@@ -3,6 +3,7 @@
 #define CAIRN_PLANNER_BIND_BIND_EXTENSION_H
 
 #include "planner/bind/binder.h"
+#include "types/stored/stored_name.h"
 #include "types/type/extension.h"
 
 /* If an expression that will be stored uses an extension's operator, rewrites the syntax tree to
@@ -17,7 +18,7 @@ static inline void bind_pin_operator(struct binder *b, const struct ast_a_expr *
     if ((e->kind == AST_EXPR_LIKE || e->kind == AST_EXPR_ILIKE) && ast_count(e->args) == 2)
         e->kind = AST_EXPR_OP;
     if (e->kind == AST_EXPR_OP || e->kind == AST_EXPR_OP_ANY || e->kind == AST_EXPR_OP_ALL)
-        e->name = ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", bound->oper),
+        e->name = ast_name_list(b->arena, stored_name_of_object(b->arena, bound->oper),
                                 oper_info(bound->oper)->name);
 }
 

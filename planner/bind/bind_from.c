@@ -10,11 +10,13 @@
 #include "planner/bind/bind_xml.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/table_function.h"
 #include "planner/bind/variable.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/deparse/join_alias.h"
 #include "planner/catalog/system_table.h"
+#include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/scalar/text.h"
 #include "types/type/user_type.h"
@@ -49,11 +51,11 @@ static int expand_view(struct binder *b, struct rel *rel, struct err *err)
         return rc;
     if (bug_if(parsed.count != 1, err))
         return err->code;
-    b->view_depth++;
+    const char *casts = bind_enter_stored(b, text);
     uint32_t as_role = bind_access_enter_view(b, obj);
     rc = bind_query(b, NULL, parsed.statements[0].node, true, &rel->query, err);
     bind_access_leave_view(b, rel, as_role);
-    b->view_depth--;
+    bind_leave_stored(b, casts);
     rel->kind = REL_SUBQUERY;
     return rc || !obj->relation->system ? rc : cast_view_columns(b, rel, err);
 }
@@ -131,14 +133,14 @@ static int bind_rewritten(struct binder *b, struct scope *s, struct buf *sql,
 /* A stored view lists a sequence's columns as a table's (pin_columns): all three, in order. */
 static struct ast_alias *sequence_alias(struct arena *arena, struct ast_alias *alias)
 {
-    if (!alias || !ast_count(alias->columns) || ast_string_at(alias->columns, 0)[0] != 2)
+    if (!alias || !ast_count(alias->columns) ||
+        !stored_name_alias(ast_string_at(alias->columns, 0)).attnum)
         return alias;
     struct ast_alias *plain = arena_memdup(arena, alias, sizeof *alias);
     plain->columns = NULL;
     for (uint32_t i = 0; i < ast_count(alias->columns); i++) {
-        const char *colon = strchr(ast_string_at(alias->columns, i), ':');
-        plain->columns =
-            ast_list_add(arena, plain->columns, ast_new_string(arena, colon ? colon + 1 : ""));
+        const char *name = stored_name_alias(ast_string_at(alias->columns, i)).name;
+        plain->columns = ast_list_add(arena, plain->columns, ast_new_string(arena, name));
     }
     return plain;
 }
@@ -176,7 +178,7 @@ static int bind_range_var(struct binder *b, struct scope *s, const struct ast_ra
         rc = bind_table_rel(b, rv, &rel, err);
         if (rc == 0 && bind_stores(b)) {
             b->refs = bind_grow(b, b->refs, b->n_refs, &b->cap_refs, sizeof *b->refs);
-            b->refs[b->n_refs++] = (struct view_ref){(struct ast_range_var *)rv, rel->object};
+            b->refs[b->n_refs++] = (struct view_ref){(struct ast_range_var *)rv, rel->object, rel};
         }
         if (rc == 0 && rel->object->relation->unpopulated && !b->records_refs)
             return refuse_unpopulated(rel->object, err);

@@ -156,7 +156,8 @@ static int infer_arbiters(struct binder *b, const struct scope *s, struct rel *t
         if (!rc && is_inferred(&in, &r->indexes[i], &bound))
             out->arbiters[out->n_arbiters++] = i;
     }
-    if (rc || out->n_arbiters)
+    /* A dump creates a routine before the index that its body will infer. */
+    if (rc || out->n_arbiters || (b->records_refs && b->opt->variables))
         return rc;
     return err_set(
         err, ERR_INVALID_COLUMN_REFERENCE,
@@ -171,6 +172,8 @@ static int find_named(struct binder *b, const struct rel *target,
     for (uint32_t i = 0; i < r->n_indexes; i++)
         if (r->indexes[i].constraint_oid && strcmp(r->indexes[i].name, clause->constraint) == 0)
             out->arbiters[out->n_arbiters++] = i;
+    if (out->n_arbiters && bind_stores(b))
+        bind_use(b, r->indexes[out->arbiters[0]].constraint_oid, 0);
     if (out->n_arbiters)
         return 0;
     for (uint32_t i = 0; i < r->n_constraints; i++)

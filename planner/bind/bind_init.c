@@ -2,11 +2,17 @@
  * higher-level binding code. */
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/stored_context.h"
 
 static int call_cast(struct binder *b, uint32_t func, struct expr **e, struct err *err)
 {
     struct call_args args = {.items = arena_memdup(b->arena, e, sizeof(struct expr *)), .n = 1};
-    return bind_function_by_oid(b, func, &args, NULL, e, err);
+    /* The argument needs no listed cast, and must not lead back to this one. */
+    const char *casts = b->casts;
+    b->casts = casts ? "" : NULL;
+    int rc = bind_function_by_oid(b, func, &args, NULL, e, err);
+    b->casts = casts;
+    return rc;
 }
 
 void bind_init(struct binder *b, const struct planner_options *options, struct arena *arena)
@@ -18,6 +24,8 @@ void bind_init(struct binder *b, const struct planner_options *options, struct a
                          .inline_call = bind_inline_call,
                          .call_cast = call_cast,
                          .check_domain = bind_domain_constraints};
+    if (options->variables)
+        bind_enter_body(b);
     b->n_params = b->cap_params = options->n_param_types;
     if (b->n_params)
         b->param_types =

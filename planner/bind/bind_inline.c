@@ -13,8 +13,11 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/stored_tree.h"
+#include "types/stored/stored_name.h"
 
 enum { SOURCE_BYTES_MAX = 4000, NESTING_MAX = 16 };
 
@@ -37,9 +40,10 @@ struct naming {
 static int32_t find_param(const struct cat_object *function, const struct ast_list *names)
 {
     const struct cat_function *f = function->function;
+    const char *qualifier = stored_tree_body_casts(f) ? stored_name_routine : function->name;
     uint32_t n = ast_count(names);
     if (n > 2 || !ast_is(string, names->items[n - 1]) ||
-        (n == 2 && strcmp(ast_string_at(names, 0), function->name) != 0))
+        (n == 2 && strcmp(ast_string_at(names, 0), qualifier) != 0))
         return -1;
     for (uint32_t i = 0; i < f->n_params; i++)
         if (f->params[i].name && strcmp(f->params[i].name, ast_string_at(names, n - 1)) == 0)
@@ -91,7 +95,9 @@ static struct planner_variables *describe_params(struct binder *b, const struct 
     struct routine_call call;
     if (!routine_call_of(e, b->arena, &call))
         return all;
-    all->is_of_older_routine = !catalog_view_object(b->view, call.oid)->function->has_full_types;
+    const struct cat_function *f = catalog_view_object(b->view, call.oid)->function;
+    all->is_of_older_routine = !f->has_full_types;
+    all->stored_casts = stored_tree_body_casts(f);
     all->n = all->is_of_older_routine ? 0 : call.n_params;
     all->items = arena_array(b->arena, struct planner_variable, all->n + 1);
     for (uint32_t i = 0; i < all->n; i++) {
@@ -125,7 +131,10 @@ static struct expr *bind_body(struct binder *b, const struct ast_node *value,
                              .param_types = arena_array(b->arena, uint32_t, call->n_args)};
     for (uint32_t i = 1; i < call->n_args; i++)
         inner->param_types[i - 1] = call->args[i]->type;
+    bind_enter_body(inner);
     int rc = bind_expr(inner, &s, value, &body, &ignored);
+    if (inner->view_depth) /* The result is converted as in a call, with the current casts. */
+        bind_leave_stored(inner, NULL);
     if (rc || inner->refusal || !coerce_possible(body->type, call->type, COERCE_ASSIGNMENT) ||
         coerce_to(inner, body, call->type, -1, COERCE_ASSIGNMENT, &body, &ignored))
         return NULL;

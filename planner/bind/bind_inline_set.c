@@ -11,7 +11,9 @@
 #include "planner/bind/bind_inline.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
+#include "types/stored/stored_name.h"
 #include "types/type/user_type.h"
 
 /* RELS_MAX also ends the expansion of a recursive function. */
@@ -61,7 +63,7 @@ static bool find_call(struct inlining *in)
 static int check_node(struct ast_node *node, void *arg)
 {
     const struct inlining *in = arg;
-    if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
+    if (ast_is(range_var, node) && stored_name_is_marker(ast_to(range_var, node)->name))
         return -1; /* The name is an OID, which hides its schema. */
     if (!ast_is(param_ref, node))
         return 0;
@@ -123,9 +125,14 @@ static struct query *bind_body(struct inlining *in)
     options.env = options.function_env ? options.function_env : options.env;
     struct scope scope = {.query = in->rel->query, .clause = CLAUSE_FROM_FUNCTION};
     struct query *body;
+    const char *casts = b->casts;
+    uint32_t depth = b->view_depth;
     b->opt = &options;
+    bind_enter_body(b);
     int rc = bind_query(b, &scope, select, false, &body, &ignored);
     b->opt = outer;
+    b->casts = casts;
+    b->view_depth = depth;
     return rc || b->refusal || (query_traits(b, body) & EXPR_HAS_VOLATILE) ? NULL : body;
 }
 

@@ -112,6 +112,8 @@ static int bind_inserted(struct merge_state *m, const struct ast_merge_when *whe
     int rc = bind_insert_rows(m->b, &m->source, &insert, m->target, &row, err);
     if (rc)
         return rc;
+    if (bind_stores(m->b))
+        ((struct ast_merge_when *)when)->targets = insert.columns;
     if (row.has_srf)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "set-returning functions are not allowed in MERGE");

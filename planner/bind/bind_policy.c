@@ -7,9 +7,11 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/leakproof.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/plan/plan_write.h"
+#include "types/stored/stored_name.h"
 
 enum { FUNC_POLICY_CHECK = 12969 };
 
@@ -57,9 +59,9 @@ static struct rel *name_as_stored(struct binder *b, const struct rel *rel,
         named->columns[i].name = "";
         named->n_visible = attnum > 0 && attnum != CATALOG_ROWID ? i + 1 : named->n_visible;
         for (uint32_t k = 0; k < ast_count(alias->columns); k++) {
-            char *rest;
-            if (strtol(ast_string_at(alias->columns, k) + 1, &rest, 10) == attnum)
-                named->columns[i].name = rest + (*rest == ':');
+            struct stored_alias entry = stored_name_alias(ast_string_at(alias->columns, k));
+            if (entry.attnum == attnum)
+                named->columns[i].name = entry.name;
         }
     }
     return named;
@@ -78,11 +80,11 @@ static int bind_stored_condition(struct policy_state *g, const char *bound, stru
     b->as_role = g->access->role;
     /* Bind the stored condition as if it were inside a view, so that it cannot refer to routine
      * variables and its errors have no position in the client's statement. */
-    b->view_depth++;
+    const char *casts = bind_enter_stored(b, bound);
     int rc = scope_add_rel(b, &s, name_as_stored(b, g->rel, table->alias), true, g->err);
     if (!rc)
         rc = bind_bool(b, &s, select->where, CLAUSE_WHERE, "POLICY", out, g->err);
-    b->view_depth--;
+    bind_leave_stored(b, casts);
     b->as_role = as_role;
     for (uint32_t i = first; i < b->n_rels; i++)
         if (b->rels[i]->access)

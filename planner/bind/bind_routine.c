@@ -10,6 +10,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "types/stored/stored_name.h"
 
 /* ---- lookup ---- */
 
@@ -50,8 +51,8 @@ struct stored_func *bind_find_routines(struct binder *b, const char *schema, con
 {
     const struct cat_object *obj;
     /* Stored text has the routine's OID in place of a schema (see bind_pin_routine). */
-    if (schema && schema[0] == 1) {
-        obj = catalog_view_object(b->view, (uint32_t)strtoul(schema + 1, NULL, 10));
+    if (stored_name_is_marker(schema)) {
+        obj = catalog_view_object(b->view, stored_name_oid(schema));
         return obj && obj->function ? describe(b, obj) : NULL;
     }
     struct stored_func *first = NULL, **last = &first;
@@ -79,7 +80,7 @@ void bind_pin_routine(struct binder *b, const struct stored_func *func,
 {
     const char *name = ast_string_at(written->name, ast_count(written->name) - 1);
     ((struct ast_func_call *)written)->name =
-        ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", func->object->oid), name);
+        ast_name_list(b->arena, stored_name_of_object(b->arena, func->object->oid), name);
 }
 
 static bool is_any_element(uint32_t declared)

@@ -6,7 +6,11 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/stored_tree.h"
+#include "types/stored/stored_name.h"
+#include "types/stored/stored_text.h"
 
 enum { OLD, NEW };
 enum { WRITER_REWRITES_MAX = 16 };
@@ -18,6 +22,7 @@ struct rule_state {
     struct rel *target;
     struct rel *names[2];
     struct ast_node *condition, *action;
+    const char *action_text; /* The stored form of `action`, or NULL. */
     /* For each generated column of the target, its value in NEW. NULL for other columns. */
     struct expr **generated;
     struct rel *rows;
@@ -102,9 +107,9 @@ static int find_generated(struct rule_state *a, struct err *err)
         struct expr *e;
         if (!c || !c->generated_expr)
             continue;
-        if (bind_stored(a->b, target->object, target->number, c->generated_expr, &e, err) ||
-            coerce_to(a->b, e, c->type_oid, target->columns[i].typmod, COERCE_ASSIGNMENT, &e,
-                      err) ||
+        struct cat_column base = {.name = c->name, .type_oid = c->type_oid, .typmod = c->typmod};
+        if (bind_stored_value(a->b, target->object, target->number, c->generated_expr, &base, &e,
+                              err) ||
             expr_rewrite(a->b->arena, e, read_written, a, &a->generated[i], err))
             return err->code;
     }
@@ -251,14 +256,17 @@ static int bind_action(struct rule_state *a, const struct rule_passed *passed, s
     struct binder *b = a->b;
     b->rules = arena_new(b->arena, struct rule_context);
     *b->rules = (struct rule_context){passed, {a->names[OLD], a->names[NEW]}};
-    return ast_is(select_stmt, a->action) ? bind_select(a, out, err)
-                                          : bind_statement(b, NULL, a->action, out, err);
+    b->casts = a->action_text ? stored_casts_of(a->action_text) : NULL;
+    int rc = ast_is(select_stmt, a->action) ? bind_select(a, out, err)
+                                            : bind_statement(b, NULL, a->action, out, err);
+    b->casts = NULL; /* The condition has its own list. */
+    return rc;
 }
 
 static int parse_one(struct binder *b, const char *sql, struct ast_node **out, struct err *err)
 {
     struct parse_result parsed;
-    if (parse_sql(sql, strlen(sql), b->arena, NULL, &parsed, err) || bug_if(parsed.count != 1, err))
+    if (stored_tree_parse(b->view, sql, b->arena, &parsed, err) || bug_if(parsed.count != 1, err))
         return err->code;
     *out = parsed.statements[0].node;
     return 0;
@@ -269,7 +277,9 @@ static int parse_one(struct binder *b, const char *sql, struct ast_node **out, s
 static int read_rule(struct rule_state *a, const struct cat_object *rule, const char *action,
                      struct err *err)
 {
-    const char *condition = rule->rule->condition;
+    const char *condition =
+        stored_tree_name_targets(a->b->view, rule->rule->condition, a->b->arena);
+    a->action_text = action;
     const struct cat_object *relation = catalog_view_object(a->b->view, rule->parent_oid);
     if (bug_if(!relation, err) ||
         (condition &&
@@ -411,21 +421,25 @@ static int apply_action(struct rule_state *a, const struct rule_passed *passed, 
     return 0;
 }
 
+struct outer_state {
+    uint32_t as_role;
+    const char *casts;
+};
+
 /* Prepares the binder for a rule's stored text, which runs with the privileges of the relation's
  * owner and must not use the statement's error positions or routine variables. Returns the previous
- * role for leave_rule. */
-static uint32_t enter_rule(struct binder *b, const struct cat_object *rule)
+ * state for leave_rule. */
+static struct outer_state enter_rule(struct binder *b, const struct cat_object *rule)
 {
-    uint32_t as_role = b->as_role;
+    struct outer_state outer = {b->as_role, bind_enter_stored(b, NULL)};
     b->as_role = catalog_view_object(b->view, rule->parent_oid)->owner;
-    b->view_depth++;
-    return as_role;
+    return outer;
 }
 
-static void leave_rule(struct binder *b, uint32_t as_role)
+static void leave_rule(struct binder *b, struct outer_state outer)
 {
-    b->as_role = as_role;
-    b->view_depth--;
+    b->as_role = outer.as_role;
+    bind_leave_stored(b, outer.casts);
 }
 
 int bind_rule_action(struct binder *b, struct query **q, const struct cat_object *rule,
@@ -434,9 +448,9 @@ int bind_rule_action(struct binder *b, struct query **q, const struct cat_object
     struct rule_state a = {.b = b, .q = *q, .target = b->rels[(*q)->target_rel]};
     if (bind_check_rels(b, err) || read_rule(&a, rule, rule->rule->actions.items[action], err))
         return err->code;
-    uint32_t as_role = enter_rule(b, rule);
+    struct outer_state outer = enter_rule(b, rule);
     int rc = apply_action(&a, passed, q, err);
-    leave_rule(b, as_role);
+    leave_rule(b, outer);
     return rc;
 }
 
@@ -448,9 +462,9 @@ int bind_rule_exception(struct binder *b, struct query *q, const struct cat_obje
     fails->sub = EXPR_IS_NOT_TRUE;
     if (read_rule(&a, rule, NULL, err))
         return err->code;
-    uint32_t as_role = enter_rule(b, rule);
+    struct outer_state outer = enter_rule(b, rule);
     int rc = bind_condition(&a, q, &fails->args[0], err);
-    leave_rule(b, as_role);
+    leave_rule(b, outer);
     if (rc)
         return rc;
     q->where = both(b, q->where, fails);
@@ -554,30 +568,6 @@ static int check_returned(const struct rule_state *a, const struct ast_rule_stmt
     return 0;
 }
 
-/* Rewrites an action for storage. Its target relation is named by OID, and an INSERT gets an
- * explicit column list. */
-static void pin_target(struct binder *b, struct ast_node *action, const struct query *q)
-{
-    struct ast_insert_stmt *insert =
-        ast_is(insert_stmt, action) ? ast_to(insert_stmt, action) : NULL;
-    struct ast_range_var *var = insert ? insert->relation
-                                : ast_is(update_stmt, action)
-                                    ? ast_to(update_stmt, action)->relation
-                                    : ast_to(delete_stmt, action)->relation;
-    const struct rel *named = write_view_named(b->rels[q->target_rel]);
-    for (uint32_t i = 0; insert && ast_count(insert->columns) == i && i < q->n_given; i++) {
-        struct ast_res_target *column = ast_new(b->arena, res_target);
-        column->name = named->columns[i].name;
-        insert->columns = ast_list_add(b->arena, insert->columns, column);
-    }
-    if (!var->alias) {
-        var->alias = ast_new(b->arena, alias);
-        var->alias->name = named->object->name;
-    }
-    var->catalog = var->schema = NULL;
-    var->name = arena_printf(b->arena, "\x01%u", named->object->oid);
-}
-
 static int store_action(struct rule_state *a, const struct ast_rule_stmt *stmt, const char **bound,
                         struct err *err)
 {
@@ -596,8 +586,6 @@ static int store_action(struct rule_state *a, const struct ast_rule_stmt *stmt, 
     }
     if (bind_action(a, NULL, &q, err) || (q->n_returning && check_returned(a, stmt, q, err)))
         return err->code;
-    if (q->command != PLAN_SELECT)
-        pin_target(a->b, a->action, q);
     return bind_make_bound_query(a->b, a->action, bound, err);
 }
 

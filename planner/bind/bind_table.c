@@ -7,6 +7,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "types/stored/stored_name.h"
 
 static int report_no_relation(struct binder *b, const struct ast_range_var *rv, struct err *err)
 {
@@ -22,8 +23,8 @@ static int report_no_relation(struct binder *b, const struct ast_range_var *rv, 
 
 static const struct cat_object *find_relation(struct binder *b, const struct ast_range_var *rv)
 {
-    if (rv->name[0] == 1)
-        return catalog_view_object(b->view, (uint32_t)strtoul(rv->name + 1, NULL, 10));
+    if (stored_name_is_marker(rv->name))
+        return catalog_view_object(b->view, stored_name_oid(rv->name));
     /* Stored text has bare names only for the catalogs: no temporary table takes their place. */
     bool is_bare = b->view_depth && !rv->schema;
     const struct cat_object *built_in =
@@ -68,20 +69,18 @@ struct rel *bind_object_rel(struct binder *b, const struct cat_object *obj)
     return rel;
 }
 
-/* A stored query's alias columns are written "\x02<attnum>:<name>": that column under that name, no
- * other. */
+/* Shows exactly the columns that the alias of a stored query lists, under the names it gives. */
 static void pin_columns(struct binder *b, struct rel *rel, const struct ast_list *names)
 {
     struct rel_column *pinned =
         arena_array(b->arena, struct rel_column, rel->n_columns + ast_count(names));
     uint32_t n = 0;
     for (uint32_t i = 0; i < ast_count(names); i++) {
-        char *rest;
-        int32_t attnum = (int32_t)strtol(ast_string_at(names, i) + 1, &rest, 10);
+        struct stored_alias entry = stored_name_alias(ast_string_at(names, i));
         for (uint32_t k = 0; k < rel->n_columns; k++) {
-            if (rel->columns[k].attnum == attnum && attnum > 0) {
+            if (rel->columns[k].attnum == entry.attnum && entry.attnum > 0) {
                 pinned[n] = rel->columns[k];
-                pinned[n++].name = *rest == ':' ? rest + 1 : rest;
+                pinned[n++].name = entry.name;
             }
         }
     }
@@ -102,7 +101,7 @@ int bind_table_alias(struct binder *b, struct rel *rel, const struct ast_alias *
                      struct err *err)
 {
     uint32_t n = alias ? ast_count(alias->columns) : 0;
-    if (n && ast_string_at(alias->columns, 0)[0] == 2) {
+    if (n && stored_name_alias(ast_string_at(alias->columns, 0)).attnum) {
         pin_columns(b, rel, alias->columns);
         return 0;
     }
@@ -139,7 +138,7 @@ int bind_table_rel(struct binder *b, const struct ast_range_var *rv, struct rel 
         }
         return report_no_relation(b, rv, err);
     }
-    if (rv->name[0] != 1 && temp_check_access(b->view, obj, err))
+    if (!stored_name_is_marker(rv->name) && temp_check_access(b->view, obj, err))
         return err->code;
     if (obj->relation->kind == 'c') {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is a composite type", obj->name);

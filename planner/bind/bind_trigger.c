@@ -4,6 +4,8 @@
 
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/stored_context.h"
+#include "types/stored/stored_name.h"
 
 /* Binds a WHEN condition with OLD and NEW in scope. If `stored` is true, the condition refers to
  * columns by attribute number instead of by name. */
@@ -15,7 +17,7 @@ static int bind_when(struct binder *b, const struct cat_object *table, const str
         struct rel *rel = rows[i] = bind_object_rel(b, table);
         rel->alias = i ? "new" : "old";
         for (uint32_t c = 0; stored && c < rel->n_visible; c++)
-            rel->columns[c].name = arena_printf(b->arena, "\001c%d", rel->columns[c].attnum);
+            rel->columns[c].name = stored_name_of_column(b->arena, rel->columns[c].attnum);
         if (scope_add_rel(b, &s, rel, true, err))
             return err->code;
     }
@@ -29,10 +31,10 @@ int bind_stored_when(struct binder *b, const struct cat_object *table, const cha
     int rc = parse_expression(bound, strlen(bound), b->arena, &tree, err);
     /* Bind the stored condition as if it were inside a view, so that it cannot refer to routine
      * variables and its errors have no position in the client's statement. */
-    b->view_depth++;
+    const char *casts = bind_enter_stored(b, NULL);
     if (!rc)
         rc = bind_when(b, table, tree, true, rows, out, err);
-    b->view_depth--;
+    bind_leave_stored(b, casts);
     return rc;
 }
 
@@ -77,7 +79,7 @@ static int number_column(struct ast_node *node, void *arg)
                               : NULL;
     if (column)
         ref->fields = ast_name_list(c->b->arena, ast_string_at(names, 0),
-                                    arena_printf(c->b->arena, "\001c%d", column->attnum));
+                                    stored_name_of_column(c->b->arena, column->attnum));
     return 0;
 }
 

@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/stored_context.h"
 
 /* Returns the variables of the enclosing routine, or NULL while binding the stored text of a view
  * or table, which cannot refer to them. */
 static const struct planner_variables *variables_of(const struct binder *b)
 {
-    return b->view_depth || b->bound_table ? NULL : b->opt->variables;
+    return b->is_refresh || b->view_depth > bind_own_depth(b) || b->bound_table ? NULL
+                                                                                : b->opt->variables;
 }
 
 static bool is_same_name(const struct ast_list *a, const struct ast_list *b)
@@ -77,6 +79,10 @@ static int bind_variable(struct binder *b, struct scope *s, const struct planner
     if (v->problem) {
         *err = *v->problem;
         return bind_error(b, &ref->node, err);
+    }
+    if (bind_stores(b)) {
+        b->names = bind_grow(b, b->names, b->n_names, &b->cap_names, sizeof *b->names);
+        b->names[b->n_names++] = (struct stored_name){.ref = (struct ast_column_ref *)ref};
     }
     struct expr *const *arguments = b->opt->variables->arguments;
     if (arguments)

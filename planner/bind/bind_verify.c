@@ -4,14 +4,16 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bound_body.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/stored_context.h"
 
 static int verify_query(struct binder *b, const struct cat_relation *r, struct err *err)
 {
     struct parse_result parsed;
     struct query *q;
     b->records_refs = true; /* Bind as for CREATE VIEW, since the query will not be executed. */
-    b->view_depth = 1;
+    bind_enter_stored(b, r->view_query);
     int rc = parse_sql(r->view_query, strlen(r->view_query), b->arena, NULL, &parsed, err);
     if (!rc)
         rc = bind_query(b, NULL, parsed.statements[0].node, false, &q, err);
@@ -56,6 +58,8 @@ int bind_verify(const struct planner_options *options, const struct cat_object *
     struct binder b;
     struct cat_column of_domain = {.name = obj->name};
     struct expr *e;
+    if (obj->function)
+        return bound_body_verify(options, obj, arena, err);
     bind_init(&b, options, arena);
     if (obj->type && obj->type->kind == 'd') {
         catalog_type_declare(b.view, obj->oid, -1, &of_domain);

@@ -4,6 +4,7 @@
 #include "planner/bind/bind_search_cycle.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
 
 static uint32_t count_columns(const struct query *q)
 {
@@ -113,7 +114,7 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
 static int bind_writer(struct binder *b, struct scope *s, struct cte *cte,
                        const struct ast_common_table_expr *def, struct err *err)
 {
-    if (s->parent || b->view_depth > b->is_refresh || !b->bind_writer) {
+    if (s->parent || b->view_depth > bind_own_depth(b) || !b->bind_writer) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "WITH clause containing a data-modifying statement must be at the top level");
         return bind_error(b, &def->node, err);

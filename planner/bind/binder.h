@@ -50,7 +50,7 @@ struct binder {
     bool collates;                        /* it has met a collation (collate.h) */
     bool calls_stable;                    /* PLAN_CALLS_STABLE */
     struct rel *inserted;                 /* binding RETURNING of an INSERT: its target */
-    const struct cat_object *bound_table; /* \x01c<attnum> columns belong to it */
+    const struct cat_object *bound_table; /* numbered columns belong to it */
     uint32_t bound_rel;
     bool records_refs; /* binding what will be stored: every table it names is kept */
     struct view_ref *refs;
@@ -59,6 +59,8 @@ struct binder {
     uint32_t n_literals, cap_literals;
     struct stored_name *names; /* and its columns named without their table */
     uint32_t n_names, cap_names;
+    struct ast_list *replaced;      /* Pairs of a node and the node that is stored for it. */
+    const char *casts, *used_casts; /* See stored_context.h. */
 };
 
 /* Is this the text that will be stored, not that of a view it reads? What a later reader would take
@@ -67,24 +69,6 @@ static inline bool bind_stores(const struct binder *b)
 {
     return b->records_refs && b->view_depth == 0;
 }
-
-struct stored_name {
-    struct ast_column_ref *ref;
-    const char *table;
-};
-
-/* A string of a text to be stored, as it was read. */
-struct stored_literal {
-    struct ast_a_const *node;
-    uint32_t type;
-    struct datum value;
-};
-
-/* A table named by a view's own text. */
-struct view_ref {
-    struct ast_range_var *var;
-    const struct cat_object *object;
-};
 
 /* A name FROM offers: a relation's alias, with the columns it shows. */
 struct scope_rel {
@@ -386,6 +370,10 @@ int bind_with(struct binder *b, struct scope *s, const struct ast_with_clause *w
  * and key bytes. */
 int bind_default_of(struct binder *b, const struct cat_object *table,
                     const struct cat_column *column, struct expr **out, struct err *err);
+/* Binds a stored default or generation expression, and assigns it to the column. */
+int bind_stored_value(struct binder *b, const struct cat_object *table, uint32_t rel,
+                      const char *bound, const struct cat_column *column, struct expr **out,
+                      struct err *err);
 /* A stored bound text over `rel`'s table (check, generated, index expression). rel 0: none. */
 int bind_stored(struct binder *b, const struct cat_object *table, uint32_t rel, const char *bound,
                 struct expr **out, struct err *err);

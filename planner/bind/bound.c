@@ -8,17 +8,25 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "parser/ast_print.h"
+#include "parser/output_name.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/bind_inline.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/rebind.h"
+#include "planner/catalog/stored_tree.h"
 #include "planner/catalog/text_search.h"
+#include "types/stored/stored_name.h"
+#include "types/stored/stored_text.h"
+#include "types/type/array.h"
 #include "types/type/extension.h"
 
 /* ---- constants that name a relation ---- */
@@ -52,7 +60,7 @@ static void pin_type(struct mark_args *a, struct ast_type_name *name)
     struct err none;
     if (!bind_declared_type(a->opt, &item, a->arena, &type, &typmod, &none) &&
         (type >= USER_TYPE_FIRST || extension_has(type)))
-        name->names = ast_name_list(a->arena, NULL, arena_printf(a->arena, "\x01%u", type));
+        name->names = ast_name_list(a->arena, NULL, stored_name_of_object(a->arena, type));
 }
 
 static void pin_collation(struct mark_args *a, struct ast_collate_clause *c)
@@ -61,7 +69,7 @@ static void pin_collation(struct mark_args *a, struct ast_collate_clause *c)
     uint32_t oid = collation_named(a->opt->view, n > 1 ? ast_string_at(c->name, n - 2) : NULL,
                                    ast_string_at(c->name, n - 1));
     if (collation_is_stored(oid))
-        c->name = ast_name_list(a->arena, NULL, arena_printf(a->arena, "\x01%u", oid));
+        c->name = ast_name_list(a->arena, NULL, stored_name_of_object(a->arena, oid));
 }
 
 static int mark_node(struct ast_node *node, void *arg)
@@ -87,26 +95,55 @@ static int mark_node(struct ast_node *node, void *arg)
     const struct cat_column *c =
         cat_column_named(a->table->relation, ast_string_at(ref->fields, n - 1));
     if (c)
-        ref->fields = ast_name_list(a->arena, NULL,
-                                    arena_printf(a->arena,
-                                                 "\x01"
-                                                 "c%d",
-                                                 c->attnum));
+        ref->fields = ast_name_list(a->arena, NULL, stored_name_of_column(a->arena, c->attnum));
     return 0;
 }
 
 /* ---- constants whose reading hangs on a setting ---- */
 
+/* Appends a value of an OID alias type, or an array of them, as numbers. */
+static int put_oids(struct arena *arena, const struct stored_literal *literal, struct buf *text,
+                    struct err *err)
+{
+    struct array array;
+    struct array_builder oids;
+    struct datum value;
+    if (!array_element_type(literal->type))
+        return type_out(&type_env_stored, TYPE_OID, &literal->value, text, err);
+    if (bug_if(!array_open(&literal->value.u.bytes, &array), err))
+        return err->code;
+    array_begin(&oids, TYPE_OID);
+    if (array.n_dims)
+        array_shape(&oids, array.n_dims, array.dims, array.lower);
+    while (array_next(&array, &value))
+        array_add(&oids, &value);
+    value = array_end(&oids, arena);
+    return type_out(&type_env_stored, array_type_of(TYPE_OID), &value, text, err);
+}
+
+/* Returns true for the constants that cluster version 12 stores as names, and later ones as OIDs.
+ * A copy keeps the form of its original, because partitions are matched by their texts. */
+static bool gets_oids(const struct binder *b, const struct stored_literal *literal)
+{
+    return bound_is_alias_type(literal->type) && literal->type != TYPE_REGCLASS &&
+           !search_class_of(literal->type) && !literal->is_copied && !b->opt->has_older_nodes;
+}
+
 /* 'now', '5/6/2024' -> '2024-06-05'::date: read once, now, and written as every session reads it.
  * The cast lets bound_sql.c show it as the reader's session would. */
-static int pin_literal(struct arena *arena, const struct stored_literal *literal, struct err *err)
+static int pin_literal(const struct binder *b, const struct stored_literal *literal,
+                       struct err *err)
 {
     static_assert(sizeof(struct ast_type_cast) <= sizeof(struct ast_a_const), "takes its place");
+    struct arena *arena = b->arena;
     struct buf text = {0};
     bool is_stored = search_class_of(literal->type) && literal->value.u.i64 >= CATALOG_OID_FIRST;
-    if (!ast_is(a_const, literal->node) || !(is_stored || bound_is_setting_type(literal->type)))
+    bool as_oids = gets_oids(b, literal);
+    if (!ast_is(a_const, literal->node) ||
+        !(is_stored || as_oids || bound_is_setting_type(literal->type)))
         return 0;
-    int rc = type_out(&type_env_stored, literal->type, &literal->value, &text, err);
+    int rc = as_oids ? put_oids(arena, literal, &text, err)
+                     : type_out(&type_env_stored, literal->type, &literal->value, &text, err);
     if (!rc &&
         (literal->type != TYPE_REGCLASS || strcmp(buf_text(&text), literal->node->text) != 0)) {
         struct ast_a_const *c = arena_memdup(arena, literal->node, sizeof *c);
@@ -131,8 +168,14 @@ static int join_casts(struct ast_node *node, void *arg)
     const struct ast_type_cast *inner = ast_to(type_cast, cast->arg);
     if (inner->node.start != inner->arg->start || inner->node.end != inner->arg->end)
         return 0;
+    /* Under the name of a domain, only the inner cast shows that the constant is an OID. */
+    const char *name = ast_string_at(inner->type->names, 0);
+    const struct type_info *type = type_by_name(name, strlen(name));
+    bool is_users = stored_name_is_marker(ast_string_at(cast->type->names, 0));
+    if (is_users && type && bound_is_alias_type(type->oid))
+        return 0;
     cast->arg = inner->arg;
-    if (!ast_count(cast->type->typmods) && ast_string_at(cast->type->names, 0)[0] != 1)
+    if (!ast_count(cast->type->typmods) && !is_users)
         cast->type = inner->type;
     return 0;
 }
@@ -140,12 +183,11 @@ static int join_casts(struct ast_node *node, void *arg)
 /* A star becomes the columns it stood for (bind_targets). */
 static int write_stars(struct ast_node *node, void *arg)
 {
-    struct ast_select_stmt *select = ast_to(select_stmt, node);
-    struct ast_list *targets = NULL;
-    if (!ast_is(select_stmt, node))
+    struct ast_list **outputs = stored_tree_outputs(node), *targets = NULL;
+    if (!outputs)
         return 0;
-    for (uint32_t i = 0; i < ast_count(select->targets); i++) {
-        struct ast_res_target *item = ast_to(res_target, select->targets->items[i]);
+    for (uint32_t i = 0; i < ast_count(*outputs); i++) {
+        struct ast_res_target *item = ast_to(res_target, (*outputs)->items[i]);
         for (uint32_t k = 0; k < ast_count(item->indirection); k++) {
             struct ast_res_target *one = ast_new(arg, res_target);
             one->val = item->indirection->items[k];
@@ -154,35 +196,54 @@ static int write_stars(struct ast_node *node, void *arg)
         if (!item->indirection)
             targets = ast_list_add(arg, targets, item);
     }
-    select->targets = targets;
+    *outputs = targets;
     return 0;
 }
 
-/* A view's query as it is to be kept: every column with its table. */
-static void write_names(const struct binder *b, struct ast_node *query)
+static struct ast_node *find_replacement(struct ast_node *node, void *pairs)
 {
-    for (uint32_t i = 0; i < b->n_names; i++) {
-        struct ast_column_ref *ref = b->names[i].ref;
-        ref->fields = ast_name_list(b->arena, b->names[i].table,
-                                    ast_string_at(ref->fields, ast_count(ref->fields) - 1));
-    }
-    ast_walk(query, b->arena, write_stars, b->arena);
+    const struct ast_list *replaced = pairs;
+    for (uint32_t i = 0; i < ast_count(replaced); i += 2)
+        if (replaced->items[i] == node)
+            return replaced->items[i + 1];
+    return node;
+}
+
+/* Replaces names and constants in place, and may replace the root. */
+static int mark_tree(const struct binder *b, struct ast_node **tree, const struct cat_object *table,
+                     struct err *err)
+{
+    struct mark_args args = {b->opt, b->arena, table, err, 0};
+    *tree = stored_tree_replace(b->arena, *tree, find_replacement, b->replaced);
+    ast_walk(*tree, b->arena, mark_node, &args);
+    for (uint32_t i = b->n_literals; i-- > 0 && !args.rc;)
+        args.rc = pin_literal(b, &b->literals[i], err);
+    if (!args.rc)
+        ast_walk(*tree, b->arena, join_casts, NULL);
+    return args.rc;
+}
+
+static const char *print_stored(const struct binder *b, const struct ast_node *tree)
+{
+    const char *offered = NULL;
+    struct ast_node *stored = ast_copy(b->arena, tree); /* `tree` may be bound again */
+    stored = stored_tree_remove_casts(b->arena, stored, &offered);
+    if (!ast_is(select_stmt, stored))
+        bound_unqualify(b->view, b->arena, stored);
+    if (!b->used_casts)
+        return ast_print(b->arena, stored);
+    if (stored_tree_outputs(stored))
+        return stored_casts_append(b->arena, ast_print(b->arena, stored), b->used_casts);
+    return ast_print(b->arena, stored_tree_enclose(b->arena, stored, b->used_casts));
 }
 
 int bind_make_bound(const struct binder *b, const struct ast_node *tree,
                     const struct cat_object *table, const char **bound, struct err *err)
 {
-    struct mark_args args = {b->opt, b->arena, table, err, 0};
-    ast_walk((struct ast_node *)tree, b->arena, mark_node, &args);
-    for (uint32_t i = b->n_literals; i-- > 0 && !args.rc;)
-        args.rc = pin_literal(b->arena, &b->literals[i], err);
-    if (args.rc)
-        return args.rc;
-    ast_walk((struct ast_node *)tree, b->arena, join_casts, NULL);
-    struct ast_node *stored = ast_copy(b->arena, tree); /* `tree` may be bound again */
-    if (!ast_is(select_stmt, stored))
-        bound_unqualify(b->view, b->arena, stored);
-    *bound = ast_print(b->arena, stored);
+    struct ast_node *root = (struct ast_node *)tree;
+    if (mark_tree(b, &root, table, err))
+        return err->code;
+    *bound = print_stored(b, root);
     return 0;
 }
 
@@ -203,8 +264,10 @@ int bind_default(const struct planner_options *options, const struct ast_node *e
                 "cannot use column reference in DEFAULT expression");
         return bind_error(&b, expr, err);
     }
+    (void)stored_tree_enclosed(expr, &b.casts); /* The list also covers the assignment. */
     int rc = bind_expr(&b, &s, expr, &e, err);
     if (rc == 0 && e->type != TYPE_UNKNOWN &&
+        !coerce_find_user_cast(&b, e->type, column->type_oid, COERCE_ASSIGNMENT, NULL) &&
         !coerce_possible(e->type, column->type_oid, COERCE_ASSIGNMENT)) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "column \"%s\" is of type %s but default expression is of type %s", column->name,
@@ -221,7 +284,7 @@ int bind_default(const struct planner_options *options, const struct ast_node *e
 static int mark_value(struct ast_node *node, void *arena)
 {
     if (ast_is(column_ref, node))
-        ast_to(column_ref, node)->fields = ast_name_list(arena, NULL, CAT_DOMAIN_VALUE);
+        ast_to(column_ref, node)->fields = ast_name_list(arena, NULL, stored_name_value);
     return 0;
 }
 
@@ -259,8 +322,13 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
     if (rc == 0)
         rc = bind_expr(&b, &s, expr, &e, err);
     if (rc == 0)
-        rc = type == TYPE_BOOL ? coerce_bool(&b, e, what, &e, err)
-                               : coerce_unknown_text(&b, e, &e, err);
+        rc = type == TYPE_BOOL && s.clause != CLAUSE_GENERATED
+                 ? coerce_bool(&b, e, what, &e, err)
+                 : coerce_unknown_text(&b, e, &e, err);
+    (void)stored_tree_enclosed(expr, &b.casts); /* The list also covers the assignment. */
+    struct expr *assigned;
+    if (rc == 0 && type && coerce_find_user_cast(&b, e->type, type, COERCE_ASSIGNMENT, NULL))
+        rc = coerce_to(&b, e, type, -1, COERCE_ASSIGNMENT, &assigned, err);
     if (rc)
         return rc;
     bool must_be_immutable = s.clause != CLAUSE_CHECK;
@@ -278,12 +346,22 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
 
 /* ---- views ---- */
 
-/* FROM t -> FROM "\x01<oid>" AS t("\x02<attnum>:name", ...): names and star mean what they mean
- * now. */
+/* Returns the name that a stored query uses for a column. Its entry in the alias is an identifier,
+ * so a long name is cut to make room for the number. */
+static const char *fit_name(struct arena *arena, int32_t attnum, const char *name)
+{
+    enum { IDENTIFIER_BYTES_MAX = 63, KEPT_BYTES = 50 };
+    if (strlen(stored_name_of_alias(arena, attnum, name)) <= IDENTIFIER_BYTES_MAX)
+        return name;
+    int kept = (int)utf8_cut(name, strlen(name), KEPT_BYTES);
+    return arena_printf(arena, "%.*s_%d", kept, name, attnum);
+}
+
+/* Names a table by its OID, with an alias that lists the columns that it has now. */
 static void pin_table(struct arena *arena, struct ast_range_var *var, const struct cat_object *obj)
 {
     const struct cat_relation *r = obj->relation;
-    if (var->name[0] == 1) /* bound more than once */
+    if (stored_name_is_marker(var->name)) /* bound more than once */
         return;
     struct ast_alias *alias = ast_new(arena, alias);
     alias->name = var->alias ? var->alias->name : obj->name;
@@ -294,24 +372,89 @@ static void pin_table(struct arena *arena, struct ast_range_var *var, const stru
         const char *name = var->alias && at < ast_count(var->alias->columns)
                                ? ast_string_at(var->alias->columns, at)
                                : r->columns[i].name;
-        alias->columns = ast_list_add(
-            arena, alias->columns,
-            ast_new_string(arena, arena_printf(arena, "\x02%d:%s", r->columns[i].attnum, name)));
+        int32_t attnum = r->columns[i].attnum;
+        name = stored_name_of_alias(arena, attnum, fit_name(arena, attnum, name));
+        alias->columns = ast_list_add(arena, alias->columns, ast_new_string(arena, name));
         at++;
     }
     var->alias = alias;
     var->catalog = var->schema = NULL;
-    var->name = arena_printf(arena, "\x01%u", obj->oid);
+    var->name = stored_name_of_object(arena, obj->oid);
+}
+
+static const char *spell_column(const struct binder *b, const struct rel *rel, const char *name)
+{
+    int32_t attnum = 0;
+    for (uint32_t i = 0; rel->object && i < rel->n_visible; i++)
+        if (strcmp(rel->columns[i].name, name) == 0)
+            attnum = rel->columns[i].attnum;
+    if (!attnum || rel->object->relation->system)
+        return name;
+    /* A view that is written to is among the refs too, but its alias lists no columns. */
+    for (uint32_t i = 0; i < b->n_refs; i++)
+        if (b->refs[i].rel == rel && b->refs[i].var->alias && b->refs[i].var->alias->columns)
+            return fit_name(b->arena, attnum, name);
+    return bound_write_column(b, rel->object, name);
+}
+
+/* Qualifies every column with its table. The list changes in place, because nodes share it. */
+static void write_names(const struct binder *b)
+{
+    for (const struct stored_name *n = b->names; n && n < b->names + b->n_names; n++) {
+        struct ast_list *fields = n->ref->fields;
+        if (!n->rel)
+            continue;
+        const char *name = spell_column(b, n->rel, ast_string_at(fields, fields->count - 1));
+        *fields = *ast_name_list(b->arena, n->table, name);
+    }
+}
+
+struct output_names {
+    struct arena *arena;
+    struct ast_list *pairs; /* Each output without AS, followed by its name. */
+};
+
+static int note_output_names(struct ast_node *node, void *arg)
+{
+    struct output_names *all = arg;
+    struct ast_list **outputs = stored_tree_outputs(node);
+    for (uint32_t i = 0; outputs && i < ast_count(*outputs); i++) {
+        struct ast_res_target *target = ast_to(res_target, (*outputs)->items[i]);
+        const char *name = ast_output_name(target);
+        if (!target->name && strcmp(name, "?column?") != 0)
+            all->pairs = ast_list_add(all->arena, ast_list_add(all->arena, all->pairs, target),
+                                      ast_new_string(all->arena, name));
+    }
+    return 0;
+}
+
+/* An output keeps its name if a marker has replaced the word that the name came from. */
+static void keep_output_names(const struct ast_list *pairs)
+{
+    for (uint32_t i = 0; i < ast_count(pairs); i += 2) {
+        struct ast_res_target *target = ast_to(res_target, pairs->items[i]);
+        if (strcmp(ast_output_name(target), ast_string_at(pairs, i + 1)) != 0)
+            target->name = ast_string_at(pairs, i + 1);
+    }
 }
 
 int bind_make_bound_query(const struct binder *b, const struct ast_node *query, const char **bound,
                           struct err *err)
 {
+    bound_write_targets(b, (struct ast_node *)query);
     for (uint32_t i = 0; i < b->n_refs; i++)
         if (!b->refs[i].object->relation->system)
             pin_table(b->arena, b->refs[i].var, b->refs[i].object);
-    write_names(b, (struct ast_node *)query);
-    return bind_make_bound(b, query, NULL, bound, err);
+    struct ast_node *root = (struct ast_node *)query;
+    struct output_names names = {.arena = b->arena};
+    ast_walk(root, b->arena, write_stars, b->arena);
+    ast_walk(root, b->arena, note_output_names, &names);
+    write_names(b);
+    if (mark_tree(b, &root, NULL, err))
+        return err->code;
+    keep_output_names(names.pairs);
+    *bound = print_stored(b, root);
+    return 0;
 }
 
 int bind_view_query(const struct planner_options *options, const struct ast_node *query,

@@ -5,7 +5,10 @@
 #include "planner/bind/bind_trace.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_cast.h"
+#include "planner/catalog/routine.h"
+#include "types/stored/stored_text.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
 
@@ -116,15 +119,58 @@ bool coerce_possible(uint32_t from, uint32_t to, enum coercion context)
     return find_path(from, to, context, &func) != 0;
 }
 
-/* What a table keeps computes the same for ever, whatever casts come and go. */
-const struct cat_object *coerce_find_user_cast(const struct binder *b, uint32_t from, uint32_t to,
-                                           enum coercion context)
+/* Any statement can contain a list of casts, so an entry gets the checks of CREATE CAST. */
+static bool is_valid_cast(const struct binder *b, const struct stored_cast *cast)
 {
-    const struct cat_object *cast = b->bound_table || from == to || cast_find(from, to)
-                                        ? NULL
-                                        : catalog_cast(b->view, from, to);
-    char allows = cast ? cat_cast_info(cast).context : 0;
-    return allows == 'i' || context == COERCE_EXPLICIT || allows == (char)context ? cast : NULL;
+    const struct type_info *from = type_info(cast->from), *to = type_info(cast->to);
+    if (!from || !to || ((from->flags | to->flags) & TYPE_PSEUDO))
+        return false;
+    const struct func_info *built_in = func_info(cast->func);
+    const struct cat_object *own = catalog_view_object(b->view, cast->func);
+    if (own && own->function)
+        return own->function->kind == 'f' && !own->function->returns_set;
+    return !cast->func || (built_in && built_in->kind == 'f' && built_in->kernel &&
+                           !(built_in->flags & FUNC_RETSET));
+}
+
+/* stored_context.h says which casts a stored text sees. A cast from its list has no OID. */
+static bool find_visible_cast(const struct binder *b, uint32_t from, uint32_t to,
+                              struct cast_info *out)
+{
+    struct stored_cast listed;
+    if (stored_casts_find(b->casts, from, to, &listed)) {
+        *out = (struct cast_info){.func = listed.func, .context = listed.context};
+        return is_valid_cast(b, &listed);
+    }
+    if (b->casts ? strcmp(b->casts, stored_casts_older) != 0 : b->bound_table != NULL)
+        return false;
+    const struct cat_object *cast = catalog_cast(b->view, from, to);
+    if (!cast || ((b->view_depth || b->casts) && cat_cast_is_listed(cast)))
+        return false;
+    *out = cat_cast_info(cast);
+    return true;
+}
+
+bool coerce_find_user_cast(const struct binder *b, uint32_t from, uint32_t to,
+                           enum coercion context, struct cast_info *out)
+{
+    struct cast_info cast;
+    if (from == to || cast_find(from, to) || !find_visible_cast(b, from, to, &cast))
+        return false;
+    if (out)
+        *out = cast;
+    return cast.context == 'i' || context == COERCE_EXPLICIT || cast.context == (char)context;
+}
+
+/* A text that lists a cast depends on the cast's function, and outlives the cast itself. */
+static void use_cast(struct binder *b, uint32_t from, uint32_t to, const struct cast_info *cast)
+{
+    if (bind_stores(b) && (!b->opt->has_older_nodes || !cast->oid ||
+                           cat_cast_is_listed(catalog_view_object(b->view, cast->oid))))
+        b->used_casts = stored_casts_add(
+            b->arena, b->used_casts, &(struct stored_cast){from, to, cast->func, cast->context});
+    else if (cast->oid)
+        bind_use(b, cast->oid, 0);
 }
 
 static bool has_length(uint32_t type)
@@ -190,7 +236,7 @@ static int read_literal(struct binder *b, struct expr *e, uint32_t type, int32_t
         if (e->extra) {
             b->literals =
                 bind_grow(b, b->literals, b->n_literals, &b->cap_literals, sizeof *b->literals);
-            b->literals[b->n_literals++] = (struct stored_literal){e->extra, type, value};
+            b->literals[b->n_literals++] = (struct stored_literal){e->extra, type, value, b->casts};
         }
     }
     *out = expr_const(b->arena, type, typmod, &value);
@@ -259,16 +305,19 @@ static int convert(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     bool is_explicit = context == COERCE_EXPLICIT;
     uint32_t func;
     char path = find_path(e->type == TYPE_UNKNOWN ? TYPE_TEXT : e->type, type, context, &func);
-    const struct cat_object *users = coerce_find_user_cast(b, e->type, type, context);
+    struct cast_info users;
     int rc = 0;
-    if (users) {
-        bind_use(b, users->oid, 0);
-        func = cat_cast_info(users).func;
+    if (coerce_find_user_cast(b, e->type, type, context, &users)) {
+        use_cast(b, e->type, type, &users);
+        func = users.func;
         path = func ? 'u' : 'i';
     }
     switch (path) {
     case 'u':
         rc = b->call_cast(b, func, &e, err);
+        if (!rc && e->type != type && !users.oid &&
+            find_path(e->type, type, COERCE_EXPLICIT, &func) != 'r')
+            return report_cannot_cast(b, e, type, err);
         if (!rc && e->type != type)
             e = make_cast(b, e, EXPR_RELABEL, type);
         break;
@@ -339,7 +388,7 @@ int coerce_assign(struct binder *b, struct expr *e, uint32_t type, int32_t typmo
 {
     uint32_t base = catalog_type_base(b->view, type, NULL);
     if (!coerce_possible(e->type, base, COERCE_ASSIGNMENT) &&
-        !coerce_find_user_cast(b, e->type, base, COERCE_ASSIGNMENT)) {
+        !coerce_find_user_cast(b, e->type, base, COERCE_ASSIGNMENT, NULL)) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "column \"%s\" is of type %s but expression is of type %s", column,
                 type_name(type, b->arena), type_name(e->type, b->arena));

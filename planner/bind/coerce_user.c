@@ -50,7 +50,7 @@ int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coer
         return 0;
     }
     if (!coerce_possible(e->type, base, context) &&
-        !coerce_find_user_cast(b, e->type, base, context)) {
+        !coerce_find_user_cast(b, e->type, base, context, NULL)) {
         err_set(err, ERR_CANNOT_COERCE, "cannot cast type %s to %s", type_name(e->type, b->arena),
                 type_name(declared, b->arena));
         return bind_expr_error(b, e, err);

@@ -43,10 +43,10 @@ int coerce_column(struct binder *b, struct expr *e, const struct cat_column *col
 int bind_type_default(struct binder *b, const struct cat_column *column, struct expr **out,
                       struct err *err) MUST_CHECK;
 
-/* Returns the user-defined cast (CREATE CAST) between two types that is allowed in `context`, or
- * NULL if there is none. */
-const struct cat_object *coerce_find_user_cast(const struct binder *b, uint32_t from, uint32_t to,
-                                               enum coercion context);
+/* Finds the user-defined cast (CREATE CAST) between two types that the text being bound may use in
+ * `context`. Returns false if there is none. `out` may be NULL. */
+bool coerce_find_user_cast(const struct binder *b, uint32_t from, uint32_t to,
+                           enum coercion context, struct cast_info *out);
 
 /* Converts a ROW(...) expression to the named composite type `type`, field by field. */
 int coerce_row(struct binder *b, const struct expr *row, uint32_t type, enum coercion context,

@@ -2,6 +2,7 @@
  * variables or from the rows that a function returns (see collate_is_waived in collate.h). */
 #include "base/hashmap.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
 
 struct search {
     struct binder *b;
@@ -70,7 +71,7 @@ static void visit(struct search *s, const struct expr *e)
     else if (e->op == EXPR_PARAM || (row && (!rel || rel->kind == REL_FUNCTION)))
         s->is_from_routine = true;
     else if (e->op == EXPR_BOUND)
-        s->is_from_routine |= s->b->opt->variables && !s->b->view_depth;
+        s->is_from_routine |= s->b->opt->variables && s->b->view_depth == bind_own_depth(s->b);
     else if (e->op == EXPR_OUTER)
         add_expr(s, e->extra);
     else if (e->op == EXPR_SUBQUERY)

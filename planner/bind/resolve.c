@@ -88,7 +88,7 @@ static bool fits(const struct binder *casts, const struct candidate *c, const ui
     struct family f;
     for (uint32_t i = 0; i < n; i++)
         if (!coerce_possible(types[i], c->types[i], COERCE_IMPLICIT) &&
-            !(casts && coerce_find_user_cast(casts, types[i], c->types[i], COERCE_IMPLICIT)))
+            !(casts && coerce_find_user_cast(casts, types[i], c->types[i], COERCE_IMPLICIT, NULL)))
             return false;
     return read_family(true, c->types, types, n, &f) && read_family(false, c->types, types, n, &f);
 }
@@ -205,7 +205,8 @@ void resolve_select(const struct binder *b, struct choice *choice, const uint32_
                     uint32_t n)
 {
     uint32_t kept = 0;
-    bool unknowns = false, has_casts = catalog_view_next(b->view, CLASS_CAST, &(uint64_t){0});
+    bool unknowns = false;
+    bool has_casts = b->casts || catalog_view_next(b->view, CLASS_CAST, &(uint64_t){0});
     for (uint32_t c = 0; c < choice->n; c++)
         if (fits(has_casts ? b : NULL, &choice->items[c], types, n))
             choice->items[kept++] = choice->items[c];

@@ -9,10 +9,12 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/resolve_int.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/search_path.h"
+#include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
 #include "types/type/user_type.h"
@@ -282,9 +284,9 @@ static int bind_default_argument(struct binder *b, const struct ast_node *tree, 
                                  struct err *err)
 {
     struct scope s = {.query = arena_new(b->arena, struct query), .clause = CLAUSE_DEFAULT};
-    b->view_depth++; /* it is no part of the statement's text */
+    const char *casts = bind_enter_stored(b, NULL); /* it is no part of the statement's text */
     int rc = bind_expr(b, &s, tree, out, err);
-    b->view_depth--;
+    bind_leave_stored(b, casts);
     return rc;
 }
 
@@ -379,7 +381,7 @@ static uint32_t add_built_in(struct binder *b, struct choice *choice, const char
 static uint32_t add_constructors(struct binder *b, struct choice *choice, const char *name,
                                  const char *schema, const struct call_args *call)
 {
-    bool marked = schema && schema[0] == 1;
+    bool marked = stored_name_is_marker(schema);
     uint32_t first;
     uint32_t type = catalog_type_named(b->view, marked ? NULL : schema, marked ? schema : name);
     if (!type_is_user_range(type))
@@ -410,7 +412,7 @@ static void use_extension(struct binder *b, const struct func_info *f, const str
     bind_use_extension(b, f->oid);
     if (bind_stores(b) && at && ast_is(func_call, at))
         ast_to(func_call, (struct ast_node *)at)->name =
-            ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", f->oid), f->name);
+            ast_name_list(b->arena, stored_name_of_object(b->arena, f->oid), f->name);
 }
 
 /* One of the candidates, or a cast (chosen->func NULL and *result set). */
@@ -498,7 +500,7 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     if (!bind_stored_func(*func) && type_is_user_range((*func)->result) && bind_stores(b) && at &&
         ast_is(func_call, at))
         ast_to(func_call, (struct ast_node *)at)->name =
-            ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", (*func)->result), text);
+            ast_name_list(b->arena, stored_name_of_object(b->arena, (*func)->result), text);
     rc = check_element_known(&chosen, call, err);
     if (rc == 0)
         rc = coerce_args(b, &chosen, call, err);
@@ -519,7 +521,7 @@ int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
     struct ast_func_call written = {.node = at ? *at : (struct ast_node){0}};
     uint32_t result;
     written.name = func ? ast_name_list(b->arena, "pg_catalog", func->name)
-                        : ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", oid), "");
+                        : ast_name_list(b->arena, stored_name_of_object(b->arena, oid), "");
     if (resolve_func(b, written.name, args, at, &func, &result, err) || bug_if(!func, err))
         return err->code;
     if (bind_stored_func(func))
@@ -626,7 +628,8 @@ static int refuse_operator(struct binder *b, const struct ast_node *at, struct e
     return bind_error(b, at, err);
 }
 
-/* In stored text: its schema; its OID where a closer match could be made there later. */
+/* Stored text identifies an operator by its OID. Cluster version 12 writes the schema instead,
+ * unless a closer match could be made there later. */
 static const char *spell_place(struct binder *b, const struct cat_object *oper, uint32_t left,
                                uint32_t right)
 {
@@ -635,8 +638,9 @@ static const char *spell_place(struct binder *b, const struct cat_object *oper, 
     right = right == TYPE_UNKNOWN ? left : right;
     bool is_exact =
         f->params[f->n_params - 1].type == right && (!left || f->params[0].type == left);
-    return is_exact ? catalog_view_namespace_name(b->view, oper->namespace_oid)
-                    : arena_printf(b->arena, "\x01%u", oper->oid);
+    return is_exact && b->opt->has_older_nodes
+               ? catalog_view_namespace_name(b->view, oper->namespace_oid)
+               : stored_name_of_object(b->arena, oper->oid);
 }
 
 int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,

@@ -6,7 +6,9 @@
 #include "planner/bind/bind_variable.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
 #include "planner/catalog/system_table.h"
+#include "types/stored/stored_name.h"
 #include "types/type/module/tid.h"
 
 int scope_add_rel(struct binder *b, struct scope *s, struct rel *rel, bool columns, struct err *err)
@@ -189,7 +191,8 @@ static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, str
         i++;
     const struct query *q = owner->query;
     bool is_written = q->command != PLAN_SELECT && q->target_rel == rel->number;
-    if (i == rel->n_columns || bind_stores(b) || rel->object->relation->kind != 'r' ||
+    bool is_stored = bind_stores(b) && !(b->opt->variables && b->opt->variables->is_of_definition);
+    if (i == rel->n_columns || is_stored || rel->object->relation->kind != 'r' ||
         (is_written && (owner->clause == CLAUSE_RETURNING || q->command == PLAN_INSERT)))
         return report_system_column(b, "ctid", at, err);
     enum { BYTEACAT = 2011 };
@@ -262,7 +265,7 @@ static void note_name(struct binder *b, struct scope *s, struct scope *owner, co
     if (!table)
         return;
     b->names = bind_grow(b, b->names, b->n_names, &b->cap_names, sizeof *b->names);
-    b->names[b->n_names++] = (struct stored_name){ast_to(column_ref, ref), table};
+    b->names[b->n_names++] = (struct stored_name){ast_to(column_ref, ref), table, rel};
 }
 
 static int find_qualified(struct binder *b, struct scope *s, const char *schema, const char *table,
@@ -298,8 +301,7 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
             return report_system_column(b, column, at, err);
         if (i < 0)
             return scope_no_column(b, s, table, column, at, err);
-        if (schema)
-            note_name(b, s, level, r->rel, at);
+        note_name(b, s, level, r->rel, at);
         struct expr *found = rel_column_expr(b, r->rel, (uint32_t)i);
         bind_access_read(b, found);
         *out = scope_outer(b, s, level, found);
@@ -424,12 +426,10 @@ static int find_unqualified(struct binder *b, struct scope *s, const char *name,
     return scope_no_column(b, s, NULL, name, at, err);
 }
 
-/* "\x01c<attnum>": a column of the stored object's own table. */
+/* A numbered column of the stored object's own table. */
 static int find_bound(struct binder *b, const char *name, struct expr **out, struct err *err)
 {
-    int32_t attnum = 0;
-    for (const char *p = name + 2; *p; p++)
-        attnum = attnum * 10 + (*p - '0');
+    int32_t attnum = stored_name_attnum(name);
     struct rel *rel = bind_rel(b, b->bound_rel);
     for (uint32_t i = 0; rel && i < rel->n_columns; i++) {
         if (rel->columns[i].attnum == attnum) {
@@ -476,7 +476,7 @@ int scope_find_column(struct binder *b, struct scope *s, const struct ast_column
         rc = find_star(b, s, ref, out, err);
     } else if (n == 1) {
         const char *name = ast_string_at(ref->fields, 0);
-        rc = name[0] == 1 && name[1] == 'c' && b->bound_table
+        rc = b->bound_table && stored_name_attnum(name)
                  ? find_bound(b, name, out, err)
                  : find_unqualified(b, s, name, at, out, err);
     } else {
@@ -507,6 +507,7 @@ struct ast_node *scope_column_name(struct binder *b, struct scope *s, const stru
         return NULL;
     struct ast_column_ref *ref = ast_new(b->arena, column_ref);
     ref->fields = ast_name_list(b->arena, alias, rel->columns[column->index].name);
+    note_name(b, s, s, rel, &ref->node);
     return &ref->node;
 }
 
@@ -542,6 +543,7 @@ struct ast_list *scope_star_columns(struct binder *b, struct scope *s,
             return NULL;
         struct ast_column_ref *one = ast_new(b->arena, column_ref);
         one->fields = ast_name_list(b->arena, alias, name); /* merged by USING: of no table */
+        note_name(b, s, s, rel, &one->node);
         columns = ast_list_add(b->arena, columns, one);
     }
     return columns;

@@ -39,13 +39,16 @@ struct planner_variables {
     /* For the body of an inlined function, the expression that replaces each parameter, in terms of
      * the outermost scope. Otherwise NULL. */
     struct expr *const *arguments;
+    /* The casts of a body that is stored text (stored_tree_body_casts), or NULL. */
+    const char *stored_casts;
+    bool is_of_definition; /* True while a body is bound in order to be stored or verified. */
 };
 
 /* Returns true if the text being bound is the body of a routine without has_full_types, and not a
  * stored definition that the body uses. `all` may be NULL. */
 static inline bool variables_are_older(const struct planner_variables *all, uint32_t view_depth)
 {
-    return all && all->is_of_older_routine && !view_depth;
+    return all && all->is_of_older_routine && view_depth == (all->stored_casts != NULL);
 }
 
 /* Returns the variable that is passed as parameter `param`, or NULL. `all` may be NULL. */

@@ -9,6 +9,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/rule_context.h"
 #include "planner/catalog/routine.h"
+#include "types/stored/stored_name.h"
 
 enum { FUNC_BOOLEQ = 60 };
 enum taker { TAKER_ANY, TAKER_RULE, TAKER_RULE_OR_TRIGGER };
@@ -148,7 +149,7 @@ int write_view_examine(const struct planner_options *options, const struct cat_o
     struct binder b;
     struct rel *top;
     struct ast_range_var *name = ast_new(arena, range_var);
-    name->name = arena_printf(arena, "\x01%u", view->oid);
+    name->name = stored_name_of_object(arena, view->oid);
     bind_init(&b, options, arena);
     int rc =
         bind_view(&b, name, command, with_triggers ? TAKER_RULE_OR_TRIGGER : TAKER_RULE, &top, err);
@@ -288,7 +289,7 @@ static int make_target(struct binder *b, const struct rel *below, const struct c
                        uint8_t command, struct rel **target, struct err *err)
 {
     struct ast_range_var *name = ast_new(b->arena, range_var);
-    name->name = arena_printf(b->arena, "\x01%u", table->oid);
+    name->name = stored_name_of_object(b->arena, table->oid);
     if (!below->takes_writes || command == PLAN_INSERT) {
         *target = bind_object_rel(b, table);
         bind_table_columns(b, *target, table, !below->partitioned);

@@ -6,9 +6,12 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/task.h"
 #include "parser/parser.h"
+#include "planner/bind/bound_body.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
+#include "types/stored/stored_name.h"
+#include "types/stored/stored_text.h"
 #include "types/type/user_type.h"
 
 static int accept_values(void *ctx, uint32_t domain, uint32_t type, const struct datum *values,
@@ -71,7 +74,7 @@ static int add_table(struct binder *b, struct scope *s, const struct cat_object 
         struct rel *rel = bind_object_rel(b, table);
         rel->alias = aliases[i];
         for (uint32_t k = 0; has_numbers && k < rel->n_visible; k++)
-            rel->columns[k].name = arena_printf(b->arena, "\001c%d", rel->columns[k].attnum);
+            rel->columns[k].name = stored_name_of_column(b->arena, rel->columns[k].attnum);
         if (scope_add_rel(b, s, rel, false, err))
             return err->code;
         b->bound_rel = rel->number;
@@ -86,7 +89,10 @@ static int bind_tree(struct canonical *c, const struct cat_object *owner,
     struct binder *b = &c->binder;
     struct scope s = {.query = arena_new(c->arena, struct query), .clause = CLAUSE_SELECT};
     struct expr *e;
+    if (owner && owner->function)
+        bound_body_declare(&c->options, owner, tree, c->arena);
     bind_init(b, &c->options, c->arena);
+    b->casts = c->casts;
     intmap_clear(&c->trace.notes);
     b->trace = &c->trace;
     b->view_depth = 1;
@@ -107,9 +113,11 @@ static int bind_tree(struct canonical *c, const struct cat_object *owner,
 }
 
 static int canonicalize(const struct catalog_view *view, const struct cat_object *owner,
-                        struct ast_node **tree, struct arena *arena, struct err *err)
+                        const char *casts, struct ast_node **tree, struct arena *arena,
+                        struct err *err)
 {
     struct canonical *c = begin(view, arena, err);
+    c->casts = casts;
     bool has_failed = tree_walk(c, tree, PARENTS_FIRST, query_form_name_outputs) ||
                       tree_walk(c, tree, PARENTS_FIRST, query_form_separate_aliases) ||
                       tree_walk(c, tree, CHILDREN_FIRST, shorthand_expand) ||
@@ -145,6 +153,7 @@ static int find_columns(const struct catalog_view *view, const struct cat_object
     if (parse_sql(r->view_query, strlen(r->view_query), arena, NULL, &parsed, err))
         return err->code;
     struct canonical *c = begin(view, arena, err);
+    c->casts = stored_casts_of(r->view_query);
     int rc = bind_tree(c, obj, parsed.statements[0].node);
     if (!rc) {
         out->n_read = (uint32_t)c->trace.columns.entry_count;

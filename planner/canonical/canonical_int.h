@@ -9,6 +9,7 @@ struct canonical {
     struct arena *arena;
     struct catalog_view view; /* The reader's view without its restrictions. */
     struct planner_options options;
+    const char *casts; /* The list of the casts that the text uses, or NULL. */
     struct binder binder;
     struct bind_trace trace;
     struct query *query;      /* The bound form of a query. */

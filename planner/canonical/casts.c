@@ -6,8 +6,8 @@
 #include "planner/bind/bind_type.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
-#include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
+#include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/extension.h"
 
@@ -81,9 +81,9 @@ static int write_constant(struct canonical *c, struct ast_node **slot, uint32_t 
 static bool calls_function(struct canonical *c, uint32_t from, uint32_t to, int32_t typmod)
 {
     const struct cast_info *built_in = from == to ? NULL : cast_find(from, to);
-    const struct cat_object *own = coerce_find_user_cast(&c->binder, from, to, COERCE_EXPLICIT);
+    struct cast_info own;
     return (typmod >= 0 && !array_element_type(to)) || (built_in && built_in->method == 'f') ||
-           (own && cat_cast_info(own).func);
+           (coerce_find_user_cast(&c->binder, from, to, COERCE_EXPLICIT, &own) && own.func);
 }
 
 /* Converts *slot, which was bound as `e`, to the type or domain `to`. */
@@ -330,7 +330,7 @@ static void write_call(struct canonical *c, const struct tree_place *place)
 static void mark_operator(struct canonical *c, struct ast_a_expr *e, uint32_t oper)
 {
     if (extension_has(oper) && (e->kind == AST_EXPR_OP || is_quantified(&e->node)))
-        e->name = ast_name_list(c->arena, arena_printf(c->arena, "\x01%u", oper),
+        e->name = ast_name_list(c->arena, stored_name_of_object(c->arena, oper),
                                 ast_string_at(e->name, e->name->count - 1));
 }
 

@@ -5,6 +5,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
+#include "types/stored/stored_name.h"
 
 /* ---- output names ---- */
 
@@ -65,8 +66,9 @@ static void tidy_names(struct canonical *c, const struct tree_place *place)
         const char *name = are_shared ? ast_output_name(target_at(first, i)) : target->name;
         /* The name of a cast to a user-defined type is that type's marker. */
         const struct cat_object *type =
-            name[0] == 1 ? catalog_type_object(c->reader, catalog_type_named(c->reader, NULL, name))
-                         : NULL;
+            stored_name_is_marker(name)
+                ? catalog_type_object(c->reader, catalog_type_named(c->reader, NULL, name))
+                : NULL;
         target->name = NULL;
         if (ast_is(column_ref, target->val) ? strcmp(ast_output_name(target), name) != 0
                                             : are_visible || strcmp(name, "?column?") != 0)
@@ -264,7 +266,7 @@ static void mark_system_table(struct canonical *c, const struct tree_place *plac
     const struct cat_object *obj =
         table->schema ? catalog_view_relation(c->reader, table->schema, table->name) : NULL;
     if (obj && !table->catalog && !(table->alias && table->alias->columns))
-        table->name = arena_printf(c->arena, "\x01%u", obj->oid);
+        table->name = stored_name_of_object(c->arena, obj->oid);
 }
 
 /* A function in FROM shows the names of all its columns, and LATERAL if it reads other items. */

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/deparse/bound_sql.h"
+#include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/extension.h"
 #include "types/type/user_type.h"
@@ -208,7 +209,7 @@ static struct ast_node *compare_with_array(struct canonical *c, const struct ast
     cast->arg = &array->node;
     cast->type = bound_type_name(c->arena, array_type_of(type));
     if (extension_has(type))
-        cast->type->names = ast_name_list(c->arena, NULL, arena_printf(c->arena, "\x01%u", type));
+        cast->type->names = ast_name_list(c->arena, NULL, stored_name_of_object(c->arena, type));
     return make_operation(c, is_negated ? AST_EXPR_OP_ALL : AST_EXPR_OP_ANY, e->name,
                           e->args->items[0], &cast->node);
 }

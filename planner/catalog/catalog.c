@@ -9,6 +9,7 @@
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/system_table.h"
+#include "types/stored/stored_text.h"
 
 /* ---- objects ---- */
 
@@ -570,19 +571,17 @@ const struct cat_column *cat_column_named(const struct cat_relation *r, const ch
 
 void cat_check_columns(struct cat_constraint *c, struct arena *arena)
 {
-    static const char mark[] = "\x01"
-                               "c";
     uint32_t n = 0;
-    for (const char *at = c->check_expr; (at = strstr(at, mark)); at++)
+    for (struct stored_ref ref = stored_text_refs(c->check_expr); stored_text_next(&ref);)
         n++;
     c->columns = arena_array(arena, int32_t, n);
     c->n_columns = 0;
-    for (const char *at = c->check_expr; (at = strstr(at, mark)); at++) {
-        int32_t attnum = (int32_t)strtol(at + sizeof mark - 1, NULL, 10);
+    for (struct stored_ref ref = stored_text_refs(c->check_expr); stored_text_next(&ref);) {
+        int32_t attnum = ref.attnum;
         uint32_t k = 0;
         while (k < c->n_columns && c->columns[k] != attnum)
             k++;
-        if (k == c->n_columns)
+        if (k == c->n_columns && ref.kind == STORED_COLUMN)
             c->columns[c->n_columns++] = attnum;
     }
 }

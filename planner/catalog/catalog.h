@@ -16,10 +16,7 @@
  * attnum (a column's position for SQL and its stable column id in storage; never reused).
  *
  * Bound text. Defaults, checks, index expressions, view queries are kept as SQL text that survives
- * renames: a stored object is written as "\x01<oid>" (an identifier no user can type), a relation
- * with an alias that spells out the columns' names as they were, a column of its own table as
- * "\x01c<attnum>", and a regclass constant as its OID. Dates and times are written in the form that
- * every session reads alike. bind/bound.c makes it, bound_sql.c reads it.
+ * renames. types/stored owns its format, bind/bound.c makes it, and bound_sql.c prints it.
  *
  * Invariants
  * 1. Everything reachable from a struct catalog or cat_object is immutable.

@@ -29,6 +29,16 @@ struct cast_info cat_cast_info(const struct cat_object *cast)
     return info;
 }
 
+void cat_cast_set_listed(struct cat_object *cast)
+{
+    cat_set_attribute(cast, "listed", "true");
+}
+
+bool cat_cast_is_listed(const struct cat_object *cast)
+{
+    return cat_attribute(cast, "listed") != NULL;
+}
+
 struct cat_object *cat_cast_create(const struct cast_info *info, uint32_t db_oid)
 {
     char text[NAME_BYTES];

@@ -16,5 +16,9 @@ enum { CLASS_CAST = 2605 };
 const struct cat_object *catalog_cast(const struct catalog_view *v, uint32_t from, uint32_t to);
 struct cast_info cat_cast_info(const struct cat_object *cast);
 struct cat_object *cat_cast_create(const struct cast_info *info, uint32_t db_oid);
+/* A cast is listed if it was created at cluster version 13 or later. Every stored text that uses
+ * such a cast lists it (types/stored/stored_text.h). */
+void cat_cast_set_listed(struct cat_object *cast);
+bool cat_cast_is_listed(const struct cat_object *cast);
 
 #endif

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "types/stored/stored_name.h"
+
 const struct cat_object *catalog_extension(const struct catalog_view *v, uint32_t oid)
 {
     const struct extension *x = extension_of(oid);
@@ -39,8 +41,8 @@ bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const cha
         oid = EXTENSION_PG_STAT_STATEMENTS;
     if (!extension_has(oid))
         return !schema || strcmp(schema, "pg_catalog") == 0;
-    if (schema && schema[0] == 1)
-        return strtoul(schema + 1, NULL, 10) == oid;
+    if (stored_name_is_marker(schema))
+        return stored_name_oid(schema) == oid;
     uint32_t named = schema ? catalog_view_namespace(v, schema) : 0;
     return (named || !schema) && catalog_builtin_is_at(v, oid, named);
 }

@@ -4,7 +4,7 @@
  * extension's types, functions, operators and casts are compiled in (types/type/extension.h). They
  * are visible in that schema of that database, and do not exist in other databases.
  *
- * Stored expressions refer to them as "\x01<oid>", like stored objects. An object that uses one of
+ * Stored expressions refer to them by marker, like stored objects. An object that uses one of
  * them depends on the extension's number (dependency.h).
  *
  * An extension's operators are found regardless of the search path, so a check constraint or index
@@ -30,7 +30,7 @@ uint32_t cat_extension_number(const struct cat_object *obj);
  * Returns 0 if the extension is not installed in this database. */
 uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid);
 /* Returns true if the compiled-in object `oid` is found in `schema`, or on the search path if
- * `schema` is NULL. In stored expressions, `schema` is the object's own "\x01<oid>" marker. */
+ * `schema` is NULL. In stored expressions, `schema` is the object's own marker. */
 bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const char *schema);
 /* Returns true if the compiled-in object `oid` is in the schema with OID `schema`, or on the search
  * path if `schema` is 0. */

@@ -6,6 +6,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
+#include "types/stored/stored_text.h"
 
 /* ---- keys ---- */
 
@@ -100,16 +101,12 @@ static void change_name(const struct change *c, const char *name)
     change_key(c, &key);
 }
 
-/* Adds or removes the CATALOG_BY_USED keys for the sequences that a column default uses. They
- * appear in the default's stored text as quoted OIDs. */
+/* Adds or removes the CATALOG_BY_USED keys for the relations that a column default names. */
 static void change_default_sequences(const struct change *c, const char *text)
 {
-    for (const char *at = text; at && (at = strchr(at, '\'')); at++) {
-        char *end;
-        unsigned long oid = strtoul(at + 1, &end, 10);
-        if (end > at + 1 && *end == '\'' && oid <= UINT32_MAX)
-            change_pair(c, CATALOG_BY_USED, (uint32_t)oid);
-    }
+    for (struct stored_ref ref = stored_text_refs(text); stored_text_next(&ref);)
+        if (ref.kind == STORED_RELATION_CONSTANT)
+            change_pair(c, CATALOG_BY_USED, ref.oid);
 }
 
 static void change_constraint(const struct change *c, const struct cat_constraint *constraint)

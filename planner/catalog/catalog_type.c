@@ -12,6 +12,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/search_path.h"
 #include "planner/catalog/system_table.h"
+#include "types/stored/stored_name.h"
 #include "types/type/array.h"
 
 uint32_t cat_object_type(const struct cat_object *obj)
@@ -54,8 +55,8 @@ static uint32_t find_in(const struct catalog_view *v, uint32_t schema, const cha
 uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, const char *name)
 {
     uint32_t type = 0;
-    if (name[0] == 1) {
-        type = (uint32_t)strtoul(name + 1, NULL, 10);
+    if (stored_name_is_marker(name)) {
+        type = stored_name_oid(name);
         return catalog_type_object(v, type) || (extension_has(type) && type_info(type)) ? type : 0;
     }
     const struct type_info *t = type_by_name(name, strlen(name));
@@ -141,21 +142,20 @@ bool catalog_type_format(const struct catalog_view *v, uint32_t type, int32_t ty
 
 void catalog_type_name_marks(const struct catalog_view *v, const char *text, struct buf *out)
 {
-    for (const char *mark; (mark = strstr(text, "\"\x01"));) {
-        char *end;
-        uint32_t type = (uint32_t)strtoul(mark + 2, &end, 10);
+    uint32_t type;
+    for (const char *mark, *end; (mark = stored_name_find(text, &type, &end)); text = end) {
         buf_put(out, text, (size_t)(mark - text));
-        bool named = *end == '"' && catalog_type_format(v, type, TYPMOD_UNASKED, out);
-        if (!named)
-            buf_put(out, mark, 2);
-        text = named ? end + 1 : mark + 2;
+        if (!catalog_type_format(v, type, TYPMOD_UNASKED, out))
+            buf_put(out, mark, (size_t)(end - mark));
     }
     buf_put_text(out, text);
 }
 
 static void name_in_place(const struct catalog_view *v, char *text, size_t size)
 {
-    if (!strchr(text, 1))
+    uint32_t type;
+    const char *end;
+    if (!stored_name_find(text, &type, &end))
         return;
     struct buf named = {0};
     catalog_type_name_marks(v, text, &named);

@@ -13,9 +13,6 @@
 #include "planner/catalog/catalog.h"
 #include "types/type/user_type.h"
 
-/* The name that represents VALUE in the stored text of a domain's check constraint. */
-#define CAT_DOMAIN_VALUE "\x01v"
-
 struct cat_type {
     char kind; /* pg_type.typtype: 'e' (enum), 'd' (domain), 'r' (range) or 'm' (multirange). */
     struct user_labels labels; /* The labels of an enum. */
@@ -38,7 +35,7 @@ uint32_t cat_object_type(const struct cat_object *obj);
 /* Returns the catalog object that defines `type` or its element type. Returns NULL if the type is
  * built in or does not exist. */
 const struct cat_object *catalog_type_object(const struct catalog_view *v, uint32_t type);
-/* Looks up a user-defined or extension type by its name in pg_type or by a "\x01<oid>" marker.
+/* Looks up a user-defined or extension type by its name in pg_type or by its marker.
  * Returns 0 if there is none. */
 uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, const char *name);
 /* Returns the user-defined type that precedes the built-in type `name` on the search path

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "types/func/func.h"
+#include "types/stored/stored_name.h"
 #include "types/type/scalar/text.h"
 
 struct builtin {
@@ -130,8 +131,8 @@ static uint32_t builtin_named(const char *name)
 uint32_t collation_named(const struct catalog_view *v, const char *schema, const char *name)
 {
     struct collation marked;
-    if (name[0] == 1)
-        return collation_get(v, (uint32_t)strtoul(name + 1, NULL, 10), &marked) ? marked.oid : 0;
+    if (stored_name_is_marker(name))
+        return collation_get(v, stored_name_oid(name), &marked) ? marked.oid : 0;
     uint32_t oid = !schema || strcmp(schema, "pg_catalog") == 0 ? builtin_named(name) : 0;
     const struct cat_object *obj =
         oid ? NULL : catalog_view_on_path(v, CLASS_COLLATION, schema, name);

@@ -40,7 +40,7 @@ bool collation_get(const struct catalog_view *v, uint32_t oid, struct collation 
  * the first call. */
 bool collation_next(const struct catalog_view *v, uint64_t *at, struct collation *out);
 /* Returns the OID of a collation, or 0 if there is none. If `schema` is NULL, the search path is
- * used. `name` may also be the "\x01<oid>" marker of a stored expression. */
+ * used. `name` may also be the marker of a stored expression. */
 uint32_t collation_named(const struct catalog_view *v, const char *schema, const char *name);
 /* Looks up a collation like collation_named, but fails with undefined_object (42704) or
  * invalid_schema_name (3F000) if it is not found. */

@@ -7,17 +7,97 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/routine.h"
+#include "planner/catalog/rule_policy.h"
+#include "planner/catalog/stored_tree.h"
+#include "types/stored/stored_text.h"
 #include "types/type/extension.h"
+
+/* ---- stored texts ---- */
+
+struct text_walk {
+    cat_text_visitor *visit;
+    void *ctx;
+};
+
+static void list_expression(const struct text_walk *w, enum cat_part part, uint32_t number,
+                            const char *text)
+{
+    if (text)
+        w->visit(w->ctx, &(struct cat_text){part, number, text, false});
+}
+
+static void list_query(const struct text_walk *w, const char *text)
+{
+    if (text)
+        w->visit(w->ctx, &(struct cat_text){CAT_WHOLE, 0, text, true});
+}
+
+static void list_checks(const struct text_walk *w, const struct cat_constraint *all, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        list_expression(w, CAT_CONSTRAINT, all[i].oid, all[i].check_expr);
+}
+
+static void list_relation(const struct text_walk *w, const struct cat_relation *r)
+{
+    list_query(w, r->view_query);
+    for (uint32_t i = 1; i < r->partition_key.n; i++) /* The first item is the strategy. */
+        list_expression(w, CAT_WHOLE, 0, r->partition_key.items[i]);
+    for (uint32_t i = 0; i < r->n_columns; i++) {
+        const struct cat_column *c = &r->columns[i];
+        if (c->dropped)
+            continue;
+        list_expression(w, CAT_COLUMN, (uint32_t)c->attnum, c->generated_expr);
+        list_expression(w, CAT_DEFAULT, (uint32_t)c->attnum, c->default_expr);
+    }
+    list_checks(w, r->constraints, r->n_constraints);
+    for (const struct cat_index *x = r->indexes; x && x < r->indexes + r->n_indexes; x++) {
+        enum cat_part part = x->constraint_oid ? CAT_CONSTRAINT : CAT_INDEX;
+        uint32_t number = x->constraint_oid ? x->constraint_oid : x->oid;
+        for (uint32_t k = 0; k < x->n_keys; k++)
+            list_expression(w, part, number, x->keys[k].expr);
+        list_expression(w, part, number, x->predicate);
+    }
+}
+
+void cat_texts_visit(const struct cat_object *obj, cat_text_visitor *visit, void *ctx)
+{
+    struct text_walk w = {visit, ctx};
+    if (obj->relation)
+        list_relation(&w, obj->relation);
+    if (obj->type) {
+        list_expression(&w, CAT_WHOLE, 0, obj->type->base.default_expr);
+        list_checks(&w, obj->type->constraints, obj->type->n_constraints);
+    }
+    if (obj->trigger)
+        list_expression(&w, CAT_WHOLE, 0, obj->trigger->when);
+    if (obj->policy) {
+        list_query(&w, obj->policy->using_query);
+        list_query(&w, obj->policy->check_query);
+    }
+    if (obj->rule)
+        list_expression(&w, CAT_WHOLE, 0, obj->rule->condition);
+    for (uint32_t i = 0; obj->rule && i < obj->rule->actions.n; i++)
+        list_query(&w, obj->rule->actions.items[i]);
+    for (uint32_t i = 0; obj->function && i < obj->function->n_params; i++)
+        list_expression(&w, CAT_WHOLE, 0, obj->function->params[i].default_expr);
+    if (obj->function && stored_tree_body_casts(obj->function))
+        list_query(&w, obj->function->source);
+}
+
+/* ---- dependencies ---- */
 
 struct walk {
     uint32_t self;
     cat_use_visitor *visit;
     void *ctx;
+    bool is_constant;
 };
 
 static void visit_oid(const struct walk *w, enum cat_part part, uint32_t number, uint32_t named)
 {
-    struct cat_use use = {part, number, user_type_object(named), named};
+    struct cat_use use = {part, number, user_type_object(named), named, w->is_constant};
     if (extension_has(named))
         use.oid = extension_of(named)->number;
     if ((use.oid >= CATALOG_OID_FIRST || extension_has(named)) && use.oid != w->self)
@@ -30,30 +110,14 @@ static void visit_collation(const struct walk *w, enum cat_part part, uint32_t n
         visit_oid(w, part, number, oid);
 }
 
-/* Returns the OID in a text search constant such as '16400'::regconfig that starts at `at`, or 0 if
- * the string literal there has another form. */
-static uint32_t read_search_oid(const char *at)
+static void visit_text(void *walk, const struct cat_text *text)
 {
-    static const char config[] = "'::regconfig", dictionary[] = "'::regdictionary";
-    const char *end = at + 1 + strspn(at + 1, "0123456789");
-    bool is_one = strncmp(end, config, sizeof config - 1) == 0 ||
-                  strncmp(end, dictionary, sizeof dictionary - 1) == 0;
-    return is_one ? (uint32_t)strtoul(at + 1, NULL, 10) : 0;
-}
-
-/* Visits every object that a stored expression refers to. OID markers count only in quoted
- * identifiers, because a string literal that looks like one is user data. A doubled quote is
- * scanned as the end of one token and the start of the next. */
-static void visit_text(const struct walk *w, enum cat_part part, uint32_t number, const char *bound)
-{
-    for (const char *at = bound; at && (at = strpbrk(at, "'\""));) {
-        if (at[0] == '"' && at[1] == 1 && (at == bound || at[-1] != '"'))
-            visit_oid(w, part, number, (uint32_t)strtoul(at + 2, NULL, 10));
-        if (at[0] == '\'' && (at == bound || at[-1] != '\''))
-            visit_oid(w, part, number, read_search_oid(at));
-        at = strchr(at + 1, at[0]);
-        if (at)
-            at++;
+    struct walk w = *(const struct walk *)walk;
+    for (struct stored_ref ref = stored_text_refs(text->text); stored_text_next(&ref);) {
+        w.is_constant = ref.kind == STORED_CONSTANT ||
+                        (ref.kind == STORED_RELATION_CONSTANT && text->part != CAT_DEFAULT);
+        if (w.is_constant || ref.kind == STORED_OBJECT)
+            visit_oid(&w, text->part, text->number, ref.oid);
     }
 }
 
@@ -61,11 +125,9 @@ static void visit_column(const struct walk *w, const struct cat_relation *r,
                          const struct cat_column *c)
 {
     enum cat_part part = r->view_query ? CAT_WHOLE : CAT_COLUMN;
-    uint32_t attnum = (uint32_t)c->attnum, number = r->view_query ? 0 : attnum;
+    uint32_t number = r->view_query ? 0 : (uint32_t)c->attnum;
     visit_oid(w, part, number, cat_column_declared(c));
     visit_collation(w, part, number, c->collation);
-    visit_text(w, part, number, c->generated_expr);
-    visit_text(w, CAT_DEFAULT, attnum, c->default_expr);
 }
 
 static void visit_relation(const struct walk *w, const struct cat_relation *r)
@@ -75,23 +137,16 @@ static void visit_relation(const struct walk *w, const struct cat_relation *r)
     for (uint32_t i = 0; i < r->n_parents; i++)
         visit_oid(w, CAT_WHOLE, 0, r->parents[i]);
     visit_oid(w, CAT_WHOLE, 0, r->of_type);
-    visit_text(w, CAT_WHOLE, 0, r->view_query);
-    for (uint32_t i = 0; i < r->partition_key.n; i++)
-        visit_text(w, CAT_WHOLE, 0, r->partition_key.items[i]);
     for (uint32_t i = 0; i < r->n_columns; i++)
         if (!r->columns[i].dropped)
             visit_column(w, r, &r->columns[i]);
-    for (uint32_t i = 0; i < r->n_constraints; i++)
-        visit_text(w, CAT_CONSTRAINT, r->constraints[i].oid, r->constraints[i].check_expr);
     for (const struct cat_index *x = r->indexes; x && x < r->indexes + r->n_indexes; x++) {
         enum cat_part part = x->constraint_oid ? CAT_CONSTRAINT : CAT_INDEX;
         uint32_t number = x->constraint_oid ? x->constraint_oid : x->oid;
         for (uint32_t k = 0; k < x->n_keys; k++) {
-            visit_text(w, part, number, x->keys[k].expr);
             visit_collation(w, part, number, x->keys[k].collation);
             visit_oid(w, part, number, index_extension(x, k));
         }
-        visit_text(w, part, number, x->predicate);
     }
 }
 
@@ -99,9 +154,6 @@ static void visit_type(const struct walk *w, const struct cat_type *t)
 {
     visit_oid(w, CAT_WHOLE, 0, cat_column_declared(&t->base));
     visit_collation(w, CAT_WHOLE, 0, t->base.collation);
-    visit_text(w, CAT_WHOLE, 0, t->base.default_expr);
-    for (uint32_t i = 0; i < t->n_constraints; i++)
-        visit_text(w, CAT_CONSTRAINT, t->constraints[i].oid, t->constraints[i].check_expr);
 }
 
 void cat_uses_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx)
@@ -113,6 +165,7 @@ void cat_uses_visit(const struct cat_object *obj, cat_use_visitor *visit, void *
         visit_relation(&w, obj->relation);
     if (obj->type)
         visit_type(&w, obj->type);
+    cat_texts_visit(obj, visit_text, &w);
 }
 
 struct use_list {
@@ -126,8 +179,10 @@ static void add_once(void *ctx, const struct cat_use *use)
     struct use_list *l = ctx;
     for (uint32_t i = 0; i < l->n; i++)
         if (l->uses[i].oid == use->oid && l->uses[i].part == use->part &&
-            l->uses[i].number == use->number)
+            l->uses[i].number == use->number) {
+            l->uses[i].is_constant &= use->is_constant;
             return;
+        }
     if (l->n == l->capacity) {
         l->capacity = l->capacity ? l->capacity * 2 : 8;
         struct cat_use *grown = arena_array(l->arena, struct cat_use, l->capacity);
@@ -162,12 +217,13 @@ void cat_uses_add(struct cat_object *obj, uint32_t oid)
 
 static void add_named(void *obj, const struct cat_use *use)
 {
-    cat_uses_add(obj, use->named);
+    if (!use->is_constant)
+        cat_uses_add(obj, use->named);
 }
 
 void cat_uses_add_text(struct cat_object *obj, const char *bound)
 {
-    visit_text(&(struct walk){obj->oid, add_named, obj}, CAT_WHOLE, 0, bound);
+    visit_text(&(struct walk){obj->oid, add_named, obj}, &(struct cat_text){.text = bound});
 }
 
 /* Defaults have no OID of their own: one is made of table and column, far above allocated ones. */

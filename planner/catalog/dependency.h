@@ -5,10 +5,10 @@
  * computed from the object itself, so it cannot become stale. It consists of:
  *
  * - the types of the object's columns
- * - every relation, type or function that its stored expressions name as "\x01<oid>" (catalog.h)
+ * - every object that its stored expressions refer to (types/stored/stored_text.h)
  * - cat_relation.depends, cat_relation.parents, cat_relation.of_type and cat_object.uses
  *
- * Foreign keys and the sequences used by column defaults are tracked separately.
+ * Foreign keys and the relations named by column defaults are tracked separately.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPENDENCY_H
 #define CAIRN_PLANNER_CATALOG_DEPENDENCY_H
@@ -26,7 +26,21 @@ struct cat_use {
     uint32_t oid;
     /* The OID as it was referenced: that of the object itself, its row type or an array type. */
     uint32_t named;
+    bool is_constant; /* The OID is that of a constant such as a regclass, and need not exist. */
 };
+
+/* One stored text of an object. */
+struct cat_text {
+    enum cat_part part;
+    uint32_t number; /* As in struct cat_use. */
+    const char *text;
+    bool is_query; /* The text consists of statements instead of an expression. */
+};
+
+typedef void cat_text_visitor(void *ctx, const struct cat_text *text);
+
+/* Calls `visit` for each stored text of `obj`. */
+void cat_texts_visit(const struct cat_object *obj, cat_text_visitor *visit, void *ctx);
 
 typedef void cat_use_visitor(void *ctx, const struct cat_use *use);
 
@@ -38,7 +52,8 @@ uint32_t cat_uses_list(const struct cat_object *obj, struct arena *arena, struct
 /* Adds the object or type `oid` to cat_object.uses of an object that is being built. Built-in OIDs
  * are ignored. */
 void cat_uses_add(struct cat_object *obj, uint32_t oid);
-/* Adds every object that the stored expression `bound` refers to, as cat_uses_add does. */
+/* Adds the objects that the stored expression `bound` names, as cat_uses_add does. Nodes of cluster
+ * version 12 find the dependencies of policies, rules, triggers and routines only there. */
 void cat_uses_add_text(struct cat_object *obj, const char *bound);
 /* Returns the OID under which pg_attrdef and pg_depend show the default of a column. */
 uint32_t cat_default_oid(const struct cat_object *obj, const struct cat_column *c);

@@ -7,7 +7,10 @@
 
 #include "parser/output_name.h"
 #include "parser/parser.h"
+#include "planner/catalog/stored_tree.h"
 #include "types/func/func.h"
+#include "types/stored/stored_name.h"
+#include "types/stored/stored_text.h"
 #include "types/type/extension.h"
 
 uint32_t index_item_class(const struct cat_index *x, uint32_t k)
@@ -75,9 +78,7 @@ bool index_is_unique(const struct cat_relation *r, const struct cat_index *x)
 
 bool bound_uses(const char *bound, int32_t attnum)
 {
-    char mark[24];
-    snprintf(mark, sizeof mark, "%cc%d\"", 1, attnum);
-    return bound && strstr(bound, mark);
+    return stored_text_has(bound, STORED_COLUMN, 0, attnum);
 }
 
 bool index_uses(const struct cat_index *x, int32_t attnum)
@@ -108,9 +109,11 @@ static const char *name_expression(const struct cat_relation *r, const char *bou
     struct err ignored;
     if (parse_expression(bound, strlen(bound), arena, &target.val, &ignored))
         return "expr";
+    const char *casts;
+    target.val = stored_tree_enclosed(target.val, &casts);
     const char *name = ast_output_name(&target);
-    if (name[0] == 1)
-        return name_column(r, (int32_t)strtol(name + 2, NULL, 10));
+    if (stored_name_is_marker(name))
+        return name_column(r, stored_name_attnum(name));
     return strcmp(name, "?column?") == 0 ? "expr" : name;
 }
 

@@ -1,7 +1,8 @@
 /* routine.h: the catalog representation of user-defined functions, procedures and triggers.
  *
  * A routine is an object of CLASS_PROC whose signature is the list of its input types. Its body is
- * stored as written and parsed when it runs (server/sql/routine). A trigger is an object of
+ * parsed when it runs (server/sql/routine). A RETURN or BEGIN ATOMIC body is stored text
+ * (planner/bind/bound_body.h), and any other is kept as written. A trigger is an object of
  * CLASS_TRIGGER that has its table as both parent and namespace. Aggregates and operators are
  * routines without a body. An aggregate is executed as an array_agg of its argument rows, followed
  * by a call that folds the array with the transition function.
@@ -96,8 +97,7 @@ struct cat_trigger {
     int32_t *columns; /* The attribute numbers listed in UPDATE OF. */
     uint32_t n_args;
     const char **args;
-    /* The WHEN condition as a stored expression, or NULL. Columns are written as
-     * old."\x01c<attnum>". */
+    /* The WHEN condition as a stored expression, or NULL. */
     const char *when;
     /* The transition table names from REFERENCING, or NULL if not given. */
     const char *old_table, *new_table;

@@ -9,6 +9,8 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/dependency.h"
 #include "types/search/dictionary.h"
+#include "types/stored/stored_name.h"
+#include "types/stored/stored_text.h"
 #include "types/type/scalar/text.h"
 
 /* ---- names ---- */
@@ -101,8 +103,9 @@ bool search_map_get(const struct catalog_view *v, uint32_t config, struct search
         const struct language *own = obj ? NULL : dictionary_for(l, kind);
         if (own)
             out->dictionaries[kind][out->n[kind]++] = own->dictionary;
-        while (at && out->n[kind] < CHAIN_STEPS_MAX && (at = strchr(at, 1)))
-            out->dictionaries[kind][out->n[kind]++] = (uint32_t)strtoul(++at, NULL, 10);
+        for (struct stored_ref ref = stored_text_refs(at);
+             out->n[kind] < CHAIN_STEPS_MAX && stored_text_next(&ref);)
+            out->dictionaries[kind][out->n[kind]++] = ref.oid;
     }
     return true;
 }
@@ -114,7 +117,8 @@ void search_map_put(struct cat_object *config, const struct search_map *map)
     for (enum token_kind kind = TOKEN_ASCII_WORD; kind < TOKEN_COUNT; kind++) {
         buf_reset(&marks);
         for (uint32_t i = 0; i < map->n[kind]; i++) {
-            buf_printf(&marks, "%s\"\x01%u\"", i ? "," : "", map->dictionaries[kind][i]);
+            buf_put_text(&marks, i ? "," : "");
+            stored_name_put(&marks, map->dictionaries[kind][i]);
             cat_uses_add(config, map->dictionaries[kind][i]);
         }
         if (marks.len)

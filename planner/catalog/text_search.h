@@ -5,7 +5,7 @@
  * - A dictionary has "template" and the options that it was created with: "language", "stopwords",
  *   "accept" and "rules".
  * - A configuration has one attribute for each mapped token type, named by the token type's alias.
- *   The value lists the dictionaries as comma-separated "\x01<oid>" markers.
+ *   The value lists the dictionaries as comma-separated markers (types/stored/stored_name.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_TEXT_SEARCH_H
 #define CAIRN_PLANNER_CATALOG_TEXT_SEARCH_H

@@ -9,7 +9,7 @@
 
 /* The name of the internal statement and portal. Using a name leaves the client's unnamed statement
  * and portal intact. */
-static const char own_name[] = "\x01 function call";
+static const char own_name[] = "\x03 function call";
 
 static int send_result(struct task *task, struct session_client *client, const struct type_env *env,
                        const struct result_shape *shape, struct batch *batch, struct err *err)

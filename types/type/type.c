@@ -4,6 +4,7 @@
 
 #include "base/encoding/key.h"
 #include "base/runtime/compute.h"
+#include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/jsonb.h"
@@ -213,8 +214,8 @@ void type_format(uint32_t oid, int32_t typmod, struct buf *out)
         return;
     }
     if (oid >= USER_TYPE_FIRST && (t || !(oid & (USER_TYPE_ENUM | USER_TYPE_ROW)))) {
-        buf_printf(out, "\"\x01%u\"%s", oid & ~(uint32_t)USER_TYPE_ARRAY,
-                   oid & USER_TYPE_ARRAY ? "[]" : "");
+        stored_name_put(out, oid & ~(uint32_t)USER_TYPE_ARRAY);
+        buf_put_text(out, oid & USER_TYPE_ARRAY ? "[]" : "");
         return;
     }
     if (!t) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "types/stored/stored_name.h"
 
 static const struct type_info enum_info = {.oid = TYPE_ANYENUM,
                                            .name = "anyenum",
@@ -155,16 +156,12 @@ int enum_check_usable(const struct type_env *env, uint32_t type, const struct us
     return ERR_UNSAFE_NEW_ENUM_VALUE_USAGE;
 }
 
-/* Returns the label for a text of the form \x01<place>, as written by type_env_stored, or NULL. */
+/* Returns the label for a marker, as written by type_env_stored, or NULL. */
 static const struct user_label *find_stored(const struct user_labels *labels, const char *text,
                                             size_t len)
 {
-    char digits[24] = "", *end;
-    if (len < 2 || len > sizeof digits || text[0] != 1)
-        return NULL;
-    memcpy(digits, text + 1, len - 1);
-    int64_t place = strtoll(digits, &end, 10);
-    return *end ? NULL : user_label_at(labels, place);
+    int64_t place;
+    return stored_name_read_label(text, len, &place) ? user_label_at(labels, place) : NULL;
 }
 
 int enum_in(const struct type_env *env, uint32_t type, const char *text, size_t len,
@@ -193,7 +190,7 @@ int enum_out(const struct type_env *env, uint32_t type, int64_t place, struct bu
 {
     const struct user_type_names *names;
     if (env->names == &stored_names) {
-        buf_printf(out, "\x01%lld", (long long)place);
+        stored_name_put_label(out, place);
         return 0;
     }
     int rc = user_type_names(env, &names, err);

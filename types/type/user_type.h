@@ -16,8 +16,8 @@
  * and never changes. A composite value is a record (record.h) that includes its field names. Only
  * text and binary I/O need the catalog, which they reach through type_names.user.
  *
- * When no catalog is available, such a type is named "\x01<oid>", and type_env_stored writes an
- * enum label as \x01<place>. SQL input accepts both forms, so they stay valid after a rename.
+ * When no catalog is available, such a type is named by a marker, and type_env_stored writes an
+ * enum label as a marker. SQL input accepts both forms, so they stay valid after a rename.
  */
 #ifndef CAIRN_TYPES_TYPE_USER_TYPE_H
 #define CAIRN_TYPES_TYPE_USER_TYPE_H
@@ -118,7 +118,7 @@ struct user_type_names {
                         uint32_t n, struct err *err);
 };
 
-/* Equal to type_env_default, except that enum labels are written as \x01<place>. */
+/* Equal to type_env_default, except that enum labels are written as markers. */
 extern const struct type_env type_env_stored;
 
 /* Sets *out to the catalog callbacks of `env`. Fails with feature_not_supported (0A000) if no

@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/descriptor.pb-c.h"
+#include "types/stored/stored_text.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
 #include "types/type/record.h"
@@ -38,42 +39,26 @@ static uint32_t renumber(const struct intmap *numbers, uint32_t oid)
 
 /* ---- strings ---- */
 
-static bool begins(const char *text, const char *with)
+static const char *renumber_reference(void *numbers, struct stored_ref *ref)
 {
-    return strncmp(text, with, strlen(with)) == 0;
+    if (ref->oid >= CATALOG_OID_FIRST)
+        ref->oid = renumber(numbers, ref->oid);
+    return NULL;
 }
 
-static bool follows(const char *text, const char *at, const char *before)
-{
-    size_t n = strlen(before);
-    return (size_t)(at - text) >= n && begins(at - n, before);
-}
-
-/* Returns true if the digits from `at` to `end` in `text`, the value of the protobuf field `field`,
- * are an OID. */
-static bool is_oid(const char *field, const char *text, const char *at, const char *end)
-{
-    if (strcmp(field, "signature") == 0)
-        return true;
-    if (strcmp(field, "column_comments") == 0)
-        return at == text;
-    if (follows(text, at, "\"\x01") || follows(text, at, "val('"))
-        return true;
-    if (follows(text, at, "'"))
-        return begins(end, "'::regclass") || begins(end, "'::pg_catalog.regclass") ||
-               begins(end, "'::regconfig") || begins(end, "'::regdictionary");
-    const char *close = end + strspn(end, "0123456789,{}");
-    return begins(close, "'::regclass[]") || begins(close, "'::pg_catalog.regclass[]");
-}
-
+/* Renumbers the value of the protobuf field `field`. All numbers in a signature are OIDs, and so is
+ * the number before a comment. */
 static char *renumber_text(const struct intmap *numbers, const char *field, const char *text,
                            struct arena *arena)
 {
+    bool is_signature = strcmp(field, "signature") == 0;
+    if (!is_signature && strcmp(field, "column_comments") != 0)
+        return (char *)stored_text_rewrite(arena, text, renumber_reference, (void *)numbers);
     struct buf out = {0};
     for (const char *at = text; *at;) {
         size_t n = strspn(at, "0123456789");
         unsigned long long number = n && n <= 10 ? strtoull(at, NULL, 10) : 0;
-        if (number >= CATALOG_OID_FIRST && number <= UINT32_MAX && is_oid(field, text, at, at + n))
+        if (number >= CATALOG_OID_FIRST && number <= UINT32_MAX && (is_signature || at == text))
             buf_printf(&out, "%u", renumber(numbers, (uint32_t)number));
         else
             buf_put(&out, at, n = n ? n : strcspn(at, "0123456789"));
@@ -97,8 +82,9 @@ struct walk {
  * without being one, and text that users wrote. */
 static bool is_left_alone(const char *field)
 {
-    static const char *const fields[] = {"sort_version",     "privileges", "grantable",
-                                         "connection_limit", "name",       "comment"};
+    static const char *const fields[] = {
+        "sort_version", "privileges", "grantable", "connection_limit",
+        "name",         "comment",    "args",      "initial"};
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         if (strcmp(field, fields[i]) == 0)
             return true;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "parser/ast_print.h"
+#include "parser/output_name.h"
 #include "parser/parser.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
@@ -18,7 +19,10 @@
 #include "planner/catalog/deparse/view_names.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/search_path.h"
+#include "planner/catalog/stored_tree.h"
 #include "planner/catalog/text_search.h"
+#include "types/stored/stored_name.h"
+#include "types/stored/stored_text.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
 
@@ -50,16 +54,24 @@ bool bound_is_setting_type(uint32_t type)
     }
 }
 
+bool bound_is_alias_type(uint32_t type)
+{
+    type = array_element_type(type) ? array_element_type(type) : type;
+    return type == TYPE_REGCLASS || type == TYPE_REGTYPE || type == TYPE_REGPROC ||
+           type == TYPE_REGPROCEDURE || type == TYPE_REGOPER || type == TYPE_REGOPERATOR ||
+           type == TYPE_REGNAMESPACE || type == TYPE_REGCOLLATION || search_class_of(type);
+}
+
 struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type)
 {
     uint32_t elem = array_element_type(type);
     uint32_t base = elem ? elem : type;
     /* True for the types that ast_print.c prints with SQL keywords. They are qualified with
      * pg_catalog. */
-    bool own_word = base != TYPE_DATE && base != TYPE_REGCLASS && !search_class_of(base);
+    bool own_word = base != TYPE_DATE && !bound_is_alias_type(base);
     struct ast_type_name *name = ast_new(arena, type_name);
     name->names = type_is_user(base)
-                      ? ast_name_list(arena, NULL, arena_printf(arena, "\x01%u", base))
+                      ? ast_name_list(arena, NULL, stored_name_of_object(arena, base))
                       : ast_name_list(arena, own_word ? "pg_catalog" : NULL, type_info(base)->name);
     if (elem) {
         struct ast_integer *open = ast_new(arena, integer);
@@ -77,6 +89,7 @@ struct unmark_args {
     struct ast_list *plain;
     struct ast_list *withs; /* The names of WITH queries, which hide tables of the same name. */
     struct ast_list *joins; /* The aliases of joins. */
+    bool has_relations;
     bool natural; /* True if the query has a NATURAL join, which may refer to any column name. */
 };
 
@@ -108,17 +121,18 @@ static int find_plain(struct ast_node *node, void *arg)
     if (join && join->alias)
         a->joins = ast_list_add(a->arena, a->joins, ast_new_string(a->arena, join->alias->name));
     a->natural |= join && join->natural;
+    a->has_relations |=
+        ast_is(range_var, node) || (ast_is(select_stmt, node) && ast_to(select_stmt, node)->from);
     return 0;
 }
 
-/* Returns the name that the stored query uses for a column, taken from an alias entry of the form
- * "\x02<attnum>:name". Returns NULL if the alias has no entry for the column. */
+/* Returns the name that the stored query uses for a column, or NULL if its alias lacks it. */
 static const char *pinned_name(const struct ast_list *columns, int32_t attnum)
 {
     for (uint32_t i = 0; i < ast_count(columns); i++) {
-        char *rest;
-        if (strtol(ast_string_at(columns, i) + 1, &rest, 10) == attnum)
-            return *rest == ':' ? rest + 1 : rest;
+        struct stored_alias entry = stored_name_alias(ast_string_at(columns, i));
+        if (entry.attnum == attnum)
+            return entry.name;
     }
     return NULL;
 }
@@ -134,10 +148,8 @@ static const char *new_name(struct unmark_args *a, const struct ast_list *pinned
     do {
         name = arena_printf(a->arena, "%s_%d", c->name, number++);
         taken = has_name(a->plain, name);
-        for (uint32_t i = 0; i < ast_count(pinned) && !taken; i++) {
-            const char *colon = strchr(ast_string_at(pinned, i), ':');
-            taken = colon && strcmp(colon + 1, name) == 0;
-        }
+        for (uint32_t i = 0; i < ast_count(pinned) && !taken; i++)
+            taken = strcmp(stored_name_alias(ast_string_at(pinned, i)).name, name) == 0;
     } while (taken);
     a->plain = ast_list_add(a->arena, a->plain, ast_new_string(a->arena, name));
     return name;
@@ -145,8 +157,7 @@ static const char *new_name(struct unmark_args *a, const struct ast_list *pinned
 
 static void name_table(struct unmark_args *a, struct ast_range_var *var)
 {
-    const struct cat_object *obj =
-        catalog_view_object(a->view, (uint32_t)strtoul(var->name + 1, NULL, 10));
+    const struct cat_object *obj = catalog_view_object(a->view, stored_name_oid(var->name));
     if (!obj)
         return;
     bool visible =
@@ -192,7 +203,8 @@ static void add_star_tables(struct ast_node *from, struct star_tables *t, int de
         t->unclear |= join->natural || join->using_columns || join->alias;
         add_star_tables(join->left, t, depth + 1);
         add_star_tables(join->right, t, depth + 1);
-    } else if (ast_is(range_var, from) && ast_to(range_var, from)->name[0] == 1 && t->n < 64) {
+    } else if (ast_is(range_var, from) && stored_name_is_marker(ast_to(range_var, from)->name) &&
+               t->n < 64) {
         t->vars[t->n++] = ast_to(range_var, from);
     } else {
         t->unclear = true;
@@ -203,10 +215,10 @@ static struct ast_list *add_pinned_columns(struct arena *arena, struct ast_list 
                                            const struct ast_alias *pinned)
 {
     for (uint32_t i = 0; i < ast_count(pinned->columns); i++) {
-        const char *colon = strchr(ast_string_at(pinned->columns, i), ':');
+        const char *name = stored_name_alias(ast_string_at(pinned->columns, i)).name;
         struct ast_column_ref *ref = ast_new(arena, column_ref);
         struct ast_res_target *target = ast_new(arena, res_target);
-        ref->fields = ast_name_list(arena, pinned->name, colon ? colon + 1 : "?");
+        ref->fields = ast_name_list(arena, pinned->name, name);
         target->val = &ref->node;
         targets = ast_list_add(arena, targets, &target->node);
     }
@@ -243,10 +255,9 @@ static void expand_stars(struct unmark_args *a, struct ast_select_stmt *select)
 
 static bool has_new_columns(const struct unmark_args *a, const struct ast_range_var *var)
 {
-    const struct cat_object *obj =
-        var->name[0] == 1 && var->alias
-            ? catalog_view_object(a->view, (uint32_t)strtoul(var->name + 1, NULL, 10))
-            : NULL;
+    const struct cat_object *obj = stored_name_is_marker(var->name) && var->alias
+                                       ? catalog_view_object(a->view, stored_name_oid(var->name))
+                                       : NULL;
     for (uint32_t i = 0; obj && i < obj->relation->n_columns; i++) {
         const struct cat_column *c = &obj->relation->columns[i];
         if (!c->dropped && !pinned_name(var->alias->columns, c->attnum))
@@ -327,7 +338,7 @@ static uint32_t find_type(struct unmark_args *a, const struct ast_type_name *nam
 {
     const char *last = ast_string_at(name->names, ast_count(name->names) - 1);
     const struct type_info *built_in = type_by_name(last, strlen(last));
-    uint32_t type = last[0] == 1
+    uint32_t type = stored_name_is_marker(last)
                         ? catalog_type_base(a->view, catalog_type_named(a->view, NULL, last), NULL)
                     : built_in ? built_in->oid
                                : 0;
@@ -337,7 +348,7 @@ static uint32_t find_type(struct unmark_args *a, const struct ast_type_name *nam
 static void name_type(struct unmark_args *a, struct ast_type_name *name)
 {
     const char *mark = ast_string_at(name->names, 0);
-    uint32_t type = mark[0] == 1 ? catalog_type_named(a->view, NULL, mark) : 0;
+    uint32_t type = stored_name_is_marker(mark) ? catalog_type_named(a->view, NULL, mark) : 0;
     const struct cat_object *obj = catalog_type_object(a->view, type);
     char array[64];
     if (ast_count(name->names) == 1 && catalog_type_ahead(a->view, mark) &&
@@ -376,7 +387,9 @@ static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast
         show_search_name(a, search_class_of(oid), ast_to(a_const, cast->arg));
     /* The literal takes its unit from the type, as in INTERVAL '1' year. */
     bool own_units = oid == TYPE_INTERVAL && ast_count(cast->type->typmods);
-    if (!bound_is_setting_type(oid) || oid == TYPE_REGCLASS || own_units ||
+    /* SQL for the server keeps the OIDs, because its reader may have another search path. */
+    bool shows_names = bound_is_alias_type(oid) && a->view->env;
+    if (!(bound_is_setting_type(oid) || shows_names) || oid == TYPE_REGCLASS || own_units ||
         !ast_is(a_const, cast->arg) || ast_to(a_const, cast->arg)->kind != AST_CONST_STRING)
         return;
     struct ast_a_const *c = ast_to(a_const, cast->arg);
@@ -416,7 +429,7 @@ static bool stays_pinned(const struct unmark_args *a, const struct cat_object *r
 static void name_routine(struct unmark_args *a, struct ast_func_call *call)
 {
     const char *mark = ast_string_at(call->name, 0);
-    uint32_t oid = mark[0] == 1 ? (uint32_t)strtoul(mark + 1, NULL, 10) : 0;
+    uint32_t oid = stored_name_oid(mark);
     const struct cat_object *obj = oid ? catalog_view_object(a->view, oid) : NULL;
     call->name = name_built_in(a, call->name);
     if (extension_has(oid))
@@ -441,9 +454,11 @@ static void name_operator(struct unmark_args *a, struct ast_a_expr *e)
     const char *mark = ast_count(e->name) == 2 ? ast_string_at(e->name, 0) : "";
     if (e->kind == AST_EXPR_OP)
         e->name = name_built_in(a, e->name);
-    uint32_t oid = mark[0] == 1 ? (uint32_t)strtoul(mark + 1, NULL, 10) : 0;
+    uint32_t oid = stored_name_oid(mark);
     const struct cat_object *obj = oid ? catalog_view_object(a->view, oid) : NULL;
-    if (oid && !(obj && stays_pinned(a, obj)))
+    if (obj && a->view->env && routine_is_visible(a->view, obj))
+        e->name = ast_name_list(a->arena, NULL, obj->name);
+    else if (oid && !(obj && stays_pinned(a, obj)))
         e->name = ast_name_list(a->arena,
                                 obj ? catalog_view_namespace_name(a->view, obj->namespace_oid)
                                     : catalog_builtin_qualifier(a->view, oid),
@@ -454,9 +469,37 @@ static void name_collation(struct unmark_args *a, struct ast_collate_clause *cla
 {
     const char *mark = ast_string_at(clause->name, 0);
     struct collation c;
-    if (mark[0] == 1 && collation_get(a->view, collation_named(a->view, NULL, mark), &c))
+    if (stored_name_is_marker(mark) &&
+        collation_get(a->view, collation_named(a->view, NULL, mark), &c))
         clause->name = ast_name_list(a->arena, collation_qualifier(a->view, &c),
                                      arena_strdup(a->arena, c.name));
+}
+
+/* Gives a parameter its routine's current name as a qualifier, if a column could hide it. */
+static int name_parameter(struct ast_node *node, void *arg)
+{
+    const struct unmark_args *a = arg;
+    struct ast_list *fields = ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    if (ast_count(fields) < 2 || strcmp(ast_string_at(fields, 0), stored_name_routine) != 0)
+        return 0;
+    fields->items[0] = ast_new_string(a->arena, a->table->name);
+    if (!a->has_relations)
+        *fields = (struct ast_list){fields->count - 1, fields->count - 1, fields->items + 1};
+    return 0;
+}
+
+/* Removes the output names that only repeat the names of their columns. */
+static int shorten_outputs(struct ast_node *node, void *arg)
+{
+    struct ast_list **outputs = stored_tree_outputs(node);
+    for (uint32_t i = 0; outputs && i < ast_count(*outputs); i++) {
+        struct ast_res_target *target = ast_to(res_target, (*outputs)->items[i]);
+        if (target->name && ast_is(column_ref, target->val) &&
+            strcmp(target->name, ast_output_name(&(struct ast_res_target){.val = target->val})) ==
+                0)
+            target->name = NULL;
+    }
+    return 0;
 }
 
 static int unmark_node(struct ast_node *node, void *arg)
@@ -476,7 +519,7 @@ static int unmark_node(struct ast_node *node, void *arg)
         expand_stars(a, ast_to(select_stmt, node));
     if (ast_is(join_expr, node))
         keep_join_positions(a, ast_to(join_expr, node));
-    if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
+    if (ast_is(range_var, node) && stored_name_is_marker(ast_to(range_var, node)->name))
         name_table(a, ast_to(range_var, node));
     if (ast_is(column_ref, node) && a->table && a->table->relation) {
         struct ast_column_ref *ref = ast_to(column_ref, node);
@@ -484,8 +527,9 @@ static int unmark_node(struct ast_node *node, void *arg)
         uint32_t last = ref->fields->count - 1;
         const char *name =
             ast_is(string, ref->fields->items[last]) ? ast_string_at(ref->fields, last) : "";
-        if (name[0] == 1 && name[1] == 'c') {
-            const struct cat_column *c = cat_column_at(a->table->relation, atoi(name + 2));
+        if (stored_name_attnum(name)) {
+            const struct cat_column *c =
+                cat_column_at(a->table->relation, stored_name_attnum(name));
             ref->fields = ast_name_list(a->arena, last ? ast_string_at(ref->fields, 0) : NULL,
                                         c ? c->name : "?");
         }
@@ -521,18 +565,16 @@ static int unmark_node(struct ast_node *node, void *arg)
     return 0;
 }
 
+static const char *spell_value(void *ctx, struct stored_ref *ref)
+{
+    return ref->kind == STORED_VALUE ? "VALUE" : NULL;
+}
+
 /* Replaces the marker of a domain's value with the keyword VALUE in printed SQL. This is done on
  * the text because the printer would quote or lowercase the word as an identifier. */
 static const char *name_value(struct arena *arena, const char *sql)
 {
-    static const char mark[] = "\"" CAT_DOMAIN_VALUE "\"";
-    struct buf named = {0};
-    for (const char *at; (at = strstr(sql, mark)); sql = at + sizeof mark - 1)
-        buf_printf(&named, "%.*sVALUE", (int)(at - sql), sql);
-    if (named.len)
-        sql = arena_printf(arena, "%s%s", buf_text(&named), sql);
-    buf_done(&named);
-    return sql;
+    return stored_text_rewrite(arena, sql, spell_value, NULL);
 }
 
 static int parse_bound(const char *bound, bool is_query, struct arena *arena, struct ast_node **out,
@@ -561,14 +603,16 @@ static int copy_strings(struct ast_node *node, void *arena)
 }
 
 /* Nested shorthands can make the canonical form exponentially large, so its memory is limited. */
-static int canonicalize(const struct unmark_args *a, struct shown_tree *tree, struct err *err)
+static int canonicalize(const struct unmark_args *a, const char *casts, struct shown_tree *tree,
+                        struct err *err)
 {
     struct mem_account budget = {.limit_bytes = BOUND_ANALYSIS_BYTES_MAX};
     struct arena scratch;
     struct err not_bindable;
     arena_init(&scratch, &budget);
     struct ast_node *root = ast_copy(&scratch, tree->root);
-    if (!a->view->analyzer->canonicalize(a->view, a->table, &root, &scratch, &not_bindable)) {
+    if (!a->view->analyzer->canonicalize(a->view, a->table, casts, &root, &scratch,
+                                         &not_bindable)) {
         *tree = (struct shown_tree){ast_copy(a->arena, root), true};
         ast_walk(tree->root, &scratch, copy_strings, a->arena);
     }
@@ -596,8 +640,17 @@ int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t o
                                .arena = arena,
                                .table = owner_oid ? catalog_view_object(view, owner_oid) : NULL};
     struct shown_tree tree = {0};
-    if (parse_bound(bound, is_query, arena, &tree.root, err) ||
-        (view->analyzer && canonicalize(&args, &tree, err)))
+    const char *casts = is_query ? stored_casts_of(bound) : NULL;
+    const char *text = stored_tree_name_targets(view, bound, arena);
+    if (parse_bound(text, is_query, arena, &tree.root, err))
+        return err->code;
+    if (view->env)
+        tree.root = stored_tree_remove_casts(arena, tree.root, &casts);
+    else if (!is_query)
+        tree.root = bound_keep_casts(view, arena, tree.root, "");
+    if (text != bound)
+        ast_walk(tree.root, arena, shorten_outputs, NULL);
+    if (view->analyzer && canonicalize(&args, casts, &tree, err))
         return err->code;
     if (is_query)
         ast_walk(tree.root, arena, find_plain, &args);
@@ -608,7 +661,9 @@ int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t o
     ast_walk(tree.root, arena, unmark_node, &args);
     if (tree.is_canonical && view->doubles_backslashes)
         ast_walk(tree.root, arena, double_backslashes, arena);
-    if (is_query && args.table)
+    if (args.table && args.table->function)
+        ast_walk(tree.root, arena, name_parameter, &args);
+    if (is_query && args.table && args.table->relation)
         tree.root = view_name_columns(arena, tree.root, args.table);
     *out = tree;
     return 0;
@@ -646,7 +701,7 @@ const char *bound_typed_default(struct arena *arena, const char *bound, uint32_t
     if (!bound || !is_bare_literal(bound))
         return bound;
     if (type >= USER_TYPE_FIRST || extension_has(type))
-        return arena_printf(arena, "%s::\"\x01%u\"", bound, type);
+        return arena_printf(arena, "%s::%s", bound, stored_name_quoted(arena, type));
     if (type_info(type)->flags & TYPE_PSEUDO)
         return bound;
     const char *name = ast_print(arena, &bound_type_name(arena, type)->node);

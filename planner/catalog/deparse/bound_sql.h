@@ -25,9 +25,11 @@ struct view_columns {
 
 /* What only the binder, which lies above the catalog, can say about a stored text. */
 struct bound_analyzer {
-    /* Rewrites *tree for ast_print_canonical. `owner` is its table, its domain or NULL. */
+    /* Rewrites *tree for ast_print_canonical. `owner` is its table, domain, rule or routine, or
+     * NULL. `casts` is the list of its casts, or NULL. */
     int (*canonicalize)(const struct catalog_view *view, const struct cat_object *owner,
-                        struct ast_node **tree, struct arena *arena, struct err *err);
+                        const char *casts, struct ast_node **tree, struct arena *arena,
+                        struct err *err);
     int (*find_columns)(const struct catalog_view *view, const struct cat_object *obj,
                         struct arena *arena, struct view_columns *out, struct err *err);
 };
@@ -56,6 +58,8 @@ bool bound_is_sequence_call(const struct ast_list *name);
 /* Returns true if the meaning of a literal of this type depends on settings such as TimeZone,
  * DateStyle or search_path. */
 bool bound_is_setting_type(uint32_t type);
+/* Returns true for an OID alias type whose constants are stored as OIDs, and for its array. */
+bool bound_is_alias_type(uint32_t type);
 /* Builds the type name node with which stored text refers to `type`. */
 struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type);
 /* Converts the stored query of the view `obj` to SQL, formatted on several lines. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "parser/output_name.h"
+#include "types/stored/stored_name.h"
 
 enum { DEPTH_MAX = 64 };
 
@@ -29,24 +30,20 @@ static void add_name(const struct lister *l, struct columns *c, const char *name
 
 static bool is_stored_table(const struct ast_range_var *table)
 {
-    return table->name[0] == 1 && table->alias;
+    return stored_name_is_marker(table->name) && table->alias;
 }
 
-/* Lists the columns of a table in a stored query, whose alias records each as
- * "\x02<attnum>:<name>". */
+/* Lists the columns of a table in a stored query, whose alias records their numbers and names. */
 static struct columns list_table(const struct lister *l, const struct ast_range_var *table)
 {
     const struct cat_object *obj =
-        is_stored_table(table)
-            ? catalog_view_object(l->view, (uint32_t)strtoul(table->name + 1, NULL, 10))
-            : NULL;
+        is_stored_table(table) ? catalog_view_object(l->view, stored_name_oid(table->name)) : NULL;
     struct columns all = {.is_complete = obj != NULL};
     for (uint32_t i = 0; obj && i < ast_count(table->alias->columns); i++) {
-        char *rest;
-        long attnum = strtol(ast_string_at(table->alias->columns, i) + 1, &rest, 10);
-        const struct cat_column *column = cat_column_at(obj->relation, (int32_t)attnum);
-        bool is_left_out = obj->oid == l->table_oid && attnum == l->attnum;
-        add_name(l, &all, column && !column->dropped && !is_left_out ? rest + (*rest == ':') : "");
+        struct stored_alias entry = stored_name_alias(ast_string_at(table->alias->columns, i));
+        const struct cat_column *column = cat_column_at(obj->relation, entry.attnum);
+        bool is_left_out = obj->oid == l->table_oid && entry.attnum == l->attnum;
+        add_name(l, &all, column && !column->dropped && !is_left_out ? entry.name : "");
     }
     return all;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/catalog/deparse/system_def.h"
+#include "types/type/type.h"
 
 static bool has_tags(const struct cat_texts *bound, const char *tags)
 {
@@ -184,6 +185,8 @@ int partition_put_key_parts(const struct catalog_view *v, const struct cat_objec
                             struct buf *out, struct err *err)
 {
     const struct cat_texts *key = &table->relation->partition_key;
+    struct catalog_view reader = *v; /* The text is only shown. */
+    reader.env = v->env ? v->env : &type_env_default;
     int rc = 0;
     for (uint32_t i = 0; !rc && i < partition_count(key); i++) {
         const char *text = partition_item(key, i);
@@ -191,7 +194,7 @@ int partition_put_key_parts(const struct catalog_view *v, const struct cat_objec
         bool bare = partition_key_column(table, i) ||
                     (name && text[name] == '(' && strchr(text, ')') == text + strlen(text) - 1);
         buf_printf(out, "%s%s", i ? ", " : "", bare ? "" : "(");
-        rc = system_def_expr(v, text, table->oid, out, err);
+        rc = system_def_expr(&reader, text, table->oid, out, err);
         buf_put_text(out, bare ? "" : ")");
     }
     return rc;

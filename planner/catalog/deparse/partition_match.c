@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "planner/catalog/deparse/partition.h"
+#include "types/stored/stored_text.h"
 
 struct pair {
     const struct cat_relation *a, *b;
@@ -27,20 +28,26 @@ static bool are_same_columns(struct pair t, const int32_t *a, const int32_t *b, 
     return true;
 }
 
+static const char *map_column(void *pair, struct stored_ref *ref)
+{
+    const struct pair *t = pair;
+    if (ref->kind != STORED_COLUMN)
+        return NULL;
+    const struct cat_column *own = cat_column_at(t->a, ref->attnum);
+    const struct cat_column *other = own ? cat_column_named(t->b, own->name) : NULL;
+    ref->attnum = other ? other->attnum : -1;
+    return NULL;
+}
+
 static bool is_same_text(struct pair t, const char *a, const char *b)
 {
     if (!a || !b)
         return a == b;
-    while (*a && *a == *b) {
-        char *behind_a = (char *)a + 1, *behind_b = (char *)b + 1;
-        if (*a == 1 && a[1] == 'c' && b[1] == 'c' &&
-            !is_same_column(t, (int32_t)strtol(a + 2, &behind_a, 10),
-                            (int32_t)strtol(b + 2, &behind_b, 10)))
-            return false;
-        a = behind_a;
-        b = behind_b;
-    }
-    return *a == *b;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    bool is_same = stored_text_equal(stored_text_rewrite(&arena, a, map_column, &t), b);
+    arena_done(&arena);
+    return is_same;
 }
 
 bool partition_texts_are_alike(const struct cat_object *a, const char *text_a,

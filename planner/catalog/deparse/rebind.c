@@ -4,7 +4,11 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/catalog/catalog_cast.h"
+#include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/search_path.h"
+#include "planner/catalog/stored_tree.h"
+#include "types/stored/stored_text.h"
 
 /* Marks an operator that was written as LIKE or ILIKE. It takes the position of the database name
  * in the qualified operator name. */
@@ -68,11 +72,31 @@ void bound_unqualify(const struct catalog_view *view, struct arena *arena, struc
     ast_walk(tree, arena, unqualify_node, &(struct renaming){view, arena});
 }
 
-int bound_read_again(const struct catalog_view *view, const char *bound, struct arena *arena,
-                     struct ast_node **out, struct err *err)
+static int find_alias_type(struct ast_node *node, void *arg)
 {
-    int rc = parse_expression(bound, strlen(bound), arena, out, err);
-    if (!rc)
-        bound_qualify(view, arena, *out);
-    return rc;
+    const struct ast_list *names = ast_is(type_name, node) ? ast_to(type_name, node)->names : NULL;
+    const char *name = names ? ast_string_at(names, names->count - 1) : NULL;
+    const struct type_info *type = name ? type_by_name(name, strlen(name)) : NULL;
+    return type && bound_is_alias_type(type->oid) ? -1 : 0;
+}
+
+struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena *arena,
+                                  struct ast_node *expr, const char *casts)
+{
+    if (stored_tree_enclosed(expr, &casts) != expr || ast_is(a_const, expr) ||
+        ast_is(column_ref, expr))
+        return expr;
+    bool may_change = catalog_view_next(view, CLASS_CAST, &(uint64_t){0}) ||
+                      ast_walk(expr, arena, find_alias_type, NULL);
+    return may_change ? stored_tree_enclose(arena, expr, casts) : expr;
+}
+
+int bound_read_again(const struct catalog_view *view, const char *bound, bool is_of_domain,
+                     struct arena *arena, struct ast_node **out, struct err *err)
+{
+    if (parse_expression(bound, strlen(bound), arena, out, err))
+        return err->code;
+    bound_qualify(view, arena, *out);
+    *out = bound_keep_casts(view, arena, *out, is_of_domain ? stored_casts_older : "");
+    return 0;
 }

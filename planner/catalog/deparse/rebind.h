@@ -23,8 +23,13 @@
 void bound_qualify(const struct catalog_view *view, struct arena *arena, struct ast_node *tree);
 /* Reverses bound_qualify by removing pg_catalog from the same names. */
 void bound_unqualify(const struct catalog_view *view, struct arena *arena, struct ast_node *tree);
-/* Parses the stored expression `bound` and applies bound_qualify to the result. */
-int bound_read_again(const struct catalog_view *view, const char *bound, struct arena *arena,
-                     struct ast_node **out, struct err *err) MUST_CHECK;
+/* Encloses an expression in the list `casts` if a statement could otherwise give it other casts,
+ * or store its constants in another form. An expression that has a list keeps it. */
+struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena *arena,
+                                  struct ast_node *expr, const char *casts);
+/* Parses a stored expression of a table or domain, and applies bound_qualify and
+ * bound_keep_casts. */
+int bound_read_again(const struct catalog_view *view, const char *bound, bool is_of_domain,
+                     struct arena *arena, struct ast_node **out, struct err *err) MUST_CHECK;
 
 #endif

@@ -5,7 +5,10 @@
 #include <strings.h>
 
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/stored_tree.h"
+#include "types/stored/stored_text.h"
 
 /* ---- names ---- */
 
@@ -141,15 +144,49 @@ void routine_def_result(const struct catalog_view *view, const struct cat_functi
         put_type(view, function->result, out);
 }
 
+static int put_stored_body(const struct catalog_view *view, const struct cat_object *routine,
+                           struct arena *arena, struct buf *out, struct err *err)
+{
+    const char *source = routine->function->source;
+    const char *casts = stored_casts_join(arena, stored_casts_of(source), NULL);
+    struct parse_result parsed;
+    if (parse_sql(source, strlen(source), arena, NULL, &parsed, err))
+        return err->code;
+    bool is_return = parsed.count == 1 && source[parsed.statements[0].end] != ';';
+    buf_put_text(out, is_return ? "RETURN " : "BEGIN ATOMIC\n");
+    for (uint32_t i = 0; i < parsed.count; i++) {
+        const struct parse_statement *stmt = &parsed.statements[i];
+        const char *text = arena_strndup(arena, source + stmt->start, stmt->end - stmt->start);
+        struct shown_tree tree;
+        if (bound_to_tree(view, stored_casts_append(arena, text, casts), routine->oid, true, arena,
+                          &tree, err))
+            return err->code;
+        if (is_return)
+            tree.root = ast_to(res_target, ast_to(select_stmt, tree.root)->targets->items[0])->val;
+        text = bound_print(arena, tree, false);
+        buf_printf(out, is_return ? "%s" : " %s;\n", text + (*text == ' '));
+    }
+    buf_put_text(out, is_return ? "" : "END");
+    return 0;
+}
+
 /* Both forms of body are stored as statements. RETURN x is stored as SELECT x, without the
  * semicolon and newline that end each statement of BEGIN ATOMIC. */
-void routine_def_sql_body(const struct cat_function *function, struct buf *out)
+int routine_def_sql_body(const struct catalog_view *view, const struct cat_object *routine,
+                         struct buf *out, struct err *err)
 {
-    size_t len = strlen(function->source);
-    if (len && function->source[len - 1] != '\n')
-        buf_printf(out, "RETURN%s", function->source + strcspn(function->source, " "));
+    const char *source = routine->function->source;
+    struct arena arena;
+    int rc = 0;
+    arena_init(&arena, NULL);
+    if (stored_tree_body_casts(routine->function))
+        rc = put_stored_body(view, routine, &arena, out, err);
+    else if (*source && source[strlen(source) - 1] != '\n')
+        buf_printf(out, "RETURN%s", source + strcspn(source, " "));
     else
-        buf_printf(out, "BEGIN ATOMIC\n%sEND", function->source);
+        buf_printf(out, "BEGIN ATOMIC\n%sEND", source);
+    arena_done(&arena);
+    return rc;
 }
 
 /* Appends a comma-separated list of possibly quoted identifiers, such as a search_path value, as a
@@ -228,9 +265,9 @@ int routine_def(const struct catalog_view *view, const struct cat_object *routin
     buf_printf(out, " LANGUAGE %s\n", f->language == LANGUAGE_SQL ? "sql" : "plpgsql");
     put_options(f, out);
     if (f->sql_body) {
-        routine_def_sql_body(f, out);
+        int rc = routine_def_sql_body(view, routine, out, err);
         buf_put_text(out, "\n");
-        return 0;
+        return rc;
     }
     struct buf quote = {0};
     buf_put_text(&quote, f->kind == 'p' ? "$procedure" : "$function");

@@ -30,7 +30,8 @@ void routine_def_result(const struct catalog_view *view, const struct cat_functi
                         struct buf *out);
 /* Appends the body as RETURN ... or BEGIN ATOMIC ... END. The function must have
  * cat_function.sql_body set. */
-void routine_def_sql_body(const struct cat_function *function, struct buf *out);
+int routine_def_sql_body(const struct catalog_view *view, const struct cat_object *routine,
+                         struct buf *out, struct err *err) MUST_CHECK;
 /* Appends the CREATE OR REPLACE statement of a function or procedure. Fails for an aggregate or
  * operator. */
 int routine_def(const struct catalog_view *view, const struct cat_object *routine, struct buf *out,

@@ -10,16 +10,9 @@
 #define CAIRN_PLANNER_CATALOG_DEPARSE_RULE_H
 
 #include "planner/catalog/catalog.h"
+#include "planner/catalog/rule_policy.h"
 
 enum { CLASS_RULE = 2618 };
-
-struct cat_rule {
-    uint8_t command; /* The event: PLAN_INSERT, PLAN_UPDATE or PLAN_DELETE. */
-    bool instead;
-    char enabled; /* 'O', 'D', 'R' or 'A', with the same meanings as in cat_trigger.enabled. */
-    const char *condition; /* The stored WHERE condition, or NULL if the rule is unconditional. */
-    struct cat_texts actions; /* The stored action statements. The list is empty for DO NOTHING. */
-};
 
 /* Stores in *out the rules of a relation, sorted by name, which is the order in which they apply.
  * Returns their number. */

@@ -112,8 +112,10 @@ static int put_key_expr(const struct catalog_view *view, const struct cat_object
 int system_def_key(const struct catalog_view *view, const struct cat_object *table,
                    const struct cat_key_part *key, struct buf *out, struct err *err)
 {
+    struct catalog_view reader = *view; /* The text is only shown. */
+    reader.env = view->env ? view->env : &type_env_default;
     if (!key->attnum)
-        return put_key_expr(view, table, key, true, out, err);
+        return put_key_expr(&reader, table, key, true, out, err);
     put_column(table, key->attnum, out);
     return 0;
 }

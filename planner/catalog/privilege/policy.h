@@ -8,20 +8,9 @@
 #define CAIRN_PLANNER_CATALOG_PRIVILEGE_POLICY_H
 
 #include "planner/catalog/role.h"
+#include "planner/catalog/rule_policy.h"
 
 enum { CLASS_POLICY = 3256 };
-
-struct cat_policy {
-    /* pg_policy.polcmd: '*' (ALL), 'r' (SELECT), 'a' (INSERT), 'w' (UPDATE) or 'd' (DELETE). */
-    char command;
-    bool restrictive;
-    uint32_t n_roles;
-    uint32_t *roles;
-    /* The stored USING and WITH CHECK conditions. Each is NULL if the policy does not have it. */
-    const char *using_query, *check_query;
-    uint32_t n_columns;
-    int32_t *columns; /* The attribute numbers of the table's columns that the conditions read. */
-};
 
 /* Stores in *out the policies of a table, sorted by name, and returns their number. */
 uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct arena *arena,

@@ -22,6 +22,7 @@
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/func/func.h"
+#include "types/stored/stored_text.h"
 #include "types/type/type.h"
 
 enum { AM_HEAP = 2, AM_BTREE = 403, VIEW_OID_FIRST = 12000, PAGE_BYTES = 8192 };
@@ -519,7 +520,7 @@ static void add_dependency(struct system_rows *rows, const struct dependency *d)
     system_row_char(rows, "deptype", d->kind);
 }
 
-/* A row for each column of the table's own that a stored expression names: "\x01c<attnum>". */
+/* A row for each column of the table's own that a stored expression names. */
 static void add_expression_depends(struct system_rows *rows, const struct cat_object *obj,
                                    struct dependency d, const char *expr)
 {
@@ -527,33 +528,25 @@ static void add_expression_depends(struct system_rows *rows, const struct cat_ob
     d.ref_oid = obj->oid;
     d.kind = 'n';
     for (uint32_t i = 0; expr && i < obj->relation->n_columns; i++) {
-        char mark[24];
         d.ref_column = obj->relation->columns[i].attnum;
-        snprintf(mark, sizeof mark, "\x01%c%d\"", 'c', d.ref_column);
-        if (strstr(expr, mark))
+        if (bound_uses(expr, d.ref_column))
             add_dependency(rows, &d);
     }
 }
 
-/* A default names the sequences it asks by their OIDs, in quotes: '17969'. */
 static void add_default_depends(struct system_rows *rows, const struct cat_object *obj,
                                 const struct cat_column *c)
 {
-    const char *expr = c->generated_expr ? c->generated_expr : c->default_expr;
     uint32_t oid = cat_default_oid(obj, c);
     struct dependency own = {
         CLASS_ATTRDEF, oid, 0, CLASS_RELATION, obj->oid, c->attnum, c->generated_expr ? 'i' : 'a'};
     add_dependency(rows, &own);
     add_expression_depends(rows, obj, own, c->generated_expr);
-    while ((expr = strchr(expr, '\''))) {
-        char *end;
-        unsigned long named = strtoul(++expr, &end, 10);
-        const struct cat_object *sequence =
-            *end == '\'' ? catalog_view_object(rows->view, (uint32_t)named) : NULL;
-        if (sequence && sequence->relation && sequence->relation->kind == 'S')
+    for (struct stored_ref ref = stored_text_refs(c->default_expr); stored_text_next(&ref);)
+        if (ref.kind == STORED_RELATION_CONSTANT && ref.oid >= CATALOG_OID_FIRST &&
+            catalog_view_object(rows->view, ref.oid))
             add_dependency(rows, &(struct dependency){CLASS_ATTRDEF, oid, 0, CLASS_RELATION,
-                                                      sequence->oid, 0, 'n'});
-    }
+                                                      ref.oid, 0, 'n'});
 }
 
 /* A foreign key needs the columns it refers to and the index that keeps them unique: pg_restore
@@ -616,10 +609,10 @@ static void add_relation_depends(struct system_rows *rows, const struct cat_obje
 /* Returns true if a stored query names the object, by its marker or as a regclass constant. */
 static bool names_object(const char *query, uint32_t oid)
 {
-    char marker[24], constant[24];
-    snprintf(marker, sizeof marker, "\x01%u\"", oid);
-    snprintf(constant, sizeof constant, "'%u'", oid);
-    return strstr(query, marker) || strstr(query, constant);
+    for (struct stored_ref ref = stored_text_refs(query); stored_text_next(&ref);)
+        if (ref.oid == oid)
+            return true;
+    return false;
 }
 
 /* The stored dependencies of a view include those of the views that it reads. */
@@ -670,7 +663,8 @@ static void add_use(struct system_rows *rows, const struct cat_object *obj,
     else if (!used && !type_info(use->named))
         d.ref_class = func_info(use->named) ? CLASS_PROC : CLASS_OPERATOR;
     if (used && use->named == use->oid)
-        d.ref_class = used->class_oid;
+        d.ref_class =
+            used->function && used->function->kind == 'o' ? CLASS_OPERATOR : used->class_oid;
     if (use->part == CAT_WHOLE && obj->relation && obj->relation->view_query) {
         if (!is_used_indirectly(rows->view, obj->relation, use))
             add_view_use(rows, obj, d, columns);

@@ -401,9 +401,7 @@ static int emit_generated(struct planner *p, const struct rel *rel, const struct
         struct expr *e;
         if (!c->generated_expr)
             continue;
-        int rc = bind_stored(p->b, rel->object, rel->number, c->generated_expr, &e, err);
-        if (rc == 0)
-            rc = coerce_column(p->b, e, c, &e, err);
+        int rc = bind_stored_value(p->b, rel->object, rel->number, c->generated_expr, c, &e, err);
         if (rc == 0)
             rc = emit_program(p, row, NULL, &e, 1, false, &g.program, err);
         if (rc)

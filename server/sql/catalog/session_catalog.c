@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "storage/tablet/store.h"
+#include "types/stored/stored_text.h"
 
 #define NUMBER_FIRST (UINT64_C(1) << 62)
 
@@ -89,12 +90,9 @@ void default_sequences_visit(const struct cat_object *obj, cat_use_visitor *visi
 {
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++) {
         const struct cat_column *c = &obj->relation->columns[i];
-        for (const char *at = c->default_expr; at && (at = strchr(at, '\'')); at++) {
-            char *end;
-            unsigned long oid = strtoul(at + 1, &end, 10);
-            if (*end == '\'' && oid >= CATALOG_OID_FIRST && oid <= UINT32_MAX && !c->dropped)
-                visit(ctx, &(struct cat_use){CAT_DEFAULT, (uint32_t)c->attnum, (uint32_t)oid});
-        }
+        for (struct stored_ref ref = stored_text_refs(c->default_expr); stored_text_next(&ref);)
+            if (ref.kind == STORED_RELATION_CONSTANT && ref.oid >= CATALOG_OID_FIRST && !c->dropped)
+                visit(ctx, &(struct cat_use){CAT_DEFAULT, (uint32_t)c->attnum, ref.oid});
     }
 }
 

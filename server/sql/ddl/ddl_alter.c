@@ -126,7 +126,7 @@ static int spell_domain_default(struct ddl *d, const struct cat_column *c, const
     const char *bound = c->default_expr;
     if (!bound && domain && domain->oid == c->domain_oid)
         bound = domain->type->base.default_expr;
-    if (bound_read_again(d->view, bound ? bound : "NULL", d->arena, &tree, err))
+    if (bound_read_again(d->view, bound ? bound : "NULL", !c->default_expr, d->arena, &tree, err))
         return err->code;
     *sql = ast_print(d->arena, tree);
     return 0;
@@ -149,7 +149,7 @@ static int find_row_value(struct ddl *d, const struct cat_column *c, const char 
         return spell_domain_default(d, c, sql, err);
     if (*sql || !c->default_expr)
         return 0;
-    int rc = bound_read_again(d->view, c->default_expr, d->arena, &parsed, err);
+    int rc = bound_read_again(d->view, c->default_expr, false, d->arena, &parsed, err);
     if (!rc)
         rc = bind_default(&d->po, parsed, c, d->arena, &bound, &tree, err);
     if (rc || !(expr_traits(tree) & EXPR_HAS_VOLATILE))

@@ -12,6 +12,7 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/host/sequence.h"
+#include "types/stored/stored_text.h"
 
 struct oid_list {
     uint32_t n, capacity;
@@ -93,12 +94,11 @@ int ddl_drop_object(struct ddl *d, const struct cat_object *obj, struct err *err
 
 static bool draws_from(const struct cat_column *c, uint32_t sequence_oid)
 {
-    char mark[32];
-    snprintf(mark, sizeof mark, "'%u'", sequence_oid);
-    return !c->dropped && c->default_expr && strstr(c->default_expr, mark);
+    return !c->dropped &&
+           stored_text_has(c->default_expr, STORED_RELATION_CONSTANT, sequence_oid, 0);
 }
 
-/* A sequence went: columns that draw from it lose their default. */
+/* Removes the defaults that name a dropped sequence or other relation. */
 static int forget_default(struct ddl *d, const struct cat_object *table, uint32_t sequence_oid,
                           struct err *err)
 {
@@ -257,7 +257,7 @@ static void note_defaults(struct ddl *d, struct drop_plan *p, const struct cat_o
 {
     uint64_t at = 0;
     const struct cat_object *table;
-    if (!obj->relation || !obj->relation->sequence)
+    if (!obj->relation)
         return;
     while ((table = catalog_view_next_user(d->view, obj->oid, &at))) {
         for (uint32_t i = 0; i < table->relation->n_columns && !has_oid(&p->drop, table->oid);
@@ -290,12 +290,12 @@ static int run_drops(struct ddl *d, const struct drop_plan *p, struct err *err)
         const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);
         if (!obj)
             continue;
-        bool sequence = obj->relation && obj->relation->sequence;
+        bool is_relation = obj->relation;
         uint32_t oid = obj->oid;
         int rc = ddl_drop_object(d, obj, err);
         uint64_t at = 0;
         const struct cat_object *table;
-        while (!rc && sequence && (table = catalog_view_next_user(d->view, oid, &at)))
+        while (!rc && is_relation && (table = catalog_view_next_user(d->view, oid, &at)))
             rc = forget_default(d, table, oid, err);
         if (rc)
             return rc;

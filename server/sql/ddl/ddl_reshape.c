@@ -46,9 +46,11 @@ static int verify_users(struct ddl *d, const struct cat_object *changed, uint32_
 {
     const struct cat_object *user;
     int rc = 0;
-    for (uint64_t at = 0; !rc && (user = catalog_view_next_dependant(d->view, holder, &at));)
-        rc = user->function ? verify_callers(d, changed, user->oid, err)
-                            : verify(d, changed, user, err);
+    for (uint64_t at = 0; !rc && (user = catalog_view_next_dependant(d->view, holder, &at));) {
+        rc = verify(d, changed, user, err);
+        if (!rc && user->function)
+            rc = verify_callers(d, changed, user->oid, err);
+    }
     return rc;
 }
 

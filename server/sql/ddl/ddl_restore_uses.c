@@ -62,6 +62,8 @@ int ddl_restore_check_uses(struct ddl *d, const struct intmap *backup,
         struct cat_use *uses;
         uint32_t n = cat_uses_list(seen.entries[at].value, d->arena, &uses);
         for (uint32_t i = 0; !rc && i < n; i++) {
+            if (uses[i].is_constant)
+                continue;
             const struct cat_object *then = intmap_get(backup, uses[i].oid);
             const struct cat_object *here = catalog_view_object(d->view, uses[i].oid);
             const struct extension *extension = extension_of(uses[i].oid);

@@ -296,7 +296,7 @@ static int retype_default(struct ddl *d, struct cat_object *table, struct cat_co
     struct ast_node *tree;
     struct expr *e;
     const char *bound;
-    int rc = bound_read_again(d->view, c->default_expr, d->arena, &tree, err);
+    int rc = bound_read_again(d->view, c->default_expr, false, d->arena, &tree, err);
     if (!rc)
         rc = bind_default(&d->po, tree, c, d->arena, &bound, &e, err);
     if (rc == ERR_DATATYPE_MISMATCH)

@@ -78,11 +78,13 @@ static int follow_drops(struct ddl *d, const struct cat_object *obj, struct err 
     uint32_t n = cat_uses_list(obj, d->arena, &uses), oid = obj->oid;
     bool is_lost = temp_dependency_lost_container(d->view, obj);
     for (uint32_t i = 0; i < n; i++)
-        is_lost |= uses[i].part == CAT_WHOLE && temp_dependency_is_dropped(d->view, uses[i].oid);
+        is_lost |= uses[i].part == CAT_WHOLE && !uses[i].is_constant &&
+                   temp_dependency_is_dropped(d->view, uses[i].oid);
     if (is_lost)
         return drop_whole(d, obj, err);
     for (uint32_t i = 0; i < n; i++)
-        if (temp_dependency_is_dropped(d->view, uses[i].oid) && drop_part(d, oid, &uses[i], err))
+        if (!uses[i].is_constant && temp_dependency_is_dropped(d->view, uses[i].oid) &&
+            drop_part(d, oid, &uses[i], err))
             return err->code;
     return 0;
 }

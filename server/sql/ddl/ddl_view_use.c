@@ -1,4 +1,4 @@
-/* ddl_view_use.c: which columns of a table the views over it use, and whether its primary key.
+/* ddl_view_use.c: finds the views, routines and policies that use a column or a primary key.
  *
  * A view's stored query spells out the columns each table had, under the names it knows them by
  * (planner/catalog/catalog.h, "Bound text"); one that nothing else in the query names may go or
@@ -8,7 +8,11 @@
 
 #include "parser/parser.h"
 #include "planner/catalog/deparse/join_alias.h"
+#include "planner/catalog/dependency.h"
+#include "planner/catalog/stored_tree.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "types/stored/stored_name.h"
+#include "types/stored/stored_text.h"
 
 enum { PRIMARY_KEY = 0 }; /* in place of a column's number */
 
@@ -37,14 +41,12 @@ static int note_name(struct ast_node *node, void *arg)
 {
     struct use *u = arg;
     const struct ast_range_var *var = ast_is(range_var, node) ? ast_to(range_var, node) : NULL;
-    if (!var || var->name[0] != 1 || strtoul(var->name + 1, NULL, 10) != u->oid || !var->alias)
+    if (!var || stored_name_oid(var->name) != u->oid || !var->alias)
         return 0;
     for (uint32_t i = 0; i < ast_count(var->alias->columns); i++) {
-        char *rest;
-        const char *text = ast_string_at(var->alias->columns, i);
-        if (strtol(text + 1, &rest, 10) != u->attnum)
-            continue;
-        add_name(u, var->alias->name, *rest == ':' ? rest + 1 : rest);
+        struct stored_alias entry = stored_name_alias(ast_string_at(var->alias->columns, i));
+        if (entry.attnum == u->attnum)
+            add_name(u, var->alias->name, entry.name);
     }
     return 0;
 }
@@ -110,21 +112,32 @@ static bool is_badly_grouped(struct ddl *d, const char *query, uint32_t keyless_
                            &n_columns, &depends, &n_depends, &ignored) == ERR_GROUPING_ERROR;
 }
 
+static void search_text(void *use, const struct cat_text *text)
+{
+    struct use *u = use;
+    struct parse_result parsed = {0};
+    struct err ignored;
+    if (!text->is_query || u->found)
+        return;
+    u->found = stored_text_has(text->text, STORED_TARGET_COLUMN, u->oid, u->attnum) ||
+               stored_tree_parse(u->view, text->text, u->arena, &parsed, &ignored);
+    for (uint32_t i = 0; !u->found && i < parsed.count; i++) {
+        u->names = NULL;
+        ast_walk(parsed.statements[i].node, u->arena, note_name, u);
+        if (!u->names)
+            continue;
+        ast_walk(parsed.statements[i].node, u->arena, note_join_names, u);
+        ast_walk(parsed.statements[i].node, u->arena, find_use, u);
+    }
+}
+
 static bool view_uses(struct ddl *d, const struct cat_object *view, uint32_t oid, int32_t attnum)
 {
-    const char *text = view->relation->view_query;
+    const char *text = view->relation ? view->relation->view_query : NULL;
     if (attnum == PRIMARY_KEY)
-        return is_badly_grouped(d, text, oid) && !is_badly_grouped(d, text, 0);
+        return text && is_badly_grouped(d, text, oid) && !is_badly_grouped(d, text, 0);
     struct use u = {.view = d->view, .arena = d->arena, .oid = oid, .attnum = attnum};
-    struct parse_result parsed;
-    struct err ignored;
-    if (parse_sql(text, strlen(text), d->arena, NULL, &parsed, &ignored))
-        return true;
-    ast_walk(parsed.statements[0].node, d->arena, note_name, &u);
-    if (u.names)
-        ast_walk(parsed.statements[0].node, d->arena, note_join_names, &u);
-    if (u.names)
-        ast_walk(parsed.statements[0].node, d->arena, find_use, &u);
+    cat_texts_visit(view, search_text, &u);
     return u.found;
 }
 
@@ -133,12 +146,10 @@ static const struct cat_object *find_view(struct ddl *d, const struct cat_object
 {
     uint64_t at = 0;
     const struct cat_object *view;
-    while ((view = catalog_view_next_user(d->view, table->oid, &at))) {
-        const struct cat_relation *r = view->relation;
-        for (uint32_t i = 0; r->view_query && i < r->n_depends; i++)
-            if (r->depends[i] == table->oid && view_uses(d, view, table->oid, attnum))
-                return view;
-    }
+    /* Rules and the table's own policies are checked separately. */
+    while ((view = catalog_view_next_dependant(d->view, table->oid, &at)))
+        if (view->parent_oid != table->oid && !view->rule && view_uses(d, view, table->oid, attnum))
+            return view;
     return NULL;
 }
 
@@ -148,8 +159,12 @@ int ddl_check_views(struct ddl *d, const struct cat_object *table, const struct 
     const struct cat_object *view = find_view(d, table, column->attnum);
     if (!view)
         return 0;
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used by a view or rule");
-    return err_detail(err, "rule _RETURN on %s depends on column \"%s\"", ddl_describe(d, view),
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s",
+            view->function ? "by a function or procedure"
+            : view->policy ? "in a policy definition"
+                           : "by a view or rule");
+    return err_detail(err, "%s%s depends on column \"%s\"",
+                      view->relation ? "rule _RETURN on " : "", ddl_describe(d, view),
                       column->name);
 }
 

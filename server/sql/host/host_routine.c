@@ -31,7 +31,7 @@ static int answer_function(struct host_answer *a, enum host_func func, const str
     else if (func == HOST_PG_GET_FUNCTION_RESULT && (there = f->kind != 'p'))
         routine_def_result(a->view, f, &out);
     else if (func == HOST_PG_GET_FUNCTION_SQLBODY && (there = f->sql_body))
-        routine_def_sql_body(f, &out);
+        rc = routine_def_sql_body(a->view, obj, &out, err);
     else if (there)
         rc = routine_def_arguments(a->view, f, func == HOST_PG_GET_FUNCTION_ARGUMENTS, &out, err);
     answer_buf(a, &out);

@@ -7,6 +7,7 @@
 
 #include "base/runtime/compute.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/stored_tree.h"
 #include "server/sql/session/session_forward.h"
 #include "server/sql/session/session_role.h"
 
@@ -150,6 +151,11 @@ static bool takes_variables(const struct ast_node *node)
             ast_to(create_table_as, node)->kind != AST_OBJ_MATVIEW);
 }
 
+static const char *body_casts(const struct frame *f)
+{
+    return f->routine->object ? stored_tree_body_casts(f->routine->object->function) : NULL;
+}
+
 static int find_variables(struct frame *f, const struct pl_sql *sql, struct site *site,
                           struct err *err)
 {
@@ -164,6 +170,8 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     variables->items = arena_array(&pr->arena, struct planner_variable, most);
     uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
     variables->is_of_older_routine = frame_is_older(f);
+    if (body_casts(f))
+        variables->stored_casts = arena_strdup(&pr->arena, body_casts(f));
     variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
     variables->prefer_column = conflict == PL_CONFLICT_COLUMN;
     site->params = arena_array(&pr->arena, struct site_param, most);
@@ -251,7 +259,9 @@ static int make_site(struct frame *f, const struct pl_sql *sql, struct site *sit
     site_drop(site);
     struct prepared *pr = site->prepared = prepared_create(f->s, "");
     pr->whole = arena_strndup(&pr->arena, sql->text, sql->len);
-    pr->whole_len = sql->len;
+    if (body_casts(f))
+        pr->whole = stored_tree_name_targets(&f->s->view, pr->whole, &pr->arena);
+    pr->whole_len = strlen(pr->whole);
     pr->settled = pr->composed = true;
     site->key = f->key;
     int rc = prepared_need_ast(f->task, f->s, pr, err);

@@ -10,8 +10,10 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "planner/catalog/stored_tree.h"
 #include "server/sql/routine/embedded_sql.h"
 #include "server/sql/session/session_role.h"
+#include "types/stored/stored_name.h"
 
 enum {
     ROUTINES_MAX = 512,   /* The most routines that one session caches. */
@@ -90,12 +92,13 @@ static void describe_head(struct routine *r, struct pl_head *head)
     r->read_only = f->volatility != 'v';
     r->is_trigger = f->result == TYPE_TRIGGER;
     r->outputs = arena_array(&r->arena, uint32_t, f->n_params + 1);
-    *head = (struct pl_head){.name = r->object->name,
-                             .param_names = names,
-                             .returns_set = f->returns_set,
-                             .returns_void = f->result == TYPE_VOID,
-                             .is_procedure = f->kind == 'p',
-                             .is_trigger = r->is_trigger};
+    *head =
+        (struct pl_head){.name = stored_tree_body_casts(f) ? stored_name_routine : r->object->name,
+                         .param_names = names,
+                         .returns_set = f->returns_set,
+                         .returns_void = f->result == TYPE_VOID,
+                         .is_procedure = f->kind == 'p',
+                         .is_trigger = r->is_trigger};
     for (uint32_t i = 0; i < f->n_params; i++) {
         if (r->in_sql && !cat_param_is_input(&f->params[i]))
             continue;

@@ -16,6 +16,7 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
 #include "base/runtime/sync.h"
+#include "planner/bind/variable.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat_missing.h"
 #include "server/sql/run/run.h"
@@ -530,7 +531,8 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
                  const struct planner_options *options, struct arena *arena, struct plan *out,
                  struct err *err)
 {
-    if (!options->view->is_trusted && session_need_schemas(s, statement, NULL, err))
+    bool is_stored = options->variables && options->variables->stored_casts;
+    if (!options->view->is_trusted && !is_stored && session_need_schemas(s, statement, NULL, err))
         return err->code;
     if (options->text_len > PLAN_INLINE_BYTES) {
         struct plan_job job = {statement, *options, arena, out, err};

@@ -8,6 +8,7 @@
 
 #include "server/sql/session/audit.h"
 #include "server/sql/session/pg_setting.h"
+#include "types/stored/stored_name.h"
 
 /* ---- the current role ---- */
 
@@ -136,10 +137,12 @@ static const char *qualifier_of(const struct ast_list *names, uint32_t parts)
  * so that a marker cannot be used to bypass the USAGE check. */
 static uint32_t find_schema(const struct catalog_view *v, const char *schema, const char *name)
 {
-    const char *bound = schema && schema[0] == 1 ? schema : name && name[0] == 1 ? name : NULL;
+    const char *bound = stored_name_is_marker(schema) ? schema
+                        : stored_name_is_marker(name) ? name
+                                                      : NULL;
     if (!bound)
         return schema ? catalog_view_namespace(v, schema) : 0;
-    const struct cat_object *obj = catalog_view_object(v, (uint32_t)strtoul(bound + 1, NULL, 10));
+    const struct cat_object *obj = catalog_view_object(v, stored_name_oid(bound));
     return obj ? obj->namespace_oid : 0;
 }
 

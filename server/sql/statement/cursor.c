@@ -6,6 +6,7 @@
 
 #include "planner/bind/bind_dml.h"
 #include "server/sql/statement/statement.h"
+#include "types/stored/stored_name.h"
 #include "types/type/extension.h"
 #include "types/type/user_type.h"
 
@@ -193,7 +194,7 @@ static struct ast_node *make_type_cast(struct arena *arena, struct ast_node *arg
     const struct type_info *info = type_info(type);
     struct ast_type_name *name = ast_new(arena, type_name);
     name->names = type >= USER_TYPE_FIRST || extension_has(type)
-                      ? ast_name_list(arena, NULL, arena_printf(arena, "\x01%u", type))
+                      ? ast_name_list(arena, NULL, stored_name_of_object(arena, type))
                       : ast_name_list(arena, "pg_catalog", info ? info->name : "text");
     struct ast_type_cast *cast = ast_new(arena, type_cast);
     cast->arg = arg;

@@ -10,6 +10,7 @@
 #include "planner/catalog/routine.h"
 #include "server/sql/session/audit.h"
 #include "storage/kv_cluster_version.h"
+#include "types/stored/stored_text.h"
 
 /* ---- checks on named objects ---- */
 
@@ -109,7 +110,7 @@ int ddl_need_locks_below(struct ddl *d, const struct cat_object *view, struct er
     for (uint32_t i = 0; d->needs && r->kind == 'v' && i < r->n_depends; i++) {
         /* Skip relations that are read only through an inner view. They are checked against the
          * owner of that view. */
-        if (!strstr(r->view_query, arena_printf(d->arena, "\"\x01%u\"", r->depends[i])))
+        if (!stored_text_has(r->view_query, STORED_OBJECT, r->depends[i], 0))
             continue;
         if (!acl_subject_find(d->view, ACL_OF_TABLE, r->depends[i], &below) || below.is_built_in ||
             below.kind != ACL_OF_TABLE || (acl_rights(d->view, role, &below) & d->needs))

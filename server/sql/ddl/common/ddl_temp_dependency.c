@@ -24,7 +24,8 @@ bool temp_dependency_lost_container(const struct catalog_view *v, const struct c
 
 static void reach_use(void *reached, const struct cat_use *use)
 {
-    intmap_put(reached, use->oid, reached);
+    if (!use->is_constant)
+        intmap_put(reached, use->oid, reached);
 }
 
 static void reach_type(struct intmap *reached, const struct cat_column *c)

@@ -31,7 +31,8 @@ static int use_object(struct ddl *d, const struct cat_object *user, const struct
     if (!rc)
         rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
     const struct cat_constraint *key;
-    if (!rc && !catalog_view_object(d->view, oid) && !catalog_view_constraint(d->view, oid, &key))
+    if (!rc && !use->is_constant && !catalog_view_object(d->view, oid) &&
+        !catalog_view_constraint(d->view, oid, &key))
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "object %u, which \"%s\" uses, was dropped",
                      use->oid, user->name);
     return rc;

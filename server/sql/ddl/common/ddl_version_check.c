@@ -6,13 +6,13 @@
 #include "parser/parser.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/extended_statistics.h"
-#include "planner/catalog/deparse/rule.h"
-#include "planner/catalog/privilege/policy.h"
+#include "planner/catalog/dependency.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/text_search.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "types/func/func.h"
+#include "types/stored/stored_name.h"
 #include "types/type/type_module.h"
 
 struct oid_range {
@@ -78,7 +78,7 @@ static uint32_t level_of_function(const char *name)
 static uint32_t level_of_type(const char *name)
 {
     const struct type_info *type = type_by_name(name, strlen(name));
-    if (name[0] == 1 && is_catalog_row((uint32_t)strtoul(name + 1, NULL, 10)))
+    if (is_catalog_row(stored_name_oid(name)))
         return KV_LEVEL_OPERATIONS;
     if (type && (type->oid == TYPE_PG_SNAPSHOT || type->oid == TYPE_TXID_SNAPSHOT))
         return KV_LEVEL_LARGE;
@@ -90,6 +90,8 @@ struct newest {
     struct ddl *d;
     uint32_t level; /* The required cluster version, or 0 if version 5 supports everything. */
     const char *name;
+    int rc;
+    struct err *err;
 };
 
 static int note_level(struct ast_node *node, void *arg)
@@ -107,81 +109,31 @@ static int note_level(struct ast_node *node, void *arg)
             is_call ? ast_to(func_call, node)->name : ast_to(type_name, node)->names;
         name = ast_string_at(names, ast_count(names) - 1);
         level = is_call ? level_of_function(name) : level_of_type(name);
-        if (is_call && ast_string_at(names, 0)[0] == 1 && level == KV_LEVEL_OPERATIONS)
+        if (is_call && stored_name_is_marker(ast_string_at(names, 0)) &&
+            level == KV_LEVEL_OPERATIONS)
             level = 0; /* A user-defined function may have the name of a newer built-in one. */
     }
-    if (name && level > newest->level)
-        *newest = (struct newest){newest->d, level, name};
-    return 0;
-}
-
-static int read_expression(struct newest *newest, const char *bound, struct err *err)
-{
-    struct ast_node *tree;
-    if (!bound)
-        return 0;
-    if (parse_expression(bound, strlen(bound), newest->d->arena, &tree, err))
-        return err->code;
-    ast_walk(tree, newest->d->arena, note_level, newest);
-    return 0;
-}
-
-static int read_statement(struct newest *newest, const char *bound, struct err *err)
-{
-    struct parse_result parsed;
-    if (!bound)
-        return 0;
-    if (parse_sql(bound, strlen(bound), newest->d->arena, NULL, &parsed, err))
-        return err->code;
-    ast_walk(parsed.statements[0].node, newest->d->arena, note_level, newest);
-    return 0;
-}
-
-static int read_checks(struct newest *newest, const struct cat_constraint *all, uint32_t n,
-                       struct err *err)
-{
-    int rc = 0;
-    for (uint32_t i = 0; !rc && i < n; i++)
-        rc = read_expression(newest, all[i].check_expr, err);
-    return rc;
-}
-
-static int read_relation(struct newest *newest, const struct cat_relation *r, struct err *err)
-{
-    int rc = read_statement(newest, r->view_query, err);
-    for (uint32_t i = 0; !rc && i < r->n_columns; i++)
-        if (!(rc = read_expression(newest, r->columns[i].default_expr, err)))
-            rc = read_expression(newest, r->columns[i].generated_expr, err);
-    for (uint32_t i = 0; !rc && i < r->n_indexes; i++) {
-        rc = read_expression(newest, r->indexes[i].predicate, err);
-        for (uint32_t k = 0; !rc && k < r->indexes[i].n_keys; k++)
-            rc = read_expression(newest, r->indexes[i].keys[k].expr, err);
+    if (name && level > newest->level) {
+        newest->level = level;
+        newest->name = name;
     }
-    return rc ? rc : read_checks(newest, r->constraints, r->n_constraints, err);
+    return 0;
 }
 
-/* Examines all stored expressions of `obj`. The body of a routine is skipped, because the names in
- * it need not exist until it runs. */
-static int read_object(struct newest *newest, const struct cat_object *obj, struct err *err)
+static void read_text(void *arg, const struct cat_text *text)
 {
-    if (obj->relation)
-        return read_relation(newest, obj->relation, err);
-    if (obj->trigger)
-        return read_expression(newest, obj->trigger->when, err);
-    if (obj->type)
-        return read_expression(newest, obj->type->base.default_expr, err)
-                   ? err->code
-                   : read_checks(newest, obj->type->constraints, obj->type->n_constraints, err);
-    if (obj->policy)
-        return read_statement(newest, obj->policy->using_query, err)
-                   ? err->code
-                   : read_statement(newest, obj->policy->check_query, err);
-    int rc = obj->rule ? read_expression(newest, obj->rule->condition, err) : 0;
-    for (uint32_t i = 0; !rc && obj->rule && i < obj->rule->actions.n; i++)
-        rc = read_statement(newest, obj->rule->actions.items[i], err);
-    for (uint32_t i = 0; !rc && obj->function && i < obj->function->n_params; i++)
-        rc = read_expression(newest, obj->function->params[i].default_expr, err);
-    return rc;
+    struct newest *newest = arg;
+    struct arena *arena = newest->d->arena;
+    struct parse_statement expression;
+    struct parse_result parsed = {&expression, 1};
+    size_t len = strlen(text->text);
+    if (newest->rc)
+        return;
+    newest->rc = text->is_query
+                     ? parse_sql(text->text, len, arena, NULL, &parsed, newest->err)
+                     : parse_expression(text->text, len, arena, &expression.node, newest->err);
+    for (uint32_t i = 0; !newest->rc && i < parsed.count; i++)
+        ast_walk(parsed.statements[i].node, arena, note_level, newest);
 }
 
 static bool is_of_level_9(const struct cat_column *c)
@@ -227,10 +179,10 @@ int ddl_level_check_texts(struct ddl *d, const struct cat_object *obj, struct er
         return 0;
     if (has_catalog_rows(obj))
         newest = (struct newest){d, KV_LEVEL_OPERATIONS, "the row type of a system catalog"};
-    if (read_object(&newest, obj, err))
-        return err->code;
-    if (!newest.level)
-        return 0;
+    newest.err = err;
+    cat_texts_visit(obj, read_text, &newest);
+    if (newest.rc || !newest.level)
+        return newest.rc;
     const char *what = arena_printf(d->arena, "store an expression with %s", newest.name);
     return kv_level_known(d->task, d->s->node->kv, newest.level, what, err);
 }

@@ -8,6 +8,7 @@
 #include "planner/catalog/deparse/bound_sql.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "types/func/func.h"
+#include "types/stored/stored_name.h"
 
 /* ---- operator classes ---- */
 
@@ -120,7 +121,8 @@ static int find_other_name(struct ast_node *node, void *arg)
 {
     const struct ast_list *fields =
         ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
-    if (fields && (!ast_is(string, fields->items[0]) || ast_string_at(fields, 0)[0] != 1))
+    if (fields &&
+        (!ast_is(string, fields->items[0]) || !stored_name_is_marker(ast_string_at(fields, 0))))
         *(bool *)arg = true;
     return 0;
 }

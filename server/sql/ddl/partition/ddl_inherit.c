@@ -6,6 +6,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "storage/kv_cluster_version.h"
+#include "types/stored/stored_text.h"
 
 static const struct cat_object *now(const struct ddl *d, uint32_t oid)
 {
@@ -339,7 +340,7 @@ static int mark_check_local(struct ddl *d, const struct cat_object *table,
                         &bound, &tree, err))
         return err->code;
     assert(had);
-    if (strcmp(bound, had->check_expr) != 0)
+    if (!stored_text_equal(bound, had->check_expr))
         return err_set(err, ERR_DUPLICATE_OBJECT,
                        "constraint \"%s\" for relation \"%s\" already exists", had->name,
                        table->name);

@@ -7,6 +7,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
+#include "types/stored/stored_text.h"
 
 struct triggers {
     uint32_t n;
@@ -40,21 +41,23 @@ static int32_t same_column(const struct cat_object *from, int32_t attnum,
     return c ? cat_column_named(to->relation, c->name)->attnum : attnum;
 }
 
+struct table_pair {
+    const struct cat_object *from, *to;
+};
+
+static const char *map_column(void *pair, struct stored_ref *ref)
+{
+    const struct table_pair *tables = pair;
+    if (ref->kind == STORED_COLUMN)
+        ref->attnum = same_column(tables->from, ref->attnum, tables->to);
+    return NULL;
+}
+
 static const char *with_same_columns(const struct cat_object *from, const char *bound,
                                      const struct cat_object *to, struct arena *arena)
 {
-    struct buf out = {0};
-    for (const char *mark; (mark = strstr(bound, "\001c"));) {
-        char *behind;
-        int32_t attnum = (int32_t)strtol(mark + 2, &behind, 10);
-        buf_put(&out, bound, (size_t)(mark - bound));
-        buf_printf(&out, "\001c%d", same_column(from, attnum, to));
-        bound = behind;
-    }
-    buf_put_text(&out, bound);
-    bound = arena_strdup(arena, buf_text(&out));
-    buf_done(&out);
-    return bound;
+    struct table_pair tables = {from, to};
+    return arena_strdup(arena, stored_text_rewrite(arena, bound, map_column, &tables));
 }
 
 /* Creates or updates the copy of the parent's `trigger` on the partition `table`. `was` is the

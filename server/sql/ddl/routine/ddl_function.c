@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "parser/ast_print.h"
+#include "planner/bind/bound_body.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
+#include "types/stored/stored_text.h"
 #include "types/type/array.h"
 
 enum { INPUTS_MAX = 100, PARAMS_MAX = 1600 };
@@ -305,8 +307,9 @@ static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
     struct buf text = {0};
     int rc = print_sql_body(d, stmt->sql_body, &text, err);
     f->sql_body = true;
-    ddl_function_keep_path(d, routine);
     f->source = arena_strdup(routine->arena, buf_text(&text));
+    if (d->po.has_older_nodes)
+        ddl_function_keep_path(d, routine);
     buf_done(&text);
     return rc;
 }
@@ -451,6 +454,55 @@ static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
     return ddl_need(d, *old, DDL_NEEDS_OWNER, err);
 }
 
+/* Gives `routine` the stored form of its body. Fails with feature_not_supported (0A000) if the body
+ * is valid but has no such form. */
+static int bind_body(struct ddl *d, struct cat_object *routine, struct err *err)
+{
+    struct bound_body body;
+    struct err why;
+    if (bound_body_make(&d->po, routine, d->arena, &body, err) ||
+        ddl_use_read(d, body.depends, body.n_depends, err))
+        return err->code;
+    for (uint32_t i = 0; i < body.n_depends; i++) {
+        const struct cat_constraint *key;
+        if (catalog_view_constraint(d->view, body.depends[i], &key))
+            cat_uses_add(routine, body.depends[i]); /* A dump must create the key first. */
+    }
+    for (struct stored_ref ref = stored_text_refs(body.text); stored_text_next(&ref);) {
+        const struct cat_object *used = catalog_view_object(d->view, user_type_object(ref.oid));
+        uint32_t temp = d->view->temp_oid;
+        if (temp && used && used->namespace_oid == temp && routine->namespace_oid != temp)
+            return session_unsupported(err, "a dependency on a temporary object");
+    }
+    routine->function->source = arena_strdup(routine->arena, body.text);
+    if (bound_body_verify(&d->po, routine, d->arena, &why))
+        return task_check(d->task, err)
+                   ? err->code
+                   : err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s", why.message);
+    return 0;
+}
+
+/* Binds a standard body, after the routine is stored because it may call itself. Earlier releases
+ * accepted bodies that have no stored form, and their dumps create a routine before the objects
+ * that it names. Such a body stays as written, and *reason says why. */
+static int store_body(struct ddl *d, uint32_t oid, bool is_checked, const char **reason,
+                      struct err *err)
+{
+    struct cat_object *routine = cat_object_copy(catalog_view_object(d->view, oid));
+    int rc = bind_body(d, routine, err);
+    if (rc) {
+        cat_object_unref(routine);
+        catalog_type_name_error(d->view, err);
+        bool is_missing = strncmp(err_sqlstate(rc), "42", 2) == 0 || rc == ERR_INVALID_SCHEMA_NAME;
+        if (rc != ERR_FEATURE_NOT_SUPPORTED && (is_checked || !is_missing))
+            return rc;
+        *reason = arena_strdup(d->arena, err->message);
+        routine = cat_object_copy(catalog_view_object(d->view, oid));
+        ddl_function_keep_path(d, routine);
+    }
+    return ddl_put(d, catalog_view_object(d->view, oid), routine, err);
+}
+
 int ddl_create_function(struct ddl *d, const struct ast_create_function_stmt *stmt, struct err *err)
 {
     const char *name = ast_string_at(stmt->name, ast_count(stmt->name) - 1);
@@ -466,12 +518,21 @@ int ddl_create_function(struct ddl *d, const struct ast_create_function_stmt *st
         return err->code;
     if (stmt->is_aggregate || stmt->is_operator)
         return 0;
-    if (session_settings_plain(d->s->settings, "check_function_bodies", checks, sizeof checks) &&
-        strcmp(checks, "off") == 0)
-        return 0;
+    bool is_checked =
+        !session_settings_plain(d->s->settings, "check_function_bodies", checks, sizeof checks) ||
+        strcmp(checks, "off") != 0;
+    const char *reason = NULL;
+    if (stmt->sql_body && !d->po.has_older_nodes && store_body(d, oid, is_checked, &reason, err))
+        return err->code;
     /* Check the body only after the routine is stored, because it may call itself. */
-    return d->s->above->check_routine(d->task, d->s, catalog_view_object(d->view, oid),
-                                      d->text ? d->text : "", err);
+    if (is_checked && d->s->above->check_routine(d->task, d->s, catalog_view_object(d->view, oid),
+                                                 d->text ? d->text : "", err))
+        return err->code;
+    if (reason)
+        session_notice(d->s, "WARNING", ERR_OK,
+                       "the names in the body of \"%s\" will be resolved at each call: %s", name,
+                       reason);
+    return 0;
 }
 
 /* ---- lookup for other commands ---- */

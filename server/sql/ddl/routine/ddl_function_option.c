@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "parser/ast_print.h"
+#include "planner/catalog/stored_tree.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 
 /* Sets the routine's SET clause for the setting `name`, or removes it if `value` is NULL. */
@@ -132,7 +133,7 @@ void ddl_function_keep_path(struct ddl *d, struct cat_object *routine)
 {
     static const char prefix[] = "search_path=";
     const struct cat_function *f = routine->function;
-    bool needs = f->sql_body && f->security_definer;
+    bool needs = f->sql_body && f->security_definer && !stored_tree_body_casts(f);
     for (uint32_t i = 0; i < f->n_settings; i++)
         needs &= strncasecmp(f->settings[i], prefix, sizeof prefix - 1) != 0;
     if (!needs)

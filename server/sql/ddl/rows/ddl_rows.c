@@ -11,6 +11,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
 #include "storage/kv_temp.h"
+#include "types/stored/stored_name.h"
 
 uint16_t ddl_shards(const struct cat_relation *r)
 {
@@ -193,7 +194,7 @@ uint32_t ddl_column_ids(struct ddl *d, const struct cat_relation *r, const uint3
 
 const char *ddl_bound_name(struct ddl *d, const struct cat_object *table)
 {
-    return arena_printf(d->arena, "\x01%u", table->oid);
+    return stored_name_of_object(d->arena, table->oid);
 }
 
 int ddl_run_latest(struct ddl *d, const char *sql,

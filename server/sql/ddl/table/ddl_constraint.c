@@ -360,7 +360,8 @@ static int add_generated(struct ddl *d, struct cat_object *table, const struct a
             err, ERR_SYNTAX_ERROR,
             "both default and generation expression specified for column \"%s\" of table \"%s\"",
             column->name, table->name);
-    int rc = bind_table_expr(&d->po, c->expr, table, 0, "GENERATED", d->arena, &bound, &tree, err);
+    int rc = bind_table_expr(&d->po, c->expr, table, column->type_oid, "GENERATED", d->arena,
+                             &bound, &tree, err);
     if (rc)
         return rc;
     column->generated_expr = arena_strdup(table->arena, bound);

@@ -8,14 +8,15 @@
 #include "parser/parser.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/session/run_as_owner.h"
+#include "types/stored/stored_name.h"
 
 /* Inserts the result of the view's query into the materialized view `oid`, which must be empty.
  * Sets *n_rows to the number of rows. */
 static int fill(struct ddl *d, uint32_t oid, uint64_t *n_rows, struct err *err)
 {
     const struct cat_object *obj = catalog_view_object(d->view, oid);
-    const char *sql = arena_printf(d->arena, "INSERT INTO \"\x01%u\" SELECT * FROM (%s) fresh", oid,
-                                   obj->relation->view_query);
+    const char *sql = arena_printf(d->arena, "INSERT INTO %s SELECT * FROM (%s) fresh",
+                                   stored_name_quoted(d->arena, oid), obj->relation->view_query);
     struct parse_result parsed;
     int rc = parse_sql(sql, strlen(sql), d->arena, NULL, &parsed, err);
     if (!rc)
@@ -135,21 +136,21 @@ static int change_rows(struct ddl *d, const struct cat_object *obj, struct err *
     struct buf columns = {0}, sql = {0};
     for (uint32_t i = 0; i < obj->relation->n_columns; i++)
         buf_printf(&columns, "%sc%u", i ? ", " : "", i);
-    const char *list = buf_text(&columns);
+    const char *list = buf_text(&columns), *table = stored_name_quoted(d->arena, obj->oid);
     const char *image = arena_printf(d->arena, "pg_catalog.record_send(ROW(%s))", list);
     buf_printf(&sql,
                "WITH fresh (%s) AS MATERIALIZED (%s), "
                "kept AS MATERIALIZED (SELECT image FROM (SELECT %s, 1 FROM fresh UNION ALL "
-               "SELECT %s, -1 FROM \"\x01%u\" o (%s)) u (image, side) GROUP BY image "
+               "SELECT %s, -1 FROM %s o (%s)) u (image, side) GROUP BY image "
                "HAVING pg_catalog.count(*) = 2 AND pg_catalog.sum(side) = 0), ",
-               list, obj->relation->view_query, image, image, obj->oid, list);
+               list, obj->relation->view_query, image, image, table, list);
     buf_printf(&sql,
-               "gone AS (DELETE FROM \"\x01%u\" o WHERE NOT EXISTS (SELECT FROM kept "
+               "gone AS (DELETE FROM %s o WHERE NOT EXISTS (SELECT FROM kept "
                "WHERE kept.image = pg_catalog.record_send(ROW(o.*))) RETURNING 1) "
-               "INSERT INTO \"\x01%u\" SELECT * FROM fresh "
+               "INSERT INTO %s SELECT * FROM fresh "
                "WHERE (SELECT pg_catalog.count(*) FROM gone) >= 0 "
                "AND NOT EXISTS (SELECT FROM kept WHERE kept.image = %s)",
-               obj->oid, obj->oid, image);
+               table, table, image);
     int rc = ddl_run_latest(d, buf_text(&sql), NULL, NULL, err);
     if (rc)
         err->position = 0;

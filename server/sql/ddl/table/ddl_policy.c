@@ -5,7 +5,9 @@
 #include "planner/bind/bind_policy.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/privilege/policy.h"
+#include "planner/catalog/stored_tree.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "types/stored/stored_text.h"
 
 static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t table_oid,
                       const char *name, struct err *err)
@@ -68,6 +70,10 @@ static int read_condition(struct ddl *d, const struct cat_object *table,
         (policy_condition_sql(d->view, obj->parent_oid, *bound, true, d->arena, &sql, err) ||
          parse_expression(sql, strlen(sql), d->arena, &kept, err)))
         return err->code;
+    if (kept) {
+        const char *casts = stored_casts_of(*bound);
+        kept = stored_tree_enclose(d->arena, kept, casts ? casts : stored_casts_older);
+    }
     if (bind_policy_condition(&d->po, table, given ? given : kept, d->arena, &c, err) ||
         ddl_use_read(d, c.depends, c.n_depends, err))
         return err->code;

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "types/stored/stored_name.h"
+
 struct search {
     struct arena *arena;
     const char *name;
@@ -30,10 +32,11 @@ void ddl_qualify_references(struct ddl *d, const struct ast_list *bound, struct 
 {
     assert(ast_count(bound) == ast_count(copies));
     for (uint32_t i = 0; i < ast_count(bound); i++) {
-        /* Binding replaces a relation's name with the byte 1 and its OID (planner/bind/bound.c). */
+        /* Binding replaces a relation's name with its marker (planner/bind/bound.c). */
         const char *name = ast_to(range_var, bound->items[i])->name;
         const struct cat_object *relation =
-            name[0] == 1 ? catalog_view_object(d->view, strtoul(name + 1, NULL, 10)) : NULL;
+            stored_name_is_marker(name) ? catalog_view_object(d->view, stored_name_oid(name))
+                                        : NULL;
         if (relation)
             ast_to(range_var, copies->items[i])->schema = arena_strdup(
                 d->arena, catalog_view_namespace_name(d->view, relation->namespace_oid));

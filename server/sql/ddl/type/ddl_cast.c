@@ -129,5 +129,7 @@ int ddl_create_cast(struct ddl *d, const struct ast_create_cast_stmt *stmt, stru
         return err->code;
     struct cat_object *cast = cat_cast_create(&c, d->view->db_oid);
     cast->owner = d->s->role_oid;
+    if (!d->po.has_older_nodes)
+        cat_cast_set_listed(cast);
     return ddl_put(d, NULL, cast, err);
 }

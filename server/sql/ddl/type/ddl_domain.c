@@ -7,6 +7,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/deparse/rebind.h"
 #include "server/sql/ddl/type/ddl_type.h"
+#include "types/stored/stored_name.h"
 
 enum { DOMAINS_DEEP_MAX = 32 };
 
@@ -218,16 +219,16 @@ static int validate_column(struct ddl *d, const struct new_constraint *new_const
                            struct err *err)
 {
     bool any = false;
-    const char *value = "\"" CAT_DOMAIN_VALUE "\"";
+    const char *value = ast_print_name(d->arena, stored_name_value);
     struct ast_node *check = NULL;
     if (new_constraint->check &&
-        bound_read_again(d->view, new_constraint->check, d->arena, &check, err))
+        bound_read_again(d->view, new_constraint->check, true, d->arena, &check, err))
         return err->code;
     const char *fails = check ? arena_printf(d->arena, "NOT (%s)", ast_print(d->arena, check))
                               : arena_printf(d->arena, "pg_catalog.num_nulls(%s) = 1", value);
     const char *sql = arena_printf(
-        d->arena, "SELECT 1 FROM (SELECT %s AS %s FROM ONLY \"\x01%u\") v WHERE %s LIMIT 1",
-        ast_print_name(d->arena, c->name), value, table->oid, fails);
+        d->arena, "SELECT 1 FROM (SELECT %s AS %s FROM ONLY %s) v WHERE %s LIMIT 1",
+        ast_print_name(d->arena, c->name), value, stored_name_quoted(d->arena, table->oid), fails);
     int rc = ddl_run_latest(d, sql, note_row, &any, err);
     if (rc || !any)
         return rc;

@@ -8,6 +8,7 @@
 #include "planner/bind/bind_partition.h"
 #include "planner/catalog/deparse/partition.h"
 #include "server/sql/ddl/type/ddl_type.h"
+#include "types/stored/stored_name.h"
 
 /* The gap between the sort positions of labels that are added at either end of the enum. */
 #define PLACE_STEP (INT64_C(1) << 46)
@@ -20,11 +21,12 @@ static const struct user_label *find_label(const struct cat_object *obj, const c
 
 static int check_label(const char *name, struct err *err)
 {
-    if (strlen(name) <= LABEL_BYTES_MAX && name[0] != 1)
+    if (strlen(name) <= LABEL_BYTES_MAX && !stored_name_is_marker(name))
         return 0;
     err_set(err, ERR_INVALID_NAME, "invalid enum label \"%s\"", name);
-    return name[0] == 1 ? err_detail(err, "Labels cannot begin with U+0001.")
-                        : err_detail(err, "Labels must be %d bytes or less.", LABEL_BYTES_MAX);
+    return stored_name_is_marker(name)
+               ? err_detail(err, "Labels cannot begin with U+0001.")
+               : err_detail(err, "Labels must be %d bytes or less.", LABEL_BYTES_MAX);
 }
 
 static int refuse_many(struct err *err)

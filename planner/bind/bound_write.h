@@ -1,0 +1,15 @@
+/* bound_write.h: the stored form of the targets of INSERT, UPDATE, DELETE and MERGE. */
+#ifndef CAIRN_PLANNER_BIND_BOUND_WRITE_H
+#define CAIRN_PLANNER_BIND_BOUND_WRITE_H
+
+#include "planner/bind/binder.h"
+
+/* Returns the column list of an INSERT that fills the first `count` columns of `target`. */
+struct ast_list *bound_write_columns(struct arena *arena, const struct rel *target, uint32_t count);
+/* Returns the marker of a target's column, or `name` itself below cluster version 13. */
+const char *bound_write_column(const struct binder *b, const struct cat_object *target,
+                               const char *name);
+/* Replaces the names of all targets in a bound tree, and of the columns that they assign. */
+void bound_write_targets(const struct binder *b, struct ast_node *tree);
+
+#endif

@@ -1,0 +1,38 @@
+#!/bin/sh
+# Stored definitions keep their meaning while the objects around them are renamed, shadowed and
+# added (definitions.awk). Three nodes must answer as PostgreSQL does, also in a copy of the
+# database and after a dump. SEEDS (a list) and STEPS select other runs.
+. "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/postgres_source.sh"
+start_cluster "$1"
+start_postgres 'fsync = off' 'jit = off'
+eventually sql "$(node_url 1)" -c 'ALTER SYSTEM SET privileges = enforce'
+CAIRN=$(node_url 2)
+
+# run URL DATABASE runs its input, and prints rows, INFO messages and the SQLSTATEs of errors.
+run() {
+    psql -XAtq -v VERBOSITY=verbose "${1%/*}/$2" 2>&1 |
+        sed -E '/^(LOCATION|DETAIL|HINT|CONTEXT|NOTICE|LINE [0-9]+):|^ *\^|depends on/d; s/^(ERROR: +.....).*/\1/'
+}
+
+# play URL NAME writes the answers of one server to the files NAME.*.
+play() {
+    sql "$1" -c "CREATE DATABASE first$seed" -c "CREATE DATABASE restored$seed" || exit 1
+    cat "$DIR/script" "$DIR/probes" | run "$1" "first$seed" >"$DIR/$2.changes"
+    sql "$1" -c "CREATE DATABASE copy$seed TEMPLATE first$seed" || exit 1
+    run "$1" "copy$seed" <"$DIR/probes" >"$DIR/$2.template"
+    pg_dump -O "${1%/*}/first$seed" | cat - "$DIR/probes" | run "$1" "restored$seed" >"$DIR/$2.dump"
+}
+
+sql "$SOURCE" -c 'CREATE ROLE reader' && sql "$CAIRN" -c 'CREATE ROLE reader' || exit 1
+for seed in ${SEEDS:-1 2}; do
+    awk -v seed="$seed" -v steps="${STEPS:=32}" -v probes="$DIR/probes" \
+        -f tests/cluster/definitions.awk >"$DIR/script" || exit 1
+    play "$SOURCE" postgres
+    play "$CAIRN" cairn
+    check "seed $seed: PostgreSQL runs every definition" "$STEPS" "$(grep -c '^definition\|^ERROR' "$DIR/postgres.template")"
+    for part in changes template dump; do
+        check "seed $seed: $part" '' "$(diff -U 2 "$DIR/postgres.$part" "$DIR/cairn.$part" | head -n 40)"
+    done
+done
+end_rounds
