@@ -10,7 +10,7 @@
 #   -k  any of: tpcb select serial tpcc sysbench (all but sysbench, which is its test oltp_read_write)
 #   -t  any of: pg-sync leader other all (all four); `all` needs at least three clients
 #   -c  numbers of clients (1 8 32)    -T  seconds for each run (10)    -r  runs (5)
-#   -w  seconds of unmeasured load before a workload's first run of `other`, so leaders can move (10)
+#   -w  seconds of unmeasured load before each run of `other`, so leaders can move (10)
 #   -d  delay in each direction between the nodes, and between PostgreSQL and its standbys (0)
 #   -m  pgbench's query mode (simple for tpcc, and prepared for the others)
 #   -b  pgbench scale (10); the four sysbench tables have 10,000 rows for each unit
@@ -153,9 +153,8 @@ measure() { # KIND CLIENTS TARGET RUN
         if [ "$3" = leader ]; then urls=$(node_url "$leader"); else urls=$(node_url "$other"); fi
         ;;
     esac
-    if [ "$WARMUP" -gt 0 ] && [ "$3" = other ] && [ "$4" = 1 ] && [ "${warmed:-}" != "$1" ]; then
+    if [ "$WARMUP" -gt 0 ] && [ "$3" = other ]; then
         drive "$1" "$2" "$WARMUP" "$urls"
-        warmed=$1
     fi
     cpu_begin
     # shellcheck disable=SC2086 # there may be several URLs
