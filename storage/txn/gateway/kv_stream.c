@@ -39,6 +39,18 @@ static void run_local_open(struct task *task, void *arg)
     }
 }
 
+/* Returns whether the scan is a reason for this node to keep the leadership. The fragments of other
+ * nodes run here only because the leader does. Their full scans gain from spread leaders, but their
+ * reads of a key range are cheaper at the gateway. */
+static bool counts_as_request(const struct kv_stream *s)
+{
+    const struct kv_txn_id *txn = &s->scan->read.txn;
+    const struct kv_span *first = s->spec.spans;
+    bool is_bounded = first->point || (first->start_len && first->end);
+    return !(txn->number & KV_TXN_FOR_OTHER_NODE) &&
+           (txn->gateway == s->scan->kv->self || !is_bounded);
+}
+
 /* *opened false: not led here (any more). */
 static int open_local(struct task *task, struct kv_stream *s, bool *opened, struct err *err)
 {
@@ -50,7 +62,7 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
         return code;
     if (!g || !g->leading || !OPTIMIZATION(local_scan))
         return 0;
-    if (!(s->scan->read.txn.number & KV_TXN_FOR_OTHER_NODE))
+    if (counts_as_request(s))
         store_count_request(kv->store, s->group);
     struct local_open o = {.stream = s, .g = g};
     struct core *core = store_group_core(kv->store, s->group);
