@@ -1,6 +1,7 @@
 #!/bin/sh
 # Checks the choice between access paths on sharded, skewed and updated tables, by rows read.
 # OPTIMIZATIONS and REFERENCE work as in test_rows_read.sh.
+# shellcheck disable=SC2154 # rows_read.sh sets url and sharded.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/rows_read.sh"
 

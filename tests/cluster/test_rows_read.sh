@@ -2,6 +2,7 @@
 # Checks that conditions and limits reach the indexes, by the number of rows that statements read.
 # The tables are sharded, skewed and updated. With OPTIMIZATIONS set, only the answers are checked.
 # REFERENCE=URL checks the expected answers against an empty PostgreSQL database instead.
+# shellcheck disable=SC2154 # rows_read.sh sets url and sharded.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/rows_read.sh"
 

@@ -270,7 +270,7 @@ static double count_spans(const struct pnode *n)
     return n->n_spans * (each ? count_items(n->spans->eq[n->spans->each - 1]) : 1);
 }
 
-/* A span that fixes the hashed key parts lies in one tablet, and so does a row's key. */
+/* A span that fixes the hashed key parts belongs to one tablet, and so does a row's key. */
 static uint16_t count_tablets(const struct pnode *n)
 {
     if (!n->schema)
