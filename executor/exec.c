@@ -9,6 +9,7 @@
 #include "base/runtime/env.h"
 #include "base/runtime/stack.h"
 #include "executor/batch_store.h"
+#include "executor/exec_limit.h"
 #include "executor/exec_timing.h"
 #include "executor/parallel.h"
 #include "executor/trigger_host.h"
@@ -360,6 +361,8 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     compute_tick(10);
     *out = NULL;
     int rc = task_check(x->env.task, err); /* cancelled, or out of time */
+    if (!rc && x->limit)
+        rc = exec_limit_check(x, err);
     if (rc)
         return rc;
     uint64_t batch_rows = limit_batch_rows(op);
@@ -434,6 +437,7 @@ static int build(struct exec *x, struct err *err)
     for (uint32_t i = 0; i < p->head->subplans.n; i++)
         x->subplans[i].plan =
             plan_at(&p->plan, plan_list_get(&p->plan, p->head->subplans, i), struct plan_subplan);
+    x->limit = x->env.lane_of ? x->env.lane_of->x->limit : NULL;
     if (x->env.lane_of)
         return op_create(x, (plan_off)((const uint8_t *)x->env.lane_of->plan - p->plan.data),
                          &x->root, err);
@@ -539,6 +543,8 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
     if (action_queue)
         host->action_queue = NULL;
     int64_t announced_rows = kv_announced_rows(x->env.txn);
+    if (x->limit)
+        exec_limit_begin(x);
     int rc = pull_root(x, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
     if (!rc && !*out && x->finish_writers)
         rc = x->finish_writers(x, err);
@@ -551,6 +557,11 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
         *out = NULL;
     }
     compute_close(task, computes);
+    bool has_result = !rc;
+    if (x->limit && (rc = exec_limit_end(x, rc, err)) && has_result) {
+        batch_destroy(*out);
+        *out = NULL;
+    }
     return rc;
 }
 

@@ -138,6 +138,8 @@ struct exec {
     /* The first deferred error that calls for a retry, or NULL, and the kind of that retry. */
     const struct err *retry_error;
     enum kv_retry retry;
+    struct exec_limit *limit; /* See exec_limit.h. It is usually NULL, and workers share it. */
+    struct cpu_clock limit_clock;
 };
 
 struct exec_plan {

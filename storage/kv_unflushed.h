@@ -10,6 +10,9 @@
 void kv_unflushed_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows,
                       uint64_t *bytes);
 
+/* Estimates which share of the row versions in this node's replicas was replaced or deleted. */
+float kv_outdated_share_est(struct kv *kv, const struct kv_schema *schema);
+
 /* Estimates how many uncommitted rows, and their bytes, the transaction has added to the table or
  * index. kv_size_est does not include them. Both results are 0 if only a few rows were added or
  * `txn` is NULL. */

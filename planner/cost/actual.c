@@ -8,6 +8,7 @@
 #include "base/hashmap.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "planner/cost/live_cost.h"
 #include "planner/cost/subplan_shape.h"
 #include "planner/plan/plan_op.h"
 
@@ -201,6 +202,8 @@ static void add_pipelines(struct cost_log *log, const struct plan *plan, plan_of
         cost_measured(&shape, i, actual, &row->measured);
         cost_example_of(&shape, i, counted, &row->example);
         row->example.template = template;
+        if (!plan_head(plan)->subplans.n) /* Their time would count for these amounts. */
+            live_cost_count(&shape, i, actual, row->live);
         if (is_accounted(plan, &shape, i, actual) &&
             !may_include_subplan(plan, &shape, actual, row->measured.cpu))
             row->example.cpu_us = (float)row->measured.cpu;

@@ -20,6 +20,7 @@
 #define CAIRN_PLANNER_COST_ACTUAL_H
 
 #include "planner/cost/model.h"
+#include "planner/cost/scales.h"
 
 enum { ACTUAL_STRATA = 4096, ACTUAL_ROWS = 2, ACTUAL_EVERY = 64, ACTUAL_LEAST_US = 1000 };
 
@@ -36,6 +37,7 @@ struct cost_actual {
     struct cost_time measured;
     uint64_t network_bytes;
     struct cost_example example; /* at the counted rows; cpu_us 0: nothing to learn from */
+    float live[LIVE_COSTS];      /* See live_cost_count. */
 };
 
 struct cost_log;

@@ -6,6 +6,7 @@
 #ifndef CAIRN_PLANNER_COST_PLAN_GUIDE_H
 #define CAIRN_PLANNER_COST_PLAN_GUIDE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum { GUIDE_STEPS_MAX = 64 };
@@ -15,5 +16,9 @@ struct plan_guide {
     uint8_t step_count;
     uint32_t steps[GUIDE_STEPS_MAX];
 };
+
+bool plan_guide_has_step(const struct plan_guide *guide, uint32_t step);
+/* Returns whether all steps of `taken` are in `guide`. Partition pruning can leave some unused. */
+bool plan_guide_allows(const struct plan_guide *guide, const struct plan_guide *taken);
 
 #endif

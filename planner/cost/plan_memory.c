@@ -13,12 +13,14 @@ enum {
     WINNER_FAILURES_MAX = 2,
     REPEAT_RUNS_MAX = 1000000,
     REPEAT_TIME_FACTOR = 50, /* Repeated trials lose at most one part in this many of the time. */
+    PLANNING_US = 2000,      /* About what the additional planning of a trial may take. */
     LOST_TRIALS_MIN = 4,
 };
 
 #define MARGIN 1.05f
 #define SLOWER 1.2f
 #define MUCH_SLOWER 3.0f
+#define CLEARLY_SLOWER 1.5f
 
 static float fastest_us(const struct trial_candidate *c)
 {
@@ -66,13 +68,35 @@ static bool has_failed_loser(const struct plan_trial *trial)
     return false;
 }
 
-enum candidate_kind plan_trial_next(const struct plan_trial *trial)
+static bool has_open_trial(const struct plan_memory *memory)
+{
+    for (uint32_t i = 0; i < memory->trial_count; i++)
+        if (memory->trials[i].state == TRIAL_OPEN)
+            return true;
+    return false;
+}
+
+/* A new baseline starts with the model, unless the statement keeps getting new ones in vain. */
+static enum candidate_kind choose_first(const struct plan_memory *memory)
+{
+    for (uint32_t i = 0; i < memory->trial_count; i++)
+        if (memory->trials[i].winner == CANDIDATE_PROPOSED)
+            return CANDIDATE_PROPOSED;
+    return memory->trial_count == TRIALS_MAX ? CANDIDATE_FORMULAS : CANDIDATE_PROPOSED;
+}
+
+enum candidate_kind plan_memory_next(const struct plan_memory *memory,
+                                     const struct plan_trial *trial)
 {
     if (!trial)
-        return CANDIDATE_PROPOSED;
+        return choose_first(memory);
     const struct trial_candidate *all = trial->candidates;
     enum candidate_kind next = trial->winner;
-    if (trial->state != TRIAL_OPEN || count_attempts(&all[next]) < LEAD_RUNS)
+    /* The model is asked at doubling intervals, because it learns from the executions between. */
+    if (trial->state == TRIAL_WAITING && next == CANDIDATE_FORMULAS && trial->age >= LEAD_RUNS &&
+        !(trial->age & (trial->age - 1)) && !has_open_trial(memory))
+        return CANDIDATE_PROPOSED;
+    if (trial->state != TRIAL_OPEN || trial->drift_count || count_attempts(&all[next]) < LEAD_RUNS)
         return next;
     for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
         if (is_competing(trial, kind) &&
@@ -81,16 +105,33 @@ enum candidate_kind plan_trial_next(const struct plan_trial *trial)
     return next;
 }
 
-bool plan_trial_wants_times(const struct plan_trial *trial)
+static enum candidate_kind find_fallback(const struct plan_trial *trial, enum candidate_kind kind)
 {
-    return !trial || trial->state != TRIAL_NOT_NEEDED ||
-           trial->candidates[CANDIDATE_PROPOSED].failure_count ||
-           trial->candidates[CANDIDATE_PROPOSED].run_count < LEAD_RUNS;
+    return kind == trial->winner ? CANDIDATE_FORMULAS : trial->winner;
 }
 
-static void reopen(struct plan_trial *trial)
+float plan_trial_limit_us(const struct plan_trial *trial, enum candidate_kind kind)
 {
-    trial->state = TRIAL_OPEN;
+    enum candidate_kind fallback = find_fallback(trial, kind);
+    const struct trial_candidate *known = &trial->candidates[fallback];
+    if (kind == fallback || known->failure_count || known->run_count < LEAD_RUNS)
+        return 0;
+    return kind == trial->winner ? CLEARLY_SLOWER * slowest_us(known)
+                                 : SLOWER * plan_trial_us(trial, fallback);
+}
+
+bool plan_trial_wants_times(const struct plan_trial *trial)
+{
+    return !trial || trial->state != TRIAL_WAITING || trial->age >= LEAD_RUNS ||
+           trial->candidates[trial->winner].failure_count ||
+           trial->candidates[trial->winner].run_count < LEAD_RUNS;
+}
+
+/* Forgets all times. The model is asked once more, after the winner has been timed again. */
+static void start_over(struct plan_trial *trial)
+{
+    trial->state = TRIAL_WAITING;
+    trial->age = TRIAL_AGE_MAX - LEAD_RUNS;
     trial->drift_count = 0;
     for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
         trial->candidates[kind].run_count = 0;
@@ -104,28 +145,27 @@ static void reopen(struct plan_trial *trial)
 void plan_trial_exclude_earlier(struct plan_trial *trial)
 {
     if (trial->winner == CANDIDATE_EARLIER) {
-        trial->winner = CANDIDATE_PROPOSED;
-        reopen(trial);
+        trial->winner = CANDIDATE_FORMULAS;
+        start_over(trial);
     }
     trial->candidates[CANDIDATE_EARLIER].is_excluded = true;
 }
 
 /* ---- open trials ---- */
 
-/* Adds the most recent plan that was clearly faster than the proposal is. */
+/* Adds the most recent plan that was clearly faster than the current one is. */
 static void nominate_earlier(struct plan_memory *memory)
 {
-    struct trial_candidate *all = memory->trials[0].candidates;
-    if (count_attempts(&all[CANDIDATE_PROPOSED]) < LEAD_RUNS)
+    struct plan_trial *trial = memory->trials;
+    struct trial_candidate *all = trial->candidates, *current = &all[trial->winner];
+    if (count_attempts(current) < LEAD_RUNS)
         return;
-    float us = all[CANDIDATE_PROPOSED].failure_count
-                   ? INFINITY
-                   : plan_trial_us(&memory->trials[0], CANDIDATE_PROPOSED);
+    float us = current->failure_count ? INFINITY : fastest_us(current);
     for (uint32_t i = 1; i < memory->trial_count && !all[CANDIDATE_EARLIER].guide.id; i++) {
         const struct plan_trial *other = &memory->trials[i];
         const struct trial_candidate *c = &other->candidates[other->winner];
-        if (c->run_count && c->guide.id != all[CANDIDATE_PROPOSED].guide.id &&
-            SLOWER * plan_trial_us(other, other->winner) < us)
+        if (c->run_count && c->plan_id != current->plan_id &&
+            CLEARLY_SLOWER * plan_trial_us(other, other->winner) < us)
             all[CANDIDATE_EARLIER].guide = c->guide;
     }
 }
@@ -183,17 +223,22 @@ static bool has_lead(const struct plan_trial *trial, enum candidate_kind kind,
 
 static void decide(struct plan_trial *trial, uint64_t now_us)
 {
-    const struct trial_candidate *all = trial->candidates;
+    struct trial_candidate *all = trial->candidates;
+    /* A trial can end before every plan has had its turns. */
+    if (is_competing(trial, trial->winner))
+        for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
+            all[kind].is_excluded |= kind != trial->winner && all[kind].run_count < LEAD_RUNS;
     enum candidate_kind winner = CANDIDATE_PROPOSED;
     for (enum candidate_kind kind = CANDIDATE_FORMULAS; kind < CANDIDATE_KINDS; kind++) {
         bool is_faster = all[kind].plan_id != all[winner].plan_id && has_lead(trial, kind, winner);
         if (is_competing(trial, kind) && (is_faster || !is_competing(trial, winner)))
             winner = kind;
     }
-    float best_us = fmaxf(plan_trial_us(trial, winner), 1), lost_us = 0;
+    float best_us = fmaxf(plan_trial_us(trial, winner), 1), lost_us = PLANNING_US;
     for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
         float us = plan_trial_us(trial, kind), runs = all[kind].run_count;
-        lost_us += runs * fmaxf(us - best_us, 0);
+        /* A plan that lost in one run was probably abandoned, so all of its time was lost. */
+        lost_us += all[kind].run_count == 1 ? us : runs * fmaxf(us - best_us, 0);
         if (all[CANDIDATE_FORMULAS].run_count &&
             all[kind].plan_id != all[CANDIDATE_FORMULAS].plan_id)
             trial->saved_us += (int64_t)(runs * (plan_trial_us(trial, CANDIDATE_FORMULAS) - us));
@@ -206,6 +251,14 @@ static void decide(struct plan_trial *trial, uint64_t now_us)
         trial->changed_at_us = now_us;
     trial->winner = (uint8_t)winner;
     trial->state = TRIAL_DECIDED;
+    trial->drift_count = 0;
+}
+
+static void keep_time(struct trial_candidate *c, float us)
+{
+    if (c->run_count == TRIAL_RUNS_MAX)
+        memmove(c->us, c->us + 1, --c->run_count * sizeof *c->us);
+    c->us[c->run_count++] = us;
 }
 
 /* A canceled run counts as much slower than it was, because a timeout hides the true difference. */
@@ -215,12 +268,17 @@ static void add_time(struct plan_trial *trial, const struct plan_run *run)
         struct trial_candidate *c = &trial->candidates[kind];
         if (!(run->kinds >> kind & 1))
             continue;
+        /* The formulas' plan stands in for the model if that has nothing better to propose. */
+        bool stands_in = kind == CANDIDATE_PROPOSED && run->kinds >> CANDIDATE_FORMULAS & 1;
+        if (stands_in && !count_attempts(c) && kind != trial->winner) {
+            c->is_excluded = trial->state == TRIAL_OPEN;
+            continue;
+        }
         c->failure_count = run->is_failed ? (uint8_t)(c->failure_count + 1) : 0;
         bool has_time = !run->is_failed || (run->is_canceled && trial->state == TRIAL_OPEN);
-        if (has_time && c->run_count < TRIAL_RUNS_MAX)
-            c->us[c->run_count++] = run->is_canceled ? 2 * MUCH_SLOWER * run->us : run->us;
-        /* The formulas may agree with the proposal for some constants. Keep where they differ. */
-        if (count_attempts(c) == 1 || run->guide->id != run->proposal) {
+        if (has_time)
+            keep_time(c, run->is_canceled ? 2 * MUCH_SLOWER * run->us : run->us);
+        if (!stands_in) {
             c->guide = *run->guide;
             c->plan_id = run->plan_id;
         }
@@ -248,7 +306,7 @@ static enum memory_change watch_winner(struct plan_trial *trial, const struct pl
     if (is_risky)
         limit_us = MUCH_SLOWER * slowest_us(winner);
     if (run->weight >= trial->runs_left || (has_new_data && !is_risky)) {
-        reopen(trial);
+        start_over(trial);
         add_time(trial, run);
         return MEMORY_CHANGED;
     }
@@ -261,9 +319,10 @@ static enum memory_change watch_winner(struct plan_trial *trial, const struct pl
     }
     trial->drift_us[trial->drift_count++] = run->us;
     if (trial->drift_count == TRIAL_DRIFT_RUNS) {
-        reopen(trial);
+        start_over(trial);
         memcpy(winner->us, trial->drift_us, sizeof trial->drift_us);
         winner->run_count = TRIAL_DRIFT_RUNS;
+        trial->age = TRIAL_AGE_MAX;
     }
     return MEMORY_CHANGED;
 }
@@ -273,7 +332,7 @@ static enum memory_change note_failed_winner(struct plan_trial *trial, const str
     struct trial_candidate *winner = &trial->candidates[trial->winner];
     add_time(trial, run);
     if (winner->failure_count >= WINNER_FAILURES_MAX) {
-        reopen(trial);
+        start_over(trial);
         winner->failure_count = WINNER_FAILURES_MAX;
     }
     return MEMORY_CHANGED;
@@ -281,30 +340,19 @@ static enum memory_change note_failed_winner(struct plan_trial *trial, const str
 
 /* ---- statements ---- */
 
-bool plan_memory_prefers_formulas(const struct plan_memory *memory)
-{
-    const struct plan_trial *trials = memory->trials;
-    if (!memory->trial_count || trials->state != TRIAL_DECIDED ||
-        trials->winner != CANDIDATE_FORMULAS)
-        return false;
-    for (const struct plan_trial *t = trials + 1; t < trials + memory->trial_count; t++)
-        if (has_failed_loser(t) ||
-            SLOWER * plan_trial_us(t, t->winner) < plan_trial_us(t, CANDIDATE_FORMULAS))
-            return false;
-    return true;
-}
-
-struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t proposal)
+struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t baseline)
 {
     for (uint32_t i = 0; i < memory->trial_count; i++)
-        if (memory->trials[i].candidates[CANDIDATE_PROPOSED].guide.id == proposal)
+        if (memory->trials[i].candidates[CANDIDATE_FORMULAS].guide.id == baseline)
             return &memory->trials[i];
     return NULL;
 }
 
-static struct plan_trial *add_trial(struct plan_memory *memory, uint64_t now_us)
+static struct plan_trial *add_trial(struct plan_memory *memory, const struct plan_run *run)
 {
-    struct plan_trial trial = {.changed_at_us = now_us};
+    struct plan_trial trial = {.changed_at_us = run->now_us};
+    trial.winner = run->kinds >> CANDIDATE_FORMULAS & 1 ? CANDIDATE_FORMULAS : CANDIDATE_PROPOSED;
+    trial.candidates[CANDIDATE_FORMULAS].guide.id = run->baseline;
     const struct plan_trial *former = &memory->trials[0];
     if (memory->trial_count) {
         trial.former_plan_id = former->candidates[former->winner].plan_id;
@@ -323,39 +371,129 @@ static struct plan_trial *move_to_front(struct plan_memory *memory, const struct
     return &memory->trials[0];
 }
 
-enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run)
+/* Ends an open trial whose baseline does not come again, or at once if `is_displaced`. Returns
+ * whether there was one. */
+static bool age_other_trials(struct plan_memory *memory, bool is_displaced, uint64_t now_us)
 {
-    struct plan_trial *trial = plan_memory_find(memory, run->proposal);
-    if (!trial && !(run->kinds >> CANDIDATE_PROPOSED & 1))
+    bool was_open = false;
+    for (struct plan_trial *t = memory->trials + 1; t < memory->trials + memory->trial_count; t++) {
+        was_open |= t->state == TRIAL_OPEN;
+        if (t->state == TRIAL_OPEN && (is_displaced || ++t->age >= TRIAL_AGE_MAX))
+            decide(t, now_us);
+    }
+    return was_open;
+}
+
+static void open_trial(struct plan_memory *memory, uint64_t now_us)
+{
+    age_other_trials(memory, true, now_us);
+    memory->trials->state = TRIAL_OPEN;
+    memory->trials->age = 0;
+}
+
+/* The known plan runs next, with the same constants. judge_abandoned then compares the two. */
+static enum memory_change note_abandoned(struct plan_memory *memory, const struct plan_run *run)
+{
+    struct plan_trial *trial = memory->trials;
+    if (trial->state != TRIAL_OPEN)
+        open_trial(memory, run->now_us);
+    add_time(trial, run);
+    trial->winner = (uint8_t)find_fallback(trial, (enum candidate_kind)__builtin_ctz(run->kinds));
+    trial->candidates[trial->winner].is_excluded = false;
+    trial->drift_count = 1;
+    trial->drift_us[0] = run->us;
+    return MEMORY_CHANGED;
+}
+
+/* If the known plan has overrun the limit too, the constants were expensive, which is a tie. */
+static void judge_abandoned(struct plan_trial *trial, const struct plan_run *run)
+{
+    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
+        struct trial_candidate *c = &trial->candidates[kind];
+        if (kind == trial->winner || !c->run_count || c->us[c->run_count - 1] != trial->drift_us[0])
+            continue;
+        c->is_excluded = !run->is_failed && run->us <= SLOWER * trial->drift_us[0];
+        c->us[c->run_count - 1] = fmaxf(run->us, trial->drift_us[0]);
+    }
+    trial->drift_count = 0;
+}
+
+static enum memory_change note_open(struct plan_memory *memory, const struct plan_run *run)
+{
+    struct plan_trial *trial = memory->trials;
+    if (trial->drift_count && run->kinds >> trial->winner & 1)
+        judge_abandoned(trial, run);
+    add_time(trial, run);
+    if (trial->candidates[trial->winner].failure_count >= FAILURES_MAX) { /* All plans fail. */
+        start_over(trial);
+        return MEMORY_CHANGED;
+    }
+    nominate_earlier(memory);
+    trial->age += !run->is_failed;
+    if (!exclude_losers_and_check_end(trial) && trial->age < TRIAL_AGE_MAX)
+        return MEMORY_CHANGED;
+    decide(trial, run->now_us);
+    return MEMORY_DECIDED;
+}
+
+static enum memory_change note_waiting(struct plan_memory *memory, const struct plan_run *run)
+{
+    struct plan_trial *trial = memory->trials;
+    if (!(run->kinds >> trial->winner & 1)) {
+        open_trial(memory, run->now_us);
+        return note_open(memory, run);
+    }
+    if (run->is_failed)
+        return note_failed_winner(trial, run);
+    if (!run->is_expensive && !plan_trial_wants_times(trial))
         return MEMORY_UNCHANGED;
-    trial = move_to_front(memory, trial ? trial : add_trial(memory, run->now_us));
-    if (trial->state != TRIAL_OPEN && !(run->kinds >> trial->winner & 1))
+    /* The model's remaining turns are saved until it knows something. */
+    if (run->is_before_learning && trial->age == LEAD_RUNS + 1 &&
+        !trial->candidates[trial->winner].failure_count)
         return MEMORY_UNCHANGED;
+    add_time(trial, run);
+    if (run->is_expensive)
+        nominate_earlier(memory);
+    if ((run->is_expensive || trial->age >= LEAD_RUNS) && !has_open_trial(memory))
+        trial->age++;
+    if (trial->age > TRIAL_AGE_MAX && trial->winner == CANDIDATE_FORMULAS)
+        decide(trial, run->now_us);
+    return MEMORY_CHANGED;
+}
+
+static enum memory_change note_by_state(struct plan_memory *memory, const struct plan_run *run)
+{
+    struct plan_trial *trial = memory->trials;
     /* A run that was canceled before the winner would have finished says nothing about its plan. */
     const struct trial_candidate *winner = &trial->candidates[trial->winner];
     if (run->is_canceled && !winner->failure_count && winner->run_count &&
         run->us < fastest_us(winner))
         return MEMORY_UNCHANGED;
-    if (run->is_failed && trial->state != TRIAL_OPEN)
-        return note_failed_winner(trial, run);
-    if (trial->state == TRIAL_DECIDED)
-        return watch_winner(trial, run);
-    if (winner->failure_count >= FAILURES_MAX) /* All plans keep failing. */
-        reopen(trial);
-    if (trial->state == TRIAL_NOT_NEEDED) {
-        if (run->is_expensive)
-            reopen(trial);
-        else if (!plan_trial_wants_times(trial))
-            return MEMORY_UNCHANGED;
+    if (trial->state != TRIAL_DECIDED)
+        return trial->state == TRIAL_OPEN ? note_open(memory, run) : note_waiting(memory, run);
+    if (!(run->kinds >> trial->winner & 1))
+        return MEMORY_UNCHANGED;
+    return run->is_failed ? note_failed_winner(trial, run) : watch_winner(trial, run);
+}
+
+enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run)
+{
+    struct plan_trial *trial = plan_memory_find(memory, run->baseline);
+    if (!trial && run->kinds >> CANDIDATE_EARLIER & 1)
+        return MEMORY_UNCHANGED;
+    trial = move_to_front(memory, trial ? trial : add_trial(memory, run));
+    if (run->is_abandoned)
+        return note_abandoned(memory, run);
+    bool has_aged = age_other_trials(memory, false, run->now_us);
+    enum memory_change change = note_by_state(memory, run);
+    bool is_failing = trial->candidates[trial->winner].failure_count >= WINNER_FAILURES_MAX;
+    bool has_rival = trial->winner != CANDIDATE_FORMULAS || is_competing(trial, CANDIDATE_EARLIER);
+    if (trial->state == TRIAL_WAITING && (is_failing || (has_rival && !has_open_trial(memory)))) {
+        open_trial(memory, run->now_us);
+        nominate_earlier(memory);
+        return MEMORY_CHANGED;
     }
-    add_time(trial, run);
-    if (trial->state != TRIAL_OPEN)
-        return MEMORY_CHANGED;
-    nominate_earlier(memory);
-    if (!exclude_losers_and_check_end(trial))
-        return MEMORY_CHANGED;
-    decide(trial, run->now_us);
-    return MEMORY_DECIDED;
+    return change == MEMORY_UNCHANGED && has_aged ? MEMORY_CHANGED : change;
 }
 
 bool plan_trials_reject_model(uint32_t won_count, uint32_t lost_count)

@@ -1,12 +1,13 @@
 /* plan_memory.h: decides from measured times which plan a statement runs.
  *
- * Each plan that the planner proposes for a statement has a trial. The trial runs the proposal in
- * turn with the plan of the cost formulas and, if the statement used to be faster, with its earlier
- * plan. All times in a trial come from executions for which the planner made the same proposal, so
- * constants that call for different plans are not compared with each other.
+ * A statement has a record (struct plan_trial) for each of its baselines, which are the plans of
+ * the cost formulas. Learning does not change them, and constants that call for different plans are
+ * not compared with each other. A record waits until there is a competitor, which is what the
+ * learned model proposes or an earlier plan that was faster. The trial then runs them in turn.
  *
  * Invariants:
- * 1. A trial is decided after at most TRIAL_RUNS_MAX successful executions of each candidate.
+ * 1. A statement has at most one open trial, which ends within TRIAL_AGE_MAX of the statement's
+ *    successful executions.
  * 2. A trial starts again when its winner's time or the data changes, and at long intervals.
  * 3. A plan that fails is given up as soon as another one succeeds.
  * 4. This module reads no clock and takes no lock.
@@ -19,10 +20,11 @@
 #include "planner/cost/plan_guide.h"
 
 enum { TRIAL_RUNS_MAX = 5, TRIAL_DRIFT_RUNS = 3, TRIALS_MAX = 6, MEMORY_TEXT_BYTES = 1024 };
+enum { TRIAL_AGE_MAX = 16 };
 
 /* The numbers of both enums are stored. */
 enum candidate_kind { CANDIDATE_PROPOSED, CANDIDATE_FORMULAS, CANDIDATE_EARLIER, CANDIDATE_KINDS };
-enum trial_state { TRIAL_NOT_NEEDED, TRIAL_OPEN, TRIAL_DECIDED, TRIAL_STATES };
+enum trial_state { TRIAL_WAITING, TRIAL_OPEN, TRIAL_DECIDED, TRIAL_STATES };
 
 struct trial_candidate {
     struct plan_guide guide;
@@ -36,13 +38,17 @@ struct trial_candidate {
 struct plan_trial {
     uint8_t state, winner;
     struct trial_candidate candidates[CANDIDATE_KINDS];
-    /* The winner's latest times, as long as they all differ from its times in the trial. */
+    /* The winner's latest times, as long as they all differ from its times in the trial. In an
+     * open trial, this is the time of a plan that was just abandoned. */
     uint8_t drift_count;
     float drift_us[TRIAL_DRIFT_RUNS];
-    uint32_t runs_left; /* The executions until the trial is repeated. */
+    union {
+        uint32_t runs_left; /* The executions until a decided trial is repeated. */
+        uint32_t age;       /* The executions since it began to wait, or was opened. */
+    };
     uint32_t node_id;
     uint64_t data_version; /* It is comparable only with other versions from that node. */
-    /* The plan that the statement ran before this proposal first appeared, or 0. */
+    /* The plan that the statement ran before this baseline first appeared, or 0. */
     uint64_t former_plan_id;
     float former_us;
     uint64_t changed_at_us;
@@ -59,7 +65,7 @@ struct plan_memory {
 };
 
 struct plan_run {
-    uint64_t proposal; /* The ID of the proposal's guide. */
+    uint64_t baseline; /* The ID of the guide of the formulas' plan. */
     unsigned kinds;    /* A bit for each candidate that the executed plan stands for. */
     const struct plan_guide *guide;
     uint64_t plan_id, data_version, now_us;
@@ -69,21 +75,22 @@ struct plan_run {
     bool is_expensive; /* Only such an execution starts a trial. */
     bool is_failed;    /* It ended with an error that another plan might have avoided. */
     bool is_canceled;  /* It failed by a timeout or a cancel request. Its time is a lower bound. */
+    bool is_abandoned; /* It reached its limit, which is `us`, and will run again. */
+    bool is_before_learning; /* The cluster has not learned any row count yet. */
 };
 
 enum memory_change { MEMORY_UNCHANGED, MEMORY_CHANGED, MEMORY_DECIDED };
 
-/* Returns NULL if the proposal has not run yet. */
-struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t proposal);
+/* Returns NULL if the baseline has no record yet. */
+struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t baseline);
 /* Records an execution. Unless nothing has changed, its trial is the first one afterwards. */
 enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run);
 
-/* Returns whether the statement is planned by the formulas alone until its latest trial starts
- * again. They must have won that trial, and no other plan may have beaten them clearly. */
-bool plan_memory_prefers_formulas(const struct plan_memory *memory);
-
-/* Returns the candidate to execute next. `trial` may be NULL. */
-enum candidate_kind plan_trial_next(const struct plan_trial *trial);
+/* Returns the candidate to execute next. `trial` is a result of plan_memory_find. */
+enum candidate_kind plan_memory_next(const struct plan_memory *memory,
+                                     const struct plan_trial *trial);
+/* Returns the time after which the candidate should be abandoned for a known plan, or 0. */
+float plan_trial_limit_us(const struct plan_trial *trial, enum candidate_kind kind);
 /* Returns whether even short executions should be noted. `trial` may be NULL. */
 bool plan_trial_wants_times(const struct plan_trial *trial);
 /* Gives up the earlier plan, because it can no longer be planned or has become too risky. */

@@ -4,9 +4,13 @@
 
 #include "planner/cost/cost.h"
 
+/* The work that only some executions have (live_cost.h). The numbers are stored. */
+enum live_cost { LIVE_DISK_READ, LIVE_SPILLED_BYTE, LIVE_RECEIVED_BYTE, LIVE_COSTS };
+
 struct cost_scales {
     float of[COST_COUNT]; /* Each constant of cost.def is multiplied by its scale. */
     float network;        /* The scale of the time that scans and lookups wait for other nodes. */
+    float live[LIVE_COSTS];
 };
 
 /* Works like cost_op. If `scales` is NULL, the constants are not scaled. */

@@ -2,16 +2,17 @@
  *
  * The stored value has a little-endian u16 for each constant and then for the network, in units of
  * 1/1024. Its key is a hash of the constants, so a version with other constants starts from its own
- * shipped scales.
+ * shipped scales. The key LIVE_KEY has such a u16 for each value of enum live_cost.
  */
 #include "planner/learn/cost_fit.h"
 
 #include <math.h>
 
 #include "base/hash.h"
+#include "planner/cost/live_cost.h"
 
 enum { ROUNDS = 24, SCALE_MAX = 32, UNIT = 1024, FOLDS = 3, EXAMPLES_MIN = 16 };
-enum { NETWORK_AT = 2 * COST_COUNT, STORED_BYTES = NETWORK_AT + 2 };
+enum { NETWORK_AT = 2 * COST_COUNT, STORED_BYTES = NETWORK_AT + 2, LIVE_KEY = 1 };
 
 /* The prior counts as much as this many examples that consist of one constant. */
 #define PRIOR_EXAMPLES 1.0
@@ -28,7 +29,8 @@ const struct cost_scales *cost_fit_shipped(void)
     static const struct cost_scales shipped = {{
 #include "planner/learn/default_scales.def"
                                                },
-                                               .network = 1};
+                                               .network = 1,
+                                               .live = {1, 1, 1}};
     return &shipped;
 }
 
@@ -137,8 +139,7 @@ bool cost_fit_improve(struct cost_example *examples, uint32_t count, struct cost
     if (cost_fit_error(examples, held_count, &candidate) >=
         ERROR_SHARE_MAX * cost_fit_error(examples, held_count, scales))
         return false;
-    candidate.network = scales->network;
-    *scales = candidate;
+    memcpy(scales->of, candidate.of, sizeof scales->of);
     return true;
 }
 
@@ -150,15 +151,45 @@ void cost_fit_add_wait(struct network_waits *waits, double predicted_us, double 
     waits->log_sum += log1p(fmin(measured_us / predicted_us, SCALE_MAX));
 }
 
-bool cost_fit_improve_network(const struct network_waits *waits, struct cost_scales *scales)
+static bool improve_scale(const struct network_waits *waits, float *current)
 {
     if (waits->count < EXAMPLES_MIN)
         return false;
     double scale = fmax(expm1(waits->log_sum / waits->count), NETWORK_SCALE_MIN);
-    if (fabs(log(scale / (double)scales->network)) < M_LN2)
+    if (fabs(log(scale / (double)*current)) < M_LN2)
         return false;
-    scales->network = clamp_scale(scale);
+    *current = clamp_scale(scale);
     return true;
+}
+
+bool cost_fit_improve_network(const struct network_waits *waits, struct cost_scales *scales)
+{
+    return improve_scale(waits, &scales->network);
+}
+
+/* A cause counts only if it is a third of the prediction, or the other errors would drown it. */
+void cost_fit_add_live(struct live_times *times, const struct cost_actual *row,
+                       const struct cost_scales *scales)
+{
+    double us[LIVE_COSTS], predicted_us = cost_fit_predict(&row->example, scales);
+    for (enum live_cost cost = 0; cost < LIVE_COSTS; cost++) {
+        us[cost] = (double)row->live[cost] * live_cost_unit_us(cost);
+        predicted_us += us[cost];
+    }
+    /* A scan without disk reads has waited only for a core. */
+    double waited_us = row->live[LIVE_DISK_READ] > 0 ? row->measured.storage : 0;
+    double excess_us = row->measured.cpu + waited_us - predicted_us;
+    for (enum live_cost cost = 0; cost < LIVE_COSTS; cost++)
+        if (3 * us[cost] >= predicted_us && us[cost] >= MODEL_LEAST_US)
+            cost_fit_add_wait(&times->of[cost], us[cost], fmax(us[cost] + excess_us, 0));
+}
+
+bool cost_fit_improve_live(const struct live_times *times, struct cost_scales *scales)
+{
+    bool is_improved = false;
+    for (enum live_cost cost = 0; cost < LIVE_COSTS; cost++)
+        is_improved |= improve_scale(&times->of[cost], &scales->live[cost]);
+    return is_improved;
 }
 
 static uint64_t hash_constants(void)
@@ -176,6 +207,10 @@ void cost_fit_save(struct learned_store *store, const struct cost_scales *scales
     for (size_t k = 0; k < COST_COUNT; k++)
         store_le16(bytes + 2 * k, (uint16_t)lroundf(scales->of[k] * UNIT));
     learned_store_put(store, LEARNED_COSTS, hash_constants(), bytes, sizeof bytes, now_us);
+    uint8_t live[2 * LIVE_COSTS];
+    for (size_t k = 0; k < LIVE_COSTS; k++)
+        store_le16(live + 2 * k, (uint16_t)lroundf(scales->live[k] * UNIT));
+    learned_store_put(store, LEARNED_COSTS, LIVE_KEY, live, sizeof live, now_us);
 }
 
 void cost_fit_load(struct learned_store *store, struct cost_scales *out)
@@ -183,6 +218,10 @@ void cost_fit_load(struct learned_store *store, struct cost_scales *out)
     uint8_t bytes[STORED_BYTES];
     size_t size = learned_store_get(store, LEARNED_COSTS, hash_constants(), bytes, sizeof bytes);
     *out = *cost_fit_shipped();
+    uint8_t live[2 * LIVE_COSTS];
+    if (learned_store_get(store, LEARNED_COSTS, LIVE_KEY, live, sizeof live) == sizeof live)
+        for (size_t k = 0; k < LIVE_COSTS; k++)
+            out->live[k] = clamp_scale((double)load_le16(live + 2 * k) / UNIT);
     if (size != sizeof bytes)
         return;
     out->network = clamp_scale((double)load_le16(bytes + NETWORK_AT) / UNIT);

@@ -6,7 +6,7 @@
 #ifndef CAIRN_PLANNER_LEARN_COST_FIT_H
 #define CAIRN_PLANNER_LEARN_COST_FIT_H
 
-#include "planner/cost/model.h"
+#include "planner/cost/actual.h"
 #include "planner/cost/scales.h"
 #include "planner/learn/learned_store.h"
 
@@ -35,6 +35,15 @@ struct network_waits {
 void cost_fit_add_wait(struct network_waits *waits, double predicted_us, double measured_us);
 /* Replaces the network's scale if it is off by a factor of two. Returns whether it did. */
 bool cost_fit_improve_network(const struct network_waits *waits, struct cost_scales *scales);
+
+/* The time of pipelines that the scaled constants do not explain, by its main cause. */
+struct live_times {
+    struct network_waits of[LIVE_COSTS];
+};
+void cost_fit_add_live(struct live_times *times, const struct cost_actual *row,
+                       const struct cost_scales *scales);
+/* Replaces each scale of live_cost.h that is off by a factor of two. Returns whether one was. */
+bool cost_fit_improve_live(const struct live_times *times, struct cost_scales *scales);
 
 void cost_fit_save(struct learned_store *store, const struct cost_scales *scales, uint64_t now_us);
 /* Reads the saved scales, or the shipped ones if there are none. */

@@ -5,6 +5,8 @@
 
 #include "planner/learn/row_counts.h"
 
+struct kv_schema;
+
 /* The planner resets this for each statement. Its arrays are in the planner's arena. */
 struct learning_result {
     bool has_large_table; /* Without one, nothing learned is applied. */
@@ -20,9 +22,10 @@ struct learning_result {
 struct plan_learning {
     struct learned_store *store; /* If it is NULL, only the shipped costs are used. */
     bool only_observes;          /* Nothing learned is applied, but the plan can be learned from. */
-    /* If this is set, a statement that joins a large table takes only_observes from it. */
-    bool (*prefers_formulas)(void *ctx);
-    void *ctx;
+    bool starts_with_formulas;   /* A statement that reads a large table sets only_observes. */
+    uint64_t cache_bytes, memory_bytes; /* The block cache, and the statement's memory limit. */
+    /* Returns the share of outdated row versions. `ctx` is planner_options.ctx. It may be NULL. */
+    float (*changed_share)(void *ctx, const struct kv_schema *schema);
     struct learning_result result;
 };
 

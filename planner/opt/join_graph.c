@@ -10,6 +10,7 @@
 
 #include "base/runtime/compute.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/learned_rows.h"
 #include "types/expr/imply.h"
 
 enum { KEYS_TOGETHER_MAX = 16 };
@@ -153,7 +154,9 @@ static double selectivity_from_selected_keys(struct planner *p, const struct gro
     double share = 0;
     for (int side = 0; side < 2 && share <= 0; side++) {
         const struct unit *u = &g->units[side ? last_of(e->units) : first_of(e->units)];
-        struct picked picked = {u->rel, e->keys[side], u->terms, u->n_terms, u->node->rows};
+        /* The row model assumes that a join grows with the correction of each input. */
+        double rows = fmax(u->node->rows / learned_correction(p, u->node), fmin(u->node->rows, 1));
+        struct picked picked = {u->rel, e->keys[side], u->terms, u->n_terms, rows};
         share = u->rel ? picked_share(p, &picked, e->keys[!side]) : 0;
     }
     return share;

@@ -430,7 +430,9 @@ void lsm_stats_get(const struct lsm *lsm, struct lsm_stats *out)
         out->memtable_rows += lsm->frozen[i]->count;
         out->memtable_bytes += memtable_bytes(lsm->frozen[i]);
     }
-    out->rows_est = lsm_count_estimate(lsm).live_rows;
+    struct lsm_count count = lsm_count_estimate(lsm);
+    out->rows_est = count.live_rows;
+    out->outdated_share = (float)(count.versions - count.live_rows) / (float)(count.versions + 1);
     out->runs = lsm->version->n_runs;
     for (size_t r = 0; r < lsm->version->n_runs; r++)
         out->files += lsm->version->runs[r].n_files;

@@ -152,6 +152,7 @@ struct lsm_stats {
     uint64_t files, file_bytes, runs;
     uint64_t flushes, compactions, bytes_flushed, bytes_compacted;
     bool awaits_horizon; /* Much space can be freed if the horizon moves on. */
+    float outdated_share; /* Of the stored row versions, as far as they are known. */
 };
 void lsm_stats_get(const struct lsm *lsm, struct lsm_stats *out);
 

@@ -134,6 +134,7 @@ void store_close(struct task *task, struct store *store);
 void store_end_waits(struct task *task, struct store *store);
 
 uint32_t store_node_id(const struct store *store);
+uint64_t store_block_cache_bytes(const struct store *store);
 uint32_t store_boot_epoch(const struct store *store);
 const uint8_t *store_cluster_id(const struct store *store); /* 16 bytes */
 struct env *store_env(const struct store *store);

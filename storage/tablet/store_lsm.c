@@ -62,3 +62,8 @@ struct lsm_backlog store_lsm_backlog(struct task *task, struct store *store)
     call_groups(task, store, measure_group, &pass);
     return pass.totals;
 }
+
+uint64_t store_block_cache_bytes(const struct store *store)
+{
+    return store->config.block_cache_bytes;
+}

@@ -3,8 +3,9 @@
 # rotation, rejection of wrong keys, repair of corruption, and encrypted backups. A marker value
 # must not appear in plaintext in any file.
 . "$(dirname "$0")/common.sh"
-# Even these small tables get pages and partitioned indexes, and their lookups are prefetched.
-OPTIMIZATIONS=paged_block_bytes=eager,partitioned_index_bytes=eager,index_part_bytes=eager,prefetch_lookups=eager start_cluster "$1"
+# Even these small tables get pages and partitioned indexes, and their lookups are prefetched. Their
+# statements get a plan history.
+OPTIMIZATIONS=paged_block_bytes=eager,partitioned_index_bytes=eager,index_part_bytes=eager,prefetch_lookups=eager,learning_table_rows=1,plan_trial_rows=1,learning_warmup_rows=1,learning_execution_rows=1 start_cluster "$1"
 KEY=$DIR/key
 new_key() { od -An -tx1 -N32 /dev/urandom | tr -d ' \n' && echo; }
 q() { sql "$(node_url "${AT:-1}")" -c "$1" 2>&1; }
@@ -27,6 +28,10 @@ new_key >"$KEY"
 q 'CREATE TABLE t (k text PRIMARY KEY, v text) WITH (tablets = 3)'
 fill 1 300
 q 'EXPLAIN (PIN) SELECT k AS "MARKER" FROM t' >/dev/null
+for _ in $(seq 20); do echo 'SELECT max(v) AS "MARKER" FROM t;'; done | sql "$(node_url 1)" >/dev/null
+has_plain_history() { [ "$(marked -s "$(node_store 1)/LEARNED")" -eq 1 ]; }
+restart 1
+eventually has_plain_history
 ends 6 '3 of 3 nodes are not encrypted' encryption status
 ends 5 'no node encrypts' encryption rotate
 check 'plain' true "$([ "$(marked "$(node_store 1)")" -gt 0 ] && echo true)"
@@ -38,8 +43,8 @@ fill 301 600
 ends 6 'unencrypted or has an older key' encryption status
 AT=1 count >/dev/null
 ends 0 'have all data encrypted with their newest key' encryption rewrite --wait
-has_encrypted_pins() { [ "$(marked "$(node_store "$1")/LEARNED")" -eq 0 ]; }
-for n in 1 2 3; do eventually has_encrypted_pins $n; done
+has_encrypted_history() { [ "$(marked "$(node_store "$1")/LEARNED")" -eq 0 ]; }
+for n in 1 2 3; do eventually has_encrypted_history $n; done
 check 'no replaced file is still open' '' "$(for n in 1 2 3; do find "/proc/$(node_pid $n)/fd" -lname '*/sst/* (deleted)' -printf '%l '; done)"
 check 'rewritten' '600 0' "$(count) $(marked "$(node_store 1)" "$(node_store 2)" "$(node_store 3)")"
 
@@ -70,7 +75,7 @@ for file in "$(node_store 3)"/KEYS "$(node_store 3)"/sst/*.sst; do
 done
 start_node 3 --store-key "file:$KEY"
 eventually sql "$(node_url 3)" -c 'ANALYZE t'
-check 'the encrypted pins are read' 0 "$(grep -c cost_model_not_read "$(node_store 3).log")"
+check 'the encrypted plan history is read' 0 "$(grep -c cost_model_not_read "$(node_store 3).log")"
 check 'through the damaged node' 900 "$(AT=3 count)"
 eventually status encryption rewrite --wait
 ends 0 'have all data encrypted with their newest key' encryption status

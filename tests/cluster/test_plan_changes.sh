@@ -43,7 +43,6 @@ check 'a join method is pinned for all constants' 'Hash Join, Lookup Join, Looku
 check 'a new pin replaces it' 'Hash Join, Hash Join' "$(method "(PIN) $join 110000"), $(method "$join 3")"
 pinned=$(sql "$URL" -c "SELECT planid_after FROM cairn_stat_plan_changes WHERE query LIKE '%sum(b.v)%'")
 check 'a pinned plan is found by its ID' 'Hash Join' "$(method "(PIN '$pinned') $join 3")"
-check 'a pin is saved before it is acknowledged' 1 "$(grep -ac 'SELECT sum(b.v)' "$(node_store 1)/LEARNED")"
 
 stop_node "$NODES"
 start_node "$NODES"

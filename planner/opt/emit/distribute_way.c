@@ -3,7 +3,9 @@
 
 #include "base/config/optimization.h"
 #include "base/encoding/key_bucket.h"
+#include "planner/cost/live_cost.h"
 #include "planner/opt/emit/distribute_int.h"
+#include "planner/opt/node/learned_rows.h"
 
 /* Costs in microseconds. A transfer includes encoding, the network and decoding. */
 #define START_COST 300.0
@@ -25,9 +27,10 @@ static double count_nodes(const struct planner *p)
     return p->opt->node_count ? p->opt->node_count : REPLICAS;
 }
 
-static double transfer_cost(double rows, const struct pnode *n)
+static double transfer_cost(const struct planner *p, double rows, const struct pnode *n)
 {
-    return rows * (ROW_COST + (double)n->work.width * BYTE_COST);
+    return rows * (ROW_COST + (double)n->work.width * BYTE_COST) *
+           live_cost_transfer_scale(learned_scales(p));
 }
 
 static double unfiltered_cost(const struct pnode *n, double growth)
@@ -73,7 +76,7 @@ double way_fetch_cost(const struct planner *p, const struct pnode *n)
     double rows = n->kind == PLAN_OP_SCAN && n->n_tests ? n->fetched : n->scanned;
     double requests = n->kind == PLAN_OP_SCAN ? 1 : ceil(n->child[0]->rows / BATCH_ROWS);
     return REQUEST_COST +
-           share * (transfer_cost(rows, n) + requests * n->schema->n_shards * REQUEST_COST);
+           share * (transfer_cost(p, rows, n) + requests * n->schema->n_shards * REQUEST_COST);
 }
 
 /* ---- partitioning ---- */
@@ -203,7 +206,7 @@ struct way way_gather(struct planner *p, const struct way *from)
     double weight = (way_weight(p, from) + (1 + count_nodes(p)) / 2) / 2;
     return (struct way){.node = distribute_exchange(p, from->node, details),
                         .cost = from->cost + START_COST * way_instance_count(p, from) +
-                                weight * transfer_cost(from->node->rows, from->node)};
+                                weight * transfer_cost(p, from->node->rows, from->node)};
 }
 
 struct way way_replicate(struct planner *p, const struct ways *from, const struct way *reader)
@@ -218,7 +221,7 @@ struct way way_replicate(struct planner *p, const struct ways *from, const struc
         rows * (double)n->work.width > (double)OPTIMIZATION(broadcast_bytes))
         return read;
     double cost =
-        from->gateway.cost + unfiltered_cost(n, from->growth) + transfer_cost(rows, n) * copies;
+        from->gateway.cost + unfiltered_cost(n, from->growth) + transfer_cost(p, rows, n) * copies;
     if (read.node && OPTIMIZATION_CHOOSES(whole_table_reads, read.cost <= cost))
         return read;
     struct pexchange details = {.kind = PLAN_EXCHANGE_BROADCAST};
@@ -249,7 +252,7 @@ struct way way_shuffle(struct planner *p, const struct way *from, double growth,
     double rows = from->node->rows * growth;
     double cost =
         START_COST * way_instance_count(p, from) * (1 + way_instance_count(p, &way)) +
-        way_weight(p, from) * (transfer_cost(rows, from->node) + rows * PARTITION_ROW_COST +
+        way_weight(p, from) * (transfer_cost(p, rows, from->node) + rows * PARTITION_ROW_COST +
                                unfiltered_cost(from->node, growth));
     way.node = distribute_exchange(p, from->node, details);
     way.cost = from->cost + (OPTIMIZATION_IS_FORCED(shuffles) ? cost / FORCED_FACTOR : cost);

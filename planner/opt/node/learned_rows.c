@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/cost/choice.h"
+#include "planner/cost/live_cost.h"
 #include "planner/learn/cost_fit.h"
 #include "planner/opt/node/cost_inputs.h"
 #include "planner/opt/node/estimate.h"
@@ -56,8 +57,7 @@ void learned_begin(struct planner *p)
         result->has_large_table = is_large_table(p, p->b->rels[i]);
     if (!result->has_large_table)
         return;
-    if (learning->prefers_formulas && p->b->n_rels > 1)
-        learning->only_observes = learning->prefers_formulas(learning->ctx);
+    learning->only_observes |= learning->starts_with_formulas;
     const struct row_hints *hints = p->opt->judge->given;
     result->learns_rows = learning->store && !(hints && hints->n);
     for (uint32_t i = 0; i < p->b->n_rels && result->learns_rows; i++)
@@ -84,6 +84,19 @@ const struct cost_scales *learned_scales(const struct planner *p)
 {
     const struct plan_learning *learning = learning_of(p);
     return learning ? learning->result.scales : NULL;
+}
+
+void learned_add_live_costs(const struct planner *p, const struct pnode *n,
+                            const struct cost_rows *rows, struct cost_time *run,
+                            struct cost_time *build)
+{
+    const struct plan_learning *learning = learning_of(p);
+    if (!learned_scales(p) || !learning->changed_share || !OPTIMIZATION(live_costs))
+        return;
+    struct live_state state = {(double)learning->cache_bytes, (double)learning->memory_bytes};
+    if (n->kind == PLAN_OP_SCAN && n->schema && n->scanned >= BATCH_ROWS)
+        state.changed_share = (double)learning->changed_share(p->opt->ctx, n->schema);
+    live_cost_add(&state, learning->result.scales, n->kind, &n->work, rows, run, build);
 }
 
 /* ---- scopes ---- */
@@ -149,6 +162,17 @@ const struct pnode *learned_source(const struct pnode *n)
 static bool applies_to(const struct scope_factor *factor, const struct pnode *n)
 {
     return !(factor->members & ~n->learned_members);
+}
+
+double learned_correction(const struct planner *p, const struct pnode *n)
+{
+    const struct learning_result *state = learned_state(p);
+    const struct pnode *source = state ? learned_source(n) : NULL;
+    double sum = 0;
+    for (uint32_t i = 0; source && i < source->learned->count; i++)
+        if (applies_to(&source->learned->factors[i], source))
+            sum += state->model.factors[source->learned->factors[i].number].planned.value;
+    return exp(sum);
 }
 
 void learned_inherit(struct planner *p, struct learned_scope *scope, uint64_t members,

@@ -36,6 +36,12 @@ struct learned_scope {
 
 /* Decides what applies to the statement. Call it when the used columns are known. */
 void learned_begin(struct planner *p);
+/* Returns the factor by which learning has changed the rows of `n`. */
+double learned_correction(const struct planner *p, const struct pnode *n);
+/* Adds the costs of planner/cost/live_cost.h to those of `n`, if trained costs apply. */
+void learned_add_live_costs(const struct planner *p, const struct pnode *n,
+                            const struct cost_rows *rows, struct cost_time *run,
+                            struct cost_time *build);
 /* Returns the statement's state if it learns row counts, and otherwise NULL. */
 struct learning_result *learned_state(const struct planner *p);
 /* Returns the trained scales of the cost constants, or NULL. */

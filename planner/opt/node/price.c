@@ -121,6 +121,7 @@ void node_price(struct planner *p, struct pnode *n)
         .asked = (double)n->work.asked,
         .out = n->rows};
     cost_op_scaled(&p->opt->machine, learned_scales(p), n->kind, &n->work, &rows, &run, &build);
+    learned_add_live_costs(p, n, &rows, &run, &build);
     run.network = limit_network_cost(p, n, run.network);
     n->startup = cost_sum(&build) + price_large_build(n);
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);

@@ -15,6 +15,7 @@ struct training {
     struct sql_node *node;
     struct cost_scales scales;
     struct network_waits waits;
+    struct live_times live;
     bool is_improved;
     uint32_t offered_count, count;
     struct cost_example examples[EXAMPLES_MAX];
@@ -25,6 +26,7 @@ static void offer(void *arg, uint64_t shape, const char *operators, uint64_t see
                   const struct cost_actual *row)
 {
     struct training *t = arg;
+    cost_fit_add_live(&t->live, row, &t->scales);
     if (!cost_example_counts(&row->example))
         return;
     /* An exchange also waits for the work of other nodes, and a write for its replication. */
@@ -52,6 +54,7 @@ static void fit(struct task *task, void *arg)
     struct training *t = arg;
     t->is_improved = cost_fit_improve(t->examples, t->count, &t->scales);
     t->is_improved |= cost_fit_improve_network(&t->waits, &t->scales);
+    t->is_improved |= cost_fit_improve_live(&t->live, &t->scales);
 }
 
 void cost_training_run(struct task *task, struct sql_node *node, struct learned_store *store)
@@ -67,7 +70,10 @@ void cost_training_run(struct task *task, struct sql_node *node, struct learned_
     if (t->is_improved) {
         cost_fit_save(store, &t->scales, env_wall_us(node->env));
         log_event(node->log, LOG_INFO, "cost_model_fitted", LOG_U64("pipelines", t->count),
-                  LOG_U64("network_percent", (uint64_t)(100 * t->scales.network)));
+                  LOG_U64("network_percent", (uint64_t)(100 * t->scales.network)),
+                  LOG_U64("disk_percent", (uint64_t)(100 * t->scales.live[LIVE_DISK_READ])),
+                  LOG_U64("spill_percent", (uint64_t)(100 * t->scales.live[LIVE_SPILLED_BYTE])),
+                  LOG_U64("receive_percent", (uint64_t)(100 * t->scales.live[LIVE_RECEIVED_BYTE])));
     }
     free(t);
 }

@@ -4,6 +4,7 @@
 #include "planner/catalog/role_predefined.h"
 #include "planner/cost/plan_memory_codec.h"
 #include "server/sql/learn/learning.h"
+#include "server/sql/learn/plan_pin.h"
 #include "server/sql/session/session_role.h"
 
 struct plan_change {
@@ -16,7 +17,8 @@ static struct plan_change describe_change(const struct plan_trial *trial)
 {
     const struct trial_candidate *all = trial->candidates;
     bool is_reverted = trial->winner != CANDIDATE_PROPOSED;
-    enum candidate_kind rival = is_reverted ? CANDIDATE_PROPOSED : CANDIDATE_FORMULAS;
+    enum candidate_kind rival =
+        is_reverted && all[CANDIDATE_PROPOSED].plan_id ? CANDIDATE_PROPOSED : CANDIDATE_FORMULAS;
     if (all[rival].plan_id && all[rival].plan_id != all[trial->winner].plan_id) {
         const char *verdict = is_reverted ? "reverted" : "learned";
         return (struct plan_change){trial->state == TRIAL_OPEN ? "testing" : verdict,
@@ -82,9 +84,23 @@ static void add_rows(struct view *v, struct learned_store *store, enum learned_k
     buf_done(&copies);
 }
 
+static void add_catalog_pins(struct view *v)
+{
+    struct catalog *catalog = v->session->view.catalog;
+    const struct cat_object *object;
+    struct plan_memory pin;
+    for (uint64_t at = 0; (object = catalog_next_of(catalog, CLASS_PLAN_PIN, &at));) {
+        if (!plan_pin_decode(object, &pin))
+            continue;
+        pin.db_oid = object->db_oid;
+        add_row(v, &pin, pin.trials, (struct plan_change){.status = "pinned"});
+    }
+}
+
 int view_plan_changes(struct view *v, struct err *err)
 {
     struct learned_store *store = learning_store(v->session->node);
+    add_catalog_pins(v);
     if (store) {
         add_rows(v, store, LEARNED_PLAN_PINS);
         add_rows(v, store, LEARNED_PLAN_HISTORY);

@@ -12,6 +12,9 @@
 #include "planner/cost/plan_memory.h"
 #include "server/sql/learn/learning.h"
 #include "server/sql/run/statistics_keyed.h"
+#include "server/sql/session/session_admission.h"
+#include "storage/kv_unflushed.h"
+#include "storage/tablet/store.h"
 
 /* The values of the setting cost_model. */
 enum { SETTING_ANALYTIC, SETTING_DEFAULT, SETTING_LOCAL };
@@ -293,11 +296,19 @@ static const struct cost_model *give_model(struct cost_judge *judge)
     return j->held ? &j->held->model : NULL;
 }
 
+static float estimate_changed_share(void *session, const struct kv_schema *schema)
+{
+    return kv_outdated_share_est(((struct session *)session)->node->kv, schema);
+}
+
 void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
                         struct planner_options *options)
 {
     options->machine = cost_models_machine(task, s->node);
     *j = (struct session_judge){.judge = {session_keyed_rows, give_model}, .session = s};
+    j->learning.cache_bytes = s->node->store ? store_block_cache_bytes(s->node->store) : UINT64_MAX;
+    j->learning.memory_bytes = session_statement_limit(s);
+    j->learning.changed_share = estimate_changed_share;
     options->judge = &j->judge;
     options->seed = (uint32_t)s->settings->s.plan_seed;
     if (s->settings->s.cost_model != SETTING_ANALYTIC)

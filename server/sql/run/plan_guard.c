@@ -5,19 +5,28 @@
 
 #include "base/config/optimization.h"
 #include "base/hash.h"
+#include "executor/exec_limit.h"
 #include "parser/normalize.h"
 #include "planner/cost/plan_memory_codec.h"
 #include "server/sql/learn/learning.h"
+#include "server/sql/learn/plan_pin.h"
 #include "server/sql/monitor/measurement.h"
 #include "server/sql/monitor/plan_outline.h"
+#include "server/sql/run/portal_snapshot.h"
 #include "storage/tablet/store.h"
 
 enum {
-    /* An earlier plan is not tried if its estimate is this many times the proposal's real time. */
+    /* An earlier plan is not tried if its estimate is this many times the current plan's time. */
     RISK_FACTOR = 100,
     /* The totals of a decided trial are updated about once in this much execution time. */
     TOTALS_INTERVAL_US = 50000,
     SENT_BYTE_NS = 4, /* The time to encode and send a byte, which no operator measures. */
+    /* A proposal is not tried if its estimate is this many times the formulas' measured time. */
+    PROPOSAL_RISK_FACTOR = 3,
+    UNMEASURED_GAIN_FACTOR = 4, /* Without a measured time, the gain must be this much larger. */
+    /* On one node, only disks, locks and other load make the elapsed time exceed the CPU time. */
+    LOCAL_ELAPSED_FACTOR = 20,
+    ELAPSED_SLACK_NS = 5000000,
     DATA_CHANGES_MIN = 1 << 14,
 };
 
@@ -53,19 +62,26 @@ bool plan_guard_load(const struct sql_node *node, enum learned_kind kind, uint64
     return plan_memory_decode(bytes, size, out);
 }
 
+void plan_guard_label(const struct session *s, struct plan_memory *memory, const char *text,
+                      size_t len)
+{
+    memory->db_oid = s->db_oid;
+    memory->role_oid = s->role_oid;
+    if (memory->text[0] || !text || s->settings->s.track_statements == TRACK_NONE)
+        return;
+    struct buf bytes = {0};
+    unsigned flags = s->settings->s.standard_conforming_strings ? 0 : NORMALIZE_BACKSLASHES;
+    normalize_statement(text, len, flags | NORMALIZE_COMPACT, sizeof memory->text - sizeof "...",
+                        &bytes);
+    memcpy(memory->text, buf_text(&bytes), bytes.len + 1);
+    buf_done(&bytes);
+}
+
 void plan_guard_save(const struct session *s, enum learned_kind kind, uint64_t key,
                      struct plan_memory *memory, const char *text, size_t len)
 {
     struct buf bytes = {0};
-    if (!memory->text[0] && text && s->settings->s.track_statements != TRACK_NONE) {
-        unsigned flags = s->settings->s.standard_conforming_strings ? 0 : NORMALIZE_BACKSLASHES;
-        normalize_statement(text, len, flags | NORMALIZE_COMPACT,
-                            sizeof memory->text - sizeof "...", &bytes);
-        memcpy(memory->text, buf_text(&bytes), bytes.len + 1);
-        buf_reset(&bytes);
-    }
-    memory->db_oid = s->db_oid;
-    memory->role_oid = s->role_oid;
+    plan_guard_label(s, memory, text, len);
     plan_memory_encode(memory, &bytes);
     learned_store_put(learning_store(s->node), kind, key, bytes.data, bytes.len,
                       env_wall_us(s->node->env));
@@ -87,7 +103,7 @@ int plan_guard_follow(struct task *task, struct guarded_planning *g, const struc
     struct cost_judge *judge = &g->judge->judge;
     judge->guide = guide;
     int rc = run_planner(task, g, out, err);
-    if (!rc && judge->taken.id != guide->id) {
+    if (!rc && !plan_guide_allows(guide, &judge->taken)) {
         session_judge_use_formulas(g->judge);
         rc = run_planner(task, g, out, err);
     }
@@ -113,25 +129,47 @@ static int plan_pinned(struct task *task, struct guarded_planning *g,
 {
     g->remark = "pinned";
     int rc = plan_guard_follow(task, g, guide, out, err);
-    if (rc || g->judge->judge.taken.id == guide->id || is_only_described(g))
+    if (rc || plan_guide_allows(guide, &g->judge->judge.taken) || is_only_described(g))
         return rc;
     g->remark = "the pinned plan is not possible";
     const struct sql_node *node = g->judge->session->node;
-    if (learning_is_new_warning(node, hash_combine(g->result.query_id, g->pins_version)))
+    if (learning_is_new_warning(node, hash_combine(g->result.query_id, guide->id)))
         log_event(node->log, LOG_WARN, "plan_pin_ignored",
                   LOG_I64("queryid", (int64_t)g->result.query_id));
     return plan_freely(task, g, out, err);
 }
 
-static int plan_earlier(struct task *task, struct guarded_planning *g, struct plan_memory *memory,
-                        struct plan_trial *trial, struct plan *out, struct err *err)
+/* A plan, and the state that the planner left in the judge when it made it. */
+struct planned {
+    struct plan plan;
+    struct cost_judge judge;
+    struct plan_learning learning;
+};
+
+static struct planned keep_planned(const struct guarded_planning *g, const struct plan *plan)
+{
+    return (struct planned){*plan, g->judge->judge, g->judge->learning};
+}
+
+static void use_planned(struct guarded_planning *g, const struct planned *planned, struct plan *out)
+{
+    g->judge->judge = planned->judge;
+    g->judge->learning = planned->learning;
+    *out = planned->plan;
+}
+
+/* On entry, *out is the formulas' plan. It stays if the earlier plan is impossible or risky. */
+static int plan_earlier(struct task *task, struct guarded_planning *g, struct plan_trial *trial,
+                        struct plan *out, struct err *err)
 {
     const struct plan_guide *guide = &trial->candidates[CANDIDATE_EARLIER].guide;
+    struct planned formulas = keep_planned(g, out);
+    g->judge->learning.only_observes = false;
     if (plan_guard_follow(task, g, guide, out, err))
         return err->code;
-    bool is_risky =
-        trial->winner != CANDIDATE_EARLIER &&
-        plan_head(out)->cost_est > RISK_FACTOR * plan_trial_us(trial, CANDIDATE_PROPOSED);
+    bool is_risky = trial->winner != CANDIDATE_EARLIER &&
+                    !trial->candidates[trial->winner].failure_count &&
+                    plan_head(out)->cost_est > RISK_FACTOR * plan_trial_us(trial, trial->winner);
     if (g->judge->judge.taken.id == guide->id && !is_risky) {
         g->result.kinds = 1u << CANDIDATE_EARLIER;
         g->remark = "an earlier plan, which was measured to be faster";
@@ -139,36 +177,113 @@ static int plan_earlier(struct task *task, struct guarded_planning *g, struct pl
     }
     plan_trial_exclude_earlier(trial);
     if (!g->is_explain)
-        plan_guard_save(g->judge->session, LEARNED_PLAN_HISTORY, g->result.key, memory, NULL, 0);
-    return plan_freely(task, g, out, err);
+        plan_guard_save(g->judge->session, LEARNED_PLAN_HISTORY, g->result.key, g->memory, NULL, 0);
+    use_planned(g, &formulas, out);
+    return 0;
 }
 
-static void mark_as_formulas(struct guarded_planning *g)
+static float predict_us(const struct plan *plan)
 {
-    g->result.kinds = 1u << CANDIDATE_FORMULAS;
+    const struct plan_header *head = plan_head(plan);
+    float us = head->cost_est;
+    for (uint32_t i = 0; i < head->subplans.n; i++) {
+        plan_off at = plan_list_get(plan, head->subplans, i);
+        us += plan_at(plan, plan_at(plan, at, struct plan_subplan)->root, struct plan_op)->cost_est;
+    }
+    return us;
+}
+
+/* Sets *us to the time that the learned model predicts for the formulas' plan. */
+static int predict_formulas(struct task *task, struct guarded_planning *g,
+                            const struct planned *formulas, const struct planned *proposal,
+                            float *us, struct err *err)
+{
+    const struct cost_choice *choice = &proposal->judge.choice;
+    struct plan plan;
+    if (choice->dispute) { /* The forest has compared the two, and plans lack its predictions. */
+        *us = predict_us(&proposal->plan) * (float)(choice->runner_up_us / choice->chosen_us);
+        return 0;
+    }
+    g->judge->judge.guide = &formulas->judge.taken;
+    int rc = run_planner(task, g, &plan, err);
+    g->judge->judge.guide = NULL;
+    if (!rc)
+        *us = predict_us(&plan);
+    return rc;
+}
+
+/* Sets *is_better to whether the proposal is worth running in place of the formulas' plan. */
+static int weigh_proposal(struct task *task, struct guarded_planning *g,
+                          const struct plan_trial *trial, const struct planned *formulas,
+                          const struct planned *proposal, bool *is_better, struct err *err)
+{
+    const struct trial_candidate *all = trial ? trial->candidates : NULL;
+    float us = predict_us(&proposal->plan), formulas_us = 0;
+    *is_better = false;
+    /* A guide cannot reproduce how a plan moves rows, so only a trial can compare two ways. */
+    if (proposal->judge.taken.id == g->result.baseline) {
+        *is_better = all && plan_head(&proposal->plan)->fragments.n !=
+                                plan_head(&formulas->plan)->fragments.n;
+        return 0;
+    }
+    *is_better = all && (all[CANDIDATE_FORMULAS].failure_count ||
+                         (trial->state != TRIAL_WAITING &&
+                          all[CANDIDATE_PROPOSED].guide.id == proposal->judge.taken.id));
+    /* The model does not foresee skipped blocks and empty inputs, but a measurement shows them. */
+    if (*is_better || (all && trial->winner == CANDIDATE_FORMULAS &&
+                       us > PROPOSAL_RISK_FACTOR * plan_trial_us(trial, CANDIDATE_FORMULAS)))
+        return 0;
+    if (predict_formulas(task, g, formulas, proposal, &formulas_us, err))
+        return err->code;
+    /* A guide does not steer rewrites, so the model may have priced another plan. */
+    if (!proposal->judge.choice.dispute && g->judge->judge.taken.id != g->result.baseline)
+        formulas_us = all ? plan_trial_us(trial, CANDIDATE_FORMULAS) : predict_us(&formulas->plan);
+    float gain = (float)OPTIMIZATION(learned_plan_gain_percent) / 100;
+    *is_better = formulas_us > us * (1 + (all ? gain : UNMEASURED_GAIN_FACTOR * gain));
+    if (*is_better && !all)
+        g->result.limit_us = formulas_us;
+    return 0;
+}
+
+/* On entry, *out is the formulas' plan. It stays unless the model predicts a clear gain. */
+static int plan_proposal(struct task *task, struct guarded_planning *g,
+                         const struct plan_trial *trial, struct plan *out, struct err *err)
+{
+    struct planned formulas = keep_planned(g, out);
+    bool is_better;
+    if (plan_freely(task, g, out, err))
+        return err->code;
+    struct planned proposal = keep_planned(g, out);
+    if (weigh_proposal(task, g, trial, &formulas, &proposal, &is_better, err))
+        return err->code;
+    use_planned(g, is_better ? &proposal : &formulas, out);
+    g->result.kinds = 1u << CANDIDATE_PROPOSED | (is_better ? 0 : 1u << CANDIDATE_FORMULAS);
+    return 0;
+}
+
+static uint32_t count_proposal_runs(const struct plan_trial *trial)
+{
+    const struct trial_candidate *proposed = &trial->candidates[CANDIDATE_PROPOSED];
+    return (uint32_t)proposed->run_count + proposed->failure_count;
+}
+
+/* Shows the formulas' plan with learned estimates if the model agrees with it. */
+static int explain_formulas(struct task *task, struct guarded_planning *g,
+                            const struct plan_trial *trial, struct plan *out, struct err *err)
+{
+    struct planned formulas = keep_planned(g, out);
+    if (plan_freely(task, g, out, err))
+        return err->code;
+    if (g->judge->judge.taken.id == g->result.baseline &&
+        plan_head(out)->n_ops == plan_head(&formulas.plan)->n_ops)
+        return 0;
+    use_planned(g, &formulas, out);
+    if (!trial || trial->state != TRIAL_DECIDED || trial->winner != CANDIDATE_FORMULAS ||
+        !count_proposal_runs(trial))
+        return 0;
     g->remark = "the plan of the cost formulas, which was measured to be faster";
     if (g->judge->judge.choice.reason != CHOICE_NONE)
         g->judge->judge.choice.reason = CHOICE_REMEMBERED;
-}
-
-/* On entry, *out is the proposal. It stays if the formulas agree with it. */
-static int plan_by_formulas(struct task *task, struct guarded_planning *g, struct plan *out,
-                            struct err *err)
-{
-    struct session_judge proposed = *g->judge;
-    struct plan plan;
-    session_judge_use_formulas(g->judge);
-    if (run_planner(task, g, &plan, err))
-        return err->code;
-    if (g->judge->judge.taken.id == g->result.proposal &&
-        plan_head(&plan)->n_ops == plan_head(out)->n_ops) {
-        g->judge->judge = proposed.judge;
-        g->judge->learning = proposed.learning;
-        g->result.kinds |= 1u << CANDIDATE_FORMULAS;
-        return 0;
-    }
-    mark_as_formulas(g);
-    *out = plan;
     return 0;
 }
 
@@ -176,54 +291,54 @@ static bool is_worth_guarding(const struct guarded_planning *g)
 {
     const struct cost_judge *judge = &g->judge->judge;
     return (g->judge->learning.result.has_large_table || judge->choice.dispute) &&
-           judge->taken.id && !judge->is_point_query && !g->options->for_cursor &&
-           !g->options->tables_only && !is_only_described(g) &&
-           OPTIMIZATION(plan_trial_rows) != OPTIMIZATION_NEVER;
+           judge->taken.id && !judge->is_point_query && !is_only_described(g);
 }
 
-static void load_memory(struct guarded_planning *g)
+static void set_limit(struct guarded_plan *guarded, const struct plan_trial *trial)
 {
-    const struct session *s = g->judge->session;
-    if (g->memory)
+    if (!trial)
         return;
-    if (!g->result.query_id)
-        g->result.query_id = measurement_query_id(s, g->text, g->len);
-    g->memory = arena_alloc(g->arena, sizeof *g->memory);
-    g->result.store_version = version_of(s->node, LEARNED_PLAN_HISTORY);
-    plan_guard_load(s->node, LEARNED_PLAN_HISTORY, memory_key(s, g->result.query_id), g->memory);
-}
-
-/* The planner asks this before it searches for a join order, which saves a second search. */
-static bool prefers_formulas(void *arg)
-{
-    struct guarded_planning *g = arg;
-    load_memory(g);
-    return plan_memory_prefers_formulas(g->memory);
+    enum candidate_kind kind = (enum candidate_kind)__builtin_ctz(guarded->kinds);
+    bool stands_in = guarded->kinds != 1u << kind;
+    guarded->limit_us = stands_in ? 0 : plan_trial_limit_us(trial, kind);
+    guarded->is_on_trial = kind != trial->winner;
 }
 
 static int consult_memory(struct task *task, struct guarded_planning *g, struct plan *out,
                           struct err *err)
 {
-    load_memory(g);
-    struct plan_memory *memory = g->memory;
-    g->result.key = memory_key(g->judge->session, g->result.query_id);
-    if (g->judge->learning.only_observes) {
-        g->result.proposal = memory->trials->candidates[CANDIDATE_PROPOSED].guide.id;
-        g->result.is_timed = true;
-        mark_as_formulas(g);
-        return 0;
+    const struct session *s = g->judge->session;
+    if (!g->judge->learning.only_observes) { /* The forest has reordered a join of small tables. */
+        session_judge_use_formulas(g->judge);
+        if (run_planner(task, g, out, err))
+            return err->code;
     }
-    g->result.proposal = g->judge->judge.taken.id;
-    g->result.kinds = 1u << CANDIDATE_PROPOSED;
-    g->result.is_disputed = g->judge->judge.choice.dispute != 0;
-    struct plan_trial *trial = plan_memory_find(memory, g->result.proposal);
+    if (!g->result.query_id)
+        g->result.query_id = measurement_query_id(s, g->text, g->len);
+    g->result.key = memory_key(s, g->result.query_id);
+    g->result.store_version = version_of(s->node, LEARNED_PLAN_HISTORY);
+    g->result.baseline = g->judge->judge.taken.id;
+    g->result.kinds = 1u << CANDIDATE_FORMULAS;
+    g->memory = arena_alloc(g->arena, sizeof *g->memory);
+    plan_guard_load(s->node, LEARNED_PLAN_HISTORY, g->result.key, g->memory);
+    struct plan_trial *trial = plan_memory_find(g->memory, g->result.baseline);
     g->result.is_timed = plan_trial_wants_times(trial);
-    if (!trial)
-        return 0;
-    enum candidate_kind kind = g->is_explain ? trial->winner : plan_trial_next(trial);
-    if (kind == CANDIDATE_EARLIER)
-        return plan_earlier(task, g, memory, trial, out, err);
-    return kind == CANDIDATE_FORMULAS ? plan_by_formulas(task, g, out, err) : 0;
+    enum candidate_kind kind =
+        g->is_explain && trial ? trial->winner : plan_memory_next(g->memory, trial);
+    if (kind == CANDIDATE_EARLIER && trial && plan_earlier(task, g, trial, out, err))
+        return err->code;
+    if (kind == CANDIDATE_PROPOSED && plan_proposal(task, g, trial, out, err))
+        return err->code;
+    set_limit(&g->result, trial);
+    bool is_formulas = g->result.kinds >> CANDIDATE_FORMULAS & 1;
+    return g->is_explain && is_formulas ? explain_formulas(task, g, trial, out, err) : 0;
+}
+
+bool plan_guard_find_pin(const struct session *s, uint64_t query_id, struct plan_memory *out)
+{
+    return plan_pin_decode(plan_pin_find(&s->view, query_id), out) ||
+           plan_guard_load(s->node, LEARNED_PLAN_PINS, plan_guard_pin_key(s->db_oid, query_id),
+                           out);
 }
 
 int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *out,
@@ -233,17 +348,18 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
     g->pins_version = version_of(s->node, LEARNED_PLAN_PINS);
     if (!g->text || g->options->seed || g->judge->judge.given || !learning_store(s->node))
         return run_planner(task, g, out, err);
-    if (g->pins_version && !g->ignores_pin) {
+    if ((g->pins_version || plan_pin_exists(&s->view)) && !g->ignores_pin) {
         struct plan_memory *pin = arena_alloc(g->arena, sizeof *pin);
         g->result.query_id = measurement_query_id(s, g->text, g->len);
-        if (plan_guard_load(s->node, LEARNED_PLAN_PINS,
-                            plan_guard_pin_key(s->db_oid, g->result.query_id), pin))
+        if (plan_guard_find_pin(s, g->result.query_id, pin))
             return plan_pinned(task, g, &pin->trials->candidates->guide, out, err);
     }
-    g->judge->learning.prefers_formulas = prefers_formulas;
-    g->judge->learning.ctx = g;
+    if (g->options->for_cursor || g->options->tables_only ||
+        OPTIMIZATION(plan_trial_rows) == OPTIMIZATION_NEVER)
+        return run_planner(task, g, out, err);
+    g->judge->learning.starts_with_formulas = true;
     int rc = run_planner(task, g, out, err);
-    g->judge->learning.prefers_formulas = NULL;
+    g->judge->learning.starts_with_formulas = false;
     return rc || !is_worth_guarding(g) ? rc : consult_memory(task, g, out, err);
 }
 
@@ -264,13 +380,58 @@ static bool is_next(const struct sql_node *node, struct guarded_plan *guarded)
         return true;
     guarded->store_version = version;
     plan_guard_load(node, LEARNED_PLAN_HISTORY, guarded->key, &memory);
-    return guarded->kinds >> plan_trial_next(plan_memory_find(&memory, guarded->proposal)) & 1;
+    const struct plan_trial *trial = plan_memory_find(&memory, guarded->baseline);
+    set_limit(guarded, trial);
+    return guarded->kinds >> plan_memory_next(&memory, trial) & 1;
 }
 
 bool plan_guard_is_current(const struct sql_node *node, const struct cached_plan *plan)
 {
     return plan->pins_version == version_of(node, LEARNED_PLAN_PINS) &&
            (!plan->guarded || !plan->guarded->is_timed || is_next(node, plan->guarded));
+}
+
+/* ---- abandoning ---- */
+
+/* Even an immutable routine can send a notice or catch the cancellation. */
+static bool may_abandon(const struct portal *p)
+{
+    const struct cached_plan *plan = p->plan;
+    for (uint32_t i = 0; i < plan->n_depends; i++) {
+        const struct cat_object *object = catalog_view_object(&p->view, plan->depends[i]);
+        if (object && object->function)
+            return false;
+    }
+    return p->prepared && plan->flags & PLAN_READ_ONLY &&
+           !(plan->flags & (PLAN_VOLATILE | PLAN_CALLS_STABLE));
+}
+
+/* The current plan has no limit on its elapsed time, or overload would bring slower plans back. */
+static void limit_execution(const struct session *s, struct portal *p)
+{
+    const struct guarded_plan *guarded = p->plan->guarded;
+    uint64_t ns =
+        (uint64_t)(1000 * fmaxf(guarded->limit_us, (float)OPTIMIZATION(abandoned_plan_us)));
+    uint64_t elapsed_ns = (ELAPSED_SLACK_NS + ns) * (s->node->remote ? 1 : LOCAL_ELAPSED_FACTOR);
+    exec_limit_set(p->exec, ns, guarded->is_on_trial ? elapsed_ns : 0);
+}
+
+int plan_guard_run(struct task *task, struct session *s, struct portal *p,
+                   struct row_target *target, struct err *err)
+{
+    if (OPTIMIZATION(abandoned_plan) && may_abandon(p))
+        exec_limit_set(p->exec, 1, 1);
+    else if (p->plan->guarded->limit_us > 0 &&
+             OPTIMIZATION(abandoned_plan_us) != OPTIMIZATION_NEVER && may_abandon(p))
+        limit_execution(s, p);
+    int rc = portal_run(task, s, p, target, err);
+    if (!rc || !p->exec || !exec_limit_exceeded_ns(p->exec) ||
+        kv_txn_retry(session_kv(s)) != KV_RETRY_NONE)
+        return rc;
+    log_event(s->node->log, LOG_INFO, "plan_abandoned",
+              LOG_I64("queryid", (int64_t)p->plan->guarded->query_id),
+              LOG_U64("limit_us", exec_limit_exceeded_ns(p->exec) / 1000));
+    return portal_request_restart(s, "its plan is slower than a known plan", err);
 }
 
 /* ---- measuring ---- */
@@ -332,10 +493,11 @@ static void report_decision(struct task *task, struct session *s,
                             const struct guarded_plan *guarded, const struct plan_trial *trial)
 {
     const struct trial_candidate *all = trial->candidates;
-    uint64_t proposed_us = (uint64_t)plan_trial_us(trial, CANDIDATE_PROPOSED);
+    enum candidate_kind new = count_proposal_runs(trial) ? CANDIDATE_PROPOSED : CANDIDATE_FORMULAS;
+    uint64_t proposed_us = (uint64_t)plan_trial_us(trial, new);
     uint64_t winner_us = (uint64_t)plan_trial_us(trial, trial->winner);
-    if (trial->winner == CANDIDATE_FORMULAS)
-        log_event(s->node->log, LOG_INFO, "plan_pinned", LOG_U64("dispute", guarded->proposal),
+    if (trial->winner == CANDIDATE_FORMULAS && new == CANDIDATE_PROPOSED)
+        log_event(s->node->log, LOG_INFO, "plan_pinned", LOG_U64("dispute", all[new].guide.id),
                   LOG_I64("queryid", (int64_t)guarded->query_id),
                   LOG_TEXT("why", "the trained model's plan was slower than the analytic one"),
                   LOG_U64("learned_us", proposed_us), LOG_U64("analytic_us", winner_us));
@@ -343,10 +505,10 @@ static void report_decision(struct task *task, struct session *s,
         log_event(s->node->log, LOG_INFO, "plan_reverted",
                   LOG_I64("queryid", (int64_t)guarded->query_id),
                   LOG_TEXT("why", "the new plan was slower than an earlier one"),
-                  LOG_I64("new_planid", (int64_t)all[CANDIDATE_PROPOSED].plan_id),
+                  LOG_I64("new_planid", (int64_t)all[new].plan_id),
                   LOG_I64("earlier_planid", (int64_t)all[CANDIDATE_EARLIER].plan_id),
                   LOG_U64("new_us", proposed_us), LOG_U64("earlier_us", winner_us));
-    if (guarded->is_disputed)
+    if (new == CANDIDATE_PROPOSED)
         cost_models_note_trial(task, s, trial->winner == CANDIDATE_PROPOSED);
 }
 
@@ -374,7 +536,7 @@ static void record(struct task *task, struct portal *p, bool is_expensive,
     struct guarded_plan *guarded = plan->guarded;
     if (!plan->outline)
         plan->outline = plan_outline_create(&p->view, plan->exec, &plan->arena);
-    struct plan_run run = {.proposal = guarded->proposal,
+    struct plan_run run = {.baseline = guarded->baseline,
                            .kinds = guarded->kinds,
                            .guide = &guarded->guide,
                            .plan_id = plan->outline->id,
@@ -385,19 +547,29 @@ static void record(struct task *task, struct portal *p, bool is_expensive,
                            .is_expensive = is_expensive,
                            .is_failed = failure != NULL,
                            .is_canceled = failure && is_in_class(failure, "57")};
+    if (exec_limit_exceeded_ns(p->exec)) {
+        run.us = (float)exec_limit_exceeded_ns(p->exec) / 1000;
+        run.is_abandoned = true;
+        run.is_failed = run.is_canceled = false;
+    }
     guarded->is_timed = true;
     if (run.us <= 0 && (!failure || run.is_canceled)) /* It started without timing. */
         return;
+    run.is_before_learning = !version_of(s->node, LEARNED_ROWS);
     run.weight = draw_weight(s, run.us);
     struct plan_memory memory;
     plan_guard_load(s->node, LEARNED_PLAN_HISTORY, guarded->key, &memory);
     memory.query_id = guarded->query_id;
     enum memory_change change = plan_memory_note(&memory, &run);
-    guarded->is_timed =
-        is_expensive || plan_trial_wants_times(plan_memory_find(&memory, run.proposal));
+    const struct plan_trial *trial = plan_memory_find(&memory, run.baseline);
+    guarded->is_timed = is_expensive || plan_trial_wants_times(trial);
+    /* The model is asked again at its next turn, because it may have learned more by then. */
+    if (trial && trial->winner != CANDIDATE_PROPOSED && run.kinds >> CANDIDATE_FORMULAS & 1)
+        guarded->kinds = 1u << CANDIDATE_FORMULAS;
     if (change == MEMORY_UNCHANGED)
         return;
-    bool may_be_listed = p->prepared && (memory.trial_count > 1 || change == MEMORY_DECIDED);
+    bool may_be_listed =
+        p->prepared && (memory.trial_count > 1 || memory.trials->state != TRIAL_WAITING);
     plan_guard_save(s, LEARNED_PLAN_HISTORY, guarded->key, &memory,
                     may_be_listed ? p->prepared->text : NULL, may_be_listed ? p->prepared->len : 0);
     if (change == MEMORY_DECIDED)
@@ -408,7 +580,9 @@ void plan_guard_note(struct task *task, struct portal *p, const struct err *fail
 {
     if (!p->exec || !p->plan->guarded || !learning_store(p->host.session->node))
         return;
-    if (failure && !may_depend_on_plan(failure))
+    /* A forced retry says nothing about the plan. */
+    if (exec_limit_exceeded_ns(p->exec) ? OPTIMIZATION(abandoned_plan) != 0
+                                        : failure && !may_depend_on_plan(failure))
         return;
     task_mask(task);
     exec_stop(p->exec);

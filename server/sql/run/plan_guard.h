@@ -1,7 +1,7 @@
 /* plan_guard.h: applies pins and plan memory (planner/cost/plan_memory.h) to a session's
  * statements, and reports their times to it.
  *
- * The node's learned store holds all state, which makes it persistent and cluster-wide. Two
+ * The node's learned store holds plan memory, which makes it persistent and cluster-wide. Two
  * executions that end at the same moment may overwrite each other's time, which delays a decision.
  * Point queries are never measured, and other short statements only just after they are planned. */
 #ifndef CAIRN_SERVER_SQL_RUN_PLAN_GUARD_H
@@ -13,12 +13,13 @@
 struct guarded_plan {
     uint64_t query_id;
     uint64_t key;      /* Of the statement's plan memory, or 0 if the plan is not measured. */
-    uint64_t proposal; /* This field and `kinds` are those of struct plan_run. */
+    uint64_t baseline; /* This field and `kinds` are those of struct plan_run. */
     unsigned kinds;
     struct plan_guide guide;
     uint64_t store_version; /* The plan was the one to run at this version of the store. */
     bool is_timed;
-    bool is_disputed; /* The trained model chose the proposal against the cost formulas. */
+    bool is_on_trial; /* Another plan is the statement's current one. */
+    float limit_us;   /* An execution is abandoned after this long, or never if this is 0. */
 };
 
 struct guarded_planning {
@@ -46,6 +47,10 @@ int plan_guard_follow(struct task *task, struct guarded_planning *g, const struc
 void plan_guard_keep(const struct guarded_planning *g, struct cached_plan *plan);
 /* Returns false if the statement should now run another plan. */
 bool plan_guard_is_current(const struct sql_node *node, const struct cached_plan *plan);
+/* Works like portal_run for the first attempt of a portal that was just opened. If a query overruns
+ * the time of its known plan before its first rows, this asks for a retry, which gets that plan. */
+int plan_guard_run(struct task *task, struct session *s, struct portal *p,
+                   struct row_target *target, struct err *err) MUST_CHECK;
 /* Stops and records an execution that has returned all rows, or has failed with `failure`. */
 void plan_guard_note(struct task *task, struct portal *p, const struct err *failure);
 
@@ -53,7 +58,12 @@ uint64_t plan_guard_pin_key(uint32_t db_oid, uint64_t query_id);
 /* Returns false, and leaves *out empty, if the store has no valid entry with this key. */
 bool plan_guard_load(const struct sql_node *node, enum learned_kind kind, uint64_t key,
                      struct plan_memory *out);
-/* Stores `memory`, after giving it the statement's text without constants if it has no text. */
+/* Returns whether the query has a pin, either in the catalog or in the learned store. */
+bool plan_guard_find_pin(const struct session *s, uint64_t query_id, struct plan_memory *out);
+/* Sets the database and the role of `memory`, and its text without constants if it has none. */
+void plan_guard_label(const struct session *s, struct plan_memory *memory, const char *text,
+                      size_t len);
+/* Labels `memory` and stores it. */
 void plan_guard_save(const struct session *s, enum learned_kind kind, uint64_t key,
                      struct plan_memory *memory, const char *text, size_t len);
 

@@ -770,6 +770,8 @@ static int run_once(struct task *task, struct session *s, struct portal *p,
         *began = p->state == PORTAL_OPEN;
         if (!rc && target->describe && p->shape.has_rows)
             s->client->ops->describe(s->client, &p->shape);
+        if (!rc && p->plan->guarded && !p->is_retried)
+            return plan_guard_run(task, s, p, target, err);
     } else {
         *began = true;
     }

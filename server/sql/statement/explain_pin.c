@@ -4,7 +4,9 @@
 #include <inttypes.h>
 
 #include "planner/cost/plan_memory_codec.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/learn/learning.h"
+#include "server/sql/learn/plan_pin.h"
 #include "server/sql/monitor/measurement.h"
 #include "server/sql/monitor/plan_outline.h"
 #include "server/sql/statement/statement.h"
@@ -52,7 +54,10 @@ static int find_guide(struct task *task, struct guarded_planning *g,
     }
     struct learned_store *store = learning_store(g->judge->session->node);
     learned_store_each(store, LEARNED_PLAN_HISTORY, search_memory, search);
-    learned_store_each(store, LEARNED_PLAN_PINS, search_memory, search);
+    struct plan_memory *pin = arena_new(g->arena, struct plan_memory);
+    if (plan_guard_find_pin(g->judge->session, search->query_id, pin) &&
+        pin->trials->candidates->plan_id == search->plan_id)
+        search->found = pin->trials->candidates->guide;
     if (search->found.id)
         return 0;
     err_set(err, ERR_UNDEFINED_OBJECT, "plan %" PRId64 " of query %" PRId64 " is not remembered",
@@ -72,6 +77,49 @@ static int make_durable(struct task *task, struct session *s, struct err *err)
     return 0;
 }
 
+static int replace_object(struct ddl *d, uint64_t query_id, const struct plan_memory *pin,
+                          struct err *err)
+{
+    const struct cat_object *database;
+    /* The lock on the database's row orders this with other pins and with DROP DATABASE. */
+    if (ddl_begin(d, err) || ddl_take(d, d->s->db_oid, &database, err))
+        return err->code;
+    if (!database)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "database \"%s\" does not exist", d->s->database);
+    const struct cat_object *old = plan_pin_find(d->view, query_id);
+    if (old && ddl_take(d, old->oid, &old, err))
+        return err->code;
+    uint32_t oid = old ? old->oid : 0;
+    if (!old && pin && ddl_oid(d, &oid, err))
+        return err->code;
+    return old || pin ? ddl_put(d, old, pin ? plan_pin_create(oid, pin) : NULL, err) : 0;
+}
+
+/* Writes `pin` to the catalog in the session's transaction, or removes the pin if that is NULL. */
+static int change_catalog(struct task *task, struct session *s, uint64_t query_id,
+                          const struct plan_memory *pin, struct err *err)
+{
+    if (s->txn.read_only)
+        return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
+                       "cannot pin or unpin a plan in a read-only transaction");
+    struct arena arena;
+    arena_init(&arena, &s->account);
+    struct ddl d = {.task = task, .s = s, .arena = &arena};
+    int rc = replace_object(&d, query_id, pin, err);
+    ddl_done(&d);
+    return rc;
+}
+
+static int remove_from_store(struct task *task, struct session *s, uint64_t key, struct err *err)
+{
+    struct plan_memory pin;
+    if (!plan_guard_load(s->node, LEARNED_PLAN_PINS, key, &pin))
+        return 0;
+    learned_store_put(learning_store(s->node), LEARNED_PLAN_PINS, key, "", 0,
+                      env_wall_us(s->node->env));
+    return make_durable(task, s, err);
+}
+
 static int save_pin(struct task *task, struct guarded_planning *g, uint64_t query_id,
                     const struct plan *plan, struct err *err)
 {
@@ -80,8 +128,10 @@ static int save_pin(struct task *task, struct guarded_planning *g, uint64_t quer
     uint32_t count = 0;
     learned_store_each(learning_store(s->node), LEARNED_PLAN_PINS, count_pin, &count);
     uint64_t key = plan_guard_pin_key(s->db_oid, query_id);
+    for (uint64_t at = 0; catalog_next_of(s->view.catalog, CLASS_PLAN_PIN, &at);)
+        count++;
     if (count >= PINS_MAX &&
-        !plan_guard_load(s->node, LEARNED_PLAN_PINS, key, arena_new(g->arena, struct plan_memory)))
+        !plan_guard_find_pin(s, query_id, arena_new(g->arena, struct plan_memory)))
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "at most %d plans can be pinned", PINS_MAX);
     if (plan_load(s, plan, &loaded, err))
         return err->code;
@@ -92,9 +142,14 @@ static int save_pin(struct task *task, struct guarded_planning *g, uint64_t quer
     pin->trials->candidates->guide = g->judge->judge.taken;
     pin->trials->candidates->plan_id = plan_outline_create(&s->view, loaded->exec, g->arena)->id;
     cached_plan_unref(loaded);
-    plan_guard_save(s, LEARNED_PLAN_PINS, key, pin, g->text, g->len);
+    plan_guard_label(s, pin, g->text, g->len);
     g->remark = arena_printf(g->arena, "pinned for query %" PRId64, (int64_t)query_id);
-    return make_durable(task, s, err);
+    if (g->options->has_older_nodes) {
+        plan_guard_save(s, LEARNED_PLAN_PINS, key, pin, NULL, 0);
+        return make_durable(task, s, err);
+    }
+    int rc = change_catalog(task, s, query_id, pin, err);
+    return rc ? rc : remove_from_store(task, s, key, err);
 }
 
 int explain_pin(struct task *task, struct guarded_planning *g, uint64_t plan_id, struct plan *out,
@@ -127,12 +182,11 @@ int explain_unpin(struct task *task, struct session *s, const char *text, size_t
     uint64_t key = plan_guard_pin_key(s->db_oid, query_id);
     if (check_allowed(s, "EXPLAIN (UNPIN)", err))
         return err->code;
-    if (!plan_guard_load(s->node, LEARNED_PLAN_PINS, key, &pin)) {
+    if (!plan_guard_find_pin(s, query_id, &pin)) {
         err_set(err, ERR_UNDEFINED_OBJECT, "query %" PRId64 " has no pinned plan",
                 (int64_t)query_id);
         return err_hint(err, SAME_TEXT_HINT);
     }
-    learned_store_put(learning_store(s->node), LEARNED_PLAN_PINS, key, "", 0,
-                      env_wall_us(s->node->env));
-    return make_durable(task, s, err);
+    int rc = plan_pin_find(&s->view, query_id) ? change_catalog(task, s, query_id, NULL, err) : 0;
+    return rc ? rc : remove_from_store(task, s, key, err);
 }

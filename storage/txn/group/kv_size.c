@@ -15,6 +15,7 @@ struct size {
     uint16_t shard;
     uint64_t rows, bytes;
     uint64_t unflushed_rows, unflushed_bytes; /* of them; other nodes do not tell */
+    float outdated_share;
 };
 
 struct kv_sizes { /* of one group, ordered by storage and shard */
@@ -54,7 +55,7 @@ static void replace_sizes(struct kv *kv, uint32_t group, struct kv_sizes *take_s
 static struct size size_by(uint64_t storage, uint16_t shard, struct lsm_stats s)
 {
     return (struct size){storage,     shard,           s.rows_est,
-                         s.bytes_est, s.memtable_rows, s.memtable_bytes};
+                         s.bytes_est, s.memtable_rows, s.memtable_bytes, s.outdated_share};
 }
 
 static struct size size_of(uint64_t storage, uint16_t shard, const struct lsm *lsm)
@@ -286,6 +287,14 @@ uint64_t kv_largest_tablet_est(struct kv *kv, const struct kv_schema *schema)
         largest = rows > largest ? rows : largest;
     }
     return largest;
+}
+
+float kv_outdated_share_est(struct kv *kv, const struct kv_schema *schema)
+{
+    float share = 0;
+    for (uint16_t shard = 0; shard < schema->n_shards; shard++)
+        share += find_size(kv, schema, shard).outdated_share / (float)schema->n_shards;
+    return share;
 }
 
 void kv_unflushed_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows,

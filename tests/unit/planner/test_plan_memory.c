@@ -18,19 +18,21 @@ struct statement {
     uint64_t proposal, formulas, data_version;
     float us[PLANS];
     uint32_t noise_percent, runs[PLANS];
-    bool is_short, fails[PLANS], is_canceled;
+    bool is_short, fails[PLANS], is_canceled, may_abandon, is_retried;
+    float total_us;
 };
 
 static void execute(struct statement *s)
 {
-    const struct plan_trial *trial = plan_memory_find(&s->memory, s->proposal);
-    enum candidate_kind kind = plan_trial_next(trial);
+    const struct plan_trial *trial = plan_memory_find(&s->memory, s->formulas);
+    enum candidate_kind kind = plan_memory_next(&s->memory, trial);
     uint64_t plan = kind == CANDIDATE_PROPOSED ? s->proposal : s->formulas;
     if (kind == CANDIDATE_EARLIER)
         plan = trial->candidates[kind].guide.id;
     float noise = (float)prng_below(&s->prng, s->noise_percent + 1) / 100;
-    struct plan_run run = {.proposal = s->proposal,
-                           .kinds = 1u << kind | (plan == s->proposal),
+    struct plan_run run = {.baseline = s->formulas,
+                           .kinds =
+                               1u << kind | (plan == s->formulas ? 1u << CANDIDATE_FORMULAS : 0),
                            .guide = &(struct plan_guide){.id = plan},
                            .plan_id = plan,
                            .data_version = s->data_version,
@@ -39,12 +41,19 @@ static void execute(struct statement *s)
                            .is_failed = s->fails[plan],
                            .is_canceled = s->fails[plan] && s->is_canceled,
                            .is_expensive = !s->is_short};
+    float limit_us =
+        trial && s->may_abandon && !s->is_retried ? plan_trial_limit_us(trial, kind) : 0;
+    s->is_retried = run.is_abandoned = limit_us > 0 && run.us > limit_us && run.kinds == 1u << kind;
+    run.us = run.is_abandoned ? limit_us : run.us;
+    s->total_us += run.us;
     s->runs[plan]++;
     if (plan_memory_note(&s->memory, &run) != MEMORY_UNCHANGED) {
         buf_reset(&s->stored);
         plan_memory_encode(&s->memory, &s->stored);
     }
     assert_true(plan_memory_decode(s->stored.data, s->stored.len, &s->memory));
+    if (s->is_retried)
+        execute(s);
 }
 
 /* Returns how many of `count` executions used `plan`. */
@@ -117,7 +126,7 @@ static struct statement *start_after_short_plan(void)
 {
     struct statement *s = start(5000, 0);
     s->us[OLD] = 50;
-    s->proposal = OLD;
+    s->proposal = s->formulas = OLD;
     s->is_short = true;
     assert_int_equal(count_runs(s, 10, OLD), 10);
     assert_false(plan_trial_wants_times(s->memory.trials));
@@ -139,7 +148,7 @@ static void test_other_constants_keep_their_own_plan(void **state)
     struct statement *s = start_after_short_plan();
     s->us[OLD] = 50000;
     assert_int_equal(count_runs(s, 50, OLD), 1);
-    s->proposal = OLD;
+    s->proposal = s->formulas = OLD;
     s->is_short = true;
     assert_int_equal(count_runs(s, 10, OLD), 10);
 }
@@ -180,22 +189,68 @@ static void test_only_working_plan_is_found_after_many_failures(void **state)
     }
 }
 
-static void test_formulas_are_preferred_until_the_next_trial(void **state)
+/* The model agrees with the formulas twice, and then proposes another plan. */
+static struct statement *start_with_known_plan(float new_us)
 {
-    struct statement *s = start(2000, 1000);
-    count_runs(s, 10, NEW);
-    assert_true(plan_memory_prefers_formulas(&s->memory));
-    s->data_version++;
-    execute(s);
-    assert_false(plan_memory_prefers_formulas(&s->memory));
-    s->proposal = OLD;
-    s->us[OLD] = 100;
-    count_runs(s, 10, OLD);
+    struct statement *s = start(new_us, 1000);
+    s->may_abandon = true;
+    s->proposal = FORMULAS;
+    count_runs(s, 2, FORMULAS);
     s->proposal = NEW;
-    s->us[OLD] = 9000;
-    count_runs(s, 20, NEW);
-    assert_int_equal(s->memory.trials->winner, CANDIDATE_FORMULAS);
-    assert_false(plan_memory_prefers_formulas(&s->memory));
+    s->total_us = 0;
+    return s;
+}
+
+static void test_slow_plan_is_abandoned_once(void **state)
+{
+    struct statement *s = start_with_known_plan(20000);
+    assert_int_equal(count_runs(s, 100, NEW), 1);
+    assert_in_range((uint32_t)s->total_us, 101000, 101300);
+    s->data_version++;
+    s->us[NEW] = 100;
+    assert_in_range(count_runs(s, 100, NEW), 95, 100);
+}
+
+static void test_expensive_constants_do_not_lose_a_trial(void **state)
+{
+    struct statement *s = start_with_known_plan(5000);
+    s->us[FORMULAS] = 50000;
+    assert_int_equal(count_runs(s, 1, FORMULAS), 1);
+    s->us[NEW] = 100;
+    s->us[FORMULAS] = 1000;
+    assert_in_range(count_runs(s, 50, NEW), 45, 50);
+}
+
+static void test_winner_is_abandoned_for_the_formulas(void **state)
+{
+    struct statement *s = start_with_known_plan(100);
+    assert_int_equal(count_runs(s, 20, NEW), 20);
+    s->us[NEW] = 1e6f;
+    s->total_us = 0;
+    assert_int_equal(count_runs(s, 20, NEW), 1);
+    assert_in_range((uint32_t)s->total_us, 21000, 21500);
+}
+
+static void test_one_trial_at_a_time_and_each_ends(void **state)
+{
+    for (uint32_t seed = 0; seed < SEEDS; seed++) {
+        struct statement *s = start(900, 1000);
+        prng_init(&s->prng, seed);
+        s->us[OLD] = 1100;
+        s->noise_percent = 100;
+        s->may_abandon = seed % 2;
+        uint32_t ages[PLANS] = {0};
+        for (uint32_t i = 0; i < 100; i++) {
+            s->formulas = prng_below(&s->prng, 1 + i) < 3 ? OLD : FORMULAS;
+            execute(s);
+            for (uint64_t plan = OLD; plan < PLANS; plan++) {
+                const struct plan_trial *trial = plan_memory_find(&s->memory, plan);
+                ages[plan] = trial && trial->state == TRIAL_OPEN ? ages[plan] + 1 : 0;
+                assert_in_range(ages[plan], 0, TRIAL_AGE_MAX);
+            }
+            assert_false(ages[OLD] && ages[FORMULAS]);
+        }
+    }
 }
 
 static void test_noise_rarely_reverts_a_plan(void **state)
@@ -231,7 +286,10 @@ int main(void)
         cmocka_unit_test(test_failing_challenger_runs_once),
         cmocka_unit_test(test_failing_proposal_is_given_up),
         cmocka_unit_test(test_only_working_plan_is_found_after_many_failures),
-        cmocka_unit_test(test_formulas_are_preferred_until_the_next_trial),
+        cmocka_unit_test(test_slow_plan_is_abandoned_once),
+        cmocka_unit_test(test_expensive_constants_do_not_lose_a_trial),
+        cmocka_unit_test(test_winner_is_abandoned_for_the_formulas),
+        cmocka_unit_test(test_one_trial_at_a_time_and_each_ends),
         cmocka_unit_test(test_noise_rarely_reverts_a_plan),
         cmocka_unit_test(test_model_is_rejected)};
     return cmocka_run_group_tests(tests, NULL, NULL);

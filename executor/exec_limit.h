@@ -1,0 +1,24 @@
+/* exec_limit.h: bounds the time that an execution may take to produce its first rows.
+ *
+ * Operators count CPU time between batches, including that of parallel workers, so other load does
+ * not bring the limit closer. A watchdog fiber bounds the elapsed time, which covers disks and
+ * other nodes. A task deadline cannot do that, because remote fragments inherit it and would keep
+ * it after the first rows. */
+#ifndef CAIRN_EXECUTOR_EXEC_LIMIT_H
+#define CAIRN_EXECUTOR_EXEC_LIMIT_H
+
+#include "executor/exec.h"
+
+/* Makes the first exec_next fail if it takes longer than this. An `elapsed_ns` of 0 sets no bound
+ * on the elapsed time. */
+void exec_limit_set(struct exec *x, uint64_t cpu_ns, uint64_t elapsed_ns);
+/* Returns the CPU limit if the execution has exceeded one of its limits, and otherwise 0. */
+uint64_t exec_limit_exceeded_ns(const struct exec *x);
+
+/* exec.c calls these if x->limit is set. They fail with query_canceled (57014). */
+void exec_limit_begin(struct exec *x);
+int exec_limit_check(struct exec *x, struct err *err) MUST_CHECK;
+/* Lifts the limits. Returns `rc`, the result of the execution so far, unless that is 0. */
+int exec_limit_end(struct exec *x, int rc, struct err *err) MUST_CHECK;
+
+#endif
