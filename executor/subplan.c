@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
+#include "executor/expected_rows.h"
 #include "executor/in_set.h"
 #include "planner/plan/plan_subplan.h"
 #include "types/type/array.h"
@@ -68,6 +69,7 @@ void memo_close(struct memo *m)
 static int eval_exists(struct op *root, struct datum *out, struct err *err)
 {
     struct batch *b;
+    op_expect_first_match(root);
     int rc = op_next(root, 1, &b, err);
     if (rc)
         return rc;

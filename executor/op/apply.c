@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "executor/expected_rows.h"
 #include "executor/op/apply_batch.h"
 #include "executor/op/apply_function.h"
 #include "executor/op/apply_memo.h"
@@ -36,6 +37,8 @@ static void open_inner(struct apply_op *a)
         return;
     exec_set_slots(x, a->plan->outer, values);
     op_rewind(a->op.child[1]);
+    if (a->plan->join_type == PLAN_JOIN_SEMI || a->plan->join_type == PLAN_JOIN_ANTI)
+        op_expect_first_match(a->op.child[1]);
 }
 
 /* The outer row beside each inner row (or beside nulls). */

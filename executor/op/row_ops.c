@@ -5,6 +5,7 @@
 #include "base/runtime/compute.h"
 
 #include "executor/exec_int.h"
+#include "executor/expected_rows.h"
 #include "executor/op/topn_collated.h"
 #include "executor/rows/row_key.h"
 #include "types/expr/collated.h"
@@ -287,55 +288,6 @@ static int read_count(struct op *op, struct program *p, const char *what, enum e
     return 0;
 }
 
-/* The index's entries and the rows they lead to are as many. */
-static bool follows_entries(const struct op *op)
-{
-    const struct plan_lookup_join *lookup = (const struct plan_lookup_join *)op->plan;
-    const struct plan_op *child = op->child[0]->plan;
-    return lookup->full_key && !lookup->residual && child->kind == PLAN_OP_SCAN &&
-           ((const struct plan_scan *)child)->table_oid == lookup->table_oid;
-}
-
-static bool streams_left(const struct plan_op *plan)
-{
-    return plan->kind == PLAN_OP_APPLY || plan->kind == PLAN_OP_NESTED_JOIN ||
-           (plan->kind == PLAN_OP_HASH_JOIN && ((const struct plan_hash_join *)plan)->keeps_order);
-}
-
-/* The rows that so many groups of an aggregation over sorted input are made of; 0: many. */
-static uint32_t count_grouped(const struct op *op, uint32_t groups)
-{
-    double rows =
-        (groups + 1.0) * (double)op->child[0]->plan->rows_est / ((double)op->plan->rows_est + 1);
-    return groups && rows < BATCH_ROWS ? (uint32_t)rows + 1 : 0;
-}
-
-/* Tells the scans that rows come straight from how few are wanted. */
-static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t depth)
-{
-    enum { DEPTH_MAX = 32 };
-    uint16_t kind = op->plan->kind;
-    op->rows_expected = rows;
-    op->rows_suffice = suffice;
-    if (kind == PLAN_OP_EITHER)
-        expect_rows(op->child[0], rows, false, depth + 1);
-    if ((kind == PLAN_OP_KEPT || kind == PLAN_OP_EITHER) && op->child[1])
-        expect_rows(op->child[1], rows, suffice, depth + 1);
-    if (kind == PLAN_OP_AGGREGATE && ((const struct plan_aggregate *)op->plan)->order.n &&
-        depth < DEPTH_MAX)
-        expect_rows(op->child[0], count_grouped(op, rows), false, depth + 1);
-    if (streams_left(op->plan) && depth < DEPTH_MAX)
-        expect_rows(op->child[0], rows, false, depth + 1);
-    if (kind == PLAN_OP_FILTER || kind == PLAN_OP_LOCK_ROWS ||
-        (kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(op)))
-        suffice = false;
-    else if (kind != PLAN_OP_PROJECT && kind != PLAN_OP_APPEND && kind != PLAN_OP_MERGE_APPEND &&
-             kind != PLAN_OP_LOOKUP_JOIN)
-        return;
-    for (int i = 0; i < 2 && op->child[i] && depth < DEPTH_MAX; i++)
-        expect_rows(op->child[i], rows, suffice, depth + 1);
-}
-
 static int learn_limit(struct limit_op *l, struct err *err)
 {
     bool null = true;
@@ -350,7 +302,7 @@ static int learn_limit(struct limit_op *l, struct err *err)
                         err);
     l->endless = null;
     bool few = !null && l->left < BATCH_ROWS && l->skip < BATCH_ROWS;
-    expect_rows(l->op.child[0], few ? (uint32_t)(l->left + l->skip) : 0, !l->plan->with_ties, 0);
+    op_expect_rows(l->op.child[0], few ? (uint32_t)(l->left + l->skip) : 0, !l->plan->with_ties);
     l->known = true;
     l->in_ties = l->plan->by_runs && !l->endless;
     buf_reset(&l->last_key);

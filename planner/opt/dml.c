@@ -1,6 +1,7 @@
 /* dml.c: INSERT, UPDATE, DELETE, MERGE: the operator that writes, over the query that says what. */
 #include <string.h>
 
+#include "planner/opt/key_hints.h"
 #include "planner/opt/partitioned.h"
 #include "types/expr/setting_reader.h"
 
@@ -277,8 +278,10 @@ int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err 
     uint32_t n_terms = 0, cap = 0;
     split_terms(p->arena, q->where, &terms, &n_terms, &cap);
     int rc = plan_cte_bodies(p, q, err);
+    p->key_hints = key_hints_for_write(p, p->b->rels[q->target_rel], terms, n_terms);
     if (rc == 0)
         rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);
+    p->key_hints = NULL;
     if (rc == 0)
         rc = q->merge ? plan_merge(p, q, source, out, err) : plan_writer(p, q, source, out, err);
     if (rc)

@@ -258,6 +258,17 @@ static uint32_t take_terms(struct planner *p, struct group *g, const struct rels
     return n;
 }
 
+/* Lets a later join plan `u`, which was made from `j` and `terms`, again with parameters. */
+static void remember_tree(struct planner *p, const struct join_node *j, struct expr **terms,
+                          uint32_t n_terms, struct unit *u)
+{
+    if (u->rel || u->again || !count_parameterized_join(p, j))
+        return;
+    u->tree = arena_memdup(p->arena, j, sizeof *j);
+    u->terms = terms;
+    u->n_terms = n_terms;
+}
+
 /* One input of a join. Under a LIMIT the one that the order is about may lead. */
 static int plan_side(struct planner *p, struct join_node *j, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, uint32_t n_order, struct unit *out,
@@ -272,6 +283,8 @@ static int plan_side(struct planner *p, struct join_node *j, struct expr **terms
     }
     int rc = plan_tree(p, j, terms, n_terms, order, n_order, out, err);
     p->limit = limit;
+    if (!rc)
+        remember_tree(p, j, terms, n_terms, out);
     return rc;
 }
 
@@ -293,11 +306,8 @@ static int plan_right(struct planner *p, struct join_node *j, struct join_reques
     p->limit = NULL;
     int rc = plan_tree(p, j->right, own, n_own, NULL, 0, out, err);
     p->limit = limit;
-    if (!rc && !out->rel && !out->again && count_parameterized_join(p, j->right)) {
-        out->tree = arena_memdup(p->arena, j->right, sizeof *j->right);
-        out->terms = own;
-        out->n_terms = n_own;
-    }
+    if (!rc)
+        remember_tree(p, j->right, own, n_own, out);
     return rc;
 }
 
@@ -541,6 +551,8 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
                      : plan_leaf(p, rel, terms, n_terms, order, n_order, out, err);
         if (!rc)
             learned_correct_relation(p, out->node, rel, terms, n_terms);
+        if (!rc && rel->kind == REL_SUBQUERY)
+            rc = try_ordered_subquery(p, rel, order, n_order, out, err);
         return rc ? rc : take_given_rows(p, rel, out, err);
     }
     if (from->type != PLAN_JOIN_INNER && !is_movable(p, from))
@@ -556,7 +568,7 @@ static bool has_few_of(const struct planner *p, const struct join_node *j, uint3
         return false;
     const struct rel *rel = j->is_leaf ? p->b->rels[j->rel] : NULL;
     if (rel)
-        return (kinds >> rel->kind & 1) && !(rel->kind == REL_SUBQUERY && rel->query->n_params);
+        return kinds >> rel->kind & 1;
     return has_few_of(p, j->left, kinds, n) && (!j->right || has_few_of(p, j->right, kinds, n));
 }
 
@@ -570,6 +582,23 @@ static bool may_plan_twice(const struct planner *p, const struct join_node *from
 {
     uint32_t n = 0, others = has_order ? 1 << REL_SUBQUERY | 1 << REL_VALUES : 0;
     return !from->is_leaf && has_few_of(p, from, 1 << REL_TABLE | others, &n);
+}
+
+/* Returns the cost of the first `taken` rows of the ordered plan `n` for `from`. Users mostly ask
+ * for rows that they may see, so a policy's semi-join passes more of them than statistics suggest.
+ * That is assumed only if reading all of `n` would not be much worse than `other_cost`. */
+static double cost_of_page(const struct planner *p, const struct join_node *from,
+                           const struct pnode *n, double taken, double other_cost)
+{
+    enum { VISIBLE_ONE_IN = 4, LOSS_MAX = 8 };
+    const struct known *table =
+        from->type == PLAN_JOIN_SEMI && from->left && from->left->is_leaf
+            ? &p->known[from->left->rel]
+            : NULL;
+    if (table && table->n_terms && p->b->has_guards && table->query && table->query->is_barrier &&
+        n->cost <= LOSS_MAX * other_cost)
+        taken *= fmin(n->rows * VISIBLE_ONE_IN / fmax(table->rows_kept, 1), 1);
+    return cost_of_part(n, taken);
 }
 
 int plan_from(struct planner *p, struct join_node *from, struct expr **terms, uint32_t n_terms,
@@ -612,7 +641,8 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
             *out = first.node;
         if (!rc && first.leads &&
             OPTIMIZATION_CHOOSES(ordered_join,
-                                 cost_of_part(first.node, taken) < cost_of_part(sorted, taken)))
+                                 cost_of_page(p, from, first.node, taken, sorted->cost) <
+                                     cost_of_part(sorted, taken)))
             *out = first.node;
     }
     p->is_cut_short = was_cut_short;

@@ -43,8 +43,7 @@ struct unit {
     /* The input's relation, if it allows no lookup join but can be planned again with the values of
      * an outer row as parameters (parameterized_path.h). Otherwise NULL. */
     struct rel *again;
-    /* The input's join tree, if it can be planned again with parameters. Only the right side of an
-     * outer join, semi-join or anti-join has one. */
+    /* The input's join tree, if it can be planned again with parameters. Otherwise NULL. */
     struct join_node *tree;
     struct expr **terms; /* The conditions that apply only to `rel`, `again` or `tree`. */
     uint32_t n_terms;

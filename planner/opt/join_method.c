@@ -141,6 +141,9 @@ static struct pnode *lookup_join(struct planner *p, const struct unit *l, const 
             if (!w->consumed[i])
                 node->terms[node->n_terms++] = all[i];
         node->scanned = rows_found(p, r->rel, w->index, w->n_keys, w->unique, l->node->rows);
+        /* An expression has no statistics, so the size of the join is the better guide. */
+        if (!w->index->keys[0].attnum && type <= PLAN_JOIN_LEFT)
+            node->scanned = fmin(node->scanned, fmax(rows, l->node->rows));
         if (type == PLAN_JOIN_INNER && !w->unique)
             node->scanned = fmax(node->scanned, rows * rel_known(p, r->rel)->rows / r->node->rows *
                                                     !has_fixed_part(w));
@@ -370,6 +373,41 @@ static bool ends_early(const struct unit *l, const struct unit *r, const struct 
            (*ask->terms)->args[0]->op == EXPR_COLUMN && (*ask->terms)->args[1]->op == EXPR_COLUMN;
 }
 
+enum { MANY_MATCHES = 16 };
+
+/* Returns whether the join is a semi-join or anti-join of a few left rows with a table that has
+ * many matches for each. A lookup join would fetch all the matches, although one decides. */
+static bool wants_first_match(const struct unit *l, const struct unit *r,
+                              const struct join_request *ask)
+{
+    enum { ROWS_MAX = 256 };
+    uint32_t traits = 0;
+    if ((ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI) || !r->rel)
+        return false;
+    for (uint32_t i = 0; i < ask->n_terms + r->n_terms; i++)
+        traits |= expr_traits(i < r->n_terms ? r->terms[i] : ask->terms[i - r->n_terms]);
+    return !(traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) &&
+           OPTIMIZATION_CHOOSES(first_match_scan,
+                                l->node->rows <= ROWS_MAX &&
+                                    r->node->rows >= l->node->rows * MANY_MATCHES);
+}
+
+/* Reduces the cost of `n` to that of its first rows, if it reads an index range with many. */
+static bool price_first_match(struct planner *p, struct pnode *n)
+{
+    const struct pnode *scan = n;
+    while (scan->child[0] && !scan->child[1])
+        scan = scan->child[0];
+    if (scan->kind != PLAN_OP_SCAN || !scan->n_spans ||
+        !OPTIMIZATION_CHOOSES(first_match_scan, n->rows >= MANY_MATCHES))
+        return false;
+    struct pnode seek = *scan;
+    seek.rows = seek.fetched = seek.scanned = 1;
+    node_price(p, &seek);
+    n->cost = fmin(n->cost, seek.cost + cost_of_part(n, 2));
+    return true;
+}
+
 /* Returns whether `n` scans a system table without a key from the outer row. The whole table would
  * then be generated again for each outer row. */
 static bool repeats_catalog_scan(const struct pnode *n)
@@ -390,8 +428,10 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
                                 const struct join_request *ask, double rows)
 {
     bool is_short = ends_early(l, r, ask);
-    if (ask->type == PLAN_JOIN_FULL ||
-        !(r->rel ? is_short || may_bound_index(p, r->rel, ask) : may_parameterize(p, l, r, ask)))
+    bool takes_first = wants_first_match(l, r, ask);
+    bool is_useful =
+        r->rel ? is_short || may_bound_index(p, r->rel, ask) : may_parameterize(p, l, r, ask);
+    if (ask->type == PLAN_JOIN_FULL || !(is_useful || takes_first))
         return NULL;
     struct unit fed = {0};
     struct outer_values values = {.p = p, .inner = &r->rels, .fed = &fed};
@@ -413,7 +453,9 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     p->offset = offset;
     if (!rc && is_short)
         fed.node->cost = cost_of_part(fed.node, BATCH_ROWS);
-    if (rc || repeats_catalog_scan(fed.node) ||
+    else if (!rc && takes_first)
+        is_useful |= price_first_match(p, fed.node);
+    if (rc || !is_useful || repeats_catalog_scan(fed.node) ||
         !OPTIMIZATION_CHOOSES(lookup_join, fed.node->cost + price_marks(p, rows_covered(fed.node)) <
                                                unit_score(r))) {
         p->b->n_outer = slots;
@@ -603,13 +645,15 @@ static void offer_lookups(struct choice *c, const struct unit *l, const struct u
 {
     const struct join_request *a = c->ask;
     offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
-    if (t->n_rest || r->again || r->tree || joins_by_ctid(c->p, r->rel, a))
+    if (t->n_rest || r->again || r->tree || wants_first_match(l, r, a) ||
+        joins_by_ctid(c->p, r->rel, a))
         offer(c, range_join(c->p, l, r, a, t->rows), l, NULL);
     if (a->type == PLAN_JOIN_INNER)
         offer(c, lookup_join(c->p, r, l, a->terms, a->n_terms, t->rows, a->type), r, NULL);
-    if (a->type == PLAN_JOIN_INNER && (t->n_rest || l->again || joins_by_ctid(c->p, l->rel, a)))
+    if (a->type == PLAN_JOIN_INNER &&
+        (t->n_rest || l->again || l->tree || joins_by_ctid(c->p, l->rel, a)))
         offer(c, range_join(c->p, r, l, a, t->rows), r, NULL);
-    if (a->type == PLAN_JOIN_SEMI && (l->rel || l->again) && t->n_hash && !t->n_rest)
+    if (a->type == PLAN_JOIN_SEMI && (l->rel || l->again || l->tree) && t->n_hash && !t->n_rest)
         offer(c, lookup_members(c->p, l, r, a->terms, t), r, NULL);
 }
 
@@ -747,6 +791,8 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
     if (is_lateral(&fed)) {
         out->node =
             drop_computed_columns(p, apply_join(p, l, &fed, ask->terms, ask->n_terms, ask->type));
+        out->leads = l->leads && out->node->n_order;
+        out->unread = out->leads ? p->unread_in_order : 0;
         return 0;
     }
     classify_terms(p, ask->terms, ask->n_terms, &l->rels, &r->rels, &t);

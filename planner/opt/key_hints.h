@@ -16,5 +16,9 @@
  * The caller must evaluate all of `terms` on the rows of `rel`. */
 const struct search *key_hints_find(struct planner *p, const struct rel *rel,
                                     struct expr *const *terms, uint32_t n_terms);
+/* Returns the hints for the table that an UPDATE or DELETE writes, or NULL if there are none.
+ * `terms` are the conditions of the statement's WHERE clause. */
+const struct search *key_hints_for_write(struct planner *p, struct rel *target,
+                                         struct expr *const *terms, uint32_t n_terms);
 
 #endif

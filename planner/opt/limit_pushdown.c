@@ -6,7 +6,9 @@
 
 #include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/key_hints.h"
 #include "planner/opt/node/param_probe.h"
+#include "planner/opt/parameterized_path.h"
 #include "planner/opt/subquery_cache.h"
 
 enum { PREFIX_MAX = 3 };
@@ -235,6 +237,104 @@ void limit_arms(struct planner *p, struct query *q, const struct expr_order *ord
     }
     for (uint32_t i = 0; i < q->n_arms; i++)
         limit_query(&l, q->arms[i], columns);
+}
+
+/* ---- only the order into a subquery ---- */
+
+struct ordered_read {
+    struct planner *p;
+    const struct pnode *plain; /* The first plan, whose columns the new plan must have. */
+    struct expr_order *order;  /* Its keys are columns of the subquery. */
+    uint32_t n_order;
+};
+
+static bool may_stream(const struct ordered_read *r, const struct query *q)
+{
+    if (q->has_agg || q->has_window || q->has_srf || q->distinct || q->n_sort || q->locks ||
+        (q->set && (q->set != SET_UNION_ALL || r->p->opt->has_older_nodes)))
+        return false;
+    for (uint32_t i = 0; i < q->n_arms; i++)
+        if (!may_stream(r, q->arms[i]))
+            return false;
+    for (uint32_t i = 0; i < r->n_order; i++)
+        if (q->targets[r->order[i].expr->index].expr->op != EXPR_COLUMN)
+            return false;
+    return true;
+}
+
+/* Sets *out to the rows of `q` in order, or to NULL if they would have to be sorted. */
+static int plan_arm(const struct ordered_read *r, const struct query *q, struct pnode **out,
+                    struct err *err)
+{
+    struct planner *p = r->p;
+    struct expr_order *order = arena_memdup(p->arena, r->order, r->n_order * sizeof *order);
+    struct expr **terms = NULL;
+    uint32_t n_terms = 0, capacity = 0;
+    struct pnode *rows;
+    for (uint32_t i = 0; i < r->n_order; i++)
+        order[i].expr = q->targets[order[i].expr->index].expr;
+    split_terms(p->arena, q->where, &terms, &n_terms, &capacity);
+    *out = NULL;
+    int rc = plan_from(p, q->from, terms, n_terms, order, r->n_order, &rows, err);
+    if (rc || !node_ordered_by(rows, order, r->n_order))
+        return rc;
+    struct pnode *n = *out = node_new(p, PLAN_OP_PROJECT, rows, NULL);
+    n->outs = r->plain->outs;
+    n->n_outs = r->plain->n_outs;
+    n->defs = arena_array(p->arena, struct expr *, n->n_outs);
+    for (uint32_t i = 0; i < n->n_outs; i++)
+        n->defs[i] = q->targets[i].expr;
+    n->order = r->order;
+    n->n_order = r->n_order;
+    node_price(p, n);
+    return 0;
+}
+
+static int plan_arms(const struct ordered_read *r, const struct query *q, struct pnode **out,
+                     struct err *err)
+{
+    int rc = q->set ? plan_arms(r, q->arms[0], out, err) : plan_arm(r, q, out, err);
+    for (uint32_t i = 1; !rc && *out && i < q->n_arms; i++) {
+        struct pnode *earlier = *out;
+        rc = plan_arms(r, q->arms[i], out, err);
+        if (rc || !*out)
+            break;
+        struct pnode *n = node_new(r->p, PLAN_OP_MERGE_APPEND, earlier, *out);
+        n->sort = r->order;
+        n->n_sort = r->n_order;
+        n->rows += (*out)->rows;
+        node_price(r->p, n);
+        *out = n;
+    }
+    return rc;
+}
+
+int try_ordered_subquery(struct planner *p, const struct rel *rel, const struct expr_order *order,
+                         uint32_t n_order, struct unit *u, struct err *err)
+{
+    double taken = limit_value(p->limit, p->offset);
+    if (!n_order || taken <= 0 || !OPTIMIZATION(ordered_subquery))
+        return 0;
+    for (uint32_t i = 0; i < n_order; i++)
+        if (order[i].expr->op != EXPR_COLUMN || node_find(u->node, order[i].expr) < 0)
+            return 0;
+    struct ordered_read r = {p, u->node, arena_memdup(p->arena, order, n_order * sizeof *order),
+                             n_order};
+    if (!count_parameterized_tables(p, rel) || !may_stream(&r, rel->query))
+        return 0;
+    const struct search *outer_hints = p->key_hints;
+    struct pnode *rows;
+    p->key_hints = key_hints_find(p, rel, u->terms, u->n_terms);
+    int rc = plan_arms(&r, rel->query, &rows, err);
+    p->key_hints = outer_hints;
+    if (rc || !rows)
+        return rc;
+    rows = node_filter(p, rows, u->terms, u->n_terms);
+    const struct pnode *sorted = node_sort(p, u->node, order, n_order, p->limit, p->offset);
+    u->leads = OPTIMIZATION_CHOOSES(ordered_subquery, cost_of_part(rows, taken) < sorted->cost);
+    if (u->leads)
+        u->node = rows;
+    return 0;
 }
 
 /* ---- below LEFT JOINs ---- */

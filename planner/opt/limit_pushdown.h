@@ -37,4 +37,10 @@ void limit_ranks(struct planner *p, const struct rel *rel, struct expr *const *t
  * are planned. */
 void limit_arms(struct planner *p, struct query *q, const struct expr_order *order);
 
+/* A LIMIT cannot move into a subquery whose rows are filtered or joined afterwards, but indexes may
+ * give them in its order. This replaces the plan of `u`, which reads the subquery `rel`, if such a
+ * plan returns the first p->limit rows sooner than a sort does. Returns 0 or an error code. */
+int try_ordered_subquery(struct planner *p, const struct rel *rel, const struct expr_order *order,
+                         uint32_t n_order, struct unit *u, struct err *err) MUST_CHECK;
+
 #endif

@@ -3,7 +3,7 @@
  *
  * This serves relations that a lookup join cannot read: partitioned tables, and subqueries whose
  * arms each read a few tables (UNION ALL, a view with GROUP BY, or a table behind its policies).
- * It also serves a join of a few tables inside an outer join or an EXISTS.
+ * It also serves a join of a few tables that is an input of another join.
  * A join with a few outer rows can then use the relation's indexes instead of reading all of it.
  */
 #ifndef CAIRN_PLANNER_OPT_PARAMETERIZED_PATH_H

@@ -83,6 +83,17 @@ static struct join_node *copy_tree(struct arena *arena, const struct join_node *
     return copy;
 }
 
+/* Unlike relset_add_join, this includes the right sides of semi-joins and anti-joins. */
+static void add_leaves(struct relset *set, const struct join_node *j)
+{
+    if (j && j->is_leaf) {
+        relset_add(set, j->rel);
+    } else if (j) {
+        add_leaves(set, j->left);
+        add_leaves(set, j->right);
+    }
+}
+
 /* Returns whether the left input of a LEFT JOIN reads a relation outside itself. The WHERE of a
  * pulled-up LATERAL subquery does, if the LEFT JOIN has moved above it but not above the join with
  * that relation. */
@@ -92,7 +103,7 @@ static bool has_cut_reference(const struct planner *p, const struct join_node *j
     if (!j || j->is_leaf)
         return false;
     if (j->type == PLAN_JOIN_LEFT) {
-        relset_add_join(&own, j->left);
+        add_leaves(&own, j->left);
         add_read(p, j->left, &read);
     }
     return !relset_subset(&read, &own) || has_cut_reference(p, j->left) ||

@@ -106,7 +106,7 @@ bool is_decided_by_extreme(const struct expr *term, int side, struct expr_order 
 static bool may_evaluate_twice(struct expr *const *terms, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
-        if (expr_traits(terms[i]) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
+        if ((expr_traits(terms[i]) & EXPR_HAS_VOLATILE) || !may_copy_expr(terms[i]))
             return false;
     return true;
 }

@@ -194,12 +194,13 @@ static int map_subplan(struct map_args *a, const struct sub_link *link, struct e
     return rc;
 }
 
-/* An EXISTS over joins is planned for its first row. */
+/* An EXISTS that is over joins or runs once is planned for its first row. */
 static const struct sub_link *for_one_row(struct planner *p, const struct sub_link *link)
 {
     const struct query *q = link->query;
     struct datum one = datum_i64(1);
-    if (link->kind != PLAN_SUB_EXISTS || q->limit || !q->from || q->from->is_leaf)
+    if (link->kind != PLAN_SUB_EXISTS || q->limit || !q->from ||
+        (q->from->is_leaf && q->n_params))
         return link;
     struct sub_link *first = arena_memdup(p->arena, link, sizeof *link);
     first->query = arena_memdup(p->arena, q, sizeof *q);

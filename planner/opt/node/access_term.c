@@ -26,13 +26,14 @@ enum {
 
 /* Returns whether `e` can be computed before a scan starts, so that it can bound an index. That
  * includes a subquery that does not read the current row. Such a subquery also stays in the scan's
- * filter and may be planned twice at each level of nesting, so it qualifies only in statements with
- * few subqueries. */
+ * filter. If it has arguments, it may be planned twice at each level of nesting, so it then
+ * qualifies only in statements with few subqueries. */
 bool is_known_before(const struct planner *p, const struct expr *e)
 {
+    bool is_costly = p->b->n_queries > QUERIES_MAX && !may_copy_expr(e);
     return !(expr_traits(e) &
              (EXPR_HAS_COLUMN | EXPR_HAS_VOLATILE | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF |
-              EXPR_HAS_SUBPLAN | (p->b->n_queries > QUERIES_MAX ? EXPR_HAS_SUBQUERY : 0)));
+              EXPR_HAS_SUBPLAN | (is_costly ? EXPR_HAS_SUBQUERY : 0)));
 }
 
 bool is_scan_key(const struct planner *p, const struct expr *e)
