@@ -37,6 +37,11 @@ struct op_vtable {
     int (*cut)(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err);
     /* A lane's SCAN: the part of its original that it gives until the next rewind. */
     void (*set_part)(struct op *op, uint32_t part);
+    /* SCAN, after `cut`: applies kv_scan_align_parts and returns its result. */
+    uint32_t (*align_parts)(struct op *op);
+    /* AGGREGATE: returns whether it has many groups, can run in a worker, and groups by the first
+     * key column of `scan`, whose rows stream into it. */
+    bool (*follows_key)(struct op *op, const struct op *scan);
 };
 
 struct program {

@@ -14,8 +14,6 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
 #include "executor/fragment.h"
-#include "executor/op/aggregate.h"
-#include "executor/op/scan.h"
 #include "executor/portable_env.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
@@ -433,7 +431,7 @@ static bool groups_by_morsel(struct op *aggregate)
     while (op && !op->vt->cut && op->plan->kind != PLAN_OP_AGGREGATE &&
            op->plan->kind != PLAN_OP_APPEND)
         op = find_source(op);
-    return op && op->plan->kind == PLAN_OP_SCAN && aggregate_follows_key(aggregate, op);
+    return op && op->plan->kind == PLAN_OP_SCAN && aggregate->vt->follows_key(aggregate, op);
 }
 
 /* Returns the aggregation in a branch, or NULL. There is at most one. */
@@ -585,7 +583,7 @@ static int prepare_branch(struct op *start, struct op *scan, uint32_t *n_parts, 
                        n_parts, err);
     struct op *aggregate = find_aggregate(start);
     if (!rc && aggregate && *n_parts)
-        *n_parts = scan_align_parts(scan);
+        *n_parts = scan->vt->align_parts(scan);
     return rc;
 }
 
@@ -665,7 +663,8 @@ int parallel_try(struct op *op, struct err *err)
     while (find_pipeline(op, &pipeline) && is_worth_workers(&pipeline)) {
         if (pipeline.count == before.count &&
             memcmp(pipeline.scans, before.scans, pipeline.count * sizeof(struct op *)) == 0) {
-            if (pipeline.count > 1) /* Single branches may still run in parallel. */
+            /* Single branches, or the input of an aggregation, may still run in parallel. */
+            if (pipeline.count > 1 || find_aggregate(op))
                 break;
             return 0;
         }

@@ -7,8 +7,10 @@
  * worker (a "lane"), which is a separate execution of the same operators. A worker reads the shared
  * hash tables and takes the next morsel whenever it finishes one.
  *
- * The scan may also be that of a WITH query whose rows are in memory. A hash join that has spilled takes the place of the scan, with its partitions as morsels. An aggregation is part of a pipeline if each group lies within one morsel (op/aggregate.h). A pipeline that passes
- * through APPEND has a scan for each branch, and the morsels are numbered branch by branch.
+ * The scan may also be that of a WITH query whose rows are in memory. A hash join that has spilled
+ * takes the place of the scan, with its partitions as morsels. An aggregation is part of a pipeline
+ * if each group lies within one morsel (op/aggregate.c). A pipeline that passes through APPEND has
+ * a scan for each branch, and the morsels are numbered branch by branch.
  *
  *     statement  -- build -- split -+. . . . . . +-- takes rows --+. . . . . +-- takes rows -->
  *     worker 0                      | 0  2  3  6 |                | 6  8     |
@@ -75,7 +77,8 @@ void parallel_close_instance(struct lanes *lanes, uint32_t lane);
 typedef int parallel_take_fn(struct task *task, void *ctx, uint32_t lane, struct batch *take_batch,
                              bool *enough, struct err *err);
 /* Runs the workers until they finish or pause (one round), and passes their batches to `take`. Rows
- * that were gathered but not yet returned are passed first, in the caller's fiber as worker 0. The remaining rows can be gathered with parallel_next afterward. */
+ * that were gathered but not yet returned are passed first, in the caller's fiber as worker 0. The
+ * remaining rows can be gathered with parallel_next afterward. */
 MUST_CHECK int parallel_feed(struct lanes *lanes, parallel_take_fn *take, void *ctx, bool *ended,
                              struct err *err);
 

@@ -41,6 +41,11 @@ void spill_buffer_put(struct spill_buffer *buffer, struct batch *batch, const ui
     }
 }
 
+void spill_buffer_put_block(struct spill_buffer *buffer, struct batch *batch)
+{
+    spill_encode(batch, &buffer->records[0]);
+}
+
 static struct writer open_writer(struct spill_parts *parts, struct exec *x, uint32_t worker_count)
 {
     enum { FREE_MEMORY_SHARE = 16 };
@@ -125,6 +130,13 @@ int parallel_spill_chunks(struct spill_parts *parts, struct exec *x,
     }
     close_writer(&writer);
     return rc;
+}
+
+int parallel_spill_run(struct spill *run, struct exec *x, const struct spill_chunks *chunks,
+                       struct err *err)
+{
+    struct spill_parts parts = {.writing = {run}};
+    return parallel_spill_chunks(&parts, x, chunks, err);
 }
 
 static int encode_batch(struct task *task, void *ctx, uint32_t worker, struct batch *take_batch,

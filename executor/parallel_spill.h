@@ -16,6 +16,9 @@ struct spill_buffer;
  */
 void spill_buffer_put(struct spill_buffer *buffer, struct batch *batch, const uint64_t *hashes);
 
+/* Encodes the live rows of a batch for parallel_spill_run. */
+void spill_buffer_put_block(struct spill_buffer *buffer, struct batch *batch);
+
 /* Rows in memory, in chunks of similar sizes. */
 struct spill_chunks {
     uint32_t count;
@@ -28,6 +31,10 @@ struct spill_chunks {
 /* Writes all chunks. The rows of each partition keep their order. */
 MUST_CHECK int parallel_spill_chunks(struct spill_parts *parts, struct exec *x,
                                      const struct spill_chunks *chunks, struct err *err);
+
+/* Appends all chunks to one file, in order. They are passed to spill_buffer_put_block. */
+MUST_CHECK int parallel_spill_run(struct spill *run, struct exec *x,
+                                  const struct spill_chunks *chunks, struct err *err);
 
 /* Passes a batch to spill_buffer_put. Several workers call it at the same time. */
 typedef int parallel_spill_fn(void *ctx, struct batch *batch, struct spill_buffer *buffer,

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "executor/parallel_spill.h"
 #include "executor/parallel_tasks.h"
 
 enum { GATHER_BATCHES_MAX = 128, GATHER_BYTES_MAX = 8 << 20, GATHER_ROOM_SHARE = 16 };
@@ -123,18 +124,35 @@ static int keep_first(struct sorter *s, struct err *err)
 
 /* ---- input ---- */
 
+static uint32_t count_block_rows(const struct sorter *s)
+{
+    return runs_block_rows(s->x, s->rows.n, row_store_bytes(&s->rows));
+}
+
+static int put_block(void *ctx, uint32_t index, struct spill_buffer *buffer, struct err *err)
+{
+    const struct sorter *s = ctx;
+    uint32_t size = count_block_rows(s), first = index * size, left = count_left(s) - first;
+    struct batch *block = batch_create(s->rows.n_cols, NULL);
+    sorter_gather(s, first, left < size ? left : size, block);
+    int rc = compute_check(block->n_rows / 8, err);
+    if (!rc)
+        spill_buffer_put_block(buffer, block);
+    batch_destroy(block);
+    return rc;
+}
+
 static int write_run(struct sorter *s, struct err *err)
 {
-    uint32_t block_rows = runs_block_rows(s->x, s->rows.n, row_store_bytes(&s->rows));
     struct spill *run = spill_create(s->x);
     int rc = order_rows(s, err);
-    while (!rc && count_left(s)) {
-        struct batch *block = gather_next(s, block_rows);
-        rc = compute_check(block->n_rows / 8, err);
-        if (!rc)
-            rc = spill_put(run, block, err);
-        batch_destroy(block);
-    }
+    struct spill_chunks blocks = {.count = (count_left(s) - 1) / count_block_rows(s) + 1,
+                                  .row_count = count_left(s),
+                                  .size_bytes = row_store_bytes(&s->rows),
+                                  .put = put_block,
+                                  .ctx = s};
+    if (!rc)
+        rc = parallel_spill_run(run, s->x, &blocks, err);
     drop_rows(s);
     if (rc) {
         spill_destroy(run);

@@ -6,8 +6,8 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
-#include "executor/aggregate/agg_merge.h"
 #include "executor/aggregate/agg_files.h"
+#include "executor/aggregate/agg_merge.h"
 #include "executor/exec_int.h"
 #include "executor/parallel_spill.h"
 

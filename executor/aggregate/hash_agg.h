@@ -8,8 +8,9 @@
  * - Otherwise the table is frozen. It accepts no new groups, and their rows go to the files. All
  *   rows of a group thus reach one state in their original order.
  *
- * Each file is later aggregated on its own, in the first case on any core (agg_files.h). If it is too large, its table is frozen too, so every
- * pass completes some groups. A batch in a file has its input number as an additional column.
+ * Each file is later aggregated on its own, in the first case on any core (agg_files.h). If it is
+ * too large, its table is frozen too, so every pass completes some groups. A batch in a file has
+ * its input number as an additional column.
  */
 #ifndef CAIRN_EXECUTOR_AGGREGATE_HASH_AGG_H
 #define CAIRN_EXECUTOR_AGGREGATE_HASH_AGG_H

@@ -7,9 +7,11 @@
  * In two cases the input is aggregated in portions. A partial aggregation ends a portion when its
  * memory is full. Input that is sorted by grouping columns is split between groups
  * (../aggregate/agg_runs.h), so that a LIMIT can stop it early.
+ *
+ * If the operator groups by the first key column of a pipeline's scan, and no value of that column
+ * is divided between morsels, each morsel has complete groups. A worker then aggregates one morsel
+ * at a time in a small table and passes the results on. Nothing is merged or kept.
  */
-#include "executor/op/aggregate.h"
-
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/admit_queue.h"
@@ -17,8 +19,9 @@
 #include "executor/aggregate/agg_runs.h"
 #include "executor/op/scan.h"
 #include "executor/parallel.h"
+#include "executor/parallel_tasks.h"
 
-enum { GRANT_BYTES_FIRST = 4 * 1024 * 1024 };
+enum { GRANT_BYTES_FIRST = 4 * 1024 * 1024, STAGE_BATCHES_MAX = 64 };
 
 struct aggregate_op {
     struct op op;
@@ -165,7 +168,7 @@ static bool may_run_in_workers(const struct agg_graph *graph)
     return graph->expanded_set_count <= EXPANDED_SETS_MAX;
 }
 
-bool aggregate_follows_key(struct op *op, const struct op *scan)
+static bool follows_key(struct op *op, const struct op *scan)
 {
     const struct aggregate_op *a = (const struct aggregate_op *)op;
     const struct plan_col *cols = plan_at(&op->x->plan->plan, op->plan->cols, struct plan_col);
@@ -347,6 +350,71 @@ static int feed_later_stages(struct aggregate_op *a, struct batch results, struc
     return rc ? rc : check_memory(a, err);
 }
 
+/* Results of the current stage that all cores pass to the later stages. */
+struct stage_results {
+    const struct agg_feed *feeds;
+    uint32_t count;
+    struct batch *batches[STAGE_BATCHES_MAX];
+};
+
+static int feed_from_task(void *ctx, uint32_t index, uint32_t worker, struct err *err)
+{
+    const struct stage_results *results = ctx;
+    struct batch batch = *results->batches[index];
+    struct arena scratch;
+    int rc = 0;
+    arena_init(&scratch, NULL);
+    batch.arena = &scratch;
+    for (const struct agg_feed *feed = results->feeds; !rc && feed; feed = feed->next) {
+        struct batch view = select_input(feed, &batch);
+        rc = hash_agg_add(&feed->target->agg, worker, feed->input, &view, err);
+        arena_done(&scratch);
+    }
+    return rc;
+}
+
+/* Returns how many workers should pass on the results of a stage that only removes duplicates. */
+static uint32_t count_stage_workers(const struct aggregate_op *a)
+{
+    const struct agg_stage *stage = a->current;
+    uint32_t count = stage->agg.worker_count;
+    if (count < 2 || stage->is_output || stage->agg.spec.returns_pointers ||
+        count > parallel_tasks_worker_count(a->op.x, a->op.child[0]->actual.rows))
+        return 1;
+    for (const struct agg_feed *feed = stage->feeds; feed; feed = feed->next)
+        if (!feed->target->agg.spec.functions->may_combine || !feed->target->agg.spec.key_count)
+            return 1;
+    return count;
+}
+
+/* Passes `take_first` and further results of the current stage to the later stages. */
+static int feed_on_all_cores(struct aggregate_op *a, uint32_t worker_count,
+                             struct batch *take_first, struct err *err)
+{
+    enum { FREE_MEMORY_SHARE = 16 };
+    struct stage_results results = {.feeds = a->current->feeds};
+    uint64_t bytes = 0, bytes_max = parallel_free_bytes(a->op.x) / FREE_MEMORY_SHARE;
+    int rc = 0;
+    for (struct batch *batch = take_first; !rc && batch;) {
+        results.batches[results.count++] = batch;
+        bytes +=
+            batch->arena->total_bytes + (uint64_t)batch->n_rows * a->graph.functions.state_bytes;
+        if (results.count == STAGE_BATCHES_MAX || bytes > bytes_max)
+            break;
+        rc = hash_agg_next(&a->current->agg, BATCH_ROWS, &batch, err);
+    }
+    for (const struct agg_feed *feed = results.feeds; feed; feed = feed->next)
+        hash_agg_set_workers(&feed->target->agg, worker_count);
+    if (!rc)
+        rc =
+            parallel_tasks_run(a->op.x, worker_count, results.count, feed_from_task, &results, err);
+    while (results.count)
+        batch_destroy(results.batches[--results.count]);
+    for (const struct agg_feed *feed = results.feeds; !rc && feed; feed = feed->next)
+        rc = hash_agg_limit_memory(&feed->target->agg, err);
+    return rc ? rc : check_memory(a, err);
+}
+
 /* Reads one batch from the current stage, and sets *out if it is a result of the operator. */
 static int read_stage(struct aggregate_op *a, uint32_t rows_max, struct batch **out,
                       struct err *err)
@@ -360,6 +428,9 @@ static int read_stage(struct aggregate_op *a, uint32_t rows_max, struct batch **
         a->current = stage->next;
         return 0;
     }
+    uint32_t worker_count = count_stage_workers(a);
+    if (worker_count > 1)
+        return feed_on_all_cores(a, worker_count, batch, err);
     int rc = stage->feeds ? feed_later_stages(a, *batch, err) : 0;
     if (rc || !stage->is_output) {
         batch_destroy(batch);
@@ -396,8 +467,10 @@ static void rewind_aggregate(struct op *op)
     a->has_input_ended = false;
 }
 
-static const struct op_vtable aggregate_vtable = {
-    .next = next_aggregate, .rewind = rewind_aggregate, .close = rewind_aggregate};
+static const struct op_vtable aggregate_vtable = {.next = next_aggregate,
+                                                  .rewind = rewind_aggregate,
+                                                  .close = rewind_aggregate,
+                                                  .follows_key = follows_key};
 
 int op_plan_aggregate(struct exec *x, const struct plan_aggregate *plan, struct op **out,
                       struct err *err)

@@ -74,6 +74,23 @@ static int check_memory(struct join_op *j, struct err *err)
     return 0;
 }
 
+/* Doubling a large table copies it to new pages. If the plan expects far more rows and memory is
+ * plentiful, the table skips some doublings. */
+static void reserve_rows(struct join_op *j)
+{
+    enum { FACTOR_MAX = 64 };
+    struct row_store *rows = &j->table->rows;
+    if (rows->n < OPTIMIZATION(join_reserve_rows) || !row_store_growth(rows) ||
+        j->parts[RIGHT].now.level)
+        return;
+    double expected = (double)j->op.child[RIGHT]->plan->rows_est;
+    uint64_t factor = 1, room = parallel_free_bytes(j->op.x) / 8;
+    while (factor < FACTOR_MAX && (double)(factor * rows->cap) < expected &&
+           2 * factor * rows->charged_bytes < room && factor * rows->cap < ROW_STORE_ROWS_MAX / 2)
+        factor *= 2;
+    row_store_reserve(rows, (uint32_t)(factor * rows->cap));
+}
+
 static int fill_table(struct join_op *j, struct err *err)
 {
     for (;;) {
@@ -86,6 +103,7 @@ static int fill_table(struct join_op *j, struct err *err)
         batch_destroy(b);
         if (join_is_full(j))
             return join_spill(j, err);
+        reserve_rows(j);
         rc = check_memory(j, err);
         if (rc)
             return rc;

@@ -6,7 +6,9 @@
  * distribution of keys. Left rows without a match are returned in the last pass.
  *
  * If the join keeps the order of its left side, the left rows carry their row number. The result of
- * each pass is then a sorted run, and the runs are merged (../runs.h). Other hash joins let the workers of their inputs partition the rows (../parallel_spill.h), and parallel workers then take one pair of partitions at a time.
+ * each pass is then a sorted run, and the runs are merged (../runs.h). Other hash joins let the
+ * workers of their inputs partition the rows (../parallel_spill.h), and parallel workers then take
+ * one pair of partitions at a time.
  *
  * A nested loop must keep the order of its left side and must not read ahead in it. It writes only
  * the right side to a file, which it reads once for each left row. A semi join or anti join reads

@@ -486,7 +486,7 @@ bool scan_is_clustered_by(const struct op *op, uint32_t column)
            spec->column_ids[column] == schema->columns[schema->key->column].id;
 }
 
-uint32_t scan_align_parts(struct op *op)
+static uint32_t align_parts(struct op *op)
 {
     struct scan_op *s = (struct scan_op *)op;
     return kv_scan_align_parts(s->scan, &s->cut);
@@ -655,7 +655,7 @@ static void done_scan(struct op *op)
 }
 
 static const struct op_vtable scan_vtable = {next_scan, rewind_scan, done_scan, .cut = cut_scan,
-                                             .set_part = set_part};
+                                             .set_part = set_part, .align_parts = align_parts};
 
 static int open_span_programs(struct scan_op *s, const struct plan_span *p,
                               struct span_programs *out, struct err *err)

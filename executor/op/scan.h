@@ -12,8 +12,6 @@ void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *fi
 
 /* Returns whether `column` is the first key column, and each of its values is in one shard. */
 bool scan_is_clustered_by(const struct op *op, uint32_t column);
-/* Applies kv_scan_align_parts to a scan that has been split, and returns its result. */
-uint32_t scan_align_parts(struct op *op);
 
 struct topn_threshold;
 

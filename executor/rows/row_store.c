@@ -71,6 +71,12 @@ static void make_room(struct row_store *store, uint32_t n)
     }
 }
 
+void row_store_reserve(struct row_store *store, uint32_t count)
+{
+    make_room(store, count - store->n);
+    charge_columns(store);
+}
+
 static void convert_to_num(struct row_store *store, struct vec *v)
 {
     struct bytes_view *views = mem_alloc(store->cap * sizeof *views);

@@ -33,6 +33,8 @@ void row_store_init(struct row_store *store, uint32_t n_cols, struct mem_account
 /* Frees all memory of the store and leaves it empty and reusable. There is no separate destructor.
  */
 void row_store_clear(struct row_store *store);
+/* Makes room for a total of `count` rows, which must be at least the current number. */
+void row_store_reserve(struct row_store *store, uint32_t count);
 uint64_t row_store_bytes(const struct row_store *store);
 /* Returns how many bytes the column arrays may grow by when the next batch is added. */
 uint64_t row_store_growth(const struct row_store *store);

@@ -402,6 +402,22 @@ static inline int nsum_add_dec(struct agg_nsum *s, int128 v, int32_t scale, stru
 #include "types/func/aggregate/agg_step_tmpl.h"
 #undef G_FAMILY
 
+/* Works like nsum_add_dec, but a group's first row takes the same branch as its other rows. With
+ * small groups, a separate branch would often be mispredicted. */
+static inline int nsum_add_to_group(struct agg_nsum *s, int64_t v, int32_t scale,
+                                    struct arena *arena, struct err *err)
+{
+    uint32_t difference = (uint32_t)((s->scale ^ scale) | (s->scale_max ^ scale));
+    uint32_t has_rows = (s->n | s->scale_max) != 0;
+    int128 sum;
+    if (__builtin_expect((difference & -has_rows) || __builtin_add_overflow(s->sum, v, &sum), 0))
+        return nsum_add_i128(s, v, scale, arena, err);
+    s->sum = sum;
+    s->n++;
+    s->scale = s->scale_max = (int16_t)scale;
+    return 0;
+}
+
 /* 64-bit values without nulls: those of one group cannot overflow 128 bits within a batch. */
 static int step_nsum_dense(const struct agg_call *call, const struct vec *v, const uint16_t *sel,
                            uint32_t n, uint8_t *const *states, uint32_t at, void *one,
@@ -412,8 +428,8 @@ static int step_nsum_dense(const struct agg_call *call, const struct vec *v, con
     int rc = 0;
     if (!one) {
         for (uint32_t i = 0; i < n && !rc; i++)
-            rc = nsum_add_dec(agg_state(states, at, i), data[sel ? sel[i] : i], scale, call->arena,
-                              err);
+            rc = nsum_add_to_group(agg_state(states, at, i), data[sel ? sel[i] : i], scale,
+                                   call->arena, err);
         return rc;
     }
     struct agg_nsum *s = one;
