@@ -5,6 +5,11 @@
 
 #include "planner/rewrite/used.h"
 
+#define INDEXED_SHARE_MAX 0.1
+#define INDEXED_RUNS_MIN 100
+/* Unlike the runs, a scan with a selective key filter uses all cores and decodes one column. */
+#define FILTERED_SCAN_SHARE 0.5
+
 /* Plans `from` with those terms of `where` that have no subquery and read only `from`. */
 static int plan_trial(struct planner *trial, struct join_node *from, struct expr *where,
                       struct pnode **out, struct err *err)
@@ -23,12 +28,13 @@ static int plan_trial(struct planner *trial, struct join_node *from, struct expr
 }
 
 /* Estimates for how many outer values the subquery would run in the scans of the tables that it
- * refers to. */
+ * refers to. *share is the fraction of their rows that pass those scans. */
 static int estimate_runs(struct planner *trial, const struct decorrelation_offer *d, double *out,
-                         struct err *err)
+                         double *share, struct err *err)
 {
     struct relset outer = relset_of(d->subquery);
     double rows = 1;
+    *share = 1;
     for (uint32_t i = 0; i < trial->b->n_rels; i++) {
         struct pnode *scan = NULL;
         if (!relset_has(&outer, i))
@@ -38,6 +44,7 @@ static int estimate_runs(struct planner *trial, const struct decorrelation_offer
             plan_trial(trial, bind_leaf(trial->b, rel), d->condition, &scan, err))
             return err->code;
         rows *= scan ? scan->rows : STAT_DEFAULT_DISTINCT;
+        *share *= scan ? scan->rows / fmax(rel_known(trial, rel)->rows, 1) : 1;
     }
     *out = exprs_distinct(trial, d->subquery->args, d->subquery->n_args, rows);
     return 0;
@@ -57,14 +64,22 @@ int judge_decorrelation(struct planner *p, const struct decorrelation_offer *d, 
     reset_used(&trial);
     mark_used(&trial, inner);
     struct pnode *one, *all;
-    double runs = 0;
-    if (estimate_runs(&trial, d, &runs, err) ||
-        plan_trial(&trial, inner->from, inner->where, &one, err) ||
+    double runs = 0, share;
+    if (estimate_runs(&trial, d, &runs, &share, err))
+        return err->code;
+    /* If the scans are not selective, joins may leave far fewer runs than estimated. An index is
+     * then the safe start, and subquery_cache.h takes over if the runs are many. */
+    *is_refused = d->has_index && (share > INDEXED_SHARE_MAX || runs < INDEXED_RUNS_MIN);
+    if (*is_refused)
+        return 0;
+    if (plan_trial(&trial, inner->from, inner->where, &one, err) ||
         plan_from(&trial, inner->from, d->local, d->n_local, NULL, 0, &all, err))
         return err->code;
     /* The join's key filter spares a single table all work but its scan. */
     double joined = inner->from->is_leaf ? fmin(all->cost, 2 * one->cost)
                                          : all->cost + all->rows * grouped_row_us;
+    if (d->has_index)
+        joined = all->cost * FILTERED_SCAN_SHARE;
     *is_refused = runs * (one->cost + one->rows * grouped_row_us) < joined;
     return 0;
 }

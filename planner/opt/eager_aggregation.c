@@ -35,6 +35,8 @@ struct search {
     struct join_node *inputs[INPUTS_MAX];
     uint32_t n_inputs;
     struct expr_list terms;
+    const struct join_node *left_join; /* The LEFT JOIN of the two inputs, or NULL. */
+    uint32_t on_count;                 /* The number of leading terms that are its condition. */
 };
 
 /* One division of the inputs. */
@@ -42,6 +44,8 @@ struct division {
     struct planner *p;
     struct relset early;
     struct expr_list early_terms, late_terms;
+    struct expr_list on_terms;       /* The remaining condition of a LEFT JOIN. */
+    bool is_nullable;                /* The early input is its right side. */
     struct expr_list keys, partials; /* The first aggregation. */
     struct expr_list finals;         /* The calls of the second aggregation. */
     struct expr **results;           /* The original output, computed from that of the second. */
@@ -86,6 +90,20 @@ static bool add_inputs(struct search *s, struct join_node *j)
         return false;
     add_condition(s, j->on);
     return true;
+}
+
+/* Makes the two sides of a LEFT JOIN the inputs, if it is the only input so far. */
+static void open_left_join(struct search *s)
+{
+    const struct join_node *j = s->inputs[0];
+    if (s->n_inputs != 1 || s->terms.n || j->is_leaf || j->type != PLAN_JOIN_LEFT || !j->left ||
+        !j->right || !j->on || (expr_traits(j->on) & EXPR_HAS_SUBQUERY))
+        return;
+    s->left_join = j;
+    s->inputs[0] = j->left;
+    s->inputs[s->n_inputs++] = j->right;
+    add_condition(s, j->on);
+    s->on_count = s->terms.n;
 }
 
 /* Returns whether the input `j` may be planned repeatedly. A subquery must be simple, and have no
@@ -152,6 +170,15 @@ static struct expr *add_partial(struct division *d, const struct expr *call, str
     return add_once(d->p, &d->partials, partial);
 }
 
+static struct expr *replace_null_count(struct planner *p, struct expr *count, int64_t value)
+{
+    struct datum constant = datum_i64(value);
+    struct expr *e = expr_new(p->arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
+    e->args[0] = count;
+    e->args[1] = expr_const(p->arena, TYPE_INT8, -1, &constant);
+    return e;
+}
+
 /* Divides a sum, count, minimum or maximum, and returns the second call. A FILTER or the conditions
  * of a CASE may read late inputs. They then choose among partial results. */
 static struct expr *divide_call(struct division *d, const struct expr *call)
@@ -159,6 +186,7 @@ static struct expr *divide_call(struct division *d, const struct expr *call)
     struct planner *p = d->p;
     struct expr *arg = call->n_args ? call->args[0] : NULL, *partial;
     struct expr *early = call->agg->filter, *late = NULL;
+    d->is_refused |= d->is_nullable && (arg ? arg->op != EXPR_COLUMN : early != NULL);
     if (early && !reads_only(early, &d->early)) {
         late = early;
         early = NULL;
@@ -177,6 +205,8 @@ static struct expr *divide_call(struct division *d, const struct expr *call)
     } else {
         partial = add_partial(d, call, arg, early);
     }
+    if (d->is_nullable && !arg)
+        partial = replace_null_count(p, partial, 1);
     return add_once(p, &d->finals,
                     classify_aggregate(call) == PLAIN_EXTREME
                         ? make_call(p, call->func, call->type, partial, late)
@@ -198,11 +228,7 @@ static int make_result(struct division *d, const struct expr *call, struct expr 
     int rc = coerce_to(p->b, divide_call(d, call), call->type, -1, COERCE_ASSIGNMENT, out, err);
     if (rc || kind != PLAIN_COUNT)
         return rc;
-    struct datum zero = datum_i64(0);
-    struct expr *count = expr_new(p->arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
-    count->args[0] = *out;
-    count->args[1] = expr_const(p->arena, TYPE_INT8, -1, &zero);
-    *out = count;
+    *out = replace_null_count(p, *out, 0);
     return 0;
 }
 
@@ -215,8 +241,10 @@ static int divide(const struct search *s, struct division *d, struct err *err)
         rc = make_result(d, s->calls[i], &d->results[whole->n_group + i], err);
     for (uint32_t i = 0; !d->is_refused && i < s->terms.n; i++) {
         struct expr *term = s->terms.items[i];
-        bool is_early = reads_only(term, &d->early);
-        struct expr_list *list = is_early ? &d->early_terms : &d->late_terms;
+        bool is_early = reads_only(term, &d->early) && (!s->left_join || i < s->on_count);
+        struct expr_list *list = is_early          ? &d->early_terms
+                                 : i < s->on_count ? &d->on_terms
+                                                   : &d->late_terms;
         split_terms(s->p->arena, term, &list->items, &list->n, &list->cap);
         if (!is_early)
             expr_walk(term, note_key, d);
@@ -224,7 +252,7 @@ static int divide(const struct search *s, struct division *d, struct err *err)
     for (uint32_t i = 0; i < whole->n_group; i++)
         expr_walk(whole->group[i], note_key, d);
     /* Without keys, the first aggregation would make a row out of none. */
-    d->is_refused |= !d->keys.n;
+    d->is_refused |= !d->keys.n || (s->left_join && !d->on_terms.n);
     return rc;
 }
 
@@ -268,7 +296,7 @@ static void finish_aggregate(struct planner *p, struct pnode *a, struct pnode *r
 static int plan_division(const struct search *s, uint32_t late, struct pnode **out, struct err *err)
 {
     struct planner *p = s->p;
-    struct division d = {.p = p};
+    struct division d = {.p = p, .is_nullable = s->left_join != NULL};
     struct join_node *early = join_inputs(s, NULL, ~late);
     struct pnode *rows;
     relset_add_join(&d.early, early);
@@ -287,8 +315,12 @@ static int plan_division(const struct search *s, uint32_t late, struct pnode **o
     finish_aggregate(p, first, rows, &d.partials);
     struct planned_join outer = p->planned;
     p->planned = (struct planned_join){early, first};
-    rc = plan_from(p, join_inputs(s, early, late), d.late_terms.items, d.late_terms.n, NULL, 0,
-                   &rows, err);
+    struct join_node *all = join_inputs(s, early, late);
+    if (s->left_join) {
+        *all = *s->left_join;
+        all->on = expr_and(p->arena, d.on_terms.items, d.on_terms.n);
+    }
+    rc = plan_from(p, all, d.late_terms.items, d.late_terms.n, NULL, 0, &rows, err);
     p->planned = outer;
     if (rc)
         return rc;
@@ -309,7 +341,7 @@ static int try_divisions(const struct search *s, struct pnode **best, struct err
     for (uint32_t late = 1; late + 1 < 1u << s->n_inputs; late++) {
         uint32_t n_late = (uint32_t)__builtin_popcount(late);
         struct pnode *plan = NULL;
-        if (n_late > 2 && s->n_inputs - n_late > 2)
+        if ((n_late > 2 && s->n_inputs - n_late > 2) || (s->left_join && late != 1))
             continue;
         if (plan_division(s, late, &plan, err))
             return err->code;
@@ -345,6 +377,7 @@ int plan_eager_aggregation(struct planner *p, const struct query *q, struct pnod
         s.whole->n_calls > CALLS_MAX || p->b->has_guards ||
         (query_traits(p->b, q) & EXPR_HAS_VOLATILE) || !fold_calls(&s) || !add_inputs(&s, q->from))
         return 0;
+    open_left_join(&s);
     add_condition(&s, q->where);
     for (uint32_t i = 0; i < s.n_inputs; i++)
         if (!may_plan_again(&s, s.inputs[i]))

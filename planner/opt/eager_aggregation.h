@@ -5,6 +5,9 @@
  * inputs, and a second aggregation combines their partial results. A group that finds several
  * partners counts several times, as each of its rows would have, so no key has to be unique.
  *
+ * The right side of a single LEFT JOIN can be early too, if each call is count(*) or has a column
+ * of that side as its argument. A left row without a partner then has null partial results.
+ *
  * The first aggregation sees rows that a late join discards, so its arguments must not be able to
  * fail (speculation.h).
  */

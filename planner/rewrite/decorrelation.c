@@ -171,20 +171,44 @@ static bool has_index(const struct decorrelation *d, const struct rel *rel, cons
     return false;
 }
 
+static bool has_indexed_key(const struct decorrelation *d)
+{
+    for (uint32_t i = 0; i < d->n_keys; i++)
+        if (has_index(d, d->p->b->rels[expr_bare(d->columns[i])->rel], d->columns[i]))
+            return true;
+    return false;
+}
+
+static bool has_large_table(const struct decorrelation *d, int64_t rows_min)
+{
+    const struct planner_options *opt = d->p->opt;
+    for (uint32_t i = 0; opt->size_est && i < d->n_keys; i++) {
+        const struct rel *rel = d->p->b->rels[expr_bare(d->columns[i])->rel];
+        uint64_t rows = 0, bytes = 0;
+        opt->size_est(opt->ctx, rel->object->relation->schema, &rows, &bytes);
+        if (rows >= (uint64_t)rows_min)
+            return true;
+    }
+    return false;
+}
+
 /* Returns whether each run of the subquery would scan a large table. */
 static bool scans_for_each_key(const struct decorrelation *d)
 {
-    const struct planner_options *opt = d->p->opt;
-    bool is_large = false;
-    for (uint32_t i = 0; i < d->n_keys; i++) {
-        const struct rel *rel = d->p->b->rels[expr_bare(d->columns[i])->rel];
-        uint64_t rows = 0, bytes = 0;
-        if (!opt->size_est || has_index(d, rel, d->columns[i]))
-            return false;
-        opt->size_est(opt->ctx, rel->object->relation->schema, &rows, &bytes);
-        is_large |= (double)rows >= OPTIMIZATION(decorrelation_rows);
-    }
-    return is_large;
+    return !has_indexed_key(d) && has_large_table(d, OPTIMIZATION(decorrelation_rows));
+}
+
+/* Returns whether the join may be cheaper. An index is kept if a LIMIT may stop `q` early, which is
+ * unlikely if its first sort key is not in the table that the subquery refers to. */
+static bool is_worth_costing(const struct decorrelation *d, const struct query *q)
+{
+    if (!has_indexed_key(d))
+        return scans_for_each_key(d);
+    struct relset outer = relset_of(d->subquery);
+    struct relset sorted = q->n_sort ? relset_of(q->targets[q->sort->target].expr) : outer;
+    bool may_stop = q->limit && !q->has_agg && relset_subset(&sorted, &outer);
+    return !may_stop && !q->n_params &&
+           has_large_table(d, OPTIMIZATION(indexed_decorrelation_rows));
 }
 
 static struct expr *replace_subquery(struct expr *e, void *value, struct err *err)
@@ -279,16 +303,17 @@ static int decorrelate_term(struct planner *p, struct query *q, struct expr *con
         return 0;
     int rc = read_where(&d, err);
     if (rc || d.is_refused || !d.n_keys ||
-        !OPTIMIZATION_CHOOSES(decorrelation, scans_for_each_key(&d)))
+        !OPTIMIZATION_CHOOSES(decorrelation, is_worth_costing(&d, q)))
         return rc;
     /* Under SERIALIZABLE, no more rows may count as read than in one run of the subquery. */
     if (p->opt->serializable && !(d.inner->from->is_leaf && scans_for_each_key(&d)))
         return 0;
     rc = convert_term(&d, term, err);
     if (!rc && !d.is_refused && !OPTIMIZATION_IS_FORCED(decorrelation))
-        rc = p->judge_decorrelation(
-            p, &(struct decorrelation_offer){d.subquery, condition, d.local, d.n_local},
-            &d.is_refused, err);
+        rc = p->judge_decorrelation(p,
+                                    &(struct decorrelation_offer){d.subquery, condition, d.local,
+                                                                  d.n_local, has_indexed_key(&d)},
+                                    &d.is_refused, err);
     if (rc || d.is_refused)
         return rc;
     join_groups(&d, q);

@@ -4,10 +4,10 @@
  *     JOIN (SELECT k, avg(x) FROM i GROUP BY k) g ON g.k = o.k AND o.x < 2 * g.avg
  *
  * The inner table is then read once, and the key filter of a hash join restricts it to the keys
- * that the outer rows have. The rewrite requires that no index finds the rows of one key, that the
- * condition rejects an outer row without inner rows, and that nothing in the subquery, the
- * condition or the query's joins can fail (speculation.h). It must also be estimated to cost less
- * than a run for each outer row. Other subqueries are left to subquery_cache.h.
+ * that the outer rows have. The rewrite requires that the condition rejects an outer row without
+ * inner rows, and that nothing in the subquery, the condition or the query's joins can fail
+ * (speculation.h). It must also be estimated to cost less than a run for each outer row. Other
+ * subqueries are left to subquery_cache.h.
  */
 #ifndef CAIRN_PLANNER_REWRITE_DECORRELATION_H
 #define CAIRN_PLANNER_REWRITE_DECORRELATION_H
@@ -20,6 +20,7 @@ struct decorrelation_offer {
     struct expr *condition; /* The WHERE or ON that contains the subquery. */
     struct expr **local;    /* The subquery's conditions that do not read the outer row. */
     uint32_t n_local;
+    bool has_index; /* An index finds the rows of one key. */
 };
 
 /* Rewrites the conditions of `q` after its subqueries. A subquery in FROM that will be pulled up is
