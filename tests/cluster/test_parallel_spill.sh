@@ -73,6 +73,9 @@ spills groups "$(groups "SELECT s, b, sum(k) FROM t GROUP BY ROLLUP (1, 2)")"
 spills groups "$(groups "SELECT k / 2, count(DISTINCT s || b), sum(a) FROM t GROUP BY 1")"
 alike "SELECT count(*) FROM (SELECT s, b, count(*) FROM t GROUP BY 1, 2 LIMIT 9) g"
 
+alike "$(groups "SELECT k % 999, count(DISTINCT a / 2), count(DISTINCT b), sum(a) FROM t GROUP BY 1")"
+alike "SELECT md5(string_agg(a::text, '')) FROM (SELECT a FROM t ORDER BY s, a, b) g"
+
 spills '' "$(groups "SELECT a, k, avg(b), max(b) FROM t GROUP BY 1, 2")"
 alike "$(groups "SELECT a, count(DISTINCT k / 9), sum(k) FILTER (WHERE b > 0) FROM t
     WHERE a BETWEEN 77 AND 90000 GROUP BY a HAVING count(k) = 3")"
@@ -84,5 +87,10 @@ alike "$(groups "SELECT a, sum(b) FROM skewed GROUP BY a UNION ALL SELECT a, sum
 alike "$(groups "SELECT a, sum(b) FROM sharded GROUP BY a")"
 check "dense keys need little memory" '' \
     "$(spilled_operators "SELECT count(*) FROM t x LEFT JOIN t y ON y.k = x.a")"
+correlated() { echo "SELECT count(*) FROM t x WHERE $1 AND b < (SELECT sum(y.k) FROM t y WHERE y.a = x.k)"; }
+check "an index serves few runs of a subquery" 1 "$(ask "EXPLAIN $(correlated 'a < 9')" | grep -c '^ *SubPlan')"
+check "a parallel join replaces many runs" 0 "$(ask "EXPLAIN $(correlated 'a < 1700')" | grep -c SubPlan)"
+check "a LEFT JOIN hashes groups instead of rows" 2 "$(ask "EXPLAIN
+    SELECT x.b, count(y.a) FROM skewed x LEFT JOIN t y ON y.b = x.b GROUP BY 1" | grep -c Aggregate)"
 check "no temporary file is left" '' "$(find "$DIR" -path '*/temp/*' -type f)"
 end_rounds
