@@ -92,9 +92,11 @@ enum candidate_kind plan_memory_next(const struct plan_memory *memory,
         return choose_first(memory);
     const struct trial_candidate *all = trial->candidates;
     enum candidate_kind next = trial->winner;
-    /* The model is asked at doubling intervals, because it learns from the executions between. */
+    /* The model is asked at doubling intervals, because it learns from the executions between. A
+     * short statement skips the early turns, whose planning would cost more than it could gain. */
     if (trial->state == TRIAL_WAITING && next == CANDIDATE_FORMULAS && trial->age >= LEAD_RUNS &&
-        !(trial->age & (trial->age - 1)) && !has_open_trial(memory))
+        !(trial->age & (trial->age - 1)) &&
+        (float)trial->age * plan_trial_us(trial, next) >= PLANNING_US && !has_open_trial(memory))
         return CANDIDATE_PROPOSED;
     if (trial->state != TRIAL_OPEN || trial->drift_count || count_attempts(&all[next]) < LEAD_RUNS)
         return next;

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/common.sh"
 # Even these small tables get pages and partitioned indexes, and their lookups are prefetched. Their
 # statements get a plan history.
-OPTIMIZATIONS=paged_block_bytes=eager,partitioned_index_bytes=eager,index_part_bytes=eager,prefetch_lookups=eager,learning_table_rows=1,plan_trial_rows=1,learning_warmup_rows=1,learning_execution_rows=1 start_cluster "$1"
+OPTIMIZATIONS=paged_block_bytes=eager,partitioned_index_bytes=eager,index_part_bytes=eager,prefetch_lookups=eager,learning_table_rows=1,plan_trial_rows=eager,learning_warmup_rows=1,learning_execution_rows=1 start_cluster "$1"
 KEY=$DIR/key
 new_key() { od -An -tx1 -N32 /dev/urandom | tr -d ' \n' && echo; }
 q() { sql "$(node_url "${AT:-1}")" -c "$1" 2>&1; }
@@ -28,7 +28,7 @@ new_key >"$KEY"
 q 'CREATE TABLE t (k text PRIMARY KEY, v text) WITH (tablets = 3)'
 fill 1 300
 q 'EXPLAIN (PIN) SELECT k AS "MARKER" FROM t' >/dev/null
-for _ in $(seq 20); do echo 'SELECT max(v) AS "MARKER" FROM t;'; done | sql "$(node_url 1)" >/dev/null
+for _ in $(seq 20); do echo 'SELECT max(a.v || b.v) AS "MARKER" FROM t a, t b WHERE a.v <> a.k;'; done | sql "$(node_url 1)" >/dev/null
 has_plain_history() { [ "$(marked -s "$(node_store 1)/LEARNED")" -eq 1 ]; }
 restart 1
 eventually has_plain_history
