@@ -15,6 +15,15 @@ static void print_object_with_args(struct printer *p, const void *node)
     print_text(p, ")");
 }
 
+static void print_cast_types(struct printer *p, const struct ast_type_cast *types)
+{
+    print_text(p, "(");
+    print_child(p, types->arg);
+    print_text(p, " AS ");
+    print_child(p, &types->type->node);
+    print_text(p, ")");
+}
+
 static void print_func_param(struct printer *p, const void *node)
 {
     static const char *const words[] = {"", "IN ", "OUT ", "INOUT ", "VARIADIC ", ""};
@@ -471,18 +480,11 @@ void print_object(struct printer *p, enum ast_object_kind kind, const struct ast
                !ast_to(object_with_args, object)->args) {
         print_dotted(p, ast_to(object_with_args, object)->name);
         print_text(p, "(*)");
+    } else if (kind == AST_OBJ_CAST) {
+        print_cast_types(p, ast_to(type_cast, object));
     } else {
         print_child(p, object);
     }
-}
-
-static void print_cast_types(struct printer *p, const struct ast_type_cast *types)
-{
-    print_text(p, "(");
-    print_child(p, types->arg);
-    print_text(p, " AS ");
-    print_child(p, &types->type->node);
-    print_text(p, ")");
 }
 
 static void print_create_cast_stmt(struct printer *p, const void *node)
@@ -505,10 +507,7 @@ static void print_drop_stmt(struct printer *p, const void *node)
     print_text(p, s->missing_ok ? " IF EXISTS " : " ");
     for (uint32_t i = 0; i < s->objects->count; i++) {
         print_text(p, i ? ", " : "");
-        if (s->kind == AST_OBJ_CAST)
-            print_cast_types(p, ast_to(type_cast, s->objects->items[i]));
-        else
-            print_object(p, s->kind, s->objects->items[i]);
+        print_object(p, s->kind, s->objects->items[i]);
     }
     print_behavior(p, s->behavior);
 }

@@ -4,7 +4,7 @@
  * NOT before BETWEEN, IN, LIKE, ILIKE, SIMILAR (NOT_LA); NULLS before FIRST, LAST (NULLS_LA); WITH
  * before TIME, ORDINALITY (WITH_LA); IF before EXISTS or NOT EXISTS (IF_LA: the one place that
  * looks two tokens ahead, where PostgreSQL doubles every production instead). U& literals are
- * joined with their UESCAPE. An unsupported statement (statement.def) becomes one UNSUPPORTED token up
+ * joined with their UESCAPE. A statement that Cairn does not have becomes one UNSUPPORTED token up
  * to its semicolon.
  *
  * Invariant: tokens come out in text order and none is lost; positions are those of the scanner. */

@@ -45,13 +45,8 @@ enum { CATALOG_STORAGE_FIRST = 100, CATALOG_OID_FIRST = 16384 };
 
 /* Class OIDs: the system table an object is a row of. */
 enum {
-    CLASS_TYPE = 1247,
-    CLASS_PROC = 1255,
-    CLASS_RELATION = 1259,
-    CLASS_ROLE = 1260,
-    CLASS_DATABASE = 1262,
-    CLASS_CONSTRAINT = 2606,
-    CLASS_NAMESPACE = 2615,
+#define CLASS(name, oid, ...) CLASS_##name = (oid),
+#include "planner/catalog/object_class.def"
 };
 enum {
     OID_PG_CATALOG = 11,

@@ -10,8 +10,6 @@
 #include "planner/catalog/catalog.h"
 #include "types/func/func.h"
 
-enum { CLASS_CAST = 2605 };
-
 /* Returns the user-defined cast between two types, or NULL if there is none. */
 const struct cat_object *catalog_cast(const struct catalog_view *v, uint32_t from, uint32_t to);
 struct cast_info cat_cast_info(const struct cat_object *cast);

@@ -17,7 +17,7 @@
 #include "planner/catalog/catalog.h"
 #include "types/type/extension.h"
 
-enum { CLASS_OPERATOR = 2617, CLASS_EXTENSION = 3079, OID_PLPGSQL = 16 };
+enum { OID_PLPGSQL = 16 };
 
 /* Returns the catalog object of an installed extension, or NULL if it is not installed. `oid` is
  * the extension's number or the OID of one of its members. */

@@ -9,7 +9,7 @@
 
 #include "planner/catalog/catalog.h"
 
-enum { CLASS_CLUSTER = 2964, OID_CLUSTER = 9 };
+enum { OID_CLUSTER = 9 };
 
 /* Returns the committed value of a cluster setting, or NULL if it is not set. The string is valid
  * as long as `catalog` is. */

@@ -10,7 +10,6 @@
 #include "planner/catalog/catalog.h"
 #include "types/type/collator.h"
 
-enum { CLASS_COLLATION = 3456 };
 enum {
     COLLATION_DEFAULT = 100,
     COLLATION_C = 950,

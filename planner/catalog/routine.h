@@ -24,7 +24,6 @@
 #include "base/buf.h"
 #include "planner/catalog/catalog.h"
 
-enum { CLASS_TRIGGER = 2620 };
 enum { LANGUAGE_SQL = 14, LANGUAGE_PLPGSQL = 15 };
 enum { ROUTINE_COST = 100, ROUTINE_ROWS = 1000 }; /* The defaults of COST and ROWS. */
 

@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/object_class.h"
 #include "types/search/dictionary.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
@@ -20,11 +21,6 @@ uint32_t search_class_of(uint32_t type)
     return type == TYPE_REGCONFIG       ? CLASS_TS_CONFIG
            : type == TYPE_REGDICTIONARY ? CLASS_TS_DICT
                                         : 0;
-}
-
-const char *search_noun(uint32_t class_oid)
-{
-    return class_oid == CLASS_TS_CONFIG ? "text search configuration" : "text search dictionary";
 }
 
 uint32_t search_named(const struct catalog_view *v, uint32_t class_oid, const char *schema,
@@ -51,7 +47,8 @@ int search_find(const struct catalog_view *v, uint32_t class_oid, const char *sc
     if (schema && !catalog_view_namespace(v, schema))
         return err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
     return err_set(err, ERR_UNDEFINED_OBJECT, "%s \"%s%s%s\" does not exist",
-                   search_noun(class_oid), schema ? schema : "", schema ? "." : "", name);
+                   object_class_find(class_oid)->noun, schema ? schema : "", schema ? "." : "",
+                   name);
 }
 
 static const struct cat_object *find_stored(const struct catalog_view *v, uint32_t class_oid,

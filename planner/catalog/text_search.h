@@ -14,7 +14,6 @@
 #include "types/search/chain.h"
 #include "types/type/extension.h"
 
-enum { CLASS_TS_DICT = 3600, CLASS_TS_CONFIG = 3602, CLASS_TS_TEMPLATE = 3764 };
 enum {
     TEMPLATE_SIMPLE = 3727,
     TEMPLATE_SNOWBALL = 13150,
@@ -24,8 +23,6 @@ enum {
 /* Returns the catalog class that a regconfig or regdictionary value refers to, or 0 for any other
  * type. */
 uint32_t search_class_of(uint32_t type);
-/* Returns "text search configuration" or "text search dictionary", for use in messages. */
-const char *search_noun(uint32_t class_oid);
 /* Returns the OID of a configuration or dictionary, or 0 if there is none. If `schema` is NULL, the
  * search path is used. */
 uint32_t search_named(const struct catalog_view *v, uint32_t class_oid, const char *schema,

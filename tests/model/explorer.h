@@ -57,9 +57,9 @@ struct protocol {
     int (*sweep)(const char *only);
 };
 
-/* Initializes a struct protocol from the names that a single-file model defines: struct state, rules,
- * violations, STUCK, planted, world_at, make_moves and is_at_rest. The last two arguments may be
- * NULL. */
+/* Initializes a struct protocol from the names that a single-file model defines: struct state,
+ * rules, violations, STUCK, planted, world_at, make_moves and is_at_rest. The last two arguments
+ * may be NULL. */
 #define PROTOCOL(name, world_count, start, model_maker)                                            \
     {                                                                                              \
         .program = (name), .rules = rules, .n_rules = COUNT(rules), .n_planted = COUNT(planted),   \

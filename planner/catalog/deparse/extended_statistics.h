@@ -14,7 +14,7 @@
 
 #include "planner/catalog/catalog.h"
 
-enum { CLASS_COLUMN_GROUP = 3381, COLUMN_GROUP_MAX = 8, COLUMN_GROUP_KINDS = 3 };
+enum { COLUMN_GROUP_MAX = 8, COLUMN_GROUP_KINDS = 3 };
 
 struct column_group {
     uint32_t n;

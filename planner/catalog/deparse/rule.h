@@ -12,8 +12,6 @@
 #include "planner/catalog/catalog.h"
 #include "planner/catalog/rule_policy.h"
 
-enum { CLASS_RULE = 2618 };
-
 /* Stores in *out the rules of a relation, sorted by name, which is the order in which they apply.
  * Returns their number. */
 uint32_t cat_rules_of(const struct catalog_view *view, uint32_t relation_oid, struct arena *arena,

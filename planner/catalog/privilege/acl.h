@@ -57,14 +57,6 @@ enum acl_kind {
     ACL_OF_TYPE = 'T',
 };
 
-/* The class of the objects that ALTER DEFAULT PRIVILEGES stores. The owner of such an object is the
- * target role. Its namespace and parent are the target schema, or 0 for all schemas. */
-enum { CLASS_DEFAULT_ACL = 826 };
-/* The class of ACL holders, which are catalog objects that only store the ACL of something else,
- * such as a built-in object. A holder's name is the letter of its acl_kind followed by the object's
- * OID, or by the name of a parameter. */
-enum { CLASS_ACL_HOLDER = 3394 };
-
 struct acl_item {
     uint32_t grantee, grantor;
     uint32_t privileges, grantable;

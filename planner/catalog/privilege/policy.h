@@ -10,8 +10,6 @@
 #include "planner/catalog/role.h"
 #include "planner/catalog/rule_policy.h"
 
-enum { CLASS_POLICY = 3256 };
-
 /* Stores in *out the policies of a table, sorted by name, and returns their number. */
 uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct arena *arena,
                      const struct cat_object ***out);

@@ -6,6 +6,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/privilege/policy.h"
+#include "planner/catalog/system/object_identity.h"
 #include "types/type/array.h"
 
 /* ---- access control lists ---- */
@@ -138,8 +139,8 @@ static void add_shared(struct system_rows *rows, const struct cat_object *obj, i
         return;
     system_row_begin(rows);
     system_row_int(rows, "dbid", obj->db_oid);
-    system_row_int(rows, "classid", obj->class_oid);
-    system_row_int(rows, "objid", obj->oid);
+    system_row_int(rows, "classid", object_address_of(obj).class_oid);
+    system_row_int(rows, "objid", object_address_of(obj).oid);
     system_row_int(rows, "objsubid", attnum);
     system_row_int(rows, "refclassid", CLASS_ROLE);
     system_row_int(rows, "refobjid", role);
@@ -161,7 +162,8 @@ void make_pg_shdepend(struct system_rows *rows)
 {
     const struct cat_object *obj;
     for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(rows, 0, &at));) {
-        if (!obj->trigger)
+        const struct object_class *class = object_class_find(obj->class_oid);
+        if (class && class->has_owner)
             add_shared(rows, obj, 0, obj->owner, 'o');
         for (uint32_t i = 0; i < obj->n_acls; i++)
             add_listed(rows, obj, &obj->acls[i]);

@@ -6,8 +6,8 @@
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/system/system_rows_int.h"
 
-system_rows_maker make_pg_auth_members, make_pg_group, make_pg_default_acl, make_pg_init_privs,
-    make_pg_parameter_acl, make_pg_shdepend, make_pg_policy, make_pg_policies;
+system_rows_maker make_pg_auth_members, make_pg_group, make_pg_parameter_acl, make_pg_shdepend,
+    make_pg_policies;
 
 /* Sets an ACL column such as relacl in the current row. The column stays null if the object has no
  * stored ACL. */

@@ -83,7 +83,6 @@ static void add_member(struct system_rows *rows, uint32_t class_oid, uint32_t oi
 
 void add_extension_members(struct system_rows *rows)
 {
-    enum { CLASS_CAST = 2605, CLASS_OPCLASS = 2616, CLASS_FAMILY = 2753 };
     uint32_t n;
     const struct type_info *types = type_table(&n);
     for (uint32_t i = 0; i < n; i++)
@@ -100,14 +99,14 @@ void add_extension_members(struct system_rows *rows)
     const struct opclass_info *classes = opclass_table(&n);
     for (uint32_t i = 0; i < n; i++) {
         add_member(rows, CLASS_OPCLASS, classes[i].oid);
-        add_member(rows, CLASS_FAMILY, classes[i].family);
+        add_member(rows, CLASS_OPFAMILY, classes[i].family);
     }
     add_member(rows, CLASS_TS_DICT, OID_UNACCENT_DICTIONARY);
     add_member(rows, CLASS_TS_TEMPLATE, TEMPLATE_UNACCENT);
     const struct item_class *items = item_class_table(&n);
     for (uint32_t i = 0; i < n; i++) {
         add_member(rows, CLASS_OPCLASS, items[i].oid);
-        add_member(rows, CLASS_FAMILY, items[i].family);
+        add_member(rows, CLASS_OPFAMILY, items[i].family);
     }
 }
 

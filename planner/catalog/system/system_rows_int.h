@@ -52,6 +52,9 @@ struct system_rows {
 
 typedef void system_rows_maker(struct system_rows *rows);
 
+#define ROWS(class, function) system_rows_maker function;
+#include "planner/catalog/object_class.def"
+
 /* system_keys.c */
 /* Returns NULL if the table cannot be looked up by the column. */
 const struct system_key_column *system_key_column(uint32_t table_oid, int32_t attnum);
@@ -74,35 +77,29 @@ const struct cat_object *find_root_to_dump_first(const struct catalog_view *view
                                                  const struct cat_object *obj);
 
 /* system_rows_relation.c */
-system_rows_maker make_pg_class, make_pg_attribute, make_pg_index, make_pg_constraint,
-    make_pg_attrdef, make_pg_sequence, make_pg_depend, make_pg_description, make_pg_shdescription;
+system_rows_maker make_pg_attribute, make_pg_index, make_pg_sequence, make_pg_depend,
+    make_pg_description, make_pg_shdescription;
 /* system_rows_rule.c */
 struct view_columns;
 /* Finds the columns that the view `obj` uses. It finds none if the query cannot be bound. */
 void find_view_columns(struct system_rows *rows, const struct cat_object *obj,
                        struct view_columns *out);
-void make_pg_rewrite(struct system_rows *rows);
 void make_pg_rules(struct system_rows *rows);
 /* system_rows_routine.c */
 void add_stored_procs(struct system_rows *rows);
-void make_pg_trigger(struct system_rows *rows);
 /* system_rows_view.c */
 void make_pg_shadow(struct system_rows *rows);
 system_rows_maker make_pg_views, make_pg_tables, make_pg_indexes, make_pg_roles, make_pg_user,
-    make_pg_authid, make_pg_database, make_pg_namespace, make_pg_matviews,
-    make_pg_db_role_setting;
+    make_pg_matviews;
 /* system_rows_extension.c */
-system_rows_maker make_pg_extension, make_pg_available_extensions,
-    make_pg_available_extension_versions, make_pg_ts_config, make_pg_ts_config_map, make_pg_ts_dict,
-    make_pg_ts_parser, make_pg_ts_template, make_pg_statistic_ext;
+system_rows_maker make_pg_available_extensions, make_pg_available_extension_versions,
+    make_pg_ts_config_map;
 void add_extension_members(struct system_rows *rows); /* to pg_depend */
 /* system_rows_type.c */
-void make_pg_type(struct system_rows *rows);
 void make_pg_enum(struct system_rows *rows);
 /* system_rows_builtin.c */
-system_rows_maker make_pg_proc, make_pg_operator, make_pg_cast, make_pg_opclass, make_pg_opfamily,
-    make_pg_am, make_pg_amop, make_pg_amproc, make_pg_collation, make_pg_language,
-    make_pg_tablespace, make_pg_aggregate, make_pg_get_keywords, make_pg_range;
+system_rows_maker make_pg_amop, make_pg_amproc, make_pg_aggregate, make_pg_get_keywords,
+    make_pg_range;
 
 /* An array or vector value: type TYPE_INT2VECTOR, TYPE_OIDVECTOR (lower bound 0) or an array type.
  */

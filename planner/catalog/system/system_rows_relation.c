@@ -19,6 +19,7 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/system/object_identity.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/func/func.h"
@@ -498,8 +499,6 @@ void make_pg_sequence(struct system_rows *rows)
 
 /* ---- pg_depend ---- */
 
-enum { CLASS_ATTRDEF = 2604, CLASS_REWRITE = 2618 };
-
 struct dependency {
     uint32_t class_oid, oid;
     int32_t column;
@@ -602,8 +601,8 @@ static void add_relation_depends(struct system_rows *rows, const struct cat_obje
                                                           obj->oid, r->columns[k].attnum, 'a'});
     }
     for (const char *kind = r->view_query ? "ni" : ""; *kind; kind++)
-        add_dependency(rows, &(struct dependency){CLASS_REWRITE, obj->oid, 0, CLASS_RELATION,
-                                                  obj->oid, 0, *kind});
+        add_dependency(rows, &(struct dependency){CLASS_RULE, obj->oid, 0, CLASS_RELATION, obj->oid,
+                                                  0, *kind});
 }
 
 /* Returns true if a stored query names the object, by its marker or as a regclass constant. */
@@ -639,7 +638,7 @@ static void add_view_use(struct system_rows *rows, const struct cat_object *obj,
         return;
     if (!columns->read && d.ref_class == CLASS_RELATION)
         find_view_columns(rows, obj, columns);
-    d.class_oid = CLASS_REWRITE;
+    d.class_oid = CLASS_RULE;
     for (uint32_t i = 0; i < columns->n_read; i++) {
         if (columns->read[i].relation == d.ref_oid) {
             d.ref_column = columns->read[i].attnum;
@@ -654,7 +653,8 @@ static void add_use(struct system_rows *rows, const struct cat_object *obj,
                     const struct cat_use *use, struct view_columns *columns)
 {
     const struct cat_object *used = catalog_view_object(rows->view, use->oid);
-    struct dependency d = {obj->class_oid, obj->oid, 0, CLASS_TYPE, use->named, 0, 'n'};
+    uint32_t class_oid = obj->relation ? CLASS_RELATION : object_address_of(obj).class_oid;
+    struct dependency d = {class_oid, obj->oid, 0, CLASS_TYPE, use->named, 0, 'n'};
     const struct cat_constraint *key; /* that a view groups by */
     if (!used && catalog_view_constraint(rows->view, use->oid, &key))
         d.ref_class = CLASS_CONSTRAINT;
@@ -663,8 +663,7 @@ static void add_use(struct system_rows *rows, const struct cat_object *obj,
     else if (!used && !type_info(use->named))
         d.ref_class = func_info(use->named) ? CLASS_PROC : CLASS_OPERATOR;
     if (used && use->named == use->oid)
-        d.ref_class =
-            used->function && used->function->kind == 'o' ? CLASS_OPERATOR : used->class_oid;
+        d.ref_class = used->relation ? CLASS_RELATION : object_address_of(used).class_oid;
     if (use->part == CAT_WHOLE && obj->relation && obj->relation->view_query) {
         if (!is_used_indirectly(rows->view, obj->relation, use))
             add_view_use(rows, obj, d, columns);
@@ -704,11 +703,9 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
     const struct cat_object *parent = catalog_view_object(rows->view, obj->parent_oid);
     struct cat_use *uses;
     struct view_columns columns = {0};
-    if (obj->relation && obj->relation->kind == 'c')
-        add_dependency(rows, &(struct dependency){CLASS_TYPE, cat_object_type(obj), 0,
-                                                  CLASS_NAMESPACE, obj->namespace_oid, 0, 'n'});
-    else if (catalog_view_namespace_name(rows->view, obj->namespace_oid))
-        add_dependency(rows, &(struct dependency){obj->class_oid, obj->oid, 0, CLASS_NAMESPACE,
+    struct object_address own = object_address_of(obj);
+    if (catalog_view_namespace_name(rows->view, obj->namespace_oid))
+        add_dependency(rows, &(struct dependency){own.class_oid, own.oid, 0, CLASS_NAMESPACE,
                                                   obj->namespace_oid, 0, 'n'});
     if (cat_object_type(obj))
         add_type_depends(rows, obj, cat_object_type(obj));
@@ -779,8 +776,6 @@ void make_pg_depend(struct system_rows *rows)
 
 /* ---- pg_description ---- */
 
-enum { CLASS_LARGE_OBJECT = 2613 };
-
 static void add_description(struct system_rows *rows, uint32_t oid, uint32_t class_oid,
                             int32_t column, const char *text)
 {
@@ -819,12 +814,9 @@ void make_pg_description(struct system_rows *rows)
     while ((obj = system_rows_next(rows, 0, &at))) {
         if (obj->db_oid == 0)
             continue;
-        if (obj->comment && obj->relation && obj->relation->kind == 'c')
-            add_description(rows, cat_object_type(obj), CLASS_TYPE, 0, obj->comment);
-        else if (obj->comment && acl_holder_large(obj))
-            add_description(rows, acl_holder_large(obj), CLASS_LARGE_OBJECT, 0, obj->comment);
-        else if (obj->comment)
-            add_description(rows, obj->oid, obj->class_oid, 0, obj->comment);
+        struct object_address own = object_address_of(obj);
+        if (obj->comment)
+            add_description(rows, own.oid, own.class_oid, 0, obj->comment);
         for (uint32_t i = 0; i < obj->n_column_comments; i++)
             add_part_description(rows, obj, obj->column_comments[i]);
     }

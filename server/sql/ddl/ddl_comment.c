@@ -103,6 +103,11 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
     case AST_OBJ_ROLE:
         rc = ddl_find_named(d, stmt->kind, ddl_last_name(stmt->object, &schema),
                             KV_SHARE_UPDATE_EXCLUSIVE, &obj, err);
+        /* A dump may name another database than the one that it is restored into. */
+        if (rc == ERR_INVALID_CATALOG_NAME) {
+            session_notice_err(d->s, "WARNING", err);
+            return 0;
+        }
         break;
     default:
         if (!ddl_class_of_kind(stmt->kind))

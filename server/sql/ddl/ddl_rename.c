@@ -265,7 +265,7 @@ int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct
     int rc = ddl_role(d, stmt->owner, &owner, err);
     /* Anybody may give it to who has it. */
     if (!rc && class)
-        rc = class->find(d, stmt->kind, stmt->object, false, &obj, err);
+        rc = ddl_look_up_object(d, stmt->kind, stmt->object, false, &obj, err);
     else
         obj = catalog_view_named(
             d->view, stmt->kind == AST_OBJ_SCHEMA ? CLASS_NAMESPACE : CLASS_DATABASE, 0, name);

@@ -9,8 +9,6 @@
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/privilege/ddl_large_object.h"
 #include "server/sql/ddl/table/ddl_matview.h"
-#include "server/sql/ddl/type/ddl_collation.h"
-#include "server/sql/ddl/type/ddl_text_search.h"
 #include "server/sql/ddl/type/ddl_type.h"
 
 static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
@@ -49,12 +47,6 @@ int ddl_alter_relation(struct ddl *d, const struct ast_alter_table_stmt *stmt, s
 {
     return stmt->kind == AST_OBJ_TYPE ? ddl_alter_composite(d, stmt, err)
                                       : ddl_alter_table(d, stmt, err);
-}
-
-int ddl_define(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
-{
-    return stmt->kind == AST_OBJ_COLLATION ? ddl_define_collation(d, stmt, err)
-                                           : ddl_define_search(d, stmt, err);
 }
 
 int ddl_refuse_unsupported(struct ddl *d, const struct ast_unsupported_stmt *stmt, struct err *err)

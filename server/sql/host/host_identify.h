@@ -4,11 +4,8 @@
 
 #include "server/sql/host/host_int.h"
 
-/* Answers pg_identify_object. Fails with 0A000 for a class of objects that it does not know. */
+/* Answer pg_identify_object and pg_describe_object. They fail with 0A000 for an unknown class. */
 int host_identify_object(struct host_answer *a, struct err *err) MUST_CHECK;
-/* Appends pg_describe_object's text for a default, rule, trigger, policy, extension, collation or
- * statistics object, up to the table that it belongs to, which is returned in *table and *attnum.
- * Appends nothing if the object does not exist, and returns false for any other class. */
-bool host_describe_part(struct host_answer *a, struct buf *out, uint32_t *table, int32_t *attnum);
+int host_describe_object(struct host_answer *a, struct err *err) MUST_CHECK;
 
 #endif

@@ -9,8 +9,6 @@
 #include "planner/catalog/catalog.h"
 #include "planner/cost/plan_memory.h"
 
-enum { CLASS_PLAN_PIN = 9001 }; /* PostgreSQL has no such class. */
-
 /* Returns whether any database has a pin. */
 bool plan_pin_exists(const struct catalog_view *view);
 /* Returns the pin of a query in the view's database, or NULL. */

@@ -1,59 +1,78 @@
 #include "server/sql/ddl/common/ddl_class.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
-#include "planner/catalog/relkind.h"
+#include "planner/catalog/system/object_identity.h"
 #include "server/sql/ddl/common/ddl_access.h"
 
 static const struct {
-    enum ast_object_kind kind;
-    const struct ddl_class *class;
-} classes[] = {
-    {AST_OBJ_POLICY, &ddl_class_policy},
-    {AST_OBJ_TYPE, &ddl_class_type},
-    {AST_OBJ_DOMAIN, &ddl_class_type},
-    {AST_OBJ_EXTENSION, &ddl_class_extension},
-    {AST_OBJ_FUNCTION, &ddl_class_function},
-    {AST_OBJ_PROCEDURE, &ddl_class_function},
-    {AST_OBJ_ROUTINE, &ddl_class_function},
-    {AST_OBJ_TRIGGER, &ddl_class_trigger},
-    {AST_OBJ_AGGREGATE, &ddl_class_function},
-    {AST_OBJ_OPERATOR, &ddl_class_function},
-    {AST_OBJ_RULE, &ddl_class_rule},
-    {AST_OBJ_COLLATION, &ddl_class_collation},
-    {AST_OBJ_CAST, &ddl_class_cast},
-    {AST_OBJ_TS_CONFIGURATION, &ddl_class_search_config},
-    {AST_OBJ_TS_DICTIONARY, &ddl_class_search_dictionary},
-    {AST_OBJ_STATISTICS, &ddl_class_column_group},
+    uint32_t class_oid;
+    const struct ddl_class *commands;
+} kinds[] = {
+#define KIND(kind, class, commands) [AST_OBJ_##kind] = {CLASS_##class, &(commands)},
+#include "planner/catalog/object_class.def"
 };
 
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind)
 {
-    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
-        if (classes[i].kind == kind)
-            return classes[i].class;
-    return NULL;
+    return kind < sizeof kinds / sizeof *kinds ? kinds[kind].commands : NULL;
 }
 
 const struct ddl_class *ddl_class_of(const struct cat_object *obj)
 {
-    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
-        if (classes[i].class->class_oid == obj->class_oid)
-            return classes[i].class;
+    uint32_t class_oid = object_address_of(obj).class_oid;
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (kinds[i].class_oid == class_oid)
+            return kinds[i].commands;
     return NULL;
+}
+
+int ddl_define(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
+{
+    const struct ddl_class *class = ddl_class_of_kind(stmt->kind);
+    return bug_if(!class || !class->define, err) ? err->code : class->define(d, stmt, err);
+}
+
+int ddl_look_up_object(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
+                       bool missing_ok, const struct cat_object **out, struct err *err)
+{
+    assert(ddl_class_of_kind(kind));
+    if (kinds[kind].commands->find)
+        return kinds[kind].commands->find(d, kind, name, missing_ok, out, err);
+    const struct object_class *class = object_class_find(kinds[kind].class_oid);
+    const char *schema, *last = ddl_last_name(name, &schema);
+    *out = class->scope == OBJECT_IN_SCHEMA
+               ? catalog_view_on_path(d->view, class->oid, schema, last)
+               : catalog_view_named(d->view, class->oid, 0, last);
+    if (*out)
+        return 0;
+    int rc = schema && !catalog_view_namespace(d->view, schema)
+                 ? err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema)
+                 : err_set(err, ERR_UNDEFINED_OBJECT, "%s \"%s%s%s\" does not exist", class->noun,
+                           schema ? schema : "", schema ? "." : "", last);
+    if (missing_ok)
+        session_notice(d->s, "NOTICE", ERR_OK, "%s, skipping", err->message);
+    return missing_ok ? 0 : rc;
+}
+
+int ddl_check_name_free(struct ddl *d, uint32_t class_oid, uint32_t namespace_oid, const char *name,
+                        struct err *err)
+{
+    if (!catalog_view_named(d->view, class_oid, namespace_oid, name))
+        return 0;
+    return err_set(err, ERR_DUPLICATE_OBJECT, "%s \"%s\" already exists",
+                   object_class_find(class_oid)->noun, name);
 }
 
 int ddl_find_object(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                     enum kv_table_lock mode, bool missing_ok, const struct cat_object **out,
                     struct err *err)
 {
-    const struct ddl_class *class = ddl_class_of_kind(kind);
-    if (!class)
-        return err_set(err, ERR_INTERNAL_ERROR, "objects of this kind have no class");
     for (uint32_t locked = 0;;) {
-        int rc = class->find(d, kind, name, missing_ok, out, err);
+        int rc = ddl_look_up_object(d, kind, name, missing_ok, out, err);
         if (rc || !*out || (*out)->oid == locked)
             return rc;
         locked = (*out)->oid;
@@ -66,7 +85,9 @@ int ddl_move_object(struct ddl *d, const struct cat_object *obj, uint32_t namesp
                     const char *name, struct err *err)
 {
     const struct ddl_class *class = ddl_class_of(obj);
-    if (class && class->check_name && class->check_name(d, obj, namespace_oid, name, err))
+    if (class && class->check_name
+            ? class->check_name(d, obj, namespace_oid, name, err)
+            : ddl_check_name_free(d, obj->class_oid, namespace_oid, name, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(obj);
     copy->namespace_oid = namespace_oid;
@@ -110,16 +131,7 @@ int ddl_cascade_to(struct ddl *d, const char *dependant, const char *dropped, bo
 
 const char *ddl_describe(struct ddl *d, const struct cat_object *obj)
 {
-    const struct ddl_class *class = ddl_class_of(obj);
-    if (class)
-        return class->describe(d, obj);
-    if (!obj->relation)
-        return arena_printf(d->arena, "%s %s",
-                            obj->class_oid == CLASS_DATABASE ? "database" : "schema",
-                            ast_print_name(d->arena, obj->name));
-    bool visible = catalog_view_relation(d->view, NULL, obj->name) == obj;
-    return arena_printf(d->arena, "%s %s", ddl_kind_name(cat_relkind(obj->relation)),
-                        name_relation(d, obj, obj->name, visible));
+    return object_describe(d->view, obj, d->arena);
 }
 
 const char *ddl_part_name(struct ddl *d, const struct cat_object *obj, const struct cat_use *use)
@@ -171,11 +183,4 @@ int ddl_report_missing_on_table(struct ddl *d, const char *noun, const char *nam
     session_notice(d->s, "NOTICE", ERR_OK, "%s \"%s\" for relation \"%s\" does not exist, skipping",
                    noun, name, table->name);
     return 0;
-}
-
-const char *ddl_describe_on_table(struct ddl *d, const char *noun, const struct cat_object *obj)
-{
-    const struct cat_object *table = catalog_view_object(d->view, obj->parent_oid);
-    return arena_printf(d->arena, "%s %s on %s", noun, obj->name,
-                        table ? ddl_describe(d, table) : "a table");
 }

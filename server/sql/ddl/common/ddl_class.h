@@ -1,50 +1,44 @@
 /* ddl_class.h: generic handling of objects other than relations, such as types and functions.
  *
  * DROP, RENAME, SET SCHEMA, OWNER TO and COMMENT ON work the same way for all of these objects.
- * Each object class supplies callbacks that find an object by name and describe it in a message.
- * ddl_class.c maps the object kinds of the grammar to the classes. Dependencies between objects are
- * in planner/catalog/dependency.h.
+ * planner/catalog/object_class.def maps the object kinds of the grammar to the classes.
+ * Dependencies between objects are in planner/catalog/dependency.h.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_COMMON_DDL_CLASS_H
 #define CAIRN_SERVER_SQL_DDL_COMMON_DDL_CLASS_H
 
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/object_class.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
+/* What is special about a class. Every callback may be NULL. */
 struct ddl_class {
-    uint32_t class_oid;
-    /* Looks up an object by name without locking it. If the object does not exist and `missing_ok`
-     * is set, sends a notice and sets *out to NULL. */
+    /* Executes CREATE or ALTER with a list of attributes (define_stmt). */
+    int (*define)(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err);
+    /* Does the work of ddl_look_up_object for a class whose objects have more than a plain name, or
+     * can be built in. */
     int (*find)(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                 bool missing_ok, const struct cat_object **out, struct err *err);
-    /* Describes the object for a message, for example as "function f(integer)". */
-    const char *(*describe)(struct ddl *d, const struct cat_object *obj);
-    /* Fails if the object's new name is already taken in the schema. If this callback is NULL, the
-     * conflict is detected as a duplicate key in the catalog's table of names, with a generic
-     * message. */
+    /* Fails if the object's new name is taken. The default is ddl_check_name_free. */
     int (*check_name)(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
                       const char *name, struct err *err);
-    /* Does what must happen before the object is dropped, such as locking its table. May be NULL.
-     */
+    /* Does what must happen before the object is dropped, such as locking its table. */
     int (*before_drop)(struct ddl *d, const struct cat_object *obj, struct err *err);
 };
 
-/* The file of each object class defines its entry of the dispatch table. */
-extern const struct ddl_class ddl_class_cast;
-extern const struct ddl_class ddl_class_collation;
-extern const struct ddl_class ddl_class_column_group;
-extern const struct ddl_class ddl_class_extension;
-extern const struct ddl_class ddl_class_function;
-extern const struct ddl_class ddl_class_policy;
-extern const struct ddl_class ddl_class_rule;
-extern const struct ddl_class ddl_class_search_config;
-extern const struct ddl_class ddl_class_search_dictionary;
-extern const struct ddl_class ddl_class_trigger;
-extern const struct ddl_class ddl_class_type;
+#define KIND(kind, class, commands) extern const struct ddl_class commands;
+#include "planner/catalog/object_class.def"
 
 /* Returns the class of an object kind, or NULL for relations and for unsupported kinds. */
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind);
 const struct ddl_class *ddl_class_of(const struct cat_object *obj);
+/* Looks up an object by name without locking it. The kind must have a class. If the object does not
+ * exist and `missing_ok` is set, sends a notice and sets *out to NULL. */
+int ddl_look_up_object(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
+                       bool missing_ok, const struct cat_object **out, struct err *err) MUST_CHECK;
+/* Fails with duplicate_object (42710) if an object of the class has this name. */
+int ddl_check_name_free(struct ddl *d, uint32_t class_oid, uint32_t namespace_oid, const char *name,
+                        struct err *err) MUST_CHECK;
 /* Finds and locks the object that a statement names, and checks that the user owns it. The kind
  * must have a class. */
 int ddl_find_object(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
@@ -64,8 +58,6 @@ const char *ddl_split_table_name(const struct ast_node *name, struct ast_range_v
 int ddl_report_missing_on_table(struct ddl *d, const char *noun, const char *name,
                                 const struct cat_object *table, bool missing_ok,
                                 struct err *err) MUST_CHECK;
-/* Describes a trigger, rule or policy for a message, for example as "trigger audit on table t". */
-const char *ddl_describe_on_table(struct ddl *d, const char *noun, const struct cat_object *obj);
 /* Handles an object that depends on a dropped one. With CASCADE it sends a notice, and otherwise it
  * fails with dependent_objects_still_exist (2BP01). */
 int ddl_cascade_to(struct ddl *d, const char *dependant, const char *dropped, bool cascade,

@@ -8,18 +8,23 @@
 #include "server/sql/ddl/common/ddl_version_check.h"
 #include "storage/kv_cluster_version.h"
 
-static bool is_known_to_all_versions(const struct cat_object *obj)
+/* Returns the first cluster version that can store objects of the same kind as `obj`. */
+static uint32_t find_first_version(const struct cat_object *obj)
 {
-    if (obj->relation)
-        return obj->relation->kind != 'c' && !(obj->relation->schema && obj->relation->view_query);
-    return obj->class_oid == CLASS_NAMESPACE || obj->class_oid == CLASS_DATABASE ||
-           obj->class_oid == CLASS_ROLE;
+    const struct cat_relation *r = obj->relation;
+    const struct object_class *class = object_class_find(obj->class_oid);
+    if (r && (r->kind == 'c' || (r->schema && r->view_query)))
+        return KV_LEVEL_OBJECTS;
+    return class ? class->version : 0;
 }
 
-static int check_level(struct ddl *d, const struct cat_object *obj, struct err *err)
+static int check_level(struct ddl *d, const struct cat_object *obj, uint32_t version,
+                       struct err *err)
 {
     const char *what = arena_printf(d->arena, "store \"%s\"", obj->name);
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, what, err);
+    if (bug_if(!version, err))
+        return err->code;
+    return version == 1 ? 0 : kv_level_known(d->task, d->s->node->kv, version, what, err);
 }
 
 static int use_object(struct ddl *d, const struct cat_object *user, const struct cat_use *use,
@@ -27,7 +32,7 @@ static int use_object(struct ddl *d, const struct cat_object *user, const struct
 {
     const struct cat_object *extension = catalog_extension(d->view, use->oid);
     uint32_t oid = extension ? extension->oid : use->oid;
-    int rc = type_is_user(use->named) ? check_level(d, user, err) : 0;
+    int rc = type_is_user(use->named) ? check_level(d, user, KV_LEVEL_OBJECTS, err) : 0;
     if (!rc)
         rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
     const struct cat_constraint *key;
@@ -142,7 +147,7 @@ int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_obje
               struct err *err)
 {
     struct cat_use *had = NULL, *has;
-    int rc = is_known_to_all_versions(new) ? 0 : check_level(d, new, err);
+    int rc = check_level(d, new, find_first_version(new), err);
     if (!rc)
         rc = ddl_level_check_kind(d, new, err);
     if (!rc)

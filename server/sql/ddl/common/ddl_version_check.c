@@ -5,14 +5,13 @@
 
 #include "parser/parser.h"
 #include "planner/catalog/catalog_type.h"
-#include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/routine.h"
-#include "planner/catalog/text_search.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "types/func/func.h"
 #include "types/stored/stored_name.h"
+#include "types/type/array.h"
 #include "types/type/type_module.h"
 
 struct oid_range {
@@ -144,9 +143,7 @@ static bool is_of_level_9(const struct cat_column *c)
 
 int ddl_level_check_kind(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
-    bool is_new = obj->class_oid == CLASS_TS_CONFIG || obj->class_oid == CLASS_TS_DICT ||
-                  obj->class_oid == CLASS_COLUMN_GROUP ||
-                  (obj->type && is_of_level_9(&obj->type->base));
+    bool is_new = obj->type && is_of_level_9(&obj->type->base);
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
         is_new |= is_of_level_9(&obj->relation->columns[i]);
     if (!is_new)

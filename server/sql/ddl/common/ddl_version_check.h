@@ -15,7 +15,7 @@
  * finalized. */
 int ddl_level_check_texts(struct ddl *d, const struct cat_object *obj, struct err *err) MUST_CHECK;
 /* Fails, like kv_level_known, if `obj` is of a kind that the cluster version does not support. This
- * covers text search objects, statistics objects, and columns of type pg_snapshot, txid_snapshot or
+ * covers columns of type pg_snapshot, txid_snapshot or
  * tid. */
 int ddl_level_check_kind(struct ddl *d, const struct cat_object *obj, struct err *err) MUST_CHECK;
 

@@ -31,6 +31,22 @@ static int check_statistics(struct ddl *d, const struct cat_object *table,
                    at < x->n_keys ? "non-expression" : "included", names[at], x->name);
 }
 
+static int warn_about_owner(struct ddl *d, const struct cat_object *table,
+                            const struct cat_index *index, const struct ast_alter_table_cmd *cmd,
+                            struct err *err)
+{
+    uint32_t owner;
+    struct err warning;
+    if (ddl_role(d, ast_to(role_spec, cmd->def), &owner, err))
+        return err->code;
+    if (owner == table->owner)
+        return 0;
+    err_set(&warning, ERR_WRONG_OBJECT_TYPE, "cannot change owner of index \"%s\"", index->name);
+    err_hint(&warning, "Change the ownership of the index's table, instead.");
+    session_notice_err(d->s, "WARNING", &warning);
+    return 0;
+}
+
 int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
 {
     const struct cat_object *table;
@@ -46,6 +62,8 @@ int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
         if (cmd->kind == AST_AT_SET_STATISTICS)
             rc = check_statistics(d, table, &table->relation->indexes[at], cmd, err);
+        else if (cmd->kind == AST_AT_OWNER)
+            rc = warn_about_owner(d, table, &table->relation->indexes[at], cmd, err);
         else if (cmd->kind != AST_AT_SET_OPTIONS && cmd->kind != AST_AT_RESET_OPTIONS)
             rc = session_unsupported(err, "this form of ALTER INDEX");
         else

@@ -413,11 +413,10 @@ static int find_function(const struct grant *g, const struct ast_node *name, uin
                                     : takes_types(g->d, func_by_name(first + i), named->args))
             return 0;
     }
-    const struct ddl_class *class = ddl_class_of_kind(g->stmt->kind);
-    int rc = class->find(g->d, g->stmt->kind, name, false, &obj, err);
+    int rc = ddl_look_up_object(g->d, g->stmt->kind, name, false, &obj, err);
     if (rc && g->stmt->kind == AST_OBJ_FUNCTION) { /* GRANT ON FUNCTION also accepts aggregates. */
         struct err ignored;
-        rc = class->find(g->d, AST_OBJ_AGGREGATE, name, false, &obj, &ignored) ? rc : 0;
+        rc = ddl_look_up_object(g->d, AST_OBJ_AGGREGATE, name, false, &obj, &ignored) ? rc : 0;
     }
     *oid = rc ? 0 : obj->oid;
     return rc;

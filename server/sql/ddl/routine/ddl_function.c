@@ -537,12 +537,6 @@ int ddl_create_function(struct ddl *d, const struct ast_create_function_stmt *st
 
 /* ---- lookup for other commands ---- */
 
-static const char *describe(struct ddl *d, const struct cat_object *obj)
-{
-    return arena_printf(d->arena, "%s %s", obj->function->kind == 'o' ? "operator" : "function",
-                        routine_identity(d->view, obj, d->arena));
-}
-
 /* Finds a procedure by the types of all its parameters, including OUT parameters, which may be
  * listed without their modes. Returns NULL if there is none. */
 static const struct cat_object *find_by_all(struct ddl *d, uint32_t schema, const char *name,
@@ -580,8 +574,12 @@ static int look_up(struct ddl *d, const struct ast_object_with_args *named, stru
     const char *schema = n > 1 ? ast_string_at(named->name, n - 2) : NULL;
     uint32_t *types = arena_array(d->arena, uint32_t, ast_count(named->args) + 1);
     uint32_t namespace_oid = schema ? catalog_view_namespace(d->view, schema) : 0;
-    if (schema && !namespace_oid)
-        return err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
+    w->shown = arena_printf(d->arena, "%s%s%s", schema ? schema : "", schema ? "." : "", name);
+    if (schema &&
+        !namespace_oid) /* For an operator, PostgreSQL reports only the operator as missing. */
+        return w->kind[0] == 'o'
+                   ? 0
+                   : err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
     for (uint32_t i = 0; i < ast_count(named->args) && n_types <= INPUTS_MAX; i++) {
         const struct ast_func_param *param = ast_to(func_param, named->args->items[i]);
         if (param->mode == AST_PARAM_OUT)
@@ -592,7 +590,6 @@ static int look_up(struct ddl *d, const struct ast_object_with_args *named, stru
                             spell_type(d, types[n_types]));
         n_types++;
     }
-    w->shown = arena_printf(d->arena, "%s%s%s", schema ? schema : "", schema ? "." : "", name);
     if (!named->args_unspecified)
         w->shown = arena_printf(d->arena, "%s(%s)", w->shown, list);
     const char *signature =
@@ -644,9 +641,12 @@ static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t name
     if (!routine_find(d->view, namespace_oid, name, obj->signature, &other) ||
         (other->oid == obj->oid && strcmp(name, obj->name) == 0))
         return 0;
+    if (obj->function->kind == 'o') /* PostgreSQL reports the conflict in its catalog's index. */
+        return err_set(err, ERR_UNIQUE_VIOLATION, "operator %s already exists in schema \"%s\"",
+                       name, catalog_view_namespace_name(d->view, namespace_oid));
     const char *types = strrchr(routine_identity(d->view, obj, d->arena), '(');
     return err_set(err, ERR_DUPLICATE_FUNCTION, "function %s%s already exists in schema \"%s\"",
                    name, types, catalog_view_namespace_name(d->view, namespace_oid));
 }
 
-const struct ddl_class ddl_class_function = {CLASS_PROC, find, describe, check_name};
+const struct ddl_class ddl_class_function = {.find = find, .check_name = check_name};

@@ -1,41 +1,11 @@
-/* ddl_column_group.c: creates, finds and drops extended statistics objects. */
+/* ddl_column_group.c: creates and drops extended statistics objects. */
 #include "server/sql/ddl/table/ddl_column_group.h"
 
 #include <string.h>
 
-#include "parser/ast_print.h"
 #include "planner/catalog/deparse/extended_statistics.h"
 
-static int find_group(struct ddl *d, enum ast_object_kind kind, const struct ast_node *node,
-                      bool missing_ok, const struct cat_object **out, struct err *err)
-{
-    const char *schema, *name = ddl_last_name(node, &schema);
-    *out = catalog_view_on_path(d->view, CLASS_COLUMN_GROUP, schema, name);
-    if (!*out && !missing_ok)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "statistics object \"%s\" does not exist", name);
-    if (!*out)
-        session_notice(d->s, "NOTICE", ERR_OK, "statistics object \"%s\" does not exist, skipping",
-                       name);
-    return 0;
-}
-
-static const char *describe_group(struct ddl *d, const struct cat_object *obj)
-{
-    return arena_printf(d->arena, "statistics object %s", ast_print_name(d->arena, obj->name));
-}
-
-static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
-                      const char *name, struct err *err)
-{
-    if (!catalog_view_named(d->view, CLASS_COLUMN_GROUP, namespace_oid, name))
-        return 0;
-    return err_set(err, ERR_DUPLICATE_OBJECT, "statistics object \"%s\" already exists", name);
-}
-
-const struct ddl_class ddl_class_column_group = {.class_oid = CLASS_COLUMN_GROUP,
-                                                 .find = find_group,
-                                                 .describe = describe_group,
-                                                 .check_name = check_name};
+const struct ddl_class ddl_class_column_group = {0};
 
 static int add_column(const struct cat_object *table, const struct ast_node *node,
                       struct column_group *group, struct err *err)
@@ -107,8 +77,8 @@ int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *s
                        "statistics object \"%s\" already exists, skipping", name);
         return 0;
     }
-    if (check_name(d, NULL, namespace_oid, name, err) || read_group(stmt, table, &group, err) ||
-        ddl_oid(d, &oid, err))
+    if (ddl_check_name_free(d, CLASS_COLUMN_GROUP, namespace_oid, name, err) ||
+        read_group(stmt, table, &group, err) || ddl_oid(d, &oid, err))
         return err->code;
     struct cat_object *obj = cat_object_create(CLASS_COLUMN_GROUP, oid, d->view->db_oid, name);
     obj->namespace_oid = namespace_oid;

@@ -201,9 +201,5 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     return *out ? 0 : ddl_report_missing_on_table(d, "policy", own, table, missing_ok, err);
 }
 
-static const char *describe(struct ddl *d, const struct cat_object *obj)
-{
-    return ddl_describe_on_table(d, "policy", obj);
-}
-
-const struct ddl_class ddl_class_policy = {CLASS_POLICY, find, describe, check_name, touch_table};
+const struct ddl_class ddl_class_policy = {
+    .find = find, .check_name = check_name, .before_drop = touch_table};

@@ -161,9 +161,5 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     return *out ? 0 : ddl_report_missing_on_table(d, "rule", own, relation, missing_ok, err);
 }
 
-static const char *describe(struct ddl *d, const struct cat_object *obj)
-{
-    return ddl_describe_on_table(d, "rule", obj);
-}
-
-const struct ddl_class ddl_class_rule = {CLASS_RULE, find, describe, check_name, before_drop};
+const struct ddl_class ddl_class_rule = {
+    .find = find, .check_name = check_name, .before_drop = before_drop};

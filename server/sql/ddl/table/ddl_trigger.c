@@ -145,7 +145,7 @@ static int read_function(struct ddl *d, const struct ast_create_trigger_stmt *st
         t->function = trigger_builtin_named(ast_string_at(stmt->function, n - 1));
     if (t->function)
         return 0;
-    if (ddl_class_function.find(d, AST_OBJ_FUNCTION, &named.node, false, &function, err))
+    if (ddl_look_up_object(d, AST_OBJ_FUNCTION, &named.node, false, &function, err))
         return err->code;
     if (function->function->result != TYPE_TRIGGER)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "function %s must return type trigger",
@@ -329,11 +329,6 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     return *out ? 0 : ddl_report_missing_on_table(d, "trigger", own, table, missing_ok, err);
 }
 
-static const char *describe(struct ddl *d, const struct cat_object *obj)
-{
-    return ddl_describe_on_table(d, "trigger", obj);
-}
-
 static int before_drop(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     if (!catalog_view_object(d->view, obj->parent_oid))
@@ -341,4 +336,5 @@ static int before_drop(struct ddl *d, const struct cat_object *obj, struct err *
     return ddl_lock_object(d, obj->parent_oid, KV_ACCESS_EXCLUSIVE, err);
 }
 
-const struct ddl_class ddl_class_trigger = {CLASS_TRIGGER, find, describe, check_name, before_drop};
+const struct ddl_class ddl_class_trigger = {
+    .find = find, .check_name = check_name, .before_drop = before_drop};

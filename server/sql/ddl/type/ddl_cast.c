@@ -45,14 +45,7 @@ static int find_cast(struct ddl *d, enum ast_object_kind kind, const struct ast_
     return 0;
 }
 
-static const char *describe_cast(struct ddl *d, const struct cat_object *obj)
-{
-    struct cast_info c = cat_cast_info(obj);
-    return describe_pair(d, &c);
-}
-
-const struct ddl_class ddl_class_cast = {
-    .class_oid = CLASS_CAST, .find = find_cast, .describe = describe_cast};
+const struct ddl_class ddl_class_cast = {.find = find_cast};
 
 /* ---- CREATE ---- */
 

@@ -76,28 +76,6 @@ static int find_collation(struct ddl *d, enum ast_object_kind kind, const struct
     return 0;
 }
 
-static const char *describe_collation(struct ddl *d, const struct cat_object *obj)
-{
-    struct buf name = {0};
-    (void)collation_put_name(d->view, obj->oid, &name);
-    const char *text = arena_printf(d->arena, "collation %s", buf_text(&name));
-    buf_done(&name);
-    return text;
-}
-
-static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
-                      const char *name, struct err *err)
-{
-    if (!catalog_view_named(d->view, CLASS_COLLATION, namespace_oid, name))
-        return 0;
-    return err_set(err, ERR_DUPLICATE_OBJECT, "collation \"%s\" already exists", name);
-}
-
-const struct ddl_class ddl_class_collation = {.class_oid = CLASS_COLLATION,
-                                              .find = find_collation,
-                                              .describe = describe_collation,
-                                              .check_name = check_name};
-
 /* ---- CREATE ---- */
 
 enum { FROM, LOCALE, LC_COLLATE_SAID, LC_CTYPE_SAID, PROVIDER, DETERMINISTIC, VERSION, N_SAID };
@@ -205,7 +183,7 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
                        "collation \"%s\" already exists, skipping", name);
         return 0;
     }
-    if (check_name(d, NULL, namespace_oid, name, err) || ddl_oid(d, &oid, err))
+    if (ddl_check_name_free(d, CLASS_COLLATION, namespace_oid, name, err) || ddl_oid(d, &oid, err))
         return err->code;
     oid |= def.is_icu ? COLLATION_ICU : 0;
     struct cat_object *obj = cat_object_create(CLASS_COLLATION, oid, d->view->db_oid, name);
@@ -244,7 +222,9 @@ static int refresh_version(struct ddl *d, const struct ast_define_stmt *stmt, st
     return ddl_put(d, obj, copy, err);
 }
 
-int ddl_define_collation(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
+static int define_collation(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
 {
     return stmt->is_alter ? refresh_version(d, stmt, err) : create_collation(d, stmt, err);
 }
+
+const struct ddl_class ddl_class_collation = {.define = define_collation, .find = find_collation};

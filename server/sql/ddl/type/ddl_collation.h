@@ -1,14 +1,9 @@
-/* ddl_collation.h: CREATE COLLATION and ALTER COLLATION, and helpers that read the attribute lists
- * of similar statements. */
+/* ddl_collation.h: reads the attribute lists of CREATE COLLATION and of similar statements. */
 #ifndef CAIRN_SERVER_SQL_DDL_TYPE_DDL_COLLATION_H
 #define CAIRN_SERVER_SQL_DDL_TYPE_DDL_COLLATION_H
 
 #include "planner/catalog/collation.h"
 #include "server/sql/ddl/common/ddl_class.h"
-
-int ddl_define_collation(struct ddl *d, const struct ast_define_stmt *stmt,
-                         struct err *err) MUST_CHECK;
-/* ---- attribute lists ---- */
 
 /* Sets out[i] to the attribute called names[i] in `list`, or to NULL if it is absent. Fails with
  * syntax_error (42601) if an attribute is repeated or unknown. `what` names the kind of object in

@@ -22,13 +22,7 @@ static int find_extension(struct ddl *d, enum ast_object_kind kind, const struct
     return 0;
 }
 
-static const char *describe_extension(struct ddl *d, const struct cat_object *obj)
-{
-    return arena_printf(d->arena, "extension %s", obj->name);
-}
-
-const struct ddl_class ddl_class_extension = {
-    .class_oid = CLASS_EXTENSION, .find = find_extension, .describe = describe_extension};
+const struct ddl_class ddl_class_extension = {.find = find_extension};
 
 /* Reads the SCHEMA and VERSION options. CASCADE has no effect, because no extension depends on
  * another. */

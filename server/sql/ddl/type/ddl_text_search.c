@@ -1,6 +1,4 @@
 /* ddl_text_search.c: creates, alters and finds text search configurations and dictionaries. */
-#include "server/sql/ddl/type/ddl_text_search.h"
-
 #include <string.h>
 #include <strings.h>
 
@@ -20,7 +18,8 @@ static uint32_t class_of(enum ast_object_kind kind)
 static int find_object(struct ddl *d, enum ast_object_kind kind, const struct ast_node *node,
                        bool missing_ok, const struct cat_object **out, struct err *err)
 {
-    const char *schema, *name = ddl_last_name(node, &schema), *noun = search_noun(class_of(kind));
+    const char *schema, *name = ddl_last_name(node, &schema),
+                        *noun = object_class_find(class_of(kind))->noun;
     uint32_t oid;
     *out = NULL;
     if (missing_ok && !search_named(d->view, class_of(kind), schema, name)) {
@@ -38,16 +37,6 @@ static int find_object(struct ddl *d, enum ast_object_kind kind, const struct as
     return 0;
 }
 
-static const char *describe_object(struct ddl *d, const struct cat_object *obj)
-{
-    struct buf name = {0};
-    (void)search_put_name(d->view, obj->class_oid, obj->oid, &name);
-    const char *text =
-        arena_printf(d->arena, "%s %s", search_noun(obj->class_oid), buf_text(&name));
-    buf_done(&name);
-    return text;
-}
-
 static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
                       const char *name, struct err *err)
 {
@@ -58,18 +47,9 @@ static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t name
      * Applications catch that error code. */
     bool is_new = !catalog_view_object(d->view, obj->oid);
     return err_set(err, is_new ? ERR_UNIQUE_VIOLATION : ERR_DUPLICATE_OBJECT,
-                   "%s \"%s\" already exists in schema \"%s\"", search_noun(obj->class_oid), name,
-                   schema);
+                   "%s \"%s\" already exists in schema \"%s\"",
+                   object_class_find(obj->class_oid)->noun, name, schema);
 }
-
-const struct ddl_class ddl_class_search_config = {.class_oid = CLASS_TS_CONFIG,
-                                                  .find = find_object,
-                                                  .describe = describe_object,
-                                                  .check_name = check_name};
-const struct ddl_class ddl_class_search_dictionary = {.class_oid = CLASS_TS_DICT,
-                                                      .find = find_object,
-                                                      .describe = describe_object,
-                                                      .check_name = check_name};
 
 /* Stores `take_new` if `rc` is 0. Otherwise releases it and returns `rc`. */
 static int finish(struct ddl *d, int rc, const struct cat_object *old, struct cat_object *take_new,
@@ -280,7 +260,7 @@ static int alter_dictionary(struct ddl *d, const struct ast_define_stmt *stmt, s
     return finish(d, set_options(d, stmt, copy, err), old, copy, err);
 }
 
-int ddl_define_search(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
+static int define_search(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
 {
     uint32_t oid, namespace_oid, n = ast_count(stmt->name);
     if (stmt->is_alter)
@@ -297,3 +277,6 @@ int ddl_define_search(struct ddl *d, const struct ast_define_stmt *stmt, struct 
                                                         : set_options(d, stmt, obj, err);
     return finish(d, rc ? rc : check_name(d, obj, namespace_oid, obj->name, err), NULL, obj, err);
 }
+
+const struct ddl_class ddl_class_search = {
+    .define = define_search, .find = find_object, .check_name = check_name};

@@ -122,14 +122,12 @@ static int find_type(struct ddl *d, enum ast_object_kind kind, const struct ast_
     return check_own(d, kind, type, *out, err);
 }
 
-static const char *describe_type(struct ddl *d, const struct cat_object *obj)
-{
-    return arena_printf(d->arena, "type %s", ddl_type_name(d, obj->oid));
-}
-
 static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
                       const char *name, struct err *err)
 {
+    if (obj->relation && namespace_oid == obj->namespace_oid &&
+        ddl_name_taken(d, namespace_oid, name))
+        return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", name);
     if (!is_taken(d, namespace_oid, name))
         return 0;
     if (namespace_oid == obj->namespace_oid)
@@ -138,7 +136,4 @@ static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t name
                    catalog_view_namespace_name(d->view, namespace_oid));
 }
 
-const struct ddl_class ddl_class_type = {.class_oid = CLASS_TYPE,
-                                         .find = find_type,
-                                         .describe = describe_type,
-                                         .check_name = check_name};
+const struct ddl_class ddl_class_type = {.find = find_type, .check_name = check_name};

@@ -1,0 +1,33 @@
+/* object_identity.h: names any object, for messages, pg_describe_object and pg_identify_object.
+ *
+ * The noun and the form of a name come from object_class.def, so a class with a plain name needs no
+ * code here. */
+#ifndef CAIRN_PLANNER_CATALOG_SYSTEM_OBJECT_IDENTITY_H
+#define CAIRN_PLANNER_CATALOG_SYSTEM_OBJECT_IDENTITY_H
+
+#include "planner/catalog/object_class.h"
+
+/* How pg_depend and pg_description refer to an object. `column` is 0 for a whole object. */
+struct object_address {
+    uint32_t class_oid, oid;
+    int32_t column;
+};
+
+/* The columns of pg_identify_object, and the result of pg_describe_object. All but `type` are NULL
+ * if the object does not exist. */
+struct object_identity {
+    const char *type, *schema, *name, *identity, *description;
+};
+
+/* Returns the address under which SQL knows a stored object. Operators, composite types and large
+ * objects are stored under other classes. */
+struct object_address object_address_of(const struct cat_object *obj);
+/* Describes a stored object for a message, for example as "trigger audit on table s.t". */
+const char *object_describe(const struct catalog_view *view, const struct cat_object *obj,
+                            struct arena *arena);
+/* Identifies a stored or built-in object, or a part of one. Fails with 0A000 for an unknown class.
+ * The catalog does not list large objects, so the caller must check that one exists. */
+int object_identify(const struct catalog_view *view, struct object_address address,
+                    struct arena *arena, struct object_identity *out, struct err *err) MUST_CHECK;
+
+#endif
