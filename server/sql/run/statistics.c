@@ -22,6 +22,7 @@
 #include "server/sql/run/run.h"
 #include "server/sql/run/statistics_keyed.h"
 #include "server/sql/session/session_role.h"
+#include "types/stored/stored_name.h"
 #include "types/type/type.h"
 
 enum { ASKED_MAX = 16, TABLES_MAX = 1024, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
@@ -527,11 +528,20 @@ static int sample_tables(struct task *task, struct session *s, const struct plan
     return 0;
 }
 
+/* Returns true for the INSERT that fills a materialized view. Its names were checked when the view
+ * was created. A statement that a user wrote always has a position in its text. */
+static bool is_refresh(const struct ast_node *statement)
+{
+    return ast_is(insert_stmt, statement) && !statement->end &&
+           stored_name_is_marker(ast_to(insert_stmt, statement)->relation->name);
+}
+
 int session_plan(struct task *task, struct session *s, const struct ast_node *statement,
                  const struct planner_options *options, struct arena *arena, struct plan *out,
                  struct err *err)
 {
-    bool is_stored = options->variables && options->variables->stored_casts;
+    bool is_stored =
+        (options->variables && options->variables->stored_casts) || is_refresh(statement);
     if (!options->view->is_trusted && !is_stored && session_need_schemas(s, statement, NULL, err))
         return err->code;
     if (options->text_len > PLAN_INLINE_BYTES) {

@@ -19,9 +19,11 @@ static int fill(struct ddl *d, uint32_t oid, uint64_t *n_rows, struct err *err)
                                    stored_name_quoted(d->arena, oid), obj->relation->view_query);
     struct parse_result parsed;
     int rc = parse_sql(sql, strlen(sql), d->arena, NULL, &parsed, err);
-    if (!rc)
-        rc = session_run_nested(d->task, d->s, parsed.statements[0].node, sql, NULL, NULL, n_rows,
-                                err);
+    if (!rc) {
+        struct ast_node *insert = parsed.statements[0].node;
+        insert->end = 0; /* This tells session_plan that the owner needs no USAGE on the schemas. */
+        rc = session_run_nested(d->task, d->s, insert, sql, NULL, NULL, n_rows, err);
+    }
     if (rc)
         err->position = 0;
     return rc;
