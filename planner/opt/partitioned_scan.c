@@ -173,7 +173,8 @@ static int scan_partition(struct scan *s, struct rel *part, struct pnode **out, 
 static bool should_merge(const struct scan *s, struct pnode *const *scans, uint32_t n)
 {
     double ordered_rows = 0, other_rows = 0;
-    if (!s->n_order || !s->p->limit || s->has_exact_limit || s->p->opt->has_older_nodes)
+    if (!s->n_order || !s->p->limit || (s->has_exact_limit && !s->is_sequential) ||
+        s->p->opt->has_older_nodes)
         return false;
     bool may_sort = true;
     for (uint32_t i = 0; i < s->n_order; i++)
@@ -327,7 +328,7 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
     }
     s.known.stats = combine_statistics(&s);
     p->known[rel->number] = s.known;
-    s.is_ordered = (s.is_sequential && s.has_exact_limit) || should_merge(&s, scans, n);
+    s.is_ordered = should_merge(&s, scans, n);
     for (uint32_t i = 0; s.is_ordered && i < n_order; i++)
         if (order[i].expr->op != EXPR_COLUMN)
             s.outs[s.n_outs++] = order[i].expr;
