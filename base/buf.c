@@ -39,12 +39,18 @@ void buf_done(struct buf *buf)
 
 void buf_printf(struct buf *buf, const char *fmt, ...)
 {
-    va_list args, again;
+    va_list args;
     va_start(args, fmt);
+    buf_vprintf(buf, fmt, args);
+    va_end(args);
+}
+
+void buf_vprintf(struct buf *buf, const char *fmt, va_list args)
+{
+    va_list again;
     va_copy(again, args);
     char text[128];
     int n = vsnprintf(text, sizeof text, fmt, args);
-    va_end(args);
     if (n > 0 && (size_t)n < sizeof text) {
         buf_put(buf, text, (size_t)n + 1);
         buf->len--;

@@ -79,6 +79,7 @@ static inline void buf_put_text(struct buf *buf, const char *text)
     buf_put(buf, text, strlen(text));
 }
 
+void buf_vprintf(struct buf *buf, const char *fmt, va_list args) PRINTF_LIKE(2, 0);
 void buf_printf(struct buf *buf, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Drops the first n bytes (moves the rest down). */
 void buf_consume(struct buf *buf, size_t n);

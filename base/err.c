@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/err_text.h"
 #include "base/sqlstate.h"
 
 static const char sqlstates[ERR_COUNT][6] = {
@@ -22,30 +23,8 @@ void err_clear(struct err *err)
         memset(err, 0, sizeof *err);
 }
 
-static void format_into(char *out, size_t size, const char *fmt, va_list args)
-{
-    int n = vsnprintf(out, size, fmt, args);
-    if (n < 0) {
-        out[0] = 0;
-        return;
-    }
-    if ((size_t)n < size)
-        return;
-    /* Cut at a character boundary: half a UTF-8 sequence would itself be a protocol error. */
-    size_t end = strlen(out);
-    size_t lead = end;
-    while (lead > 0 && ((unsigned char)out[lead - 1] & 0xc0) == 0x80)
-        lead--;
-    if (lead == 0 || (unsigned char)out[lead - 1] < 0xc0)
-        return;
-    unsigned char first = (unsigned char)out[lead - 1];
-    size_t need = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    if (end - (lead - 1) < need)
-        out[lead - 1] = 0;
-}
-
-int err_set_at(struct err *err, const char *file, int line, enum err_code code, const char *fmt,
-               ...)
+int err_vset_at(struct err *err, const char *file, int line, enum err_code code, const char *fmt,
+                va_list args)
 {
     if (!err)
         return (int)code;
@@ -54,9 +33,16 @@ int err_set_at(struct err *err, const char *file, int line, enum err_code code, 
     err->line = line;
     const char *slash = strrchr(file, '/');
     snprintf(err->file, sizeof err->file, "%s", slash ? slash + 1 : file);
+    err_text_vformat(err, ERR_FIELD_MESSAGE, fmt, args);
+    return (int)code;
+}
+
+int err_set_at(struct err *err, const char *file, int line, enum err_code code, const char *fmt,
+               ...)
+{
     va_list args;
     va_start(args, fmt);
-    format_into(err->message, sizeof err->message, fmt, args);
+    err_vset_at(err, file, line, code, fmt, args);
     va_end(args);
     return (int)code;
 }
@@ -67,7 +53,7 @@ int err_detail(struct err *err, const char *fmt, ...)
         return ERR_INTERNAL_ERROR;
     va_list args;
     va_start(args, fmt);
-    format_into(err->detail, sizeof err->detail, fmt, args);
+    err_text_vformat(err, ERR_FIELD_DETAIL, fmt, args);
     va_end(args);
     return err->code;
 }
@@ -78,7 +64,7 @@ int err_hint(struct err *err, const char *fmt, ...)
         return ERR_INTERNAL_ERROR;
     va_list args;
     va_start(args, fmt);
-    format_into(err->hint, sizeof err->hint, fmt, args);
+    err_text_vformat(err, ERR_FIELD_HINT, fmt, args);
     va_end(args);
     return err->code;
 }

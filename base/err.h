@@ -10,7 +10,8 @@
  *
  * Invariants
  * 1. code == 0 if and only if no error was set since err_clear.
- * 2. All text lives inside the struct: an err can be copied, sent to a peer, or outlive an arena.
+ * 2. An err owns no memory: it can be copied, dropped, or outlive an arena. A field holds only the
+ *    start of a long text, and err_text.h gives the whole.
  *
  * A broken invariant in a floor whose state dies with the statement (parser, types, planner,
  * executor, server/sql) is `if (bug_if(cond, err)) return err->code;` : XX000 with file and line;
@@ -52,11 +53,12 @@ struct err {
     int32_t line;
 };
 
+enum { ERR_TEXT_BYTES_MAX = 4 << 20 };
+
 /* The precision of a %.*s for a text of any length: formatting goes through all it is given. */
 static inline int err_shown(size_t len)
 {
-    return len < sizeof((struct err *)0)->message ? (int)len
-                                                  : (int)sizeof((struct err *)0)->message;
+    return len <= ERR_TEXT_BYTES_MAX ? (int)len : ERR_TEXT_BYTES_MAX + 1;
 }
 
 void err_clear(struct err *err);
@@ -66,6 +68,9 @@ void err_clear(struct err *err);
 int err_set_at(struct err *err, const char *file, int line, enum err_code code, const char *fmt,
                ...) PRINTF_LIKE(5, 6);
 #define err_set(err, ...) err_set_at((err), __FILE__, __LINE__, __VA_ARGS__)
+int err_vset_at(struct err *err, const char *file, int line, enum err_code code, const char *fmt,
+                va_list args) PRINTF_LIKE(5, 0);
+#define err_vset(err, code, fmt, args) err_vset_at((err), __FILE__, __LINE__, (code), (fmt), (args))
 
 /* Adds to an error already set. Each returns err->code so that calls chain in a return. */
 int err_detail(struct err *err, const char *fmt, ...) PRINTF_LIKE(2, 3);

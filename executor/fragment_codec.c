@@ -4,6 +4,7 @@
 #include <stddef.h>
 
 #include "base/encoding/row.h"
+#include "base/err_text.h"
 #include "base/runtime/compute.h"
 #include "executor/portable_env.h"
 #include "executor/rows/batch_codec.h"
@@ -178,6 +179,7 @@ static void put_input(struct buf *out, const struct fragment_input *input)
         put_text(out, input->error->message);
         put_text(out, input->error->detail);
         put_text(out, input->error->hint);
+        err_text_encode(input->error, out);
     }
     for (uint32_t i = 0; i < input->ticket_count; i++) {
         buf_put_varint(out, input->tickets[i].node);
@@ -196,6 +198,7 @@ static struct err *take_error(struct buf_reader *in, struct arena *arena)
     take_text(in, error->message, sizeof error->message);
     take_text(in, error->detail, sizeof error->detail);
     take_text(in, error->hint, sizeof error->hint);
+    err_text_decode(in, error);
     return error;
 }
 

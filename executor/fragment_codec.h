@@ -10,7 +10,7 @@
  *                 memory limit, environment (portable_env.h)
  *     filter   := column, kind (1), exact (1), min (8), max (8), word count,
  *                 (distance from the previous word that is not zero, bits (4))*, 0
- *     input    := broadcast: error code, [sized message, detail and hint]
+ *     input    := broadcast: error code, [sized message, detail and hint, long texts (err_text.h)]
  *               | shuffle: ticket count, (node, core, ID (8))*
  *     actuals  := (operator ID, counter*)*
  */

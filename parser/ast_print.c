@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "parser/parser.h"
 
 struct part {
@@ -69,12 +70,13 @@ void print_shift(struct printer *p, int by)
 
 void print_format(struct printer *p, const char *fmt, ...)
 {
-    char text[128];
+    struct buf text = {0};
     va_list args;
     va_start(args, fmt);
-    vsnprintf(text, sizeof text, fmt, args);
+    buf_vprintf(&text, fmt, args);
     va_end(args);
-    print_text(p, arena_strdup(p->arena, text));
+    print_text(p, arena_strdup(p->arena, buf_text(&text)));
+    buf_done(&text);
 }
 
 static bool needs_quotes(const char *name)

@@ -24,12 +24,10 @@ void build_error(struct parse_state *ps, enum err_code code, uint32_t at, const 
     if (ps->failed)
         return;
     ps->failed = true;
-    char message[300];
     va_list args;
     va_start(args, fmt);
-    vsnprintf(message, sizeof message, fmt, args);
+    err_vset(ps->err, code, fmt, args);
     va_end(args);
-    err_set(ps->err, code, "%s", message);
     err_position(ps->err, parse_position(ps->text, ps->len, at));
 }
 

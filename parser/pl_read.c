@@ -13,12 +13,10 @@ void pl_fail(struct pl_reader *r, const struct pl_token *at, enum err_code code,
 {
     if (r->failed)
         return;
-    char message[sizeof r->err->message];
     va_list args;
     va_start(args, fmt);
-    (void)vsnprintf(message, sizeof message, fmt, args);
+    err_vset(r->err, code, fmt, args);
     va_end(args);
-    err_set(r->err, code, "%s", message);
     if (at)
         err_position(r->err, parse_position(r->scan.text, r->scan.len, at->t.start));
     r->failed = true;

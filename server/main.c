@@ -17,6 +17,7 @@
 #include "base/config/flag.h"
 #include "base/config/optimization.h"
 #include "base/crypto/keyring.h"
+#include "base/err_text.h"
 #include "base/mem.h"
 #include "base/os/env_uv.h"
 #include "base/os/env_uv_key.h"
@@ -158,11 +159,13 @@ static void say_line(void *arg, const char *line)
 
 static void say_why(const struct err *err)
 {
-    fprintf(stderr, "cairnd: %s\n", err->message);
+    struct buf text = {0};
+    fprintf(stderr, "cairnd: %s\n", err_text_get(err, ERR_FIELD_MESSAGE, &text));
     if (err->detail[0])
-        fprintf(stderr, "        %s\n", err->detail);
+        fprintf(stderr, "        %s\n", err_text_get(err, ERR_FIELD_DETAIL, &text));
     if (err->hint[0])
-        fprintf(stderr, "        %s\n", err->hint);
+        fprintf(stderr, "        %s\n", err_text_get(err, ERR_FIELD_HINT, &text));
+    buf_done(&text);
 }
 
 static void note_failed(void *arg, const struct err *err)
@@ -747,6 +750,8 @@ static int run_demo(const char *argv0, const struct options *o)
     ssize_t n = readlink("/proc/self/exe", program, sizeof program - 1);
     snprintf(program + (n > 0 ? n : 0), sizeof program - (size_t)(n > 0 ? n : 0), "%s",
              n > 0 ? "" : argv0);
+    if (o->dir && strlen(o->dir) >= sizeof d.dir)
+        return complain("the path of --dir is too long", NULL);
     plan_demo(&d, o);
     if (assign_zones(&d, o->zones))
         return 2;

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "base/crc32c.h"
+#include "base/err_text.h"
 #include "base/mem.h"
 #include "base/rpc/rpc_int.h"
 
@@ -102,7 +103,8 @@ bool rpc_hello_load(const uint8_t *at, size_t len, struct rpc_hello *out)
     return !r.bad && out->cls < RPC_CLASS_COUNT;
 }
 
-/* The code travels as SQLSTATE: enum values may differ between versions. */
+/* The code travels as SQLSTATE: enum values may differ between versions. Long texts follow at the
+ * end (err_text_encode), where a version that does not know them ignores them. */
 void rpc_err_store(struct buf *out, const struct err *err)
 {
     int code = err->code == ERR_CONNECTION_DOES_NOT_EXIST ? ERR_CONNECTION_FAILURE : err->code;
@@ -114,6 +116,8 @@ void rpc_err_store(struct buf *out, const struct err *err)
                            err->constraint_name, err->file};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         buf_put_sized(out, texts[i], strlen(texts[i]));
+    if (err_text_has_long(err))
+        err_text_encode(err, out);
 }
 
 static void take_text(struct buf_reader *r, char *out, size_t size)
@@ -148,6 +152,8 @@ int rpc_err_load(const uint8_t *at, size_t len, struct err *err)
     take_text(&r, e.type_name, sizeof e.type_name);
     take_text(&r, e.constraint_name, sizeof e.constraint_name);
     take_text(&r, e.file, sizeof e.file);
+    if (buf_reader_left(&r))
+        err_text_decode(&r, &e);
     if (r.bad || e.code == ERR_OK)
         err_set(&e, ERR_PROTOCOL_VIOLATION, "malformed error from another node");
     if (err)

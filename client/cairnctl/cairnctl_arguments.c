@@ -87,12 +87,12 @@ const struct ctl_subcommand *ctl_subcommand_find(const char *const words[2])
 
 enum ctl_exit ctl_arguments_refuse(const struct ctl_arguments *a, const char *fmt, ...)
 {
-    char text[1000];
     va_list args;
     va_start(args, fmt);
-    vsnprintf(text, sizeof text, fmt, args);
+    fputs("cairnctl: ", stderr);
+    vfprintf(stderr, fmt, args);
     va_end(args);
-    fprintf(stderr, "cairnctl: %s\nTry \"cairnctl %s --help\".\n", text, a->command->words);
+    fprintf(stderr, "\nTry \"cairnctl %s --help\".\n", a->command->words);
     return CTL_WRONG_ARGUMENTS;
 }
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/config/flag.h"
+#include "base/err_text.h"
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup.h"
 #include "client/backup/backup_series.h"
@@ -332,7 +333,7 @@ static int report_error(struct err *err, bool json)
     bool may_retry = backup_link_may_retry(err->code) || err->code == ERR_SNAPSHOT_TOO_OLD ||
                      err->code == ERR_STATEMENT_COMPLETION_UNKNOWN;
     const char *names[] = {"error", "detail", "hint"};
-    const char *texts[] = {err->message, err->detail, err->hint};
+    struct buf text = {0};
     int status = err->code == ERR_CONNECTION_FAILURE ? CTL_NO_ANSWER
                  : may_retry                         ? CTL_NOT_YET
                                                      : CTL_REFUSED;
@@ -341,12 +342,12 @@ static int report_error(struct err *err, bool json)
                       "available.");
     backup_progress_clear();
     fflush(stdout);
-    for (int i = 0; i < 3; i++)
-        if (*texts[i])
-            fprintf(stderr, "%s%s\n", i ? "" : "cairnctl: ", texts[i]);
-    for (int i = 0; json && i < 3; i++) {
-        print_json("%c\"%s\":\"%s\"", i ? ',' : '{', names[i], texts[i]);
-    }
+    for (enum err_field i = ERR_FIELD_MESSAGE; i <= ERR_FIELD_HINT; i++)
+        if (*err_text_get(err, i, &text))
+            fprintf(stderr, "%s%s\n", i ? "" : "cairnctl: ", err_text_get(err, i, &text));
+    for (enum err_field i = ERR_FIELD_MESSAGE; json && i <= ERR_FIELD_HINT; i++)
+        print_json("%c\"%s\":\"%s\"", i ? ',' : '{', names[i], err_text_get(err, i, &text));
+    buf_done(&text);
     if (json)
         print_json(",\"sqlstate\":\"%s\"}\n", err_sqlstate(err->code));
     return status;

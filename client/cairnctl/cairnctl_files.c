@@ -5,6 +5,7 @@
 #include <regex.h>
 #include <stdlib.h>
 
+#include "base/err_text.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/admin_command.h"
 #include "client/cairnctl/cairnctl_memory.h"
@@ -63,11 +64,15 @@ static const char *quote_of(const struct ctl_arguments *a)
 
 static enum ctl_exit report_failure(const struct ctl_arguments *a, const struct err *err)
 {
-    char message[sizeof err->message + sizeof err->detail + 2];
-    snprintf(message, sizeof message, "%s%s%s", err->message, *err->detail ? ": " : "",
-             err->detail);
+    struct buf message = {0}, text = {0};
+    buf_put_text(&message, err_text_get(err, ERR_FIELD_MESSAGE, &text));
+    if (*err->detail)
+        buf_printf(&message, ": %s", err_text_get(err, ERR_FIELD_DETAIL, &text));
     backup_progress_clear();
-    ctl_print_error(message, err->hint, err_sqlstate(err->code), ctl_argument(a, "--json"));
+    ctl_print_error(buf_text(&message), err_text_get(err, ERR_FIELD_HINT, &text),
+                    err_sqlstate(err->code), ctl_argument(a, "--json"));
+    buf_done(&message);
+    buf_done(&text);
     return CTL_REFUSED;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err_text.h"
 #include "base/mem.h"
 #include "client/cairnctl/admin_command.h"
 #include "client/cairnctl/cairnctl_target.h"
@@ -94,9 +95,14 @@ int ctl_migrate_main(int argc, char **argv)
     free(url);
     if (!rc)
         return status;
-    char message[sizeof err.message + sizeof err.detail];
-    snprintf(message, sizeof message, "%s%s%s", err.message, *err.detail ? "\n" : "", err.detail);
-    ctl_print_error(message, err.hint, err_sqlstate(err.code), false);
+    struct buf message = {0}, text = {0};
+    buf_put_text(&message, err_text_get(&err, ERR_FIELD_MESSAGE, &text));
+    if (*err.detail)
+        buf_printf(&message, "\n%s", err_text_get(&err, ERR_FIELD_DETAIL, &text));
+    ctl_print_error(buf_text(&message), err_text_get(&err, ERR_FIELD_HINT, &text),
+                    err_sqlstate(err.code), false);
+    buf_done(&message);
+    buf_done(&text);
     switch (err.code) {
     case ERR_CONNECTION_FAILURE:
     case ERR_ADMIN_SHUTDOWN:

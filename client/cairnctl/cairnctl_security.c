@@ -106,8 +106,9 @@ int security_ask(const char *url, struct ctl_cluster *cluster, const char *path,
 {
     struct ctl_question q = {
         .path = path, .is_order = is_order, .has_tls = cluster->has_tls, .why = "no address"};
-    char urls[4096];
-    snprintf(urls, sizeof urls, "%s", *cluster->url ? cluster->url : ctl_ask_urls(url));
+    char known[sizeof cluster->url];
+    memcpy(known, cluster->url, sizeof known);
+    const char *urls = *known ? known : ctl_ask_urls(url);
     for (const char *at = urls; *at && !q.status; at += strcspn(at, ","), at += *at == ',') {
         snprintf(cluster->url, sizeof cluster->url, "%.*s", (int)strcspn(at, ","), at);
         const char *body = ctl_ask(cluster->url, &q, in);

@@ -31,8 +31,9 @@ void cairnsql_say(struct cairnsql *shell, const char *message)
 static void print_message(struct cairnsql *shell, const char *level, const char *fmt, va_list args)
 {
     cairnsql_progress_hide(&shell->progress);
-    char text[1024];
-    vsnprintf(text, sizeof text, fmt, args);
+    struct buf whole = {0};
+    buf_vprintf(&whole, fmt, args);
+    char *text = (char *)buf_text(&whole);
     size_t len = strlen(text);
     if (len && text[len - 1] == '\n')
         text[len - 1] = 0;
@@ -45,6 +46,7 @@ static void print_message(struct cairnsql *shell, const char *level, const char 
         fprintf(stderr, "%s:%s:%lu: %s: %s\n", shell->progname, s->name, s->line, level, text);
     else
         fprintf(stderr, "%s: %s: %s\n", shell->progname, level, text);
+    buf_done(&whole);
 }
 
 void cairnsql_error(struct cairnsql *shell, const char *fmt, ...)

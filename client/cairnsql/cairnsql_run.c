@@ -185,14 +185,17 @@ static bool store_row(struct cairnsql *shell, const PGresult *result)
         return false;
     }
     for (int c = 0; c < PQnfields(result); c++) {
-        char name[256];
-        snprintf(name, sizeof name, "%s%s", shell->set_prefix, PQfname(result, c));
-        if (!cairnsql_var_valid(name)) {
-            cairnsql_error(shell, "invalid variable name: \"%s\"", name);
+        struct buf name = {0};
+        buf_printf(&name, "%s%s", shell->set_prefix, PQfname(result, c));
+        bool is_valid = cairnsql_var_valid(buf_text(&name));
+        if (is_valid)
+            cairnsql_var_set(&shell->vars, buf_text(&name),
+                             PQgetisnull(result, 0, c) ? NULL : PQgetvalue(result, 0, c));
+        else
+            cairnsql_error(shell, "invalid variable name: \"%s\"", buf_text(&name));
+        buf_done(&name);
+        if (!is_valid)
             return false;
-        }
-        cairnsql_var_set(&shell->vars, name,
-                         PQgetisnull(result, 0, c) ? NULL : PQgetvalue(result, 0, c));
     }
     return true;
 }

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/hash.h"
+
 void cairnsql_split_reset(struct cairnsql_split *split)
 {
     *split = (struct cairnsql_split){0};
@@ -39,19 +41,18 @@ void cairnsql_put_variable(struct buf *out, const char *value, char quote)
 size_t cairnsql_variable_at(const struct cairnsql_vars *vars, const char *line, size_t at,
                             struct buf *query)
 {
-    char name[128];
     char quote = line[at + 1] == '\'' || line[at + 1] == '"' ? line[at + 1] : 0;
     bool test = strncmp(line + at + 1, "{?", 2) == 0;
     size_t from = at + 1 + (quote != 0) + 2 * (size_t)test;
     size_t n = 0;
     while (is_name_char((unsigned char)line[from + n]))
         n++;
-    if (n == 0 || n >= sizeof name || (quote && line[from + n] != quote) ||
-        (test && line[from + n] != '}'))
+    if (n == 0 || (quote && line[from + n] != quote) || (test && line[from + n] != '}'))
         return 0;
-    memcpy(name, line + from, n);
-    name[n] = 0;
-    const char *value = cairnsql_var_get(vars, name);
+    struct buf name = {0};
+    buf_put(&name, line + from, n);
+    const char *value = cairnsql_var_get(vars, buf_text(&name));
+    buf_done(&name);
     if (test)
         buf_put_text(query, value ? "TRUE" : "FALSE");
     else if (value)
@@ -102,7 +103,6 @@ static size_t copy_quoted(struct cairnsql_split *split, const char *line, size_t
                           struct buf *query)
 {
     size_t from = i;
-    size_t tag_len = strlen(split->tag);
     while (line[i] && split->mode != SPLIT_PLAIN) {
         char c = line[i];
         if (split->mode == SPLIT_ESCAPED && c == '\\' && line[i + 1]) {
@@ -114,8 +114,10 @@ static size_t copy_quoted(struct cairnsql_split *split, const char *line, size_t
             i += 2;
             if (--split->comment_depth == 0)
                 split->mode = SPLIT_PLAIN;
-        } else if (split->mode == SPLIT_DOLLAR && strncmp(line + i, split->tag, tag_len) == 0) {
-            i += tag_len;
+        } else if (split->mode == SPLIT_DOLLAR && c == '$' &&
+                   dollar_tag_len(line + i) == split->tag_len &&
+                   hash_bytes(line + i, split->tag_len, 0) == split->tag_hash) {
+            i += split->tag_len;
             split->mode = SPLIT_PLAIN;
         } else if ((split->mode == SPLIT_SINGLE || split->mode == SPLIT_ESCAPED) && c == '\'') {
             i++;
@@ -147,11 +149,9 @@ static bool enter_quoted(struct cairnsql_split *split, const char *line, size_t 
         split->mode = SPLIT_COMMENT;
         split->comment_depth = 1;
         *skip = 2;
-    } else if (c == '$' && dollar_tag_len(line + i) &&
-               dollar_tag_len(line + i) < sizeof split->tag) {
-        *skip = dollar_tag_len(line + i);
-        memcpy(split->tag, line + i, *skip);
-        split->tag[*skip] = 0;
+    } else if (c == '$' && dollar_tag_len(line + i)) {
+        *skip = split->tag_len = dollar_tag_len(line + i);
+        split->tag_hash = hash_bytes(line + i, *skip, 0);
         split->mode = SPLIT_DOLLAR;
     } else {
         return false;

@@ -31,7 +31,9 @@ struct cairnsql_split {
     bool is_routine; /* CREATE [OR REPLACE] FUNCTION or PROCEDURE */
     bool follows_begin; /* The previous word was BEGIN, which may also be a name. */
     char words[4];   /* first letters of the first words, lower case */
-    char tag[66];    /* of SPLIT_DOLLAR, with its dollars */
+    /* The tag of SPLIT_DOLLAR, with its dollars, can have any length. */
+    size_t tag_len;
+    uint64_t tag_hash;
 };
 
 /* Statement over (or thrown away): what is left of the state is none. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unicode/uchar.h>
 
+#include "base/mem.h"
 #include "base/utf8.h"
 #include "client/files/headings.h"
 #include "client/files/spelling.h"
@@ -71,15 +72,16 @@ static int name_columns(struct mapping *m, struct err *err)
 static int read_types(const struct mapping *m, struct field *types, struct err *err)
 {
     for (const char *at = m->source->options->types; at && *at; at += *at == ',') {
-        char heading[256], name[64];
+        char *heading = mem_strdup(at), name[64];
         int len = (int)strcspn(at, "=");
-        snprintf(heading, sizeof heading, "%.*s", len, at);
+        heading[len] = 0;
         destination_simplify_name(heading, name);
         int column = find_column(m, m->source->column_count, name);
         /* A heading that is not a simplified name selects its own column among similar ones. */
         for (int i = m->source->column_count; strcmp(heading, name) != 0 && i--;)
             if (strcmp(m->source->columns[i].name, heading) == 0)
                 column = i;
+        free(heading);
         if (column < 0 || !at[len])
             return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                            "--types needs COLUMN=TYPE with a column of the file, not \"%s\"", at);

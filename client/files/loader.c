@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/err_text.h"
 #include "base/mem.h"
 #include "client/backup/backup_text.h"
 #include "client/files/csv_field.h"
@@ -139,8 +140,10 @@ static int try_rows(struct loader *l, int first, int end, struct err *err)
     if (l->phase == RETRYING && err->code == ERR_FOREIGN_KEY_VIOLATION)
         return hold_rows(l, first, end, err);
     size_t at = l->rows[first].raw_at;
-    write_reject(l, l->rows[first].line, err->message,
+    struct buf message = {0};
+    write_reject(l, l->rows[first].line, err_text_get(err, ERR_FIELD_MESSAGE, &message),
                  (struct field){buf_text(&l->raw) + at, l->rows[end].raw_at - at});
+    buf_done(&message);
     return 0;
 }
 
@@ -170,22 +173,30 @@ static int advise(const struct loader *l, struct err *err)
         is_guess ? "--scan-all chooses the types from all rows. " : "");
 }
 
-/* Replaces the row number in the server's error with the line of the file. */
-static int locate_error(struct loader *l, struct err *err)
+/* Replaces the row number in the context of the server's error with the line of the file. */
+static void name_line(struct source *s, const char *context, struct err *err)
 {
-    struct source *s = l->source;
     struct err cause = *err, ignored;
-    char *at = strstr(cause.where, ", line ");
-    if (!is_row_error(err))
-        return err->code;
+    char *at = strstr(context, ", line ");
     if (!at || s->rewind(s, &ignored))
-        return advise(l, err);
+        return;
     for (uint64_t row = strtoull(at + strlen(", line "), &at, 10); row; row--)
         if (s->next(s, &ignored) || !s->has_row)
-            return advise(l, err);
+            return;
+    struct buf text = {0};
     err_set(err, cause.code, "%s %" PRIu64 "%.*s: %s", s->row_count ? "row" : "line", s->line,
-            (int)strcspn(at, ":\n"), at, cause.message);
-    err_detail(err, "%s", cause.detail);
+            (int)strcspn(at, ":\n"), at, err_text_get(&cause, ERR_FIELD_MESSAGE, &text));
+    err_detail(err, "%s", err_text_get(&cause, ERR_FIELD_DETAIL, &text));
+    buf_done(&text);
+}
+
+static int locate_error(struct loader *l, struct err *err)
+{
+    if (!is_row_error(err))
+        return err->code;
+    struct buf context = {0};
+    name_line(l->source, err_text_get(err, ERR_FIELD_CONTEXT, &context), err);
+    buf_done(&context);
     return advise(l, err);
 }
 

@@ -1,6 +1,8 @@
 /* statement.c: a thin layer over libpq. */
 #include "client/files/statement.h"
 
+#include "base/err_text.h"
+
 static const char *field_of(const PGresult *result, int code, const char *otherwise)
 {
     const char *text = PQresultErrorField(result, code);
@@ -16,7 +18,7 @@ int statement_check(PGconn *conn, PGresult *take_result, PGresult **out, struct 
                        field_of(r, PG_DIAG_MESSAGE_PRIMARY, PQerrorMessage(conn)));
         err_detail(err, "%s", field_of(r, PG_DIAG_MESSAGE_DETAIL, ""));
         err_hint(err, "%s", field_of(r, PG_DIAG_MESSAGE_HINT, ""));
-        snprintf(err->where, sizeof err->where, "%s", field_of(r, PG_DIAG_CONTEXT, ""));
+        err_text_set(err, ERR_FIELD_CONTEXT, field_of(r, PG_DIAG_CONTEXT, ""));
     }
     if (!code && out)
         *out = r;

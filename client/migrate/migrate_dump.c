@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "base/mem.h"
 #include "client/cairnsql/cairnsql_split.h"
 #include "client/migrate/migrate_int.h"
 
@@ -24,9 +25,10 @@ static int run_tool(struct migrate *m, const char *const *argv, char **environme
         return err_set(err, ERR_IO_ERROR, "could not create a temporary file: %s", strerror(errno));
     int rc = migrate_spawn(argv, environment, (int[]){input_fd, fileno(output), fileno(log)}, err);
     if (rc) {
-        char text[sizeof err->detail];
-        ssize_t len = pread(fileno(log), text, sizeof text, 0);
+        char *text = mem_alloc(ERR_TEXT_BYTES_MAX);
+        ssize_t len = pread(fileno(log), text, ERR_TEXT_BYTES_MAX, 0);
         err_detail(err, "%.*s", len > 0 ? (int)len - 1 : 0, text);
+        free(text);
         err_hint(err,
                  "PATH must have pg_dump and pg_restore of version %d or later, and the source's "
                  "user must be able to read all tables.",

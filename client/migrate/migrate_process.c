@@ -17,12 +17,12 @@ int64_t migrate_clock_ms(void)
 
 void migrate_print(const char *step, const char *fmt, ...)
 {
-    char text[2000];
     va_list args;
     va_start(args, fmt);
-    vsnprintf(text, sizeof text, fmt, args);
+    printf("%-12s ", step);
+    vprintf(fmt, args);
     va_end(args);
-    printf("%-12s %s\n", step, text);
+    putchar('\n');
     fflush(stdout);
 }
 

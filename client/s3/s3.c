@@ -2,6 +2,7 @@
 #include "client/s3/s3.h"
 
 #include <curl/curl.h>
+#include <limits.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,8 +85,15 @@ static int find_credentials(struct s3_credentials *out, struct err *err)
 {
     const char *id = choose(NULL, "AWS_ACCESS_KEY_ID"), *token = choose(NULL, "AWS_SESSION_TOKEN");
     const char *secret = choose(NULL, "AWS_SECRET_ACCESS_KEY");
-    char path[300];
+    char path[PATH_MAX];
     if (id && secret) {
+        if (strlen(id) >= sizeof out->key_id || strlen(secret) >= sizeof out->secret ||
+            (token && strlen(token) >= sizeof out->token)) {
+            err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                    "the credentials for the object store are too long");
+            return err_detail(err, "A key can have %zu bytes, and a session token %zu.",
+                              sizeof out->secret - 1, sizeof out->token - 1);
+        }
         memset(out, 0, sizeof *out);
         snprintf(out->key_id, sizeof out->key_id, "%s", id);
         snprintf(out->secret, sizeof out->secret, "%s", secret);

@@ -77,9 +77,7 @@ static int bind_args(struct binder *b, struct scope *s, const struct ast_func_ca
 static int refuse_call(struct binder *b, const struct ast_func_call *call, enum err_code code,
                        const char *fmt, const char *a, struct err *err)
 {
-    char text[200];
-    snprintf(text, sizeof text, fmt, a);
-    err_set(err, code, "%s", text);
+    err_set(err, code, fmt, a);
     return bind_error(b, &call->node, err);
 }
 

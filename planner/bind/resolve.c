@@ -267,12 +267,9 @@ static const struct oper_info *choose_oper(struct binder *b, const char *name, u
 static int report_no_oper(struct binder *b, const char *name, struct expr *left, struct expr *right,
                           bool ambiguous, const struct ast_node *at, struct err *err)
 {
-    char text[200];
+    const char *text = arena_printf(b->arena, "%s %s", name, type_name(right->type, b->arena));
     if (left)
-        snprintf(text, sizeof text, "%s %s %s", type_name(left->type, b->arena), name,
-                 type_name(right->type, b->arena));
-    else
-        snprintf(text, sizeof text, "%s %s", name, type_name(right->type, b->arena));
+        text = arena_printf(b->arena, "%s %s", type_name(left->type, b->arena), text);
     if (ambiguous) {
         err_set(err, ERR_AMBIGUOUS_FUNCTION, "operator is not unique: %s", text);
         err_hint(err, "Could not choose a best candidate operator. You might need to add explicit "

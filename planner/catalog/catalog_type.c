@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err_text.h"
 #include "base/hashmap.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
@@ -151,16 +152,16 @@ void catalog_type_name_marks(const struct catalog_view *v, const char *text, str
     buf_put_text(out, text);
 }
 
-static void name_in_place(const struct catalog_view *v, char *text, size_t size)
+static void name_in_place(const struct catalog_view *v, struct err *err, enum err_field field)
 {
     uint32_t type;
-    const char *end;
-    if (!stored_name_find(text, &type, &end))
-        return;
-    struct buf named = {0};
-    catalog_type_name_marks(v, text, &named);
-    snprintf(text, size, "%.*s", (int)utf8_cut(buf_text(&named), named.len, size - 1),
-             buf_text(&named));
+    struct buf whole = {0}, named = {0};
+    const char *end, *text = err_text_get(err, field, &whole);
+    if (stored_name_find(text, &type, &end)) {
+        catalog_type_name_marks(v, text, &named);
+        err_text_set(err, field, buf_text(&named));
+    }
+    buf_done(&whole);
     buf_done(&named);
 }
 
@@ -168,9 +169,9 @@ void catalog_type_name_error(const struct catalog_view *v, struct err *err)
 {
     if (!err || !v || !v->catalog)
         return;
-    name_in_place(v, err->message, sizeof err->message);
-    name_in_place(v, err->detail, sizeof err->detail);
-    name_in_place(v, err->hint, sizeof err->hint);
+    name_in_place(v, err, ERR_FIELD_MESSAGE);
+    name_in_place(v, err, ERR_FIELD_DETAIL);
+    name_in_place(v, err, ERR_FIELD_HINT);
 }
 
 /* ---- domains ---- */

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/config/setting_file.h"
+#include "base/err_text.h"
 #include "base/runtime/env.h"
 #include "server/sql/session/pg_setting.h"
 
@@ -41,7 +42,10 @@ static int locate_error(struct loader *l, const struct config_entry *entry, stru
         return err->code;
     l->has_located_error = true;
     struct buf detail = {0};
-    buf_printf(&detail, "%s%sThe error is in ", err->detail, *err->detail ? " " : "");
+    struct buf cause = {0};
+    buf_printf(&detail, "%s%sThe error is in ", err_text_get(err, ERR_FIELD_DETAIL, &cause),
+               *err->detail ? " " : "");
+    buf_done(&cause);
     put_origin(entry, &detail);
     err_detail(err, "%s.", buf_text(&detail));
     buf_done(&detail);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/err_text.h"
 #include "base/json_writer.h"
 #include "base/metric.h"
 #include "base/runtime/compute.h"
@@ -10,6 +11,7 @@
 #include "server/sql/session/statement_log.h"
 #include "types/func/json/kern_json.h"
 
+enum { NOTICE_BYTES_MAX = 16 << 20 };
 enum { FLUSH_BYTES = 64 * 1024, MARK_RADIX = JSON_RESULT_NOTICES_MAX + 1 };
 
 static struct json_result *result_of(struct session_client *client)
@@ -29,18 +31,21 @@ static void put_member(struct buf *out, const char *name, const char *text)
 
 void json_result_put_error(struct buf *out, const struct err *err, const char *severity)
 {
+    struct buf text = {0};
     json_printf(out, "{\"severity\":\"%s\",\"code\":\"%s\",\"message\":\"%s\"", severity,
-                err->code ? err_sqlstate(err->code) : "00000", err->message);
-    put_member(out, "detail", err->detail);
-    put_member(out, "hint", err->hint);
+                err->code ? err_sqlstate(err->code) : "00000",
+                err_text_get(err, ERR_FIELD_MESSAGE, &text));
+    put_member(out, "detail", err_text_get(err, ERR_FIELD_DETAIL, &text));
+    put_member(out, "hint", err_text_get(err, ERR_FIELD_HINT, &text));
     if (err->position > 0)
         json_printf(out, ",\"position\":%d", err->position);
-    put_member(out, "context", err->where);
-    put_member(out, "schema", err->schema_name);
-    put_member(out, "table", err->table_name);
-    put_member(out, "column", err->column_name);
-    put_member(out, "data_type", err->type_name);
-    put_member(out, "constraint", err->constraint_name);
+    put_member(out, "context", err_text_get(err, ERR_FIELD_CONTEXT, &text));
+    put_member(out, "schema", err_text_get(err, ERR_FIELD_SCHEMA, &text));
+    put_member(out, "table", err_text_get(err, ERR_FIELD_TABLE, &text));
+    put_member(out, "column", err_text_get(err, ERR_FIELD_COLUMN, &text));
+    put_member(out, "data_type", err_text_get(err, ERR_FIELD_TYPE, &text));
+    put_member(out, "constraint", err_text_get(err, ERR_FIELD_CONSTRAINT, &text));
+    buf_done(&text);
     buf_put_u8(out, '}');
 }
 
@@ -217,7 +222,8 @@ static void report(struct session_client *client, const struct err *err, const c
     struct json_result *result = result_of(client);
     if (strcmp(severity, "ERROR") == 0) {
         record_failure(result, err);
-    } else if (result->notice_count == JSON_RESULT_NOTICES_MAX) {
+    } else if (result->notice_count == JSON_RESULT_NOTICES_MAX ||
+               result->notices.len >= NOTICE_BYTES_MAX) {
         result->omitted_notice_count++;
     } else {
         buf_put_text(&result->notices, result->notice_count ? "," : "");

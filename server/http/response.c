@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/err_text.h"
 #include "server/http/http_int.h"
 #include "server/http/json_result.h"
 #include "types/type/datetime/datetime.h"
@@ -69,7 +70,9 @@ void http_refuse_error(struct http_answer *a, int status, const struct err *err)
     a->status = status;
     buf_reset(&a->body);
     if (!a->is_api) {
-        buf_printf(&a->body, "%s\n", err->message);
+        struct buf text = {0};
+        buf_printf(&a->body, "%s\n", err_text_get(err, ERR_FIELD_MESSAGE, &text));
+        buf_done(&text);
         return;
     }
     buf_put_text(&a->body, "{\"error\":");
@@ -82,9 +85,10 @@ void http_refuse(struct http_answer *a, int status, const char *fmt, ...)
     struct err err = {.code = (int)find_status(status)->code};
     va_list args;
     va_start(args, fmt);
-    vsnprintf(err.message, sizeof err.message, fmt, args);
+    err_text_vformat(&err, ERR_FIELD_MESSAGE, fmt, args);
     va_end(args);
     http_refuse_error(a, status, &err);
+    err_text_release(&err);
 }
 
 static void put_date(struct env *env, struct buf *out)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err_text.h"
 #include "base/metric.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/sql/notify/notify.h"
@@ -54,24 +55,25 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
     }
     size_t at = message_begin(c, is_error ? 'E' : 'N');
     char number[16];
+    struct buf text = {0};
     put_field(c, 'S', severity);
     put_field(c, 'V', severity);
     put_field(c, 'C',
               strcmp(severity, "NOTICE") == 0 && !e->code ? "00000" : err_sqlstate(e->code));
     buf_put_u8(&c->out, 'M'); /* also an empty one, which RAISE may give */
-    encoding_put(c, e->message);
-    put_field(c, 'D', e->detail);
-    put_field(c, 'H', e->hint);
+    encoding_put(c, err_text_get(e, ERR_FIELD_MESSAGE, &text));
+    put_field(c, 'D', err_text_get(e, ERR_FIELD_DETAIL, &text));
+    put_field(c, 'H', err_text_get(e, ERR_FIELD_HINT, &text));
     if (e->position > 0) {
         snprintf(number, sizeof number, "%d", e->position);
         put_field(c, 'P', number);
     }
-    put_field(c, 'W', e->where);
-    put_field(c, 's', e->schema_name);
-    put_field(c, 't', e->table_name);
-    put_field(c, 'c', e->column_name);
-    put_field(c, 'd', e->type_name);
-    put_field(c, 'n', e->constraint_name);
+    put_field(c, 'W', err_text_get(e, ERR_FIELD_CONTEXT, &text));
+    put_field(c, 's', err_text_get(e, ERR_FIELD_SCHEMA, &text));
+    put_field(c, 't', err_text_get(e, ERR_FIELD_TABLE, &text));
+    put_field(c, 'c', err_text_get(e, ERR_FIELD_COLUMN, &text));
+    put_field(c, 'd', err_text_get(e, ERR_FIELD_TYPE, &text));
+    put_field(c, 'n', err_text_get(e, ERR_FIELD_CONSTRAINT, &text));
     put_field(c, 'F', e->file);
     if (e->line) {
         snprintf(number, sizeof number, "%d", e->line);
@@ -80,6 +82,8 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
     put_field(c, 'R', routine_of(e));
     buf_put_u8(&c->out, 0);
     message_end(c, at);
+    buf_done(&text);
+    err_text_release(e);
     if (is_error)
         buf_reset(&c->sent_description);
     else

@@ -83,8 +83,7 @@ static int read_pair(struct task *task, const struct credentials *c, const char 
      * even if copying it has changed the modes of its files. */
     if (rc || result != FS_OK || !c->config.certs || c->config.local->is_private(path))
         return rc;
-    err_set(err, ERR_CONFIG_FILE_ERROR, "private key file \"%.200s\" has group or world access",
-            path);
+    err_set(err, ERR_CONFIG_FILE_ERROR, "private key file \"%s\" has group or world access", path);
     return err_hint(err, "The file must have mode 0600, or 0640 if it is owned by root.");
 }
 
@@ -202,8 +201,7 @@ static int use_files(struct credentials *c, struct files *files, struct err *err
     struct cert_pair made = {0};
     int rc = try_files(c, files, c->tls, &made, err);
     if (rc)
-        err_detail(err,
-                   "Looked for ca.crt with ca.key, or with node.crt and node.key, in \"%.200s\".",
+        err_detail(err, "Looked for ca.crt with ca.key, or with node.crt and node.key, in \"%s\".",
                    c->dir);
     else
         note_in_use(c, files, made.cert.len ? &made : &files->given);
@@ -431,6 +429,9 @@ static bool find_token(void *arg, struct token *token)
 int credentials_open(struct task *task, const struct credentials_config *config,
                      struct credentials **out, struct err *err)
 {
+    if (config->certs && strlen(config->certs) >= sizeof(*out)->dir)
+        return err_set(err, ERR_CONFIG_FILE_ERROR, "the path of --certs is longer than %zu bytes",
+                       sizeof(*out)->dir - 1);
     struct credentials *c = mem_zalloc(1, sizeof *c);
     char machine[256];
     bool changed;

@@ -32,7 +32,7 @@ int zone_find(struct func_call *call, const struct bytes_view *v, struct zone_re
         long h = strtol(copy, &end, 10), m = 0;
         if (*end == ':')
             m = strtol(end + 1, &end, 10);
-        if (*end == 0 && labs(h) < 168) {
+        if (*end == 0 && v->len < sizeof copy && labs(h) < 168) {
             out->seconds = -(int32_t)(h * 3600 + (h < 0 || name[0] == '-' ? -m : m) * 60);
             out->fixed = true;
             return 0;

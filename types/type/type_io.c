@@ -1,3 +1,4 @@
+#include <ctype.h>
 #include <stdlib.h>
 
 #include "base/runtime/compute.h"
@@ -332,7 +333,12 @@ static int lsn_in(const char *text, size_t len, struct datum *out, struct err *e
 /* xid and cid are read as strtoul does: what leads, modulo 2^32, never an error. */
 static uint64_t loose_number(const char *text, size_t len)
 {
-    char copy[24] = "";
+    char copy[32] = "";
+    /* Padding must not push digits out of the copy. One zero stays, which means octal. */
+    while (len > 3 && (isspace((unsigned char)*text) || memcmp(text, "000", 3) == 0)) {
+        text++;
+        len--;
+    }
     memcpy(copy, text, len < sizeof copy - 1 ? len : sizeof copy - 1);
     return strtoull(copy, NULL, 0);
 }

@@ -13,10 +13,37 @@
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"
 
+/* Each array is larger than the one before. All stay until the session ends, because a copy of the
+ * view may point to one while a routine uses a longer path. */
+struct long_path {
+    struct long_path *larger;
+    uint32_t oids[];
+};
+
 struct path_walk {
     struct session *s;
-    uint32_t n;
+    uint32_t *oids, n, capacity;
+    struct long_path **larger;
 };
+
+static void grow_path(struct path_walk *w)
+{
+    w->capacity *= 4;
+    if (!*w->larger)
+        *w->larger = mem_zalloc(1, sizeof **w->larger + w->capacity * sizeof *w->oids);
+    w->oids = memcpy((*w->larger)->oids, w->oids, w->n * sizeof *w->oids);
+    w->larger = &(*w->larger)->larger;
+}
+
+void session_view_done(struct session *s)
+{
+    session_settings_unref(s->view_settings);
+    catalog_unref(s->view.catalog);
+    for (struct long_path *path; (path = s->long_path);) {
+        s->long_path = path->larger;
+        free(path);
+    }
+}
 
 static void add_schema(void *ctx, const char *name)
 {
@@ -28,16 +55,17 @@ static void add_schema(void *ctx, const char *name)
         return;
     s->temp.is_first |= !w->n && strcmp(name, "pg_temp") == 0;
     uint32_t oid = catalog_view_namespace(&s->view, name);
-    if (temp_is_others(&s->view, oid))
+    if (!oid || temp_is_others(&s->view, oid))
         return;
     if (!s->who.is_superuser && acl_is_enforced(&s->view) &&
         !acl_allows(&s->view, s->role_oid, ACL_OF_SCHEMA, oid, ACL_USAGE))
         return;
     for (uint32_t i = 0; i < w->n; i++)
-        if (s->search_path[i] == oid)
+        if (w->oids[i] == oid)
             return;
-    if (oid && w->n < sizeof s->search_path / sizeof *s->search_path)
-        s->search_path[w->n++] = oid;
+    w->oids[w->n++] = oid;
+    if (w->n == w->capacity)
+        grow_path(w);
 }
 
 struct catalog_seen {
@@ -123,10 +151,13 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
         return err->code;
     if (s->temp.oid && catalog_view_object(&s->view, s->temp.oid))
         s->view.temp_oid = s->temp.oid;
-    struct path_walk walk = {.s = s};
+    struct path_walk walk = {.s = s,
+                             .oids = s->search_path,
+                             .capacity = sizeof s->search_path / sizeof *s->search_path,
+                             .larger = &s->long_path};
     s->temp.is_first = false;
-    session_settings_list(s->settings->s.search_path, add_schema, &walk);
-    s->view.search_path = s->search_path;
+    session_settings_list(session_settings_search_path(s->settings), add_schema, &walk);
+    s->view.search_path = walk.oids;
     s->view.n_search_path = walk.n;
     s->view_number = number;
     session_settings_unref(s->view_settings);
@@ -176,5 +207,5 @@ uint64_t session_view_key(const struct session *s)
                               s->view.temp_oid,
                               s->txn.tables_only};
     uint64_t key = hash_bytes(parts, sizeof parts, 0);
-    return hash_bytes(s->search_path, s->view.n_search_path * sizeof *s->search_path, key) | 1;
+    return hash_bytes(s->view.search_path, s->view.n_search_path * sizeof(uint32_t), key) | 1;
 }

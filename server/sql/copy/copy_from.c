@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/err_text.h"
 #include "base/utf8.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
@@ -57,17 +58,11 @@ enum { SHOWN_BYTES = 100 };
 static int add_where(struct copy_in *c, struct buf *place, const char *text, size_t len,
                      struct err *err)
 {
-    size_t used = strlen(err->where);
-    if (used && used + 1 < sizeof err->where)
-        err->where[used++] = '\n';
-    size_t room = sizeof err->where - used,
-           most = room > place->len + 8 ? room - place->len - 8 : 0;
-    most = most < SHOWN_BYTES ? most : SHOWN_BYTES;
-    if (text && most) {
-        size_t n = utf8_cut(text, len, most);
+    if (text) {
+        size_t n = utf8_cut(text, len, SHOWN_BYTES);
         buf_printf(place, ": \"%.*s%s\"", (int)n, text, n < len ? "..." : "");
     }
-    snprintf(err->where + used, room, "%s", buf_text(place));
+    err_text_add_context(err, buf_text(place));
     buf_done(place);
     c->told = true;
     return err->code;

@@ -139,10 +139,20 @@ struct drop_plan {
     const char *what;
 };
 
+enum { LISTED_MAX = 100 }; /* PostgreSQL lists as many dependent objects. */
+
+static void count_unlisted(const struct drop_plan *p, struct buf *list)
+{
+    if (p->n_in_the_way > LISTED_MAX)
+        buf_printf(list, "\nand %u other object%s", p->n_in_the_way - LISTED_MAX,
+                   p->n_in_the_way == LISTED_MAX + 1 ? "" : "s");
+}
+
 static void note_dependant(struct ddl *d, struct drop_plan *p, const char *what,
                            const struct cat_object *on)
 {
-    p->n_in_the_way++;
+    if (++p->n_in_the_way > LISTED_MAX)
+        return;
     buf_printf(&p->detail, "%s%s depends on %s", p->detail.len ? "\n" : "", what,
                ddl_describe(d, on));
 }
@@ -322,6 +332,7 @@ static void tell_cascade(struct ddl *d, struct drop_plan *p)
         err_set(&notice, ERR_OK, "%s", buf_text(&lines));
     } else {
         err_set(&notice, ERR_OK, "drop cascades to %u other objects", p->n_in_the_way);
+        count_unlisted(p, &lines);
         err_detail(&notice, "%s", buf_text(&lines));
     }
     session_notice_err(d->s, "NOTICE", &notice);
@@ -362,6 +373,7 @@ static int refuse_dependants(struct ddl *d, struct drop_plan *p, struct err *err
     else
         err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                 "cannot drop desired object(s) because other objects depend on them");
+    count_unlisted(p, &p->detail);
     err_detail(err, "%s", buf_text(&p->detail));
     return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
 }

@@ -81,19 +81,20 @@ static int check_usage(const struct session_host *h, uint32_t schema, struct err
 int host_name_schema(struct session_host *h, const struct host_name *name, uint32_t *schema,
                      struct err *err)
 {
-    char text[200];
-    size_t at = 0;
     *schema = 0;
     if (name->n == 1)
         return 0;
-    for (uint32_t i = 0; i < name->n && at < sizeof text; i++)
-        at += (size_t)snprintf(text + at, sizeof text - at, "%s%s", i ? "." : "", name->parts[i]);
-    if (name->n > 3)
-        return err_set(err, ERR_SYNTAX_ERROR, "improper qualified name (too many dotted names): %s",
-                       text);
-    if (name->n == 3 && strcmp(name->parts[0], h->session->database) != 0)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "cross-database references are not implemented: %s", text);
+    if (name->n > 3 || (name->n == 3 && strcmp(name->parts[0], h->session->database) != 0)) {
+        struct buf text = {0};
+        for (uint32_t i = 0; i < name->n; i++)
+            buf_printf(&text, "%s%s", i ? "." : "", name->parts[i]);
+        int rc = err_set(err, name->n > 3 ? ERR_SYNTAX_ERROR : ERR_FEATURE_NOT_SUPPORTED,
+                         name->n > 3 ? "improper qualified name (too many dotted names): %s"
+                                     : "cross-database references are not implemented: %s",
+                         buf_text(&text));
+        buf_done(&text);
+        return rc;
+    }
     const char *given = name->parts[name->n - 2];
     *schema = catalog_view_namespace(h->view, given);
     return *schema ? check_usage(h, *schema, err)

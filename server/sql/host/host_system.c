@@ -91,12 +91,16 @@ static void add_range(struct system_rows *rows, const struct setting_info *info)
 struct values {
     char now[SETTING_TEXT_MAX], start[SETTING_TEXT_MAX], first[SETTING_TEXT_MAX];
     const char *source;
+    const char *whole_now, *whole_start; /* The same, but search_path may exceed the arrays. */
 };
 
 static void find_values(struct session *s, const struct settings *boot,
                         const struct setting_line *l, struct values *v)
 {
     v->source = session_settings_source(s->settings, l->name);
+    bool is_path = l->info == setting_info(SETTING_ID_search_path);
+    v->whole_now = is_path ? session_settings_search_path(s->settings) : v->now;
+    v->whole_start = is_path ? session_settings_search_path(s->settings_start) : v->start;
     if (!l->info) {
         session_settings_plain(s->settings, l->name, v->now, sizeof v->now);
         session_settings_plain(s->settings_start, l->name, v->start, sizeof v->start);
@@ -126,16 +130,19 @@ static void add_setting(struct system_rows *rows, const struct setting_line *l,
     const struct setting_info *info = l->info ? l->info : &l->pg->info;
     system_row_begin(rows);
     system_row_text(rows, "name", l->name);
-    system_row_text(rows, "setting", v->now);
+    system_row_text(rows, "setting", v->whole_now);
     system_row_text(rows, "unit", units[info->unit]);
     system_row_text(rows, "category", l->pg ? l->pg->group->name : "Cairn");
     system_row_text(rows, "short_desc", l->doc);
-    system_row_text(rows, "context", l->pg && !l->info ? l->pg->context : when[info->when]);
+    if (info->when <= WHEN_REPORT && pg_setting_is_for_superusers(l->name))
+        system_row_text(rows, "context", "superuser");
+    else
+        system_row_text(rows, "context", l->pg && !l->info ? l->pg->context : when[info->when]);
     system_row_text(rows, "vartype", types[info->type]);
     system_row_text(rows, "source", v->source);
     add_range(rows, info);
     system_row_text(rows, "boot_val", v->first);
-    system_row_text(rows, "reset_val", v->start);
+    system_row_text(rows, "reset_val", v->whole_start);
     system_row_int(rows, "pending_restart", false);
 }
 

@@ -42,12 +42,12 @@ const char *extra_add_parameter(struct frame *f, const char *list, const char *n
 {
     struct buf text = {.task = f->task}, all = {0};
     struct err unprintable;
-    if (list && strlen(list) >= sizeof unprintable.detail)
+    if (list && strlen(list) >= ERR_TEXT_BYTES_MAX)
         return list;
     bool computes = compute_open(f->task);
     bool prints = !value->null && !type_out(&f->host.host.env, type, value, &text, &unprintable);
     compute_close(f->task, computes);
-    size_t len = prints ? utf8_cut(buf_text(&text), text.len, sizeof unprintable.detail) : 0;
+    size_t len = prints ? utf8_cut(buf_text(&text), text.len, ERR_TEXT_BYTES_MAX) : 0;
     buf_printf(&all, "%s%s%s = %s", list ? list : "", list ? ", " : "", name,
                value->null ? "NULL" : "'");
     for (size_t i = 0; i < len; i++) {

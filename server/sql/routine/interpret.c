@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/err_text.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
@@ -93,6 +94,18 @@ static bool may_catch(const struct frame *f)
            !task_is_cancelled(f->task) && !session_must_return(s);
 }
 
+/* Sets the variables SQLSTATE and SQLERRM. */
+static int describe_caught(struct frame *f, const struct pl_stmt *block, const struct err *caught,
+                           struct err *err)
+{
+    struct buf message = {0};
+    int rc = put_text(f, block->var2, err_sqlstate(caught->code), err);
+    if (!rc)
+        rc = put_text(f, block->var2 + 1, err_text_get(caught, ERR_FIELD_MESSAGE, &message), err);
+    buf_done(&message);
+    return rc;
+}
+
 static int run_handler(struct frame *f, const struct pl_stmt *block, const struct pl_arm *handler,
                        struct caught *caught, struct err *err)
 {
@@ -104,12 +117,25 @@ static int run_handler(struct frame *f, const struct pl_stmt *block, const struc
     f->phase = NULL;
     f->flow = FLOW_NEXT;
     f->returned = NULL;
-    if (put_text(f, block->var2, err_sqlstate(caught->err.code), err) ||
-        put_text(f, block->var2 + 1, caught->err.message, err))
-        return err->code;
+    struct mem_account *account = f->scratch.account;
+    size_t pinned_bytes = err_text_pin(&caught->err);
+    int rc = 0;
+    if (pinned_bytes) {
+        mem_charge_always(account, pinned_bytes);
+        rc = mem_check(account, err);
+    }
     f->caught = caught;
-    int rc = run_statements(f, handler->body, err);
+    if (!rc)
+        rc = describe_caught(f, block, &caught->err, err);
+    if (!rc)
+        rc = run_statements(f, handler->body, err);
     f->caught = caught->outer;
+    if (pinned_bytes) {
+        mem_release(account, pinned_bytes);
+        err_text_unpin(&caught->err);
+        if (!rc) /* Otherwise the handler may have raised the error again. */
+            err_text_release(&caught->err);
+    }
     return rc;
 }
 

@@ -1,36 +1,25 @@
 /* raise.c: errors and messages in routines. This covers RAISE, ASSERT, GET DIAGNOSTICS, the
  * matching of exception handlers, and CONTEXT lines. */
-#include <stdio.h>
 #include <string.h>
 
+#include "base/err_text.h"
 #include "base/sqlstate.h"
-#include "base/utf8.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/routine/routine_int.h"
-
-/* Copies `text` into a buffer of `size` bytes, truncating it at a character boundary. */
-static void put_text(char *to, size_t size, const char *text)
-{
-    size_t n = utf8_cut(text, strnlen(text, size + 4), size - 1);
-    memcpy(to, text, n);
-    to[n] = 0;
-}
 
 /* ---- context ---- */
 
 void context_add(struct err *err, const char *fmt, ...)
 {
-    char line[sizeof err->where + 8];
-    size_t len = strlen(err->where);
-    if (len + 2 >= sizeof err->where)
+    if (err_text_is_context_full(err))
         return;
+    struct buf line = {0};
     va_list args;
     va_start(args, fmt);
-    (void)vsnprintf(line, sizeof line, fmt, args);
+    buf_vprintf(&line, fmt, args);
     va_end(args);
-    if (len)
-        err->where[len++] = '\n';
-    put_text(err->where + len, sizeof err->where - len, line);
+    err_text_add_context(err, buf_text(&line));
+    buf_done(&line);
 }
 
 void context_add_frame(const struct frame *f, struct err *err)
@@ -50,9 +39,9 @@ void context_add_frame(const struct frame *f, struct err *err)
 
 static void add_callers(const struct frame *f, struct err *err)
 {
-    for (f = f->caller; f && strlen(err->where) + 2 < sizeof err->where; f = f->caller) {
+    for (f = f->caller; f && !err_text_is_context_full(err); f = f->caller) {
         if (f->running && !f->routine->in_sql)
-            context_add(err, "SQL statement \"%.*s\"", (int)sizeof err->where, f->running);
+            context_add(err, "SQL statement \"%.*s\"", ERR_TEXT_BYTES_MAX, f->running);
         context_add_frame(f, err);
     }
 }
@@ -72,7 +61,8 @@ static int format_message(struct frame *f, const struct pl_stmt *stmt, const cha
             at += *at == '%';
         } else if (!(rc = evaluate_text(f, item->value, &value, err))) {
             value = value ? value : "<NULL>";
-            buf_put(&text, value, strnlen(value, 2 * sizeof err->message));
+            if (text.len <= ERR_TEXT_BYTES_MAX)
+                buf_put(&text, value, strnlen(value, ERR_TEXT_BYTES_MAX + 1));
             item = item->next;
         }
     }
@@ -104,34 +94,30 @@ static int read_options(struct frame *f, const struct pl_stmt *stmt, const char 
     return 0;
 }
 
-/* Returns the text field of `err` that holds a diagnostics item, and sets *size to its capacity.
- * Returns NULL for an item that has no such field. */
-static char *field_of(struct err *err, enum pl_fact fact, size_t *size)
+/* The diagnostics item of each text of an error. */
+static const enum pl_fact field_facts[ERR_FIELD_COUNT] = {[ERR_FIELD_MESSAGE] = PL_FACT_MESSAGE,
+                                                          [ERR_FIELD_DETAIL] = PL_FACT_DETAIL,
+                                                          [ERR_FIELD_HINT] = PL_FACT_HINT,
+                                                          [ERR_FIELD_CONTEXT] = PL_FACT_CONTEXT,
+                                                          [ERR_FIELD_SCHEMA] = PL_FACT_SCHEMA,
+                                                          [ERR_FIELD_TABLE] = PL_FACT_TABLE,
+                                                          [ERR_FIELD_COLUMN] = PL_FACT_COLUMN,
+                                                          [ERR_FIELD_TYPE] = PL_FACT_DATATYPE,
+                                                          [ERR_FIELD_CONSTRAINT] =
+                                                              PL_FACT_CONSTRAINT};
+
+/* Copies the texts of a RAISE statement into `err`. Fails with 54000 if one is too long. */
+static int set_texts(const char *const *facts, struct err *err)
 {
-    *size = fact == PL_FACT_MESSAGE  ? sizeof err->message
-            : fact == PL_FACT_DETAIL ? sizeof err->detail
-            : fact == PL_FACT_HINT   ? sizeof err->hint
-                                     : sizeof err->table_name;
-    switch (fact) {
-    case PL_FACT_MESSAGE:
-        return err->message;
-    case PL_FACT_DETAIL:
-        return err->detail;
-    case PL_FACT_HINT:
-        return err->hint;
-    case PL_FACT_COLUMN:
-        return err->column_name;
-    case PL_FACT_CONSTRAINT:
-        return err->constraint_name;
-    case PL_FACT_DATATYPE:
-        return err->type_name;
-    case PL_FACT_TABLE:
-        return err->table_name;
-    case PL_FACT_SCHEMA:
-        return err->schema_name;
-    default:
-        return NULL;
+    for (enum err_field field = 0; field < ERR_FIELD_COUNT; field++) {
+        const char *text = field == ERR_FIELD_CONTEXT ? NULL : facts[field_facts[field]];
+        if (text && strnlen(text, ERR_TEXT_BYTES_MAX + 1) > ERR_TEXT_BYTES_MAX)
+            return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                           "RAISE message or option is longer than %d bytes", ERR_TEXT_BYTES_MAX);
+        if (text)
+            err_text_set(err, field, text);
     }
+    return 0;
 }
 
 static int raise_again(struct frame *f, struct err *err)
@@ -172,12 +158,10 @@ int run_raise(struct frame *f, const struct pl_stmt *stmt, struct err *err)
     if (!code)
         code = fails ? ERR_RAISE_EXCEPTION : stmt->level[0] == 'W' ? ERR_WARNING : ERR_OK;
     err_set(err, (enum err_code)code, "%s", condition ? condition : err_sqlstate(code));
-    for (int fact = 0; fact <= PL_FACT_SCHEMA; fact++) {
-        size_t size;
-        char *field = field_of(err, (enum pl_fact)fact, &size);
-        if (field && facts[fact])
-            put_text(field, size, facts[fact]);
-    }
+    if (!fails && !session_wants_notice(f->s, stmt->level))
+        return 0;
+    if (set_texts(facts, err))
+        return err->code;
     return fails ? err->code : raise_notice(f, stmt->level, err);
 }
 
@@ -200,21 +184,34 @@ int run_assert(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 
 /* ---- GET DIAGNOSTICS and exception handlers ---- */
 
-static struct value read_fact(struct frame *f, enum pl_fact fact, struct err *room)
+/* Returns the text of a diagnostics item. It is in `room` or in `scratch`, or is static. */
+static const char *find_fact_text(struct frame *f, enum pl_fact fact, struct err *room,
+                                  struct buf *scratch)
 {
-    size_t size;
-    if (fact == PL_FACT_ROW_COUNT)
-        return (struct value){datum_i64((int64_t)f->row_count), TYPE_INT8, -1};
+    if (fact == PL_FACT_SQLSTATE)
+        return err_sqlstate(f->caught->err.code);
     if (fact == PL_FACT_CONTEXT) {
         err_clear(room);
         context_add_frame(f, room);
     } else {
         *room = f->caught->err;
+        for (enum err_field field = 0; field < ERR_FIELD_COUNT; field++)
+            if (field_facts[field] == fact)
+                return err_text_get(room, field, scratch);
     }
     add_callers(f, room);
-    const char *text =
-        fact == PL_FACT_SQLSTATE ? err_sqlstate(room->code) : field_of(room, fact, &size);
-    text = arena_strdup(&f->scratch, text ? text : room->where);
+    const char *text = err_text_get(room, ERR_FIELD_CONTEXT, scratch);
+    err_text_release(room); /* The texts of the caught error are pinned, and stay. */
+    return text;
+}
+
+static struct value read_fact(struct frame *f, enum pl_fact fact, struct err *room)
+{
+    if (fact == PL_FACT_ROW_COUNT)
+        return (struct value){datum_i64((int64_t)f->row_count), TYPE_INT8, -1};
+    struct buf scratch = {0};
+    const char *text = arena_strdup(&f->scratch, find_fact_text(f, fact, room, &scratch));
+    buf_done(&scratch);
     return (struct value){datum_bytes(text, (uint32_t)strlen(text)), TYPE_TEXT, -1};
 }
 

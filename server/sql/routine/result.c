@@ -200,30 +200,30 @@ int result_check_columns(struct frame *f, const struct row *row, struct err *err
 {
     const struct slot *result = result_slot(f);
     struct planner_options options;
-    char why[200] = "";
+    const char *why = "";
     frame_planner_options(f, &options);
     if (!row)
-        (void)snprintf(why, sizeof why,
-                       "Function's final statement must be SELECT or INSERT/UPDATE/DELETE "
-                       "RETURNING.");
+        why = arena_printf(&f->scratch,
+                           "Function's final statement must be SELECT or INSERT/UPDATE/DELETE "
+                           "RETURNING.");
     else if (!result->is_row && row->n != 1)
-        (void)snprintf(why, sizeof why, "Final statement must return exactly one column.");
+        why = arena_printf(&f->scratch, "Final statement must return exactly one column.");
     else if (!result->is_row &&
              !plan_is_assignable(&options, row->columns->type, result->value.type))
-        (void)snprintf(why, sizeof why, "Actual return type is %s.",
-                       type_name(row->columns->type, &f->scratch));
+        why = arena_printf(&f->scratch, "Actual return type is %s.",
+                           type_name(row->columns->type, &f->scratch));
     const struct shape *shape =
         row && result->keeps_shape && !is_whole(f, row) ? result->shape : NULL;
     if (shape && shape->n != row->n)
-        (void)snprintf(why, sizeof why, "Final statement returns too %s columns.",
-                       row->n < shape->n ? "few" : "many");
+        why = arena_printf(&f->scratch, "Final statement returns too %s columns.",
+                           row->n < shape->n ? "few" : "many");
     for (uint32_t i = 0; shape && !*why && i < shape->n; i++) {
         uint32_t from = row->columns[i].type, to = shape->columns[i].type;
         if (!plan_is_assignable(&options, from, to) &&
             !(type_is_record(from) && type_is_record(to)))
-            (void)snprintf(why, sizeof why,
-                           "Final statement returns %s instead of %s at column %u.",
-                           type_name(from, &f->scratch), type_name(to, &f->scratch), i + 1);
+            why =
+                arena_printf(&f->scratch, "Final statement returns %s instead of %s at column %u.",
+                             type_name(from, &f->scratch), type_name(to, &f->scratch), i + 1);
     }
     if (!*why)
         return 0;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/err_text.h"
 #include "base/metric.h"
 #include "base/password_text.h"
 #include "base/runtime/stack.h"
@@ -130,7 +131,7 @@ uint64_t session_row_id_in_bucket(void *sql_node, uint32_t bucket, uint32_t n_sh
 
 /* ---- messages to the client ---- */
 
-void session_notice_err(struct session *s, const char *severity, const struct err *notice)
+static bool client_wants_notice(const struct session *s, const char *severity)
 {
     static const char *const levels[] = {"DEBUG", "DEBUG",  "DEBUG",   "DEBUG", "DEBUG",
                                          "LOG",   "NOTICE", "WARNING", "ERROR"};
@@ -138,30 +139,38 @@ void session_notice_err(struct session *s, const char *severity, const struct er
     for (int i = 0; i < 9; i++)
         if (strcmp(levels[i], severity) == 0)
             level = i;
-    bool always = strcmp(severity, "INFO") == 0;
+    return level >= s->settings->s.client_min_messages || strcmp(severity, "INFO") == 0;
+}
+
+bool session_wants_notice(const struct session *s, const char *severity)
+{
+    return client_wants_notice(s, severity) || statement_log_wants_notice(s, severity);
+}
+
+void session_notice_err(struct session *s, const char *severity, const struct err *notice)
+{
+    bool is_sent = client_wants_notice(s, severity);
     if (statement_log_wants_notice(s, severity)) {
         if (session_is_proxy(s)) /* The client's node logs the notice, and filters it again. */
-            always = true;
+            is_sent = true;
         else
             statement_log_notice(s, severity, notice);
     }
-    if (!always && level < s->settings->s.client_min_messages)
-        return;
-    if (s->forward && !s->forward->first_notice_ns)
+    if (is_sent && s->forward && !s->forward->first_notice_ns)
         s->forward->first_notice_ns = env_mono_ns(s->node->env);
-    s->client->ops->error(s->client, notice, severity);
+    if (is_sent)
+        s->client->ops->error(s->client, notice, severity);
+    err_text_release(notice);
 }
 
 void session_notice(struct session *s, const char *severity, enum err_code code, const char *fmt,
                     ...)
 {
-    char text[400];
+    struct err notice;
     va_list args;
     va_start(args, fmt);
-    vsnprintf(text, sizeof text, fmt, args);
+    err_vset(&notice, code, fmt, args);
     va_end(args);
-    struct err notice;
-    err_set(&notice, code, "%s", text);
     session_notice_err(s, severity, &notice);
 }
 

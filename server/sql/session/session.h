@@ -286,6 +286,7 @@ struct session {
     bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
     bool has_password, has_syntax_error; /* These describe the current statement, for the log. */
+    struct long_path *long_path; /* session_view.c: room for a path that exceeds search_path */
 };
 
 /* ---- activity ---- */
@@ -347,6 +348,7 @@ struct trigger_host *session_triggers(struct session *s);
  * catalog that was the view's stays. */
 void session_views_keep(struct session *s);
 void session_views_drop(struct session *s);
+void session_view_done(struct session *s); /* Frees the view when the session ends. */
 /* Planner options for the current view, for the bind_* functions of planner.h. text may be NULL. */
 void session_planner_options(struct session *s, const struct type_env *env, const char *text,
                              size_t len, struct planner_options *out);
@@ -360,6 +362,7 @@ int session_run_nested(struct task *task, struct session *s, const struct ast_no
 /* Told to the client when client_min_messages lets it. severity "NOTICE", "WARNING", "INFO". */
 void session_notice(struct session *s, const char *severity, enum err_code code, const char *fmt,
                     ...) PRINTF_LIKE(4, 5);
+bool session_wants_notice(const struct session *s, const char *severity); /* Or the log does. */
 void session_notice_err(struct session *s, const char *severity, const struct err *notice);
 /* now() and statement_timestamp() clocks: us since 2000-01-01. */
 int64_t session_clock(struct session *s);

@@ -91,14 +91,12 @@ int session_refuse(struct session *s, struct err *err)
 
 int session_require(struct session *s, bool allowed, struct err *err, const char *fmt, ...)
 {
-    char text[sizeof err->message];
     va_list args;
     if (allowed)
         return 0;
     va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    err_vset(err, ERR_INSUFFICIENT_PRIVILEGE, fmt, args);
     va_end(args);
-    err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "%s", text);
     return session_refuse(s, err);
 }
 
@@ -191,23 +189,10 @@ int session_need_schemas(struct session *s, const struct ast_node *tree, const v
 
 /* ---- settings ---- */
 
-static bool is_for_superusers(const char *name)
-{
-    static const char *const limits[] = {"statement_mem_limit", "max_stack_depth",
-                                         "log_min_duration_statement", "deadlock_timeout"};
-    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
-        if (strcasecmp(name, limits[i]) == 0)
-            return true;
-    if (setting_find(name) == SETTING_ID_track_statements)
-        return true;
-    const struct pg_setting *known = pg_setting_find(name);
-    return known && strcmp(known->context, "superuser") == 0;
-}
-
 int session_need_setting(struct session *s, const char *name, struct err *err)
 {
     struct acl_subject subject;
-    if (s->who.is_superuser || !is_for_superusers(name))
+    if (s->who.is_superuser || !pg_setting_is_for_superusers(name))
         return 0;
     acl_subject_parameter(&s->view, name, &subject);
     return session_require(s, acl_rights(&s->view, s->role_oid, &subject) & ACL_SET, err,

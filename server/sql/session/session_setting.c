@@ -17,6 +17,10 @@
 #include "types/charset/charset.h"
 #include "types/type/datetime/tz.h"
 
+/* A search path that does not fit into struct settings is kept among the custom settings. This
+ * text, which is not a valid list, then stands in its place. */
+#define LONG_PATH ","
+
 /* ---- snapshots ---- */
 
 static uint64_t hash_for_plans(const struct session_settings *s)
@@ -223,6 +227,12 @@ static int spell_value(struct session_settings *s, enum setting which, const cha
             refuse("search_path", value, err);
             return err_detail(err, "List syntax is invalid.");
         }
+        if (strlen(value) > SETTING_LONG_BYTES_MAX)
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                           "value for parameter \"search_path\" is longer than %d bytes",
+                           SETTING_LONG_BYTES_MAX);
+        if (strlen(value) >= SETTING_TEXT_MAX)
+            value = LONG_PATH;
         break;
     default:
         break;
@@ -266,7 +276,7 @@ static int set_custom(const struct session_settings *from, const char *name, con
     if (!strchr(name, '.'))
         return err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"",
                        name);
-    if (strlen(name) > 127 || (value && strlen(value) > 65536))
+    if (strlen(name) > 127 || (value && strlen(value) > SETTING_LONG_BYTES_MAX))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "parameter \"%.*s...\" is too long",
                        (int)utf8_cut(name, strlen(name), 63), name);
     if (from->n_custom >= 256 && !find_custom(from, name))
@@ -280,6 +290,13 @@ static int set_custom(const struct session_settings *from, const char *name, con
 }
 
 /* ---- changing, showing ---- */
+
+const char *session_settings_search_path(const struct session_settings *s)
+{
+    const struct session_custom *whole =
+        strcmp(s->s.search_path, LONG_PATH) == 0 ? find_custom(s, "search_path") : NULL;
+    return whole ? whole->value : s->s.search_path;
+}
 
 static const char *resolve_alias(const char *name)
 {
@@ -296,6 +313,10 @@ static int set_without_effect(const struct session_settings *from,
     int rc = setting_check_when(&p->info, allowed, err);
     if (!rc && value)
         rc = pg_setting_check(p, value, plain, err);
+    /* A settings file that was copied from PostgreSQL names the machine's locale. The node starts
+     * with it, and warns that the setting has no effect. */
+    if (!rc && value && allowed != WHEN_RESTART)
+        rc = pg_setting_check_locale(p, plain, err);
     if (rc)
         return rc;
     const struct session_custom *at_start = find_custom(start, p->info.name);
@@ -322,7 +343,7 @@ static int change(const struct session_settings *from, const struct session_sett
     char text[SETTING_TEXT_MAX], spelled[SETTING_TEXT_MAX];
     if (!value) {
         setting_show(&start->s, (enum setting)which, text, sizeof text);
-        value = text;
+        value = which == SETTING_ID_search_path ? session_settings_search_path(start) : text;
     }
     struct session_settings *next = copy_settings(from);
     const struct tz *zone = from->env.zone;
@@ -333,6 +354,8 @@ static int change(const struct session_settings *from, const struct session_sett
         session_settings_unref(next);
         return rc;
     }
+    if (which == SETTING_ID_search_path && strcmp(spelled, LONG_PATH) == 0)
+        put_custom(next, "search_path", value);
     derive(next, zone);
     *out = next;
     return 0;
@@ -351,7 +374,7 @@ static void set_source(struct session_settings *s, const char *name, enum settin
     struct session_custom *custom = (struct session_custom *)find_custom(s, name);
     if (which >= 0)
         s->source[which] = (uint8_t)source;
-    else if (custom)
+    if (custom)
         custom->source = (uint8_t)source;
 }
 
@@ -445,7 +468,7 @@ bool session_settings_show(const struct session_settings *s, const char *name, s
         return true;
     }
     setting_show(&s->s, (enum setting)which, text, sizeof text);
-    buf_put_text(out, text);
+    buf_put_text(out, which == SETTING_ID_search_path ? session_settings_search_path(s) : text);
     if (spelled)
         *spelled = setting_info((enum setting)which)->name;
     return true;
@@ -453,35 +476,35 @@ bool session_settings_show(const struct session_settings *s, const char *name, s
 
 bool session_settings_list(const char *text, void (*item)(void *ctx, const char *name), void *ctx)
 {
+    static const char spaces[] = " \t\n\r\f";
     const char *p = text;
     bool first = true;
     for (;;) {
-        while (*p == ' ' || *p == '\t' || *p == '\n')
-            p++;
+        p += strspn(p, spaces);
         if (!*p)
             return first;
         char name[128];
         size_t n = 0;
         bool quoted = *p == '"';
         p += quoted;
-        while (*p && n + 1 < sizeof name) {
+        while (*p) {
             if (quoted && *p == '"') {
                 if (p[1] != '"')
                     break;
                 p++;
-            } else if (!quoted && (*p == ',' || *p == ' ' || *p == '\t')) {
+            } else if (!quoted && (*p == ',' || strchr(spaces, *p))) {
                 break;
             }
-            name[n++] = quoted || *p < 'A' || *p > 'Z' ? *p : (char)(*p + 32);
+            if (n < sizeof name)
+                name[n++] = quoted || *p < 'A' || *p > 'Z' ? *p : (char)(*p + 32);
             p++;
         }
-        name[n] = 0;
+        name[utf8_cut(name, n, 63)] = 0; /* The same happened to the object's name. */
         if ((quoted && *p++ != '"') || (!quoted && !n))
             return false;
         if (item)
             item(ctx, name);
-        while (*p == ' ' || *p == '\t')
-            p++;
+        p += strspn(p, spaces);
         first = false;
         if (!*p)
             return true;

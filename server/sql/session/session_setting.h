@@ -31,6 +31,8 @@ enum setting_source {
     SETTING_FROM_SESSION
 };
 
+enum { SETTING_LONG_BYTES_MAX = 65536 }; /* The limit of search_path and of custom settings. */
+
 struct session_custom {
     char *name, *value;
     uint8_t source; /* enum setting_source */
@@ -74,6 +76,8 @@ bool session_settings_show(const struct session_settings *s, const char *name, s
 /* The plain value (setting_check) of one that has no effect, or of the user's own. */
 bool session_settings_plain(const struct session_settings *s, const char *name, char *out,
                             size_t size);
+/* Returns the value of search_path, which s.search_path does not hold if it is long. */
+const char *session_settings_search_path(const struct session_settings *s);
 /* Splits a list of identifiers ("$user", public); calls item for each. False: malformed. */
 bool session_settings_list(const char *text, void (*item)(void *ctx, const char *name), void *ctx);
 

@@ -144,7 +144,7 @@ static int harden(struct session *s, enum start_kind kind, struct err *err)
         return 0;
     /* A path that does not list pg_catalog searches it first. */
     struct buf path = {0};
-    session_settings_list(s->settings->s.search_path, put_user_schema, &path);
+    session_settings_list(session_settings_search_path(s->settings), put_user_schema, &path);
     int rc = set_one(s, "search_path", buf_text(&path), err);
     buf_done(&path);
     return rc;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/err_text.h"
 #include "base/password_text.h"
 #include "base/runtime/log_session.h"
 #include "base/utf8.h"
@@ -115,14 +116,27 @@ static void write_message(const struct session *s, struct buf *take_text, const 
     buf_done(take_text);
 }
 
+/* Returns the message, which has the same limit in the log as a statement. */
+static const char *show_message(const struct err *error, struct buf *scratch)
+{
+    const char *text = err_text_get(error, ERR_FIELD_MESSAGE, scratch);
+    if (scratch->len <= STATEMENT_BYTES_MAX)
+        return text;
+    scratch->len = utf8_cut(text, scratch->len, STATEMENT_BYTES_MAX);
+    buf_put_text(scratch, "...");
+    return buf_text(scratch);
+}
+
 static void write_error(struct log *log, const struct log_session *session, const struct err *error,
                         const char *severity, bool is_shown, const char *statement)
 {
     char hidden[64];
     snprintf(hidden, sizeof hidden, "sqlstate_%s (the message is redacted)",
              err_sqlstate(error->code));
-    const char *text = is_shown ? error->message : hidden;
+    struct buf message = {0};
+    const char *text = is_shown ? show_message(error, &message) : hidden;
     log_session_message(log, session, &(struct log_message){severity, text, NULL, statement});
+    buf_done(&message);
 }
 
 void statement_log_error(struct sql_node *node, struct session *s, const char *client,
@@ -139,6 +153,7 @@ void statement_log_error(struct sql_node *node, struct session *s, const char *c
         return;
     struct log_session session = s ? describe_session(s) : (struct log_session){0};
     struct shown shown = {0};
+    struct buf message = {0};
     session.client = client;
     if (s && !is_fatal)
         show_current(s, &shown);
@@ -149,11 +164,13 @@ void statement_log_error(struct sql_node *node, struct session *s, const char *c
         write_error(log, &session, error, is_fatal ? "FATAL" : "ERROR", shows_message,
                     is_hidden ? NULL : text);
     else
-        log_long_event(
-            log, LOG_INFO, is_fatal ? "connection_failed" : "statement_failed",
-            LOG_TEXT("sqlstate", err_sqlstate(error->code)), SESSION_FIELDS(&session),
-            LOG_TEXT("client", client), make_message_field(log, error->message, shows_message),
-            is_hidden ? LOG_USER("statement", text, strlen(text)) : LOG_TEXT("statement", text));
+        log_long_event(log, LOG_INFO, is_fatal ? "connection_failed" : "statement_failed",
+                       LOG_TEXT("sqlstate", err_sqlstate(error->code)), SESSION_FIELDS(&session),
+                       LOG_TEXT("client", client),
+                       make_message_field(log, show_message(error, &message), shows_message),
+                       is_hidden ? LOG_USER("statement", text, strlen(text))
+                                 : LOG_TEXT("statement", text));
+    buf_done(&message);
     buf_done(&shown.text);
 }
 
@@ -180,7 +197,8 @@ void statement_log_notice(const struct session *s, const char *severity, const s
 {
     struct log *log = s->node->log;
     struct log_session session = describe_session(s);
-    const char *text = notice->message;
+    struct buf message = {0};
+    const char *text = show_message(notice, &message);
     bool is_shown = atomic_load(&log->user_data) && !s->has_password &&
                     !password_text_is_secret(text, strlen(text));
     if (log_is_postgresql(log))
@@ -189,6 +207,7 @@ void statement_log_notice(const struct session *s, const char *severity, const s
         log_long_event(log, LOG_INFO, "statement_message", LOG_TEXT("severity", severity),
                        LOG_TEXT("sqlstate", err_sqlstate(notice->code)), SESSION_FIELDS(s),
                        make_message_field(log, text, is_shown));
+    buf_done(&message);
 }
 
 void statement_log_start(const struct session *s)

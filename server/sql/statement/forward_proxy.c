@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/err_text.h"
 #include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/host/sequence.h"
@@ -391,8 +392,10 @@ static void run_worker(struct task *task, void *arg)
         done.next = p->ticket;
     buf_put_u8(&msg, FORWARD_DONE);
     buf_put(&msg, &done, sizeof done);
-    if (done.status == FORWARD_FAILED)
+    if (done.status == FORWARD_FAILED) {
         forward_put_error(&msg, &p->error);
+        err_text_release(&p->error);
+    }
     bool needs_result = done.status <= FORWARD_FAILED && !p->has_sent_result;
     p->is_running = false;
     p->idle_since = task->core->now;

@@ -4,6 +4,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/err_text.h"
+
 enum record_kind { RECORD_DESCRIPTION = 1, RECORD_ROW, RECORD_NOTICE };
 
 void forward_take(struct buf_reader *in, void *out, size_t size)
@@ -59,15 +61,18 @@ void forward_put_error(struct buf *out, const struct err *err)
     buf_put_svarint(out, err->line);
     for (size_t i = 0; i < sizeof error_texts / sizeof *error_texts; i++)
         put_text(out, (const char *)err + error_texts[i].offset);
+    err_text_encode(err, out);
 }
 
 void forward_take_error(struct buf_reader *in, struct err *err)
 {
+    err_clear(err);
     err->code = (int)buf_take_svarint(in);
     err->position = (int32_t)buf_take_svarint(in);
     err->line = (int32_t)buf_take_svarint(in);
     for (size_t i = 0; i < sizeof error_texts / sizeof *error_texts; i++)
         take_text(in, (char *)err + error_texts[i].offset, error_texts[i].size);
+    err_text_decode(in, err);
 }
 
 /* ---- parameters and columns ---- */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err_text.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "server/sql/backup/backup_call.h"
@@ -388,8 +389,6 @@ static int read_param(struct session *s, struct portal *p, const struct type_env
 static void say_param(const char *portal, uint32_t number, const char *value, struct err *err)
 {
     struct buf where = {0};
-    if (err->where[0])
-        buf_printf(&where, "%s\n", err->where);
     if (*portal)
         buf_printf(&where, "portal \"%s\"", portal);
     else
@@ -397,7 +396,7 @@ static void say_param(const char *portal, uint32_t number, const char *value, st
     buf_printf(&where, " parameter $%u", number);
     if (value)
         buf_printf(&where, " = '%s'", value);
-    snprintf(err->where, sizeof err->where, "%s", buf_text(&where));
+    err_text_add_context(err, buf_text(&where));
     buf_done(&where);
 }
 

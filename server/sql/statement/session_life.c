@@ -258,10 +258,9 @@ void session_destroy(struct task *task, struct session *s)
     session_settings_unref(s->settings);
     session_settings_unref(s->settings_session);
     session_settings_unref(s->settings_start);
-    session_settings_unref(s->view_settings);
+    session_view_done(s);
     session_settings_unref(s->reported_settings);
     zone_cache_destroy(s->zones);
-    catalog_unref(s->view.catalog);
     for (size_t i = 0; i < sizeof s->reported / sizeof *s->reported; i++)
         free(s->reported[i]);
     atomic_fetch_sub(&s->node->n_sessions, 1);

@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "base/err_text.h"
+
 enum { CALL_FORMAT = 1 };
 
 void txn_call_encode(const struct txn_call *call, uint64_t now_ns, struct buf *out)
@@ -121,13 +123,17 @@ void txn_result_encode(const struct txn_result *result, const struct err *err, s
     buf_put_u8(out, CALL_FORMAT);
     buf_put_u8(out, result->status);
     buf_put_u8(out, result->retry);
-    buf_put_u8(out, 0);
+    /* A version that does not know long texts ignores this byte and what follows the error. */
+    bool has_long_texts = result->status == TXN_FAILED && err_text_has_long(err);
+    buf_put_u8(out, has_long_texts);
     buf_put_le32(out, result->hint);
     buf_put_le64(out, result->clock);
     buf_put_le64(out, result->lock_epoch);
     buf_put_le64(out, result->incarnation);
     if (result->status == TXN_FAILED)
         txn_err_put(out, err);
+    if (has_long_texts)
+        err_text_encode(err, out);
     buf_put(out, result->body.data, result->body.len);
 }
 
@@ -137,7 +143,7 @@ int txn_result_decode(const uint8_t *bytes, size_t len, struct txn_result *out, 
     uint8_t format = buf_take_u8(&in);
     out->status = buf_take_u8(&in);
     out->retry = buf_take_u8(&in);
-    buf_take_u8(&in);
+    bool has_long_texts = buf_take_u8(&in);
     out->hint = buf_take_le32(&in);
     out->clock = buf_take_le64(&in);
     out->lock_epoch = buf_take_le64(&in);
@@ -146,8 +152,12 @@ int txn_result_decode(const uint8_t *bytes, size_t len, struct txn_result *out, 
         out->status = TXN_FAILED;
         return err_set(err, ERR_PROTOCOL_VIOLATION, "transaction answer is malformed");
     }
-    if (out->status == TXN_FAILED)
-        return txn_err_take(&in, err);
+    if (out->status == TXN_FAILED) {
+        int code = txn_err_take(&in, err);
+        if (has_long_texts && err)
+            err_text_decode(&in, err);
+        return code;
+    }
     buf_reset(&out->body);
     buf_put(&out->body, in.at, buf_reader_left(&in));
     return 0;

@@ -57,8 +57,8 @@
  *
  * A body of hundreds of kilobytes may travel as the payload of its message instead.
  *
- * The answer: u8 format, u8 status, u8 retry, u8 zero, u32 hint, u64 clock, u64 lock epoch, u64
- * incarnation, error (when status is FAILED), body.
+ * The answer: u8 format, u8 status, u8 retry, u8 has long texts, u32 hint, u64 clock, u64 lock
+ * epoch, u64 incarnation, error (when status is FAILED), its long texts (err_text.h), body.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_CALL_H
 #define CAIRN_STORAGE_TXN_TXN_CALL_H

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "base/utf8.h"
 #include "types/func/kern.h"
 #include "types/func/zone.h"
 #include "types/type/datetime/datetime.h"
@@ -120,9 +121,8 @@ static enum field field_of(const struct bytes_view *v)
 
 static int bad_unit(const struct bytes_view *unit, enum field f, const char *type, struct err *err)
 {
-    int n = (int)unit->len;
+    int n = (int)utf8_cut(view_data(unit), unit->len, 63);
     char lower[64];
-    n = n > 63 ? 63 : n;
     for (int i = 0; i < n; i++) {
         char c = (char)view_data(unit)[i];
         lower[i] = c >= 'A' && c <= 'Z' ? (char)(c + 32) : c;

@@ -1,4 +1,5 @@
 /* jsonb kernels that make a new value of an old one: its parts are taken over as they are. */
+#include <ctype.h>
 #include <stdlib.h>
 
 #include "types/func/json/kern_json.h"
@@ -224,14 +225,18 @@ struct change {
 
 bool json_path_index(const struct bytes_view *text, int32_t *out)
 {
-    char copy[32], *end;
-    if (text->len == 0 || text->len >= sizeof copy)
-        return false;
-    memcpy(copy, view_data(text), text->len);
-    copy[text->len] = 0;
-    long v = strtol(copy, &end, 10);
+    const uint8_t *at = view_data(text), *end = at + text->len;
+    while (at < end && isspace(*at))
+        at++;
+    bool is_negative = at < end && *at == '-';
+    at += is_negative || (at < end && *at == '+');
+    const uint8_t *digits = at;
+    int64_t v = 0;
+    for (; at < end && isdigit(*at) && v <= INT32_MAX; at++)
+        v = 10 * v + (*at - '0');
+    v = is_negative ? -v : v;
     *out = (int32_t)v;
-    return end != copy && *end == 0 && v == *out;
+    return at != digits && at == end && v == *out;
 }
 
 static int find_stop(struct stop *s, const struct datum *step, uint32_t level, struct err *err)

@@ -659,7 +659,7 @@ static int to_float(struct func_call *call, bool single, struct err *err)
                 struct buf text = compute_buf();
                 numeric_out_n(&a, &text);
                 rc = err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
-                             "\"%.300s\" is out of range for type real", buf_text(&text));
+                             "\"%s\" is out of range for type real", buf_text(&text));
                 buf_done(&text);
             }
             out_f32(call, row, f);
@@ -668,8 +668,7 @@ static int to_float(struct func_call *call, bool single, struct err *err)
                 struct buf text = compute_buf();
                 numeric_out_n(&a, &text);
                 rc = err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
-                             "\"%.300s\" is out of range for type double precision",
-                             buf_text(&text));
+                             "\"%s\" is out of range for type double precision", buf_text(&text));
                 buf_done(&text);
             }
             out_f64(call, row, v);

@@ -34,6 +34,7 @@ enum { NODES_MAX = 512, DIGITS_MAX = 1200 };
 struct format {
     struct picture_node nodes[NODES_MAX];
     uint32_t n;
+    bool is_too_long;
     int32_t pre, post;  /* digits before and behind the point */
     int32_t places;     /* behind the point, of the value at hand: a float has no more */
     bool minus_zero;    /* of a float that rounds to zero the sign stays */
@@ -61,8 +62,13 @@ static int bad_format(const char *message, struct err *err)
 
 static void add_node(struct format *f, enum mark mark, const uint8_t *text, uint32_t len)
 {
-    if (f->n < NODES_MAX)
+    struct picture_node *last = f->n ? &f->nodes[f->n - 1] : NULL;
+    if (last && mark == M_TEXT && last->mark == M_TEXT && last->text + last->len == text)
+        last->len += len;
+    else if (f->n < NODES_MAX)
         f->nodes[f->n++] = (struct picture_node){mark, text, len};
+    else
+        f->is_too_long = true;
 }
 
 static int add_digit(struct format *f, bool zero, struct err *err)
@@ -229,6 +235,9 @@ static int parse_format(const struct bytes_view *v, struct format *f, struct err
             return rc;
         p += used;
     }
+    if (f->is_too_long)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "number format has more than %d patterns and literal texts", NODES_MAX);
     return 0;
 }
 
@@ -714,8 +723,9 @@ static void pass_over(struct reader *r, int n)
         pass_character(r);
 }
 
-static void read_node(struct reader *r, enum mark mark)
+static void read_node(struct reader *r, const struct picture_node *node)
 {
+    enum mark mark = node->mark;
     uint8_t c = r->text[r->at];
     switch (mark) {
     case M_9:
@@ -743,7 +753,9 @@ static void read_node(struct reader *r, enum mark mark)
         pass_over(r, r->f->point ? 0 : 2);
         break;
     case M_TEXT:
-        pass_character(r);
+        for (const uint8_t *p = node->text, *end = p + node->len;
+             p < end && r->at < r->len && !compute_over(1); p += text_char_len(p, end))
+            pass_character(r);
         break;
     case M_SIGN: /* beside the first or last digit */
     case M_ROMAN:
@@ -759,7 +771,7 @@ static int read_number(struct func_call *call, uint32_t row, const struct format
         .f = f, .text = view_data(v), .len = (int32_t)v->len, .number = compute_buf()};
     buf_put_u8(&r.number, ' ');
     for (uint32_t i = 0; i < f->n && r.at < r.len; i++)
-        read_node(&r, f->nodes[i].mark);
+        read_node(&r, &f->nodes[i]);
     if (r.sign)
         r.number.data[0] = r.sign;
     if (r.number.data[r.number.len - 1] == '.')

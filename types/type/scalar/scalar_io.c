@@ -8,6 +8,7 @@
 
 #include "base/column.h"
 #include "base/config/optimization.h"
+#include "base/mem.h"
 
 static const char digit_pairs[] =
     "0001020304050607080910111213141516171819202122232425262728293031323334353637383940"
@@ -251,21 +252,24 @@ static int float_in(const char *text, size_t len, bool single, const char *type,
         v = neg ? -INFINITY : INFINITY;
         p = word;
     } else {
-        char copy[400];
-        size_t n = (size_t)(end - p) < sizeof copy - 1 ? (size_t)(end - p) : sizeof copy - 1;
+        enum { NUMBER_BYTES_MAX = 256 << 10 }; /* The text of every numeric value is shorter. */
+        size_t n = end - p <= NUMBER_BYTES_MAX ? (size_t)(end - p) : NUMBER_BYTES_MAX + 1;
+        char room[400], *copy = n < sizeof room ? room : mem_alloc(n + 1), *stop;
         memcpy(copy, p, n);
         copy[n] = 0;
-        char *stop;
         errno = 0;
         v = single ? (double)strtof(copy, &stop) : strtod(copy, &stop);
+        bool is_out_of_range = errno == ERANGE && (v == 0 || isinf(v));
         bool digits = stop > copy && strpbrk(copy, "0123456789");
-        if (!digits || (n == sizeof copy - 1 && *stop == 0))
+        n = (size_t)(stop - copy);
+        if (copy != room)
+            free(copy);
+        if (!digits || n > NUMBER_BYTES_MAX)
             return syntax_error(type, text, len, err);
-        if (errno == ERANGE && (v == 0 || isinf(v)))
+        if (is_out_of_range)
             return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
-                           "\"%.*s\" is out of range for type %s", err_shown(stop - copy), copy,
-                           type);
-        p += stop - copy;
+                           "\"%.*s\" is out of range for type %s", (int)n, p, type);
+        p += n;
     }
     if (skip_spaces(p, end) != end)
         return syntax_error(type, text, len, err);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/hashmap.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/role.h"
 
@@ -43,7 +44,7 @@ struct path {
     const struct catalog_view *view;
     const char *owner;
     struct buf text;
-    uint32_t oids[SETTING_TEXT_MAX], count;
+    struct intmap oids;
 };
 
 /* Ignores a schema that does not exist, is on the path already, or does not fit into a setting. */
@@ -53,13 +54,12 @@ static void add_schema(void *arg, const char *name)
     size_t len = p->text.len;
     name = strcmp(name, "$user") == 0 ? p->owner : name;
     uint32_t oid = catalog_view_namespace(p->view, name);
-    for (uint32_t i = 0; i < p->count; i++)
-        if (p->oids[i] == oid)
-            return;
+    if (!oid || intmap_get(&p->oids, oid))
+        return;
     buf_put_text(&p->text, len ? ", " : "");
     system_def_name(&p->text, name);
-    if (oid && p->text.len < SETTING_TEXT_MAX)
-        p->oids[p->count++] = oid;
+    if (p->text.len <= SETTING_LONG_BYTES_MAX)
+        intmap_put(&p->oids, oid, p);
     else
         p->text.len = len;
 }
@@ -75,7 +75,8 @@ static const char *build_path(struct ddl *d, const char *owner, const char *logi
     (void)session_settings_list(login_path, add_schema, &p);
     for (uint32_t i = own; i < schemas->count; i++)
         add_schema(&p, schemas->names[is_reversed ? schemas->count - 1 - (i - own) : i]);
-    const char *text = p.count ? arena_strdup(d->arena, buf_text(&p.text)) : "pg_catalog";
+    const char *text = p.oids.count ? arena_strdup(d->arena, buf_text(&p.text)) : "pg_catalog";
+    intmap_done(&p.oids);
     buf_done(&p.text);
     return text;
 }
@@ -102,7 +103,7 @@ void writer_settings_init_from(struct writer_settings *w, struct ddl *d, uint32_
     const char *owner = role_name(d->view, table->owner);
     uint32_t room = (db ? db->n_settings : 0) + (role ? role->n_settings : 0);
     *w = (struct writer_settings){.stored = arena_array(d->arena, struct cat_setting, room + 1),
-                                  .login_path = d->s->node->defaults->s.search_path};
+                                  .login_path = session_settings_search_path(d->s->node->defaults)};
     /* The owner of a database must not choose the functions that a superuser runs. */
     add_stored(w, db, 0,
                !role_is_superuser(d->view, table->owner) ||
