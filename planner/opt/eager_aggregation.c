@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/speculation.h"
 #include "planner/opt/parameterized_path.h"
@@ -338,6 +339,7 @@ static int try_divisions(const struct search *s, struct pnode **best, struct err
 {
     double least =
         OPTIMIZATION_IS_FORCED(eager_aggregation) ? HUGE_VAL : COST_SHARE_MAX * s->whole->cost;
+    least += guided_search_tree_penalty(s->p, s->whole);
     for (uint32_t late = 1; late + 1 < 1u << s->n_inputs; late++) {
         uint32_t n_late = (uint32_t)__builtin_popcount(late);
         struct pnode *plan = NULL;
@@ -345,8 +347,9 @@ static int try_divisions(const struct search *s, struct pnode **best, struct err
             continue;
         if (plan_division(s, late, &plan, err))
             return err->code;
-        if (plan && plan->cost < least) {
-            least = plan->cost;
+        double cost = plan ? plan->cost + guided_search_tree_penalty(s->p, plan) : HUGE_VAL;
+        if (cost < least) {
+            least = cost;
             *best = plan;
         }
     }

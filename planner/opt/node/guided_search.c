@@ -109,3 +109,12 @@ double guided_search_penalty(const struct planner *p, const struct pnode *n)
     }
     return 0;
 }
+
+double guided_search_tree_penalty(const struct planner *p, const struct pnode *n)
+{
+    double penalty = 0;
+    for (; n && p->opt->judge && p->opt->judge->guide; n = n->child[0])
+        penalty += (step_of(p, n) ? guided_search_penalty(p, n) : 0) +
+                   guided_search_tree_penalty(p, n->child[1]);
+    return penalty;
+}

@@ -9,5 +9,7 @@
 void guided_search_record(const struct planner *p, const struct pnode *root);
 /* Returns a prohibitive cost if the search has a guide that lacks the topmost step of `n`. */
 double guided_search_penalty(const struct planner *p, const struct pnode *n);
+/* Returns the sum of such costs for all steps in the plan of `n`. */
+double guided_search_tree_penalty(const struct planner *p, const struct pnode *n);
 
 #endif

@@ -23,7 +23,7 @@ enum {
     SENT_BYTE_NS = 4, /* The time to encode and send a byte, which no operator measures. */
     /* A proposal is not tried if its estimate is this many times the formulas' measured time. */
     PROPOSAL_RISK_FACTOR = 3,
-    UNMEASURED_GAIN_FACTOR = 4, /* Without a measured time, the gain must be this much larger. */
+    UNMEASURED_GAIN_FACTOR = 2, /* Without a measured time, the gain must be this much larger. */
     /* On one node, only disks, locks and other load make the elapsed time exceed the CPU time. */
     LOCAL_ELAPSED_FACTOR = 20,
     ELAPSED_SLACK_NS = 5000000,
@@ -235,7 +235,7 @@ static int weigh_proposal(struct task *task, struct guarded_planning *g,
         return 0;
     if (predict_formulas(task, g, formulas, proposal, &formulas_us, err))
         return err->code;
-    /* A guide does not steer rewrites, so the model may have priced another plan. */
+    /* A guide does not steer every rewrite, so the model may have priced another plan. */
     if (!proposal->judge.choice.dispute && g->judge->judge.taken.id != g->result.baseline)
         formulas_us = all ? plan_trial_us(trial, CANDIDATE_FORMULAS) : predict_us(&formulas->plan);
     float gain = (float)OPTIMIZATION(learned_plan_gain_percent) / 100;
