@@ -2,8 +2,9 @@
 #ifndef CAIRN_BASE_VERSION_H
 #define CAIRN_BASE_VERSION_H
 
-/* The names of packages and archives also take their version from this line. */
-#define CAIRN_VERSION "0.1"
+/* Release 0.N has cluster version N (RPC_LEVEL). Packages and archives take their version from this
+ * line, and `make chart-version` copies it to the Helm chart. */
+#define CAIRN_VERSION "0.13"
 
 /* Returns the abbreviated commit that was built, or "unknown". base/rules.mk generates it. */
 const char *version_commit(void);

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/version.h"
+
 static const struct setting_info infos[SETTING_COUNT] = {
 #define SETTING_DEF_BOOL(n, v, w, d)                                                               \
     [SETTING_ID_##n] = {.name = #n,                                                                \

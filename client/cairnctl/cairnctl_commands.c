@@ -346,7 +346,7 @@ const struct ctl_option ctl_options[] = {
      "Leave out the tables of unavailable Raft groups, or restore them empty."},
     {"--as-of", "TIME", "Restore this point in time instead of the latest."},
     {"--table", "[SCHEMA.]NAME",
-     "Restore only this table, into any cluster. Spell the name as \\dt shows it."},
+     "Restore only this table, into a running cluster. Spell the name as \\dt shows it."},
     {"--as", "[SCHEMA.]NAME", "Give the restored table another name."},
     {"--key", "KEY", "The backup's encryption key: file:PATH or command:LINE."},
     {"--endpoint", "URL", "The object store's address. Default: $AWS_ENDPOINT_URL"},

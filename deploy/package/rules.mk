@@ -71,6 +71,12 @@ dist: $(BUILT_PROGRAMS)
 	@$(MAKE) -s install-programs install-help install-docs DESTDIR=$(B)/archive/root prefix=
 	@$(PACKAGE_ENV) deploy/package/dist.sh $(B)/archive/root "$(DIST_DIR)"
 
+# Release 0.N has chart 1.N.0, which sorts after the chart 1.0.0 of the releases up to 0.12.
+.PHONY: chart-version
+chart-version:
+	sed -i -e 's/^version: .*/version: $(RELEASE:0.%=1.%).0/' \
+		-e 's/^appVersion: .*/appVersion: "$(RELEASE)"/' deploy/helm/cairn/Chart.yaml
+
 package-test: $(BUILT_PROGRAMS)
 	@deploy/deps.sh deb dist package-test image
 	+@deploy/package/package_test.sh '$(PACKAGE_VERSION)'

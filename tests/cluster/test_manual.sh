@@ -54,7 +54,7 @@ commands_page() {
         "$BUILD"/$command --help
         printf '```\n'
     done
-    printf '\n## The commands of cairnctl\n\n```\n%s\n```\n' "$("$BUILD/cairnctl" help --all)"
+    "$BUILD/cairnctl" help --all | awk -f tests/cluster/commands_page.awk
 }
 
 metrics_page() {
@@ -159,6 +159,11 @@ public_names() {
 }
 
 wait_healthy
+level=$(status upgrade check | sed -n 's/^the cluster has level \([0-9]*\);.*/\1/p')
+check "the release is named after its cluster version" "15.6 (Cairn 0.$level)" \
+    "$(sql "$url" -c 'SHOW server_version')"
+check "the chart is current (make chart-version rewrites it)" "1.$level.0 0.$level" \
+    "$(sed -n 's/^version: //p; s/^appVersion: //p' deploy/helm/cairn/Chart.yaml | xargs)"
 compare docs/reference/commands.md commands_page
 compare docs/reference/metrics.md metrics_page
 compare docs/reference/log-events.md log_events_page

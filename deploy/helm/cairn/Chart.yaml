@@ -2,6 +2,8 @@ apiVersion: v2
 name: cairn
 description: A distributed SQL database that is PostgreSQL to its clients
 type: application
-version: 1.0.0
+# `make chart-version` writes these two lines.
+version: 1.13.0
+appVersion: "0.13"
 kubeVersion: ">= 1.27.0-0"
 keywords: [database, sql, postgresql]

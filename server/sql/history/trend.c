@@ -1,4 +1,4 @@
-/* trend.c: the rules and their thresholds, which docs/operate/insights.md states for users. */
+/* trend.c: the rules and their thresholds, which docs/internals/observability.md lists. */
 #include "server/sql/history/trend.h"
 
 #include <math.h>

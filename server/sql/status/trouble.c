@@ -169,8 +169,9 @@ static void list_clock(struct sql_node *node, struct troubles *t)
             add(t, is_fenced ? TROUBLE_CLOCK : TROUBLE_CLOCK_DRIFT)->text, sizeof t->list->text,
             "the clock of this machine is %lld ms %s the other nodes, more than "
             "%smax_clock_offset_ms (%lld) allows; synchronize it (NTP)%s",
-            llabs(off_ms), off_ms < 0 ? "behind" : "ahead of", is_fenced ? "" : "half of what ",
-            max_ms, is_fenced ? ", and the node will resume automatically" : "");
+            llabs(off_ms), off_ms < 0 ? "behind" : "ahead of",
+            is_fenced ? "80% of what " : "half of what ", max_ms,
+            is_fenced ? ", and the node will resume automatically" : "");
 }
 
 static void list_disk(struct task *task, struct sql_node *node, struct troubles *t)
