@@ -10,6 +10,7 @@
 #include "planner/bind/bind_type.h"
 #include "planner/bind/bind_value.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/stored_tree.h"
@@ -717,7 +718,10 @@ static int bind_indirection(struct binder *b, struct scope *s, const struct ast_
             continue;
         }
         if (ast_is(string, step)) {
-            rc = bind_record_field(b, e, ast_to(string, step)->text, &a->node, &e, err);
+            const char *name = stored_tree_column_name(b->view, ast_to(string, step)->text);
+            if (bind_stores(b) && !bind_is_row_made(e))
+                bound_write_field(b, e->type, step);
+            rc = bind_record_field(b, e, name, &a->node, &e, err);
             if (rc == 0 && i == 0 && bind_stores(b))
                 column = scope_column_name(b, s, e);
             continue;

@@ -172,8 +172,6 @@ static int find_named(struct binder *b, const struct rel *target,
     for (uint32_t i = 0; i < r->n_indexes; i++)
         if (r->indexes[i].constraint_oid && strcmp(r->indexes[i].name, clause->constraint) == 0)
             out->arbiters[out->n_arbiters++] = i;
-    if (out->n_arbiters && bind_stores(b))
-        bind_use(b, r->indexes[out->arbiters[0]].constraint_oid, 0);
     if (out->n_arbiters)
         return 0;
     for (uint32_t i = 0; i < r->n_constraints; i++)

@@ -9,9 +9,12 @@ static int call_cast(struct binder *b, uint32_t func, struct expr **e, struct er
     struct call_args args = {.items = arena_memdup(b->arena, e, sizeof(struct expr *)), .n = 1};
     /* The argument needs no listed cast, and must not lead back to this one. */
     const char *casts = b->casts;
+    struct bind_trace *trace = b->trace;
     b->casts = casts ? "" : NULL;
+    b->trace = NULL; /* The trace has the conversion, and passing the argument is not another. */
     int rc = bind_function_by_oid(b, func, &args, NULL, e, err);
     b->casts = casts;
+    b->trace = trace;
     return rc;
 }
 

@@ -209,17 +209,22 @@ static struct ast_node *find_replacement(struct ast_node *node, void *pairs)
     return node;
 }
 
-/* Replaces names and constants in place, and may replace the root. */
-static int mark_tree(const struct binder *b, struct ast_node **tree, const struct cat_object *table,
+/* An expression of a table keeps the names of fields, so that it matches its older copies. */
+static struct ast_node *replace_except_fields(struct ast_node *node, void *pairs)
+{
+    return ast_is(string, node) ? node : find_replacement(node, pairs);
+}
+
+/* Replaces names and constants in place. */
+static int mark_tree(const struct binder *b, struct ast_node *tree, const struct cat_object *table,
                      struct err *err)
 {
     struct mark_args args = {b->opt, b->arena, table, err, 0};
-    *tree = stored_tree_replace(b->arena, *tree, find_replacement, b->replaced);
-    ast_walk(*tree, b->arena, mark_node, &args);
+    ast_walk(tree, b->arena, mark_node, &args);
     for (uint32_t i = b->n_literals; i-- > 0 && !args.rc;)
         args.rc = pin_literal(b, &b->literals[i], err);
     if (!args.rc)
-        ast_walk(*tree, b->arena, join_casts, NULL);
+        ast_walk(tree, b->arena, join_casts, NULL);
     return args.rc;
 }
 
@@ -241,7 +246,8 @@ int bind_make_bound(const struct binder *b, const struct ast_node *tree,
                     const struct cat_object *table, const char **bound, struct err *err)
 {
     struct ast_node *root = (struct ast_node *)tree;
-    if (mark_tree(b, &root, table, err))
+    root = stored_tree_replace(b->arena, root, replace_except_fields, b->replaced);
+    if (mark_tree(b, root, table, err))
         return err->code;
     *bound = print_stored(b, root);
     return 0;
@@ -450,7 +456,8 @@ int bind_make_bound_query(const struct binder *b, const struct ast_node *query, 
     ast_walk(root, b->arena, write_stars, b->arena);
     ast_walk(root, b->arena, note_output_names, &names);
     write_names(b);
-    if (mark_tree(b, &root, NULL, err))
+    root = stored_tree_replace(b->arena, root, find_replacement, b->replaced);
+    if (mark_tree(b, root, NULL, err))
         return err->code;
     keep_output_names(names.pairs);
     *bound = print_stored(b, root);

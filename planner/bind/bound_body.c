@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/bound_write.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/stored_tree.h"
@@ -130,7 +131,7 @@ static int bind_one(struct binder *b, const struct planner_options *options,
     return bind_statement(b, NULL, stmt, &q, err);
 }
 
-static void mark_parameters(const struct binder *b, const struct cat_object *routine)
+static void mark_parameters(struct binder *b, const struct cat_object *routine)
 {
     for (uint32_t i = 0; i < b->n_names; i++) {
         if (b->names[i].rel)
@@ -140,6 +141,9 @@ static void mark_parameters(const struct binder *b, const struct cat_object *rou
         for (uint32_t k = count_qualifiers(routine, written); k < written->count; k++)
             marked = ast_list_add(b->arena, marked, written->items[k]);
         *written = *marked;
+        if (marked->count == 3 && ast_is(string, marked->items[2]))
+            bound_write_field(b, b->param_types[find_input(routine->function, marked, 1)],
+                              marked->items[2]);
     }
 }
 

@@ -1,7 +1,10 @@
 /* bound_write.c: puts markers into the statements that write, for rules and routine bodies. */
 #include "planner/bind/bound_write.h"
 
+#include <string.h>
+
 #include "types/stored/stored_name.h"
+#include "types/type/user_type.h"
 
 struct ast_list *bound_write_columns(struct arena *arena, const struct rel *target, uint32_t count)
 {
@@ -23,6 +26,17 @@ const char *bound_write_column(const struct binder *b, const struct cat_object *
     return stored_name_of_target_column(b->arena, target->oid, column->attnum);
 }
 
+void bound_write_field(struct binder *b, uint32_t type, const struct ast_node *name)
+{
+    const struct cat_object *row =
+        type_is_named_row(type) ? catalog_view_object(b->view, user_type_object(type)) : NULL;
+    if (!row || !row->relation || row->relation->system)
+        return;
+    const char *marker = bound_write_column(b, row, ast_to(string, name)->text);
+    b->replaced = ast_list_add(b->arena, b->replaced, (void *)name);
+    b->replaced = ast_list_add(b->arena, b->replaced, ast_new_string(b->arena, marker));
+}
+
 /* Marks the columns of an INSERT list, a SET list, a conflict target or the actions of a MERGE.
  * The grammar nests these lists at most three deep. */
 static void mark_columns(const struct binder *b, const struct cat_object *target,
@@ -39,6 +53,20 @@ static void mark_columns(const struct binder *b, const struct cat_object *target
                                                          : &ast_to(res_target, item)->name;
             *name = bound_write_column(b, target, *name);
         }
+    }
+}
+
+static void mark_conflict(const struct binder *b, const struct cat_object *target,
+                          struct ast_on_conflict *clause)
+{
+    mark_columns(b, target, clause->index_elems);
+    mark_columns(b, target, clause->targets);
+    if (!clause->constraint || b->opt->has_older_nodes)
+        return;
+    for (uint32_t i = 0; i < target->relation->n_constraints; i++) {
+        const struct cat_constraint *key = &target->relation->constraints[i];
+        if (strcmp(key->name, clause->constraint) == 0)
+            clause->constraint = stored_name_of_object(b->arena, key->oid);
     }
 }
 
@@ -64,10 +92,8 @@ static int mark_statement(struct ast_node *node, void *binder)
         const struct ast_insert_stmt *insert = ast_to(insert_stmt, node);
         const struct cat_object *target = mark_target(b, insert->relation);
         mark_columns(b, target, insert->columns);
-        if (insert->on_conflict) {
-            mark_columns(b, target, insert->on_conflict->index_elems);
-            mark_columns(b, target, insert->on_conflict->targets);
-        }
+        if (target && insert->on_conflict)
+            mark_conflict(b, target, insert->on_conflict);
     } else if (ast_is(update_stmt, node)) {
         const struct ast_update_stmt *update = ast_to(update_stmt, node);
         mark_columns(b, mark_target(b, update->relation), update->targets);

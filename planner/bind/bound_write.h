@@ -9,6 +9,9 @@ struct ast_list *bound_write_columns(struct arena *arena, const struct rel *targ
 /* Returns the marker of a target's column, or `name` itself below cluster version 13. */
 const char *bound_write_column(const struct binder *b, const struct cat_object *target,
                                const char *name);
+/* Notes that the string node `name` selects a field of the row type `type`, so that a query is
+ * stored with the marker of that field. */
+void bound_write_field(struct binder *b, uint32_t type, const struct ast_node *name);
 /* Replaces the names of all targets in a bound tree, and of the columns that they assign. */
 void bound_write_targets(const struct binder *b, struct ast_node *tree);
 

@@ -116,7 +116,7 @@ static void visit_text(void *walk, const struct cat_text *text)
     for (struct stored_ref ref = stored_text_refs(text->text); stored_text_next(&ref);) {
         w.is_constant = ref.kind == STORED_CONSTANT ||
                         (ref.kind == STORED_RELATION_CONSTANT && text->part != CAT_DEFAULT);
-        if (w.is_constant || ref.kind == STORED_OBJECT)
+        if (w.is_constant || ref.kind == STORED_OBJECT || ref.kind == STORED_CONSTRAINT)
             visit_oid(&w, text->part, text->number, ref.oid);
     }
 }

@@ -13,14 +13,25 @@ struct naming {
     struct arena *arena;
 };
 
+const char *stored_tree_column_name(const struct catalog_view *view, const char *name)
+{
+    int32_t attnum = stored_name_attnum(name);
+    const struct cat_object *obj = attnum ? catalog_view_object(view, stored_name_oid(name)) : NULL;
+    const struct cat_column *column =
+        obj && obj->relation ? cat_column_at(obj->relation, attnum) : NULL;
+    return column && !column->dropped ? column->name : name;
+}
+
 static const char *name_target(void *arg, struct stored_ref *ref)
 {
     const struct naming *n = arg;
-    const struct cat_object *obj =
-        ref->kind == STORED_TARGET_COLUMN ? catalog_view_object(n->view, ref->oid) : NULL;
-    const struct cat_column *column =
-        obj && obj->relation ? cat_column_at(obj->relation, ref->attnum) : NULL;
-    return column && !column->dropped ? ast_print_name(n->arena, column->name) : NULL;
+    const struct cat_constraint *key;
+    if (ref->kind == STORED_CONSTRAINT && catalog_view_constraint(n->view, ref->oid, &key))
+        return ast_print_name(n->arena, key->name);
+    if (ref->kind != STORED_TARGET_COLUMN)
+        return NULL;
+    const char *marker = stored_name_of_target_column(n->arena, ref->oid, ref->attnum);
+    return ast_print_name(n->arena, stored_tree_column_name(n->view, marker));
 }
 
 const char *stored_tree_name_targets(const struct catalog_view *view, const char *text,

@@ -5,8 +5,11 @@
 #include "parser/parser.h"
 #include "planner/catalog/catalog.h"
 
-/* Returns the text with the current names of the columns of write targets, OLD and NEW. The texts
- * of rules and routines need this step before they are bound. */
+/* Returns the current name of the column that a marker of stored_name_of_target_column means.
+ * Returns `name` itself if it is no such marker or the column was dropped. */
+const char *stored_tree_column_name(const struct catalog_view *view, const char *name);
+/* Returns the text with the current names in place of those markers, and of the markers of
+ * constraints. The texts of rules and routines need this step before they are bound. */
 const char *stored_tree_name_targets(const struct catalog_view *view, const char *text,
                                      struct arena *arena);
 /* Applies stored_tree_name_targets, and parses the statements. */

@@ -53,10 +53,10 @@ function rename(    parts) {
 
 function declare_terms() {
     add("term1", "<f>(@n)")
-    add("term1", "@g +++ @n")
+    add("term1", "@g ~> @n")
     add("term1", "(@n + 1)::text")
     add("term1", "abs(@n)::text")
-    add("term1", "coalesce(@g, '<label>') +++ 0")
+    add("term1", "coalesce(@g, '<label>') ~> 0")
     add("term1", "(@g::int8 * 2)::text")
     add("term1", "<f>(@g)")
     add("term1", "(@n::text COLLATE <c> < '2')::text")
@@ -119,7 +119,7 @@ function declare_changes(    wrong) {
     add("change", "CREATE TYPE shadow.<e> AS ENUM ()")
     add("change", "ALTER TABLE <s>.<r> ADD b int")
     add("change", "CREATE FUNCTION shadow.k#(int, int)" wrong "; CREATE OPERATOR shadow.+ (leftarg = int, rightarg = int, function = shadow.k#)")
-    add("change", "BEGIN; DROP OPERATOR <s>.+++ (<s>.<e>, int); ROLLBACK")
+    add("change", "BEGIN; DROP OPERATOR <s>.~> (<s>.<e>, int); ROLLBACK")
     add("change", "BEGIN; DROP FUNCTION <s>.<w>; ROLLBACK")
     add("change", "BEGIN; DROP FUNCTION <s>.<f>(int8); ROLLBACK")
     add("change", "BEGIN; DROP TABLE <s>.<log>; ROLLBACK")
@@ -145,7 +145,7 @@ function create_objects(    keys, i) {
         "CREATE FUNCTION <f>(int8) RETURNS text IMMUTABLE RETURN 'f' || $1::text;\n" \
         "CREATE FUNCTION <w>(<r>) RETURNS text IMMUTABLE RETURN 'w';\n" \
         "CREATE FUNCTION plus(<e>, int) RETURNS text IMMUTABLE RETURN 'p' || $2::text;\n" \
-        "CREATE OPERATOR +++ (leftarg = <e>, rightarg = int, function = plus);\n" \
+        "CREATE OPERATOR ~> (leftarg = <e>, rightarg = int, function = plus);\n" \
         "CREATE FUNCTION note(text) RETURNS bool LANGUAGE plpgsql AS $$BEGIN RAISE INFO '%', $1; RETURN true; END$$;\n" \
         "CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN new; END';\n" number_cast ";")
 }

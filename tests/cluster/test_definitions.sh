@@ -25,6 +25,31 @@ play() {
 }
 
 sql "$SOURCE" -c 'CREATE ROLE reader' && sql "$CAIRN" -c 'CREATE ROLE reader' || exit 1
+# A client can type a list of casts, whose entries must be as valid as those of CREATE CAST.
+with_casts() { printf '%s\n' "SELECT U&\"\\0001k\"('$1', 15::text)" | run "$CAIRN" cairn; }
+check 'a listed cast' f "$(with_casts '23,25,2089e;')"
+check 'a listed function with another result' 'ERROR:  42846' "$(with_casts '23,25,1397e;')"
+check 'a listed function that needs the cast itself' 'ERROR:  42883' "$(with_casts '23,25,870i;')"
+check 'a listed aggregate' 15 "$(with_casts '23,25,2116e;')"
+check 'a truncated list' 15 "$(with_casts '23,25,')"
+check 'the sources that spell a marker' types/stored "$(grep -rlE --include='*.[ch]' '\\(x0|00)[12]' parser planner executor server/sql types | xargs -n 1 dirname | sort -u)"
+
+check 'a template keeps a text that equals an OID' t "$(run "$CAIRN" cairn <<'SQL'
+CREATE DATABASE original;
+\c original
+CREATE FUNCTION approval(text) RETURNS text RETURN $1;
+SELECT 'approval'::regproc::oid AS code \gset
+CREATE VIEW approved AS SELECT approval(:'code');
+\c cairn
+CREATE DATABASE duplicate TEMPLATE original;
+\c duplicate
+SELECT approval = :'code' FROM approved;
+SQL
+)"
+check 'a body whose table is restored later' 'WARNING 0' "$(echo 'SET check_function_bodies = off;
+    CREATE FUNCTION early() RETURNS int8 RETURN (SELECT count(*) FROM late); CREATE TABLE late (); SELECT early()' |
+    run "$CAIRN" cairn | cut -d : -f 1 | xargs)"
+
 for seed in ${SEEDS:-1 2}; do
     awk -v seed="$seed" -v steps="${STEPS:=32}" -v probes="$DIR/probes" \
         -f tests/cluster/definitions.awk >"$DIR/script" || exit 1

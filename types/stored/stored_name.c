@@ -56,7 +56,10 @@ const char *stored_name_of_column(struct arena *arena, int32_t attnum)
 
 int32_t stored_name_attnum(const char *name)
 {
-    return stored_name_is_marker(name) && name[1] == 'c' ? (int32_t)strtol(name + 2, NULL, 10) : 0;
+    if (!stored_name_is_marker(name))
+        return 0;
+    name += 1 + strspn(name + 1, "0123456789");
+    return *name == 'c' ? (int32_t)strtol(name + 1, NULL, 10) : 0;
 }
 
 const char *stored_name_of_target_column(struct arena *arena, uint32_t relation, int32_t attnum)

@@ -11,7 +11,8 @@
  * The following forms are written from cluster version 13 on.
  *
  *     \x01<oid>c<attnum>   a column of a relation whose alias cannot list columns: the target of a
- *                          statement, EXCLUDED, and a rule's OLD and NEW
+ *                          statement, EXCLUDED, a rule's OLD and NEW, and a row value in a query
+ *     \x01<oid>            also the constraint of an ON CONFLICT clause
  *     \x01f                the routine that the body belongs to, as the qualifier of a parameter
  *     \x01k                the list of casts (stored_text.h)
  */
@@ -41,9 +42,9 @@ uint32_t stored_name_oid(const char *name);
 const char *stored_name_find(const char *message, uint32_t *oid, const char **end);
 
 const char *stored_name_of_column(struct arena *arena, int32_t attnum);
-/* Returns the number in a marker that stored_name_of_column built, or 0 for any other name. */
-int32_t stored_name_attnum(const char *name);
 const char *stored_name_of_target_column(struct arena *arena, uint32_t relation, int32_t attnum);
+/* Returns the attribute number in either marker of a column, or 0 for any other name. */
+int32_t stored_name_attnum(const char *name);
 
 struct stored_alias {
     int32_t attnum;

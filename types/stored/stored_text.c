@@ -47,11 +47,12 @@ static bool read_marker(struct stored_ref *ref)
     const char *name = ref->start + 1;
     if (!stored_name_is_marker(name))
         return false;
-    const char *rest = name + 1 + strspn(name + 1, DIGITS);
     ref->oid = stored_name_oid(name);
-    ref->attnum = *rest == 'c' ? (int32_t)strtol(rest + 1, NULL, 10) : 0;
+    ref->attnum = stored_name_attnum(name);
     if (ref->attnum)
         ref->kind = ref->oid ? STORED_TARGET_COLUMN : STORED_COLUMN;
+    else if (follows(ref->text, ref->start, "CONSTRAINT "))
+        ref->kind = STORED_CONSTRAINT;
     else
         ref->kind = ref->oid ? STORED_OBJECT : STORED_VALUE;
     return ref->oid || ref->attnum || skip(name, stored_name_value);

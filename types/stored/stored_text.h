@@ -27,6 +27,7 @@ enum stored_kind {
     STORED_ELEMENT,           /* An element of a constant array of an OID alias type. */
     STORED_COLUMN,            /* A column of the expression's own table. */
     STORED_TARGET_COLUMN,     /* A column of the relation `oid`. */
+    STORED_CONSTRAINT,        /* The constraint of an ON CONFLICT clause. */
     STORED_VALUE,             /* VALUE in the check constraint of a domain. */
 };
 

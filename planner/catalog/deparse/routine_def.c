@@ -164,7 +164,7 @@ static int put_stored_body(const struct catalog_view *view, const struct cat_obj
         if (is_return)
             tree.root = ast_to(res_target, ast_to(select_stmt, tree.root)->targets->items[0])->val;
         text = bound_print(arena, tree, false);
-        buf_printf(out, is_return ? "%s" : " %s;\n", text + (*text == ' '));
+        buf_printf(out, is_return ? "%s" : " %s;\n", text + strspn(text, " \n"));
     }
     buf_put_text(out, is_return ? "" : "END");
     return 0;

@@ -595,7 +595,7 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
     uint32_t oid = old->oid;
     const char *what = arena_printf(d->arena, "constraint %s on table %s", c->name, old->name);
     bool cascade = cmd->behavior == AST_DROP_CASCADE;
-    int rc = c->kind == 'p' && !c->deferrable ? ddl_drop_views(d, old, 0, what, cascade, err) : 0;
+    int rc = ddl_drop_views(d, old, (int32_t)c->oid, what, cascade, err);
     if (!rc && c->kind != 'f')
         rc = ddl_cut_pointing(d, oid, c->index_oid, what,
                               arena_printf(d->arena, "index %s", c->name), cascade, err);
@@ -711,9 +711,13 @@ static int cut_column(struct ddl *d, uint32_t oid, int32_t attnum, bool cascade,
         table = catalog_view_object(d->view, oid);
         if (i == table->relation->n_indexes)
             break;
-        if (index_uses(&table->relation->indexes[i], attnum))
-            rc =
-                ddl_cut_pointing(d, oid, table->relation->indexes[i].oid, what, what, cascade, err);
+        const struct cat_index *x = &table->relation->indexes[i];
+        if (!index_uses(x, attnum))
+            continue;
+        if (x->constraint_oid)
+            rc = ddl_drop_views(d, table, (int32_t)x->constraint_oid, what, cascade, err);
+        if (!rc)
+            rc = ddl_cut_pointing(d, oid, x->oid, what, what, cascade, err);
     }
     table = catalog_view_object(d->view, oid);
     const struct cat_index *pk = rc ? NULL : phys_primary(table->relation);

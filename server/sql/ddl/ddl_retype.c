@@ -10,6 +10,7 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/index/ddl_index.h"
@@ -418,6 +419,27 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     return retype_default(d, t->copy, mine, err);
 }
 
+/* A check on the column may need other functions and operators for the new type. */
+static int retype_checks(struct ddl *d, struct cat_object *table, int32_t attnum, struct err *err)
+{
+    for (uint32_t i = 0; i < table->relation->n_constraints; i++) {
+        struct cat_constraint *c = &table->relation->constraints[i];
+        struct ast_node *node;
+        struct expr *tree;
+        const char *sql;
+        if (!bound_uses(c->check_expr, attnum))
+            continue;
+        if (bound_to_sql(d->view, c->check_expr, table->oid, false, d->arena, &sql, err) ||
+            parse_expression(sql, strlen(sql), d->arena, &node, err) ||
+            bind_table_expr(&d->po, node, table, TYPE_BOOL, "CHECK", d->arena, &sql, &tree, err)) {
+            err->position = 0; /* The client has not seen the text. */
+            return err->code;
+        }
+        c->check_expr = arena_strdup(table->arena, sql);
+    }
+    return 0;
+}
+
 int ddl_alter_types(struct ddl *d, const struct cat_object *old,
                     const struct ast_alter_table_stmt *stmt, struct err *err)
 {
@@ -433,8 +455,12 @@ int ddl_alter_types(struct ddl *d, const struct cat_object *old,
         if (!rc)
             rc = retype_column(d, old, cmd, &t, err);
     }
-    for (uint32_t i = 0; i < t.n && !rc; i++)
+    for (uint32_t i = 0; i < t.n && !rc; i++) {
         rc = ddl_index_retype(d, t.copy, t.values[i].attnum, err);
+        /* Without a rewrite, the rows would not be validated against another function. */
+        if (!rc && t.rewrites)
+            rc = retype_checks(d, t.copy, t.values[i].attnum, err);
+    }
     if (rc || !t.n) {
         cat_object_unref(t.copy);
         return rc;

@@ -1,4 +1,4 @@
-/* ddl_view_use.c: finds the views, routines and policies that use a column or a primary key.
+/* ddl_view_use.c: finds the views, routines and policies that use a column or a constraint.
  *
  * A view's stored query spells out the columns each table had, under the names it knows them by
  * (planner/catalog/catalog.h, "Bound text"); one that nothing else in the query names may go or
@@ -13,8 +13,6 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
-
-enum { PRIMARY_KEY = 0 }; /* in place of a column's number */
 
 struct column_name {
     struct column_name *next;
@@ -131,24 +129,37 @@ static void search_text(void *use, const struct cat_text *text)
     }
 }
 
-static bool view_uses(struct ddl *d, const struct cat_object *view, uint32_t oid, int32_t attnum)
+static bool uses_key(struct ddl *d, const struct cat_object *user, uint32_t key_oid)
 {
-    const char *text = view->relation ? view->relation->view_query : NULL;
-    if (attnum == PRIMARY_KEY)
-        return text && is_badly_grouped(d, text, oid) && !is_badly_grouped(d, text, 0);
+    struct cat_use *uses;
+    for (uint32_t i = cat_uses_list(user, d->arena, &uses); i-- > 0;)
+        if (uses[i].oid == key_oid)
+            return true;
+    /* The views of early releases do not record the primary key that they group by. */
+    const struct cat_constraint *key;
+    const struct cat_object *table = catalog_view_constraint(d->view, key_oid, &key);
+    const char *text = user->relation ? user->relation->view_query : NULL;
+    return text && table && key->kind == 'p' && !key->deferrable &&
+           is_badly_grouped(d, text, table->oid) && !is_badly_grouped(d, text, 0);
+}
+
+/* Rules and the table's own policies are checked separately. */
+static bool uses_column(struct ddl *d, const struct cat_object *user, uint32_t oid, int32_t attnum)
+{
     struct use u = {.view = d->view, .arena = d->arena, .oid = oid, .attnum = attnum};
-    cat_texts_visit(view, search_text, &u);
+    if (user->parent_oid != oid && !user->rule)
+        cat_texts_visit(user, search_text, &u);
     return u.found;
 }
 
 static const struct cat_object *find_view(struct ddl *d, const struct cat_object *table,
-                                          int32_t attnum)
+                                          int32_t part)
 {
     uint64_t at = 0;
     const struct cat_object *view;
-    /* Rules and the table's own policies are checked separately. */
     while ((view = catalog_view_next_dependant(d->view, table->oid, &at)))
-        if (view->parent_oid != table->oid && !view->rule && view_uses(d, view, table->oid, attnum))
+        if ((uint32_t)part >= CATALOG_OID_FIRST ? uses_key(d, view, (uint32_t)part)
+                                                : uses_column(d, view, table->oid, part))
             return view;
     return NULL;
 }
@@ -168,13 +179,13 @@ int ddl_check_views(struct ddl *d, const struct cat_object *table, const struct 
                       column->name);
 }
 
-int ddl_drop_views(struct ddl *d, const struct cat_object *table, int32_t attnum, const char *what,
+int ddl_drop_views(struct ddl *d, const struct cat_object *table, int32_t part, const char *what,
                    bool cascade, struct err *err)
 {
     const struct cat_object *view;
     uint32_t locked = 0;
     int rc = 0;
-    while (!rc && (view = find_view(d, table, attnum))) {
+    while (!rc && (view = find_view(d, table, part))) {
         if (view->oid != locked) { /* then it is looked for again */
             locked = view->oid;
             rc = ddl_lock_object(d, locked, KV_ACCESS_EXCLUSIVE, err);

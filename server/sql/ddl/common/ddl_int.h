@@ -287,8 +287,9 @@ int ddl_alter_types(struct ddl *d, const struct cat_object *old,
 /* 0A000 when a view uses the column. */
 int ddl_check_views(struct ddl *d, const struct cat_object *table, const struct cat_column *column,
                     struct err *err) MUST_CHECK;
-/* `what` goes, a column or (attnum 0) the primary key: so do the views that use it, or 2BP01. */
-int ddl_drop_views(struct ddl *d, const struct cat_object *table, int32_t attnum, const char *what,
+/* Drops the views, routines and policies that use the column or constraint `what`, or fails with
+ * 2BP01. `part` is the column's number or the constraint's OID. */
+int ddl_drop_views(struct ddl *d, const struct cat_object *table, int32_t part, const char *what,
                    bool cascade, struct err *err) MUST_CHECK;
 /* Storage and rows (a valid one's) of an index that `new` has and `old` has not; keeps writers out
  * that do not know it, wherever they are. */
