@@ -36,7 +36,8 @@ static void add_index(struct cat_object *obj, const char *name)
     r->indexes[0] =
         (struct cat_index){.oid = obj->oid + 1000, .name = arena_strdup(obj->arena, name)};
     r->constraints = arena_new(obj->arena, struct cat_constraint);
-    r->constraints[0] = (struct cat_constraint){.oid = obj->oid + 2000, .kind = 'p'};
+    r->constraints[0] =
+        (struct cat_constraint){.oid = obj->oid + 2000, .name = r->indexes[0].name, .kind = 'p'};
 }
 
 static const struct cat_object *find_name(const struct model *m, const char *name, bool *is_index)
