@@ -29,6 +29,7 @@ struct parse_state {
     struct parse_statement *statements;
     uint32_t statement_count;
     uint32_t statement_capacity;
+    const struct ast_list *long_names;
 };
 
 /* What non-terminals carry that are neither tokens nor nodes. */

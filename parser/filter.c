@@ -72,6 +72,7 @@ static int join_uescape(struct filter *filter, struct parse_token *token, int co
     if (code == TK_USCONST)
         return TK_SCONST;
     size_t len = strlen(token->text);
+    scan_note_name(&filter->scan, token->text, len, true);
     size_t cut = scan_name_cut(token->text, len);
     if (cut < len)
         token->text = arena_strndup(filter->scan.arena, token->text, cut);

@@ -36,6 +36,7 @@ static int parse_text(struct parse_state *ps, const struct parse_options *option
     filter.scan.backslash_quotes = options && options->nonstandard_strings;
     filter.at_statement_start = mode == 0;
     int tokens = parse_run(ps, &filter, mode);
+    ps->long_names = filter.scan.long_names;
     if (!ps->failed && tokens >= DEPTH_CHECK_TOKENS) {
         if (ps->root)
             check_depth(ps, ps->root);
@@ -74,7 +75,7 @@ int parse_sql(const char *text, size_t len, struct arena *arena,
     if (rc == ERR_OK)
         rc = parse_text(&ps, options, 0);
     if (rc == ERR_OK)
-        *result = (struct parse_result){ps.statements, ps.statement_count};
+        *result = (struct parse_result){ps.statements, ps.statement_count, ps.long_names};
     return rc;
 }
 

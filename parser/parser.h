@@ -31,6 +31,7 @@ struct parse_statement {
 struct parse_result {
     struct parse_statement *statements; /* empty statements leave no entry */
     uint32_t count;
+    const struct ast_list *long_names; /* The first names that were truncated, as whole strings. */
 };
 
 struct parse_options {

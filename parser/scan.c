@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "parser/ast.h"
 #include "parser/keyword_int.h"
 
 enum { CHAR_SPACE = 1, CHAR_NAME_START = 2, CHAR_DIGIT = 4, CHAR_OPERATOR = 8 };
@@ -114,6 +115,19 @@ static int fail_at(struct scan *scan, enum err_code code, uint32_t at, const cha
 size_t scan_name_cut(const char *name, size_t len)
 {
     return utf8_cut(name, len, SCAN_NAME_BYTES_MAX);
+}
+
+void scan_note_name(struct scan *scan, const char *name, size_t len, bool is_quoted)
+{
+    enum { NOTED_MAX = 100 };
+    if (len <= SCAN_NAME_BYTES_MAX || ast_count(scan->long_names) == NOTED_MAX)
+        return;
+    char *whole = arena_strndup(scan->arena, name, utf8_cut(name, len, ERR_TEXT_BYTES_MAX));
+    for (char *c = whole; !is_quoted && *c; c++)
+        *c = *c >= 'A' && *c <= 'Z' ? (char)(*c | 0x20) : *c;
+    struct ast_string *item = ast_new(scan->arena, string);
+    item->text = whole;
+    scan->long_names = ast_list_add(scan->arena, scan->long_names, item);
 }
 
 /* ---- the string being read ---- */
@@ -487,8 +501,10 @@ static int read_quoted_name(struct scan *scan, struct parse_token *token, uint32
     scan->at = i + 1;
     if (scan->buffer_len == 0)
         return scan_error_near(scan, token->start, scan->at, "zero-length delimited identifier");
-    if (!raw)
+    if (!raw) {
+        scan_note_name(scan, scan->buffer, scan->buffer_len, true);
         scan->buffer_len = scan_name_cut(scan->buffer, scan->buffer_len);
+    }
     return finish_string(scan, token, raw ? TK_UIDENT : TK_IDENT);
 }
 
@@ -600,8 +616,10 @@ static int read_name(struct scan *scan, struct parse_token *token)
         token->text = found->word;
         return found->token;
     }
-    if (i - token->start > SCAN_NAME_BYTES_MAX)
+    if (i - token->start > SCAN_NAME_BYTES_MAX) {
+        scan_note_name(scan, scan->text + token->start, i - token->start, false);
         n = (uint32_t)scan_name_cut(scan->text + token->start, i - token->start);
+    }
     token->text = arena_strndup(scan->arena, lower, n);
     return TK_IDENT;
 }

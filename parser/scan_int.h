@@ -42,6 +42,7 @@ struct scan {
     char *buffer; /* of the string being read */
     size_t buffer_len;
     size_t buffer_bytes;
+    struct ast_list *long_names; /* See parse_result. */
 };
 
 void scan_init(struct scan *scan, const char *text, uint32_t len, struct arena *arena,
@@ -56,5 +57,7 @@ int scan_unicode(struct scan *scan, const char *raw, char escape, uint32_t at,
 int scan_error_near(struct scan *scan, uint32_t start, uint32_t end, const char *message);
 /* Cuts a name to SCAN_NAME_BYTES_MAX at a character's edge. */
 size_t scan_name_cut(const char *name, size_t len);
+/* Records a name in scan->long_names if it will be truncated. */
+void scan_note_name(struct scan *scan, const char *name, size_t len, bool is_quoted);
 
 #endif

@@ -60,6 +60,7 @@ $LONG
 SELECT ('0.' || repeat('3', 900))::float8, ('1.' || repeat('0', 396) || 'e10')::real;
 SELECT '[1, 2]'::jsonb #> ARRAY[repeat('0', 50) || 1], (repeat(' ', 22) || 123)::xid;
 SELECT to_char(42, '"$LONG"99'), to_number('${LONG}42', '${LONG}99');
+CREATE TEMP TABLE A$LONG ("B$LONG" int, U&"\\0043$LONG" int);
 SELECT far(), current_schemas(false);
 SET search_path = $SCHEMAS;
 UPDATE last SET n = n RETURNING n;
@@ -100,6 +101,7 @@ check 'a variable and a dollar quote in cairnsql' 'a;b' \
 printf 'id,body\n901,%s\n902,%s\n' "$LONG" "$LONG" >"$DIR/item.csv"
 check 'an error in cairnctl' 1 "$("$BUILD/cairnctl" import "$DIR/item.csv" --into item --url "$(node_http 2)" 2>&1 | count_long)"
 
+check 'EXECUTE reports a truncated name once' 1 "$(state_of "DO 'BEGIN EXECUTE ''SELECT 1 AS $LONG''; END'" | grep -c 42622)"
 check 'DROP lists 100 objects' 'and 2 other objects' "$(sql "$URL" -c "DO \$\$ BEGIN FOR i IN 1..102 LOOP
     EXECUTE format('CREATE VIEW v%s AS TABLE item', i); END LOOP; DROP TABLE item; END \$\$" 2>&1 | sed -n 102p)"
 check 'the limit of RAISE' 54000 "$(state_of "DO \$\$ BEGIN RAISE '%', repeat('x', 4194305); END \$\$")"

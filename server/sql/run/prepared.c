@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "base/utf8.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/session_admission.h"
 #include "types/type/scalar/text.h"
@@ -61,6 +62,18 @@ int statement_parse(struct task *task, struct session *s, struct arena *arena, c
     return job.rc;
 }
 
+void statement_report_names(struct task *task, struct session *s, const struct parse_result *result)
+{
+    for (uint32_t i = 0; i < ast_count(result->long_names); i++) {
+        const char *name = ast_string_at(result->long_names, i);
+        size_t len = strlen(name);
+        session_notice(s, "NOTICE", ERR_NAME_TOO_LONG,
+                       "identifier \"%s\" will be truncated to \"%.*s\"", name,
+                       (int)utf8_cut(name, len, 63), name);
+        task_tick(task, TASK_BYTES(len));
+    }
+}
+
 struct prepared *prepared_create(struct session *s, const char *name)
 {
     struct arena arena;
@@ -113,6 +126,7 @@ int prepared_need_ast(struct task *task, struct session *s, struct prepared *p, 
     int rc = statement_parse(task, s, &p->arena, p->whole, p->whole_len, &result, err);
     if (rc)
         return rc;
+    statement_report_names(task, s, &result);
     if (result.count > 1)
         return err_set(err, ERR_SYNTAX_ERROR,
                        "cannot insert multiple commands into a prepared statement");

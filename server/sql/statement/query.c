@@ -140,6 +140,7 @@ static int run_parsed(struct task *task, struct session *s, struct prepared *who
         return rc;
     if (result.count > 1 && s->forward && forward_note_command(s, NULL, err))
         return err->code;
+    statement_report_names(task, s, &result);
     log_statement_parsed(task, s, &result);
     if (!result.count)
         s->client->ops->empty(s->client);
