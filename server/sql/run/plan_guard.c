@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/hash.h"
+#include "base/os/cpu_clock.h"
 #include "executor/exec_limit.h"
 #include "parser/normalize.h"
 #include "planner/cost/plan_memory_codec.h"
@@ -27,6 +28,7 @@ enum {
     /* On one node, only disks, locks and other load make the elapsed time exceed the CPU time. */
     LOCAL_ELAPSED_FACTOR = 20,
     ELAPSED_SLACK_NS = 5000000,
+    LONG_PLANNING_US = 8000,
     DATA_CHANGES_MIN = 1 << 14,
 };
 
@@ -304,8 +306,16 @@ static void set_limit(struct guarded_plan *guarded, const struct plan_trial *tri
     guarded->is_on_trial = kind != trial->winner;
 }
 
-static int consult_memory(struct task *task, struct guarded_planning *g, struct plan *out,
-                          struct err *err)
+/* Asking the model plans the statement twice more, which only a longer execution can repay. */
+static bool is_worth_asking(const struct plan_trial *trial, float planning_us)
+{
+    return planning_us < LONG_PLANNING_US ||
+           (trial && (trial->state != TRIAL_WAITING || trial->winner != CANDIDATE_FORMULAS ||
+                      plan_trial_us(trial, CANDIDATE_FORMULAS) > 2 * planning_us));
+}
+
+static int consult_memory(struct task *task, struct guarded_planning *g, float planning_us,
+                          struct plan *out, struct err *err)
 {
     const struct session *s = g->judge->session;
     if (!g->judge->learning.only_observes) { /* The forest has reordered a join of small tables. */
@@ -327,7 +337,9 @@ static int consult_memory(struct task *task, struct guarded_planning *g, struct 
         g->is_explain && trial ? trial->winner : plan_memory_next(g->memory, trial);
     if (kind == CANDIDATE_EARLIER && trial && plan_earlier(task, g, trial, out, err))
         return err->code;
-    if (kind == CANDIDATE_PROPOSED && plan_proposal(task, g, trial, out, err))
+    if (kind == CANDIDATE_PROPOSED && !is_worth_asking(trial, planning_us))
+        g->result.kinds |= 1u << CANDIDATE_PROPOSED;
+    else if (kind == CANDIDATE_PROPOSED && plan_proposal(task, g, trial, out, err))
         return err->code;
     set_limit(&g->result, trial);
     bool is_formulas = g->result.kinds >> CANDIDATE_FORMULAS & 1;
@@ -357,10 +369,15 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
     if (g->options->for_cursor || g->options->tables_only ||
         OPTIMIZATION(plan_trial_rows) == OPTIMIZATION_NEVER)
         return run_planner(task, g, out, err);
+    struct cpu_clock clock = {0};
+    cpu_clock_read(&clock, task, env_mono_ns(task->env));
     g->judge->learning.starts_with_formulas = true;
     int rc = run_planner(task, g, out, err);
     g->judge->learning.starts_with_formulas = false;
-    return rc || !is_worth_guarding(g) ? rc : consult_memory(task, g, out, err);
+    if (rc || !is_worth_guarding(g))
+        return rc;
+    float planning_us = (float)cpu_clock_read(&clock, task, env_mono_ns(task->env)) / 1000;
+    return consult_memory(task, g, planning_us, out, err);
 }
 
 void plan_guard_keep(const struct guarded_planning *g, struct cached_plan *plan)
