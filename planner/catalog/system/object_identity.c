@@ -7,7 +7,6 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
-#include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_table.h"
@@ -29,17 +28,6 @@ struct named {
     uint32_t n_types;   /* The types of a routine's arguments, of operands, or of a cast. */
     const uint32_t *types;
 };
-
-struct object_address object_address_of(const struct cat_object *obj)
-{
-    if (obj->relation && obj->relation->kind == 'c')
-        return (struct object_address){CLASS_TYPE, cat_object_type(obj), 0};
-    if (obj->function && obj->function->kind == 'o')
-        return (struct object_address){CLASS_OPERATOR, obj->oid, 0};
-    if (acl_holder_large(obj))
-        return (struct object_address){CLASS_LARGE_OBJECT, acl_holder_large(obj), 0};
-    return (struct object_address){obj->class_oid, obj->oid, 0};
-}
 
 /* ---- finding the parts of a name ---- */
 

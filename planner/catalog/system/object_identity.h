@@ -5,13 +5,7 @@
 #ifndef CAIRN_PLANNER_CATALOG_SYSTEM_OBJECT_IDENTITY_H
 #define CAIRN_PLANNER_CATALOG_SYSTEM_OBJECT_IDENTITY_H
 
-#include "planner/catalog/object_class.h"
-
-/* How pg_depend and pg_description refer to an object. `column` is 0 for a whole object. */
-struct object_address {
-    uint32_t class_oid, oid;
-    int32_t column;
-};
+#include "planner/catalog/system/object_address.h"
 
 /* The columns of pg_identify_object, and the result of pg_describe_object. All but `type` are NULL
  * if the object does not exist. */
@@ -19,9 +13,6 @@ struct object_identity {
     const char *type, *schema, *name, *identity, *description;
 };
 
-/* Returns the address under which SQL knows a stored object. Operators, composite types and large
- * objects are stored under other classes. */
-struct object_address object_address_of(const struct cat_object *obj);
 /* Describes a stored object for a message, for example as "trigger audit on table s.t". */
 const char *object_describe(const struct catalog_view *view, const struct cat_object *obj,
                             struct arena *arena);

@@ -6,7 +6,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/privilege/policy.h"
-#include "planner/catalog/system/object_identity.h"
+#include "planner/catalog/system/object_address.h"
 #include "types/type/array.h"
 
 /* ---- access control lists ---- */

@@ -19,7 +19,7 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/routine.h"
-#include "planner/catalog/system/object_identity.h"
+#include "planner/catalog/system/object_address.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/func/func.h"
