@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "planner/cost/choice.h"
+#include "types/stored/stored_text.h"
 
 #define PENALTY_US 1e12
 
@@ -27,12 +28,13 @@ static uint64_t find_root_attnum(const struct planner *p, const struct cat_objec
 static uint64_t hash_expression(const struct planner *p, const struct cat_object *table,
                                 const char *text)
 {
-    static const char column_mark[] = "\001c";
     uint64_t hash = 0;
-    char *end;
-    for (const char *at; text && (at = strstr(text, column_mark)); text = end) {
-        int32_t attnum = (int32_t)strtol(at + strlen(column_mark), &end, 10);
-        hash = hash_bytes(text, (size_t)(at - text), hash + find_root_attnum(p, table, attnum));
+    for (struct stored_ref ref = stored_text_refs(text); stored_text_next(&ref);) {
+        if (ref.kind != STORED_COLUMN)
+            continue;
+        hash += find_root_attnum(p, table, ref.attnum);
+        hash = hash_bytes(text, (size_t)(ref.start - text), hash);
+        text = ref.end;
     }
     return text ? hash_bytes(text, strlen(text), hash) : 0;
 }
