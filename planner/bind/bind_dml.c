@@ -68,7 +68,7 @@ static int make_nextval(struct binder *b, uint32_t sequence, struct expr **out, 
 int bind_default_of(struct binder *b, const struct cat_object *table,
                     const struct cat_column *column, struct expr **out, struct err *err)
 {
-    struct expr *e;
+    struct expr *e = NULL;
     int rc;
     if (column->identity)
         rc = make_nextval(b, column->sequence_oid, &e, err);

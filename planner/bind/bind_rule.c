@@ -476,7 +476,7 @@ int bind_rule_exception(struct binder *b, struct query *q, const struct cat_obje
 
 static bool returns(struct binder *b, const char *action)
 {
-    struct ast_node *stmt;
+    struct ast_node *stmt = NULL;
     struct err ignored;
     if (parse_one(b, action, &stmt, &ignored))
         return false;
