@@ -53,10 +53,12 @@ static const struct cat_index *find_index_on(const struct cat_relation *r, const
         if (x->n_keys < n || x->predicate || !x->valid || x->form != INDEX_ORDERED)
             continue;
         bool all = !is_key || (x->unique && x->n_keys == n);
+        uint64_t matched = 0; /* Both the index and the foreign key may name a column twice. */
         for (uint32_t k = 0; k < n && all; k++) {
             all = false;
-            for (uint32_t c = 0; c < n; c++) {
-                if (x->keys[k].attnum == columns[c]) {
+            for (uint32_t c = 0; c < n && !all; c++) {
+                if (x->keys[k].attnum == columns[c] && !(matched >> c & 1)) {
+                    matched |= (uint64_t)1 << c;
                     order[k] = c;
                     all = true;
                 }

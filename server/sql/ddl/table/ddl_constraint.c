@@ -56,7 +56,7 @@ static int key_columns(struct ddl *d, const struct cat_object *table, const stru
                                ? "column \"%s\" referenced in foreign key constraint does not exist"
                                : "column \"%s\" named in key does not exist",
                            name);
-        for (uint32_t k = 0; k < i; k++)
+        for (uint32_t k = 0; k < i && !foreign; k++)
             if ((*out)[k] == c->attnum)
                 return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" appears twice in key",
                                name);
@@ -403,6 +403,15 @@ static const struct cat_index *find_unique(const struct cat_relation *r, const i
     return NULL;
 }
 
+static bool has_duplicates(const int32_t *columns, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        for (uint32_t k = 0; k < i; k++)
+            if (columns[k] == columns[i])
+                return true;
+    return false;
+}
+
 static int parent_columns(struct ddl *d, struct cat_object *table, const struct cat_object *parent,
                           const struct ast_constraint *c, int32_t **columns, uint32_t *n,
                           const struct cat_index **index, struct err *err)
@@ -413,6 +422,9 @@ static int parent_columns(struct ddl *d, struct cat_object *table, const struct 
         int rc = key_columns(d, parent, c->pk_keys, table->arena, true, columns, err);
         if (rc)
             return rc;
+        if (has_duplicates(*columns, *n))
+            return err_set(err, ERR_INVALID_FOREIGN_KEY,
+                           "foreign key referenced-columns list must not contain duplicates");
         *index = find_unique(r, *columns, *n);
         if (!*index)
             return err_set(
@@ -500,6 +512,11 @@ static int take_set_columns(struct ddl *d, struct cat_object *table, struct cat_
                          "key",
                          ast_string_at(names, i));
     }
+    con->n_set_columns = 0;
+    for (uint32_t i = 0; i < ast_count(names) && !rc; i++) {
+        con->set_columns[con->n_set_columns] = con->set_columns[i];
+        con->n_set_columns += !has_duplicates(con->set_columns, con->n_set_columns + 1);
+    }
     return rc ? rc
               : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add this kind of key",
                                err);
@@ -552,6 +569,9 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
     rc = take_constraint_name(d, table, name, err);
     if (!rc)
         rc = check_types(d, table, parent, name, columns, ref, n, err);
+    if (!rc && has_duplicates(columns, n))
+        rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                            "name a column twice in a foreign key", err);
     if (!rc)
         rc = ddl_oid_in(d, table->namespace_oid, &oid, err);
     if (rc)
