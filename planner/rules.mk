@@ -1,11 +1,16 @@
 # Generated from planner/catalog/descriptor.proto: the durable form of catalog objects.
-GEN_HDR_planner := $(B)/gen/planner/catalog/descriptor.pb-c.h $(B)/gen/planner/catalog/collation_names.h
+GEN_HDR_planner := $(B)/gen/planner/catalog/descriptor.pb-c.h $(B)/gen/planner/catalog/collation_names.h \
+                   $(B)/gen/planner/catalog/descriptor_fields.h
 GEN_OBJ_planner := $(B)/obj/gen/planner/catalog/descriptor.pb-c.o
 
 $(B)/gen/planner/catalog/descriptor.pb-c.c: planner/catalog/descriptor.proto
 	@mkdir -p $(@D)
 	@protoc-c --c_out=$(B)/gen/planner/catalog --proto_path=planner/catalog descriptor.proto
 $(B)/gen/planner/catalog/descriptor.pb-c.h: $(B)/gen/planner/catalog/descriptor.pb-c.c ;
+
+$(B)/gen/planner/catalog/descriptor_fields.h: tools/descriptor_fields.awk planner/catalog/descriptor.proto
+	@mkdir -p $(@D)
+	@awk -f $^ > $@.new && mv $@.new $@
 
 $(B)/gen/planner/catalog/collation_names.h: tools/collation_names.c
 	@mkdir -p $(@D)

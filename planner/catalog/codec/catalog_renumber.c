@@ -20,6 +20,17 @@
  * without that bit a range's OID may equal another object's. */
 enum { KIND_BITS = USER_TYPE_BITS & ~USER_TYPE_RANGE };
 
+/* descriptor.proto explains the marks. */
+enum mark {
+    MARK_PLAIN,
+    MARK_OWN_OID,
+    MARK_OID,
+    MARK_COLLATION,
+    MARK_SQL,
+    MARK_OID_LIST,
+    MARK_OID_PREFIX
+};
+
 static uint32_t bare(uint32_t oid)
 {
     return oid & ~(uint32_t)KIND_BITS;
@@ -46,19 +57,17 @@ static const char *renumber_reference(void *numbers, struct stored_ref *ref)
     return NULL;
 }
 
-/* Renumbers the value of the protobuf field `field`. All numbers in a signature are OIDs, and so is
- * the number before a comment. */
-static char *renumber_text(const struct intmap *numbers, const char *field, const char *text,
+static char *renumber_text(const struct intmap *numbers, enum mark mark, const char *text,
                            struct arena *arena)
 {
-    bool is_signature = strcmp(field, "signature") == 0;
-    if (!is_signature && strcmp(field, "column_comments") != 0)
+    if (mark == MARK_SQL)
         return (char *)stored_text_rewrite(arena, text, renumber_reference, (void *)numbers);
     struct buf out = {0};
     for (const char *at = text; *at;) {
         size_t n = strspn(at, "0123456789");
         unsigned long long number = n && n <= 10 ? strtoull(at, NULL, 10) : 0;
-        if (number >= CATALOG_OID_FIRST && number <= UINT32_MAX && (is_signature || at == text))
+        if (number >= CATALOG_OID_FIRST && number <= UINT32_MAX &&
+            (mark == MARK_OID_LIST || at == text))
             buf_printf(&out, "%u", renumber(numbers, (uint32_t)number));
         else
             buf_put(&out, at, n = n ? n : strcspn(at, "0123456789"));
@@ -78,41 +87,43 @@ struct walk {
     struct arena *arena;
 };
 
-/* Returns true for fields that must not be renumbered: numbers that can be as large as an OID
- * without being one, and text that users wrote. */
-static bool is_left_alone(const char *field)
+static enum mark find_mark(const ProtobufCMessage *message, uint32_t number)
 {
-    static const char *const fields[] = {
-        "sort_version", "privileges", "grantable", "connection_limit",
-        "name",         "comment",    "args",      "initial"};
+    static const struct {
+        const char *message;
+        uint32_t number;
+        enum mark mark;
+    } fields[] = {
+#include "planner/catalog/descriptor_fields.h"
+    };
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-        if (strcmp(field, fields[i]) == 0)
-            return true;
-    return false;
+        if (fields[i].number == number &&
+            strcmp(fields[i].message, message->descriptor->short_name) == 0)
+            return fields[i].mark;
+    return MARK_PLAIN;
 }
 
 static void walk_message(const struct walk *w, ProtobufCMessage *message);
 
-static void walk_items(const struct walk *w, const ProtobufCFieldDescriptor *field, void *items,
-                       size_t n)
+static void walk_items(const struct walk *w, const ProtobufCFieldDescriptor *field, enum mark mark,
+                       void *items, size_t n)
 {
     uint32_t *oids = items;
     char **texts = items;
     ProtobufCMessage **messages = items;
-    /* The OID of a built-in ICU collation could be mistaken for that of a multirange. */
-    if (strcmp(field->name, "collation") == 0 && field->type == PROTOBUF_C_TYPE_UINT32 &&
-        !collation_is_stored(*oids))
-        return;
     for (size_t i = 0; i < n; i++) {
+        /* The OID of a built-in ICU collation could be mistaken for that of a multirange. */
+        if (mark == MARK_COLLATION && !collation_is_stored(oids[i]))
+            continue;
         /* The recursion depth is bounded by the nesting in descriptor.proto. */
         if (field->type == PROTOBUF_C_TYPE_MESSAGE && messages[i])
             walk_message(w, messages[i]);
         else if (field->type == PROTOBUF_C_TYPE_UINT32 && w->numbers)
             oids[i] = renumber(w->numbers, oids[i]);
-        else if (field->type == PROTOBUF_C_TYPE_UINT32 && strcmp(field->name, "oid") == 0)
+        else if (mark == MARK_OWN_OID)
             buf_put_le32(w->defined, oids[i]);
         else if (field->type == PROTOBUF_C_TYPE_STRING && w->numbers && *texts[i])
-            texts[i] = renumber_text(w->numbers, field->name, texts[i], w->arena);
+            texts[i] = renumber_text(w->numbers, mark, texts[i], w->arena);
     }
 }
 
@@ -122,13 +133,16 @@ static void walk_message(const struct walk *w, ProtobufCMessage *message)
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
         void *member = (char *)message + field->offset;
         const void *quantifier = (char *)message + field->quantifier_offset;
-        if (is_left_alone(field->name) || (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF &&
-                                           *(const uint32_t *)quantifier != field->id))
+        enum mark mark = find_mark(message, field->id);
+        if (mark == MARK_PLAIN && field->type != PROTOBUF_C_TYPE_MESSAGE)
+            continue;
+        if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF &&
+            *(const uint32_t *)quantifier != field->id)
             continue;
         if (field->label == PROTOBUF_C_LABEL_REPEATED)
-            walk_items(w, field, *(void **)member, *(const size_t *)quantifier);
+            walk_items(w, field, mark, *(void **)member, *(const size_t *)quantifier);
         else
-            walk_items(w, field, member, 1);
+            walk_items(w, field, mark, member, 1);
     }
 }
 
@@ -166,13 +180,13 @@ static void renumber_attributes(const struct intmap *numbers, const struct cat_o
 {
     const char *name = obj->class_oid == CLASS_CAST ? "function" : "subtype_diff";
     if (obj->class_oid == CLASS_CAST)
-        stored->name = renumber_text(numbers, "signature", stored->name, arena);
+        stored->name = renumber_text(numbers, MARK_OID_LIST, stored->name, arena);
     else if (!obj->type)
         return;
     for (size_t i = 0; i < stored->n_settings; i++)
         if (strcmp(stored->settings[i]->name, name) == 0)
             stored->settings[i]->value =
-                renumber_text(numbers, "signature", stored->settings[i]->value, arena);
+                renumber_text(numbers, MARK_OID_LIST, stored->settings[i]->value, arena);
 }
 
 int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,

@@ -2,12 +2,7 @@
  *
  * OIDs are unique across the cluster, so a copy needs new ones. They are replaced field by field in
  * the stored form (descriptor.proto), regardless of the object's class. A new kind of object needs
- * no code here as long as it follows these conventions:
- *
- * - A field named "oid" defines an OID. Any other uint32 field that contains a mapped OID refers to
- *   it.
- * - Strings refer to objects as stored expressions do (catalog.h). Signatures and the comments on
- *   indexes and constraints use plain numbers.
+ * no code here, because the marks in that file say which fields hold OIDs.
  *
  * `numbers` maps old OIDs to new ones, both without the bits that mark enum, array and row types.
  * OIDs that are not in the map stay unchanged. The new OID of a range type must encode its subtype
