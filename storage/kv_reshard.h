@@ -17,11 +17,8 @@
 #ifndef CAIRN_STORAGE_KV_RESHARD_H
 #define CAIRN_STORAGE_KV_RESHARD_H
 
+#include "base/cluster_version.h"
 #include "storage/kv.h"
-
-/* The cluster version needed for resharding and for tables whose first shard is in an arbitrary
- * group (kv_cluster_version.h). */
-enum { KV_LEVEL_RESHARD = 7 };
 
 /* New tablets may be placed in kv_data_group_count() consecutive Raft groups, starting with
  * KV_GROUP_FIRST. */

@@ -41,6 +41,8 @@
 #ifndef CAIRN_BASE_ENCODING_BACKUP_WIRE_H
 #define CAIRN_BASE_ENCODING_BACKUP_WIRE_H
 
+#include "base/cluster_version.h"
+
 enum backup_request {
     BACKUP_ASK_HELLO = 1,
     BACKUP_ASK_OPEN,
@@ -57,9 +59,7 @@ enum backup_request {
 };
 
 enum {
-    BACKUP_OBJECTS = 1,        /* The ID of the physical table that holds the catalog's objects. */
-    BACKUP_PARTIAL_LEVEL = 11, /* The cluster version from which backups can be partial. */
-    BACKUP_NOTE_LEVEL = 12,
+    BACKUP_OBJECTS = 1, /* The ID of the physical table that holds the catalog's objects. */
     /* The maximum size of a backup request or block, which allows for a page of row versions plus
      * the longest row. */
     BACKUP_BYTES_MAX = 260 * 1024 * 1024,

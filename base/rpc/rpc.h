@@ -42,6 +42,7 @@
 #ifndef CAIRN_BASE_RPC_RPC_H
 #define CAIRN_BASE_RPC_RPC_H
 
+#include "base/cluster_version.h"
 #include "base/runtime/core.h"
 #include "base/runtime/env.h"
 
@@ -67,18 +68,6 @@ struct rpc_version {
     uint32_t level; /* 0: not known yet */
     uint64_t build; /* 0: of level 1 programs, which do not tell */
 };
-/* 2: table locks are entries of the logs; 3: long messages travel in parts; 4: tablets are copied;
- * 5: nodes join and leave; 6: the catalog holds types, routines and more kinds of indexes;
- * 7: tables move to other tablets, groups become more; 8: privileges, inheritance, serializable
- * and prepared transactions, files that are compressed or sealed; 9: large objects, objects of
- * text search and statistics, revoked certificates, a leader's last read in its hand-over, files
- * of big transactions that are adopted; 10: combined transaction requests, co-located tables, and
- * reads on followers; 11: node numbers above 64 and their generations, recovery of a single group,
- * partial backups, snapshots that open groups on first use, sparse heartbeats, resumed transfers,
- * and resharding that keeps row versions; 12: cluster-wide settings, statistics and scheduled
- * backups; 13: table files with value pages and partitioned filters, VACUUM on all replicas, and
- * routines that see the collations and domains of their arguments */
-enum { RPC_LEVEL = 13 };
 
 struct rpc_config {
     uint8_t cluster_id[16];

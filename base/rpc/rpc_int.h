@@ -36,7 +36,6 @@ enum {
     RPC_QUEUE_MAX = 64 * 1024 * 1024,
     RPC_HOST_MAX = 128,
     RPC_PART_BYTES = 256 * 1024,
-    RPC_PART_LEVEL = 3,
     RPC_STRANGERS_MAX = 256, /* connections that have not said hello */
 };
 

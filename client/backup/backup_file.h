@@ -7,7 +7,7 @@
  *    -40  u64 size of the index     -32  the file's checksum: SHA-256 of the index and its size
  *
  *     index   0  cluster ID (32 hex digits)    32  previous file's checksum, or zeros
- *            64  u64 ts     72  u64 from   80  u32 level (base/rpc/rpc.h)     84  run x n
+ *            64  u64 ts     72  u64 from   80  u32 level (cluster version)    84  run x n
  *     run     0  u64 storage    8  u16 shard    10  u8 enum backup_run_kind    11  u64 versions
  *            19  u32 n         23  (u32 stored bytes, u32 bytes, SHA-256 of the stored bytes) x n
  *

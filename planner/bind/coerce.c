@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_trace.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/stored_context.h"
@@ -312,6 +313,7 @@ static int convert(struct binder *b, struct expr *e, uint32_t type, int32_t typm
         func = users.func;
         path = func ? 'u' : 'i';
     }
+    bind_version_use_cast(b, e->type, type);
     switch (path) {
     case 'u':
         rc = b->call_cast(b, func, &e, err);

@@ -87,6 +87,8 @@ struct planner_options {
     uint32_t keyless_table;
     /* What the plan may assume about the parameter values (opt/node/param_probe.h), or NULL. */
     struct param_probes *probes;
+    /* Receives the newest built-in object that stored text uses (bind_version.h). May be NULL. */
+    struct bind_version *newest;
 };
 
 /* ---- binding types and stored expressions for DDL (server/sql) ---- */

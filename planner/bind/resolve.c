@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_access.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
@@ -342,6 +343,7 @@ int resolve_oper_name(struct binder *b, const char *name, struct expr *left, str
     if (!o)
         return report_no_oper(b, name, left, right, ambiguous, at, err);
     bind_use_extension(b, o->oid);
+    bind_version_use_oper(b, o);
     struct expr *given[2] = {left, right};
     const uint32_t declared[2] = {o->left, o->right};
     for (int i = left ? 0 : 1; i < 2; i++) {

@@ -7,6 +7,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/bind/stored_context.h"
@@ -495,6 +496,8 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     if (rc || !*func)
         return rc;
     bind_access_call(b, (*func)->oid);
+    if (!bind_stored_func(*func))
+        bind_version_use_func(b, *func);
     if (!bind_stored_func(*func) && extension_has((*func)->oid))
         use_extension(b, *func, at);
     if (!bind_stored_func(*func) && type_is_user_range((*func)->result) && bind_stores(b) && at &&

@@ -4,10 +4,12 @@
 
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_variable.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/system_table.h"
+#include "types/func/builtin_version.h"
 #include "types/stored/stored_name.h"
 #include "types/type/module/tid.h"
 
@@ -234,6 +236,9 @@ static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, str
                 "system column \"xmin\" is not supported in an index or a trigger condition");
         return bind_error(b, at, err);
     }
+    if (bind_stores(b) && b->opt->newest)
+        bind_version_raise(b->opt->newest, builtin_version(BUILTIN_FUNC, FUNC_ROW_VERSION),
+                           "column", "xmin");
     bind_access_read_system(b, rel);
     struct expr *row = bind_whole_row(b, rel);
     if (rel->object->oid == CLASS_RELATION)

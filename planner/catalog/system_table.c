@@ -17,7 +17,7 @@
     static const struct cat_column columns_##view_oid[] = {view_columns};
 #include "planner/catalog/information_schema.def"
 #undef VIEW
-#define FUNCTION(function_oid, function_name, n, function_columns)                                 \
+#define FUNCTION(function_oid, function_name, since, n, function_columns)                          \
     static const struct cat_column columns_##function_oid[] = {function_columns};
 #include "planner/catalog/system_function.def"
 #undef FUNCTION
@@ -31,7 +31,7 @@ enum table_place {
 #undef VIEW
     LISTED_COUNT,
     LISTED_LAST = LISTED_COUNT - 1,
-#define FUNCTION(function_oid, function_name, n, function_columns) PLACE_##function_oid,
+#define FUNCTION(function_oid, function_name, since, n, function_columns) PLACE_##function_oid,
 #include "planner/catalog/system_function.def"
 #undef FUNCTION
     TABLE_COUNT
@@ -65,7 +65,7 @@ static const struct cat_relation relations[] = {
      .view_query = (query)},
 #include "planner/catalog/information_schema.def"
 #undef VIEW
-#define FUNCTION(function_oid, function_name, n, function_columns)                                 \
+#define FUNCTION(function_oid, function_name, since, n, function_columns)                          \
     {.kind = 'r',                                                                                  \
      .system = true,                                                                               \
      .n_columns = (n),                                                                             \
@@ -96,7 +96,7 @@ static const struct cat_object objects[] = {
      .relation = (struct cat_relation *)&relations[PLACE_##view_oid]},
 #include "planner/catalog/information_schema.def"
 #undef VIEW
-#define FUNCTION(function_oid, function_name, n, function_columns)                                 \
+#define FUNCTION(function_oid, function_name, since, n, function_columns)                          \
     {.oid = (function_oid),                                                                        \
      .class_oid = CLASS_RELATION,                                                                  \
      .namespace_oid = OID_PG_CATALOG,                                                              \

@@ -42,6 +42,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/cluster_version.h"
 #include "base/column.h"
 #include "base/err.h"
 #include "base/runtime/hlc.h"
@@ -56,8 +57,6 @@ struct lsm_snapshot;
 struct lsm_scan;
 
 /* ---- the node ------------------------------------------------------------------------------- */
-
-enum { LSM_LEVEL_COMPRESSED = 8, LSM_LEVEL_PAGED = 13 }; /* base/rpc/rpc.h */
 
 struct lsm_node_config {
     uint64_t block_cache_bytes; /* 0 = 64 MiB; grows on demand */

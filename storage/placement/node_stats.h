@@ -22,10 +22,8 @@
 #define CAIRN_STORAGE_PLACEMENT_NODE_STATS_H
 
 #include "base/buf.h"
+#include "base/cluster_version.h"
 #include "storage/tablet/store.h"
-
-/* Nodes that support this cluster version understand version 2 of the request. */
-enum { NODE_STATS_REQUESTS_LEVEL = 8 };
 
 /* Marks an entry of the response that holds a request count instead of a size. */
 enum { NODE_STATS_SENT = 1 << 30 };

@@ -8,11 +8,11 @@
 #ifndef CAIRN_STORAGE_TABLET_RECOVERY_RECORD_H
 #define CAIRN_STORAGE_TABLET_RECOVERY_RECORD_H
 
+#include "base/cluster_version.h"
 #include "storage/tablet/node_set.h"
 #include "storage/tablet/place.h"
 
 enum {
-    RECOVERY_LEVEL = 11, /* The cluster version from which groups can be recovered. */
     RECOVERY_EPOCH_MAX = INT16_MAX,
     RECOVERY_INDEX_SHIFT = 48, /* The log of an epoch starts at the epoch shifted by this. */
 };

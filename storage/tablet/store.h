@@ -28,6 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/cluster_version.h"
 #include "base/err.h"
 #include "base/runtime/hlc.h"
 #include "storage/tablet/group.h"
@@ -59,9 +60,6 @@ enum {
     STORE_METHOD_FLOOR = 12,    /* group_retention.h; KV_LEVEL_LIVE_DATA */
     STORE_METHOD_ABOVE = 16,    /* the first of storage/txn */
 };
-
-enum { STORE_COPY_LEVEL = 4 }; /* nodes from this level on give copies of their tablets */
-enum { STORE_ROSTER_LEVEL = 5 }; /* and from this on follow a roster that changes */
 
 /* Where a group's replicas were when it began. A replica's raft id is its node's id. */
 struct store_group_config {

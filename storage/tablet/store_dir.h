@@ -46,6 +46,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/cluster_version.h"
 #include "base/err.h"
 #include "base/runtime/sync.h"
 #include "storage/tablet/node_set.h"
@@ -57,17 +58,13 @@ struct file;
 struct task;
 
 enum { STORE_NODES_MAX = NODE_SET_MAX, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_VERSION = 3 };
-enum { STORE_LEVEL_UNWRITTEN = 5 }; /* programs up to this level keep none */
-enum { STORE_SPREAD_LEVEL = 7 };    /* from this one on groups become more and are evened out */
-enum { STORE_LAST_READ_LEVEL = 9 }; /* from this one on a leader hands over its last read */
-/* From this level on, nodes have zones and a group can have five replicas. */
-enum { STORE_ZONE_LEVEL = 10, STORE_ZONE_MAX = 64 };
-/* From this level on, node numbers go up to STORE_NODES_MAX and are reused. The boot epochs of a
- * node have its generation above their low STORE_BOOT_BITS bits (membership.md, M12). */
-enum { STORE_REUSE_LEVEL = 11, STORE_BOOT_BITS = 20, STORE_GENERATION_MAX = 4095 };
-/* From this level on, heartbeats can be sparse (store_sparse.h), and the nodes that hold replicas
- * all vote only while there are at most STORE_VOTERS_MAX of them. */
-enum { STORE_SPARSE_LEVEL = 11, STORE_VOTERS_MAX = 9 };
+enum { STORE_ZONE_MAX = 64 };
+/* From STORE_REUSE_LEVEL on, the boot epochs of a node have its generation above their low
+ * STORE_BOOT_BITS bits (membership.md, M12). */
+enum { STORE_BOOT_BITS = 20, STORE_GENERATION_MAX = 4095 };
+/* From STORE_SPARSE_LEVEL on, the nodes that hold replicas all vote only while there are at most
+ * this many of them. */
+enum { STORE_VOTERS_MAX = 9 };
 
 struct store_node {
     uint32_t id;

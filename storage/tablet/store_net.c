@@ -18,7 +18,7 @@
 #include "storage/tablet/group_int.h"
 
 enum { FRAME_BYTES_HIGH = 1 << 20, FRAME_BYTES_KEPT = 2 << 20 };
-enum { SPARE_DELAY_NS = 10 * 1000 * 1000, SPARE_LEVEL = 13 };
+enum { SPARE_DELAY_NS = 10 * 1000 * 1000 };
 
 static void end_turn(struct core *core, struct core_defer *defer);
 

@@ -12,8 +12,6 @@
 
 #include "storage/tablet/store.h"
 
-enum { STORE_STALL_LEVEL = 13 }; /* The cluster version from which heartbeats report pressure. */
-
 /* Returns whether all writers of the group wait here. Its leader then accepts their rows even if
  * its memtables are over budget, because a commit that has begun cannot wait for long. */
 bool store_stall_covers(const struct store *store, uint32_t group);

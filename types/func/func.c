@@ -16,14 +16,14 @@
 #define R(name) kernel_rows, .row = kernel_row_##name
 #define NOK NULL
 #define FUNC(oid, name, kind, vol, flags, variadic, result, cost, n_args, n_defaults, args, src,   \
-             kernel)                                                                               \
+             kernel, ...)                                                                          \
     static const uint32_t args_of_##oid[] = args;
 #include "types/func/func.def"
 #include "types/func/func_routine.def"
 #undef FUNC
 
 #define FUNC(oid_, name_, kind_, vol_, flags_, variadic_, result_, cost_, n_args_, n_def_, args_,  \
-             src_, k_)                                                                             \
+             src_, k_, ...)                                                                        \
     {.oid = oid_,                                                                                  \
      .name = name_,                                                                                \
      .kind = kind_,                                                                                \
@@ -44,7 +44,8 @@ static const struct func_info routine_callers[] = {
 #include "types/func/func_routine.def"
 };
 
-#define OPER(oid_, name_, left_, right_, result_, func_, com_, neg_, rest_, join_, merge_, hash_)  \
+#define OPER(oid_, name_, left_, right_, result_, func_, com_, neg_, rest_, join_, merge_, hash_,  \
+             ...)                                                                                  \
     {.oid = oid_,                                                                                  \
      .name = name_,                                                                                \
      .left = left_,                                                                                \
@@ -61,7 +62,7 @@ static const struct oper_info opers[] = {
 #include "types/func/oper.def"
 };
 
-#define CAST(oid_, from_, to_, func_, context_, method_)                                           \
+#define CAST(oid_, from_, to_, func_, context_, method_, ...)                                      \
     {.oid = oid_, .from = from_, .to = to_, .func = func_, .context = context_, .method = method_},
 static const struct cast_info casts[] = {
 #include "types/func/cast.def"

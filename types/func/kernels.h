@@ -15,7 +15,7 @@ int kernel_rows(struct func_call *call, struct err *err);
 #define R(name) int kernel_row_##name(struct kern_row *r, struct err *err);
 #define K(kernel) int kernel(struct func_call *call, struct err *err);
 #define FUNC(oid, name, kind, vol, flags, variadic, result, cost, n_args, n_defaults, args, src,   \
-             kernel)                                                                               \
+             kernel, ...)                                                                          \
     kernel
 #include "types/func/func.def"
 #undef FUNC

@@ -4,7 +4,7 @@
 #include <string.h>
 
 static const struct extension extensions[] = {
-#define EXTENSION(NAME, ...) {__VA_ARGS__},
+#define EXTENSION(NAME, number, name, version, comment, ...) {number, name, version, comment},
 #include "types/type/extension.def"
 #undef EXTENSION
 };

@@ -16,7 +16,7 @@
 
 #define TYPE(NAME, oid_, name_, len_, byval_, kind_, category_, preferred_, delim_, relid_, elem_, \
              array_, in_, out_, recv_, send_, modin_, modout_, analyze_, subscript_, align_,       \
-             storage_, collation_, phys_, flags_)                                                  \
+             storage_, collation_, phys_, flags_, ...)                                             \
     {.oid = oid_,                                                                                  \
      .name = name_,                                                                                \
      .len = len_,                                                                                  \

@@ -41,9 +41,6 @@ struct type_module {
 
 /* Returns the module that implements `type`, or NULL if the type is not implemented by a module. */
 const struct type_module *type_module(uint32_t type);
-/* Returns true if `type`, or its element type if it is an array, is unknown to nodes below cluster
- * version KV_LEVEL_OBJECTS. */
-bool type_needs_objects_level(uint32_t type);
 
 /* Compares two values of a type that has `key_append`. Returns a negative, zero or positive result.
  */

@@ -1,5 +1,4 @@
 /* type_module_table.c: maps each type to the module that implements it. */
-#include "types/type/array.h"
 #include "types/type/bit.h"
 #include "types/type/collator.h"
 #include "types/type/type_module.h"
@@ -65,9 +64,4 @@ const struct type_module *type_module(uint32_t type)
                : type & USER_TYPE_ENUM   ? &multirange_form
                                          : &range_form;
     }
-}
-
-bool type_needs_objects_level(uint32_t type)
-{
-    return type_module(array_element_type(type) ? array_element_type(type) : type) != NULL;
 }

@@ -6,6 +6,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
+#include "server/sql/ddl/common/ddl_version_check.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/privilege/ddl_large_object.h"
 #include "server/sql/ddl/table/ddl_matview.h"
@@ -62,6 +63,7 @@ int ddl_begin(struct ddl *d, struct err *err)
     d->view = &s->view;
     session_host_init(&d->host, s, &s->view, session_clock(s));
     session_planner_options(s, &d->host.host.env, d->text, d->text ? strlen(d->text) : 0, &d->po);
+    ddl_version_check_begin(d);
     int rc = session_view_refresh(d->task, d->s, err);
     if (rc)
         return rc;

@@ -5,12 +5,12 @@
 #ifndef CAIRN_SERVER_SQL_MONITOR_GATHER_H
 #define CAIRN_SERVER_SQL_MONITOR_GATHER_H
 
+#include "base/cluster_version.h"
 #include "server/sql/monitor/core_report.h"
 #include "server/sql/session/session.h"
 #include "storage/tablet/node_set.h"
 
-/* The release level from which a node answers, and the version of the messages. */
-enum { MONITOR_LEVEL = 12, MONITOR_MESSAGE_VERSION = 1 };
+enum { MONITOR_MESSAGE_VERSION = 1 };
 
 /* Registers the RPC handler. It must be called before rpc_listen. */
 void gather_serve(struct sql_node *node);

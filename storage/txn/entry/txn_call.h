@@ -64,9 +64,8 @@
 #define CAIRN_STORAGE_TXN_TXN_CALL_H
 
 #include "base/buf.h"
+#include "base/cluster_version.h"
 #include "storage/kv.h"
-
-enum { TXN_ASIDE_LEVEL = 3 }; /* programs of this level read bodies out of payloads */
 
 enum txn_op {
     TXN_OP_OPEN = 1,

@@ -20,7 +20,6 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_retry.h"
 #include "types/type/type.h"
-#include "types/type/type_module.h"
 
 /* ---- names and look-ups ---- */
 
@@ -575,9 +574,6 @@ int ddl_put_unless(int rc, struct ddl *d, const struct cat_object *old, struct c
 int ddl_check_type(struct ddl *d, const char *column, uint32_t type, struct err *err)
 {
     const struct type_info *t = type_info(type);
-    if (type_needs_objects_level(type))
-        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
-                              "create a column of this type", err);
     if (t && !(t->flags & TYPE_PSEUDO))
         return 0;
     return err_set(err, ERR_INVALID_TABLE_DEFINITION, "column \"%s\" has pseudo-type %s", column,

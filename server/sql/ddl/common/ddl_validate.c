@@ -149,9 +149,7 @@ int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_obje
     struct cat_use *had = NULL, *has;
     int rc = check_level(d, new, find_first_version(new), err);
     if (!rc)
-        rc = ddl_level_check_kind(d, new, err);
-    if (!rc)
-        rc = ddl_level_check_texts(d, new, err);
+        rc = ddl_version_check(d, new, err);
     if (!rc)
         rc = ddl_check_collations(d, new, err);
     if (!rc)

@@ -1,185 +1,156 @@
 /* ddl_version_check.c: determines the cluster version that a catalog object requires. */
 #include "server/sql/ddl/common/ddl_version_check.h"
 
-#include <stdlib.h>
-
+#include "parser/ast_version.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_version.h"
+#include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/routine.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
-#include "types/func/func.h"
+#include "types/func/builtin_version.h"
 #include "types/stored/stored_name.h"
-#include "types/type/array.h"
-#include "types/type/type_module.h"
 
-struct oid_range {
-    uint16_t first, last;
-};
-
-static bool is_among(uint32_t oid, const struct oid_range *ranges, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (oid >= ranges[i].first && oid <= ranges[i].last)
-            return true;
-    return false;
-}
-
-static bool is_of_level_5(uint32_t oid)
-{
-    static const struct oid_range ranges[] = {
-#include "server/sql/ddl/common/ddl_version_5.def"
-    };
-    return is_among(oid, ranges, sizeof ranges / sizeof *ranges);
-}
-
-static bool came_with_level_9(uint32_t oid)
-{
-    static const struct oid_range ranges[] = {
-        {715, 715},   {817, 817},   {952, 958},   {964, 964},   {1004, 1004},  {1265, 1265},
-        {1292, 1292}, {2790, 2796}, {2939, 2942}, {2945, 2948}, {3170, 3172},  {3415, 3415},
-        {3457, 3460}, {5055, 5058}, {5060, 5060}, {5062, 5065}, {12770, 12770}};
-    return is_among(oid, ranges, sizeof ranges / sizeof *ranges);
-}
-
-static bool came_with_level_12(uint32_t oid)
-{
-    static const struct oid_range ranges[] = {
-#include "server/sql/ddl/common/ddl_version_12.def"
-    };
-    return is_among(oid, ranges, sizeof ranges / sizeof *ranges);
-}
-
-static bool is_catalog_row(uint32_t type)
-{
-    return (type & USER_TYPE_ROW) && user_type_object(type) < CATALOG_OID_FIRST;
-}
-
-/* Returns the cluster version that introduced the built-in function `name`, or 0 if version 5 has
- * it or it is not built in. The name is sufficient, because a new overload of an old function takes
- * new types, which are detected where they are named. */
-static uint32_t level_of_function(const char *name)
-{
-    uint32_t first, n = func_find(name, strlen(name), &first), level = n ? KV_LEVEL_OPERATIONS : 0;
-    for (uint32_t i = 0; i < n; i++) {
-        uint32_t oid = func_by_name(first + i)->oid;
-        if (is_of_level_5(oid))
-            return 0;
-        uint32_t own = came_with_level_12(oid)  ? KV_LEVEL_OPERATIONS
-                       : came_with_level_9(oid) ? KV_LEVEL_LARGE
-                                                : KV_LEVEL_OBJECTS;
-        level = own < level ? own : level;
-    }
-    return level;
-}
-
-static uint32_t level_of_type(const char *name)
-{
-    const struct type_info *type = type_by_name(name, strlen(name));
-    if (is_catalog_row(stored_name_oid(name)))
-        return KV_LEVEL_OPERATIONS;
-    if (type && (type->oid == TYPE_PG_SNAPSHOT || type->oid == TYPE_TXID_SNAPSHOT))
-        return KV_LEVEL_LARGE;
-    return type && type_needs_objects_level(type->oid) ? KV_LEVEL_OBJECTS : 0;
-}
-
-/* The feature that requires the highest cluster version among the expressions examined so far. */
-struct newest {
-    struct ddl *d;
-    uint32_t level; /* The required cluster version, or 0 if version 5 supports everything. */
-    const char *name;
+struct search {
+    struct arena *arena;
+    struct bind_version newest;
+    bool has_text;
     int rc;
     struct err *err;
 };
 
-static int note_level(struct ast_node *node, void *arg)
+static bool is_built_in(uint32_t oid)
 {
-    struct newest *newest = arg;
-    bool is_call = ast_is(func_call, node);
-    uint32_t level = KV_LEVEL_OBJECTS;
-    const char *name = NULL;
-    if (ast_is(range_table_sample, node)) {
-        name = "TABLESAMPLE";
-    } else if (ast_is(a_const, node) && ast_to(a_const, node)->kind == AST_CONST_BIT) {
-        name = "a bit string";
-    } else if (is_call || ast_is(type_name, node)) {
-        const struct ast_list *names =
-            is_call ? ast_to(func_call, node)->name : ast_to(type_name, node)->names;
-        name = ast_string_at(names, ast_count(names) - 1);
-        level = is_call ? level_of_function(name) : level_of_type(name);
-        if (is_call && stored_name_is_marker(ast_string_at(names, 0)) &&
-            level == KV_LEVEL_OPERATIONS)
-            level = 0; /* A user-defined function may have the name of a newer built-in one. */
-    }
-    if (name && level > newest->level) {
-        newest->level = level;
-        newest->name = name;
+    return oid && oid < CATALOG_OID_FIRST;
+}
+
+static void use_type(struct search *s, uint32_t oid)
+{
+    if ((oid & USER_TYPE_ROW) && is_built_in(user_type_object(oid)))
+        bind_version_raise(&s->newest, KV_LEVEL_OPERATIONS, "the row type of", "a system catalog");
+    else if (is_built_in(oid))
+        bind_version_raise(&s->newest, builtin_version(BUILTIN_TYPE, oid), "type",
+                           type_name(oid, s->arena));
+}
+
+static void use_function(struct search *s, uint32_t oid)
+{
+    if (is_built_in(oid))
+        bind_version_raise(&s->newest, builtin_version(BUILTIN_FUNC, oid), "function",
+                           func_info(oid) ? func_info(oid)->name : "?");
+}
+
+static void use_operator(struct search *s, uint32_t oid)
+{
+    if (is_built_in(oid))
+        bind_version_raise(&s->newest, builtin_version(BUILTIN_OPER, oid), "operator",
+                           oper_info(oid) ? oper_info(oid)->name : "?");
+}
+
+/* The name of a call gives a lower bound, also for calls that the binder expands by itself. */
+static void use_call(struct search *s, const char *name)
+{
+    uint32_t version = builtin_version_of_name(name);
+#define FUNCTION(oid, function_name, since, ...)                                                   \
+    version = strcmp(name, function_name) == 0 ? (since) : version;
+#include "planner/catalog/system_function.def"
+#undef FUNCTION
+    const struct type_info *cast_to = version ? NULL : type_by_name(name, strlen(name));
+    if (cast_to)
+        use_type(s, cast_to->oid);
+    bind_version_raise(&s->newest, version, "function", name);
+}
+
+static int use_node(struct ast_node *node, void *search)
+{
+    struct search *s = search;
+    bind_version_raise(&s->newest, ast_version(node), "newer", "syntax");
+    if (ast_is(func_call, node)) {
+        const struct ast_list *names = ast_to(func_call, node)->name;
+        const char *name = ast_string_at(names, names->count - 1);
+        if (!stored_name_is_marker(ast_string_at(names, 0)))
+            use_call(s, name);
+    } else if (ast_is(type_name, node)) {
+        const struct ast_list *names = ast_to(type_name, node)->names;
+        const char *name = ast_string_at(names, names->count - 1);
+        const struct type_info *type = type_by_name(name, strlen(name));
+        use_type(s, type ? type->oid : stored_name_oid(name));
     }
     return 0;
 }
 
-static void read_text(void *arg, const struct cat_text *text)
+static void use_text(void *search, const struct cat_text *text)
 {
-    struct newest *newest = arg;
-    struct arena *arena = newest->d->arena;
+    struct search *s = search;
     struct parse_statement expression;
     struct parse_result parsed = {&expression, 1};
     size_t len = strlen(text->text);
-    if (newest->rc)
+    if (s->rc)
         return;
-    newest->rc = text->is_query
-                     ? parse_sql(text->text, len, arena, NULL, &parsed, newest->err)
-                     : parse_expression(text->text, len, arena, &expression.node, newest->err);
-    for (uint32_t i = 0; !newest->rc && i < parsed.count; i++)
-        ast_walk(parsed.statements[i].node, arena, note_level, newest);
+    s->has_text = true;
+    s->rc = text->is_query ? parse_sql(text->text, len, s->arena, NULL, &parsed, s->err)
+                           : parse_expression(text->text, len, s->arena, &expression.node, s->err);
+    for (uint32_t i = 0; !s->rc && i < parsed.count; i++)
+        ast_walk(parsed.statements[i].node, s->arena, use_node, s);
 }
 
-static bool is_of_level_9(const struct cat_column *c)
+static void use_relation(struct search *s, const struct cat_relation *r)
 {
-    uint32_t type = array_element_type(c->type_oid) ? array_element_type(c->type_oid) : c->type_oid;
-    return type == TYPE_PG_SNAPSHOT || type == TYPE_TXID_SNAPSHOT || type == TYPE_TID;
+    for (uint32_t i = 0; i < r->n_columns; i++)
+        use_type(s, r->columns[i].type_oid);
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
+            use_operator(s, r->indexes[i].keys[k].oper);
 }
 
-int ddl_level_check_kind(struct ddl *d, const struct cat_object *obj, struct err *err)
+static void use_routine(struct search *s, const struct cat_function *f)
 {
-    bool is_new = obj->type && is_of_level_9(&obj->type->base);
-    for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
-        is_new |= is_of_level_9(&obj->relation->columns[i]);
-    if (!is_new)
-        return 0;
-    const char *what = arena_printf(d->arena, "store \"%s\"", obj->name);
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LARGE, what, err);
+    for (uint32_t i = 0; i < f->n_params; i++)
+        use_type(s, f->params[i].type);
+    use_type(s, f->result);
+    use_type(s, f->state_type);
+    use_function(s, f->calls);
+    use_function(s, f->final);
 }
 
-static bool has_catalog_rows(const struct cat_object *obj)
+static void use_cast(struct search *s, struct cast_info cast)
 {
-    bool found = (obj->type && is_catalog_row(obj->type->base.type_oid)) ||
-                 (obj->function && is_catalog_row(obj->function->result));
-    for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
-        found |= is_catalog_row(obj->relation->columns[i].type_oid);
-    for (uint32_t i = 0; obj->function && i < obj->function->n_params; i++)
-        found |= is_catalog_row(obj->function->params[i].type);
-    return found;
+    use_type(s, cast.from);
+    use_type(s, cast.to);
+    use_function(s, cast.func);
 }
 
-int ddl_level_check_texts(struct ddl *d, const struct cat_object *obj, struct err *err)
+void ddl_version_check_begin(struct ddl *d)
 {
     const struct store *store = d->s->node->store;
-    const struct cat_relation *r = obj->relation;
-    struct newest newest = {d};
-    for (uint32_t i = 0; r && i < r->n_columns; i++)
-        if ((r->columns[i].type_oid == TYPE_XML || r->columns[i].type_oid == TYPE_XML_ARRAY) &&
-            kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store xml", err))
-            return err->code;
-    if (!store || store_level(store) >= KV_LEVEL_OPERATIONS)
+    if (store && store_level(store) < RPC_LEVEL)
+        d->po.newest = arena_new(d->arena, struct bind_version);
+}
+
+int ddl_version_check(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    const struct bind_version *chosen = d->po.newest;
+    if (!chosen)
         return 0;
-    if (has_catalog_rows(obj))
-        newest = (struct newest){d, KV_LEVEL_OPERATIONS, "the row type of a system catalog"};
-    newest.err = err;
-    cat_texts_visit(obj, read_text, &newest);
-    if (newest.rc || !newest.level)
-        return newest.rc;
-    const char *what = arena_printf(d->arena, "store an expression with %s", newest.name);
-    return kv_level_known(d->task, d->s->node->kv, newest.level, what, err);
+    struct search s = {.arena = d->arena, .err = err};
+    if (obj->relation)
+        use_relation(&s, obj->relation);
+    if (obj->type)
+        use_type(&s, obj->type->base.type_oid);
+    if (obj->function)
+        use_routine(&s, obj->function);
+    if (obj->class_oid == CLASS_CAST)
+        use_cast(&s, cat_cast_info(obj));
+    cat_texts_visit(obj, use_text, &s);
+    /* CREATE TABLE AS binds its query like that of a view, but does not store it. */
+    if (s.has_text)
+        bind_version_raise(&s.newest, chosen->version, chosen->noun, chosen->name);
+    if (s.rc || s.newest.version <= 1)
+        return s.rc;
+    const char *what =
+        arena_printf(d->arena, "store \"%s\" with %s %s", obj->name, s.newest.noun, s.newest.name);
+    uint32_t version = s.newest.version < RPC_LEVEL ? s.newest.version : RPC_LEVEL;
+    return kv_level_known(d->task, d->s->node->kv, version, what, err);
 }

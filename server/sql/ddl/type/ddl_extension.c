@@ -5,6 +5,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "storage/kv_cluster_version.h"
+#include "types/func/builtin_version.h"
 
 static int find_extension(struct ddl *d, enum ast_object_kind kind, const struct ast_node *node,
                           bool missing_ok, const struct cat_object **out, struct err *err)
@@ -63,8 +64,8 @@ int ddl_create_extension(struct ddl *d, const struct ast_create_extension_stmt *
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "extension \"%s\" is not available", stmt->name);
         return err_hint(err, "The view pg_available_extensions lists the supported extensions.");
     }
-    if (x->number == EXTENSION_PG_STAT_STATEMENTS &&
-        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OPERATIONS, "create this extension", err))
+    uint32_t version = builtin_version(BUILTIN_EXTENSION, x->number);
+    if (kv_level_known(d->task, d->s->node->kv, version, "create this extension", err))
         return err->code;
     /* Lock the database to serialize installations. The catalog's name check is per schema, so it
      * would let two sessions install the same extension into different schemas. */

@@ -1,0 +1,52 @@
+/* builtin_version.c: looks up the version columns of the tables of built-in objects. */
+#include "types/func/builtin_version.h"
+
+#include <string.h>
+
+#include "types/func/func.h"
+
+struct row {
+    uint16_t oid;
+    uint8_t kind, version;
+};
+
+#define FUNC(oid, name, kind, volatility, flags, variadic, result, cost, n_args, n_defaults, args, \
+             src, kernel, version)                                                                 \
+    {oid, BUILTIN_FUNC, version},
+#define OPER(oid, name, left, right, result, func, commutator, negator, rest, join, merge, hash,   \
+             version)                                                                              \
+    {oid, BUILTIN_OPER, version},
+#define CAST(oid, from, to, func, context, method, version) {oid, BUILTIN_CAST, version},
+#define TYPE(NAME, oid, name, len, byval, kind, category, preferred, delim, relid, elem, array,    \
+             in, out, recv, send, modin, modout, analyze, subscript, align, storage, collation,    \
+             phys, flags, version)                                                                 \
+    {oid, BUILTIN_TYPE, version},
+#define EXTENSION(NAME, number, name, own_version, comment, version)                               \
+    {number, BUILTIN_EXTENSION, version},
+
+static const struct row rows[] = {
+#include "types/func/cast.def"
+#include "types/func/func.def"
+#include "types/func/oper.def"
+#include "types/type/extension.def"
+#include "types/type/scalar/type.def"
+};
+
+/* A linear search is enough, because only DDL asks, and mostly during an upgrade. */
+uint32_t builtin_version(enum builtin_kind kind, uint32_t oid)
+{
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (rows[i].oid == oid && rows[i].kind == kind)
+            return rows[i].version;
+    return UINT32_MAX;
+}
+
+uint32_t builtin_version_of_name(const char *name)
+{
+    uint32_t first, count = func_find(name, strlen(name), &first), oldest = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t version = builtin_version(BUILTIN_FUNC, func_by_name(first + i)->oid);
+        oldest = oldest && oldest < version ? oldest : version;
+    }
+    return oldest;
+}
