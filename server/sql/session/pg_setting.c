@@ -263,7 +263,7 @@ const char *pg_setting_effect(const struct pg_setting *p)
     if (strcmp(p->info.name, "xmlbinary") == 0)
         return "How bytea is written in xml: base64 or hex.";
     if (strcmp(p->info.name, "xmloption") == 0)
-        return "Whether text that becomes xml must be a document or may be content.";
+        return "Whether xml_is_well_formed requires a document. Casts to xml ignore it.";
     return NULL;
 }
 
