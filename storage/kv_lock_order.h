@@ -2,8 +2,14 @@
 #ifndef CAIRN_STORAGE_KV_LOCK_ORDER_H
 #define CAIRN_STORAGE_KV_LOCK_ORDER_H
 
-/* Up to this many rows, kv_lock, kv_write_unchanged and kv_write with KV_INSERT wait for locks in
- * one Raft group after another. A batch that combines several shards must not be longer. */
+#include "storage/kv.h"
+
+/* Up to this many rows, kv_write_unchanged and kv_write with KV_INSERT wait for locks in one Raft
+ * group after another, as kv_lock always does. A batch that combines several shards must not be
+ * longer. */
 enum { KV_ORDERED_ROWS = 512 };
+
+/* Returns the shard's rank in the lock order. Shards of lower rank are locked first. */
+uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard);
 
 #endif

@@ -18,6 +18,7 @@
 #include "executor/remote.h"
 #include "planner/plan/plan_fragment.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_lock_order.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
@@ -232,8 +233,42 @@ static void end_sources(struct exchange_op *e)
     e->n_sources = 0;
 }
 
+/* Returns whether the statement may lock the fragment's rows in the order of the sources. */
+static bool feeds_locks(const struct exchange_op *e)
+{
+    const struct exec_plan *plan = e->op.x->plan;
+    if (plan->head->flags & PLAN_READ_ONLY || e->plan->merge.n)
+        return false;
+    const struct plan_op *op =
+        plan_at(&plan->plan, fragment_of(plan, e->plan)->root, struct plan_op);
+    while (op->n_children)
+        op = plan_at(&plan->plan, op->children[0], struct plan_op);
+    return op->kind == PLAN_OP_SCAN && ((const struct plan_scan *)op)->with_key;
+}
+
+/* Gives the sources an order that is the same at every gateway (transactions.md, W7). */
+static void order_for_locks(struct exchange_op *e, const struct fragment_layout *layout)
+{
+    const struct exec *x = e->op.x;
+    const struct kv_schema *schema = x->plan->schemas[fragment_of(x->plan, e->plan)->place];
+    uint32_t ranks[FRAGMENT_NODES_MAX];
+    for (uint32_t i = 0; i < FRAGMENT_NODES_MAX; i++)
+        ranks[i] = UINT32_MAX;
+    for (uint32_t shard = 0; shard < layout->shard_count; shard++) {
+        uint32_t rank = kv_lock_rank(x->env.kv, schema, shard);
+        if (rank < ranks[layout->owners[shard]])
+            ranks[layout->owners[shard]] = rank;
+    }
+    for (uint32_t i = 0; i < e->n_sources; i++) {
+        uint32_t at = i;
+        for (; at && ranks[e->sources[at - 1].instance.index] > ranks[i]; at--)
+            e->sources[at].instance.index = e->sources[at - 1].instance.index;
+        e->sources[at].instance.index = i;
+    }
+}
+
 /* Adds a source for each instance, or a single source for all shards if `layout` is NULL. This
- * node's instance comes first, because it runs only while its rows are being read. */
+ * node's instance usually comes first, because it runs only while its rows are being read. */
 static void add_sources(struct exchange_op *e, const struct fragment_layout *layout)
 {
     uint32_t first = 0;
@@ -250,6 +285,21 @@ static void add_sources(struct exchange_op *e, const struct fragment_layout *lay
                                                             .filter_count = e->filter_count,
                                                             .add_filter = exchange_filter_scan,
                                                             .remote = e->op.x->env.remote};
+    if (layout && feeds_locks(e))
+        order_for_locks(e, layout);
+}
+
+/* Runs a selective instance on this node before its turn, so that it overlaps with the others. */
+static int run_here_early(struct exchange_op *e, struct err *err)
+{
+    enum { SCANNED_PER_ROW_MIN = 8 };
+    if (e->n_sources < 2 || !feeds_locks(e) ||
+        e->op.plan->rows_est * SCANNED_PER_ROW_MIN > e->op.plan->work.scanned)
+        return 0;
+    for (struct source *s = e->sources + 1; s < e->sources + e->n_sources; s++)
+        if (!s->remote && !s->rows)
+            return collect(e, s, err);
+    return 0;
 }
 
 /* An instance whose node cannot be reached runs here. */
@@ -446,6 +496,8 @@ static int next_exchange(struct op *op, uint32_t rows_max, struct batch **out, s
     struct exchange_op *e = (struct exchange_op *)op;
     if (!e->opened) {
         int rc = open_sources(e, err);
+        if (!rc && rows_max >= BATCH_ROWS)
+            rc = run_here_early(e, err);
         if (rc)
             return rc;
     }

@@ -116,7 +116,12 @@ static bool needs_order(const struct share_work *work)
     if (write)
         return (work->flags & TXN_WRITE_UNCHANGED || write->op == KV_INSERT) &&
                write->wait == KV_WAIT && write->n_rows <= KV_ORDERED_ROWS;
-    return request->wait == KV_WAIT && request->n_rows <= KV_ORDERED_ROWS;
+    return request->wait == KV_WAIT;
+}
+
+uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard)
+{
+    return kv_group_of(kv, schema, shard);
 }
 
 static int compare_shares(const void *a, const void *b)
