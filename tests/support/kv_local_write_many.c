@@ -1,6 +1,7 @@
 /* The in-memory store has no round trips to save. It leaves every row to kv_write. */
 #include <stdlib.h>
 
+#include "storage/kv_lock_order.h"
 #include "storage/kv_write_many.h"
 
 bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
@@ -12,6 +13,11 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
                   uint32_t count, uint32_t statement_seq, struct err *err)
 {
     return err_set(err, ERR_INTERNAL_ERROR, "kv_may_write_many was not asked");
+}
+
+uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard)
+{
+    return shard;
 }
 
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
