@@ -14,7 +14,8 @@
  * 127 is escaped as if it were Latin-1. */
 void json_string_put(struct buf *out, const char *text, size_t len);
 /* Appends like buf_printf, except that a %s in double quotes becomes a JSON string, or null if its
- * argument is NULL. Any other %s is copied as it is. The other conversions are %.*s, and %c, %d, %u, %x, %f and %g with their modifiers. */
+ * argument is NULL. Any other %s is copied as it is. The other conversions are %.*s, and %c,
+ * %d, %u, %x, %f and %g with their modifiers. */
 void json_printf(struct buf *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void json_vprintf(struct buf *out, const char *format, va_list args)
     __attribute__((format(printf, 2, 0)));
