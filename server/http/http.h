@@ -6,7 +6,7 @@
 #ifndef CAIRN_SERVER_HTTP_HTTP_H
 #define CAIRN_SERVER_HTTP_HTTP_H
 
-#include "server/sql/statement/sql.h"
+#include "server/sql/dispatch/sql.h"
 
 struct http;
 

@@ -33,7 +33,7 @@
 
 #include "base/crypto/token.h"
 #include "base/runtime/env_local.h"
-#include "server/sql/statement/sql.h"
+#include "server/sql/dispatch/sql.h"
 #include "server/sql/status/encryption.h"
 #include "storage/placement/placement.h"
 

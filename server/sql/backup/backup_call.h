@@ -8,7 +8,7 @@
 #ifndef CAIRN_SERVER_SQL_BACKUP_CALL_H
 #define CAIRN_SERVER_SQL_BACKUP_CALL_H
 
-#include "server/sql/run/run.h"
+#include "server/sql/portal/portal.h"
 
 /* Returns true if the statement is CALL cairn_backup(). */
 bool backup_call_is(const struct ast_node *stmt);

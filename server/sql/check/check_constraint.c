@@ -5,7 +5,8 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/check/check_int.h"
-#include "server/sql/run/run.h"
+#include "server/sql/constraint/foreign.h"
+#include "server/sql/portal/portal.h"
 #include "server/sql/session/run_as_owner.h"
 
 int check_put_expression(struct check *c, enum check_text form, const char *stored,

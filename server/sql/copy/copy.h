@@ -2,7 +2,7 @@
 #ifndef CAIRN_SERVER_SQL_COPY_H
 #define CAIRN_SERVER_SQL_COPY_H
 
-#include "server/sql/run/run.h"
+#include "server/sql/portal/portal.h"
 
 int copy_run(struct task *task, struct utility_run *u, const struct ast_copy_stmt *stmt,
              struct err *err) MUST_CHECK;

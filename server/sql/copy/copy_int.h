@@ -3,7 +3,7 @@
 #define CAIRN_SERVER_SQL_COPY_INT_H
 
 #include "server/sql/copy/copy_format.h"
-#include "server/sql/run/run.h"
+#include "server/sql/portal/portal.h"
 
 /* The binary format: this, flags and the length of an extension; then rows of a count and sized
  * values; then the count -1. */

@@ -6,8 +6,8 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/privilege/acl.h"
 #include "server/sql/copy/copy_int.h"
-#include "server/sql/host/sequence.h"
-#include "server/sql/run/portal_access.h"
+#include "server/sql/portal/portal_access.h"
+#include "server/sql/sequence/sequence.h"
 #include "types/charset/charset.h"
 
 struct copy_out {

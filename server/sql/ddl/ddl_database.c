@@ -7,7 +7,7 @@
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/ddl/ddl_template.h"
-#include "server/sql/host/sequence.h"
+#include "server/sql/sequence/sequence.h"
 #include "server/sql/session/activity.h"
 #include "storage/kv_table_lock.h"
 

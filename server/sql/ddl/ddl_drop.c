@@ -11,7 +11,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
-#include "server/sql/host/sequence.h"
+#include "server/sql/sequence/sequence.h"
 #include "types/stored/stored_text.h"
 
 struct oid_list {

@@ -20,7 +20,7 @@
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
-#include "server/sql/host/sequence.h"
+#include "server/sql/sequence/sequence.h"
 #include "server/sql/session/row_id.h"
 #include "storage/kv_schema.h"
 #include "storage/tablet/store.h"

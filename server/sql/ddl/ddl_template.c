@@ -14,7 +14,7 @@
 #include "server/sql/ddl/rows/ddl_backfill.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
 #include "server/sql/ddl/type/ddl_type.h"
-#include "server/sql/host/sequence_draw.h"
+#include "server/sql/sequence/sequence_draw.h"
 #include "storage/kv_statement_snapshot.h"
 #include "types/type/user_type.h"
 

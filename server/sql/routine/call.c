@@ -5,9 +5,9 @@
 
 #include "base/runtime/compute.h"
 #include "planner/catalog/deparse/routine_def.h"
-#include "server/sql/host/sequence.h"
 #include "server/sql/routine/embedded_sql.h"
 #include "server/sql/routine/extra_checks.h"
+#include "server/sql/sequence/sequence.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/array.h"
 #include "types/type/record.h"

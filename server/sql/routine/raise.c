@@ -4,8 +4,8 @@
 
 #include "base/err_text.h"
 #include "base/sqlstate.h"
-#include "server/sql/host/sequence.h"
 #include "server/sql/routine/routine_int.h"
+#include "server/sql/sequence/sequence.h"
 
 /* ---- context ---- */
 

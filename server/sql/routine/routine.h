@@ -15,7 +15,7 @@
 #ifndef CAIRN_SERVER_SQL_ROUTINE_H
 #define CAIRN_SERVER_SQL_ROUTINE_H
 
-#include "server/sql/run/run.h"
+#include "server/sql/portal/portal.h"
 
 enum { ROUTINE_DEPTH_MAX = 2000 };
 

@@ -4,8 +4,8 @@
  * the new fields with its next assignment. Until then, its old value must not be used as a row of
  * the altered type.
  */
+#include "server/sql/portal/row_current.h"
 #include "server/sql/routine/routine_int.h"
-#include "server/sql/run/row_current.h"
 
 int stale_row_type_check(struct frame *f, uint32_t type, const struct datum *value, struct err *err)
 {

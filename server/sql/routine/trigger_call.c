@@ -8,10 +8,11 @@
 
 #include "base/mem.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "server/sql/constraint/cascade_order.h"
+#include "server/sql/constraint/deferred_events.h"
+#include "server/sql/constraint/foreign.h"
+#include "server/sql/portal/rule_action.h"
 #include "server/sql/routine/routine_int.h"
-#include "server/sql/run/cascade_order.h"
-#include "server/sql/run/deferred_events.h"
-#include "server/sql/run/rule_action.h"
 
 /* ---- the function ---- */
 

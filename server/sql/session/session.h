@@ -1,12 +1,12 @@
 /* session.h: one client's session: who it is, its transaction, settings, prepared statements and
  * portals.
  *
- * pgwire owns the connection and drives a session through the entry points of statement/sql.h;
+ * pgwire owns the connection and drives a session through the entry points of dispatch/sql.h;
  * whatever the session has to say goes out through struct session_client, so tests and the demo
  * drive it the same way without a socket.
  *
  *     pgwire -> session_query, session_parse, _bind, _execute, _sync
- *                 -> statement/  plans, runs, retries; BEGIN, SET, PREPARE, cursors
+ *                 -> dispatch/   plans, runs, retries; BEGIN, SET, PREPARE, cursors
  *                 -> ddl/        everything that changes the catalog
  *
  * Transaction states are PostgreSQL's: idle, in a block, in a failed block. Statements sent
@@ -83,7 +83,7 @@ struct sql_node {
     struct node_catalog *catalog;
     struct object_node *locks; /* server/sql/lock */
     struct ddl_node *ddl;      /* server/sql/ddl/common/ddl_node.c */
-    struct task *sweeper;      /* statement/temp_sweep.h; core 0's */
+    struct task *sweeper;      /* background/temp_sweep.h; core 0's */
     _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/session_catalog.h) */
     struct notify_node *notify; /* server/sql/notify */
     struct login_node *login;   /* server/sql/login; NULL: --insecure */
@@ -91,7 +91,7 @@ struct sql_node {
     struct backup_status *backups; /* status/backup_status.h; only core 0 uses it */
     struct zone_cache *zones;
     struct learning *_Atomic learning; /* learn/learning.h */
-    struct cost_models *_Atomic models;            /* run/cost_models.h; from the first plan on */
+    struct cost_models *_Atomic models;            /* plan/cost_models.h; from the first plan on */
     _Atomic uint64_t changes[SQL_CHANGE_COUNTERS]; /* statistics_changes */
     struct session_settings *_Atomic defaults; /* of new sessions */
     struct mem_pool memory;            /* of all statements, including fragments */
@@ -127,9 +127,9 @@ struct sql_core {
     struct list strangers;      /* those of them that have not logged in, the oldest first */
     uint32_t n_connections, n_strangers; /* The first includes HTTP connections. */
     uint64_t let_pass[64]; /* audit.c: what it has told of late */
-    struct forward_core *forward; /* statement/forward.h */
+    struct forward_core *forward; /* dispatch/forward.h */
     struct counters *counters;    /* monitor/counters.h */
-    struct lock_wait_log *lock_waits; /* statement/lock_wait_log.h; NULL while it does not run */
+    struct lock_wait_log *lock_waits; /* dispatch/lock_wait_log.h; NULL while it does not run */
 };
 struct sql_core *sql_core_of(struct core *core);
 
@@ -176,7 +176,7 @@ struct session_txn {
     const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */
     struct notify_step *notify;                 /* LISTEN and NOTIFY so far, last first */
     uint32_t foreign_depth;                     /* actions that run, one inside the other */
-    struct large_descriptors *large;            /* statement/large_object.c's, in the arena */
+    struct large_descriptors *large;            /* large_object/large_object.c's, in the arena */
     uint64_t large_moves;                       /* how often they were used */
     uint64_t txid;                              /* session_txid.h; 0: nobody has asked */
     bool reads_latest;  /* statements see all that is committed, under any isolation */
@@ -258,7 +258,7 @@ struct session {
     struct arena message_arena; /* reset at every message */
     struct prng random;
     bool random_seeded;
-    void *sequences; /* currval's memory: server/sql/host's, freed with the session by
+    void *sequences; /* currval's memory: sequence/'s, freed with the session by
                         host_session_done */
 
     const struct session_above *above;

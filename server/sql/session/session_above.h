@@ -1,6 +1,6 @@
 /* session_above.h: callbacks through which lower layers reach the higher folders of server/sql
  * (run, routine and statement). Every session points to the same table, which
- * statement/session_life.c fills in. */
+ * dispatch/session_life.c fills in. */
 #ifndef CAIRN_SERVER_SQL_SESSION_ABOVE_H
 #define CAIRN_SERVER_SQL_SESSION_ABOVE_H
 
@@ -9,6 +9,7 @@
 
 struct routine_above;
 struct session;
+struct sql_node;
 
 struct session_above {
     /* Handles a foreign key action or a deferred foreign key check, which run statements of their
@@ -28,7 +29,10 @@ struct session_above {
     int (*check_unused)(struct session *s, const struct cat_object *table, const char *what,
                         struct err *err);
     const struct routine_above *routines;
-    /* The callbacks for large objects (see statement/large_object.h and large_store.h). */
+    /* Runs SQL in a new session (see dispatch/internal_session.h). */
+    int (*run_internal)(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                        const char *timeout, struct err *failure, struct err *err);
+    /* The callbacks for large objects (see large_object/large_object.h and large_store.h). */
     int (*large_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err);

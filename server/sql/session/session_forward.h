@@ -1,7 +1,7 @@
 /* session_forward.h: records whether the running statement could run on another node.
  *
  * A statement that is alone in its transaction may run in a proxy session on the node that leads
- * its data (statement/forward.h). The client's own session is called the origin. Code that uses
+ * its data (dispatch/forward.h). The client's own session is called the origin. Code that uses
  * state which a proxy does not have must call session_require_origin first.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_SESSION_FORWARD_H

@@ -1,5 +1,5 @@
 /* session_txn.c: starts a session's transaction on demand, sets its modes, and decides which
- * statements may run in it. Commit and rollback are in statement/txn.c. */
+ * statements may run in it. Commit and rollback are in dispatch/txn.c. */
 #include <string.h>
 #include <strings.h>
 

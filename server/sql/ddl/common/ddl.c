@@ -16,7 +16,7 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_distribution_check.h"
 #include "server/sql/ddl/common/ddl_temp.h"
-#include "server/sql/host/sequence.h"
+#include "server/sql/sequence/sequence.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_retry.h"
 #include "types/type/type.h"
@@ -239,7 +239,7 @@ static int refuse_kind(const char *name, const char *kinds, struct err *err)
     return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", name, want);
 }
 
-/* The tables of large objects are the node's to make and to spread (statement/large_store.h). */
+/* The tables of large objects are the node's to make and to spread (large_object/large_store.h). */
 static int check_kind(const struct ddl *d, const struct cat_object *obj, const char *kinds,
                       struct err *err)
 {

@@ -25,9 +25,9 @@
 #ifndef CAIRN_SERVER_SQL_DDL_COMMON_DDL_INT_H
 #define CAIRN_SERVER_SQL_DDL_COMMON_DDL_INT_H
 
+#include "server/sql/builtin/host.h"
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/ddl/common/ddl.h"
-#include "server/sql/host/host.h"
 #include "server/sql/lock/object_lock.h"
 
 struct ddl_reshaped {

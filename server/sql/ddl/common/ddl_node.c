@@ -19,7 +19,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/common/ddl_int.h"
-#include "server/sql/host/sequence.h"
+#include "server/sql/sequence/sequence.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/store.h"
 #include "types/type/user_type.h"

@@ -12,7 +12,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp_dependency.h"
-#include "server/sql/run/run.h"
+#include "server/sql/portal/portal.h"
 #include "storage/kv_temp.h"
 
 int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err)

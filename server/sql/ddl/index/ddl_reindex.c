@@ -27,7 +27,7 @@
 #include "server/sql/ddl/rows/ddl_verify.h"
 #include "server/sql/ddl/rows/index_hash.h"
 #include "server/sql/ddl/rows/tablet_fit.h"
-#include "server/sql/run/run.h"
+#include "server/sql/portal/portal.h"
 #include "server/sql/session/option.h"
 
 enum {

@@ -6,7 +6,7 @@
 
 #include "planner/catalog/collation.h"
 #include "server/sql/ddl/common/ddl_access.h"
-#include "server/sql/run/run.h"
+#include "server/sql/portal/portal.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/array.h"
 

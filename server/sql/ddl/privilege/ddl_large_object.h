@@ -1,6 +1,6 @@
 /* ddl_large_object.h: GRANT, REVOKE and COMMENT on large objects.
  *
- * A large object is stored as table rows (statement/large_store.h). One that has an ACL or a
+ * A large object is stored as table rows (large_object/large_store.h). One that has an ACL or a
  * comment also gets a holder object in the catalog (acl.h). The holder is used for permission
  * checks, and keeps the roles that it names from being dropped. The column lomacl contains a copy
  * of the ACL for pg_dump.

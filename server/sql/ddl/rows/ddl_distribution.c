@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "planner/catalog/distribution.h"
+#include "server/sql/builtin/host_names.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_distribution_check.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
-#include "server/sql/host/host_names.h"
 #include "storage/kv_cluster_version.h"
 
 bool ddl_is_distribution_option(const char *name)

@@ -11,7 +11,7 @@
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/monitor/progress.h"
 #include "server/sql/monitor/reset.h"
-#include "server/sql/run/run.h"
+#include "server/sql/portal/portal.h"
 #include "server/sql/session/option.h"
 #include "storage/kv_replica.h"
 #include "storage/tablet/store.h"

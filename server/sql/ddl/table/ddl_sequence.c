@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "server/sql/ddl/common/ddl_int.h"
-#include "server/sql/host/sequence.h"
+#include "server/sql/sequence/sequence.h"
 #include "types/type/type.h"
 
 static void type_bounds(uint32_t type, int64_t *min, int64_t *max)

@@ -1,0 +1,302 @@
+/* auto_reshard.c: periodically looks for tables that need more tablets and reshards them. */
+#include "server/sql/background/auto_reshard.h"
+
+#include "base/config/optimization.h"
+#include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/distribution.h"
+#include "planner/catalog/physical.h"
+#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/ddl/rows/ddl_reshard.h"
+#include "server/sql/ddl/rows/index_hash.h"
+#include "server/sql/dispatch/internal_session.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/kv_reshard.h"
+#include "storage/placement/controller.h"
+#include "storage/tablet/store.h"
+
+enum {
+    CHECK_MS = 2000,
+    /* The interval between checks doubles after each check in which something failed, up to this
+     * limit. */
+    CHECK_MS_MAX = 3600000,
+    /* The free disk space that resharding requires per byte of the table, for a second copy and its
+     * compactions. */
+    ROOM_PER_BYTE = 3,
+    REST_MS = 600000,
+    RESTING_MAX = 64,
+    TICK_TABLE = 20,
+};
+#define MS UINT64_C(1000000)
+
+/* The cooldown of a table that has just been resharded. Freshly copied rows are still in memory,
+ * where they take many times their size on disk. The table is therefore left alone for a while,
+ * unless its row count doubles or the number of groups changes. */
+struct rest {
+    uint32_t oid, n_groups;
+    uint64_t rows;
+    mono_ns until;
+};
+
+struct resharder {
+    struct sql_node *node;
+    bool has_failed; /* True if a reshard has failed during the current check. */
+    uint32_t n_spread;
+    /* A ring buffer of the cooldowns of the most recently resharded tables. */
+    struct rest rests[RESTING_MAX];
+};
+
+static struct rest begin_cooldown(const struct resharder *g, const struct cat_object *table)
+{
+    struct rest rest = {.oid = table->oid,
+                        .n_groups = kv_data_group_count(g->node->kv),
+                        .until = env_mono_ns(g->node->env) + REST_MS * MS};
+    uint64_t bytes;
+    kv_size_est(g->node->kv, table->relation->schema, &rest.rows, &bytes);
+    return rest;
+}
+
+static bool is_in_cooldown(const struct resharder *g, const struct rest *now)
+{
+    for (const struct rest *r = g->rests; r < g->rests + RESTING_MAX; r++)
+        if (r->oid == now->oid && r->n_groups == now->n_groups && now->rows < 2 * r->rows &&
+            env_mono_ns(g->node->env) < r->until)
+            return true;
+    return false;
+}
+
+/* Returns true if this node should reshard tables now. It must lead the system group, and the
+ * cluster must be healthy and stable. With too few nodes there is nowhere to put more tablets, and
+ * while a node is missing the others have more urgent work. */
+static bool may_reshard_now(const struct sql_node *sql)
+{
+    const struct store *store = sql->store;
+    struct node_set counted = store_nodes_counted(store);
+    bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_RESHARD &&
+                node_set_count(counted) >= PLACE_REPLICAS &&
+                node_set_is_empty(store_nodes_leaving(store)) &&
+                controller_is_at_rest(sql->placement_controller);
+    struct node_set needed = counted;
+    for (uint32_t group = 1; group <= store_group_count(store); group++)
+        needed = node_set_union(needed, store_group_holders(store, group));
+    for (uint32_t node = 0; calm && (node = node_set_next(needed, node));) {
+        struct store_report report = store_report_of(store, node);
+        calm = store_node_alive(store, node) && report.in_place && !report.disk_full;
+    }
+    return calm;
+}
+
+static uint64_t weigh_table(struct kv *kv, const struct cat_relation *r)
+{
+    uint64_t rows, sum, bytes;
+    kv_size_est(kv, r->schema, &rows, &sum);
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        if (x->primary || !x->schema)
+            continue;
+        kv_size_est(kv, x->schema, &rows, &bytes);
+        sum += bytes;
+    }
+    return sum;
+}
+
+static int check_room(const struct sql_node *node, uint64_t bytes, struct err *err)
+{
+    if (controller_free_capacity(node->placement_controller) / ROOM_PER_BYTE >= bytes)
+        return 0;
+    return err_set(err, ERR_DISK_FULL,
+                   "a node does not have enough disk space for a second copy of the table");
+}
+
+/* The ALTER TABLE statement that the check of one table asks for. */
+struct step {
+    const struct cat_object *table; /* The table to alter, or NULL if nothing is due. */
+    uint16_t tablets;
+    int32_t column;                /* If not 0, the table gets this distribution column. */
+    const struct cat_object *with; /* If not NULL, the table joins the family of this table. */
+    /* True if the checked table has grown or shrunk, so that its cooldown applies. */
+    bool is_by_size;
+};
+
+/* Returns the step that reshards `root` if `table`, which may be the same, calls for it. */
+static struct step choose_by_demand(struct sql_node *node, const struct cat_object *root,
+                                    const struct cat_object *table)
+{
+    const struct cat_relation *r = table->relation;
+    enum heat heat = controller_table_load(node->placement_controller, r->schema->id);
+    /* It is enough that the root proposes a merge, which all members must agree with. */
+    if (root != table && heat == TABLE_LOAD_COLD)
+        heat = TABLE_LOAD_NORMAL;
+    uint16_t due = ddl_tablets_due(node, root->relation, r, heat);
+    if (!due || (ddl_tablets_requested(root->relation) &&
+                 !ddl_is_worth_moving(node, weigh_table(node->kv, r))))
+        return (struct step){0};
+    return (struct step){.table = root,
+                         .tablets = due,
+                         .is_by_size =
+                             due == ddl_tablets_due(node, root->relation, r, TABLE_LOAD_NORMAL)};
+}
+
+static struct step choose_for_member(struct sql_node *node, const struct catalog_view *view,
+                                     const struct cat_object *table)
+{
+    const struct cat_object *root = distribution_root(view, table);
+    const struct kv_schema *shared = root->relation->schema;
+    if (!distribution_is_aligned(table->relation->schema, shared))
+        return (struct step){.table = table, .tablets = shared->n_shards};
+    struct step step = choose_by_demand(node, root, table);
+    if (step.table)
+        step.tablets = ddl_family_tablets_due(node, view, root, true);
+    return step.tablets ? step : (struct step){0};
+}
+
+static bool may_infer(const struct sql_node *node)
+{
+    return store_level(node->store) >= KV_LEVEL_ROUND_TRIPS && node->defaults->s.tablet_size_max &&
+           OPTIMIZATION(inferred_colocation);
+}
+
+/* When a table is to be spread and foreign keys tie it to others, the topmost of them is spread
+ * first and becomes the root of a family. The others then join it (resharding.md, H4). */
+static struct step choose_step(struct sql_node *node, const struct catalog_view *view,
+                               const struct cat_object *table)
+{
+    if (distribution_family(table))
+        return choose_for_member(node, view, table);
+    struct step step = choose_by_demand(node, table, table);
+    int32_t column = 0;
+    const struct cat_object *top =
+        may_infer(node) ? distribution_infer(view, table, &column) : NULL;
+    if (top && distribution_family(top)) {
+        uint16_t shared = distribution_root(view, top)->relation->schema->n_shards;
+        if (shared > 1 || step.tablets > 1)
+            return (struct step){.table = table, .tablets = shared, .column = column, .with = top};
+    } else if (top && step.tablets > 1) {
+        step.table = top;
+        step.column = phys_primary(top->relation)->keys[0].attnum;
+    }
+    return step;
+}
+
+static void put_table_name(struct buf *sql, const struct catalog_view *view,
+                           const struct cat_object *table)
+{
+    system_def_name(sql, catalog_view_namespace_name(view, table->namespace_oid));
+    buf_put_text(sql, ".");
+    system_def_name(sql, table->name);
+}
+
+/* Appends `text` as a string constant. */
+static void put_string(struct buf *sql, const char *text)
+{
+    buf_put_text(sql, "E'");
+    for (; *text; text++) {
+        if (*text == '\'' || *text == '\\')
+            buf_put(sql, text, 1);
+        buf_put(sql, text, 1);
+    }
+    buf_put_text(sql, "'");
+}
+
+/* Runs the ALTER TABLE statement that reshards a table. An error of that statement is returned in
+ * *failure, and does not make this function fail. */
+static int run_reshard_statement(struct task *task, struct sql_node *node,
+                                 const struct catalog_view *view, const struct step *step,
+                                 struct err *failure, struct err *err)
+{
+    const struct cat_object *table = step->table;
+    struct buf sql = {0}, with = {0};
+    uint16_t ordered =
+        distribution_root(view, table) == table ? ddl_tablets_requested(table->relation) : 0;
+    buf_put_text(&sql, "ALTER TABLE ");
+    put_table_name(&sql, view, table);
+    if (step->column) {
+        buf_put_text(&sql, " SET (distribute_by = ");
+        put_string(&sql, cat_column_at(table->relation, step->column)->name);
+    } else if (ordered) {
+        buf_printf(&sql, " SET (tablets = %u", ordered);
+    } else {
+        buf_put_text(&sql, " RESET (tablets");
+    }
+    if (step->with) {
+        put_table_name(&with, view, step->with);
+        buf_put_text(&sql, ", colocate_with = ");
+        put_string(&sql, buf_text(&with));
+    }
+    buf_put_text(&sql, ")");
+    int rc = internal_session_run_with_timeout(task, node, table->db_oid, buf_text(&sql), "0",
+                                               failure, err);
+    buf_done(&sql);
+    buf_done(&with);
+    return rc;
+}
+
+/* Sets *is_stale if a change of a family makes `catalog` useless for the remaining tables. */
+static int reshard_if_due(struct task *task, struct resharder *g, struct catalog *catalog,
+                          const struct cat_object *table, bool *is_stale, struct err *err)
+{
+    struct sql_node *node = g->node;
+    struct catalog_view view = {.catalog = catalog, .db_oid = table->db_oid};
+    const struct cat_object *db = catalog_find(catalog, table->db_oid),
+                            *schema = catalog_find(catalog, table->namespace_oid);
+    if (!db || !schema || temp_is_schema_name(schema->name))
+        return 0;
+    struct step step = choose_step(node, &view, table);
+    if (!step.table && node->defaults->s.tablet_size_max &&
+        index_hash_is_due(node, table->relation))
+        step = (struct step){table, table->relation->schema->n_shards, .is_by_size = true};
+    if (!step.table)
+        return 0;
+    uint64_t bytes = weigh_table(node->kv, step.table->relation);
+    struct rest rest = begin_cooldown(g, table);
+    struct err failure;
+    if ((step.is_by_size && is_in_cooldown(g, &rest)) || !may_reshard_now(node))
+        return 0;
+    if (!check_room(node, bytes, &failure) &&
+        run_reshard_statement(task, node, &view, &step, &failure, err))
+        return err->code;
+    g->has_failed |= failure.code != 0;
+    if (failure.code) {
+        log_event(node->log, LOG_WARN, "table_not_spread", LOG_TEXT("database", db->name),
+                  LOG_TEXT("table", step.table->name), LOG_ERR(&failure));
+        return 0;
+    }
+    g->rests[g->n_spread++ % RESTING_MAX] = rest;
+    *is_stale = !step.with && (step.column || (distribution_family(step.table) &&
+                                               distribution_root(&view, step.table) == step.table));
+    log_event(node->log, LOG_INFO, "table_spread", LOG_TEXT("database", db->name),
+              LOG_TEXT("table", step.table->name), LOG_U64("bytes", bytes),
+              LOG_U64("tablets", step.tablets));
+    return 0;
+}
+
+static int check_tables(struct task *task, struct resharder *g, struct err *err)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(g->node->catalog, &number);
+    const struct cat_object *obj;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && (obj = catalog_next(catalog, &at));) {
+        bool is_stale = false;
+        task_tick(task, TICK_TABLE);
+        if (ddl_may_reshard(obj))
+            rc = reshard_if_due(task, g, catalog, obj, &is_stale, err);
+        if (is_stale) {
+            catalog_unref(catalog);
+            catalog = node_catalog_get(g->node->catalog, &number);
+        }
+    }
+    catalog_unref(catalog);
+    return rc;
+}
+
+void auto_reshard_run(struct task *task, void *arg)
+{
+    struct resharder g = {.node = arg};
+    struct err err;
+    for (uint64_t ms = CHECK_MS; !task_sleep(task, ms * MS, &err);) {
+        g.has_failed = false;
+        if (may_reshard_now(g.node) && check_tables(task, &g, &err))
+            return;
+        ms = !g.has_failed ? CHECK_MS : 2 * ms < CHECK_MS_MAX ? 2 * ms : CHECK_MS_MAX;
+    }
+}

@@ -1,0 +1,50 @@
+/* host_identify.c: identifies catalog objects by their class and OID. */
+#include "server/sql/builtin/host_identify.h"
+
+#include <string.h>
+
+#include "planner/catalog/system/object_identity.h"
+#include "types/type/record.h"
+
+static int identify(struct host_answer *a, struct object_identity *id, struct err *err)
+{
+    struct object_address address = {arg_oid(a, 0), arg_oid(a, 1), a->args[2].u.i32};
+    if (object_identify(a->view, address, a->arena, id, err))
+        return err->code;
+    if (address.class_oid != CLASS_LARGE_OBJECT)
+        return 0;
+    /* Reading no bytes tells whether the large object exists. */
+    struct session *s = a->host->session;
+    struct datum bytes, args[] = {a->args[1], datum_i64(0), {.kind = PHYS_INT32}};
+    int rc = s->above->large_call(s->task, s, HOST_LO_GET_PART, args, a->arena, &bytes, err);
+    if (rc == ERR_UNDEFINED_OBJECT)
+        *id = (struct object_identity){.type = id->type};
+    return rc == ERR_UNDEFINED_OBJECT || rc == ERR_INSUFFICIENT_PRIVILEGE ? 0 : rc;
+}
+
+int host_identify_object(struct host_answer *a, struct err *err)
+{
+    static const char *const names[] = {"type", "schema", "name", "identity"};
+    struct object_identity id;
+    struct buf row = {0};
+    if (identify(a, &id, err))
+        return err->code;
+    const char *fields[] = {id.type, id.schema, id.name, id.identity};
+    record_begin(&row, sizeof fields / sizeof *fields);
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        struct datum value = fields[i] ? datum_bytes(fields[i], (uint32_t)strlen(fields[i]))
+                                       : datum_null(PHYS_BYTES);
+        record_add(&row, TYPE_TEXT, names[i], (uint32_t)strlen(names[i]), &value);
+    }
+    answer_buf(a, &row);
+    return 0;
+}
+
+int host_describe_object(struct host_answer *a, struct err *err)
+{
+    struct object_identity id = {0};
+    if ((arg_oid(a, 0) || arg_oid(a, 1)) && identify(a, &id, err))
+        return err->code;
+    answer_text(a, id.description);
+    return 0;
+}

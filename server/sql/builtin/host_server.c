@@ -1,0 +1,175 @@
+/* host_server.c: answers questions about the node's log, files and build. */
+#include "server/sql/builtin/host_server.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/session/node_settings.h"
+#include "server/sql/session/session_role.h"
+#include "storage/lsm/lsm.h"
+#include "storage/tablet/store.h"
+#include "storage/wal/wal.h"
+#include "storage/wal/wal_format.h"
+#include "types/type/array.h"
+#include "types/type/extension.h"
+#include "types/type/record.h"
+
+/* The size of the log's segments, unless a single write is larger. */
+enum { WAL_SEGMENT_BYTES = 64 << 20 };
+enum { PG_CONFIG = 12130, PG_BACKEND_MEMORY_CONTEXTS = 12138, PG_FILE_SETTINGS = 12110 };
+enum { TABLESPACE_DEFAULT = 1663 };
+
+/* Returns the durable end of the node's log as a byte position that never falls. */
+static int64_t find_log_position(const struct sql_node *node)
+{
+    struct wal_stats log;
+    struct lsm_node_stats tablets;
+    store_stats_get(node->store, &log, &tablets);
+    uint64_t offset = wal_pos_offset(log.durable), size = WAL_SEGMENT_BYTES;
+    return (int64_t)(wal_pos_segment(log.durable) * size + (offset < size ? offset : size));
+}
+
+static void add_file(struct array_builder *rows, const char *name, const struct file_stat *stat)
+{
+    struct buf row = {0};
+    struct datum text = datum_bytes(name, (uint32_t)strlen(name));
+    struct datum size = datum_i64((int64_t)stat->size_bytes);
+    struct datum modified = datum_i64((int64_t)(stat->modified_us - SQL_EPOCH_US));
+    record_begin(&row, 3);
+    record_add(&row, TYPE_TEXT, "", 0, &text);
+    record_add(&row, TYPE_INT8, "", 0, &size);
+    record_add(&row, TYPE_TIMESTAMPTZ, "", 0, &modified);
+    struct datum record = datum_bytes(row.data, (uint32_t)row.len);
+    array_add(rows, &record);
+    buf_done(&row);
+}
+
+/* Lists the files in `directory`. NULL stands for a directory that Cairn does not have. */
+static int list_files(struct host_answer *a, const char *directory, struct err *err)
+{
+    struct session *s = a->host->session;
+    struct task *task = task_running();
+    struct fs_entry *entries = NULL;
+    struct array_builder rows;
+    enum fs_result result;
+    size_t n = 0;
+    int rc = session_require(s, session_acts_as(s, ROLE_MONITOR), err,
+                             "must be a member of pg_monitor to list the server's files");
+    if (!rc && directory)
+        rc = fs_list(task, directory, &result, &entries, &n, err);
+    array_begin(&rows, TYPE_RECORD);
+    for (size_t i = 0; !rc && i < n; i++) {
+        struct file_stat stat;
+        const char *path = arena_printf(a->arena, "%s/%s", directory, entries[i].name);
+        rc = fs_stat(task, path, &result, &stat, err);
+        if (!rc && result == FS_OK && !stat.is_dir)
+            add_file(&rows, entries[i].name, &stat);
+    }
+    free(entries);
+    *a->out = array_end(&rows, a->arena);
+    return rc;
+}
+
+static void list_databases(struct host_answer *a)
+{
+    struct array_builder rows;
+    const struct cat_object *database;
+    array_begin(&rows, TYPE_OID);
+    for (uint64_t at = 0; arg_oid(a, 0) == TABLESPACE_DEFAULT &&
+                          (database = catalog_view_next(a->view, CLASS_DATABASE, &at));) {
+        struct datum oid = datum_i64(database->oid);
+        array_add(&rows, &oid);
+    }
+    *a->out = array_end(&rows, a->arena);
+}
+
+/* Every extension has one version, so there is no path from one version to another. */
+static int list_update_paths(struct host_answer *a, struct err *err)
+{
+    const char *name = arg_text(a, 0);
+    struct array_builder rows;
+    if (!extension_named(name) && strcmp(name, "plpgsql") != 0)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "extension \"%s\" is not available", name);
+    array_begin(&rows, TYPE_RECORD);
+    *a->out = array_end(&rows, a->arena);
+    return 0;
+}
+
+/* Agrees with pg_class.relfilenode, which is the OID of every relation that has storage. */
+static void answer_filenode(struct host_answer *a)
+{
+    uint32_t oid = arg_oid(a, 0), at;
+    const struct cat_object *obj = catalog_view_object(a->view, oid);
+    const struct cat_relation *r = obj ? obj->relation : NULL;
+    if (r ? r->sequence || (r->schema && !r->partition_key.n)
+          : catalog_view_index_by_oid(a->view, oid, &at) != NULL)
+        answer_int(a, oid);
+    else
+        answer_null(a);
+}
+
+int host_server_call(struct host_answer *a, enum host_func func, struct err *err)
+{
+    const struct sql_node *node = a->host->session->node;
+    switch (func) {
+    case HOST_PG_CURRENT_WAL_LSN:
+    case HOST_PG_CURRENT_WAL_INSERT_LSN:
+    case HOST_PG_CURRENT_WAL_FLUSH_LSN:
+        answer_int(a, find_log_position(node));
+        return 0;
+    case HOST_PG_IS_WAL_REPLAY_PAUSED:
+    case HOST_PG_GET_WAL_REPLAY_PAUSE_STATE:
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "recovery is not in progress");
+        return err_hint(err, "Recovery control functions can only be executed during recovery.");
+    case HOST_PG_LS_WALDIR:
+        return list_files(a, arena_printf(a->arena, "%s/log", node->store_path), err);
+    case HOST_PG_LS_TMPDIR:
+        return list_files(a, node->spill.dir, err);
+    case HOST_PG_LS_TMPDIR_OF:
+        return list_files(a, arg_oid(a, 0) == TABLESPACE_DEFAULT ? node->spill.dir : NULL, err);
+    case HOST_PG_LS_LOGDIR:
+    case HOST_PG_LS_ARCHIVE_STATUSDIR:
+        return list_files(a, NULL, err);
+    case HOST_PG_TABLESPACE_DATABASES:
+        list_databases(a);
+        return 0;
+    case HOST_PG_EXTENSION_UPDATE_PATHS:
+        return list_update_paths(a, err);
+    case HOST_PG_RELATION_FILENODE:
+        answer_filenode(a);
+        return 0;
+    case HOST_PG_JIT_AVAILABLE:
+        answer_bool(a, false);
+        return 0;
+    default:
+        /* The others ask about a standby, a log collector, a relation's own file, a libc locale, a
+         * statistics expression or a TOAST value. PostgreSQL, too, says NULL if there is none. */
+        answer_null(a);
+        return 0;
+    }
+}
+
+static void add_memory(struct system_rows *rows, const struct session *s)
+{
+    system_row_begin(rows);
+    system_row_text(rows, "name", "TopMemoryContext");
+    system_row_int(rows, "level", 0);
+    system_row_int(rows, "total_bytes", (int64_t)s->account.used_bytes);
+    system_row_int(rows, "used_bytes", (int64_t)s->account.used_bytes);
+}
+
+int host_server_rows(struct session *s, uint32_t table_oid, struct system_rows *rows,
+                     struct err *err)
+{
+    if (table_oid == PG_CONFIG) {
+        system_row_begin(rows);
+        system_row_text(rows, "name", "VERSION");
+        system_row_text(rows, "setting", "PostgreSQL " CAIRN_VERSION_PG);
+    } else if (table_oid == PG_BACKEND_MEMORY_CONTEXTS) {
+        add_memory(rows, s);
+    } else if (table_oid == PG_FILE_SETTINGS) {
+        node_settings_list_files(s->node->catalog->settings, rows);
+    }
+    return 0;
+}

@@ -1,0 +1,91 @@
+/* host_type.c: the catalog lookups that the input and output functions of user-defined types need.
+ */
+#include "base/config/tool_session.h"
+#include "base/runtime/task.h"
+#include "planner/catalog/catalog_type.h"
+#include "server/sql/builtin/host_int.h"
+#include "server/sql/catalog/node_catalog.h"
+#include "types/expr/expr.h"
+
+static void *view_of_host(void *ctx)
+{
+    return (void *)((struct session_host *)ctx)->view;
+}
+
+static const struct user_labels *labels_of(void *ctx, uint32_t type, bool committed)
+{
+    return catalog_type_names.user->labels_of(view_of_host(ctx), type, committed);
+}
+
+static uint32_t fields_of(void *ctx, uint32_t type, struct arena *arena, struct user_field **out)
+{
+    return catalog_type_names.user->fields_of(view_of_host(ctx), type, arena, out);
+}
+
+static bool put_late_label(void *ctx, uint32_t type, int64_t place, struct buf *out)
+{
+    const struct session_host *h = ctx;
+    uint64_t number;
+    struct catalog *newest = node_catalog_get(h->session->node->catalog, &number);
+    const struct cat_object *obj = newest ? catalog_find(newest, type) : NULL;
+    const struct user_label *label =
+        obj && obj->type ? user_label_at(&obj->type->labels, place) : NULL;
+    if (label)
+        buf_put_text(out, label->name);
+    catalog_unref(newest);
+    return label != NULL;
+}
+
+static int run_check(struct session_host *h, const struct buf *program, const struct datum *values,
+                     uint32_t n, struct arena *arena, struct err *err)
+{
+    struct expr_env env = {.host = &h->host, .params = values, .n_params = 1};
+    struct expr_exec *x = NULL;
+    struct datum ignored;
+    struct arena results;
+    arena_init(&results, &h->session->account);
+    int rc = expr_exec_create(arena, program->data, program->len, &env, &x, err);
+    for (; !rc && env.params < values + n; env.params++) {
+        expr_exec_rebind(x, &env);
+        rc = expr_eval_scalar(task_running(), x, &ignored, &results, err);
+        arena_reset(&results);
+    }
+    expr_exec_destroy(x);
+    arena_done(&results);
+    return rc;
+}
+
+static int check_domain(void *ctx, uint32_t domain, uint32_t type, const struct datum *values,
+                        uint32_t n, struct err *err)
+{
+    struct session_host *h = ctx;
+    struct planner_options options;
+    struct arena arena;
+    struct buf program = {0};
+    struct expr *e;
+    uint32_t at, len;
+    char plans_only[4];
+    if (h->session->settings->n_custom &&
+        session_settings_plain(h->session->settings, TOOL_SESSION_PLANS_ONLY, plans_only,
+                               sizeof plans_only) &&
+        strcmp(plans_only, "on") == 0)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "cannot check a domain's constraints while %s is on",
+                       TOOL_SESSION_PLANS_ONLY);
+    arena_init(&arena, &h->session->account);
+    session_planner_options(h->session, &h->host.env, NULL, 0, &options);
+    options.view = h->view;
+    int rc = bind_conversion(&options, type, domain, &arena, &e, err);
+    if (!rc)
+        rc = expr_compile(&(struct expr_compile_options){0}, &e, 1, &program, &at, &len, err);
+    if (!rc)
+        rc = run_check(h, &program, values, n, &arena, err);
+    buf_done(&program);
+    arena_done(&arena);
+    return rc;
+}
+
+const struct user_type_names host_user_types = {.labels_of = labels_of,
+                                                .put_late_label = put_late_label,
+                                                .fields_of = fields_of,
+                                                .check_domain = check_domain};

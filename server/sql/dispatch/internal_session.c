@@ -1,0 +1,104 @@
+/* internal_session.c: creates a session without a connection, runs one query string in it and
+ * reports the error. */
+#include "server/sql/dispatch/internal_session.h"
+
+#include <string.h>
+
+#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/dispatch/sql.h"
+
+/* A stand-in for a client connection that records only the last error. */
+struct own_client {
+    struct session_client client;
+    struct err err;
+};
+
+static void own_parameter(struct session_client *c, const char *name, const char *value)
+{
+}
+
+static void own_complete(struct session_client *c, const char *tag)
+{
+}
+
+static void own_error(struct session_client *c, const struct err *err, const char *severity)
+{
+    if (strcmp(severity, "ERROR") == 0 || strcmp(severity, "FATAL") == 0)
+        container_of(c, struct own_client, client)->err = *err;
+}
+
+static uint64_t own_mark(struct session_client *c)
+{
+    return 0;
+}
+
+static bool own_rewind(struct session_client *c, uint64_t mark)
+{
+    return true;
+}
+
+/* There is no connection to close. The session ends when its one statement has been canceled. */
+static void own_terminate(struct session_client *c)
+{
+}
+
+static const struct session_client_ops own_ops = {.parameter = own_parameter,
+                                                  .complete = own_complete,
+                                                  .error = own_error,
+                                                  .mark = own_mark,
+                                                  .rewind = own_rewind,
+                                                  .terminate = own_terminate};
+
+struct own_run {
+    struct sql_node *node;
+    struct session_start start;
+    struct own_client own;
+    const char *sql;
+};
+
+static void run_session(struct task *task, void *arg)
+{
+    struct own_run *run = arg;
+    struct session *s;
+    if (session_create(task, run->node, &run->start, &s, &run->own.err))
+        return;
+    session_query(task, s, run->sql, strlen(run->sql));
+    session_destroy(task, s);
+}
+
+int internal_session_run_with_timeout(struct task *task, struct sql_node *node, uint32_t db_oid,
+                                      const char *sql, const char *timeout, struct err *failure,
+                                      struct err *err)
+{
+    /* In a deadlock, the first transaction to check for it is aborted. The short deadlock_timeout
+     * ensures that this internal session is aborted rather than a client's. */
+    const char *const options[] = {"statement_timeout", timeout, "deadlock_timeout", "1ms"};
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
+                            *db = catalog_find(catalog, db_oid);
+    struct own_run run = {.node = node, .own = {.client = {&own_ops}}, .sql = sql};
+    run.start = (struct session_start){.client = &run.own.client,
+                                       .user = role ? role->name : "",
+                                       .database = db ? db->name : "",
+                                       .client_address = "",
+                                       .n_options = sizeof options / sizeof *options,
+                                       .options = options,
+                                       .is_internal = true};
+    err_clear(&run.own.err);
+    /* Run the session in its own fiber. The end of a statement clears its fiber's cancellation, so
+     * on the caller's fiber it could lose a request to shut down the node. */
+    struct task_group group;
+    task_group_init(&group, task_core(task));
+    task_group_spawn(&group, TASK_TXN, "own_session", run_session, &run);
+    int rc = task_group_wait(task, &group, err);
+    catalog_unref(catalog);
+    *failure = run.own.err;
+    return rc;
+}
+
+int internal_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                         struct err *failure, struct err *err)
+{
+    return internal_session_run_with_timeout(task, node, db_oid, sql, "10s", failure, err);
+}

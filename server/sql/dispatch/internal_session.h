@@ -1,0 +1,19 @@
+/* internal_session.h: runs SQL statements on the node's own behalf, in a session that has no client
+ * connection. It is an administrative session (base/config/tool_session.h). */
+#ifndef CAIRN_SERVER_SQL_DISPATCH_INTERNAL_SESSION_H
+#define CAIRN_SERVER_SQL_DISPATCH_INTERNAL_SESSION_H
+
+#include "server/sql/session/session.h"
+
+/* Runs SQL that returns no rows in a new session, as the bootstrap superuser, with a statement
+ * timeout of ten seconds. The statement's error is stored in *failure, whose code is 0 on success.
+ * The function itself fails only if the calling task is canceled. */
+int internal_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                         struct err *failure, struct err *err) MUST_CHECK;
+/* Runs SQL in a new session as internal_session_run does, but with `timeout` as its
+ * statement_timeout. */
+int internal_session_run_with_timeout(struct task *task, struct sql_node *node, uint32_t db_oid,
+                                      const char *sql, const char *timeout, struct err *failure,
+                                      struct err *err) MUST_CHECK;
+
+#endif

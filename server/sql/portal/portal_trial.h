@@ -1,0 +1,15 @@
+/* portal_trial.h: measures executions for plan trials (plan/plan_guard.h), and abandons
+ * those that overrun the known plan's time. */
+#ifndef CAIRN_SERVER_SQL_PORTAL_PORTAL_TRIAL_H
+#define CAIRN_SERVER_SQL_PORTAL_PORTAL_TRIAL_H
+
+#include "server/sql/portal/portal.h"
+
+/* Works like portal_run for the first attempt of a portal that was just opened. If a query overruns
+ * the time of its known plan before its first rows, this asks for a retry, which gets that plan. */
+int portal_trial_run(struct task *task, struct session *s, struct portal *p,
+                     struct row_target *target, struct err *err) MUST_CHECK;
+/* Stops and records an execution that has returned all rows, or has failed with `failure`. */
+void portal_trial_note(struct task *task, struct portal *p, const struct err *failure);
+
+#endif
