@@ -177,5 +177,8 @@ void session_job(struct task *task, struct arena *arena, task_fn *fn, void *arg)
 /* Long texts are parsed by a worker. */
 int statement_parse(struct task *task, struct session *s, struct arena *arena, const char *text,
                     size_t len, struct parse_result *result, struct err *err) MUST_CHECK;
+/* Sends a notice for each name that the parser has truncated. */
+void statement_report_names(struct task *task, struct session *s,
+                            const struct parse_result *result);
 
 #endif

@@ -163,9 +163,6 @@ int statement_run_text(struct task *task, struct session *s, const char *text,
                        const uint32_t *types, const struct datum *values, uint32_t n,
                        int (*each)(void *ctx, struct batch *batch, struct err *err), void *ctx,
                        struct err *err) MUST_CHECK;
-/* Sends a notice for each name that the parser has truncated. */
-void statement_report_names(struct task *task, struct session *s,
-                            const struct parse_result *result);
 
 /* ---- a command that runs ---- */
 
