@@ -195,7 +195,9 @@ static int locate_error(struct loader *l, struct err *err)
     if (!is_row_error(err))
         return err->code;
     struct buf context = {0};
-    name_line(l->source, err_text_get(err, ERR_FIELD_CONTEXT, &context), err);
+    /* A short context is inside the error, which name_line overwrites. */
+    struct err cause = *err;
+    name_line(l->source, err_text_get(&cause, ERR_FIELD_CONTEXT, &context), err);
     buf_done(&context);
     return advise(l, err);
 }
