@@ -41,7 +41,7 @@ int source_parquet_open(struct source *s, struct err *err)
     s->row_count = r->row_count;
     for (int i = 0; i < r->column_count; i++) {
         const struct parquet_column *c = &r->chunks[i].column;
-        if (source_add_column(s, c->name, strlen(c->name), err))
+        if (source_add_column(s, c->name, (size_t)c->name_len, err))
             return err->code;
         parquet_sql_type(c, s->columns[i].type, sizeof s->columns[i].type);
     }

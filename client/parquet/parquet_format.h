@@ -122,7 +122,8 @@ enum { DATA_VALUES = 1, DATA_ENCODING, DATA_DEFINITION_ENCODING, DATA_REPETITION
 enum { V2_ENCODING = 4, V2_DEFINITION_BYTES, V2_REPETITION_BYTES, V2_IS_COMPRESSED };
 
 struct parquet_column {
-    char name[256];
+    const char *name; /* It is borrowed. In a file that is being read, no NUL follows it. */
+    int name_len;
     int physical, logical;
     int width; /* The bytes of a value, or 0 if that varies. A boolean has one in memory. */
     int precision, scale, unit;

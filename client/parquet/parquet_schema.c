@@ -52,11 +52,12 @@ int parquet_schema_read(struct thrift element, struct parquet_column *c, struct 
                   logical = thrift_field(element, SCHEMA_LOGICAL);
     size_t len = 0;
     const uint8_t *text = name.type == THRIFT_BINARY ? buf_take_sized(&name.in, &len) : NULL;
-    snprintf(c->name, sizeof c->name, "%.*s", (int)len, text ? (const char *)text : "");
+    c->name = text ? (const char *)text : "";
+    c->name_len = (int)strnlen(c->name, len);
     int64_t repetition = thrift_integer(element, SCHEMA_REPETITION);
     if (thrift_integer(element, SCHEMA_CHILDREN) > 0 || repetition == REPETITION_REPEATED) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the nested Parquet column \"%s\" is not supported",
-                c->name);
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "the nested Parquet column \"%.*s\" is not supported", c->name_len, c->name);
         return err_hint(err, "Convert lists, maps and structs to JSON when you write the file.");
     }
     c->is_optional = repetition == REPETITION_OPTIONAL;
@@ -75,7 +76,8 @@ int parquet_schema_read(struct thrift element, struct parquet_column *c, struct 
         (c->logical == LOGICAL_INTERVAL && c->width != 12) ||
         (c->logical == LOGICAL_DATE && c->width != 4))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "the type of the Parquet column \"%s\" is not supported", c->name);
+                       "the type of the Parquet column \"%.*s\" is not supported", c->name_len,
+                       c->name);
     return 0;
 }
 
@@ -151,6 +153,7 @@ struct parquet_column parquet_schema_choose(const char *name, unsigned type_oid,
                                     .precision = precision,
                                     .scale = scale};
     c.is_utc = type_oid == TIMESTAMPTZ_OID;
-    snprintf(c.name, sizeof c.name, "%s", name);
+    c.name = name;
+    c.name_len = (int)strlen(name);
     return c;
 }

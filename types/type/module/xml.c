@@ -87,7 +87,7 @@ struct parsing {
     bool wraps; /* True if the text is content, which is parsed inside a dummy root element. */
     xmlDoc *doc;
     bool is_sound, has_sound_names;
-    char problem[160];
+    struct buf problem;
     struct err *err;
 };
 
@@ -104,10 +104,10 @@ static void declare_entity(void *ctx, const xmlChar *name, int type, const xmlCh
 static void note_problem(void *ctx, XML_ERROR_CONST xmlError *error)
 {
     struct parsing *p = ((xmlParserCtxt *)ctx)->_private;
-    if (p && !p->problem[0] && error->level >= XML_ERR_ERROR && error->code != XML_WAR_NS_URI)
-        snprintf(p->problem, sizeof p->problem, "line %d: %.*s", error->line,
-                 error->message ? (int)strcspn(error->message, "\n") : 0,
-                 error->message ? error->message : "");
+    if (p && !p->problem.len && error->level >= XML_ERR_ERROR && error->code != XML_WAR_NS_URI)
+        buf_printf(&p->problem, "line %d: %.*s", error->line,
+                   error->message ? (int)strcspn(error->message, "\n") : 0,
+                   error->message ? error->message : "");
 }
 
 static int feed(xmlParserCtxt *parser, struct parsing *p)
@@ -143,7 +143,7 @@ static int run_parser(void *arg)
     p->doc = parser->myDoc;
     p->is_sound =
         parser->wellFormed && !xml_parser_is_stopped(parser) && xmlDocGetRootElement(p->doc);
-    p->has_sound_names = parser->nsWellFormed || !p->problem[0];
+    p->has_sound_names = parser->nsWellFormed || !p->problem.len;
     xmlFreeParserCtxt(parser);
     return rc;
 }
@@ -177,8 +177,10 @@ static int parse(const char *text, size_t len, enum xml_kind kind, struct arena 
     if (!rc && (!p.is_sound || (out && !p.has_sound_names))) {
         err_set(err, kind == XML_CONTENT ? ERR_INVALID_XML_CONTENT : ERR_INVALID_XML_DOCUMENT,
                 "invalid XML %s", kind == XML_CONTENT ? "content" : "document");
-        rc = err_detail(err, "%s", has_valid_declaration ? p.problem : "Malformed declaration.");
+        rc = err_detail(err, "%s",
+                        has_valid_declaration ? buf_text(&p.problem) : "Malformed declaration.");
     }
+    buf_done(&p.problem);
     if (rc || !out)
         xmlFreeDoc(p.doc);
     else
