@@ -5,8 +5,10 @@
 
 #include "parser/statement_kind.h"
 #include "planner/bind/bind_access.h"
+#include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/object_class.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/session/audit.h"
 #include "storage/kv_cluster_version.h"
@@ -46,18 +48,40 @@ int ddl_check_role_rename(struct ddl *d, const struct cat_object *role, const ch
     return ddl_check_role_name(role->name, err) || ddl_check_role_name(name, err) ? err->code : 0;
 }
 
+static bool owns_type(struct ddl *d, uint32_t type)
+{
+    const struct cat_object *obj = catalog_type_object(d->view, type);
+    return d->s->who.is_superuser || (obj && role_acts_as(d->view, d->s->role_oid, obj->owner));
+}
+
+int ddl_need_cast(struct ddl *d, uint32_t from, uint32_t to, struct err *err)
+{
+    struct buf names = {0};
+    (void)catalog_type_format(d->view, from, -1, &names);
+    buf_put_text(&names, " or type ");
+    (void)catalog_type_format(d->view, to, -1, &names);
+    int rc = session_require(d->s, owns_type(d, from) || owns_type(d, to), err,
+                             "must be owner of type %s", buf_text(&names));
+    buf_done(&names);
+    return rc;
+}
+
 static int need_owner(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     struct acl_subject subject;
     if (obj->role)
         return ddl_need_role(d, obj, false, err);
+    if (obj->class_oid == CLASS_CAST)
+        return ddl_need_cast(d, cat_cast_info(obj).from, cat_cast_info(obj).to, err);
     /* A trigger, rule or policy is owned by the owner of its table. */
     if (obj->class_oid != CLASS_RELATION && obj->parent_oid &&
         obj->parent_oid == obj->namespace_oid)
         obj = catalog_view_object(d->view, obj->parent_oid);
     if (!obj || role_acts_as(d->view, d->s->role_oid, obj->owner))
         return 0;
-    const char *noun = acl_subject_of(d->view, obj, &subject) ? subject.noun : "object";
+    const char *noun = acl_subject_of(d->view, obj, &subject)
+                           ? subject.noun
+                           : object_class_find(obj->class_oid)->noun;
     return session_require(d->s, false, err, "must be owner of %s %s", noun, obj->name);
 }
 

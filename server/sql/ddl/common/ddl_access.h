@@ -108,5 +108,7 @@ int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err
 /* Drops the given objects as if a single DROP statement listed them all. Defined in ddl_drop.c. */
 int ddl_drop_all(struct ddl *d, const uint32_t *oids, uint32_t n, bool cascade,
                  struct err *err) MUST_CHECK;
+/* Fails with 42501 unless the current role owns one of the two types of a cast. */
+int ddl_need_cast(struct ddl *d, uint32_t from, uint32_t to, struct err *err) MUST_CHECK;
 
 #endif

@@ -80,17 +80,9 @@ static int read_function(struct ddl *d, const struct ast_object_with_args *said,
     return 0;
 }
 
-static bool owns(const struct ddl *d, uint32_t type)
-{
-    const struct cat_object *obj = catalog_type_object(d->view, type);
-    return d->s->who.is_superuser || (obj && role_acts_as(d->view, d->s->role_oid, obj->owner));
-}
-
 static int check_types(struct ddl *d, const struct cast_info *c, struct err *err)
 {
-    if (session_require(d->s, owns(d, c->from) || owns(d, c->to), err,
-                        "must be owner of type %s or type %s", ddl_type_name(d, c->from),
-                        ddl_type_name(d, c->to)) ||
+    if (ddl_need_cast(d, c->from, c->to, err) ||
         session_need(d->s, ACL_OF_TYPE, c->from, ACL_USAGE, err) ||
         session_need(d->s, ACL_OF_TYPE, c->to, ACL_USAGE, err))
         return err->code;
