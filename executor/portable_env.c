@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "types/charset/charset.h"
+#include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/tz.h"
+#include "types/type/scalar/locale_use.h"
 
 /* The settings of struct type_env that take one byte, with their valid ranges. */
 static const struct format {
@@ -18,10 +20,12 @@ static const struct format {
     {offsetof(struct type_env, bytea_output), 0, TYPE_BYTEA_ESCAPE},
     {offsetof(struct type_env, float_digits_less), -2, 16},
     {offsetof(struct type_env, client_charset), 0, CHARSET_COUNT - 1},
+    {offsetof(struct type_env, abbrev_set), 0, ABBREV_SET_COUNT - 1},
+    {offsetof(struct type_env, missing_formats), 0, LOCALE_USE_ALL},
 };
 enum { FORMAT_COUNT = sizeof formats / sizeof *formats };
 
-_Static_assert(offsetof(struct type_env, client_charset) + 1 == sizeof(struct tz *) + FORMAT_COUNT,
+_Static_assert(offsetof(struct type_env, missing_formats) + 1 == sizeof(struct tz *) + FORMAT_COUNT,
                "every format setting must be listed");
 
 void portable_env_copy(const struct type_env *session, struct type_names *names,

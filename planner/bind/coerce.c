@@ -226,8 +226,8 @@ static int read_literal(struct binder *b, struct expr *e, uint32_t type, int32_t
                           .dec_scale = -1};
     if (!e->value.null) {
         const char *text = (const char *)view_data(&e->value.u.bytes);
-        int rc =
-            type_in(b->opt->env, type, typmod, text, e->value.u.bytes.len, b->arena, &value, err);
+        int rc = (b->view_depth || b->casts ? type_in_stored : type_in)(
+            b->opt->env, type, typmod, text, e->value.u.bytes.len, b->arena, &value, err);
         if (rc)
             return bind_expr_error(b, e, err);
         if (type == TYPE_REGCLASS)

@@ -284,8 +284,8 @@ static bool sort_partitions(struct scan *s)
         starts[n].node = node;
         if (*text == PARTITION_MIN)
             starts[n].low.infinite = -1;
-        else if (type_in(s->p->opt->env, s->order->expr->type, -1, text + 1, strlen(text + 1),
-                         s->p->arena, &starts[n].low.value, &ignored))
+        else if (type_in_stored(s->p->opt->env, s->order->expr->type, -1, text + 1,
+                                strlen(text + 1), s->p->arena, &starts[n].low.value, &ignored))
             return false;
     }
     sort_stable(starts, n, sizeof *starts, compare_starts, s, NULL);

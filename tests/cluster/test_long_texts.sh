@@ -3,8 +3,7 @@
 # PostgreSQL does. The script also checks HTTP, the log, the clients and the remaining limits.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/postgres_source.sh"
-SETTINGS="log_user_data = on
-lc_time = 'de_DE.UTF-8'"
+SETTINGS="log_user_data = on"
 start_cluster "$1"
 start_postgres 'fsync = off'
 wait_healthy
@@ -100,6 +99,10 @@ check 'a variable and a dollar quote in cairnsql' 'a;b' \
     "$(printf '%s\n' "SELECT \$$LONG\$a;b\$$LONG\$ AS v \\gset $LONG" "SELECT :'${LONG}v';" | "$BUILD/cairnsql" -At "$URL" 2>&1 | cut -c 1-80)"
 printf 'id,body\n901,%s\n902,%s\n' "$LONG" "$LONG" >"$DIR/item.csv"
 check 'an error in cairnctl' 1 "$("$BUILD/cairnctl" import "$DIR/item.csv" --into item --url "$(node_http 2)" 2>&1 | count_long)"
+# This file has only a schema, with one nested column.
+printf 'PAR1\051\054\000\110\270\027%s\025\002\000\000\302\013\000\000PAR1' "$LONG" >"$DIR/named.parquet"
+check 'a Parquet name' 1 "$("$BUILD/cairnctl" import "$DIR/named.parquet" --url "$(node_http 2)" 2>&1 | count_long)"
+check 'the detail of an XML error' 1 "$(sql "$URL" -c "SELECT '<$LONG></b>'::xml" 2>&1 | grep ^DETAIL | count_long)"
 
 check 'EXECUTE reports a truncated name once' 1 "$(state_of "DO 'BEGIN EXECUTE ''SELECT 1 AS $LONG''; END'" | grep -c 42622)"
 check 'DROP lists 100 objects' 'and 2 other objects' "$(sql "$URL" -c "DO \$\$ BEGIN FOR i IN 1..102 LOOP
@@ -107,9 +110,4 @@ check 'DROP lists 100 objects' 'and 2 other objects' "$(sql "$URL" -c "DO \$\$ B
 check 'the limit of RAISE' 54000 "$(state_of "DO \$\$ BEGIN RAISE '%', repeat('x', 4194305); END \$\$")"
 check 'the limit of search_path' 22023 "$(state_of "SELECT set_config('search_path', repeat('x', 65537), false)")"
 check 'the limit of a number format' 54000 "$(state_of "SELECT to_char(1, repeat('9', 513))")"
-for setting in "timezone_abbreviations = 'India'" "lc_monetary = 'en_GB.UTF-8'" "lc_numeric = 'de_DE'" "lc_time = 'fr_FR'"; do
-    check "$setting is refused" 0A000 "$(state_of "SET $setting")"
-done
-check 'harmless values are accepted' '' "$(state_of "SET timezone_abbreviations = 'Default'; SET lc_monetary = 'en_US.UTF-8';
-    SET lc_monetary = ''; SET lc_numeric = 'C.UTF-8'; SET lc_time = 'en_GB'; SET lc_messages = 'de_DE'; RESET lc_time")"
 end_rounds

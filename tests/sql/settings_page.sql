@@ -23,7 +23,7 @@ FROM pg_settings WHERE short_desc NOT LIKE 'No effect here:%' ORDER BY lower(nam
 \echo
 \echo 'Programs and dumps can set these. A value out of range is refused, and `SHOW` returns what was set. If a value would change the'
 \echo 'results of statements in PostgreSQL, as for `array_nulls`, it is refused with `feature_not_supported` (0A000).'
-\echo 'This applies to `timezone_abbreviations` other than `Default`, and to values of `lc_monetary`, `lc_numeric` and `lc_time` whose formats differ from `C` and `en_US`. The settings file accepts any value of these four.'
+\echo '`lc_monetary`, `lc_numeric` and `lc_time` accept any locale. If its formats differ from those of `C` and `en_US`, the operations that need them fail with 0A000: conversions of `money`, and the patterns `L`, `D`, `G` and `TM`. A locale from the settings file or ALTER SYSTEM is ignored with a warning.'
 \echo 'In the settings file, each setting below gives the warning `setting_has_no_effect` in the log, as does a setting that is given twice.'
 \echo
 SELECT '- ' || category || ' (' || rtrim(substring(short_desc from 17), '.') || '): '

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "types/func/kern.h"
 #include "types/func/zone.h"
+#include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/datetime.h"
 
 int zone_find(struct func_call *call, const struct bytes_view *v, struct zone_ref *out,
@@ -18,7 +19,7 @@ int zone_find(struct func_call *call, const struct bytes_view *v, struct zone_re
     *out = (struct zone_ref){.name = v};
     if ((out->zone = tz_abbrev_history(name, v->len, call->arena)))
         return 0;
-    if (tz_abbrev(name, v->len, &out->seconds, &dst)) {
+    if (abbrev_set_find(call->env->abbrev_set, name, v->len, &out->seconds, &dst)) {
         out->fixed = true;
         return 0;
     }

@@ -107,6 +107,9 @@ extern const struct type_env type_env_default;
  * num. */
 int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char *text, size_t len,
             struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
+/* Works like type_in for text from the catalog, which has the formats of the C locale. */
+int type_in_stored(const struct type_env *env, uint32_t oid, int32_t typmod, const char *text,
+                   size_t len, struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
 /* Appends the text form of a non-null value. */
 int type_out(const struct type_env *env, uint32_t oid, const struct datum *value, struct buf *out,
              struct err *err) MUST_CHECK;

@@ -548,6 +548,14 @@ int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char
     }
 }
 
+int type_in_stored(const struct type_env *env, uint32_t oid, int32_t typmod, const char *text,
+                   size_t len, struct arena *arena, struct datum *out, struct err *err)
+{
+    struct type_env plain = env ? *env : type_env_default;
+    plain.missing_formats = 0;
+    return type_in(&plain, oid, typmod, text, len, arena, out, err);
+}
+
 /* ---- text out ------------------------------------------------------------------------------ */
 
 static void char_out(const struct bytes_view *v, struct buf *out)

@@ -40,7 +40,8 @@ static bool read_limit(const struct builder *b, const char *stored, struct parti
     out->infinite = (int8_t)((*stored == PARTITION_MAX) - (*stored == PARTITION_MIN));
     if (out->infinite)
         return true;
-    if (type_in(b->env, b->type, -1, stored + 1, strlen(stored + 1), b->arena, &value, &ignored))
+    if (type_in_stored(b->env, b->type, -1, stored + 1, strlen(stored + 1), b->arena, &value,
+                       &ignored))
         return false;
     out->value = datum_copy(&value, b->arena);
     return true;

@@ -197,7 +197,8 @@ static struct expr *compare(const struct level *l, const char *stored, enum opcl
         return always(l, false);
     if (*stored == PARTITION_MIN || *stored == PARTITION_MAX)
         return always(l, satisfies(*stored == PARTITION_MIN ? -1 : 1, op));
-    if (type_in(p->opt->env, type, -1, stored + 1, strlen(stored + 1), p->arena, &d, &ignored))
+    if (type_in_stored(p->opt->env, type, -1, stored + 1, strlen(stored + 1), p->arena, &d,
+                       &ignored))
         return NULL;
     if (value->op == EXPR_CONST && value->type == type)
         return always(l,
@@ -537,8 +538,9 @@ static bool read_limits(const struct level *l, struct route *route)
             (int8_t)((*text == PARTITION_MAX) - (*text == PARTITION_MIN))};
         struct err ignored;
         if (*text == PARTITION_NULL ||
-            (!limit.infinite && type_in(l->p->opt->env, l->key[0]->type, -1, text + 1,
-                                        strlen(text + 1), l->p->arena, &limit.value, &ignored)))
+            (!limit.infinite &&
+             type_in_stored(l->p->opt->env, l->key[0]->type, -1, text + 1, strlen(text + 1),
+                            l->p->arena, &limit.value, &ignored)))
             return false;
         if (!i || compare_route_limits(l, &limit, &route->low) < 0)
             route->low = limit;

@@ -83,6 +83,8 @@ static void refresh_formats(struct type_env *env, const struct type_env *session
     env->interval_style = session->interval_style;
     env->bytea_output = session->bytea_output;
     env->float_digits_less = session->float_digits_less;
+    env->abbrev_set = session->abbrev_set;
+    env->missing_formats = session->missing_formats;
 }
 
 static int answer_set_config(struct host_answer *a, struct err *err)

@@ -80,7 +80,7 @@ void host_add_stats(struct system_rows *rows, const struct session *s, bool as_s
 void host_add_pipelines(struct system_rows *rows, const struct session *s);
 
 /* host_zones.c */
-void host_add_zone_abbrevs(struct system_rows *rows);
+void host_add_zone_abbrevs(struct system_rows *rows, const struct session *s);
 int host_add_zones(struct system_rows *rows, const struct session *s, struct err *err) MUST_CHECK;
 
 #endif

@@ -368,7 +368,7 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, st
     else if (table_oid == PIPELINES)
         host_add_pipelines(rows, ctx);
     else if (table_oid == PG_TIMEZONE_ABBREVS || table_oid == PG_TIMEZONE_ABBREVS_FUNC)
-        host_add_zone_abbrevs(rows);
+        host_add_zone_abbrevs(rows, ctx);
     else if (table_oid == PG_TIMEZONE_NAMES || table_oid == PG_TIMEZONE_NAMES_FUNC)
         return host_add_zones(rows, ctx, err);
     return host_server_rows(ctx, table_oid, rows, err);

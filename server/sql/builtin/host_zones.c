@@ -4,6 +4,7 @@
 
 #include "base/runtime/compute.h"
 #include "server/sql/builtin/host_int.h"
+#include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/datetime/tz.h"
 
@@ -23,11 +24,11 @@ static void add_zone(struct system_rows *rows, const char *name, const char *abb
     arena_done(&arena);
 }
 
-void host_add_zone_abbrevs(struct system_rows *rows)
+void host_add_zone_abbrevs(struct system_rows *rows, const struct session *s)
 {
     struct tz_offset offset;
-    const char *name;
-    for (uint32_t i = 0; (name = tz_abbrev_nth(i, &offset)); i++) {
+    const char *name = "";
+    while ((name = abbrev_set_next(s->settings->env.abbrev_set, name, &offset))) {
         char upper[TZ_ABBREV_MAX] = {0};
         for (size_t k = 0; name[k] && k + 1 < sizeof upper; k++)
             upper[k] = (char)toupper((unsigned char)name[k]);

@@ -207,6 +207,8 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
         host.host.env.date_style = then->date_style;
         host.host.env.date_order = then->date_order;
         host.host.env.interval_style = then->interval_style;
+        host.host.env.abbrev_set = then->abbrev_set;
+        host.host.env.missing_formats = then->missing_formats;
     }
     session_planner_options(s, &host.host.env, pr->whole, pr->whole_len, &options);
     if (pr->settings && pr->settings != s->settings) {

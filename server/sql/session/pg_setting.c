@@ -195,39 +195,6 @@ bool pg_setting_is_for_superusers(const char *name)
     return known && strcmp(known->context, "superuser") == 0;
 }
 
-/* Returns true if a locale, without its encoding, is in a list whose items end with '|'. */
-static bool is_locale_in(const char *locale, const char *list)
-{
-    size_t len = strcspn(locale, ".|");
-    for (; *list; list = strchr(list, '|') + 1)
-        if (strncasecmp(list, locale, len) == 0 && list[len] == '|')
-            return true;
-    return false;
-}
-
-int pg_setting_check_locale(const struct pg_setting *p, const char *value, struct err *err)
-{
-    const char *name = p->info.name, *hint = "Use the locale \"C\" or \"en_US\".";
-    bool is_harmless = is_locale_in(value, "|C|POSIX|en_US|en-US|English_United States|");
-    if (strcmp(name, "timezone_abbreviations") == 0) {
-        is_harmless = strcasecmp(value, p->boot) == 0;
-        hint = "Use \"Default\", and write other zones as names or offsets.";
-    } else if (strcmp(name, "lc_time") == 0) {
-        is_harmless |= strncasecmp(value, "en_", strlen("en_")) == 0;
-    } else if (strcmp(name, "lc_numeric") == 0) {
-        is_harmless |= is_locale_in(value, "en_AU|en_CA|en_GB|en_HK|en_IE|en_IN|en_NZ|en_PH|en_SG|"
-                                           "he_IL|ja_JP|ko_KR|th_TH|zh_CN|zh_TW|");
-    } else if (strcmp(name, "lc_monetary") == 0) {
-        is_harmless |= is_locale_in(value, "en_AU|en_CA|en_NZ|");
-    } else {
-        return 0;
-    }
-    if (is_harmless)
-        return 0;
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s = %s is not supported", name, value);
-    return err_hint(err, "%s", hint);
-}
-
 void pg_setting_show_mode(const struct pg_setting *p, char value[SETTING_TEXT_MAX])
 {
     if (strcmp(p->info.name, "data_directory_mode") == 0 ||
@@ -260,6 +227,8 @@ const char *pg_setting_effect(const struct pg_setting *p)
         return "The value replica disables foreign keys and ordinary triggers.";
     if (strcmp(p->info.name, "row_security") == 0)
         return "If off, a statement fails instead of being filtered by a row security policy.";
+    if (strcmp(p->info.name, "timezone_abbreviations") == 0)
+        return "The set of time zone abbreviations: Default, Australia or India.";
     if (strcmp(p->info.name, "xmlbinary") == 0)
         return "How bytea is written in xml: base64 or hex.";
     if (strcmp(p->info.name, "xmloption") == 0)

@@ -44,9 +44,6 @@ struct setting_line {
 uint32_t setting_lines(struct arena *arena, const struct setting_line **out);
 /* Rewrites the value in octal if the setting is a file mode. */
 void pg_setting_show_mode(const struct pg_setting *p, char value[SETTING_TEXT_MAX]);
-/* Fails with 0A000 for a locale or a set of time zone abbreviations that would change results. */
-int pg_setting_check_locale(const struct pg_setting *p, const char *value,
-                            struct err *err) MUST_CHECK;
 /* Returns true if SET needs a superuser or a grant. The setting may be one of Cairn's own. */
 bool pg_setting_is_for_superusers(const char *name);
 

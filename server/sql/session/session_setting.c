@@ -15,7 +15,9 @@
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/setting_restore.h"
 #include "types/charset/charset.h"
+#include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/tz.h"
+#include "types/type/scalar/locale_use.h"
 
 /* A search path that does not fit into struct settings is kept among the custom settings. This
  * text, which is not a valid list, then stands in its place. */
@@ -29,7 +31,8 @@ static uint64_t hash_for_plans(const struct session_settings *s)
     h = hash_bytes(s->s.DateStyle, strlen(s->s.DateStyle), h);
     const int64_t numbers[] = {s->s.IntervalStyle, s->s.bytea_output, s->s.extra_float_digits,
                                s->s.standard_conforming_strings, s->s.unnest_subqueries,
-                               s->s.cost_model, s->s.plan_seed, s->explain_min_ms >= 0};
+                               s->s.cost_model, s->s.plan_seed, s->explain_min_ms >= 0,
+                               s->env.abbrev_set, s->env.missing_formats};
     return hash_bytes(numbers, sizeof numbers, h);
 }
 
@@ -54,6 +57,11 @@ static void derive(struct session_settings *s, const struct tz *zone)
     if (s->n_custom)
         session_settings_plain(s, "auto_explain.log_min_duration", min_ms, sizeof min_ms);
     s->explain_min_ms = strtoll(min_ms, NULL, 10);
+    char abbrevs[24] = "";
+    if (s->n_custom)
+        session_settings_plain(s, "timezone_abbreviations", abbrevs, sizeof abbrevs);
+    enum abbrev_set set = abbrev_set_named(abbrevs);
+    s->env.abbrev_set = (uint8_t)(set < ABBREV_SET_COUNT ? set : ABBREV_SET_DEFAULT);
     s->plan_hash = hash_for_plans(s);
 }
 
@@ -303,6 +311,13 @@ static const char *resolve_alias(const char *name)
     return strcasecmp(name, "time zone") == 0 ? "TimeZone" : name;
 }
 
+/* Takes the bits of `missing` that the setting controls. */
+static void take_missing_formats(struct session_settings *s, const char *name, uint8_t missing)
+{
+    uint8_t uses = locale_use_of_setting(name);
+    s->env.missing_formats = (uint8_t)((s->env.missing_formats & ~uses) | (missing & uses));
+}
+
 /* One of PostgreSQL's that has no effect: its value is kept beside the user's own. */
 static int set_without_effect(const struct session_settings *from,
                               const struct session_settings *start, const struct pg_setting *p,
@@ -313,15 +328,20 @@ static int set_without_effect(const struct session_settings *from,
     int rc = setting_check_when(&p->info, allowed, err);
     if (!rc && value)
         rc = pg_setting_check(p, value, plain, err);
-    /* A settings file that was copied from PostgreSQL names the machine's locale. The node starts
-     * with it, and warns that the setting has no effect. */
-    if (!rc && value && allowed != WHEN_RESTART)
-        rc = pg_setting_check_locale(p, plain, err);
+    if (!rc && value && allowed == WHEN_REPORT &&
+        strcmp(p->info.name, "timezone_abbreviations") == 0 &&
+        abbrev_set_named(plain) == ABBREV_SET_COUNT)
+        rc = refuse(p->info.name, plain, err);
     if (rc)
         return rc;
     const struct session_custom *at_start = find_custom(start, p->info.name);
     *out = copy_settings(from);
     put_custom(*out, p->info.name, value ? plain : at_start ? at_start->value : p->boot);
+    /* A settings file that was copied from PostgreSQL names the machine's locale. The node warns
+     * that the setting has no effect, and so does ALTER SYSTEM. */
+    if (allowed == WHEN_REPORT)
+        take_missing_formats(*out, p->info.name,
+                             value ? locale_use_missing(plain) : start->env.missing_formats);
     derive(*out, from->env.zone);
     return 0;
 }
@@ -536,6 +556,7 @@ static struct session_settings *rebase(const struct session_settings *s,
             continue;
         put_custom(next, s->custom[i].name, s->custom[i].value);
         set_source(next, s->custom[i].name, s->custom[i].source);
+        take_missing_formats(next, s->custom[i].name, s->env.missing_formats);
     }
     bool has_own_zone = s->source[SETTING_ID_TimeZone] > SETTING_FROM_CLUSTER;
     derive(next, has_own_zone ? s->env.zone : defaults->env.zone);
@@ -658,7 +679,7 @@ bool session_settings_equal(const struct session_settings *a, const struct sessi
     if (a == b)
         return true;
     if (a->role_oid != b->role_oid || a->session_role_oid != b->session_role_oid ||
-        a->n_custom != b->n_custom)
+        a->n_custom != b->n_custom || a->env.missing_formats != b->env.missing_formats)
         return false;
     for (uint32_t i = 0; i < a->n_custom; i++)
         if (strcmp(a->custom[i].name, b->custom[i].name) != 0 ||
@@ -672,6 +693,7 @@ void session_settings_encode(const struct session_settings *s, struct buf *out)
     buf_put(out, &s->s, sizeof s->s);
     buf_put_le32(out, s->role_oid);
     buf_put_le32(out, s->session_role_oid);
+    buf_put_u8(out, s->env.missing_formats);
     buf_put_le32(out, s->n_custom);
     for (uint32_t i = 0; i < s->n_custom; i++) {
         buf_put_sized(out, s->custom[i].name, strlen(s->custom[i].name) + 1);
@@ -715,6 +737,7 @@ bool session_settings_adopt(struct session *s, struct buf_reader *in)
     memcpy(&next->s, values, sizeof next->s);
     next->role_oid = buf_take_le32(in);
     next->session_role_oid = buf_take_le32(in);
+    next->env.missing_formats = buf_take_u8(in) & LOCALE_USE_ALL;
     for (uint32_t n = buf_take_le32(in); n && !in->bad; n--) {
         const char *name = take_string(in);
         put_custom(next, name, take_string(in));

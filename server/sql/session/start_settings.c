@@ -25,6 +25,7 @@ static const struct {
     {"idle_in_transaction_session_timeout", "0", true},
     {"idle_session_timeout", "0", true},
     {"IntervalStyle", "postgres", false},
+    {"lc_monetary", "C", true},
     {"lock_timeout", "0", true},
     {"max_read_staleness", "0", true},
     {"search_path", "pg_catalog", false},

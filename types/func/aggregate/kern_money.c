@@ -4,6 +4,7 @@
 #include "types/func/aggregate/agg_int.h"
 #include "types/func/kern_row.h"
 #include "types/type/numeric/numeric.h"
+#include "types/type/scalar/locale_use.h"
 
 static int give_cents(struct kern_row *r, int128 cents, struct err *err)
 {
@@ -63,17 +64,23 @@ ROW_KERNEL(cash_div)
 
 ROW_KERNEL(int_cash)
 {
+    if (locale_use_check(r->call->env, LOCALE_MONEY_SCALE, err))
+        return err->code;
     return give_cents(r, 100 * integer_of(&r->arg[0]), err);
 }
 
 ROW_KERNEL(cash_numeric)
 {
+    if (locale_use_check(r->call->env, LOCALE_MONEY_SCALE, err))
+        return err->code;
     struct numeric n = numeric_of_i128(r->arg[0].u.i64, 2, r->arena);
     return give(r, numeric_close_num(&n, r->arena));
 }
 
 ROW_KERNEL(numeric_cash)
 {
+    if (locale_use_check(r->call->env, LOCALE_MONEY_SCALE, err))
+        return err->code;
     struct numeric n, rounded;
     int128 cents;
     numeric_open(&r->arg[0], r->arena, &n);

@@ -8,6 +8,8 @@
 
 #include "base/column.h"
 
+struct type_env;
+
 enum token {
     T_NONE,
     T_AD,
@@ -65,6 +67,7 @@ struct piece {
     const uint8_t *text; /* the literal, or the pattern as it was written */
     uint32_t len;
     bool quoted;
+    bool is_translated; /* The piece has the prefix TM. */
 };
 
 extern const char *const date_months[12], *const date_days[7], *const date_romans[12];
@@ -84,5 +87,8 @@ struct parsed_format {
 
 /* Parses `text` unless `format`, which starts zeroed, already holds it. */
 void date_format_parse(struct parsed_format *format, const struct bytes_view *text);
+/* Fails with 0A000 if the template needs names in a language that Cairn does not have. */
+int date_format_check_locale(const struct type_env *env, const struct bytes_view *text,
+                             struct err *err) MUST_CHECK;
 
 #endif

@@ -597,6 +597,8 @@ static int read_row(struct func_call *call, uint32_t row, struct parsed_format *
     const char *p = (const char *)view_data(text);
     *s = (struct scan){.p = p, .end = p + text->len, .err = err};
     date_format_parse(format, arg_bytes(call, 1, row));
+    if (date_format_check_locale(call->env, format->text, err))
+        return err->code;
     compute_tick(1 + format->count / 4);
     int rc = read_text(s, format);
     return rc ? rc : resolve(s, text, t);

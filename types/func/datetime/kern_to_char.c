@@ -6,6 +6,7 @@
 #include "types/func/kern.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/numeric/powers_of_ten.h"
+#include "types/type/scalar/locale_use.h"
 #include "types/type/scalar/text.h"
 
 /* Longest first where one begins like another. `cased`: the case of the pattern is the case of the
@@ -102,6 +103,7 @@ bool date_format_next(const uint8_t **at, const uint8_t *end, struct piece *out)
         if (!name_case(p, n, &out->letter_case) || (!patterns[i].cased && out->letter_case == 'c'))
             continue;
         out->token = patterns[i].token;
+        out->is_translated = translated;
         out->fill |= translated && patterns[i].digits == 0; /* names in the one language there is */
         out->text = (const uint8_t *)p;
         out->len = (uint32_t)n;
@@ -440,6 +442,18 @@ void date_format_parse(struct parsed_format *format, const struct bytes_view *te
         format->count++;
 }
 
+int date_format_check_locale(const struct type_env *env, const struct bytes_view *text,
+                             struct err *err)
+{
+    const uint8_t *at = view_data(text), *end = at + text->len;
+    struct piece p;
+    while ((env->missing_formats & LOCALE_DATE_NAMES) && date_format_next(&at, end, &p))
+        if (p.is_translated &&
+            (p.token == T_MONTH || p.token == T_MON || p.token == T_DAY || p.token == T_DY))
+            return locale_use_check(env, LOCALE_DATE_NAMES, err);
+    return 0;
+}
+
 static int write_moment(const struct parsed_format *format, const struct moment *m, struct buf *out,
                         struct err *err)
 {
@@ -496,7 +510,9 @@ static int to_char_rows(struct func_call *call, uint32_t type, struct err *err)
         }
         buf_reset(&text);
         date_format_parse(&format, arg_bytes(call, 1, row));
-        rc = write_moment(&format, &m, &text, err);
+        rc = date_format_check_locale(call->env, format.text, err);
+        if (!rc)
+            rc = write_moment(&format, &m, &text, err);
         if (rc)
             call->failed = i;
         else

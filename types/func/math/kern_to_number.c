@@ -5,6 +5,7 @@
 
 #include "types/func/kern.h"
 #include "types/type/numeric/numeric.h"
+#include "types/type/scalar/locale_use.h"
 #include "types/type/scalar/text.h"
 
 enum mark {
@@ -35,6 +36,7 @@ struct format {
     struct picture_node nodes[NODES_MAX];
     uint32_t n;
     bool is_too_long;
+    uint8_t locale_uses;
     int32_t pre, post;  /* digits before and behind the point */
     int32_t places;     /* behind the point, of the value at hand: a float has no more */
     bool minus_zero;    /* of a float that rounds to zero the sign stays */
@@ -163,10 +165,12 @@ static int take_letter(struct format *f, const uint8_t *p, struct err *err)
     case '.':
     case 'D':
     case 'd':
+        f->locale_uses |= *p == '.' ? 0 : LOCALE_SEPARATORS;
         return add_point(f, err);
     case ',':
     case 'G':
     case 'g':
+        f->locale_uses |= *p == ',' ? 0 : LOCALE_SEPARATORS;
         add_node(f, M_COMMA, NULL, 0);
         return 0;
     case 'S':
@@ -190,6 +194,7 @@ static int take_letter(struct format *f, const uint8_t *p, struct err *err)
         return 0;
     case 'L':
     case 'l':
+        f->locale_uses |= LOCALE_CURRENCY;
         add_node(f, M_CURRENCY, NULL, 0);
         return 0;
     case 'B':
@@ -205,7 +210,8 @@ static int take_letter(struct format *f, const uint8_t *p, struct err *err)
     }
 }
 
-static int parse_format(const struct bytes_view *v, struct format *f, struct err *err)
+static int parse_format(const struct type_env *env, const struct bytes_view *v, struct format *f,
+                        struct err *err)
 {
     const uint8_t *p = view_data(v), *end = p + v->len;
     *f = (struct format){.multi = -1};
@@ -238,7 +244,7 @@ static int parse_format(const struct bytes_view *v, struct format *f, struct err
     if (f->is_too_long)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "number format has more than %d patterns and literal texts", NODES_MAX);
-    return 0;
+    return locale_use_check(env, f->locale_uses, err);
 }
 
 /* ---- writing ---- */
@@ -610,7 +616,7 @@ static int to_char_rows(struct func_call *call, struct err *err)
     for (uint32_t i = 0; i < call->n && rc == 0; i++) {
         uint32_t row = call_row(call, i);
         if (i == 0 || call->args[1].form != VEC_CONST)
-            rc = parse_format(arg_bytes(call, 1, row), f, err);
+            rc = parse_format(call->env, arg_bytes(call, 1, row), f, err);
         struct numeric v;
         buf_reset(&text);
         if (rc == 0) {
@@ -798,7 +804,7 @@ KERNEL(numeric_to_number)
         struct datum d;
         int rc = 0;
         if (i == 0 || call->args[1].form != VEC_CONST)
-            rc = parse_format(arg_bytes(call, 1, row), f, err);
+            rc = parse_format(call->env, arg_bytes(call, 1, row), f, err);
         if (rc == 0 && (f->roman || f->scientific))
             rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"%s\" not supported for input",
                          f->roman ? "RN" : "EEEE");

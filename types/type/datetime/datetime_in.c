@@ -1,6 +1,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/datetime/datetime_fields.h"
 #include "types/type/scalar/scalar_io.h"
@@ -457,7 +458,7 @@ static enum outcome read_word(struct reading *r, int i, unsigned *gives)
     const char *word = r->f.text[i];
     int value = 0, next = i + 1 < r->f.n ? r->f.kind[i + 1] : -1;
     bool summer;
-    if (tz_abbrev(word, strlen(word), &r->east, &summer)) {
+    if (abbrev_set_find(r->env->abbrev_set, word, strlen(word), &r->east, &summer)) {
         *gives = ZONE | (summer ? SUMMER_ZONE : 0);
         if (!r->has_scratch)
             arena_init(&r->scratch, NULL);

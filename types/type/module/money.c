@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/runtime/compute.h"
+#include "types/type/scalar/locale_use.h"
 
 #define FILLERS " \t\n\v\f\r$"
 
@@ -32,6 +33,9 @@ static int128 read_cents(const char **at, const char *end)
 
 static int money_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
+    int rc = locale_use_check(in->env, LOCALE_CURRENCY, err);
+    if (rc)
+        return rc;
     const char *end = in->text + in->len, *p = form_skip_signs(in->text, end, FILLERS);
     bool negative = p < end && (*p == '-' || *p == '(');
     p = form_skip_signs(p + (negative || (p < end && *p == '+')), end, FILLERS);
@@ -51,6 +55,9 @@ static int money_in(const struct type_module_input *in, struct datum *out, struc
 static int money_out(const struct type_env *env, uint32_t type, const struct datum *value,
                      struct buf *out, struct err *err)
 {
+    int rc = locale_use_check(env, LOCALE_CURRENCY, err);
+    if (rc)
+        return rc;
     uint64_t cents = value->u.i64 < 0 ? -(uint64_t)value->u.i64 : (uint64_t)value->u.i64;
     uint64_t whole = cents / 100, unit = 1;
     while (whole / unit >= 1000)

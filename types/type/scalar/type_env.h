@@ -53,6 +53,8 @@ struct type_env {
     /* The client encoding of text inside binary values (see types/charset), or 0 for no conversion.
      */
     uint8_t client_charset;
+    uint8_t abbrev_set;      /* An enum abbrev_set. */
+    uint8_t missing_formats; /* Bits of enum locale_use. */
     /* The start time of the transaction, used for inputs such as 'now' and 'today'. */
     int64_t now_us;
     bool *read_now; /* If not NULL, *read_now is set when a parsed value depends on now_us. */
