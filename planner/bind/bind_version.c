@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
+#include "planner/catalog/system_table.h"
 #include "types/func/builtin_version.h"
 #include "types/type/array.h"
 
@@ -38,6 +39,13 @@ void bind_version_use_oper(const struct binder *b, const struct oper_info *oper)
     struct bind_version *newest = b->opt->newest;
     bind_version_raise(newest, builtin_version(BUILTIN_OPER, oper->oid), "operator", oper->name);
     bind_version_raise(newest, builtin_version(BUILTIN_FUNC, oper->func), "operator", oper->name);
+}
+
+void bind_version_use_relation(const struct binder *b, uint32_t oid)
+{
+    const struct cat_object *table = is_recording(b) ? system_table_object(oid) : NULL;
+    if (table)
+        bind_version_raise(b->opt->newest, system_table_version(table), "relation", table->name);
 }
 
 void bind_version_use_cast(const struct binder *b, uint32_t from, uint32_t to)

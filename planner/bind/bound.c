@@ -14,6 +14,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/bind_inline.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
@@ -27,7 +28,9 @@
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
 #include "types/type/array.h"
+#include "types/type/datetime/abbrev_set.h"
 #include "types/type/extension.h"
+#include "types/type/module/range.h"
 
 /* ---- constants that name a relation ---- */
 
@@ -80,6 +83,8 @@ static int mark_node(struct ast_node *node, void *arg)
     if (ast_is(type_name, node))
         pin_type(a, ast_to(type_name, node));
     if (ast_is(type_cast, node) && bound_is_regclass(ast_to(type_cast, node)->type))
+        pin_type(a, ast_to(type_cast, node)->type); /* It may be a user's type of that name. */
+    if (ast_is(type_cast, node) && bound_is_regclass(ast_to(type_cast, node)->type))
         pin_regclass(a, ast_to(type_cast, node)->arg);
     if (ast_is(func_call, node) && bound_is_sequence_call(ast_to(func_call, node)->name) &&
         ast_count(ast_to(func_call, node)->args))
@@ -129,6 +134,28 @@ static bool gets_oids(const struct binder *b, const struct stored_literal *liter
            !search_class_of(literal->type) && !literal->is_copied && !b->opt->has_older_nodes;
 }
 
+/* Returns true for a range of dates or times that another session could read differently. Other
+ * ranges and copies keep their text, so that they match what cluster version 12 stored. */
+static bool is_ambiguous_range(const struct binder *b, const struct stored_literal *literal)
+{
+    uint32_t type = literal->type, element = array_element_type(type);
+    uint32_t subtype = range_type_of(element ? element : type).subtype;
+    if (literal->is_copied || !bound_is_setting_type(subtype))
+        return false;
+    const char *text = literal->node->text;
+    for (uint8_t i = 0; i < ABBREV_SET_COUNT; i++) {
+        struct type_env other = {.zone = i ? tz_posix("XXX5", strlen("XXX5"), b->arena) : NULL,
+                                 .date_order = i % (TYPE_ORDER_YMD + 1),
+                                 .abbrev_set = i};
+        struct datum value;
+        struct err unreadable;
+        if (type_in(&other, type, -1, text, strlen(text), b->arena, &value, &unreadable) ||
+            !view_equal(&value.u.bytes, &literal->value.u.bytes))
+            return true;
+    }
+    return false;
+}
+
 /* 'now', '5/6/2024' -> '2024-06-05'::date: read once, now, and written as every session reads it.
  * The cast lets bound_sql.c show it as the reader's session would. */
 static int pin_literal(const struct binder *b, const struct stored_literal *literal,
@@ -140,7 +167,8 @@ static int pin_literal(const struct binder *b, const struct stored_literal *lite
     bool is_stored = search_class_of(literal->type) && literal->value.u.i64 >= CATALOG_OID_FIRST;
     bool as_oids = gets_oids(b, literal);
     if (!ast_is(a_const, literal->node) ||
-        !(is_stored || as_oids || bound_is_setting_type(literal->type)))
+        !(is_stored || as_oids || bound_is_setting_type(literal->type) ||
+          is_ambiguous_range(b, literal)))
         return 0;
     int rc = as_oids ? put_oids(arena, literal, &text, err)
                      : type_out(&type_env_stored, literal->type, &literal->value, &text, err);
@@ -448,9 +476,14 @@ int bind_make_bound_query(const struct binder *b, const struct ast_node *query, 
                           struct err *err)
 {
     bound_write_targets(b, (struct ast_node *)query);
-    for (uint32_t i = 0; i < b->n_refs; i++)
-        if (!b->refs[i].object->relation->system)
-            pin_table(b->arena, b->refs[i].var, b->refs[i].object);
+    for (uint32_t i = 0; i < b->n_refs; i++) {
+        const struct cat_object *obj = b->refs[i].object;
+        bind_version_use_relation(b, obj->oid);
+        if (!obj->relation->system)
+            pin_table(b->arena, b->refs[i].var, obj);
+        else if (obj->namespace_oid != OID_PG_CATALOG)
+            b->refs[i].var->schema = catalog_view_namespace_name(b->view, obj->namespace_oid);
+    }
     struct ast_node *root = (struct ast_node *)query;
     struct output_names names = {.arena = b->arena};
     ast_walk(root, b->arena, write_stars, b->arena);

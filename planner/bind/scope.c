@@ -53,6 +53,10 @@ static bool is_relation(const struct scope_rel *r, const struct cat_object *rela
 static struct scope_rel *find_meant(const struct binder *b, struct scope *level, const char *schema,
                                     const char *name)
 {
+    if (stored_name_is_marker(schema)) {
+        struct scope_rel *r = scope_find_rel(level, NULL, name);
+        return r && r->rel->object && r->rel->object->oid == stored_name_oid(schema) ? r : NULL;
+    }
     struct scope_rel *r = scope_find_rel(level, schema, name);
     const struct cat_object *meant =
         r && schema ? catalog_view_relation(b->view, schema, name) : NULL;
@@ -463,6 +467,26 @@ static int find_star(struct binder *b, struct scope *s, const struct ast_column_
     return bind_error(b, &ref->node, err);
 }
 
+/* Takes the schema out of a name that will be stored, because a schema can be renamed. If a nearer
+ * relation has the same alias, the marker of the table takes the schema's place. */
+static void remove_schema(struct binder *b, struct scope *s, struct ast_list *fields)
+{
+    uint32_t n = fields->count;
+    const char *schema = ast_string_at(fields, n - 3), *table = ast_string_at(fields, n - 2);
+    for (struct scope *level = s; level; level = level->parent) {
+        const struct scope_rel *r = find_meant(b, level, schema, table);
+        if (!r)
+            continue;
+        const char *marker = find_alias(s, level, r->rel)
+                                 ? NULL
+                                 : stored_name_of_object(b->arena, r->rel->object->oid);
+        if (!marker || !b->opt->has_older_nodes)
+            *fields = *ast_list_add(b->arena, ast_name_list(b->arena, marker, table),
+                                    fields->items[n - 1]);
+        return;
+    }
+}
+
 int scope_find_column(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
                       struct expr **out, struct err *err)
 {
@@ -489,6 +513,8 @@ int scope_find_column(struct binder *b, struct scope *s, const struct ast_column
                             ast_string_at(ref->fields, n - 2), ast_string_at(ref->fields, n - 1),
                             at, out, err);
     }
+    if (rc == 0 && n > 2 && bind_stores(b))
+        remove_schema(b, s, ref->fields);
     if (rc == 0)
         (*out)->position = (int32_t)at->at + 1;
     return rc;
@@ -536,6 +562,8 @@ struct ast_list *scope_star_columns(struct binder *b, struct scope *s,
     const char *table = parts > 1 ? ast_string_at(ref->fields, parts - 2) : NULL;
     const struct scope_rel *r = table ? scope_find_rel(s, NULL, table) : NULL;
     struct ast_list *columns = NULL;
+    if (parts > 2 && !find_meant(b, s, ast_string_at(ref->fields, parts - 3), table))
+        return NULL;
     for (uint32_t i = 0; i < (r ? count_starred(r->rel) : table ? 0 : s->n_columns); i++) {
         const struct scope_column *c = r ? NULL : &s->columns[i];
         struct rel *rel = r ? r->rel : c->rel;
@@ -579,6 +607,8 @@ int scope_expand_star(struct binder *b, struct scope *s, const struct ast_column
             return scope_no_table(b, s, schema, table, &ref->node, err);
         if (r->lateral_only)
             return report_lateral(b, table, &ref->node, err);
+        if (schema && bind_stores(b))
+            remove_schema(b, s, ref->fields);
         bind_access_read_whole(b, r->rel);
         for (uint32_t i = 0; i < count_starred(r->rel); i++) {
             struct expr *e = scope_outer(b, s, level, rel_column_expr(b, r->rel, i));

@@ -9,11 +9,11 @@
      .typmod = (mod),                                                                              \
      .not_null = (is_not_null)},
 
-#define TABLE(table_oid, table_name, relkind, n, table_columns)                                    \
+#define TABLE(table_oid, table_name, since, relkind, n, table_columns)                             \
     static const struct cat_column columns_##table_oid[] = {table_columns};
 #include "planner/catalog/system_table.def"
 #undef TABLE
-#define VIEW(view_oid, view_name, n, view_columns, query)                                          \
+#define VIEW(view_oid, view_name, since, n, view_columns, query)                                   \
     static const struct cat_column columns_##view_oid[] = {view_columns};
 #include "planner/catalog/information_schema.def"
 #undef VIEW
@@ -23,10 +23,10 @@
 #undef FUNCTION
 
 enum table_place {
-#define TABLE(table_oid, table_name, relkind, n, table_columns) PLACE_##table_oid,
+#define TABLE(table_oid, table_name, since, relkind, n, table_columns) PLACE_##table_oid,
 #include "planner/catalog/system_table.def"
 #undef TABLE
-#define VIEW(view_oid, view_name, n, view_columns, query) PLACE_##view_oid,
+#define VIEW(view_oid, view_name, since, n, view_columns, query) PLACE_##view_oid,
 #include "planner/catalog/information_schema.def"
 #undef VIEW
     LISTED_COUNT,
@@ -48,7 +48,7 @@ static const char sequences_query[] =
     "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace";
 
 static const struct cat_relation relations[] = {
-#define TABLE(table_oid, table_name, relkind, n, table_columns)                                    \
+#define TABLE(table_oid, table_name, since, relkind, n, table_columns)                             \
     {.kind = (table_oid) != PG_SEQUENCES && (relkind) == 'v' ? 'r' : (relkind),                    \
      .view_query = (table_oid) == PG_SEQUENCES ? sequences_query : NULL,                           \
      .system = true,                                                                               \
@@ -57,7 +57,7 @@ static const struct cat_relation relations[] = {
 #include "planner/catalog/system_table.def"
 #undef TABLE
 /* One without a query is a table that never has rows. */
-#define VIEW(view_oid, view_name, n, view_columns, query)                                          \
+#define VIEW(view_oid, view_name, since, n, view_columns, query)                                   \
     {.kind = (query) ? 'v' : 'r',                                                                  \
      .system = true,                                                                               \
      .n_columns = (n),                                                                             \
@@ -76,7 +76,7 @@ static const struct cat_relation relations[] = {
 
 /* In OID order, as the .def files are. */
 static const struct cat_object objects[] = {
-#define TABLE(table_oid, table_name, relkind, n, table_columns)                                    \
+#define TABLE(table_oid, table_name, since, relkind, n, table_columns)                             \
     {.oid = (table_oid),                                                                           \
      .class_oid = CLASS_RELATION,                                                                  \
      .namespace_oid = OID_PG_CATALOG,                                                              \
@@ -86,7 +86,7 @@ static const struct cat_object objects[] = {
      .relation = (struct cat_relation *)&relations[PLACE_##table_oid]},
 #include "planner/catalog/system_table.def"
 #undef TABLE
-#define VIEW(view_oid, view_name, n, view_columns, query)                                          \
+#define VIEW(view_oid, view_name, since, n, view_columns, query)                                   \
     {.oid = (view_oid),                                                                            \
      .class_oid = CLASS_RELATION,                                                                  \
      .namespace_oid = OID_INFORMATION_SCHEMA,                                                      \
@@ -107,6 +107,22 @@ static const struct cat_object objects[] = {
 #include "planner/catalog/system_function.def"
 #undef FUNCTION
 };
+
+uint32_t system_table_version(const struct cat_object *table)
+{
+    static const uint8_t versions[] = {
+#define TABLE(table_oid, table_name, since, ...) [PLACE_##table_oid] = (since),
+#define VIEW TABLE
+#define FUNCTION TABLE
+#include "planner/catalog/information_schema.def"
+#include "planner/catalog/system_function.def"
+#include "planner/catalog/system_table.def"
+#undef FUNCTION
+#undef VIEW
+#undef TABLE
+    };
+    return versions[system_table_object(table->oid) - objects];
+}
 
 uint32_t system_table_count(void)
 {

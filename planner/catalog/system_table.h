@@ -19,6 +19,8 @@ enum { SYSTEM_VIEW_OID_FIRST = 12000, SYSTEM_FUNCTION_OID_FIRST = 13900 };
 const struct cat_object *system_table_function(const char *name);
 uint32_t system_table_count(void);
 const struct cat_object *system_table_nth(uint32_t i);
+/* Returns the cluster version that added a system table or view. */
+uint32_t system_table_version(const struct cat_object *table);
 
 /* A pg_node_tree value is stored text. That of a domain's check starts with a comment that has the
  * domain's OID, because pg_get_expr has no other way to learn the type of VALUE. */

@@ -9,7 +9,8 @@ newest=$(grep -c '^VERSION(' base/cluster_version.def)
 
 summarize() {
     awk -f tests/cluster/builtin_versions.awk types/func/func.def types/func/oper.def types/func/cast.def \
-        types/type/scalar/type.def types/type/extension.def planner/catalog/system_function.def parser/ast.def "$@" |
+        types/type/scalar/type.def types/type/extension.def planner/catalog/system_*.def planner/catalog/*_view.def \
+        planner/catalog/information_schema.def types/func/opclass.def types/index/index_class.c parser/ast.def "$@" |
         grep -v "^$newest " | LC_ALL=C sort -n >"$DIR/items"
     cut -d ' ' -f 1,2 "$DIR/items" | uniq -c | while read -r count group; do
         echo "$group $count $(grep "^$group " "$DIR/items" | cksum | cut -d ' ' -f 1)"
@@ -52,6 +53,10 @@ needs 'type pg_snapshot' "FUNCTION x(pg_snapshot) RETURNS int LANGUAGE sql AS 'S
 needs 'function path_inter' 'OPERATOR ### (FUNCTION = path_inter, LEFTARG = path, RIGHTARG = path)'
 needs 'newer syntax' "VIEW x AS SELECT a FROM XMLTABLE('a' PASSING '<a/>' COLUMNS a int)"
 needs 'function pg_available_extensions' 'VIEW x AS SELECT name FROM pg_available_extensions()'
+needs 'relation pg_shadow' 'VIEW x AS TABLE pg_shadow'
+needs 'relation sql_parts' 'VIEW x AS SELECT EXISTS (TABLE information_schema.sql_parts)'
+needs '' 'TABLE x AS SELECT usename FROM pg_shadow'
+needs '' 'TABLE x (a int[], b text); CREATE INDEX ON x USING gin (a); CREATE INDEX ON x (b text_pattern_ops)'
 needs 'column xmin' 'VIEW x AS SELECT xmin FROM moved'
 needs 'create this extension' 'EXTENSION pg_stat_statements'
 stop_node 2

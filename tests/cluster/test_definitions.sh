@@ -49,6 +49,13 @@ SQL
 check 'a body whose table is restored later' 'WARNING 0' "$(echo 'SET check_function_bodies = off;
     CREATE FUNCTION early() RETURNS int8 RETURN (SELECT count(*) FROM late); CREATE TABLE late (); SELECT early()' |
     run "$CAIRN" cairn | cut -d : -f 1 | xargs)"
+check 'constants follow a renamed role' 'retired|{retired}' "$(echo "CREATE ROLE chief;
+    CREATE VIEW boss AS SELECT 'chief'::regrole a, '{chief}'::regrole[] b;
+    ALTER ROLE chief RENAME TO retired; CREATE ROLE chief; TABLE boss" | run "$CAIRN" cairn)"
+check 'a cast belongs to the owners of its types' 'ERROR: 42501 dropped' "$(echo "CREATE TYPE rank AS ENUM ();
+    ALTER TYPE rank OWNER TO retired; SET ROLE retired; CREATE CAST (rank AS int) WITH INOUT; RESET ROLE;
+    ALTER TYPE rank OWNER TO chief; SET ROLE retired; DROP CAST (rank AS int);
+    SET ROLE chief; DROP CAST (rank AS int); SELECT 'dropped'" | run "$CAIRN" cairn | xargs)"
 
 for seed in ${SEEDS:-1 2}; do
     awk -v seed="$seed" -v steps="${STEPS:=32}" -v probes="$DIR/probes" \

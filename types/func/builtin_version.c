@@ -17,6 +17,9 @@ struct row {
              version)                                                                              \
     {oid, BUILTIN_OPER, version},
 #define CAST(oid, from, to, func, context, method, version) {oid, BUILTIN_CAST, version},
+#define OPCLASS(oid, name, family, method, type, is_default, lt, le, eq, ge, gt, support, version) \
+    {oid, BUILTIN_OPCLASS, version},
+#define STRATEGY(oper, number)
 #define TYPE(NAME, oid, name, len, byval, kind, category, preferred, delim, relid, elem, array,    \
              in, out, recv, send, modin, modout, analyze, subscript, align, storage, collation,    \
              phys, flags, version)                                                                 \
@@ -27,6 +30,7 @@ struct row {
 static const struct row rows[] = {
 #include "types/func/cast.def"
 #include "types/func/func.def"
+#include "types/func/opclass.def"
 #include "types/func/oper.def"
 #include "types/type/extension.def"
 #include "types/type/scalar/type.def"

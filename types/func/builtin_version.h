@@ -1,13 +1,21 @@
 /* builtin_version.h: the cluster version that added each built-in object.
  *
- * The version is the last column of func.def, oper.def, cast.def, type.def and extension.def.
+ * The version is the last column of func.def, oper.def, cast.def, opclass.def, type.def and
+ * extension.def.
  */
 #ifndef CAIRN_TYPES_FUNC_BUILTIN_VERSION_H
 #define CAIRN_TYPES_FUNC_BUILTIN_VERSION_H
 
 #include <stdint.h>
 
-enum builtin_kind { BUILTIN_FUNC, BUILTIN_OPER, BUILTIN_CAST, BUILTIN_TYPE, BUILTIN_EXTENSION };
+enum builtin_kind {
+    BUILTIN_FUNC,
+    BUILTIN_OPER,
+    BUILTIN_CAST,
+    BUILTIN_TYPE,
+    BUILTIN_EXTENSION,
+    BUILTIN_OPCLASS
+};
 
 /* Returns the object's version, or UINT32_MAX if its table has no such OID. */
 uint32_t builtin_version(enum builtin_kind kind, uint32_t oid);

@@ -68,7 +68,8 @@ static const struct cast_info casts[] = {
 #include "types/func/cast.def"
 };
 
-#define OPCLASS(oid_, name_, family_, method_, type_, default_, lt_, le_, eq_, ge_, gt_, cmp_)     \
+#define OPCLASS(oid_, name_, family_, method_, type_, default_, lt_, le_, eq_, ge_, gt_, cmp_,     \
+                ...)                                                                               \
     {.oid = oid_,                                                                                  \
      .name = name_,                                                                                \
      .family = family_,                                                                            \

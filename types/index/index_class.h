@@ -35,6 +35,7 @@ struct item_class {
     uint32_t method, type;
     bool is_default;
     const struct item_support *way;
+    uint32_t version; /* The cluster version that added the class. */
 };
 const struct item_class *item_class_table(uint32_t *count);
 /* Returns NULL if no operator class has this OID. */

@@ -12,7 +12,8 @@
  *
  *     \x01<oid>c<attnum>   a column of a relation whose alias cannot list columns: the target of a
  *                          statement, EXCLUDED, a rule's OLD and NEW, and a row value in a query
- *     \x01<oid>            also the constraint of an ON CONFLICT clause
+ *     \x01<oid>            also the constraint of an ON CONFLICT clause, and a table in place of
+ *                          the schema of a column name, where another table has the same alias
  *     \x01f                the routine that the body belongs to, as the qualifier of a parameter
  *     \x01k                the list of casts (stored_text.h)
  */

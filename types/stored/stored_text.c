@@ -68,7 +68,8 @@ static bool read_alias_type(struct stored_ref *ref)
                  {"regdictionary", STORED_OBJECT},       {"regtype", STORED_CONSTANT},
                  {"regproc", STORED_CONSTANT},           {"regprocedure", STORED_CONSTANT},
                  {"regoper", STORED_CONSTANT},           {"regoperator", STORED_CONSTANT},
-                 {"regnamespace", STORED_CONSTANT},      {"regcollation", STORED_CONSTANT}};
+                 {"regnamespace", STORED_CONSTANT},      {"regcollation", STORED_CONSTANT},
+                 {"regrole", STORED_ROLE_CONSTANT}};
     const char *name = skip(ref->end, "::pg_catalog.");
     name = name ? name : skip(ref->end, "::");
     for (size_t i = 0; name && i < sizeof types / sizeof *types; i++) {
@@ -81,6 +82,15 @@ static bool read_alias_type(struct stored_ref *ref)
     return false;
 }
 
+/* Returns true if the string follows the start of a call that no marker qualifies. */
+static bool is_argument_of(const struct stored_ref *ref, const char *call)
+{
+    if (!follows(ref->text, ref->start, call))
+        return false;
+    const char *name = ref->start - strlen(call);
+    return name - ref->text < 2 || !skip(name - 2, "\".");
+}
+
 /* Returns the place from which all numbers in the current string are OIDs, or NULL if the string
  * is ordinary data. Earlier versions stored some constants as names, which are not references. */
 static const char *find_oids(struct stored_ref *ref)
@@ -90,8 +100,8 @@ static const char *find_oids(struct stored_ref *ref)
     if (follows(ref->text, ref->start, CASTS_OPEN))
         return first;
     ref->kind = STORED_RELATION_CONSTANT;
-    if (!read_alias_type(ref) && !follows(ref->text, ref->start, "nextval(") &&
-        !follows(ref->text, ref->start, "currval(") && !follows(ref->text, ref->start, "setval("))
+    if (!read_alias_type(ref) && !is_argument_of(ref, "nextval(") &&
+        !is_argument_of(ref, "currval(") && !is_argument_of(ref, "setval("))
         return NULL;
     if (ref->kind != STORED_ELEMENT)
         return first + strspn(first, DIGITS) == last ? first : NULL;

@@ -29,6 +29,7 @@ enum stored_kind {
     STORED_TARGET_COLUMN,     /* A column of the relation `oid`. */
     STORED_CONSTRAINT,        /* The constraint of an ON CONFLICT clause. */
     STORED_VALUE,             /* VALUE in the check constraint of a domain. */
+    STORED_ROLE_CONSTANT,     /* A regrole constant, which does not prevent DROP ROLE. */
 };
 
 struct stored_ref {

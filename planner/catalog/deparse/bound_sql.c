@@ -26,17 +26,22 @@
 #include "types/type/array.h"
 #include "types/type/type.h"
 
+static bool is_built_in(const struct ast_list *names, const char *name)
+{
+    uint32_t count = ast_count(names);
+    return strcmp(ast_string_at(names, count - 1), name) == 0 &&
+           (count == 1 || strcmp(ast_string_at(names, count - 2), "pg_catalog") == 0);
+}
+
 bool bound_is_sequence_call(const struct ast_list *name)
 {
-    const char *last = ast_string_at(name, ast_count(name) - 1);
-    return strcmp(last, "nextval") == 0 || strcmp(last, "currval") == 0 ||
-           strcmp(last, "setval") == 0;
+    return is_built_in(name, "nextval") || is_built_in(name, "currval") ||
+           is_built_in(name, "setval");
 }
 
 bool bound_is_regclass(const struct ast_type_name *t)
 {
-    return strcmp(ast_string_at(t->names, ast_count(t->names) - 1), "regclass") == 0 &&
-           !ast_count(t->array_bounds);
+    return is_built_in(t->names, "regclass") && !ast_count(t->array_bounds);
 }
 
 bool bound_is_setting_type(uint32_t type)
@@ -59,7 +64,8 @@ bool bound_is_alias_type(uint32_t type)
     type = array_element_type(type) ? array_element_type(type) : type;
     return type == TYPE_REGCLASS || type == TYPE_REGTYPE || type == TYPE_REGPROC ||
            type == TYPE_REGPROCEDURE || type == TYPE_REGOPER || type == TYPE_REGOPERATOR ||
-           type == TYPE_REGNAMESPACE || type == TYPE_REGCOLLATION || search_class_of(type);
+           type == TYPE_REGNAMESPACE || type == TYPE_REGCOLLATION || type == TYPE_REGROLE ||
+           search_class_of(type);
 }
 
 struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type)
@@ -187,6 +193,15 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
         var->alias = NULL;
 }
 
+/* Qualifies a table of pg_catalog if the reader's search path finds another relation first. */
+static void name_system_table(const struct unmark_args *a, struct ast_range_var *var)
+{
+    const struct cat_object *meant = catalog_view_relation(a->view, "pg_catalog", var->name);
+    if (meant && !var->schema && !has_name(a->withs, var->name) &&
+        meant != catalog_view_relation(a->view, NULL, var->name))
+        var->schema = "pg_catalog";
+}
+
 /* The tables of a FROM clause whose columns a star expands to, in order. */
 struct star_tables {
     struct ast_range_var *vars[64];
@@ -239,7 +254,8 @@ static void expand_stars(struct unmark_args *a, struct ast_select_stmt *select)
         const struct ast_list *fields =
             val && ast_is(column_ref, val) ? ast_to(column_ref, val)->fields : NULL;
         uint32_t n = ast_count(fields), found = 0;
-        bool star = n && ast_is(star, fields->items[n - 1]);
+        bool is_of_outer_table = n == 3 && stored_name_oid(ast_string_at(fields, 0));
+        bool star = n && ast_is(star, fields->items[n - 1]) && !is_of_outer_table;
         for (uint32_t k = 0; star && k < tables.n && (n > 1 || !tables.unclear); k++) {
             const struct ast_alias *pinned = tables.vars[k]->alias;
             if (!pinned || (n > 1 && strcmp(ast_string_at(fields, n - 2), pinned->name) != 0))
@@ -502,9 +518,34 @@ static int shorten_outputs(struct ast_node *node, void *arg)
     return 0;
 }
 
+static void name_column_schema(const struct unmark_args *a, struct ast_list *fields)
+{
+    uint32_t oid = fields->count == 3 ? stored_name_oid(ast_string_at(fields, 0)) : 0;
+    const struct cat_object *table = oid ? catalog_view_object(a->view, oid) : NULL;
+    if (table)
+        fields->items[0] =
+            ast_new_string(a->arena, catalog_view_namespace_name(a->view, table->namespace_oid));
+}
+
+/* Replaces the OID in a constant with the relation's name. Returns false if it is no such OID. */
+static bool name_regclass(struct unmark_args *a, struct ast_node *node)
+{
+    struct ast_a_const *c = ast_to(a_const, node);
+    const struct cat_object *obj =
+        ast_is(a_const, node) && c->kind == AST_CONST_STRING
+            ? catalog_view_object(a->view, (uint32_t)strtoul(c->text, NULL, 10))
+            : NULL;
+    if (obj)
+        c->text = regclass_text(a, obj);
+    return obj != NULL;
+}
+
 static int unmark_node(struct ast_node *node, void *arg)
 {
     struct unmark_args *a = arg;
+    /* After it has got its name, a user's function can look like a built-in one. */
+    bool is_sequence_call =
+        ast_is(func_call, node) && bound_is_sequence_call(ast_to(func_call, node)->name);
     if (ast_is(type_cast, node))
         show_literal(a, ast_to(type_cast, node));
     if (ast_is(type_name, node))
@@ -521,6 +562,10 @@ static int unmark_node(struct ast_node *node, void *arg)
         keep_join_positions(a, ast_to(join_expr, node));
     if (ast_is(range_var, node) && stored_name_is_marker(ast_to(range_var, node)->name))
         name_table(a, ast_to(range_var, node));
+    else if (ast_is(range_var, node))
+        name_system_table(a, ast_to(range_var, node));
+    if (ast_is(column_ref, node))
+        name_column_schema(a, ast_to(column_ref, node)->fields);
     if (ast_is(column_ref, node) && a->table && a->table->relation) {
         struct ast_column_ref *ref = ast_to(column_ref, node);
         /* In a trigger's condition, the column is qualified with OLD or NEW. */
@@ -534,27 +579,12 @@ static int unmark_node(struct ast_node *node, void *arg)
                                         c ? c->name : "?");
         }
     }
-    if (ast_is(type_cast, node) && bound_is_regclass(ast_to(type_cast, node)->type)) {
-        struct ast_node *c = ast_to(type_cast, node)->arg;
-        const struct cat_object *obj =
-            ast_is(a_const, c) && ast_to(a_const, c)->kind == AST_CONST_STRING
-                ? catalog_view_object(a->view,
-                                      (uint32_t)strtoul(ast_to(a_const, c)->text, NULL, 10))
-                : NULL;
-        if (obj)
-            ast_to(a_const, c)->text = regclass_text(a, obj);
-    }
-    if (ast_is(func_call, node) && bound_is_sequence_call(ast_to(func_call, node)->name) &&
-        ast_count(ast_to(func_call, node)->args)) {
+    if (ast_is(type_cast, node) && bound_is_regclass(ast_to(type_cast, node)->type))
+        (void)name_regclass(a, ast_to(type_cast, node)->arg);
+    if (is_sequence_call && ast_count(ast_to(func_call, node)->args)) {
         struct ast_node *c = ast_to(func_call, node)->args->items[0];
-        const struct cat_object *obj =
-            ast_is(a_const, c) && ast_to(a_const, c)->kind == AST_CONST_STRING
-                ? catalog_view_object(a->view,
-                                      (uint32_t)strtoul(ast_to(a_const, c)->text, NULL, 10))
-                : NULL;
-        if (obj) {
+        if (name_regclass(a, c)) {
             struct ast_type_cast *cast = ast_new(a->arena, type_cast);
-            ast_to(a_const, c)->text = regclass_text(a, obj);
             cast->arg = c;
             cast->type = ast_new(a->arena, type_name);
             cast->type->names = ast_name_list(a->arena, NULL, "regclass");

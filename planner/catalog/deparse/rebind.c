@@ -72,8 +72,12 @@ void bound_unqualify(const struct catalog_view *view, struct arena *arena, struc
     ast_walk(tree, arena, unqualify_node, &(struct renaming){view, arena});
 }
 
-static int find_alias_type(struct ast_node *node, void *arg)
+/* Finds the constants that cluster version 12 may have stored in another form: ranges, and those of
+ * OID alias types. */
+static int find_older_constant(struct ast_node *node, void *arg)
 {
+    if (ast_is(a_const, node) && ast_to(a_const, node)->kind == AST_CONST_STRING)
+        return strpbrk(ast_to(a_const, node)->text, "[(") ? -1 : 0;
     const struct ast_list *names = ast_is(type_name, node) ? ast_to(type_name, node)->names : NULL;
     const char *name = names ? ast_string_at(names, names->count - 1) : NULL;
     const struct type_info *type = name ? type_by_name(name, strlen(name)) : NULL;
@@ -87,7 +91,7 @@ struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena 
         ast_is(column_ref, expr))
         return expr;
     bool may_change = catalog_view_next(view, CLASS_CAST, &(uint64_t){0}) ||
-                      ast_walk(expr, arena, find_alias_type, NULL);
+                      ast_walk(expr, arena, find_older_constant, NULL);
     return may_change ? stored_tree_enclose(arena, expr, casts) : expr;
 }
 

@@ -1,16 +1,22 @@
 /* ddl_version_check.c: determines the cluster version that a catalog object requires. */
 #include "server/sql/ddl/common/ddl_version_check.h"
 
+#include <stdlib.h>
+
 #include "parser/ast_version.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_version.h"
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/index_kind.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/system_table.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "types/func/builtin_version.h"
+#include "types/index/index_class.h"
 #include "types/stored/stored_name.h"
 
 struct search {
@@ -33,6 +39,10 @@ static void use_type(struct search *s, uint32_t oid)
     else if (is_built_in(oid))
         bind_version_raise(&s->newest, builtin_version(BUILTIN_TYPE, oid), "type",
                            type_name(oid, s->arena));
+    const struct cat_object *table =
+        oid & USER_TYPE_ROW ? system_table_object(user_type_object(oid)) : NULL;
+    if (table)
+        bind_version_raise(&s->newest, system_table_version(table), "type", table->name);
 }
 
 static void use_function(struct search *s, uint32_t oid)
@@ -96,13 +106,25 @@ static void use_text(void *search, const struct cat_text *text)
         ast_walk(parsed.statements[i].node, s->arena, use_node, s);
 }
 
+static void use_key(struct search *s, const struct cat_index *index, uint32_t key)
+{
+    use_operator(s, index->keys[key].oper);
+    /* Without a named class, a key that is not inverted has the order of its type. */
+    const struct item_class *items = item_class_by_oid(index_class_oid(index, key));
+    uint32_t named = index->keys[key].opclass;
+    if (items || named)
+        bind_version_raise(&s->newest,
+                           items ? items->version : builtin_version(BUILTIN_OPCLASS, named),
+                           "operator class", index_class_name(index, key));
+}
+
 static void use_relation(struct search *s, const struct cat_relation *r)
 {
     for (uint32_t i = 0; i < r->n_columns; i++)
         use_type(s, r->columns[i].type_oid);
     for (uint32_t i = 0; i < r->n_indexes; i++)
         for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
-            use_operator(s, r->indexes[i].keys[k].oper);
+            use_key(s, &r->indexes[i], k);
 }
 
 static void use_routine(struct search *s, const struct cat_function *f)
@@ -139,6 +161,9 @@ int ddl_version_check(struct ddl *d, const struct cat_object *obj, struct err *e
         use_relation(&s, obj->relation);
     if (obj->type)
         use_type(&s, obj->type->base.type_oid);
+    const char *difference = cat_attribute(obj, "subtype_diff");
+    if (difference)
+        use_function(&s, (uint32_t)strtoul(difference, NULL, 10));
     if (obj->function)
         use_routine(&s, obj->function);
     if (obj->class_oid == CLASS_CAST)
