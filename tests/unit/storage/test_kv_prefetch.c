@@ -215,6 +215,12 @@ static void load(struct table *t)
         insert(t, first, KV_ROW_OK);
         rt_ok(kv_commit(t->task, t->txn, NULL, &err), &err);
     }
+    /* This waits until the commits are resolved. Rows that were still prepared at the restart would
+     * go into a second file of their tablet, which takes further reads. */
+    begin(t, 1);
+    for (int64_t first = 0; first < key_step(t); first++)
+        insert(t, first, KV_ROW_EXISTS);
+    kv_abort(t->task, t->txn);
 }
 
 static void compare_waits(struct task *task, void *arg)
