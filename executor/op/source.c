@@ -255,6 +255,10 @@ static int next_catalog(struct op *op, uint32_t rows_max, struct batch **out, st
             return err->code;
         struct system_keys keys = {0};
         int rc = wanted_keys(c, &keys, err);
+        if (rc) { /* The filter raises the error of a key again if a row needs its value. */
+            err_clear(err);
+            rc = task_check(op->x->env.task, err);
+        }
         if (rc)
             return rc;
         rc = system_table_scan(op->x->env.view, op->x->env.system, c->plan->table_oid, keys,
