@@ -47,6 +47,8 @@ struct unit {
     struct join_node *tree;
     struct expr **terms; /* The conditions that apply only to `rel`, `again` or `tree`. */
     uint32_t n_terms;
+    /* The head of the list of its parameterized plans during a join order search, or NULL. */
+    struct inner_plan **inner_plans;
     /* The input's lateral references. It must be joined after the relations that they read. */
     struct query_param *params;
     uint32_t n_params;

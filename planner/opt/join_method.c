@@ -422,17 +422,34 @@ static bool repeats_catalog_scan(const struct pnode *n)
     return true;
 }
 
-/* Builds a nested loop join whose inner side is planned with the values of the left row as
- * parameters. Returns NULL if that is impossible or not worthwhile. */
-static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
-                                const struct join_request *ask, double rows)
+/* A parameterized plan for a join input. Many join orders ask for the same one. */
+struct inner_plan {
+    struct inner_plan *next;
+    struct expr **terms; /* The join conditions. */
+    uint32_t n_terms;
+    bool is_short, takes_first;
+    const struct unit *fed; /* NULL if the plan is impossible or not worthwhile. */
+};
+
+static const struct inner_plan *find_inner_plan(const struct unit *r, const struct inner_plan *key)
 {
-    bool is_short = ends_early(l, r, ask);
-    bool takes_first = wants_first_match(l, r, ask);
-    bool is_useful =
-        r->rel ? is_short || may_bound_index(p, r->rel, ask) : may_parameterize(p, l, r, ask);
-    if (ask->type == PLAN_JOIN_FULL || !(is_useful || takes_first))
+    if (!r->inner_plans || !OPTIMIZATION(parameterized_plan_reuse))
         return NULL;
+    for (const struct inner_plan *plan = *r->inner_plans; plan; plan = plan->next) {
+        bool is_same = plan->n_terms == key->n_terms && plan->is_short == key->is_short &&
+                       plan->takes_first == key->takes_first;
+        for (uint32_t i = 0; is_same && i < key->n_terms; i++)
+            is_same = plan->terms[i] == key->terms[i] || expr_equal(plan->terms[i], key->terms[i]);
+        if (is_same)
+            return plan;
+    }
+    return NULL;
+}
+
+/* Returns the value for ask->fed. Unless `is_useful`, only a first-match scan is worthwhile. */
+static const struct unit *plan_inner(struct planner *p, const struct unit *r,
+                                     const struct inner_plan *ask, bool is_useful)
+{
     struct unit fed = {0};
     struct outer_values values = {.p = p, .inner = &r->rels, .fed = &fed};
     struct expr **all = arena_array(p->arena, struct expr *, r->n_terms + ask->n_terms);
@@ -447,13 +464,13 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     p->limit = p->offset = NULL;
     rc = rc        ? rc
          : r->rel  ? plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored)
-         : r->tree ? plan_parameterized_join(p, r->tree, all, n, &fed.node, &ignored)
+         : r->tree ? plan_parameterized_join(p, r->tree, all, n, r->n_terms, &fed.node, &ignored)
                    : plan_parameterized(p, r->again, all, n, &fed.node, &ignored);
     p->limit = limit;
     p->offset = offset;
-    if (!rc && is_short)
+    if (!rc && ask->is_short)
         fed.node->cost = cost_of_part(fed.node, BATCH_ROWS);
-    else if (!rc && takes_first)
+    else if (!rc && ask->takes_first)
         is_useful |= price_first_match(p, fed.node);
     if (rc || !is_useful || repeats_catalog_scan(fed.node) ||
         !OPTIMIZATION_CHOOSES(lookup_join, fed.node->cost + price_marks(p, rows_covered(fed.node)) <
@@ -461,7 +478,31 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
         p->b->n_outer = slots;
         return NULL;
     }
-    struct pnode *join = apply_join(p, l, &fed, NULL, 0, ask->type);
+    return arena_memdup(p->arena, &fed, sizeof fed);
+}
+
+/* Builds a nested loop join whose inner side is planned with the values of the left row as
+ * parameters. Returns NULL if that is impossible or not worthwhile. */
+static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
+                                const struct join_request *ask, double rows)
+{
+    struct inner_plan inner = {.terms = ask->terms,
+                               .n_terms = ask->n_terms,
+                               .is_short = ends_early(l, r, ask),
+                               .takes_first = wants_first_match(l, r, ask)};
+    bool is_useful =
+        r->rel ? inner.is_short || may_bound_index(p, r->rel, ask) : may_parameterize(p, l, r, ask);
+    if (ask->type == PLAN_JOIN_FULL || !(is_useful || inner.takes_first))
+        return NULL;
+    const struct inner_plan *known = find_inner_plan(r, &inner);
+    inner.fed = known ? known->fed : plan_inner(p, r, &inner, is_useful);
+    if (!known && r->inner_plans) {
+        inner.next = *r->inner_plans;
+        *r->inner_plans = arena_memdup(p->arena, &inner, sizeof inner);
+    }
+    if (!inner.fed)
+        return NULL;
+    struct pnode *join = apply_join(p, l, inner.fed, NULL, 0, ask->type);
     join->n_order = l->leads ? join->n_order : 0;
     join->rows = fmin(join->rows, rows);
     node_price(p, join);

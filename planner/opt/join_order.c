@@ -392,6 +392,8 @@ static int order_around(struct planner *p, const struct group *g, uint32_t first
 static int search_orders(struct planner *p, struct group *g, struct unit *out, struct err *err)
 {
     out->node = NULL;
+    for (uint32_t i = 0; g->n_units > 2 && i < g->n_units; i++)
+        g->units[i].inner_plans = arena_new(p->arena, struct inner_plan *);
     int rc =
         g->n_units <= DP_MAX && OPTIMIZATION(join_order_search) ? order_by_dp(p, g, out, err) : 0;
     if (!rc) /* Reranking may have chosen a plan that join_pair did not return. */

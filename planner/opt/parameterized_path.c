@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/catalog/system_table.h"
+#include "planner/opt/node/speculation.h"
 #include "planner/opt/partitioned.h"
 
 /* This bounds planning time, since every candidate join plans all the tables again. */
@@ -142,12 +143,37 @@ static void save_relations(const struct planner *p, const struct join_node *j,
     }
 }
 
-int plan_parameterized_join(struct planner *p, struct join_node *tree, struct expr **terms,
-                            uint32_t n_terms, struct pnode **out, struct err *err)
+static struct expr *hide_outer_value(struct expr *e, void *arena, struct err *err)
 {
+    bool is_outer = (expr_traits(e) & (EXPR_HAS_OUTER | EXPR_HAS_COLUMN)) == EXPR_HAS_OUTER;
+    return is_outer ? expr_new(arena, EXPR_OUTER, e->type, e->typmod, 0) : e;
+}
+
+/* Returns whether `term` can fail because of a column's value. */
+static bool may_fail_for_row(struct planner *p, struct expr *term)
+{
+    struct err ignored;
+    return expr_rewrite(p->arena, term, hide_outer_value, p->arena, &term, &ignored) ||
+           !may_speculate(term);
+}
+
+int plan_parameterized_join(struct planner *p, struct join_node *tree, struct expr **terms,
+                            uint32_t n_terms, uint32_t n_own, struct pnode **out, struct err *err)
+{
+    struct expr **pushed = arena_array(p->arena, struct expr *, n_terms);
+    struct expr **above = arena_array(p->arena, struct expr *, n_terms);
+    uint32_t n_pushed = 0, n_above = 0;
+    for (uint32_t i = 0; i < n_terms; i++) {
+        if (i >= n_own && may_fail_for_row(p, terms[i]))
+            above[n_above++] = terms[i];
+        else
+            pushed[n_pushed++] = terms[i];
+    }
     struct saved_relations *saved = arena_new(p->arena, struct saved_relations);
     save_relations(p, tree, saved);
-    int rc = plan_from(p, tree, terms, n_terms, NULL, 0, out, err);
+    int rc = plan_from(p, tree, pushed, n_pushed, NULL, 0, out, err);
+    if (!rc)
+        *out = node_filter(p, *out, above, n_above);
     for (uint32_t i = 0; i < saved->count; i++) {
         *p->b->rels[saved->rels[i].number] = saved->rels[i];
         p->known[saved->rels[i].number] = saved->known[i];

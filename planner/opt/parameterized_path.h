@@ -22,9 +22,11 @@ int plan_parameterized(struct planner *p, struct rel *rel, struct expr **terms, 
 /* Returns the number of tables that the join `tree` reads, or 0 if it cannot have a parameterized
  * plan. The join must already have been planned once. */
 uint32_t count_parameterized_join(const struct planner *p, const struct join_node *tree);
-/* Plans `tree` again with the conditions `terms`, and leaves its relations unchanged. Returns 0 or
- * an error code. */
+/* Plans `tree` again with the conditions `terms`, and leaves its relations unchanged. The first
+ * `n_own` are those of its ordinary plan. Any other that can fail for a row stays above the join,
+ * which may remove that row. Returns 0 or an error code. */
 int plan_parameterized_join(struct planner *p, struct join_node *tree, struct expr **terms,
-                            uint32_t n_terms, struct pnode **out, struct err *err) MUST_CHECK;
+                            uint32_t n_terms, uint32_t n_own, struct pnode **out,
+                            struct err *err) MUST_CHECK;
 
 #endif

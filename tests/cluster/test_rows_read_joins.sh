@@ -48,6 +48,17 @@ reads 200 '3001' "SELECT id FROM task t WHERE id IN (3, 3001) AND NOT EXISTS (SE
     g ON g.id = x.tag WHERE x.task = t.id)"
 reads 200 '5|4 19000|1' "SELECT a.id, count(b.id) FROM task a LEFT JOIN task b ON b.path @> ARRAY[a.id] WHERE
     a.id IN (5, 19000) GROUP BY 1 ORDER BY 1"
+# The inner join removes the row for which the outer condition fails. PostgreSQL's plan decides
+# whether it does too.
+[ -n "${REFERENCE:-}" ] ||
+    reads 200 't1003 t2006' "SELECT name FROM task t LEFT JOIN (task_tag x JOIN tag g ON g.id = x.tag) ON
+        x.task = t.id + 1 AND 1 / (x.tag - 3009) < t.id WHERE t.id = 1002 ORDER BY 1"
+
+# Each EXISTS is planned with parameters once, not for each join order.
+nine=$(seq -f 'AND EXISTS (SELECT FROM log l JOIN task_tag x ON x.task = l.task JOIN tag g ON g.id = x.tag
+    WHERE l.n = t.id AND g.id > %g)' 9)
+[ -n "${OPTIMIZATIONS:-}${REFERENCE:-}" ] ||
+    reads 600 '1003' "SET LOCAL statement_mem_limit = '48MB'" "SELECT id FROM task t WHERE id IN (4, 1003) $nine"
 
 # ---- Range partitions in the order of their key ----
 
