@@ -71,7 +71,7 @@ int exec_limit_check(struct exec *x, struct err *err)
     uint64_t before_ns = x->limit_clock.ns;
     limit->used_ns +=
         cpu_clock_read(&x->limit_clock, x->env.task, env_mono_ns(x->env.task->env)) - before_ns;
-    if (limit->used_ns < limit->cpu_ns)
+    if (limit->used_ns < limit->cpu_ns && !limit->is_exceeded)
         return 0;
     limit->is_exceeded = true;
     return err_set(err, ERR_QUERY_CANCELED, "%s", message);

@@ -340,7 +340,10 @@ void task_yield_slice(struct task *task)
 
 void task_cancel(struct task *task, enum err_code code, const char *message)
 {
-    if (task->cancel_code)
+    /* compute_over turns a passed deadline into a cancellation. The deadline's owner may clear that
+     * and go on, so it must not hide a real cancellation. */
+    if (task->cancel_code &&
+        !(task->deadline_code && task->cancel_message == task->deadline_message))
         return;
     task->cancel_code = (int)code;
     task->cancel_message = message;

@@ -86,6 +86,10 @@ static void end_body(struct task *task, void *arg)
     while (!compute_check(0, &err)) /* a check without work of its own answers for the tick */
         compute_tick(1000);
     rt_check(err.code == ERR_QUERY_CANCELED);
+    rt_check(compute_over(1000));
+    cancel_it(task, task); /* A passed deadline does not hide a cancellation. */
+    rt_check(task_check(task, &err) && strstr(err.message, "user request"));
+    task_cancel_clear(task);
     task_deadline_set(task, TASK_FOREVER, 0, NULL);
     rt_ok(work(10, &err), &err);
     compute_close(task, false);
