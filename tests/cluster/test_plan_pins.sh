@@ -46,4 +46,9 @@ q "EXPLAIN (UNPIN) $(plain 1)" >/dev/null
 check 'it can be removed' 2 "$(pins)"
 check 'a pin is not a setting or a dependency' '0|0' \
     "$(q 'SELECT (SELECT count(*) FROM pg_db_role_setting), count(*) FROM pg_depend WHERE classid = 9001')"
+for level in 'READ COMMITTED' SERIALIZABLE 'SERIALIZABLE DEFERRABLE'; do
+    read_only() { sql "$(node_url 1)" -c "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL $level READ ONLY" -c "$1" 2>&1 | grep ERROR; }
+    check "a read-only session pins under $level" 3 "$(read_only "EXPLAIN (PIN) $(plain 3)")$(pins)"
+    check 'and unpins' 2 "$(read_only "EXPLAIN (UNPIN) $(plain 3)")$(pins)"
+done
 end_rounds

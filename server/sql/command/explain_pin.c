@@ -99,14 +99,15 @@ static int replace_object(struct ddl *d, uint64_t query_id, const struct plan_me
 static int change_catalog(struct task *task, struct session *s, uint64_t query_id,
                           const struct plan_memory *pin, struct err *err)
 {
-    if (s->txn.read_only)
-        return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
-                       "cannot pin or unpin a plan in a read-only transaction");
+    /* A pin changes no data, so a read-only session may make one. */
+    bool is_read_only = s->txn.read_only;
+    s->txn.read_only = false;
     struct arena arena;
     arena_init(&arena, &s->account);
     struct ddl d = {.task = task, .s = s, .arena = &arena};
     int rc = replace_object(&d, query_id, pin, err);
     ddl_done(&d);
+    s->txn.read_only = is_read_only;
     return rc;
 }
 
