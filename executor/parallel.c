@@ -718,6 +718,8 @@ static void add_actuals(const struct lanes *all, const struct exec_worker *lane)
         to->remote_requests += from->remote_requests;
         if (from->columns_decoded > to->columns_decoded)
             to->columns_decoded = from->columns_decoded;
+        if (from->tablets > to->tablets)
+            to->tablets = from->tablets;
         to->spilled_bytes += from->spilled_bytes;
         if (from->memory_bytes > to->memory_bytes)
             to->memory_bytes = from->memory_bytes;

@@ -185,13 +185,7 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
         if (rc)
             break;
     }
-    struct kv_scan_stats stats;
-    kv_scan_stats_get(scan, &stats);
-    l->op.actual.remote_requests += stats.remote_requests;
-    l->op.actual.network_bytes += stats.remote_bytes;
-    l->op.actual.blocks_read += stats.blocks_read;
-    l->op.actual.blocks_from_disk += stats.blocks_from_disk;
-    l->op.actual.values_decoded += stats.values_decoded;
+    lookup_count_reads(&l->op.actual, scan);
     kv_scan_close(x->env.task, scan);
     return rc;
 }

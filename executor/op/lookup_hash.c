@@ -113,7 +113,7 @@ static const uint32_t *create_table(struct lookup_hash *hash, struct kv_scan_spe
     return positions;
 }
 
-static void count_scan(struct plan_actual *actual, const struct kv_scan *scan)
+void lookup_count_reads(struct plan_actual *actual, const struct kv_scan *scan)
 {
     struct kv_scan_stats stats;
     kv_scan_stats_get(scan, &stats);
@@ -122,6 +122,11 @@ static void count_scan(struct plan_actual *actual, const struct kv_scan *scan)
     actual->blocks_read += stats.blocks_read;
     actual->blocks_from_disk += stats.blocks_from_disk;
     actual->values_decoded += stats.values_decoded;
+    actual->blocks_pruned += stats.blocks_pruned;
+    if (stats.columns_decoded > actual->columns_decoded)
+        actual->columns_decoded = stats.columns_decoded;
+    if (stats.tablets > actual->tablets)
+        actual->tablets = stats.tablets;
 }
 
 static bool fits(const struct join_table *table, uint64_t bytes_max)
@@ -151,7 +156,7 @@ static int read_rows(struct lookup_hash *hash, uint64_t bytes_max, struct err *e
         batch_destroy(b);
         rc = compute_check(10, err);
     }
-    count_scan(&hash->join->actual, scan);
+    lookup_count_reads(&hash->join->actual, scan);
     kv_scan_close(x->env.task, scan);
     return rc;
 }

@@ -34,4 +34,9 @@ MUST_CHECK int lookup_hash_find(const struct lookup_hash *hash, struct batch *ke
 /* Frees the table and starts counting again. */
 void lookup_hash_reset(struct lookup_hash *hash);
 
+struct kv_scan;
+struct plan_actual;
+/* Adds the storage counters of one of a lookup join's scans to `actual`. */
+void lookup_count_reads(struct plan_actual *actual, const struct kv_scan *scan);
+
 #endif
