@@ -2,8 +2,9 @@
  * that chooses the action for each row. */
 #include <string.h>
 
+#include "executor/fragment.h"
 #include "executor/op/scan.h"
-#include "executor/write/lock_recheck.h"
+#include "executor/write/lock_order.h"
 #include "storage/kv_write_many.h"
 
 struct lock_op {
@@ -11,6 +12,7 @@ struct lock_op {
     uint32_t n_rels;
     struct relock *rels;
     const struct plan_lock_rel **plans; /* The plan node of each element of `rels`. */
+    bool keeps_order; /* The rows are sorted, and their locks may have to be waited for. */
     struct program recheck;
     struct program choice; /* For MERGE, the program that chooses a row's action. */
     /* For MERGE, the keys of the target rows that already have an action. */
@@ -51,6 +53,30 @@ static int lock_all(struct lock_op *l, struct batch *rows, bool *live, bool *cha
         rc = l->plans[r]->partition ? lock_partition(l, r, rows, live, changed, err)
                                     : relock_rows(&l->rels[r], rows, live, changed, err);
     return rc ? rc : relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
+}
+
+static int lock_sorted(struct lock_op *l, const struct batch *original, struct batch *rows,
+                       bool *live, bool *changed, struct err *err)
+{
+    struct lock_order *order = lock_order_plan(l->rels, l->plans, l->n_rels, rows);
+    if (!order)
+        return lock_all(l, rows, live, changed, err);
+    int rc = lock_order_run(order, original, live, changed, err);
+    return rc ? rc : relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
+}
+
+/* Returns whether the rows of `op` come from a sort or an ordered scan. */
+static bool is_sorted(const struct exec_plan *plan, const struct plan_op *op)
+{
+    while (op->kind != PLAN_OP_SORT && op->kind != PLAN_OP_MERGE_APPEND) {
+        plan_off below = op->children[0];
+        if (op->kind == PLAN_OP_EXCHANGE)
+            below = fragment_of(plan, (const struct plan_exchange *)op)->root;
+        else if (!op->n_children)
+            return op->kind == PLAN_OP_SCAN && ((const struct plan_scan *)op)->ordered;
+        op = plan_at(&plan->plan, below, struct plan_op);
+    }
+    return true;
 }
 
 /* ---- MERGE ---- */
@@ -145,12 +171,13 @@ static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, str
     if (rc || !in)
         return rc;
     struct batch *rows = batch_slice(op->x, in, 0, batch_count(in));
-    batch_destroy(in);
     bool *live = arena_array(rows->arena, bool, rows->n_rows + 1),
          *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
     memset(live, 1, rows->n_rows);
-    rc = l->choice.exec ? merge_rows(l, rows, live, changed, err)
-                        : lock_all(l, rows, live, changed, err);
+    rc = l->choice.exec   ? merge_rows(l, rows, live, changed, err)
+         : l->keeps_order ? lock_sorted(l, in, rows, live, changed, err)
+                          : lock_all(l, rows, live, changed, err);
+    batch_destroy(in);
     if (rc) {
         batch_destroy(rows);
         return rc;
@@ -180,12 +207,14 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
     const struct plan *bytes = &x->plan->plan;
     const struct plan_col *cols = plan_at(bytes, plan->op.cols, struct plan_col);
     l->op.pure = false;
+    l->keeps_order = is_sorted(x->plan, &plan->op);
     l->n_rels = plan->rels.n;
     l->rels = op_alloc(x, sizeof *l->rels * (l->n_rels + 1));
     l->plans = op_alloc(x, sizeof(struct plan_lock_rel *) * (l->n_rels + 1));
     for (uint32_t i = 0; i < l->n_rels; i++) {
         const struct plan_lock_rel *r = l->plans[i] =
             plan_at(bytes, plan_list_get(bytes, plan->rels, i), struct plan_lock_rel);
+        l->keeps_order &= r->wait == KV_WAIT;
         uint32_t *types = op_alloc(x, sizeof *types * (r->columns.n + 1));
         for (uint32_t c = 0; c < r->columns.n; c++)
             types[c] = cols[plan_list_get(bytes, r->columns, c)].type_oid;

@@ -108,10 +108,12 @@ static int check_key_share_results(const struct relock *l, const struct kv_lock_
 int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed_out,
                 struct err *err)
 {
-    uint32_t n = rows->n_rows, m = 0;
-    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, n + 1);
-    uint32_t *of = arena_array(rows->arena, uint32_t, n + 1);
-    uint8_t *results = arena_array(rows->arena, uint8_t, n + 1);
+    uint32_t n = rows->n_rows, m = 0, live_count = 0;
+    for (uint32_t i = 0; i < n; i++)
+        live_count += live[i];
+    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, live_count + 1);
+    uint32_t *of = arena_array(rows->arena, uint32_t, live_count + 1);
+    uint8_t *results = arena_array(rows->arena, uint8_t, live_count + 1);
     for (uint32_t i = 0; i < n; i++) {
         /* A null key comes from the null-extended side of an outer join. */
         if (!live[i] || vec_is_null(&rows->cols[l->key], i))

@@ -29,5 +29,7 @@ contend 'UPDATE t SET v = v + 1 WHERE id <= 1500' 'UPDATE t SET v = v + 1 WHERE 
 contend 'UPDATE t SET v = v + 1 WHERE kind = 1'
 contend 'SELECT FROM t WHERE id <= 1500 FOR UPDATE'
 contend 'SELECT FROM t WHERE id <= 600 ORDER BY id FOR UPDATE'
+contend 'SELECT FROM t WHERE id <= 12 ORDER BY id FOR UPDATE' \
+    "$(seq -f 'SELECT FROM t WHERE id = %g FOR UPDATE;' 12 | xargs)"
 check 'every update counts' $((24 * 2530)) "$(sql "$URL" -c 'SELECT sum(v) FROM t')"
 end_rounds

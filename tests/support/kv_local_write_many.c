@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "storage/kv_lock_order.h"
+#include "storage/kv_schema.h"
 #include "storage/kv_write_many.h"
 
 bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
@@ -18,6 +19,18 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
 uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard)
 {
     return shard;
+}
+
+uint32_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
+                          const struct bytes_view *key)
+{
+    return kv_lock_rank(kv, schema, kv_schema_shard_of(schema, view_data(key), key->len));
+}
+
+/* This store never waits for a lock. */
+uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns)
+{
+    return 0;
 }
 
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)

@@ -124,6 +124,19 @@ uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t sh
     return kv_group_of(kv, schema, shard);
 }
 
+uint32_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
+                          const struct bytes_view *key)
+{
+    return kv_lock_rank(kv, schema, kv_schema_shard_of(schema, view_data(key), key->len));
+}
+
+uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns)
+{
+    uint64_t previous_ns = txn->options.lock_timeout_ns;
+    txn->options.lock_timeout_ns = timeout_ns;
+    return previous_ns;
+}
+
 static int compare_shares(const void *a, const void *b)
 {
     return (int)((const struct share *)a)->group - (int)((const struct share *)b)->group;

@@ -1,0 +1,191 @@
+/* lock_order.c: divides the locks of a sorted batch into runs, and backs off if one is blocked. */
+#include "executor/write/lock_order.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "storage/kv_lock_order.h"
+
+enum {
+    /* These waits end before a leader reports them to the deadlock detector. */
+    WAIT_NS_FIRST = 20000000,
+    WAIT_NS_MAX = 80000000,
+    EXTRA_RUNS_MAX = 2, /* The order of the rows is preferred if it adds at most this many runs. */
+};
+
+struct row_lock {
+    uint32_t rel, rank, row;
+};
+
+struct lock_order {
+    const struct relock *rels;
+    struct batch *rows;
+    uint32_t count;
+    struct row_lock *by_row, *by_group;
+    bool *live, *changed;
+};
+
+static int compare_by_group(const void *left, const void *right)
+{
+    const struct row_lock *a = left, *b = right;
+    if (a->rel != b->rel)
+        return a->rel < b->rel ? -1 : 1;
+    if (a->rank != b->rank)
+        return a->rank < b->rank ? -1 : 1;
+    return (int)a->row - (int)b->row;
+}
+
+static bool has_row(const struct plan_lock_rel *plan, const struct batch *rows, uint32_t row)
+{
+    const struct vec *oids = &rows->cols[plan->oid];
+    if (plan->partition &&
+        (vec_is_null(oids, row) || ((const int64_t *)oids->data)[row] != plan->partition))
+        return false;
+    return !vec_is_null(&rows->cols[plan->key], row);
+}
+
+static uint32_t find_rank(const struct relock *rel, const struct batch *rows, uint32_t row)
+{
+    if (rel->schema->n_shards < 2)
+        return 0;
+    const struct bytes_view *key = (const struct bytes_view *)rows->cols[rel->key].data + row;
+    return kv_key_lock_rank(rel->x->env.kv, rel->schema, key);
+}
+
+struct lock_order *lock_order_plan(const struct relock *rels,
+                                   const struct plan_lock_rel *const *plans, uint32_t count,
+                                   struct batch *rows)
+{
+    if (rows->n_rows < 2 || (count == 1 && rels->schema->n_shards < 2))
+        return NULL;
+    struct buf list = {0};
+    struct row_lock last = {0};
+    bool is_grouped = true;
+    for (uint32_t row = 0; row < rows->n_rows; row++) {
+        for (uint32_t rel = 0; rel < count; rel++) {
+            if (!has_row(plans[rel], rows, row))
+                continue;
+            struct row_lock lock = {rel, find_rank(&rels[rel], rows, row), row};
+            is_grouped &= compare_by_group(&last, &lock) <= 0;
+            buf_put(&list, &lock, sizeof lock);
+            last = lock;
+        }
+    }
+    struct lock_order *order = is_grouped ? NULL : arena_new(rows->arena, struct lock_order);
+    if (order) {
+        *order = (struct lock_order){.rels = rels,
+                                     .rows = rows,
+                                     .count = (uint32_t)(list.len / sizeof last),
+                                     .by_row = arena_memdup(rows->arena, list.data, list.len),
+                                     .by_group = arena_memdup(rows->arena, list.data, list.len)};
+        qsort(order->by_group, order->count, sizeof last, compare_by_group);
+    }
+    buf_done(&list);
+    return order;
+}
+
+static uint32_t find_run_end(const struct lock_order *order, const struct row_lock *locks,
+                             uint32_t start)
+{
+    uint32_t end = start + 1;
+    while (end < order->count && locks[end].rel == locks[start].rel &&
+           locks[end].rank == locks[start].rank)
+        end++;
+    return end;
+}
+
+static uint32_t count_runs(const struct lock_order *order, const struct row_lock *locks)
+{
+    uint32_t count = 0;
+    for (uint32_t at = 0; at < order->count; at = find_run_end(order, locks, at))
+        count++;
+    return count;
+}
+
+static int lock_run(struct lock_order *order, const struct row_lock *locks, uint32_t start,
+                    struct err *err)
+{
+    bool picked[BATCH_ROWS] = {0};
+    const struct relock *rel = &order->rels[locks[start].rel];
+    uint32_t end = find_run_end(order, locks, start);
+    for (uint32_t i = start; i < end; i++)
+        picked[locks[i].row] = order->live[locks[i].row];
+    if (relock_rows(rel, order->rows, picked, order->changed, err))
+        return err->code;
+    for (uint32_t i = start; i < end; i++)
+        order->live[locks[i].row] = picked[locks[i].row];
+    return compute_check(1 + order->rows->n_rows / 64, err);
+}
+
+/* Locks all runs but the one at *start. On failure, sets *start to the run that has failed. */
+static int lock_other_runs(struct lock_order *order, const struct row_lock *locks, uint32_t *start,
+                           struct err *err)
+{
+    for (uint32_t at = 0; at < order->count; at = find_run_end(order, locks, at)) {
+        if (at != *start && lock_run(order, locks, at, err)) {
+            *start = at;
+            return err->code;
+        }
+    }
+    return 0;
+}
+
+static void restore_row(const struct relock *rel, struct batch *rows, uint32_t row,
+                        const struct batch *original)
+{
+    uint32_t at = batch_row(original, row);
+    struct datum key = vec_datum(&original->cols[rel->key], at);
+    vec_put(&rows->cols[rel->key], row, &key, rows->arena);
+    for (uint32_t c = 0; c < rel->n_columns; c++) {
+        struct datum value = vec_datum(&original->cols[rel->columns[c]], at);
+        vec_put_value(&rows->cols[rel->columns[c]], row, rel->types[c], &value, rows->arena);
+    }
+}
+
+/* Releases the locks of an attempt, and puts back the rows that it has replaced. */
+static int undo_attempt(struct lock_order *order, const struct batch *original, uint32_t savepoint,
+                        struct err *err)
+{
+    const struct exec_env *env = &order->rels->x->env;
+    struct batch *rows = order->rows;
+    if (kv_rollback_to(env->task, env->txn, savepoint, err))
+        return err->code;
+    kv_unlock_since(env->task, env->txn, savepoint);
+    for (const struct row_lock *lock = order->by_row; lock < order->by_row + order->count; lock++)
+        if (order->changed[lock->row])
+            restore_row(&order->rels[lock->rel], rows, lock->row, original);
+    memset(order->live, true, rows->n_rows);
+    memset(order->changed, false, rows->n_rows);
+    return 0;
+}
+
+int lock_order_run(struct lock_order *order, const struct batch *original, bool *live,
+                   bool *changed, struct err *err)
+{
+    struct kv_txn *txn = order->rels->x->env.txn;
+    const struct row_lock *locks = order->by_group;
+    if (count_runs(order, order->by_row) <= count_runs(order, locks) + EXTRA_RUNS_MAX)
+        locks = order->by_row;
+    order->live = live;
+    order->changed = changed;
+    uint32_t start = 0;
+    uint64_t wait_ns = WAIT_NS_FIRST;
+    for (int64_t attempt = 0; attempt < OPTIMIZATION(sorted_lock_attempts); attempt++) {
+        uint32_t savepoint = kv_savepoint(txn);
+        if (lock_run(order, locks, start, err))
+            return err->code;
+        uint64_t timeout_ns = kv_exchange_lock_timeout(txn, wait_ns);
+        int rc = lock_other_runs(order, locks, &start, err);
+        kv_exchange_lock_timeout(txn, timeout_ns);
+        if (rc != ERR_LOCK_NOT_AVAILABLE)
+            return rc;
+        err_clear(err);
+        if (undo_attempt(order, original, savepoint, err))
+            return err->code;
+        wait_ns = wait_ns < WAIT_NS_MAX ? 2 * wait_ns : WAIT_NS_MAX;
+    }
+    start = order->count;
+    return lock_other_runs(order, order->by_row, &start, err);
+}

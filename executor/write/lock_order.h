@@ -1,0 +1,28 @@
+/* lock_order.h: locks sorted rows of several Raft groups, partitions or tables without deadlocks.
+ *
+ * Clients sort rows to lock them in the same order as other transactions do. That order can cost a
+ * request for each row, and UPDATE and DELETE do not follow it, because they go group by group.
+ *
+ * The locks of a batch are therefore divided into runs. A run belongs to one table and one group,
+ * and its rows are sorted, so it agrees with both orders. Only the first run may wait for long. If
+ * a later run is blocked, the batch's locks are released, and the next attempt starts with that
+ * run. The last attempt follows the order of the rows and waits (transactions.md, W7).
+ */
+#ifndef CAIRN_EXECUTOR_WRITE_LOCK_ORDER_H
+#define CAIRN_EXECUTOR_WRITE_LOCK_ORDER_H
+
+#include "executor/write/lock_recheck.h"
+
+struct lock_order;
+
+/* Lists the locks that a dense batch needs in `count` relations. Returns NULL if relock_rows for
+ * one relation after another follows the order of the rows. The result is in the batch's arena. */
+struct lock_order *lock_order_plan(const struct relock *rels,
+                                   const struct plan_lock_rel *const *plans, uint32_t count,
+                                   struct batch *rows);
+/* Has the effect of relock_rows for each relation. All rows must be live and unchanged.
+ * `original` is the batch from whose live rows the dense batch was copied. */
+int lock_order_run(struct lock_order *order, const struct batch *original, bool *live,
+                   bool *changed, struct err *err) MUST_CHECK;
+
+#endif
