@@ -13,6 +13,8 @@ CREATE TABLE parent (id int PRIMARY KEY, code int UNIQUE, a int, b int, tags int
 CREATE TABLE child (id int PRIMARY KEY, body text,
     parent int REFERENCES parent ON DELETE CASCADE ON UPDATE CASCADE) WITH (tablets = 12);
 CREATE TABLE note (id int PRIMARY KEY, parent int REFERENCES parent ON DELETE SET NULL ON UPDATE SET NULL) WITH (tablets = 12);
+CREATE TABLE awake (id int PRIMARY KEY, v int) WITH (tablets = 12);
+INSERT INTO awake SELECT generate_series(1, 24), 0;
 CREATE INDEX ON parent (a);
 CREATE INDEX ON parent (b);
 CREATE INDEX ON parent USING gin (tags);
@@ -32,20 +34,27 @@ eventually is_spread
 FEW="ANY ('{$(seq -s , 1 7 280)}')" MANY="ANY ('{$(seq -s , 1 7 1400)}')"
 
 trips() { sql "$URL" -c BEGIN -c "EXPLAIN ANALYZE $1" -c ROLLBACK | sed -n 's/^Round Trips: //p'; }
-# takes LIMIT NAME STATEMENT. Reads go to the leaders while a replica lags or a commit is being
-# resolved, so the best of several runs counts.
+# A replica serves a snapshot only below its leader's read limit, which heartbeats keep 250 ms ahead
+# (transactions.md, R6 and F10). A group without log entries stops its heartbeats after five seconds,
+# and the next statement reads at the leader. These commits keep every group awake.
+wake_groups() { seq -f 'UPDATE awake SET v = v + 1 WHERE id = %g;' 24 | sql "$URL"; }
+# takes LIMIT NAME STATEMENT. An overloaded machine can still delay a heartbeat by 250 ms or a replica
+# by 100 ms (F4). That allows two retries, which the test runner counts.
 takes() {
-    for _ in $(seq 20); do
+    for attempt in 1 2 3; do
+        [ "$attempt" = 1 ] || record_retry "$2 took $count round trips"
+        wake_groups
         count=$(trips "$3")
         [ "$count" -le "$1" ] && break
-        sleep 0.1
     done
     [ "$count" -le "$1" ]
     round_is "$2 takes $count round trips, and the limit is $1" $?
 }
 takes 1 'a lookup of many keys' "SELECT * FROM parent WHERE id = $FEW"
 takes 1 'a join through indexes' 'SELECT body, b FROM parent p JOIN child ON parent = p.id WHERE a IN (1, 2, 3)'
+trips "SELECT children(id) FROM parent WHERE id = $FEW" >/dev/null # The first run takes one more.
 takes 1 'a STABLE function' "SELECT children(id) FROM parent WHERE id = $FEW"
+takes 3 'a sorted FOR UPDATE' "SELECT FROM parent WHERE id = $FEW ORDER BY id FOR UPDATE"
 takes 3 'FOR UPDATE' "SELECT FROM parent WHERE id = $FEW FOR UPDATE"
 for keys in "$FEW" "$MANY"; do
     takes 4 'an UPDATE' "UPDATE parent SET b = -b, tags = tags || 0, more = NULL WHERE id = $keys"
@@ -56,6 +65,8 @@ for keys in "$FEW" "$MANY"; do
 done
 takes 4 'an UPDATE without an index' "UPDATE child SET body = '' WHERE body LIKE '%00'"
 
+check 'a lookup counts its tablets' 'tablets=12' "$(sql "$URL" -c 'EXPLAIN ANALYZE SELECT body FROM child WHERE parent < 40' \
+    | grep -A 3 Lookup | grep -o -m 1 'tablets=[0-9]*')"
 check 'the rows that cascades leave' '3920 1960 160 160' "$(sql "$URL" -c "DELETE FROM parent WHERE id = $FEW" \
     -c 'SELECT count(*) FROM child' -c 'SELECT count(parent) FROM note' \
     -c "UPDATE parent SET id = -id, tags = '{0}' WHERE id = $MANY" -c 'SET enable_seqscan = off' \
