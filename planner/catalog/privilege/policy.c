@@ -60,7 +60,7 @@ struct renaming {
     struct arena *arena;
     const struct cat_object *table;
     const struct ast_alias *then;
-    const char *name; /* The name to print for the table. */
+    const char *spare; /* The new alias of other relations that have the table's current name. */
 };
 
 static int find_relation(struct ast_node *node, void *name)
@@ -81,6 +81,14 @@ static const char *current_column_name(const struct renaming *r, const char *col
     return column;
 }
 
+/* Returns the two fields of `relation.column` or `relation.*`, or NULL for any other node. */
+static struct ast_list *fields_qualified_by(struct ast_node *node, const char *relation)
+{
+    struct ast_list *fields = ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    return ast_count(fields) == 2 && strcmp(ast_string_at(fields, 0), relation) == 0 ? fields
+                                                                                     : NULL;
+}
+
 static int rename_column(struct ast_node *node, void *arg)
 {
     const struct renaming *r = arg;
@@ -89,22 +97,114 @@ static int rename_column(struct ast_node *node, void *arg)
     for (uint32_t i = 0; i < ast_count(from); i++)
         if (ast_walk(from->items[i], r->arena, find_relation, (void *)r->then->name))
             return 1; /* Skip this subquery, in which the name refers to another relation. */
-    struct ast_column_ref *ref = ast_is(column_ref, node) ? ast_to(column_ref, node) : NULL;
-    if (ref && ast_count(ref->fields) == 2 && ast_is(string, ref->fields->items[1]) &&
-        strcmp(ast_string_at(ref->fields, 0), r->then->name) == 0)
-        ref->fields =
-            ast_name_list(r->arena, r->name, current_column_name(r, ast_string_at(ref->fields, 1)));
+    struct ast_list *fields = fields_qualified_by(node, r->then->name);
+    if (!fields)
+        return 0;
+    fields->items[0] = ast_new_string(r->arena, r->table->name);
+    if (ast_is(string, fields->items[1]))
+        fields->items[1] =
+            ast_new_string(r->arena, current_column_name(r, ast_string_at(fields, 1)));
     return 0;
 }
 
-static void follow_renames(const struct cat_object *table, const struct ast_select_stmt *select,
+/* Gives the spare alias to the relations of subqueries that would hide the policy's table. */
+static int rename_rival(struct ast_node *node, void *arg)
+{
+    const struct renaming *r = arg;
+    struct ast_list *fields = fields_qualified_by(node, r->table->name);
+    if (fields)
+        fields->items[0] = ast_new_string(r->arena, r->spare);
+    if (ast_is(locking_clause, node)) {
+        const struct ast_list *locked = ast_to(locking_clause, node)->relations;
+        for (uint32_t i = 0; i < ast_count(locked); i++)
+            if (find_relation(locked->items[i], (void *)r->table->name))
+                ast_to(range_var, locked->items[i])->name = r->spare;
+        return 1;
+    }
+    if (!find_relation(node, (void *)r->table->name))
+        return 0;
+    struct ast_alias *alias = ast_is(alias, node) ? ast_to(alias, node) : ast_new(r->arena, alias);
+    alias->name = r->spare;
+    if (ast_is(range_var, node))
+        ast_to(range_var, node)->alias = alias;
+    return 0;
+}
+
+/* A canonical tree qualifies all columns except output names and those that a join merges. Any
+ * other bare name is a whole row, which must be written as `name.*` to follow a renaming. */
+struct whole_rows {
+    struct arena *arena;
+    const char *name;
+};
+
+static bool is_bare_name(const struct ast_node *node, const char *name)
+{
+    const struct ast_list *fields =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    return ast_count(fields) == 1 && ast_is(string, fields->items[0]) &&
+           strcmp(ast_string_at(fields, 0), name) == 0;
+}
+
+static int find_bare_column(struct ast_node *node, void *name)
+{
+    const struct ast_join_expr *join = ast_is(join_expr, node) ? ast_to(join_expr, node) : NULL;
+    for (uint32_t i = 0; join && i < ast_count(join->using_columns); i++)
+        if (strcmp(ast_string_at(join->using_columns, i), name) == 0)
+            return -1;
+    bool is_sort_key = ast_is(sort_by, node) && is_bare_name(ast_to(sort_by, node)->expr, name);
+    return is_sort_key || (join && join->natural) ? -1 : 0;
+}
+
+/* Wraps a whole row in COALESCE, for places where `name.*` would expand to its columns. */
+static void keep_whole(const struct whole_rows *w, struct ast_node **item)
+{
+    if (!is_bare_name(*item, w->name))
+        return;
+    struct ast_coalesce_expr *call = ast_new(w->arena, coalesce_expr);
+    call->args = ast_list_add(w->arena, NULL, *item);
+    *item = &call->node;
+}
+
+static int add_star(struct ast_node *node, void *arg)
+{
+    const struct whole_rows *w = arg;
+    struct ast_res_target *target = ast_is(res_target, node) ? ast_to(res_target, node) : NULL;
+    if (target && is_bare_name(target->val, w->name)) {
+        target->name = target->name ? target->name : w->name;
+        keep_whole(w, &target->val);
+    }
+    for (uint32_t i = 0; ast_is(row_expr, node) && i < ast_count(ast_to(row_expr, node)->args); i++)
+        keep_whole(w, &ast_to(row_expr, node)->args->items[i]);
+    if (is_bare_name(node, w->name)) {
+        struct ast_column_ref *ref = ast_to(column_ref, node);
+        ref->fields = ast_list_add(w->arena, ref->fields, ast_new(w->arena, star));
+    }
+    return 0;
+}
+
+static void qualify_whole_rows(struct shown_tree tree, const char *name, struct arena *arena)
+{
+    if (tree.is_canonical && !ast_walk(tree.root, arena, find_bare_column, (void *)name))
+        ast_walk(tree.root, arena, add_star, &(struct whole_rows){arena, name});
+}
+
+static void follow_renames(const struct cat_object *table, struct shown_tree tree,
                            struct arena *arena)
 {
+    const struct ast_select_stmt *select = ast_to(select_stmt, tree.root);
     struct renaming r = {arena, table, ast_to(range_var, select->from->items[0])->alias, NULL};
     if (!table || !r.then)
         return;
-    bool is_taken = ast_walk(select->where, arena, find_relation, (void *)table->name);
-    r.name = is_taken ? r.then->name : table->name;
+    if (strcmp(r.then->name, table->name) != 0) {
+        qualify_whole_rows(tree, r.then->name, arena);
+        qualify_whole_rows(tree, table->name, arena);
+        uint32_t number = 0;
+        do
+            r.spare = arena_printf(arena, "other_%u", ++number);
+        while (strcmp(r.spare, table->name) == 0 || strcmp(r.spare, r.then->name) == 0 ||
+               ast_walk(select->where, arena, find_relation, (void *)r.spare));
+        ast_walk(select->where, arena, rename_rival, &r);
+    }
     ast_walk(select->where, arena, rename_column, &r);
 }
 
@@ -119,7 +219,7 @@ int policy_condition_sql(const struct catalog_view *v, uint32_t table_oid, const
     if (!ast_count(select->from)) /* pg_get_expr can be given the RETURN body of a function. */
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "input is a query rather than an expression");
-    follow_renames(table && table->relation ? table : NULL, select, arena);
+    follow_renames(table && table->relation ? table : NULL, tree, arena);
     ast_walk(select->where, arena, shorten_name, arena);
     tree.root = select->where;
     *sql = bound_print(arena, tree, is_pretty);
