@@ -214,7 +214,7 @@ static int run_set(struct task *task, struct utility_run *u,
 {
     struct session *s = u->s;
     int rc = 0;
-    if (stmt->is_local && s->txn.block != TXN_BLOCK && !s->routine_depth)
+    if (stmt->is_local && s->txn.block == TXN_NONE && !s->routine_depth)
         session_notice(s, "WARNING", ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "SET LOCAL can only be used in transaction blocks");
     switch (stmt->kind) {
@@ -232,7 +232,8 @@ static int run_set(struct task *task, struct utility_run *u,
         if (strcasecmp(stmt->name, "TRANSACTION SNAPSHOT") == 0)
             return session_import_snapshot(s->task, s,
                                            ast_to(a_const, stmt->args->items[0])->text, err);
-        if (strcasecmp(stmt->name, "TRANSACTION") == 0 && s->txn.block != TXN_BLOCK)
+        if (strcasecmp(stmt->name, "TRANSACTION") == 0 && s->txn.block == TXN_NONE &&
+            !s->routine_depth)
             session_notice(s, "WARNING", ERR_NO_ACTIVE_SQL_TRANSACTION,
                            "SET TRANSACTION can only be used in transaction blocks");
         rc = txn_set_modes(s, stmt->args, strcasecmp(stmt->name, "TRANSACTION") != 0, err);
