@@ -65,19 +65,30 @@ int backup_link_handshake(struct backup_link *l, struct err *err)
     return 0;
 }
 
-static int connect_next(struct backup_link *l, struct err *err)
+/* Connects to the next node. If the handshake fails, its error is also copied to `refusal`. */
+static int connect_next(struct backup_link *l, struct err *refusal, struct err *err)
 {
     backup_env_disconnect(l);
     l->awaits = false;
     l->conn = l->connect(l->ctx, l->turn++ % l->n_nodes);
-    return backup_env_call(l, err) ? err->code : backup_link_handshake(l, err);
+    if (backup_env_call(l, err))
+        return err->code;
+    int rc = backup_link_handshake(l, err);
+    if (rc)
+        *refusal = *err;
+    return rc;
 }
 
 int backup_link_connect(struct backup_link *l, struct err *err)
 {
+    struct err refusal = {0};
     int rc = err_set(err, ERR_CONNECTION_FAILURE, "no node has reported its SQL address");
     for (size_t i = 0; i < l->n_nodes && backup_link_may_retry(rc); i++)
-        rc = connect_next(l, err);
+        rc = connect_next(l, &refusal, err);
+    if (rc != ERR_CONNECTION_FAILURE || refusal.code != rc)
+        return rc;
+    /* A node that is down must not hide that another one now belongs to a different cluster. */
+    *err = refusal;
     return rc;
 }
 

@@ -19,6 +19,10 @@ check 'not while others are up' '1 1' "$ended $(logged 1 'node 2 of this cluster
 start_node 1
 sql "$(node_url 2)" -c 'CREATE TABLE kept WITH (tablets = 3) AS SELECT generate_series(1, 1000) i'
 eventually status status
+"$BUILD/cairnctl" backup archive "$DIR/backup" --pace 100 --url "$(node_http 2)" >"$DIR/archive" 2>&1 &
+archive=$!
+STARTED="$STARTED $archive"
+eventually grep 'whole as of' "$DIR/archive"
 start_load
 next_write "$(date +%s%N)" >/dev/null
 # Keep a transaction block open until the file `begun` is removed.
@@ -48,6 +52,10 @@ eventually status status
 check 'its rows' 500500 "$(sql "$(node_url 1)" -c 'SELECT sum(i) FROM kept')"
 sql "$(node_url 1)" -c 'UPDATE tally SET n = 7' -c 'DELETE FROM spread' -c 'DELETE FROM acked'
 check 'no lock is left' 0 $?
+eventually grep 'waiting for the cluster: .* another cluster' "$DIR/archive"
+kill "$archive"
+wait "$archive"
+check 'an archive does not follow into the new cluster' 1 $?
 
 start_node 2
 wait "$(node_pid 2)"
