@@ -52,7 +52,7 @@ check 'a raised 42501 is marked' '1 0' "$(entries '"raised":true') $(entries for
 
 ask 1 'BEGIN; LOCK TABLE vault; COMMIT'
 check 'LOCK TABLE' 1 "$(entries '"command":"LOCK TABLE","objects":."public.vault"')"
-ask 1 "SELECT lo_from_bytea(77, 'x'); SELECT lo_get(77); SELECT lo_open(77, 131072); SELECT lo_unlink(77)" >/dev/null
+ask 1 "SELECT lo_from_bytea(77, 'x'); SELECT lo_get(77); SELECT pg_describe_object(2613, 77, 0), pg_identify_object(2613, 77, 0); SELECT lo_open(77, 131072); SELECT lo_unlink(77)" >/dev/null
 check 'large objects' '3 1' "$(entries '"write".*"large object 77"') $(entries '"read".*"lo_get".*"large object 77"')"
 at 1 backup create "$DIR/backup" --pace 100 >/dev/null
 check 'a backup' 1 "$(entries '"login":"cairn".*"command":"BACKUP"')"

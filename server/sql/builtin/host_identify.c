@@ -13,13 +13,12 @@ static int identify(struct host_answer *a, struct object_identity *id, struct er
         return err->code;
     if (address.class_oid != CLASS_LARGE_OBJECT)
         return 0;
-    /* Reading no bytes tells whether the large object exists. */
     struct session *s = a->host->session;
-    struct datum bytes, args[] = {a->args[1], datum_i64(0), {.kind = PHYS_INT32}};
-    int rc = s->above->large_call(s->task, s, HOST_LO_GET_PART, args, a->arena, &bytes, err);
+    int rc =
+        s->above->large_call(s->task, s, HOST_PG_IDENTIFY_OBJECT, &a->args[1], a->arena, NULL, err);
     if (rc == ERR_UNDEFINED_OBJECT)
         *id = (struct object_identity){.type = id->type};
-    return rc == ERR_UNDEFINED_OBJECT || rc == ERR_INSUFFICIENT_PRIVILEGE ? 0 : rc;
+    return rc == ERR_UNDEFINED_OBJECT ? 0 : rc;
 }
 
 int host_identify_object(struct host_answer *a, struct err *err)

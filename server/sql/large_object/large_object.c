@@ -311,6 +311,8 @@ static int run_call(void *arg)
         return open_object(c);
     case HOST_LO_UNLINK:
         return unlink_object(c);
+    case HOST_PG_IDENTIFY_OBJECT:
+        return large_store_find(&c->object, false, &(uint32_t){0}, c->err);
     case HOST_LO_GET:
     case HOST_LO_GET_PART:
         return get_bytes(c);

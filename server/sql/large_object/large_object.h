@@ -10,7 +10,8 @@
 #include "server/sql/session/session.h"
 
 /* Runs one of the functions from HOST_LO_CREAT to HOST_LO_PUT. No argument may be null. A bytea
- * result is allocated in the arena. */
+ * result is allocated in the arena. HOST_PG_IDENTIFY_OBJECT only checks that the object
+ * args[0] exists, without a result, privileges or an audit record. */
 int large_object_call(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err) MUST_CHECK;
