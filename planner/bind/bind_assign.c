@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "planner/bind/bound_write.h"
 #include "types/type/array.h"
 #include "types/type/shape_assign.h"
 
@@ -95,6 +96,8 @@ static int take_step(struct binder *b, const struct cat_column *whole, const str
     else
         rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                      "row expansion via \"*\" is not supported here");
+    if (!rc && bind_stores(b) && ast_is(string, node))
+        bound_write_field(b, whole->type_oid, node);
     return rc ? bind_error(b, node, err) : 0;
 }
 

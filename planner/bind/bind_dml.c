@@ -36,6 +36,17 @@ int bind_stored(struct binder *b, const struct cat_object *table, uint32_t rel, 
     const char *casts = bind_enter_stored(b, NULL);
     struct query q = {0};
     struct scope s = {.query = &q, .clause = CLAUSE_SELECT};
+    struct rel row;
+    struct scope_rel own = {.rel = &row, .visible = true};
+    if (table && bind_rel(b, rel)) {
+        row = *bind_rel(b, rel);
+        row.access = NULL; /* A constraint needs no privileges. */
+        row.nullable = false;
+        /* Cluster version 12 stored a whole row as the name of its table. */
+        own.alias = strstr(bound, stored_name_row) ? stored_name_row : table->name;
+        s.rels = &own;
+        s.n_rels = 1;
+    }
     rc = bind_expr(b, &s, tree, out, err);
     bind_leave_stored(b, casts);
     b->bound_table = table_before;

@@ -9,6 +9,7 @@
 #include "planner/bind/bind_trace.h"
 #include "planner/bind/bind_type.h"
 #include "planner/bind/bind_value.h"
+#include "planner/bind/bind_variable.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
@@ -719,9 +720,10 @@ static int bind_indirection(struct binder *b, struct scope *s, const struct ast_
         }
         if (ast_is(string, step)) {
             const char *name = stored_tree_column_name(b->view, ast_to(string, step)->text);
-            if (bind_stores(b) && !bind_is_row_made(e))
-                bound_write_field(b, e->type, step);
+            const struct expr *row = e;
             rc = bind_record_field(b, e, name, &a->node, &e, err);
+            if (rc == 0 && bind_stores(b) && !(bind_is_row_made(row) && e->op == EXPR_COLUMN))
+                bound_write_field(b, row->type, step);
             if (rc == 0 && i == 0 && bind_stores(b))
                 column = scope_column_name(b, s, e);
             continue;
@@ -827,6 +829,16 @@ static int bind_row(struct binder *b, struct scope *s, const struct ast_row_expr
     return rc;
 }
 
+/* Returns true if t.name can be a call. It is never a cast, and stored text has the ordinary form
+ * of the calls of built-in functions. */
+static bool may_be_call(struct binder *b, const char *name)
+{
+    uint32_t first;
+    return bind_find_routines(b, NULL, name) ||
+           (!b->view_depth && func_find(name, strlen(name), &first) &&
+            !type_by_name(name, strlen(name)));
+}
+
 /* t.f, where t has no such column, is f(t). */
 static int bind_column(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
                        struct expr **out, struct err *err)
@@ -834,12 +846,16 @@ static int bind_column(struct binder *b, struct scope *s, const struct ast_colum
     int rc = bind_name(b, s, ref, out, err);
     uint32_t n = ast_count(ref->fields);
     if (rc != ERR_UNDEFINED_COLUMN || n < 2 || !ast_is(string, ref->fields->items[n - 1]) ||
-        !bind_find_routines(b, NULL, ast_string_at(ref->fields, n - 1)))
+        !may_be_call(b, ast_string_at(ref->fields, n - 1)))
         return rc;
     struct ast_func_call *call = ast_new(b->arena, func_call);
     struct ast_column_ref *row = arena_memdup(b->arena, ref, sizeof *ref);
     struct err why;
-    row->fields = ast_list_add(b->arena, NULL, ref->fields->items[n - 2]);
+    row->fields = NULL;
+    for (uint32_t i = 0; i < n - 1; i++)
+        row->fields = ast_list_add(b->arena, row->fields, ref->fields->items[i]);
+    if (!bind_is_variable(b, row)) /* A column may have the name of the table. */
+        row->fields = ast_list_add(b->arena, row->fields, ast_new(b->arena, star));
     call->name = ast_name_list(b->arena, NULL, ast_string_at(ref->fields, n - 1));
     call->args = ast_list_add(b->arena, NULL, row);
     if (bind_call(b, s, call, out, &why))

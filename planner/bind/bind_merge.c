@@ -67,7 +67,8 @@ static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, 
         return rc;
     m->source = m->both;
     m->source.level = &m->both;
-    if (scope_add_rel(b, &m->both, m->target, true, err)) {
+    if (scope_find_rel(&m->both, NULL, m->target->alias) ||
+        scope_add_rel(b, &m->both, m->target, true, err)) {
         err_set(err, ERR_DUPLICATE_ALIAS, "name \"%s\" specified more than once", m->target->alias);
         return err_detail(err, "The name is used both as MERGE target table and data source.");
     }

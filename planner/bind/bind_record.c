@@ -238,7 +238,11 @@ int bind_record_field(struct binder *b, struct expr *e, const char *name, const 
     struct target *fields;
     uint32_t n = type_is_record(e->type) ? bind_record_fields(b, e, &fields) : 0;
     for (uint32_t i = 0; i < n; i++) {
-        const char *own = bind_field_name(b, &fields[i]);
+        const struct expr *value = fields[i].expr;
+        const struct rel *rel = value->op == EXPR_COLUMN ? bind_rel(b, value->rel) : NULL;
+        /* A row of another type can be made of a table's columns too. */
+        bool is_of_table = rel && rel->object && cat_object_type(rel->object) == e->type;
+        const char *own = is_of_table ? bind_field_name(b, &fields[i]) : fields[i].name;
         if (own && strcmp(own, name) == 0) {
             *out = expr_clone(b->arena, fields[i].expr);
             return 0;

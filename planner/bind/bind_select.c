@@ -108,9 +108,13 @@ int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
                     name_fields(b, s, *targets + first, *n - first);
         } else {
             struct target t = {0};
+            const char *field = ast_is(a_indirection, item->val) ? ast_output_name(item) : NULL;
             rc = bind_expr(b, s, item->val, &t.expr, err);
             if (rc == 0 && !s->keep_unknown)
                 rc = coerce_unknown_text(b, t.expr, &t.expr, err);
+            /* A field may be stored as the column that it was made of. */
+            if (field && bind_stores(b) && strcmp(field, ast_output_name(item)) != 0)
+                ((struct ast_res_target *)item)->name = field;
             t.name = ast_output_name(item);
             *targets = bind_grow(b, *targets, *n, &cap, sizeof **targets);
             (*targets)[(*n)++] = t;

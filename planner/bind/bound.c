@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cluster_version.h"
 #include "base/utf8.h"
 #include "parser/ast_print.h"
 #include "parser/output_name.h"
@@ -16,6 +17,7 @@
 #include "planner/bind/bind_inline.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/bound_alias.h"
 #include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
@@ -95,12 +97,19 @@ static int mark_node(struct ast_node *node, void *arg)
         return 0;
     struct ast_column_ref *ref = ast_to(column_ref, node);
     uint32_t n = ast_count(ref->fields);
-    if (ast_is(star, ref->fields->items[n - 1]))
+    struct ast_list *row = ast_name_list(a->arena, NULL, stored_name_row);
+    if (ast_is(star, ref->fields->items[n - 1])) {
+        ref->fields = ast_list_add(a->arena, row, ref->fields->items[n - 1]);
         return 0;
-    const struct cat_column *c =
-        cat_column_named(a->table->relation, ast_string_at(ref->fields, n - 1));
+    }
+    const char *name = ast_string_at(ref->fields, n - 1);
+    const struct cat_column *c = cat_column_named(a->table->relation, name);
     if (c)
         ref->fields = ast_name_list(a->arena, NULL, stored_name_of_column(a->arena, c->attnum));
+    else if (strcmp(name, a->table->name) == 0)
+        ref->fields = row;
+    else
+        ref->fields = ast_name_list(a->arena, NULL, name);
     return 0;
 }
 
@@ -194,7 +203,8 @@ static int join_casts(struct ast_node *node, void *arg)
     if (!ast_is(type_cast, node) || !ast_is(type_cast, cast->arg))
         return 0;
     const struct ast_type_cast *inner = ast_to(type_cast, cast->arg);
-    if (inner->node.start != inner->arg->start || inner->node.end != inner->arg->end)
+    if (!ast_is(a_const, inner->arg) || inner->node.start != inner->arg->start ||
+        inner->node.end != inner->arg->end)
         return 0;
     /* Under the name of a domain, only the inner cast shows that the constant is an OID. */
     const char *name = ast_string_at(inner->type->names, 0);
@@ -337,6 +347,23 @@ int bind_domain_expr(const struct planner_options *options, const struct ast_nod
     return bind_make_bound(&b, expr, NULL, bound, err);
 }
 
+/* Only a check constraint can refer to the whole row of its table. */
+static int check_whole_row(const struct binder *b, enum clause clause, struct err *err)
+{
+    if (clause == CLAUSE_GENERATED) {
+        err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                "cannot use whole-row variable in column generation expression");
+        return err_detail(err, "This would cause the generated column to depend on its own value.");
+    }
+    if (clause != CLAUSE_CHECK)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "a whole-row reference in an index or a partition key is not supported");
+    if (b->opt->newest)
+        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "a check constraint on",
+                           "a whole row");
+    return 0;
+}
+
 int bind_table_expr(const struct planner_options *options, const struct ast_node *expr,
                     const struct cat_object *table, uint32_t type, const char *what,
                     struct arena *arena, const char **bound, struct expr **tree, struct err *err)
@@ -375,7 +402,9 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
         return bind_error(&b, expr, err);
     }
     *tree = e;
-    return bind_make_bound(&b, expr, table, bound, err);
+    if (bind_make_bound(&b, expr, table, bound, err))
+        return err->code;
+    return stored_text_has(*bound, STORED_ROW, 0, 0) ? check_whole_row(&b, s.clause, err) : 0;
 }
 
 /* ---- views ---- */
@@ -419,9 +448,14 @@ static void pin_table(struct arena *arena, struct ast_range_var *var, const stru
 static const char *spell_column(const struct binder *b, const struct rel *rel, const char *name)
 {
     int32_t attnum = 0;
-    for (uint32_t i = 0; rel->object && i < rel->n_visible; i++)
-        if (strcmp(rel->columns[i].name, name) == 0)
-            attnum = rel->columns[i].attnum;
+    for (uint32_t i = 0; i < rel->n_visible; i++) {
+        if (strcmp(rel->columns[i].name, name) != 0)
+            continue;
+        const struct cat_object *type = bound_write_result_type(b, rel, i);
+        if (type)
+            return bound_write_column(b, type, name);
+        attnum = rel->object ? rel->columns[i].attnum : 0;
+    }
     if (!attnum || rel->object->relation->system)
         return name;
     /* A view that is written to is among the refs too, but its alias lists no columns. */
@@ -438,8 +472,12 @@ static void write_names(const struct binder *b)
         struct ast_list *fields = n->ref->fields;
         if (!n->rel)
             continue;
-        const char *name = spell_column(b, n->rel, ast_string_at(fields, fields->count - 1));
-        *fields = *ast_name_list(b->arena, n->table, name);
+        struct ast_node *last = fields->items[fields->count - 1];
+        if (ast_is(star, last))
+            *fields = *ast_list_add(b->arena, ast_name_list(b->arena, NULL, n->table), last);
+        else
+            *fields = *ast_name_list(b->arena, n->table,
+                                     spell_column(b, n->rel, ast_to(string, last)->text));
     }
 }
 
@@ -475,6 +513,7 @@ static void keep_output_names(const struct ast_list *pairs)
 int bind_make_bound_query(const struct binder *b, const struct ast_node *query, const char **bound,
                           struct err *err)
 {
+    bound_alias_assign(b, query);
     bound_write_targets(b, (struct ast_node *)query);
     for (uint32_t i = 0; i < b->n_refs; i++) {
         const struct cat_object *obj = b->refs[i].object;

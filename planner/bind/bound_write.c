@@ -26,11 +26,29 @@ const char *bound_write_column(const struct binder *b, const struct cat_object *
     return stored_name_of_target_column(b->arena, target->oid, column->attnum);
 }
 
-void bound_write_field(struct binder *b, uint32_t type, const struct ast_node *name)
+static const struct cat_object *find_row_type(const struct binder *b, uint32_t type)
 {
     const struct cat_object *row =
         type_is_named_row(type) ? catalog_view_object(b->view, user_type_object(type)) : NULL;
-    if (!row || !row->relation || row->relation->system)
+    return row && row->relation && !row->relation->system ? row : NULL;
+}
+
+const struct cat_object *bound_write_result_type(const struct binder *b, const struct rel *rel,
+                                                 uint32_t at)
+{
+    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    /* A column without an alias shares the string of its name with the target. */
+    if (!q || at >= q->n_targets || rel->columns[at].name != q->targets[at].name || !q->from ||
+        !q->from->is_leaf || bind_rel(b, q->from->rel)->kind != REL_FUNCTION)
+        return NULL;
+    const struct expr *field = q->targets[at].expr;
+    return field->op == EXPR_FIELD ? find_row_type(b, field->args[0]->type) : NULL;
+}
+
+void bound_write_field(struct binder *b, uint32_t type, const struct ast_node *name)
+{
+    const struct cat_object *row = find_row_type(b, type);
+    if (!row)
         return;
     const char *marker = bound_write_column(b, row, ast_to(string, name)->text);
     b->replaced = ast_list_add(b->arena, b->replaced, (void *)name);

@@ -14,5 +14,9 @@ const char *bound_write_column(const struct binder *b, const struct cat_object *
 void bound_write_field(struct binder *b, uint32_t type, const struct ast_node *name);
 /* Replaces the names of all targets in a bound tree, and of the columns that they assign. */
 void bound_write_targets(const struct binder *b, struct ast_node *tree);
+/* If `rel` is a function in FROM, and its column `at` takes its name from a field of a composite
+ * type or table, returns that type's object. Otherwise returns NULL. */
+const struct cat_object *bound_write_result_type(const struct binder *b, const struct rel *rel,
+                                                 uint32_t at);
 
 #endif

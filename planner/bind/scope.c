@@ -6,19 +6,33 @@
 #include "planner/bind/bind_variable.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/bound_alias.h"
+#include "planner/bind/bound_write.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
+#include "planner/catalog/deparse/bound_sql.h"
+#include "planner/catalog/stored_tree.h"
 #include "planner/catalog/system_table.h"
 #include "types/func/builtin_version.h"
 #include "types/stored/stored_name.h"
 #include "types/type/module/tid.h"
 
+/* Returns true for a table or view without an alias, which shares the string of its name. */
+static bool has_own_name(const struct rel *rel)
+{
+    return rel->object && rel->alias == rel->object->name;
+}
+
 int scope_add_rel(struct binder *b, struct scope *s, struct rel *rel, bool columns, struct err *err)
 {
     for (uint32_t i = 0; rel->alias && i < s->n_rels; i++) {
-        if (s->rels[i].alias && strcmp(s->rels[i].alias, rel->alias) == 0)
+        const struct rel *other = s->rels[i].rel;
+        if (!s->rels[i].alias || strcmp(s->rels[i].alias, rel->alias) != 0)
+            continue;
+        if (!has_own_name(rel) || !has_own_name(other) || rel->object->oid == other->object->oid)
             return err_set(err, ERR_DUPLICATE_ALIAS, "table name \"%s\" specified more than once",
                            rel->alias);
+        bound_alias_request(b, rel);
     }
     s->rels = bind_grow(b, s->rels, s->n_rels, &s->cap_rels, sizeof *s->rels);
     s->rels[s->n_rels++] = (struct scope_rel){.rel = rel, .alias = rel->alias, .visible = true};
@@ -44,27 +58,50 @@ struct scope_rel *scope_find_rel(struct scope *s, const char *schema, const char
     return NULL;
 }
 
-static bool is_relation(const struct scope_rel *r, const struct cat_object *relation)
+static struct scope_rel *find_table(struct scope *s, uint32_t oid, const char *name)
 {
-    return r && relation && r->rel->object->oid == relation->oid;
+    for (uint32_t i = 0; i < s->n_rels; i++) {
+        struct scope_rel *r = &s->rels[i];
+        if (r->visible && r->alias && r->rel->object && r->rel->object->oid == oid &&
+            strcmp(r->alias, name) == 0)
+            return r;
+    }
+    return NULL;
+}
+
+/* Returns true if the level also has a table of that name from another schema. */
+static bool shares_name(const struct scope *level, const struct scope_rel *r)
+{
+    for (uint32_t i = 0; has_own_name(r->rel) && i < level->n_rels; i++) {
+        const struct scope_rel *other = &level->rels[i];
+        if (other != r && other->visible && other->alias && strcmp(other->alias, r->alias) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int report_ambiguous_table(struct binder *b, const char *name, const struct ast_node *at,
+                                  struct err *err)
+{
+    err_set(err, ERR_AMBIGUOUS_ALIAS, "table reference \"%s\" is ambiguous", name);
+    return bind_error(b, at, err);
 }
 
 /* Not a table of that name in another schema; but a stored query's may have moved to one. */
 static struct scope_rel *find_meant(const struct binder *b, struct scope *level, const char *schema,
                                     const char *name)
 {
-    if (stored_name_is_marker(schema)) {
-        struct scope_rel *r = scope_find_rel(level, NULL, name);
-        return r && r->rel->object && r->rel->object->oid == stored_name_oid(schema) ? r : NULL;
-    }
+    if (stored_name_is_marker(schema))
+        return find_table(level, stored_name_oid(schema), name);
     struct scope_rel *r = scope_find_rel(level, schema, name);
-    const struct cat_object *meant =
-        r && schema ? catalog_view_relation(b->view, schema, name) : NULL;
-    if (!r || !schema || is_relation(r, meant))
+    if (!r || !schema)
         return r;
-    for (struct scope *up = level->parent; up; up = up->parent)
-        if (is_relation(scope_find_rel(up, schema, name), meant))
-            return NULL;
+    const struct cat_object *meant = catalog_view_relation(b->view, schema, name);
+    for (struct scope *up = level; meant && up; up = up->parent) {
+        struct scope_rel *exact = find_table(up, meant->oid, name);
+        if (exact)
+            return up == level ? exact : NULL;
+    }
     return b->view_depth ? r : NULL;
 }
 
@@ -252,12 +289,15 @@ static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, str
 }
 
 /* The name by which s finds the relation of its own or an outer level; NULL: none. */
-static const char *find_alias(struct scope *s, struct scope *owner, const struct rel *rel)
+static const char *find_alias(const struct binder *b, struct scope *s, struct scope *owner,
+                              const struct rel *rel)
 {
     const struct scope_rel *own = NULL;
     for (uint32_t i = 0; rel && i < owner->n_rels && !own; i++)
         if (owner->rels[i].rel == rel && owner->rels[i].visible && owner->rels[i].alias)
             own = &owner->rels[i];
+    if (own && bound_alias_is_requested(b, rel))
+        return own->alias; /* bound_alias_assign replaces it. */
     for (struct scope *level = s; own; level = level->parent) {
         const struct scope_rel *first = scope_find_rel(level, NULL, own->alias);
         if (first || level == owner)
@@ -270,7 +310,7 @@ static const char *find_alias(struct scope *s, struct scope *owner, const struct
 static void note_name(struct binder *b, struct scope *s, struct scope *owner, const struct rel *rel,
                       const struct ast_node *ref)
 {
-    const char *table = bind_stores(b) ? find_alias(s, owner, rel) : NULL;
+    const char *table = bind_stores(b) ? find_alias(b, s, owner, rel) : NULL;
     if (!table)
         return;
     b->names = bind_grow(b, b->names, b->n_names, &b->cap_names, sizeof *b->names);
@@ -288,10 +328,12 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
             continue;
         if (blocked && !r->rel->is_rule_row)
             return scope_no_table(b, s, schema, table, at, err);
+        if (!schema && shares_name(level, r))
+            return report_ambiguous_table(b, table, at, err);
         if (r->lateral_only)
             return report_lateral(b, table, at, err);
         bool again;
-        int i = find_in_rel(r->rel, column, &again);
+        int i = find_in_rel(r->rel, stored_tree_column_name(b->view, column), &again);
         if (again)
             return report_ambiguous(b, column, at, err);
         if (i < 0 && r->rel->kind == REL_TABLE && strcmp(column, "tableoid") == 0) {
@@ -319,18 +361,55 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
     return scope_no_table(b, s, schema, table, at, err);
 }
 
-static bool find_whole(struct binder *b, struct scope *s, const char *schema, const char *name,
-                       struct expr **out)
+/* Returns true if the scope sees columns that stored text does not list, and that can be added or
+ * renamed: those of a statement's target, and the fields of a function's result. */
+static bool may_gain_columns(const struct binder *b, const struct scope *s)
 {
-    bool blocked = false;
-    for (struct scope *level = s; level; blocked = level->is_barrier, level = level->parent) {
-        struct scope_rel *r = find_meant(b, level, schema, name);
-        if (r && !r->lateral_only && (!blocked || r->rel->is_rule_row)) {
-            *out = scope_outer(b, s, level, bind_whole_row(b, r->rel));
+    for (; s; s = s->parent) {
+        if (s->n_columns && s->query && s->query->command != PLAN_SELECT)
             return true;
-        }
+        for (uint32_t i = 0; i < s->n_rels; i++)
+            if (bound_write_result_type(b, s->rels[i].rel, 0))
+                return true;
     }
     return false;
+}
+
+/* Stores the whole row t as t.*::type, which no column can hide and no list expands. */
+static void note_whole(struct binder *b, struct scope *s, struct scope *owner,
+                       const struct scope_rel *r, const struct ast_node *at, uint32_t type)
+{
+    struct ast_column_ref *star = ast_new(b->arena, column_ref);
+    struct ast_type_cast *cast = ast_new(b->arena, type_cast);
+    star->fields =
+        ast_list_add(b->arena, ast_name_list(b->arena, NULL, r->alias), ast_new(b->arena, star));
+    cast->arg = &star->node;
+    cast->type = bound_type_name(b->arena, type);
+    note_name(b, s, owner, r->rel, &star->node);
+    b->replaced = ast_list_add(b->arena, ast_list_add(b->arena, b->replaced, (void *)at), cast);
+}
+
+/* Binds t, t.* or s.t.* as a whole row. */
+static int find_whole(struct binder *b, struct scope *s, const char *schema, const char *name,
+                      const struct ast_node *at, struct expr **out, struct err *err)
+{
+    bool blocked = false, is_bare = ast_to(column_ref, at)->fields->count == 1;
+    for (struct scope *level = s; level; blocked = level->is_barrier, level = level->parent) {
+        struct scope_rel *r = find_meant(b, level, schema, name);
+        if (!r || r->lateral_only || (blocked && !r->rel->is_rule_row))
+            continue;
+        if (!schema && shares_name(level, r))
+            return report_ambiguous_table(b, name, at, err);
+        *out = scope_outer(b, s, level, bind_whole_row(b, r->rel));
+        if (is_bare && bind_stores(b) &&
+            (may_gain_columns(b, s) || bound_alias_is_requested(b, r->rel)))
+            note_whole(b, s, level, r, at, (*out)->type);
+        return 0;
+    }
+    if (is_bare)
+        return scope_no_column(b, s, NULL, name, at, err);
+    err_set(err, ERR_UNDEFINED_TABLE, "missing FROM-clause entry for table \"%s\"", name);
+    return bind_error(b, at, err);
 }
 
 /* 1 found, 0 not here, -1 ambiguous. */
@@ -430,9 +509,7 @@ static int find_unqualified(struct binder *b, struct scope *s, const char *name,
     }
     if (is_system_column(name) && strcmp(name, "xmin") != 0 && s->n_rels)
         return report_system_column(b, name, at, err);
-    if (find_whole(b, s, NULL, name, out))
-        return 0;
-    return scope_no_column(b, s, NULL, name, at, err);
+    return find_whole(b, s, NULL, name, at, out, err);
 }
 
 /* A numbered column of the stored object's own table. */
@@ -461,23 +538,30 @@ static int find_star(struct binder *b, struct scope *s, const struct ast_column_
     }
     const char *table = ast_string_at(ref->fields, n - 2),
                *schema = n > 2 ? ast_string_at(ref->fields, n - 3) : NULL;
-    if (find_whole(b, s, schema, table, out))
-        return 0;
-    err_set(err, ERR_UNDEFINED_TABLE, "missing FROM-clause entry for table \"%s\"", table);
-    return bind_error(b, &ref->node, err);
+    return find_whole(b, s, schema, table, &ref->node, out, err);
 }
 
 /* Takes the schema out of a name that will be stored, because a schema can be renamed. If a nearer
  * relation has the same alias, the marker of the table takes the schema's place. */
-static void remove_schema(struct binder *b, struct scope *s, struct ast_list *fields)
+static void remove_schema(struct binder *b, struct scope *s, const struct ast_column_ref *ref)
 {
+    struct ast_list *fields = ref->fields;
     uint32_t n = fields->count;
-    const char *schema = ast_string_at(fields, n - 3), *table = ast_string_at(fields, n - 2);
+    const char *schema = n > 2 ? ast_string_at(fields, n - 3) : NULL;
+    const char *table = ast_string_at(fields, n - 2);
     for (struct scope *level = s; level; level = level->parent) {
         const struct scope_rel *r = find_meant(b, level, schema, table);
         if (!r)
             continue;
-        const char *marker = find_alias(s, level, r->rel)
+        /* The tree may be bound again, so such a name changes only when the text is written. */
+        if (bound_alias_is_requested(b, r->rel) ||
+            (shares_name(level, r) && find_alias(b, s, level, r->rel))) {
+            note_name(b, s, level, r->rel, &ref->node);
+            return;
+        }
+        if (!schema)
+            return;
+        const char *marker = find_alias(b, s, level, r->rel)
                                  ? NULL
                                  : stored_name_of_object(b->arena, r->rel->object->oid);
         if (!marker || !b->opt->has_older_nodes)
@@ -513,8 +597,8 @@ int scope_find_column(struct binder *b, struct scope *s, const struct ast_column
                             ast_string_at(ref->fields, n - 2), ast_string_at(ref->fields, n - 1),
                             at, out, err);
     }
-    if (rc == 0 && n > 2 && bind_stores(b))
-        remove_schema(b, s, ref->fields);
+    if (rc == 0 && n > 1 && bind_stores(b))
+        remove_schema(b, s, ref);
     if (rc == 0)
         (*out)->position = (int32_t)at->at + 1;
     return rc;
@@ -531,7 +615,7 @@ static void add_star_target(struct binder *b, const struct scope_column *c, stru
 struct ast_node *scope_column_name(struct binder *b, struct scope *s, const struct expr *column)
 {
     struct rel *rel = column->op == EXPR_COLUMN ? bind_rel(b, column->rel) : NULL;
-    const char *alias = rel ? find_alias(s, s, rel) : NULL;
+    const char *alias = rel ? find_alias(b, s, s, rel) : NULL;
     bool again;
     if (!alias || column->index >= rel->n_visible ||
         find_in_rel(rel, rel->columns[column->index].name, &again) < 0 || again)
@@ -560,15 +644,14 @@ struct ast_list *scope_star_columns(struct binder *b, struct scope *s,
 {
     uint32_t parts = ast_count(ref->fields);
     const char *table = parts > 1 ? ast_string_at(ref->fields, parts - 2) : NULL;
-    const struct scope_rel *r = table ? scope_find_rel(s, NULL, table) : NULL;
+    const char *schema = parts > 2 ? ast_string_at(ref->fields, parts - 3) : NULL;
+    const struct scope_rel *r = table ? find_meant(b, s, schema, table) : NULL;
     struct ast_list *columns = NULL;
-    if (parts > 2 && !find_meant(b, s, ast_string_at(ref->fields, parts - 3), table))
-        return NULL;
     for (uint32_t i = 0; i < (r ? count_starred(r->rel) : table ? 0 : s->n_columns); i++) {
         const struct scope_column *c = r ? NULL : &s->columns[i];
         struct rel *rel = r ? r->rel : c->rel;
         const char *name = r ? rel->columns[i].name : c->name;
-        const char *alias = find_alias(s, s, rel);
+        const char *alias = find_alias(b, s, s, rel);
         bool again;
         if (c && !is_starred(c))
             continue;
@@ -605,10 +688,12 @@ int scope_expand_star(struct binder *b, struct scope *s, const struct ast_column
             continue;
         if (blocked && !r->rel->is_rule_row)
             return scope_no_table(b, s, schema, table, &ref->node, err);
+        if (!schema && shares_name(level, r))
+            return report_ambiguous_table(b, table, &ref->node, err);
         if (r->lateral_only)
             return report_lateral(b, table, &ref->node, err);
-        if (schema && bind_stores(b))
-            remove_schema(b, s, ref->fields);
+        if (bind_stores(b))
+            remove_schema(b, s, ref);
         bind_access_read_whole(b, r->rel);
         for (uint32_t i = 0; i < count_starred(r->rel); i++) {
             struct expr *e = scope_outer(b, s, level, rel_column_expr(b, r->rel, i));

@@ -33,6 +33,7 @@ struct view_ref {
     struct ast_range_var *var;
     const struct cat_object *object;
     const struct rel *rel;
+    bool needs_alias; /* See bound_alias.h. */
 };
 
 /* Starts to read a stored text, which sees neither the variables nor the casts of the statement.

@@ -7,6 +7,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/text_search.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/extension.h"
@@ -45,6 +46,7 @@ static int reformat(struct canonical *c, struct ast_a_const *constant, uint32_t 
     if (!rc && !has_read_now)
         constant->text = arena_strdup(c->arena, buf_text(&text));
     buf_done(&text);
+    constant->text = search_qualify_constant(c->reader, type, constant->text, c->arena);
     return rc;
 }
 

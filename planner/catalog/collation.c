@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/search_path.h"
 #include "types/func/func.h"
 #include "types/stored/stored_name.h"
 #include "types/type/scalar/text.h"
@@ -155,7 +156,9 @@ int collation_find(const struct catalog_view *v, const char *schema, const char 
 
 const char *collation_qualifier(const struct catalog_view *v, const struct collation *c)
 {
-    return !c->object || collation_named(v, NULL, c->name) == c->oid
+    if (!c->object)
+        return search_path_hides(v, CLASS_COLLATION, c->name) ? "pg_catalog" : NULL;
+    return collation_named(v, NULL, c->name) == c->oid
                ? NULL
                : catalog_view_namespace_name(v, c->namespace_oid);
 }

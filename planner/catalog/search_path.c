@@ -24,6 +24,14 @@ uint32_t search_path_ahead(const struct catalog_view *v)
     return count_before(v, OID_PG_CATALOG);
 }
 
+bool search_path_hides(const struct catalog_view *v, uint32_t class_oid, const char *name)
+{
+    for (uint32_t i = search_path_ahead(v); i-- > 0;)
+        if (catalog_view_named(v, class_oid, v->search_path[i], name))
+            return true;
+    return false;
+}
+
 static bool has_routine(const struct catalog_view *v, uint32_t n_schemas, const char *name)
 {
     for (uint32_t i = 0; i < n_schemas; i++)

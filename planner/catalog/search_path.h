@@ -15,6 +15,8 @@
 bool search_path_precedes(const struct catalog_view *v, uint32_t schema, uint32_t built_in);
 /* Returns the number of schemas on the search path that precede pg_catalog. */
 uint32_t search_path_ahead(const struct catalog_view *v);
+/* Returns true if a schema that precedes pg_catalog has an object of that class and name. */
+bool search_path_hides(const struct catalog_view *v, uint32_t class_oid, const char *name);
 /* Returns true if a schema that precedes pg_catalog has a function or operator called `name`, with
  * any argument types. */
 bool search_path_hides_routine(const struct catalog_view *v, const char *name);

@@ -9,6 +9,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/object_class.h"
+#include "planner/catalog/search_path.h"
 #include "types/search/dictionary.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
@@ -84,6 +85,15 @@ bool search_put_name(const struct catalog_view *v, uint32_t class_oid, uint32_t 
     }
     text_quote_ident(name, strlen(name), out);
     return true;
+}
+
+const char *search_qualify_constant(const struct catalog_view *v, uint32_t type, const char *text,
+                                    struct arena *arena)
+{
+    uint32_t class_oid = search_class_of(type);
+    bool is_hidden = class_oid && search_named(v, class_oid, "pg_catalog", text) &&
+                     search_path_hides(v, class_oid, text);
+    return is_hidden ? arena_printf(arena, "pg_catalog.%s", text) : text;
 }
 
 /* ---- configurations ---- */

@@ -37,6 +37,10 @@ const char *search_name(const struct catalog_view *v, uint32_t class_oid, uint32
  * if it does not exist. */
 bool search_put_name(const struct catalog_view *v, uint32_t class_oid, uint32_t oid,
                      struct buf *out);
+/* Returns the text of a constant of any type. It is qualified if it names a built-in configuration
+ * or dictionary, and a schema that precedes pg_catalog has one of the same name. */
+const char *search_qualify_constant(const struct catalog_view *v, uint32_t type, const char *text,
+                                    struct arena *arena);
 
 /* The mapping of a configuration: the list of dictionaries for each token type. */
 struct search_map {

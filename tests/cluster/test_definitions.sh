@@ -25,13 +25,18 @@ play() {
 }
 
 sql "$SOURCE" -c 'CREATE ROLE reader' && sql "$CAIRN" -c 'CREATE ROLE reader' || exit 1
-# A client can type a list of casts, whose entries must be as valid as those of CREATE CAST.
-with_casts() { printf '%s\n' "SELECT U&\"\\0001k\"('$1', 15::text)" | run "$CAIRN" cairn; }
-check 'a listed cast' f "$(with_casts '23,25,2089e;')"
-check 'a listed function with another result' 'ERROR:  42846' "$(with_casts '23,25,1397e;')"
-check 'a listed function that needs the cast itself' 'ERROR:  42883' "$(with_casts '23,25,870i;')"
-check 'a listed aggregate' 15 "$(with_casts '23,25,2116e;')"
-check 'a truncated list' 15 "$(with_casts '23,25,')"
+# PostgreSQL accepts names that have the form of a marker, but Cairn reserves them.
+while read -r statement; do
+    check "$statement" 'ERROR:  42939' "$(printf '%s\n' "$statement" | run "$CAIRN" cairn | head -n 1)"
+done <<'SQL'
+SELECT U&"\0001k"('23,25,2089e;', 15::text)
+SELECT U&"\0001k"('23,25,1397e;', 15::text) \gdesc
+CREATE TABLE u&"!00011259" UESCAPE '!' (a int)
+SELECT * FROM pg_class c (U&"\00021:a")
+CREATE FUNCTION marked() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM U&"\00011259"'
+DO 'BEGIN PERFORM FROM U&"\00011259"; END'
+DO $$ BEGIN EXECUTE format('TABLE %I', chr(1) || 1259); END $$
+SQL
 check 'the sources that spell a marker' types/stored "$(grep -rlE --include='*.[ch]' '\\(x0|00)[12]' parser planner executor server/sql types | xargs -n 1 dirname | sort -u)"
 
 check 'a template keeps a text that equals an OID' t "$(run "$CAIRN" cairn <<'SQL'

@@ -15,6 +15,7 @@
  *     \x01<oid>            also the constraint of an ON CONFLICT clause, and a table in place of
  *                          the schema of a column name, where another table has the same alias
  *     \x01f                the routine that the body belongs to, as the qualifier of a parameter
+ *     \x01r                the table of a check constraint, in a reference to its whole row
  *     \x01k                the list of casts (stored_text.h)
  */
 #ifndef CAIRN_TYPES_STORED_STORED_NAME_H
@@ -26,10 +27,13 @@
 #include "base/arena.h"
 #include "base/buf.h"
 
-extern const char stored_name_value[], stored_name_routine[], stored_name_casts[];
+extern const char stored_name_value[], stored_name_routine[], stored_name_casts[],
+    stored_name_row[];
 
 /* Returns true if the name is a marker other than an alias entry. `name` may be NULL. */
 bool stored_name_is_marker(const char *name);
+/* Returns true if the name has the form of any marker, so that a user's SQL must not contain it. */
+bool stored_name_is_reserved(const char *name);
 
 const char *stored_name_of_object(struct arena *arena, uint32_t oid);
 /* Returns the object's marker in double quotes, for use in SQL text. */

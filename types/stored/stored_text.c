@@ -53,9 +53,11 @@ static bool read_marker(struct stored_ref *ref)
         ref->kind = ref->oid ? STORED_TARGET_COLUMN : STORED_COLUMN;
     else if (follows(ref->text, ref->start, "CONSTRAINT "))
         ref->kind = STORED_CONSTRAINT;
+    else if (skip(name, stored_name_row))
+        ref->kind = STORED_ROW;
     else
         ref->kind = ref->oid ? STORED_OBJECT : STORED_VALUE;
-    return ref->oid || ref->attnum || skip(name, stored_name_value);
+    return ref->oid || ref->attnum || ref->kind == STORED_ROW || skip(name, stored_name_value);
 }
 
 /* Sets ref->kind if the string is cast to an OID alias type, or to an array of one. */

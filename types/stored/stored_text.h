@@ -30,6 +30,7 @@ enum stored_kind {
     STORED_CONSTRAINT,        /* The constraint of an ON CONFLICT clause. */
     STORED_VALUE,             /* VALUE in the check constraint of a domain. */
     STORED_ROLE_CONSTANT,     /* A regrole constant, which does not prevent DROP ROLE. */
+    STORED_ROW,               /* The whole row of the expression's own table. */
 };
 
 struct stored_ref {

@@ -423,6 +423,7 @@ static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast
         !read_now && !type_out(&env, oid, &value, &text, &ignored))
         c->text = arena_strdup(a->arena, buf_text(&text));
     buf_done(&text);
+    c->text = search_qualify_constant(a->view, oid, c->text, a->arena);
 }
 
 /* Qualifies a function or operator name with pg_catalog if the reader's search path would hide it.
@@ -485,7 +486,7 @@ static void name_collation(struct unmark_args *a, struct ast_collate_clause *cla
 {
     const char *mark = ast_string_at(clause->name, 0);
     struct collation c;
-    if (stored_name_is_marker(mark) &&
+    if ((stored_name_is_marker(mark) || (a->view->env && clause->name->count == 1)) &&
         collation_get(a->view, collation_named(a->view, NULL, mark), &c))
         clause->name = ast_name_list(a->arena, collation_qualifier(a->view, &c),
                                      arena_strdup(a->arena, c.name));
@@ -595,6 +596,33 @@ static int unmark_node(struct ast_node *node, void *arg)
     return 0;
 }
 
+static bool is_own_row(const struct ast_node *node)
+{
+    const struct ast_list *path =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    return path && ast_is(string, path->items[0]) &&
+           strcmp(ast_string_at(path, 0), stored_name_row) == 0;
+}
+
+/* Writes the whole row in a check constraint as t.*, with a cast where ROW would expand that. */
+static int name_own_row(struct ast_node *node, void *arg)
+{
+    const struct unmark_args *a = arg;
+    struct ast_list *items = ast_is(row_expr, node) ? ast_to(row_expr, node)->args : NULL;
+    for (uint32_t i = 0; i < ast_count(items); i++) {
+        if (!is_own_row(items->items[i]) || ast_to(column_ref, items->items[i])->fields->count > 1)
+            continue;
+        struct ast_type_cast *cast = ast_new(a->arena, type_cast);
+        cast->arg = items->items[i];
+        cast->type = bound_type_name(a->arena, cat_object_type(a->table));
+        items->items[i] = &cast->node;
+    }
+    if (is_own_row(node))
+        ast_to(column_ref, node)->fields = ast_list_add(
+            a->arena, ast_name_list(a->arena, NULL, a->table->name), ast_new(a->arena, star));
+    return 0;
+}
+
 static const char *spell_value(void *ctx, struct stored_ref *ref)
 {
     return ref->kind == STORED_VALUE ? "VALUE" : NULL;
@@ -678,6 +706,8 @@ int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t o
         tree.root = stored_tree_remove_casts(arena, tree.root, &casts);
     else if (!is_query)
         tree.root = bound_keep_casts(view, arena, tree.root, "");
+    if (!is_query && args.table)
+        ast_walk(tree.root, arena, name_own_row, &args);
     if (text != bound)
         ast_walk(tree.root, arena, shorten_outputs, NULL);
     if (view->analyzer && canonicalize(&args, casts, &tree, err))

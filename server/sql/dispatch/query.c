@@ -16,6 +16,7 @@
 #include "server/sql/portal/portal_measure.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/audit.h"
+#include "server/sql/session/reserved_name.h"
 #include "storage/kv_write_many.h"
 #include "types/charset/charset.h"
 #include "types/type/scalar/text.h"
@@ -136,6 +137,8 @@ static int run_parsed(struct task *task, struct session *s, struct prepared *who
 {
     struct parse_result result;
     int rc = statement_parse(task, s, &whole->arena, whole->whole, whole->whole_len, &result, err);
+    if (!rc)
+        rc = reserved_name_check(task, s, whole->whole, whole->whole_len, err);
     if (rc)
         return rc;
     if (result.count > 1 && s->forward && forward_note_command(s, NULL, err))
@@ -337,6 +340,8 @@ int session_parse(struct task *task, struct session *s, const char *name, const 
     struct prepared *p =
         s->txn.block == TXN_FAILED ? NULL : prepared_known(s, text, len, types, n_types, name);
     bool known = p != NULL;
+    if (!known && reserved_name_check(task, s, text, len, err))
+        return err->code;
     if (!known) {
         p = prepared_create(s, name);
         p->whole = arena_strndup(&p->arena, text, len);

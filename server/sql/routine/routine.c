@@ -12,6 +12,7 @@
 #include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/stored_tree.h"
 #include "server/sql/routine/embedded_sql.h"
+#include "server/sql/session/reserved_name.h"
 #include "server/sql/session/session_role.h"
 #include "types/stored/stored_name.h"
 
@@ -121,6 +122,8 @@ static int read_body(struct session *s, struct routine *r, const char *source, s
             return err->code;
         describe_head(r, &head);
         r->label = routine_identity(&s->view, r->object, &r->arena);
+    } else if (reserved_name_check_body(s, source, err)) {
+        return err->code;
     }
     bool computes = compute_open(s->task);
     int rc = (r->in_sql ? pl_parse_sql : pl_parse)(source, strlen(source), &head, &r->arena, &r->pl,

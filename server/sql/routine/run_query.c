@@ -7,6 +7,7 @@
 #include "planner/bind/bind_dml.h"
 #include "server/sql/routine/embedded_sql.h"
 #include "server/sql/routine/extra_checks.h"
+#include "server/sql/session/reserved_name.h"
 
 /* ---- rows ---- */
 
@@ -445,6 +446,8 @@ static int read_dynamic(struct frame *f, const struct pl_query *query, struct dy
         d->values[d->n++] = compute_copy_datum(&value.datum, &d->arena);
     }
     int rc = statement_parse(f->task, f->s, &d->arena, d->text, strlen(d->text), &d->parsed, err);
+    if (!rc)
+        rc = reserved_name_check(f->task, f->s, d->text, strlen(d->text), err);
     if (rc) {
         err->position = 0;
         context_add(err, "SQL statement \"%s\"", d->text);

@@ -116,7 +116,7 @@ void ddl_index_set_form(struct cat_index *x)
 /* ---- expressions ---- */
 
 /* A callback for ast_walk. It sets the flag *arg if it finds a reference that binding did not
- * resolve to an ordinary column, which means a system column or the whole row. */
+ * resolve to an ordinary column, which means a system column. */
 static int find_other_name(struct ast_node *node, void *arg)
 {
     const struct ast_list *fields =

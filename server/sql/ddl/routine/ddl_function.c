@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
+#include "server/sql/session/reserved_name.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "types/stored/stored_text.h"
@@ -297,7 +298,7 @@ static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
                        f->language == LANGUAGE_SQL ? "sql" : "plpgsql");
     if (as) {
         f->source = arena_strdup(routine->arena, ast_string_at(ast_to(node_list, as)->items, 0));
-        return 0;
+        return reserved_name_check_body(d->s, f->source, err);
     }
     if (f->language != LANGUAGE_SQL)
         return refuse(err, "inline SQL function body only valid for language SQL");

@@ -302,6 +302,8 @@ static int add_check(struct ddl *d, struct cat_object *table, const struct ast_c
     struct column_use use = {.table = table};
     ast_walk(c->expr, d->arena, note_column, &use);
     const char *column = use.n == 1 ? use.name : NULL; /* before binding marks the names */
+    if (column && strcmp(column, table->name) == 0 && !cat_column_named(table->relation, column))
+        column = NULL; /* It is the whole row. */
     struct expr *tree;
     const char *bound;
     uint32_t oid;

@@ -21,12 +21,12 @@ static const struct user_label *find_label(const struct cat_object *obj, const c
 
 static int check_label(const char *name, struct err *err)
 {
-    if (strlen(name) <= LABEL_BYTES_MAX && !stored_name_is_marker(name))
+    bool is_reserved = stored_name_read_label(name, strlen(name), &(int64_t){0});
+    if (strlen(name) <= LABEL_BYTES_MAX && !is_reserved)
         return 0;
     err_set(err, ERR_INVALID_NAME, "invalid enum label \"%s\"", name);
-    return stored_name_is_marker(name)
-               ? err_detail(err, "Labels cannot begin with U+0001.")
-               : err_detail(err, "Labels must be %d bytes or less.", LABEL_BYTES_MAX);
+    return is_reserved ? err_detail(err, "Labels cannot consist of U+0001 and a number.")
+                       : err_detail(err, "Labels must be %d bytes or less.", LABEL_BYTES_MAX);
 }
 
 static int refuse_many(struct err *err)
