@@ -76,6 +76,8 @@ static bool read_test(struct planner *p, const struct pnode *scan, const struct 
     if (!b->column || !b->value || b->each || (b->loose && !is_time(b->column->type)) ||
         b->collation)
         return false;
+    if (b->column->attnum < 0) /* The scan computes system columns and the row's key. */
+        return false;
     *out = (struct ptest){.op = ops[b->op], .value = tested_value(p, b), .written = b->value};
     return out->value && phys_column(scan->rel->object->relation, scan->index, b->column->attnum,
                                      &out->column_id);
