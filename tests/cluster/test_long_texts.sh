@@ -3,7 +3,7 @@
 # PostgreSQL does. The script also checks HTTP, the log, the clients and the remaining limits.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/postgres_source.sh"
-SETTINGS="log_user_data = on"
+export SETTINGS="log_user_data = on"
 start_cluster "$1"
 start_postgres 'fsync = off'
 wait_healthy

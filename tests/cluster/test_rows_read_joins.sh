@@ -1,5 +1,6 @@
 #!/bin/sh
 # Checks the number of rows read by nested joins, pages, partitions and tables with policies.
+# shellcheck disable=SC2154 # rows_read.sh sets url and sharded.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/rows_read.sh"
 

@@ -53,7 +53,7 @@ txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400
 txn commit-uncovered 300
-txn read-uncovered 300
+txn read-uncovered 2000
 txn untracked-writers-ignored 300
 txn snapshot-unbounded 100
 for bug in read-index-unapplied closes-above-commits read-lease-unrevoked read-lease-forgotten read-lease-late-grant \

@@ -21,7 +21,7 @@ static double price(uint16_t kind, struct live_state state)
 static void test_only_shortages_and_changes_cost(void **state)
 {
     struct live_state roomy = {1e9, 1e9}, cold = {1e7, 1e9}, tight = {1e9, 1e7};
-    for (uint16_t kind = 0; kind < PLAN_OP_COUNT; kind++)
+    for (int kind = 0; kind < PLAN_OP_COUNT; kind++)
         assert_true(price(kind, roomy) == 0);
     assert_true(price(PLAN_OP_SCAN, cold) > 0);
     assert_true(price(PLAN_OP_LOOKUP_JOIN, cold) > 5 * price(PLAN_OP_SCAN, cold));
