@@ -191,8 +191,3 @@ void metric_print_labelled(struct buf *out, const char *name, const char *help,
     }
     buf_printf(out, "\"} %.17g\n", value);
 }
-
-const char *metric_name(enum metric which)
-{
-    return infos[which].name;
-}

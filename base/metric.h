@@ -88,6 +88,5 @@ void metric_print(struct buf *out, const char *name, const char *help, enum metr
 void metric_print_labelled(struct buf *out, const char *name, const char *help,
                            enum metric_kind kind, const char *label, const char *label_value,
                            double value);
-const char *metric_name(enum metric which);
 
 #endif

@@ -129,17 +129,3 @@ void keys_canon(struct exec *x, struct batch *b, const uint32_t *cols, const uin
         vec_flatten(&out[k], NULL, live, arena);
     }
 }
-
-int batch_list_fill(struct batch_list *s, struct op *child, const char *what, struct err *err)
-{
-    for (;;) {
-        struct batch *b;
-        int rc = op_next(child, BATCH_ROWS, &b, err);
-        if (rc || !b)
-            return rc;
-        rc = batch_list_add(child->x, s, b, what, err);
-        batch_destroy(b);
-        if (rc)
-            return rc;
-    }
-}

@@ -238,8 +238,6 @@ struct batch_list {
 int batch_list_add(struct exec *x, struct batch_list *s, const struct batch *b, const char *what,
                    struct err *err);
 void batch_list_clear(struct batch_list *s);
-/* Everything a child gives. */
-int batch_list_fill(struct batch_list *s, struct op *child, const char *what, struct err *err);
 
 /* ---- spools (CTEs) ---- */
 struct spool {

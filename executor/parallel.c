@@ -202,14 +202,6 @@ static void grant_memory(struct lanes *all, struct exec_worker *lane, uint64_t s
     lane->grant_bytes = (wanted < share / 8 ? wanted : share / 8) + 1;
 }
 
-uint64_t parallel_bytes(const struct lanes *lanes)
-{
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < lanes->n; i++)
-        bytes += lanes->lanes[i]->account.used_bytes;
-    return bytes;
-}
-
 /* ---- rounds ---- */
 
 void parallel_request_change(const struct op *op, parallel_change_fn *change)

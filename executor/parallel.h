@@ -63,7 +63,6 @@ uint64_t parallel_free_bytes(const struct exec *x);
 /* Returns how many workers a pipeline would get now. */
 uint32_t parallel_workers_available(const struct exec *x);
 uint32_t parallel_worker_count(const struct lanes *lanes);
-uint64_t parallel_bytes(const struct lanes *lanes);
 /* Opens a per-worker instance of the operator `consumer`, without children, in the execution of
  * worker `lane`. The instance is closed by parallel_close_instance, or otherwise when the workers
  * are closed. */

@@ -158,7 +158,7 @@ void rpc_stop(struct task *task, struct rpc *rpc)
 
 /* ---- peers ---- */
 
-enum peer_op { PEER_SET, PEER_REMOVE, PEER_DOWN, PEER_UP, PEER_SILENT, PEER_PROBE };
+enum peer_op { PEER_SET, PEER_DOWN, PEER_UP, PEER_SILENT, PEER_PROBE };
 
 struct peer_msg {
     struct core_msg msg;
@@ -236,12 +236,8 @@ static void apply_peer(struct rpc_core *rc, const struct peer_msg *m)
         peer->down = false;
         return;
     }
-    break_peer(peer, m->op == PEER_DOWN ? "the node is down" : "the node was removed");
+    break_peer(peer, "the node is down");
     peer->down = true;
-    if (m->op == PEER_REMOVE) {
-        intmap_remove(&rc->peers, m->id);
-        free(peer);
-    }
 }
 
 static void take_peer_msg(struct core *core, struct core_msg *msg)
@@ -270,12 +266,6 @@ void rpc_peer_set(struct rpc *rpc, node_id id, const char *host, uint16_t port)
 {
     struct peer_msg m = {.rpc = rpc, .op = PEER_SET, .id = id, .port = port};
     snprintf(m.host, sizeof m.host, "%s", host);
-    tell_cores(rpc, &m);
-}
-
-void rpc_peer_remove(struct rpc *rpc, node_id id)
-{
-    struct peer_msg m = {.rpc = rpc, .op = PEER_REMOVE, .id = id};
     tell_cores(rpc, &m);
 }
 

@@ -141,11 +141,6 @@ enum core_local {
     CORE_LOCAL_TEST
 };
 
-static inline mono_ns core_now(const struct core *core)
-{
-    return core->now;
-}
-
 /* For the env implementations: one turn. Returns true when fibers are still ready (call again after
  * polling I/O without sleeping). */
 bool core_turn(struct core *core);

@@ -145,13 +145,6 @@ void stack_trim(struct stack *stack, void *sp)
         madvise(stack->lo, end - (uintptr_t)stack->lo, MADV_DONTNEED);
 }
 
-void stack_pool_trim(void)
-{
-    stack_pool_empty(&here.segments);
-    for (struct stack *s = here.stacks.free; s; s = s->next)
-        stack_trim(s, s->top);
-}
-
 /* ---- limits ---- */
 
 static void find_thread_stack(struct stack_thread *t)

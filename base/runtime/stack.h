@@ -59,7 +59,4 @@ MUST_CHECK int stack_call_sized(size_t bytes, stack_fn *fn, void *arg, struct er
 void stack_limit_set(size_t bytes);
 size_t stack_limit(void);
 
-/* Gives the pages of pooled, unused stacks of this thread back to the system. */
-void stack_pool_trim(void);
-
 #endif

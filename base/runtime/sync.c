@@ -114,11 +114,6 @@ enum park_result cond_wait(struct task *task, struct cond *cond, mono_ns until)
     return wait_queue_wait(task, &cond->queue, until);
 }
 
-void cond_signal(struct cond *cond)
-{
-    wait_queue_wake_one(&cond->queue);
-}
-
 void cond_broadcast(struct cond *cond)
 {
     wait_queue_wake_all(&cond->queue);

@@ -29,10 +29,6 @@ void wait_queue_wait_always(struct task *task, struct wait_queue *queue);
 /* How many were woken (0 or 1; any number). */
 int wait_queue_wake_one(struct wait_queue *queue);
 int wait_queue_wake_all(struct wait_queue *queue);
-static inline bool wait_queue_is_empty(const struct wait_queue *queue)
-{
-    return list_is_empty(&queue->waiters);
-}
 
 struct mutex {
     struct task *owner;
@@ -52,7 +48,6 @@ struct cond {
 void cond_init(struct cond *cond);
 /* Without a mutex: between checking the condition and waiting nothing else runs. */
 enum park_result cond_wait(struct task *task, struct cond *cond, mono_ns until);
-void cond_signal(struct cond *cond);
 void cond_broadcast(struct cond *cond);
 
 /* Counting: at most `available` units out at a time (admission, memory, in-flight bytes). A request

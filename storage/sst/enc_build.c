@@ -109,12 +109,6 @@ void enc_build_put_blob(struct enc_build *b, const void *reference, uint32_t len
     put_bytes(b, reference, len);
 }
 
-size_t enc_build_bytes(const struct enc_build *b)
-{
-    return b->heap.len + (b->kind == PHYS_BYTES ? 0 : (size_t)b->n * phys_width[b->kind]) +
-           b->n / 8;
-}
-
 static bool row_valid(const struct enc_build *b, uint32_t i)
 {
     return !b->null_count || b->valid.data[i] != 0;

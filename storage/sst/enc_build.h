@@ -48,8 +48,6 @@ static inline void enc_build_put(struct enc_build *b, const struct datum *d)
 }
 /* A reference that stands for a long value. */
 void enc_build_put_blob(struct enc_build *b, const void *reference, uint32_t len);
-/* Bytes collected, unencoded. */
-size_t enc_build_bytes(const struct enc_build *b);
 /* Appends the chunk to `out` (which is 8-byte aligned in the block) and fills *dir. n > 0. */
 void enc_build_finish(struct enc_build *b, struct buf *out, struct enc_dir *dir);
 /* Removes the heap of the PLAIN BYTES chunk that enc_build_finish has just appended. */

@@ -809,15 +809,6 @@ uint32_t sst_builder_blocks(const struct sst_builder *b)
     return b->n_blocks;
 }
 
-uint64_t sst_builder_rows(const struct sst_builder *b)
-{
-    return b->info.row_count;
-}
-uint64_t sst_builder_hash(const struct sst_builder *b)
-{
-    return b->hash;
-}
-
 /* ---- the end of the file ---- */
 
 static struct sst_extent seal_block(struct sst_builder *b, size_t at, uint8_t type)

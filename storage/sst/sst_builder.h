@@ -67,11 +67,8 @@ uint64_t sst_builder_bytes(const struct sst_builder *b);
 uint32_t sst_builder_blocks(const struct sst_builder *b);
 /* The row is another version of the last one's key. */
 bool sst_builder_has_key(const struct sst_builder *b, const struct sst_row *row);
-uint64_t sst_builder_rows(const struct sst_builder *b);
-/* Order-independent hash of the rows as they can be read back from the blocks written; complete
- * after finish. */
-uint64_t sst_builder_hash(const struct sst_builder *b);
-/* Writes filter, index and footer, syncs. Frees b in any case. */
+/* Writes filter, index and footer, syncs. Frees b in any case. *hash is an order-independent hash
+ * of the rows as they can be read back from the blocks written. */
 int sst_builder_finish(struct task *task, struct sst_builder *take_b, struct arena *arena,
                        struct sst_info *info, uint64_t *hash, struct err *err) MUST_CHECK;
 /* Frees; the file is the caller's to remove. */

@@ -82,11 +82,6 @@ void sst_file_stamp(struct sst_file *f, hlc_time ts)
     f->stamp = ts;
 }
 
-void sst_file_ref(struct sst_file *f)
-{
-    atomic_fetch_add_explicit(&f->refs, 1, memory_order_relaxed);
-}
-
 void sst_file_mark_obsolete(struct sst_file *f)
 {
     atomic_store(&f->obsolete, true);

@@ -38,7 +38,6 @@ struct sst_file *sst_file_create(struct sst_store *store, const char *path, uint
 /* Before anything is read: blocks and index say that every row has this timestamp. For files with
  * one version of each key. */
 void sst_file_stamp(struct sst_file *f, hlc_time ts);
-void sst_file_ref(struct sst_file *f);
 /* The last one closes the descriptor (posted as a job to env) and, when the file is marked so,
  * unlinks it. */
 void sst_file_unref(struct sst_file *f, struct env *env);

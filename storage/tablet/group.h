@@ -177,8 +177,6 @@ struct group_state_iter {
 void group_state_seek(const struct group *group, struct group_state_iter *it, const void *prefix,
                       size_t prefix_len, const void *from, size_t from_len);
 bool group_state_next(struct group_state_iter *it, struct group_state_item *item);
-/* Number of keys and their bytes. */
-void group_state_size(const struct group *group, size_t *count, size_t *bytes);
 
 /* ---- tablets ---- */
 

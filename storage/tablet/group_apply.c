@@ -375,12 +375,6 @@ bool group_state_next(struct group_state_iter *it, struct group_state_item *item
     return true;
 }
 
-void group_state_size(const struct group *group, size_t *count, size_t *bytes)
-{
-    *count = group->state.count;
-    *bytes = group->state.bytes;
-}
-
 void group_gc_threshold_set(struct group_apply *apply, hlc_time threshold)
 {
     struct group *group = apply->group;

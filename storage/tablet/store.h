@@ -138,9 +138,6 @@ const uint8_t *store_cluster_id(const struct store *store); /* 16 bytes */
 struct env *store_env(const struct store *store);
 struct hlc *store_hlc(struct store *store); /* the node's; atomic, any core */
 uint64_t store_max_clock_offset_us(const struct store *store);
-/* True when memtables are so far over budget that writers should wait a moment. Commands of 64 KiB
- * and more then get GROUP_PROPOSE_OVERLOADED, unless store_stall_covers their group. */
-bool store_is_throttling(const struct store *store);
 /* Commands are refused: there is no room for them on this node's disk. */
 bool store_is_disk_full(const struct store *store);
 /* For how long the log has waited for its disk, once that has made the node fall silent; else 0. */

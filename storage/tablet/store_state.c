@@ -63,11 +63,6 @@ struct lsm_node *store_lsm_node(const struct store *store)
     return store->lsm;
 }
 
-bool store_is_throttling(const struct store *store)
-{
-    return lsm_node_is_throttling(store->lsm);
-}
-
 bool store_is_disk_full(const struct store *store)
 {
     return store_disk_is_full(store);

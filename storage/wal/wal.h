@@ -91,8 +91,6 @@ struct wal_group_info {
 /* "file at offset" of a position, for people. */
 void wal_place(const struct wal *wal, wal_pos pos, char *out, size_t size);
 
-/* Groups in ascending id. Returns how many there are, fills at most max. */
-size_t wal_groups(struct wal *wal, struct wal_group_info *out, size_t max);
 bool wal_group_info(struct wal *wal, uint64_t group, struct wal_group_info *out);
 
 /* Entries [lo, hi), each with a reference for the caller, as many as fit in bytes_max (at least

@@ -28,28 +28,6 @@ static void fill_info(const struct wal_group *g, struct wal_group_info *out)
         out->quarantine = g->state.hard_state.quarantine;
 }
 
-static int compare_ids(const void *a, const void *b, void *arg)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
-size_t wal_groups(struct wal *wal, struct wal_group_info *out, size_t max)
-{
-    lock_take(&wal->lock);
-    uint64_t *ids = mem_alloc((wal->groups.count + 1) * sizeof *ids);
-    size_t n = 0;
-    for (size_t i = 0; i < wal->groups.entry_count; i++)
-        if (wal->groups.entries[i].value)
-            ids[n++] = wal->groups.entries[i].key;
-    sort_stable(ids, n, sizeof *ids, compare_ids, NULL, NULL);
-    for (size_t i = 0; i < n && i < max; i++)
-        fill_info(wal_group_find(wal, ids[i]), &out[i]);
-    lock_give(&wal->lock);
-    free(ids);
-    return n;
-}
-
 bool wal_group_info(struct wal *wal, uint64_t group, struct wal_group_info *out)
 {
     lock_take(&wal->lock);

@@ -121,22 +121,6 @@ int catalog_store_lock(struct task *task, struct kv *kv, struct kv_txn *txn, uin
     return rc;
 }
 
-int catalog_store_get(struct task *task, struct kv *kv, struct kv_txn *txn, uint32_t db_oid,
-                      uint32_t oid, struct cat_object **out, struct err *err)
-{
-    const struct kv_schema *schema = catalog_storage_schema(CATALOG_OBJECT);
-    struct datum parts[2] = {datum_i64(db_oid), datum_i64(oid)};
-    struct buf bytes = {0};
-    struct bytes_view key = make_key(parts, 2, &bytes);
-    struct kv_read read;
-    *out = NULL;
-    int rc = kv_stmt_begin(task, txn, &schema, 1, NULL, &read, err);
-    if (!rc)
-        rc = read_object(task, kv, txn, &read, &key, out, err);
-    buf_done(&bytes);
-    return rc;
-}
-
 int catalog_store_refuse_name(const struct cat_object *obj, const char *name, struct err *err)
 {
     switch (obj->class_oid) {

@@ -24,10 +24,6 @@ int catalog_store_lock_row(struct task *task, struct kv_txn *txn, storage_id sto
  * committed, or what the transaction made of it. *out NULL: there is none. */
 int catalog_store_lock(struct task *task, struct kv *kv, struct kv_txn *txn, uint32_t db_oid,
                        uint32_t oid, struct cat_object **out, struct err *err) MUST_CHECK;
-/* Reads the object in a new statement of the transaction, without locking it. Sets *out to NULL if
- * it does not exist. */
-int catalog_store_get(struct task *task, struct kv *kv, struct kv_txn *txn, uint32_t db_oid,
-                      uint32_t oid, struct cat_object **out, struct err *err) MUST_CHECK;
 /* Writes what changed from `old` to `new`: old NULL = created, new NULL = dropped. The rows of old
  * are locked, and it is what they hold. */
 int catalog_store_write(struct task *task, struct kv_txn *txn, const struct cat_object *old,

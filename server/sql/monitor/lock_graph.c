@@ -82,26 +82,3 @@ bool lock_graph_edge(const struct record_set *locks, const struct stat_record *w
     out->since_us = (uint64_t)values[EDGE_SINCE_US];
     return true;
 }
-
-int lock_graph_list(struct task *task, struct sql_node *node, struct arena *arena,
-                    struct lock_edge **edges, uint32_t *count, struct err *err)
-{
-    struct record_set locks;
-    struct node_set missing = NODE_SET_EMPTY;
-    record_set_init(&locks, NULL);
-    int rc = gather_cluster(task, node, GATHER_LOCKS, &locks, &missing, err);
-    if (!rc) {
-        uint64_t number;
-        struct storage_owners owners = {.catalog = node_catalog_get(node->catalog, &number)};
-        *edges = arena_array(arena, struct lock_edge, locks.by_key.count + 1);
-        *count = 0;
-        list_each(struct stat_record, wait, &locks.records, link)
-        {
-            *count += lock_graph_edge(&locks, wait, &owners, *edges + *count);
-        }
-        intmap_done(&owners.tables);
-        catalog_unref(owners.catalog);
-    }
-    record_set_done(&locks);
-    return rc;
-}

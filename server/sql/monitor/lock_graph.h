@@ -40,8 +40,5 @@ const char *lock_graph_row_mode(enum kv_lock_mode mode);
 /* Describes one record of `locks`. Returns false if it is not the wait of a known session. */
 bool lock_graph_edge(const struct record_set *locks, const struct stat_record *wait,
                      struct storage_owners *owners, struct lock_edge *out);
-/* Returns the lock waits of all nodes in the arena. It fails like gather_cluster. */
-int lock_graph_list(struct task *task, struct sql_node *node, struct arena *arena,
-                    struct lock_edge **edges, uint32_t *count, struct err *err) MUST_CHECK;
 
 #endif

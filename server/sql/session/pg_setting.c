@@ -123,12 +123,6 @@ static const struct pg_setting every[] = {
 };
 enum { SETTINGS = sizeof every / sizeof *every };
 
-const struct pg_setting *pg_settings_all(uint32_t *n)
-{
-    *n = SETTINGS;
-    return every;
-}
-
 const char *pg_setting_why_no_effect(const char *name)
 {
     static const char *const modules[] = {"auto_explain.", "pg_stat_statements."};

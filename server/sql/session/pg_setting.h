@@ -23,8 +23,6 @@ struct pg_setting {
     const char *boot;
 };
 
-/* Sorted by name, upper and lower case alike. */
-const struct pg_setting *pg_settings_all(uint32_t *n);
 const struct pg_setting *pg_setting_find(const char *name); /* NULL = none */
 /* A few settings that base/config/setting.def lacks are read by name where they matter. Returns the
  * description of such a setting, or NULL. */

@@ -153,7 +153,7 @@ struct txn_command {
     hlc_time stamp;
     uint16_t n_groups;
     uint32_t n_items;
-    const uint8_t *groups; /* little endian u32s; txn_command_group */
+    const uint8_t *groups; /* little endian u32s */
     struct buf_reader items;
     /* Where it is applied, not among its bytes: the index of its log entry; does this node lead? */
     uint64_t index;
@@ -176,10 +176,6 @@ bool txn_command_adopts(const uint8_t *bytes, size_t size);
 bool txn_command_frees(const struct buf *command);
 /* False: not a command of this version. */
 bool txn_command_decode(const uint8_t *bytes, size_t size, struct txn_command *out);
-static inline uint32_t txn_command_group(const struct txn_command *command, uint32_t i)
-{
-    return load_le32(command->groups + 4 * i);
-}
 void txn_item_put(struct buf *out, const struct txn_item *item);
 /* Without its data, which follow; then buf_end_sized with what this returns. */
 size_t txn_item_begin(struct buf *out, const struct txn_item *item);

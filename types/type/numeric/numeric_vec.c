@@ -189,20 +189,6 @@ bool numeric_vec_rescale(const struct vec *in, const uint16_t *sel, uint32_t n, 
     return true;
 }
 
-void numeric_vec_unify(struct vec *a, struct vec *b, const uint16_t *sel, uint32_t n,
-                       struct arena *arena)
-{
-    if (a->kind != PHYS_BYTES && b->kind != PHYS_BYTES && a->dec_scale == b->dec_scale) {
-        if (a->kind != b->kind) {
-            numeric_vec_widen(a, sel, n, arena, a);
-            numeric_vec_widen(b, sel, n, arena, b);
-        }
-        return;
-    }
-    numeric_vec_to_num(a, sel, n, arena, a);
-    numeric_vec_to_num(b, sel, n, arena, b);
-}
-
 /* ---- arithmetic ---------------------------------------------------------------------------- */
 
 #define V_NAME add_64

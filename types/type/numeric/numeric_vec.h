@@ -24,9 +24,6 @@ void numeric_vec_widen(const struct vec *in, const uint16_t *sel, uint32_t n, st
 /* Rescales a dec upward; false (out untouched) when a value does not fit 38 digits. */
 bool numeric_vec_rescale(const struct vec *in, const uint16_t *sel, uint32_t n, int16_t scale,
                          struct arena *arena, struct vec *out);
-/* Brings two vectors to one form: the same kind and scale, or both num. */
-void numeric_vec_unify(struct vec *a, struct vec *b, const uint16_t *sel, uint32_t n,
-                       struct arena *arena);
 
 enum numeric_vec_op { NUMERIC_VEC_ADD, NUMERIC_VEC_SUB, NUMERIC_VEC_MUL };
 /* a op b into out (a fresh FLAT vector of n_rows rows, no validity). dec inputs of any kind and
