@@ -68,8 +68,11 @@ static void discard(struct entry *entry)
 static void make_evictable(struct entry *entry)
 {
     while (store.evictable_bytes + entry->text.cap > ERR_TEXT_STORE_BYTES ||
-           store.evictable_count >= STORED_COUNT_MAX)
-        discard(container_of(list_pop_front(&store.evictable), struct entry, link));
+           store.evictable_count >= STORED_COUNT_MAX) {
+        struct list_node *oldest = list_pop_front(&store.evictable);
+        assert(oldest); /* One text is much smaller than the store. */
+        discard(container_of(oldest, struct entry, link));
+    }
     list_push_back(&store.evictable, &entry->link);
     store.evictable_bytes += entry->text.cap;
     store.evictable_count++;
@@ -158,7 +161,7 @@ void err_text_set(struct err *err, enum err_field field, const char *text)
         return;
     }
     struct buf copy = {0};
-    buf_put(&copy, text, len);
+    buf_printf(&copy, "%.*s", (int)len, text);
     set_long(err, field, copy);
 }
 

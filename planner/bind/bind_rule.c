@@ -1,6 +1,7 @@
 /* bind_rule.c: binds the conditions and actions of rewrite rules. */
 #include "planner/bind/bind_rule.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "parser/ast_print.h"
@@ -550,6 +551,7 @@ static int check_returned(const struct rule_state *a, const struct ast_rule_stmt
                           const struct query *action, struct err *err)
 {
     const struct rel *row = a->names[NEW] ? a->names[NEW] : a->names[OLD];
+    assert(row);
     if (stmt->where || !stmt->instead)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "RETURNING lists are not supported in %s rules",

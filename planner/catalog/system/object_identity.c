@@ -194,9 +194,8 @@ static int find_listed(struct named *n, const struct object_class *class, struct
         for (uint32_t row = 0; row < batches[i]->n_rows; row++) {
             if (vec_datum(&columns[0], row).u.i64 != n->address.oid)
                 continue;
-            struct datum name = vec_datum(&columns[name_at], row);
-            n->name =
-                arena_strndup(n->arena, (const char *)view_data(&name.u.bytes), name.u.bytes.len);
+            struct bytes_view name = vec_datum(&columns[name_at], row).u.bytes;
+            n->name = arena_strndup(n->arena, (const char *)view_data(&name), name.len);
             if (name_at == 2)
                 n->method = index_method_info((uint32_t)vec_datum(&columns[1], row).u.i64)->name;
         }

@@ -33,7 +33,9 @@ const struct ddl_class *ddl_class_of(const struct cat_object *obj)
 int ddl_define(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
 {
     const struct ddl_class *class = ddl_class_of_kind(stmt->kind);
-    return bug_if(!class || !class->define, err) ? err->code : class->define(d, stmt, err);
+    if (!class || !class->define)
+        return err_set(err, ERR_INTERNAL_ERROR, "object kind %d has no DEFINE command", stmt->kind);
+    return class->define(d, stmt, err);
 }
 
 int ddl_look_up_object(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
