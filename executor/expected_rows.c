@@ -41,8 +41,8 @@ static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t dep
         expect_rows(op->child[0], count_grouped(op, rows), false, depth + 1);
     if (streams_left(op->plan) && depth < DEPTH_MAX)
         expect_rows(op->child[0], rows, false, depth + 1);
-    if (kind == PLAN_OP_FILTER || kind == PLAN_OP_LOCK_ROWS ||
-        (kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(op)))
+    if (kind == PLAN_OP_FILTER || kind == PLAN_OP_LOCK_ROWS || kind == PLAN_OP_DISTINCT ||
+        kind == PLAN_OP_PROJECT_SET || (kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(op)))
         suffice = false;
     else if (kind != PLAN_OP_PROJECT && kind != PLAN_OP_APPEND && kind != PLAN_OP_MERGE_APPEND &&
              kind != PLAN_OP_LOOKUP_JOIN)

@@ -114,6 +114,8 @@ static int find_keys(struct key_scan_op *k, struct err *err)
         rc = key_stream_of_rows(&k->streams, k->op.child[0], k->key, &parts[n++], err);
     k->searched = k->has_more = true;
     k->n_wanted = (uint32_t)OPTIMIZATION(key_scan_first_keys);
+    if (k->op.rows_expected && k->op.rows_expected < k->n_wanted / 2)
+        k->n_wanted = 2 * k->op.rows_expected;
     if (!rc)
         rc = k->plan->intersects ? key_stream_intersect(&k->streams, parts, n, &k->keys, err)
                                  : key_stream_unite(&k->streams, parts, n, &k->keys, err);

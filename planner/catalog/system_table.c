@@ -151,8 +151,10 @@ const struct cat_object *system_table_named(uint32_t namespace_oid, const char *
 {
     if (namespace_oid != OID_PG_CATALOG && namespace_oid != OID_INFORMATION_SCHEMA)
         return NULL;
+    size_t at = strnlen(name, strlen("pg_")); /* No table has a name shorter than that prefix. */
     for (uint32_t i = 0; i < LISTED_COUNT; i++)
-        if (objects[i].namespace_oid == namespace_oid && strcmp(objects[i].name, name) == 0)
+        if (objects[i].namespace_oid == namespace_oid && objects[i].name[at] == name[at] &&
+            strcmp(objects[i].name, name) == 0)
             return &objects[i];
     return NULL;
 }

@@ -382,7 +382,8 @@ static bool wants_first_match(const struct unit *l, const struct unit *r,
 {
     enum { ROWS_MAX = 256 };
     uint32_t traits = 0;
-    if ((ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI) || !r->rel)
+    if ((ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI) ||
+        !(r->rel || (r->again && r->again->partitioned)))
         return false;
     for (uint32_t i = 0; i < ask->n_terms + r->n_terms; i++)
         traits |= expr_traits(i < r->n_terms ? r->terms[i] : ask->terms[i - r->n_terms]);
@@ -392,19 +393,29 @@ static bool wants_first_match(const struct unit *l, const struct unit *r,
                                     r->node->rows >= l->node->rows * MANY_MATCHES);
 }
 
+/* Returns the cost of getting to the first index entry of `n`, or HUGE_VAL if it reads no index
+ * range. Of two partitions, the second is assumed to be needed half of the time. */
+static double price_seek(struct planner *p, const struct pnode *n)
+{
+    while (n->child[0] && !n->child[1])
+        n = n->child[0];
+    if (n->kind == PLAN_OP_APPEND && n->child[0])
+        return price_seek(p, n->child[0]) + price_seek(p, n->child[1]) / 2;
+    if (n->kind != PLAN_OP_SCAN || !n->n_spans)
+        return n->rows <= 1 ? n->cost : HUGE_VAL;
+    struct pnode seek = *n;
+    seek.rows = seek.fetched = seek.scanned = 1;
+    node_price(p, &seek);
+    return seek.cost;
+}
+
 /* Reduces the cost of `n` to that of its first rows, if it reads an index range with many. */
 static bool price_first_match(struct planner *p, struct pnode *n)
 {
-    const struct pnode *scan = n;
-    while (scan->child[0] && !scan->child[1])
-        scan = scan->child[0];
-    if (scan->kind != PLAN_OP_SCAN || !scan->n_spans ||
-        !OPTIMIZATION_CHOOSES(first_match_scan, n->rows >= MANY_MATCHES))
+    double seek = price_seek(p, n);
+    if (isinf(seek) || !OPTIMIZATION_CHOOSES(first_match_scan, n->rows >= MANY_MATCHES))
         return false;
-    struct pnode seek = *scan;
-    seek.rows = seek.fetched = seek.scanned = 1;
-    node_price(p, &seek);
-    n->cost = fmin(n->cost, seek.cost + cost_of_part(n, 2));
+    n->cost = fmin(n->cost, seek + cost_of_part(n, 2));
     return true;
 }
 
@@ -489,7 +500,8 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     struct inner_plan inner = {.terms = ask->terms,
                                .n_terms = ask->n_terms,
                                .is_short = ends_early(l, r, ask),
-                               .takes_first = wants_first_match(l, r, ask)};
+                               .takes_first = wants_first_match(l, r, ask) &&
+                                              (r->rel || count_parameterized_tables(p, r->again))};
     bool is_useful =
         r->rel ? inner.is_short || may_bound_index(p, r->rel, ask) : may_parameterize(p, l, r, ask);
     if (ask->type == PLAN_JOIN_FULL || !(is_useful || inner.takes_first))

@@ -1,7 +1,10 @@
 /* join_removal.c: removal of unused LEFT JOINs, and their conversion to anti-joins. */
 #include "planner/opt/join_removal.h"
 
+#include <string.h>
+
 #include "base/config/optimization.h"
+#include "planner/catalog/system_table.h"
 #include "planner/opt/join_int.h"
 #include "types/expr/imply.h"
 #include "types/type/user_type.h"
@@ -48,20 +51,30 @@ static bool read_join(struct left_join_info *o)
 
 /* ---- joins with at most one match ---- */
 
+/* Returns argument `side` of `term` if it is a column of the right relation that `term` equates
+ * with a value of the left row. Otherwise returns NULL. */
+static const struct expr *find_fixed_column(const struct left_join_info *o, const struct expr *term,
+                                            uint32_t side)
+{
+    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
+        oper_strategy(term->oper) != STRATEGY_EQ)
+        return NULL;
+    const struct expr *column = expr_bare(term->args[side]), *other = term->args[1 - side];
+    bool is_own = column->op == EXPR_COLUMN && column->rel == o->rel->number;
+    return is_own && type_is_equal_alike(column->type, other->type) && reads_only(other, &o->left)
+               ? column
+               : NULL;
+}
+
 /* Returns whether a join equality restricts the subquery's output column `value` to a single value
  * for each left row. */
 static bool is_fixed(const struct left_join_info *o, const struct expr *value)
 {
     const struct query *sub = o->rel->query;
     for (uint32_t i = 0; i < 2 * o->n_terms; i++) {
-        const struct expr *term = o->terms[i / 2];
-        if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
-            oper_strategy(term->oper) != STRATEGY_EQ)
-            continue;
-        const struct expr *column = expr_bare(term->args[i % 2]), *other = term->args[1 - i % 2];
-        if (column->op == EXPR_COLUMN && column->rel == o->rel->number &&
-            column->index < sub->n_targets && expr_equal(sub->targets[column->index].expr, value) &&
-            type_is_equal_alike(column->type, other->type) && reads_only(other, &o->left))
+        const struct expr *column = find_fixed_column(o, o->terms[i / 2], i % 2);
+        if (column && column->index < sub->n_targets &&
+            expr_equal(sub->targets[column->index].expr, value))
             return true;
     }
     return false;
@@ -84,12 +97,29 @@ static bool gives_one_row(const struct left_join_info *o)
     return by_groups || by_distinct;
 }
 
+/* Returns whether a join equality fixes the `oid` column that identifies a system table's row. */
+static bool fixes_oid(const struct left_join_info *o)
+{
+    for (uint32_t i = 0; i < 2 * o->n_terms; i++) {
+        const struct expr *fixed = find_fixed_column(o, o->terms[i / 2], i % 2);
+        const struct rel_column *column = fixed ? &o->rel->columns[fixed->index] : NULL;
+        if (column && column->attnum > 0 &&
+            strcmp(cat_column_at(o->rel->object->relation, column->attnum)->name, "oid") == 0 &&
+            system_table_key(o->rel->object->oid, column->attnum) == SYSTEM_KEY_OBJECT &&
+            !system_table_lists_parts(o->rel->object->oid))
+            return true;
+    }
+    return false;
+}
+
 static bool has_at_most_one_match(struct left_join_info *o)
 {
     struct lookup_way ways[LOOKUP_WAYS];
     if (o->rel->kind == REL_SUBQUERY)
         return gives_one_row(o);
-    if (o->rel->partitioned || o->rel->object->relation->system)
+    if (o->rel->object->relation->system)
+        return fixes_oid(o);
+    if (o->rel->partitioned)
         return false;
     find_lookups(o->p, o->rel, o->terms, o->n_terms, &o->left, ways);
     return ways[LOOKUP_COVERING].unique || ways[LOOKUP_THROUGH].unique;

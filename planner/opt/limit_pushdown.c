@@ -2,7 +2,6 @@
 #include "planner/opt/limit_pushdown.h"
 
 #include <math.h>
-#include <string.h>
 
 #include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
@@ -89,6 +88,21 @@ static struct pnode *node_limit(struct limited *l, struct pnode *rows, double n_
     return n;
 }
 
+/* Adds an ORDER BY to a query that has none. */
+static void set_order(struct planner *p, struct query *q, const struct expr_order *keys,
+                      uint32_t n_keys)
+{
+    struct target *targets = arena_array(p->arena, struct target, q->n_targets + n_keys);
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        targets[i] = q->targets[i];
+    q->targets = targets;
+    q->sort = arena_array(p->arena, struct sort_item, n_keys + 1);
+    for (uint32_t i = 0; i < n_keys; i++) {
+        q->sort[q->n_sort++] = (struct sort_item){q->n_targets, keys[i].desc, keys[i].nulls_first};
+        targets[q->n_targets++] = (struct target){.expr = keys[i].expr, .junk = true};
+    }
+}
+
 /* ---- into a subquery ---- */
 
 static bool has_own_order(const struct query *q)
@@ -118,7 +132,7 @@ static void limit_query(struct limited *l, struct query *sub, const uint32_t *co
  * key is not one of its columns. */
 static uint32_t *find_columns(struct limited *l, const struct rel *rel)
 {
-    uint32_t *columns = arena_array(l->p->arena, uint32_t, l->q->n_sort);
+    uint32_t *columns = arena_array(l->p->arena, uint32_t, l->q->n_sort + 1);
     for (uint32_t i = 0; i < l->q->n_sort; i++) {
         const struct expr *e = l->order[i].expr;
         if (e->op != EXPR_COLUMN || e->rel != rel->number || e->index >= rel->query->n_targets)
@@ -128,17 +142,57 @@ static uint32_t *find_columns(struct limited *l, const struct rel *rel)
     return columns;
 }
 
+/* If FROM is a subquery behind the conditions of pulled-up views, moves those conditions to WHERE.
+ * The innermost ones stay first. */
+static void expose_subquery(struct limited *l)
+{
+    struct join_node *j = l->q->from;
+    struct expr *where = l->q->where;
+    uint32_t capacity = 0;
+    for (; !j->is_leaf && j->type == PLAN_JOIN_INNER && j->left && !j->right; j = j->left)
+        if (j->on)
+            where = where ? expr_and(l->p->arena, (struct expr *[]){j->on, where}, 2) : j->on;
+    if (j == l->q->from || !j->is_leaf || l->p->b->rels[j->rel]->kind != REL_SUBQUERY ||
+        l->q->n_params)
+        return;
+    l->q->from = j;
+    l->q->where = where;
+    l->terms = NULL;
+    l->n_terms = 0;
+    split_terms(l->p->arena, where, &l->terms, &l->n_terms, &capacity);
+}
+
+/* Returns whether the first rows of `sub`, as it is written, are also the first of the query. */
+static bool takes_first_rows(const struct limited *l, const struct query *sub,
+                             const uint32_t *columns)
+{
+    if (sub->limit || sub->offset || sub->locks || sub->may_lock || sub->command != PLAN_SELECT ||
+        l->q->n_params || l->q->n_sort > sub->n_sort || !(sub->n_sort || sub->n_group))
+        return false;
+    for (uint32_t i = 0; i < l->q->n_sort; i++)
+        if (sub->sort[i].target != columns[i] || sub->sort[i].desc != l->order[i].desc ||
+            sub->sort[i].nulls_first != l->order[i].nulls_first)
+            return false;
+    return true;
+}
+
 static int limit_subquery(struct limited *l, struct err *err)
 {
     const struct rel *rel = l->q->from->is_leaf ? l->p->b->rels[l->q->from->rel] : NULL;
-    if (!rel || rel->kind != REL_SUBQUERY || !l->q->n_sort ||
-        (expr_traits(l->taken) & EXPR_HAS_OUTER))
+    if (!rel || rel->kind != REL_SUBQUERY || (expr_traits(l->taken) & EXPR_HAS_OUTER))
         return 0;
     uint32_t *columns = find_columns(l, rel);
-    int rc = columns ? push_terms(l->p, rel, &l->terms, &l->n_terms, err) : 0;
-    if (!rc && columns && !l->n_terms)
+    bool keeps_order = columns && takes_first_rows(l, rel->query, columns);
+    if (!columns || !(keeps_order || l->q->n_sort))
+        return 0;
+    int rc = push_terms(l->p, rel, &l->terms, &l->n_terms, err);
+    if (rc || l->n_terms)
+        return rc;
+    if (keeps_order)
+        rel->query->limit = l->taken;
+    else
         limit_query(l, rel->query, columns);
-    return rc;
+    return 0;
 }
 
 /* If `term` compares a row_number() or rank() column of the subquery `rel` with a value n using <=,
@@ -180,15 +234,8 @@ static void limit_numbered(struct limited *l)
         sub->limit = read_last_number(l->p, rel, l->terms[i]);
     if (!sub->limit)
         return;
-    const struct window_spec *w = sub->windows;
     sub->with_ties = true;
-    struct target *targets = arena_array(l->p->arena, struct target, sub->n_targets + w->n_order);
-    sub->targets = memcpy(targets, sub->targets, sub->n_targets * sizeof *targets);
-    sub->sort = arena_array(l->p->arena, struct sort_item, w->n_order + 1);
-    for (const struct expr_order *key = w->order; key < w->order + w->n_order; key++) {
-        sub->sort[sub->n_sort++] = (struct sort_item){sub->n_targets, key->desc, key->nulls_first};
-        targets[sub->n_targets++] = (struct target){.expr = key->expr, .junk = true};
-    }
+    set_order(l->p, sub, sub->windows->order, sub->windows->n_order);
 }
 
 /* Returns whether the window only ranks rows, and has a sort by exactly its keys below it. */
@@ -510,6 +557,18 @@ struct pnode *limit_groups(struct planner *p, struct query *q, struct pnode *gro
     return n;
 }
 
+/* Returns whether reading all of the ordered plan `n` costs at most `worst`. Its lookup joins may
+ * cost more, because stopping early also saves the hash tables of the ordinary plan. */
+static bool is_risk_acceptable(const struct pnode *n, double worst)
+{
+    enum { JOIN_FACTOR = 4 };
+    const struct pnode *first = n;
+    while (first->kind == PLAN_OP_PROJECT ||
+           (first->kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(first)))
+        first = first->child[0];
+    return first->cost <= worst && n->cost <= worst * JOIN_FACTOR;
+}
+
 /* Tries plans that read rows in group order, so that execution can stop once enough groups have
  * passed HAVING. The selectivity of HAVING is only a guess. If it rejects every group, all rows are
  * read in order, which through an index can cost a hundred times as much as a table scan. A plan
@@ -535,7 +594,8 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
         if (rc)
             return rc;
         double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
-        if (OPTIMIZATION_CHOOSES(streaming_groups, cost < least && rows->cost <= worst) &&
+        if (OPTIMIZATION_CHOOSES(streaming_groups,
+                                 cost < least && is_risk_acceptable(rows, worst)) &&
             node_ordered_by(rows, l->order, n)) {
             least = cost;
             *best = rows;
@@ -545,6 +605,19 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
 }
 
 /* ---- entry point ---- */
+
+/* Returns the rows of `n` without the limits that a partitioned table gives to its partitions. */
+static double count_unlimited(const struct pnode *n)
+{
+    const struct pnode *below = n->child[0];
+    if (n->kind == PLAN_OP_APPEND)
+        return count_unlimited(below) + count_unlimited(n->child[1]);
+    if (n->kind == PLAN_OP_LIMIT || n->kind == PLAN_OP_SORT)
+        return count_unlimited(below);
+    if (n->kind == PLAN_OP_FILTER || n->kind == PLAN_OP_PROJECT)
+        return n->rows * count_unlimited(below) / fmax(below->rows, 1);
+    return n->rows;
+}
 
 static int try_prefixes(struct limited *l, struct join_node *from, struct pnode **rows,
                         struct err *err)
@@ -559,8 +632,133 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
     if (q->having)
         return try_streaming(l, from, rows, err);
     int rc = 0;
+    all_rows = fmax(all_rows, count_unlimited(*rows));
     for (uint32_t n = 0; !rc && n < most && n < PREFIX_MAX && may_cut_by(l, n); n++)
         rc = try_prefix(l, from, n + 1, all_rows, rows, err);
+    return rc;
+}
+
+/* Gives a query without ORDER BY the sort keys `keys`, if that lets its LIMIT end a scan. */
+static int try_order(const struct limited *l, const struct expr_order *keys, uint32_t n_keys,
+                     struct pnode **rows, struct err *err)
+{
+    const struct pnode *all = *rows;
+    struct query sorted = *l->q;
+    struct limited trial = *l;
+    set_order(l->p, &sorted, keys, n_keys);
+    trial.q = &sorted;
+    trial.order = sort_keys(l->p, &sorted);
+    int rc = try_prefixes(&trial, sorted.from, rows, err);
+    if (!rc && *rows != all)
+        *l->q = sorted;
+    return rc;
+}
+
+/* Without ORDER BY, rows may come in the order of the only window, or of any grouping column. */
+static int try_free_orders(const struct limited *l, struct pnode **rows, struct err *err)
+{
+    const struct query *q = l->q;
+    const struct pnode *all = *rows;
+    if (q->distinct)
+        return 0;
+    if (q->has_window)
+        return q->n_windows == 1 && !q->windows->n_partition && !q->has_agg
+                   ? try_order(l, q->windows->order, q->windows->n_order, rows, err)
+                   : 0;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && *rows == all && i < q->n_group && i < PREFIX_MAX; i++)
+        if (q->group[i]->op == EXPR_COLUMN)
+            rc = try_order(l, &(struct expr_order){.expr = q->group[i]}, 1, rows, err);
+    return rc;
+}
+
+/* Returns whether WHERE equates the sort key `key` with a constant or a parameter. */
+static bool has_one_value(const struct limited *l, const struct expr *key)
+{
+    for (uint32_t i = 0; key->op == EXPR_COLUMN && i < l->n_terms; i++) {
+        const struct expr *term = l->terms[i];
+        if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
+            oper_strategy(term->oper) != STRATEGY_EQ)
+            continue;
+        const struct expr *value = expr_bare(term->args[1]);
+        if ((value->op == EXPR_CONST || value->op == EXPR_PARAM) &&
+            expr_equal(expr_bare(term->args[0]), key) &&
+            type_is_equal_alike(key->type, term->args[1]->type))
+            return true;
+    }
+    return false;
+}
+
+/* An index can then give the order even if it lacks the dropped columns. */
+static void drop_fixed_keys(struct limited *l)
+{
+    for (; l->q->n_sort > 1 && has_one_value(l, l->order->expr); l->order++) {
+        l->q->sort++;
+        l->q->n_sort--;
+    }
+}
+
+bool may_order_before_sets(const struct query *q)
+{
+    if (!q->has_srf || !q->n_sort || limit_value(q->limit, q->offset) <= 0 || q->with_ties ||
+        q->has_agg || q->has_window || q->distinct || q->n_params || !OPTIMIZATION(limit_pushdown))
+        return false;
+    for (uint32_t i = 0; i < q->n_sort; i++)
+        if (q->targets[q->sort[i].target].expr->op != EXPR_COLUMN)
+            return false;
+    return true;
+}
+
+struct only_call {
+    const struct expr *call;
+    bool has_others;
+};
+
+static bool find_only_call(const struct expr *e, void *arg, bool *stop)
+{
+    struct only_call *found = arg;
+    if (e->op == EXPR_AGG) {
+        found->has_others |= found->call && !expr_equal(found->call, e);
+        found->call = e;
+    }
+    return true;
+}
+
+/* Returns the only aggregate of `q` if it is min or max of a UNION ALL's column, or else NULL. */
+static const struct expr *find_union_extreme(const struct planner *p, const struct query *q)
+{
+    const struct rel *rel = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
+    struct only_call found = {0};
+    if (!q->has_agg || !rel || rel->kind != REL_SUBQUERY || rel->query->set != SET_UNION_ALL ||
+        q->n_group || q->n_sets || q->having || q->n_windows || !OPTIMIZATION(minmax_index) ||
+        (query_traits(p->b, q) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)))
+        return NULL;
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        expr_walk(q->targets[i].expr, find_only_call, &found);
+    const struct expr *call = found.has_others ? NULL : found.call;
+    return call && is_extreme(call) && call->args[0]->op == EXPR_COLUMN ? call : NULL;
+}
+
+/* Reads only the first value that is not NULL, if the arms have indexes for the order of `call`. */
+static int plan_union_extreme(struct limited *l, const struct expr *call, struct pnode **out,
+                              struct err *err)
+{
+    struct planner *p = l->p;
+    struct expr_order *key = arena_new(p->arena, struct expr_order);
+    struct expr **terms = arena_array(p->arena, struct expr *, l->n_terms + 1);
+    struct expr *has_value = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+    has_value->sub = 1;
+    has_value->args[0] = key->expr = call->args[0];
+    key->desc = key->nulls_first = oper_strategy(agg_info(call->func)->sort_oper) == STRATEGY_GT;
+    for (uint32_t i = 0; i < l->n_terms; i++)
+        terms[i] = l->terms[i];
+    terms[l->n_terms++] = has_value;
+    l->terms = terms;
+    l->order = key;
+    l->taken = int8_const(p, 1);
+    int rc = plan_under(l, l->q->from, l->taken, NULL, 1, out, err);
+    if (!rc && node_ordered_by(*out, key, 1))
+        *out = node_limit(l, *out, 1);
     return rc;
 }
 
@@ -569,6 +767,17 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
 {
     struct limited l = {p, q, terms, n_terms, order, q->from ? count_taken(p, q) : NULL};
     bool plain = is_plain(q), is_exact = l.taken && plain && !q->with_ties;
+    const struct expr *extreme = find_union_extreme(p, q);
+    if (extreme)
+        return plan_union_extreme(&l, extreme, out, err);
+    if (may_order_before_sets(q)) { /* The count is only an estimate, because a set can be empty. */
+        double rows = fmin(limit_value(q->limit, q->offset), INT32_MAX);
+        return plan_under(&l, q->from, int8_const(p, (int64_t)rows), NULL, q->n_sort, out, err);
+    }
+    if (is_exact) {
+        expose_subquery(&l);
+        drop_fixed_keys(&l);
+    }
     struct join_node *from = is_exact && !q->n_params ? find_deciding(&l) : q->from;
     if (q->from && OPTIMIZATION(row_number_limit))
         limit_numbered(&l);
@@ -579,7 +788,8 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
     if (rc)
         return rc;
     const struct pnode *all = *out;
-    rc = l.taken ? try_prefixes(&l, from, out, err) : 0;
+    if (l.taken)
+        rc = q->n_sort ? try_prefixes(&l, from, out, err) : try_free_orders(&l, out, err);
     if (!rc && from != q->from)
         return join_first_rows(&l, from, out, err);
     return rc || *out != all ? rc : plan_kept(p, q, l.terms, l.n_terms, out, err);

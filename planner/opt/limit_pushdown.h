@@ -8,6 +8,8 @@
  *     a subquery filtered by row_number() <= n the first n rows, and their peers
  *     t LEFT JOIN ... ORDER BY t.a             the first n rows of t (each yields a row or more)
  *     a subquery, or UNION ALL                 the first n rows of each
+ *     groups or a window without ORDER BY      as above, in an order that an index gives
+ *     min or max over UNION ALL                the first value of the merged arms
  *
  * The query's own Sort and Limit stay in place, but receive few rows.
  */
@@ -21,6 +23,9 @@
 int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, struct pnode **out,
                      struct err *err) MUST_CHECK;
+/* Returns whether `q` may order its rows for its LIMIT before it expands the set-returning
+ * functions in its select list. */
+bool may_order_before_sets(const struct query *q);
 /* Returns how many leading ORDER BY keys `rows` is sorted by, if the aggregation of `q` should emit
  * each group as soon as it is complete. Returns 0 if all groups are to be built first. */
 uint32_t count_streaming_keys(struct planner *p, const struct query *q, const struct pnode *rows);

@@ -830,8 +830,13 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
     while (n_visible < q->n_targets && !q->targets[n_visible].junk)
         n_visible++;
     bool early = q->has_srf && !sets_come_late(q);
+    bool stays_ordered = may_order_before_sets(q) && node_ordered_by(node, keys, q->n_sort);
     if (early)
         node = plan_srf(p, all, q->n_targets, node);
+    if (stays_ordered) {
+        node->order = keys;
+        node->n_order = q->n_sort;
+    }
     if (q->distinct) {
         if (early || !q->has_srf)
             node = node_project(p, node, all, q->n_targets);

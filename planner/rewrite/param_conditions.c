@@ -1,4 +1,4 @@
-/* param_conditions.c: probes optional filters, limits and arrays. */
+/* param_conditions.c: probes optional filters, sort keys, limits and arrays. */
 #include "planner/rewrite/param_conditions.h"
 
 #include "planner/opt/node/param_probe.h"
@@ -11,18 +11,23 @@ static void probe_size(struct planner *p, struct expr *e)
         param_probe_size(p->opt->probes, e, p->arena);
 }
 
-/* Replaces the arms of an OR, or the conditions of a CASE, whose values are known. */
+/* Replaces the arms of an OR and their terms, or the conditions of a CASE, whose values are known. */
 static struct expr *decide_switches(struct planner *p, struct expr *e)
 {
     struct expr *out = e;
     uint32_t step = e->op == EXPR_CASE ? 2 : 1;
     for (uint32_t i = 0; i + step <= e->n_args; i += step) {
         enum probe_truth truth = param_probe_truth(p->opt->probes, e->args[i]);
-        if (truth == PROBE_UNKNOWN)
+        struct expr *arm = e->args[i];
+        if (truth != PROBE_UNKNOWN)
+            arm = truth == PROBE_NULL ? expr_const_null(p->arena, TYPE_BOOL, -1)
+                                      : expr_const_bool(p->arena, truth == PROBE_TRUE);
+        else if (e->op == EXPR_OR && arm->op == EXPR_AND && !param_probe_accepts(arm))
+            arm = decide_switches(p, arm);
+        if (arm == e->args[i])
             continue;
         out = out == e ? expr_clone(p->arena, e) : out;
-        out->args[i] = truth == PROBE_NULL ? expr_const_null(p->arena, TYPE_BOOL, -1)
-                                           : expr_const_bool(p->arena, truth == PROBE_TRUE);
+        out->args[i] = arm;
     }
     return out;
 }
@@ -66,6 +71,28 @@ static int probe_join(struct planner *p, struct join_node *j, struct err *err)
     return probe_join(p, j->right, err);
 }
 
+/* Decides ORDER BY CASE WHEN $1 = 'a' THEN a END, and drops the keys that become constants. Keys
+ * that must match the expressions of another clause stay as they are. */
+static int probe_sort_keys(struct planner *p, struct query *q, struct err *err)
+{
+    if (!q->limit || q->with_ties || q->set || q->has_agg || q->has_window || q->has_srf ||
+        q->distinct)
+        return 0;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < q->n_sort; i++) {
+        struct target *key = &q->targets[q->sort[i].target];
+        uint32_t traits = key->junk ? expr_traits(key->expr) : 0;
+        bool is_probed = (traits & EXPR_HAS_PARAM) && !(traits & EXPR_HAS_VOLATILE);
+        if (is_probed && (probe_condition(p, &key->expr, err) ||
+                          expr_fold(p->arena, key->expr, p->opt->env, false, &key->expr, err)))
+            return err->code;
+        if (!is_probed || key->expr->op != EXPR_CONST)
+            q->sort[kept++] = q->sort[i];
+    }
+    q->n_sort = kept;
+    return 0;
+}
+
 int probe_query(struct planner *p, struct query *q, struct err *err)
 {
     if (!p->opt->probes || !p->b->n_params)
@@ -75,7 +102,8 @@ int probe_query(struct planner *p, struct query *q, struct err *err)
     for (uint32_t i = 0; q->has_srf && i < q->n_targets; i++)
         if (q->targets[i].expr->func == FUNC_UNNEST)
             probe_size(p, q->targets[i].expr->args[0]);
-    if (probe_join(p, q->from, err) || probe_condition(p, &q->where, err))
+    if (probe_join(p, q->from, err) || probe_condition(p, &q->where, err) ||
+        probe_sort_keys(p, q, err))
         return err->code;
     return probe_condition(p, &q->recheck, err);
 }

@@ -57,6 +57,9 @@ static struct expr *value_of(const struct finder *f, const struct expr *e)
 static struct expr *change_operands(struct expr *e, void *finder, struct err *err)
 {
     const struct finder *f = finder;
+    struct expr *own = value_of(f, e);
+    if (own && own->op == EXPR_PARAM) /* Its value may decide an optional filter. */
+        return own;
     if (e->op != EXPR_FUNC || !e->oper || e->type != TYPE_BOOL || oper_strategy(e->oper))
         return e;
     for (uint32_t i = 0; i < e->n_args; i++) {

@@ -11,6 +11,7 @@
 #include "types/index/index_class.h"
 #include "types/type/array.h"
 #include "types/type/jsonb.h"
+#include "types/type/module/jsonpath.h"
 
 enum { TAG_KEY = 'k', TAG_PATH = 'p' };
 
@@ -90,8 +91,92 @@ static int add_keys_and_paths(uint32_t type, const struct datum *value, struct i
     return add_paths(type, value, out, err);
 }
 
+/* ---- jsonpath ---- */
+
+struct path_scope {
+    struct arena *arena;
+    uint64_t current; /* The hash of the object keys that lead to @. */
+    uint32_t depth;
+};
+
+static struct item_search *search_predicate(struct path_scope scope, const struct path_node *node);
+
+static struct item_search *join_two(struct arena *arena, enum item_search_kind kind,
+                                    struct item_search *first, struct item_search *second)
+{
+    struct item_search *parts[] = {first, second};
+    return item_search_join(arena, kind, arena_memdup(arena, parts, sizeof parts), 2);
+}
+
+/* Returns a search that finds every document in which the path `node` yields an item. If `value`
+ * is not NULL, the item must be that scalar or an array with it. */
+static struct item_search *search_steps(struct path_scope scope, const struct path_node *node,
+                                        const struct jsonb *value)
+{
+    struct item_search *all = item_search_every(scope.arena);
+    if (node->kind != PATH_ROOT && node->kind != PATH_CURRENT)
+        return all;
+    scope.current = node->kind == PATH_ROOT ? 0 : scope.current;
+    for (node = node->next; node; node = node->next) {
+        compute_tick(1);
+        if (node->kind == PATH_KEY)
+            scope.current = hash_bytes(node->text, node->len, scope.current);
+        else if (node->kind == PATH_FILTER)
+            all = join_two(scope.arena, ITEM_AND, all, search_predicate(scope, node->left));
+        else if (node->kind != PATH_ANY_ITEM && node->kind != PATH_SUBSCRIPTS)
+            return all;
+    }
+    if (!value)
+        return all;
+    struct item_list list = {.arena = scope.arena};
+    struct buf bytes = {0};
+    add_scalar(*value, scope.current, &bytes, &list);
+    buf_done(&bytes);
+    return join_two(scope.arena, ITEM_AND, all, item_search_list(ITEM_AND, &list));
+}
+
+static bool is_literal(const struct path_node *node)
+{
+    return node->kind == PATH_LITERAL && !node->next;
+}
+
+/* Returns a search that finds every document for which `node` is true. */
+static struct item_search *search_predicate(struct path_scope scope, const struct path_node *node)
+{
+    if (node->next || ++scope.depth == ITEM_DEPTH_MAX)
+        return item_search_every(scope.arena);
+    if (node->kind == PATH_AND || node->kind == PATH_OR)
+        return join_two(scope.arena, node->kind == PATH_AND ? ITEM_AND : ITEM_OR,
+                        search_predicate(scope, node->left), search_predicate(scope, node->right));
+    if (node->kind == PATH_EXISTS)
+        return search_steps(scope, node->left, NULL);
+    if (node->kind == PATH_EQUAL && is_literal(node->right))
+        return search_steps(scope, node->left, &node->right->value);
+    if (node->kind == PATH_EQUAL && is_literal(node->left))
+        return search_steps(scope, node->right, &node->left->value);
+    return item_search_every(scope.arena);
+}
+
+static int search_jsonpath(const struct item_condition *c, struct item_search **out,
+                           struct err *err)
+{
+    const struct bytes_view *text = &c->operand.u.bytes;
+    struct path_scope scope = {.arena = c->arena};
+    struct jsonpath path;
+    if (jsonpath_parse((const char *)view_data(text), text->len, c->arena, &path, err))
+        return err->code;
+    *out = strcmp(c->oper, "@?") == 0 ? search_steps(scope, path.root, NULL)
+                                      : search_predicate(scope, path.root);
+    (*out)->exact = false;
+    return 0;
+}
+
+/* ---- operators ---- */
+
 static int search_paths(const struct item_condition *c, struct item_search **out, struct err *err)
 {
+    if (strcmp(c->oper, "@>") != 0)
+        return search_jsonpath(c, out, err);
     struct item_list list = {.arena = c->arena};
     int rc = add_paths(c->type, &c->operand, &list, err);
     if (rc)
@@ -113,6 +198,8 @@ static int search_keys_or_paths(const struct item_condition *c, struct item_sear
         if (rc || (*out)->kind != ITEM_EVERY)
             return rc;
         add_keys(jsonb_of(operand), &list);
+    } else if (c->oper[0] == '@') {
+        return search_jsonpath(c, out, err);
     } else if (strcmp(c->oper, "?") == 0) {
         item_add(&list, TAG_KEY, view_data(operand), operand->len);
     } else {
@@ -127,6 +214,6 @@ static int search_keys_or_paths(const struct item_condition *c, struct item_sear
     return compute_check(0, err);
 }
 
-const struct item_support item_support_jsonb = {" @> ? ?| ?& ", add_keys_and_paths,
+const struct item_support item_support_jsonb = {" @> @? @@ ? ?| ?& ", add_keys_and_paths,
                                                 search_keys_or_paths};
-const struct item_support item_support_jsonb_path = {" @> ", add_paths, search_paths};
+const struct item_support item_support_jsonb_path = {" @> @? @@ ", add_paths, search_paths};

@@ -138,8 +138,9 @@ static void add_partitioning(struct system_rows *rows, const struct cat_object *
 {
     uint64_t at = 0;
     struct buf bound = {0};
-    system_row_bool(rows, "relhassubclass",
-                    obj->relation->had_heirs || partition_next(rows->view, obj, &at));
+    if (system_row_wants(rows, "relhassubclass"))
+        system_row_bool(rows, "relhassubclass",
+                        obj->relation->had_heirs || partition_next(rows->view, obj, &at));
     const struct cat_object *type = catalog_view_object(rows->view, obj->relation->of_type);
     system_row_int(rows, "reloftype", type ? cat_object_type(type) : 0);
     if (!is_partition(obj))

@@ -728,6 +728,18 @@ static bool try_access(struct planner *p, const struct search *s, const struct c
     return true;
 }
 
+/* Copies an index path whose first `count` entries are counted. The gateway reads them itself,
+ * because a fragment would send whole batches. */
+static struct pnode *limit_entries(struct planner *p, const struct pnode *path, uint32_t count)
+{
+    struct pnode *copy = arena_memdup(p->arena, path, sizeof *path);
+    if (path->child[0])
+        copy->child[0] = limit_entries(p, path->child[0], count);
+    else
+        copy->limit = key_const(p, TYPE_INT8, count);
+    return copy;
+}
+
 /* Where reading all of the table has won by a guess, the execution decides. Each way has its own
  * copy of the terms' subqueries. */
 static struct pnode *try_either(struct planner *p, const struct choice *choice)
@@ -748,10 +760,13 @@ static struct pnode *try_either(struct planner *p, const struct choice *choice)
         return table;
     struct pnode columns = {0};
     choose_table_columns(p, &columns, table->rel);
+    uint32_t most = (uint32_t)fmin(table->cost / index->cost * rows_covered(index), ENTRIES_MAX);
+    if (most < BATCH_ROWS)
+        index = limit_entries(p, index, most + 1);
     struct pnode *n =
         node_new(p, PLAN_OP_EITHER, node_project(p, index, columns.outs, columns.n_outs),
                  node_project(p, table, columns.outs, columns.n_outs));
-    n->entries_max = (uint32_t)fmin(table->cost / index->cost * rows_covered(index), ENTRIES_MAX);
+    n->entries_max = most;
     n->n_order = 0;
     node_price(p, n);
     n->cost = table->cost / 2;

@@ -225,6 +225,11 @@ static double count_generated_rows(const struct pnode *n)
 {
     struct expr *const *keys = n->catalog_keys;
     uint32_t table_oid = n->rel->object->oid;
+    enum {
+        PG_ENUM = 3501
+    }; /* Unlike the tables that it is joined with, it has no built-in rows. */
+    if (!keys && table_oid == PG_ENUM)
+        return SCHEMA_ROWS;
     if (!keys)
         return system_table_has_keys(table_oid) ? KEYED_ROWS : SYSTEM_ROWS;
     if (keys[SYSTEM_KEY_OBJECT] || (keys[SYSTEM_KEY_NAME] && keys[SYSTEM_KEY_SCHEMA]))

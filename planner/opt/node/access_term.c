@@ -197,6 +197,17 @@ static bool read_truth(const struct reader *r, const struct expr *e, bool truth,
     return true;
 }
 
+/* Reads NOT (a < b) as a >= b, and likewise for the other inequalities. */
+static bool read_negated(const struct reader *r, const struct expr *e, struct bound *out)
+{
+    if (e->op != EXPR_FUNC || !e->oper || e->n_args != 2 || oper_strategy(e->oper) == STRATEGY_NONE)
+        return false;
+    const struct oper_info *oper = oper_info(e->oper);
+    enum opclass_strategy op = oper && oper->negator ? oper_strategy(oper->negator) : STRATEGY_NONE;
+    return read_pair(r, e->args[0], op, e->args[1], out) ||
+           read_pair(r, e->args[1], flip_strategy(op), e->args[0], out);
+}
+
 static bool read_bound(const struct reader *r, const struct expr *term, struct bound *out)
 {
     uint32_t half = term->n_args / 2;
@@ -210,7 +221,7 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
     case EXPR_COLUMN:
         return read_truth(r, term, true, out);
     case EXPR_NOT:
-        return read_truth(r, term->args[0], false, out);
+        return read_truth(r, term->args[0], false, out) || read_negated(r, term->args[0], out);
     case EXPR_IS_NULL: /* Records are excluded because a row of NULLs also satisfies IS NULL. */
         return !term->sub && !r->left && read_subject(r, term->args[0], out) &&
                !type_is_record(out->subject->type);

@@ -165,7 +165,10 @@ double exprs_distinct(struct planner *p, struct expr *const *es, uint32_t n, dou
 
 double function_rows(uint32_t func, struct expr *const *args, double otherwise)
 {
-    enum { FUNC_UNNEST = 2331 };
+    enum { FUNC_SUBSCRIPTS = 1192, FUNC_UNNEST = 2331 };
+    if ((func == FUNC_UNNEST || func == FUNC_SUBSCRIPTS) &&
+        (expr_traits(args[0]) & (EXPR_HAS_COLUMN | EXPR_HAS_OUTER)))
+        return fmax(count_items(args[0]), 1);
     if (func != FUNC_UNNEST)
         return otherwise;
     return args[0]->op == EXPR_CONST || args[0]->op == EXPR_ARRAY

@@ -83,6 +83,13 @@ static double limit_network_cost(const struct planner *p, const struct pnode *n,
     return may_stay ? scan_us_max : cost;
 }
 
+/* A long scan for UPDATE or DELETE encodes each row's key before a filter or a join sees it. */
+static double price_row_keys(const struct pnode *n)
+{
+    const double key_us = 0.02;
+    return n->kind == PLAN_OP_SCAN && n->with_key ? fmax(n->fetched - BATCH_ROWS, 0) * key_us : 0;
+}
+
 static bool merges_tablets(const struct pnode *n)
 {
     return n->kind == PLAN_OP_SCAN && n->ordered && n->work.tablets > 1;
@@ -125,7 +132,7 @@ void node_price(struct planner *p, struct pnode *n)
     run.network = limit_network_cost(p, n, run.network);
     n->startup = cost_sum(&build) + price_large_build(n);
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
-    n->cost += price_merged(n);
+    n->cost += price_merged(n) + price_row_keys(n);
     n->startup += n->cost * share_read_ahead(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {
         double times = n->kind == PLAN_OP_APPLY && i == 1 ? l->rows : 1;

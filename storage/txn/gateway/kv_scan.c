@@ -556,7 +556,7 @@ static void expect_few_rows(struct kv_scan *scan, uint32_t rows)
     enum { SPARE_ROWS = 16 };
     for (uint32_t i = 0; i < scan->n_streams; i++) {
         struct kv_stream *s = &scan->streams[i];
-        if (!s->opened && !s->limit && s->spec.n_spans == 1 && !s->spans[0].point)
+        if (!s->opened && !s->limit && !s->spans[0].point)
             s->spec.rows_wanted = rows + SPARE_ROWS;
     }
 }

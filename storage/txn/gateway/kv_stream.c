@@ -296,8 +296,9 @@ static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
         go_on_behind(s, &s->now.answer);
     if (!s->done && !s->limit && !s->spec.rows_wanted)
         start_fetch(task, s);
-    bool grows = s->scan->merges && s->spec.rows_wanted < BATCH_ROWS / 4;
-    s->spec.rows_wanted = grows ? 4 * s->spec.rows_wanted : 0;
+    uint32_t growth = s->scan->merges ? 4 : 16; /* A merge has the rows of other streams too. */
+    bool grows = s->spec.rows_wanted < BATCH_ROWS / growth;
+    s->spec.rows_wanted = grows ? growth * s->spec.rows_wanted : 0;
     return 0;
 }
 
