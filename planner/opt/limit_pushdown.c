@@ -297,9 +297,12 @@ struct ordered_read {
 
 static bool may_stream(const struct ordered_read *r, const struct query *q)
 {
-    if (q->has_agg || q->has_window || q->has_srf || q->distinct || q->n_sort || q->locks ||
-        (q->set && (q->set != SET_UNION_ALL || r->p->opt->has_older_nodes)))
+    if (q->has_agg || q->has_window || q->has_srf || q->distinct || q->n_sort > r->n_order ||
+        q->locks || (q->set && (q->set != SET_UNION_ALL || r->p->opt->has_older_nodes)))
         return false;
+    for (uint32_t i = 0; i < q->n_sort; i++)
+        if (q->sort[i].target != r->order[i].expr->index) /* It would decide the order of ties. */
+            return false;
     for (uint32_t i = 0; i < q->n_arms; i++)
         if (!may_stream(r, q->arms[i]))
             return false;
@@ -619,6 +622,26 @@ static double count_unlimited(const struct pnode *n)
     return n->rows;
 }
 
+/* Returns whether `j` can be planned once more. Planning rewrites WITH queries, grouping sets and
+ * groups over joins. *count is the number of join nodes so far, and bounds the planning time. */
+static bool may_plan_again(const struct planner *p, const struct join_node *j, uint32_t *count)
+{
+    if (!j)
+        return true;
+    if (++*count >= 2 * DP_MAX)
+        return false;
+    if (!j->is_leaf)
+        return may_plan_again(p, j->left, count) && may_plan_again(p, j->right, count);
+    const struct rel *rel = p->b->rels[j->rel];
+    if (rel->kind != REL_SUBQUERY)
+        return rel->kind == REL_TABLE;
+    const struct query *q = rel->query;
+    if (!q->n_params)
+        return !q->has_agg && !q->distinct && count_parameterized_tables(p, rel);
+    return !q->set && !q->n_ctes && !q->n_sets && !q->locks && !q->has_window &&
+           !q->reads_varying && q->from && q->from->is_leaf && may_plan_again(p, q->from, count);
+}
+
 static int try_prefixes(struct limited *l, struct join_node *from, struct pnode **rows,
                         struct err *err)
 {
@@ -627,7 +650,7 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
     uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
     if ((*rows)->n_order ||
         (*rows)->cost + all_rows * ROW_ABOVE < OPTIMIZATION(limit_prefix_cost) || q->n_sets ||
-        !has_tables_only(l->p, from, &n_tables))
+        !may_plan_again(l->p, from, &n_tables))
         return 0;
     if (q->having)
         return try_streaming(l, from, rows, err);

@@ -11,7 +11,7 @@ static void probe_size(struct planner *p, struct expr *e)
         param_probe_size(p->opt->probes, e, p->arena);
 }
 
-/* Replaces the arms of an OR and their terms, or the conditions of a CASE, whose values are known. */
+/* Replaces what is known of the arms of an OR, or of the conditions of a CASE. */
 static struct expr *decide_switches(struct planner *p, struct expr *e)
 {
     struct expr *out = e;
@@ -91,6 +91,18 @@ static int probe_sort_keys(struct planner *p, struct query *q, struct err *err)
     }
     q->n_sort = kept;
     return 0;
+}
+
+bool is_known_positive(struct planner *p, struct expr *count)
+{
+    struct datum zero = datum_i64(0);
+    struct expr *test;
+    struct err ignored;
+    if (count->op == EXPR_CONST)
+        return !count->value.null && count->value.u.i64 > 0;
+    return !resolve_oper_name(p->b, ">", count, expr_const(p->arena, TYPE_INT8, -1, &zero), NULL,
+                              &test, &ignored) &&
+           param_probe_truth(p->opt->probes, test) == PROBE_TRUE;
 }
 
 int probe_query(struct planner *p, struct query *q, struct err *err)

@@ -8,5 +8,7 @@
 /* Replaces the switches of optional filters, such as the first arm of `$1 IS NULL OR a = $1`, by
  * their values, and estimates limits and arrays. Constant folding must follow. */
 int probe_query(struct planner *p, struct query *q, struct err *err) MUST_CHECK;
+/* Returns whether the bigint `count` is above 0 in every execution of this plan. */
+bool is_known_positive(struct planner *p, struct expr *count);
 
 #endif

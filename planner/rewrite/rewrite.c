@@ -526,8 +526,8 @@ static int rewrite_link(struct planner *p, const struct sub_link *link, struct e
 {
     struct query *q = link->query;
     int rc = rewrite_query(p, q, err);
-    if (!rc && link->kind == PLAN_SUB_EXISTS && q->limit && q->limit->op == EXPR_CONST &&
-        !q->limit->value.null && q->limit->value.u.i64 > 0 && !q->offset && !q->locks)
+    if (!rc && link->kind == PLAN_SUB_EXISTS && q->limit && !q->offset && !q->locks &&
+        is_known_positive(p, q->limit))
         q->limit = NULL;
     return rc;
 }
@@ -623,10 +623,34 @@ static bool has_full_join(const struct join_node *j)
            (j->type == PLAN_JOIN_FULL || has_full_join(j->left) || has_full_join(j->right));
 }
 
+/* Moves EXISTS and IN from the conditions of the topmost inner joins to WHERE. */
+static void lift_subqueries(struct planner *p, struct query *q, struct join_node *j)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0, kept = 0;
+    if (!j || j->is_leaf || j->type != PLAN_JOIN_INNER || !j->right)
+        return;
+    lift_subqueries(p, q, j->left);
+    if (!j->on ||
+        (expr_traits(j->on) & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE)) != EXPR_HAS_SUBQUERY)
+        return;
+    split_terms(p->arena, j->on, &terms, &n, &cap);
+    for (uint32_t i = 0; i < n; i++) {
+        if (terms[i]->op == EXPR_SUBQUERY)
+            q->where = join_terms(p->arena, terms[i], q->where);
+        else
+            terms[kept++] = terms[i];
+    }
+    j->on = kept ? expr_and(p->arena, terms, kept) : NULL;
+}
+
 static int unnest(struct planner *p, struct query *q, struct err *err)
 {
     /* Unnesting decides what is checked again after a wait, and can reduce a FULL JOIN. */
     bool is_enabled = OPTIMIZATION(subquery_unnesting) || q->recheck || has_full_join(q->from);
+    if (is_enabled && q->command == PLAN_SELECT && !q->locks && !q->may_lock && !q->recheck &&
+        !p->b->has_guards)
+        lift_subqueries(p, q, q->from);
     if (!q->where || !p->opt->unnest || !is_enabled)
         return 0;
     struct expr **terms = NULL;

@@ -57,6 +57,21 @@ reads $ALL '-19999' 'SELECT unnest(tags) FROM post ORDER BY 1 LIMIT 1'
 reads 500 '30000 1' 'SELECT max(rank) FROM feed' 'SELECT min(rank) + 1 FROM feed'
 reads $ALL '0|30000 -1' 'SELECT min(rank), max(rank) FROM feed' 'SELECT coalesce(max(rank), -1) FROM feed WHERE topic < 0'
 
+# ---- Joins with subqueries ----
+
+reads 500 '3|4 2|4' 'SELECT id, n FROM post p, LATERAL (SELECT count(*) n FROM post WHERE topic = p.id) c ORDER BY topic, id DESC LIMIT 2'
+reads 500 '2|{11,10} 1|{7,6}' 'SELECT id, a FROM post p, LATERAL (SELECT array_agg(id) a, sum(id + 1) s FROM (SELECT id FROM post
+    WHERE topic = p.id ORDER BY id DESC LIMIT 2) x) c WHERE s <> 31 ORDER BY topic, id DESC LIMIT 2'
+reads 500 '0|0 1|1 1|4419' 'SELECT f.* FROM feed f JOIN post p ON p.id = f.topic ORDER BY 1, 2 LIMIT 3'
+reads 500 '0 1' 'SELECT s.rank FROM (SELECT * FROM post ORDER BY rank) s JOIN post p ON p.id = s.topic ORDER BY 1 LIMIT 2'
+reads 500 '4' 'SELECT count(*) FROM post a JOIN post b ON b.id = a.topic AND a.id IN (SELECT id FROM post WHERE topic = 9)'
+reads $ALL '20000' 'SELECT count(*) FROM post a JOIN post b ON b.id = a.id AND a.id IN (SELECT id FROM doc) RIGHT JOIN post c ON c.id = a.id'
+reads $ALL '2' 'SELECT count(*) FROM post a LEFT JOIN doc d ON d.id = a.id JOIN post b ON b.id = a.id AND EXISTS (SELECT FROM post
+    WHERE id = a.id AND d.id IS NULL) WHERE a.id < 20'
+some="PREPARE e (int) AS SELECT count(*) FROM post p WHERE EXISTS (SELECT FROM post WHERE id = p.id AND topic = 9 LIMIT \$1)"
+reads 500 '4' "$some" 'EXECUTE e (1)'
+reads $ALL '4 0 4' "$some" 'EXECUTE e (1)' 'EXECUTE e (0)' 'EXECUTE e (NULL)'
+
 # ---- Partitions ----
 
 reads 500 '30000 29999' 'SELECT n FROM log ORDER BY post DESC, team LIMIT 2'
