@@ -433,12 +433,22 @@ static bool repeats_catalog_scan(const struct pnode *n)
     return true;
 }
 
+/* Where each node usually has every replica, repeated scans of `r` become follower reads and need
+ * no round trip each. That is assumed only for a few left rows, and only if `r` cannot be looked up
+ * in batches. */
+static bool expects_local_reads(const struct planner *p, const struct unit *l, const struct unit *r)
+{
+    enum { REPLICAS = 3, ROWS_MAX = 32 };
+    return p->opt->remote && p->opt->node_count <= REPLICAS && !p->opt->serializable && !r->rel &&
+           l->node->rows <= ROWS_MAX && OPTIMIZATION(follower_reads);
+}
+
 /* A parameterized plan for a join input. Many join orders ask for the same one. */
 struct inner_plan {
     struct inner_plan *next;
     struct expr **terms; /* The join conditions. */
     uint32_t n_terms;
-    bool is_short, takes_first;
+    bool is_short, takes_first, is_local;
     const struct unit *fed; /* NULL if the plan is impossible or not worthwhile. */
 };
 
@@ -448,7 +458,7 @@ static const struct inner_plan *find_inner_plan(const struct unit *r, const stru
         return NULL;
     for (const struct inner_plan *plan = *r->inner_plans; plan; plan = plan->next) {
         bool is_same = plan->n_terms == key->n_terms && plan->is_short == key->is_short &&
-                       plan->takes_first == key->takes_first;
+                       plan->takes_first == key->takes_first && plan->is_local == key->is_local;
         for (uint32_t i = 0; is_same && i < key->n_terms; i++)
             is_same = plan->terms[i] == key->terms[i] || expr_equal(plan->terms[i], key->terms[i]);
         if (is_same)
@@ -473,10 +483,17 @@ static const struct unit *plan_inner(struct planner *p, const struct unit *r,
     for (uint32_t i = 0; !rc && i < ask->n_terms; i++)
         rc = expr_rewrite(p->arena, ask->terms[i], take_from_outer, &values, &all[n++], &ignored);
     p->limit = p->offset = NULL;
+    const struct planner_options *options = p->opt;
+    if (ask->is_local) {
+        struct planner_options *local = arena_memdup(p->arena, options, sizeof *local);
+        local->remote = false;
+        p->opt = local;
+    }
     rc = rc        ? rc
          : r->rel  ? plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored)
          : r->tree ? plan_parameterized_join(p, r->tree, all, n, r->n_terms, &fed.node, &ignored)
                    : plan_parameterized(p, r->again, all, n, &fed.node, &ignored);
+    p->opt = options;
     p->limit = limit;
     p->offset = offset;
     if (!rc && ask->is_short)
@@ -500,6 +517,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     struct inner_plan inner = {.terms = ask->terms,
                                .n_terms = ask->n_terms,
                                .is_short = ends_early(l, r, ask),
+                               .is_local = expects_local_reads(p, l, r),
                                .takes_first = wants_first_match(l, r, ask) &&
                                               (r->rel || count_parameterized_tables(p, r->again))};
     bool is_useful =

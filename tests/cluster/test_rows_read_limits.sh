@@ -75,6 +75,7 @@ reads $ALL '4 0 4' "$some" 'EXECUTE e (1)' 'EXECUTE e (0)' 'EXECUTE e (NULL)'
 # ---- Partitions ----
 
 reads 500 '30000 29999' 'SELECT n FROM log ORDER BY post DESC, team LIMIT 2'
+reads 500 '12' 'SELECT count(team) FROM log WHERE post IN (SELECT rank FROM post WHERE topic IN (7, 8, 9))'
 reads 2000 '3' 'SELECT v FROM (VALUES (3), (4)) t (v) WHERE EXISTS (SELECT FROM log WHERE team = v)'
 reads 2000 '4' 'SELECT v FROM (VALUES (0), (4)) t (v) WHERE NOT EXISTS (SELECT FROM log WHERE team = v)'
 reads 500 '4' 'WITH d AS (DELETE FROM log USING post p WHERE post = p.id AND topic = 9 RETURNING 1) SELECT count(*) FROM d'
