@@ -169,6 +169,10 @@ double function_rows(uint32_t func, struct expr *const *args, double otherwise)
     if ((func == FUNC_UNNEST || func == FUNC_SUBSCRIPTS) &&
         (expr_traits(args[0]) & (EXPR_HAS_COLUMN | EXPR_HAS_OUTER)))
         return fmax(count_items(args[0]), 1);
+    enum { JSON_ROWS = 100 }; /* As in PostgreSQL. */
+    const struct func_info *info = func_info(func);
+    if (info && strncmp(info->name, "json", strlen("json")) == 0)
+        return JSON_ROWS;
     if (func != FUNC_UNNEST)
         return otherwise;
     return args[0]->op == EXPR_CONST || args[0]->op == EXPR_ARRAY
