@@ -244,14 +244,19 @@ int bind_between(struct binder *b, struct scope *s, const struct ast_a_expr *e, 
 {
     if (needs_expansion(b, e->args->items[0]))
         return bind_expr(b, s, expand_between(b, e), out, err);
-    struct expr **args;
-    uint32_t n;
-    int rc = bind_list(b, s, e->args, &args, &n, err);
-    if (rc)
-        return rc;
     bool negated = e->kind == AST_EXPR_NOT_BETWEEN || e->kind == AST_EXPR_NOT_BETWEEN_SYM;
-    struct expr *terms[2];
-    rc = bind_range(b, args[0], args[1], args[2], negated, &e->node, &terms[0], err);
+    struct expr *args[3], *terms[2];
+    if (bind_expr(b, s, e->args->items[0], &args[0], err) ||
+        bind_expr(b, s, e->args->items[1], &args[1], err))
+        return err->code;
+    /* In x BETWEEN $1 AND $1 + 9, the first comparison decides the type of the parameter. */
+    if (args[1]->op == EXPR_PARAM && args[1]->type == TYPE_UNKNOWN &&
+        resolve_implied_oper(b, negated ? "<" : ">=", USER_OPER_ALLOWED, args[0], args[1], &e->node,
+                             terms, err))
+        return err->code;
+    if (bind_expr(b, s, e->args->items[2], &args[2], err))
+        return err->code;
+    int rc = bind_range(b, args[0], args[1], args[2], negated, &e->node, &terms[0], err);
     if (rc || e->kind == AST_EXPR_BETWEEN || e->kind == AST_EXPR_NOT_BETWEEN) {
         *out = terms[0];
         return rc;

@@ -85,6 +85,8 @@ reads 500 '4' 'WITH d AS (DELETE FROM log USING post p WHERE post = p.id AND top
 reads 500 '0 17679 19999 19998 0 1' "PREPARE s (text) AS SELECT id FROM post ORDER BY CASE WHEN \$1 = 'rank'
     THEN rank END, CASE WHEN \$1 = 'last' THEN id END DESC, id LIMIT 2" "EXECUTE s ('rank')" "EXECUTE s ('last')" \
     'EXECUTE s (NULL)'
+reads 500 '3|bigint' "PREPARE b AS SELECT count(*) FILTER (WHERE id::bigint BETWEEN \$1 AND \$1 + 2), pg_typeof(\$1)
+    FROM post WHERE id < 99" 'EXECUTE b (7)'
 flags="PREPARE f (int) AS SELECT count(*) FROM post WHERE \$1 = 1 AND topic = 7 OR \$1 = 2 AND state = 's0'"
 reads 500 '4 0' "$flags" 'EXECUTE f (1)' 'EXECUTE f (3)'
 reads $ALL '4 10000 0' "$flags" 'EXECUTE f (1)' 'EXECUTE f (2)' 'EXECUTE f (NULL)'
