@@ -20,7 +20,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { CTL_NODES_MAX = 256, CTL_REPLICAS_MAX = 9, CTL_ADDRESS_BYTES = 300 };
+#include "base/rpc/rpc_generation.h"
+
+enum { CTL_NODES_MAX = RPC_NODES_MAX, CTL_REPLICAS_MAX = 9, CTL_ADDRESS_BYTES = 300 };
 
 /* From best to worst; the exit status of `cairnctl status` is made of it. */
 enum ctl_state {

@@ -210,14 +210,26 @@ static void test_node_names(void **state)
     }
 }
 
+static void test_largest_cluster(void **state)
+{
+    char status[RPC_NODES_MAX * 16] = "{\"nodes\":[", *end = strchr(status, 0);
+    for (int id = 1; id <= RPC_NODES_MAX; id++)
+        end += snprintf(end, 16, "{\"id\":%d}%s", id, id < RPC_NODES_MAX ? "," : "]}");
+    struct ctl_cluster *c = calloc(1, sizeof *c);
+    cluster_learn(c, status);
+    assert_int_equal(c->n_nodes, RPC_NODES_MAX);
+    free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_well),      cmocka_unit_test(test_one_node_down),
-        cmocka_unit_test(test_one_node_left), cmocka_unit_test(test_no_leader_yet),
-        cmocka_unit_test(test_catching_up),   cmocka_unit_test(test_killed_a_moment_ago),
-        cmocka_unit_test(test_in_trouble),    cmocka_unit_test(test_sql_addresses),
-        cmocka_unit_test(test_survival),      cmocka_unit_test(test_node_names),
+        cmocka_unit_test(test_all_well),        cmocka_unit_test(test_one_node_down),
+        cmocka_unit_test(test_one_node_left),   cmocka_unit_test(test_no_leader_yet),
+        cmocka_unit_test(test_catching_up),     cmocka_unit_test(test_killed_a_moment_ago),
+        cmocka_unit_test(test_in_trouble),      cmocka_unit_test(test_sql_addresses),
+        cmocka_unit_test(test_survival),        cmocka_unit_test(test_node_names),
+        cmocka_unit_test(test_largest_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
