@@ -176,7 +176,7 @@ static int report_system_column(struct binder *b, const char *name, const struct
                                 struct err *err)
 {
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "system column \"%s\" is not supported", name);
-    err_hint(err, "Rows have no physical address in Cairn. Use the primary key instead.");
+    err_hint(err, "Cairn does not store this column. Use the primary key to identify a row.");
     return bind_error(b, at, err);
 }
 
