@@ -4,6 +4,7 @@
 
 #include "executor/fragment.h"
 #include "executor/op/scan.h"
+#include "executor/op/sort.h"
 #include "executor/write/lock_order.h"
 #include "storage/kv_write_many.h"
 
@@ -208,6 +209,8 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
     const struct plan_col *cols = plan_at(bytes, plan->op.cols, struct plan_col);
     l->op.pure = false;
     l->keeps_order = is_sorted(x->plan, &plan->op);
+    if (plan->presorted_keys)
+        sort_incrementally(l->op.child[0], plan->presorted_keys);
     l->n_rels = plan->rels.n;
     l->rels = op_alloc(x, sizeof *l->rels * (l->n_rels + 1));
     l->plans = op_alloc(x, sizeof(struct plan_lock_rel *) * (l->n_rels + 1));

@@ -6,12 +6,17 @@
  */
 #include "executor/op/sort.h"
 
+#include <assert.h>
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "executor/expected_rows.h"
 #include "executor/op/scan.h"
 #include "executor/op/sort_peers.h"
 #include "executor/op/topn_collated.h"
 #include "executor/op/topn_threshold.h"
+#include "executor/rows/row_key.h"
 #include "executor/sorter.h"
 
 struct sort_op {
@@ -23,6 +28,10 @@ struct sort_op {
     struct topn_partitions *partitions; /* The thresholds for rank_max, or NULL. */
     struct arena arena;                 /* It is reset by a rewind. */
     bool is_sorted;
+
+    struct plan_list presorted; /* The keys by which the input of an incremental sort is ordered. */
+    struct batch *rest;         /* The rows that were read beyond the current piece, or NULL. */
+    uint32_t batch_rows;        /* The size of the last request for input, or 0 before the first. */
 };
 
 static int learn_keep(struct sort_op *s, struct err *err)
@@ -145,6 +154,81 @@ static int next_sort(struct op *op, uint32_t rows_max, struct batch **out, struc
     return 0;
 }
 
+/* Returns how many leading rows of `b` belong to the piece that ends with the key `last`. If `last`
+ * is empty, the piece starts here and takes about half of the batch. */
+static uint32_t count_piece_rows(const struct sort_op *s, struct batch *b, struct buf *last)
+{
+    const struct plan *plan = &s->op.x->plan->plan;
+    uint32_t low = 0, high = batch_count(b);
+    struct buf key = {0};
+    for (uint32_t c = 0; c < b->n_cols; c++)
+        vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
+    if (!last->len) {
+        low = (high + 1) / 2;
+        row_key_make(plan, s->presorted, b, batch_row(b, low - 1), last);
+    }
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        row_key_make(plan, s->presorted, b, batch_row(b, middle), &key);
+        if (key.len == last->len && memcmp(key.data, last->data, key.len) == 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    buf_done(&key);
+    return low;
+}
+
+/* Reads a batch that is twice as long as the one before. */
+static int read_more(struct sort_op *s, struct batch **out, struct err *err)
+{
+    uint32_t rows = 2 * (s->batch_rows ? s->batch_rows : s->op.rows_expected);
+    if (!s->batch_rows)
+        op_expect_rows(s->op.child[0], rows, false);
+    s->batch_rows = rows && rows < BATCH_ROWS ? rows : BATCH_ROWS;
+    return op_next(s->op.child[0], s->batch_rows, out, err);
+}
+
+static int sort_piece(struct sort_op *s, struct err *err)
+{
+    struct batch *b = s->rest;
+    struct buf last = {0};
+    int rc = 0;
+    for (s->rest = NULL; !rc && !s->rest; b = NULL) {
+        rc = b ? 0 : read_more(s, &b, err);
+        if (rc || !b)
+            break;
+        uint32_t count = count_piece_rows(s, b, &last);
+        if (count < batch_count(b))
+            s->rest = batch_slice(s->op.x, b, count, batch_count(b) - count);
+        batch_cut(b, count);
+        rc = sorter_add(&s->sorter, b, err);
+        batch_destroy(b);
+    }
+    buf_done(&last);
+    if (rc || sorter_finish(&s->sorter, err))
+        return err->code;
+    if (s->op.actual.memory_bytes < s->sorter.peak_bytes)
+        s->op.actual.memory_bytes = s->sorter.peak_bytes;
+    s->op.actual.spilled_bytes += s->sorter.spilled_bytes;
+    s->is_sorted = true;
+    return 0;
+}
+
+static int next_incremental(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct sort_op *s = (struct sort_op *)op;
+    do {
+        if ((!s->is_sorted && sort_piece(s, err)) || sorter_next(&s->sorter, rows_max, out, err))
+            return err->code;
+        if (*out)
+            return 0;
+        sorter_clear(&s->sorter);
+        s->is_sorted = !s->rest;
+    } while (s->rest);
+    return 0;
+}
+
 static void rewind_sort(struct op *op)
 {
     struct sort_op *s = (struct sort_op *)op;
@@ -152,6 +236,9 @@ static void rewind_sort(struct op *op)
         sorter_clear(&s->sorter);
     arena_reset(&s->arena);
     s->is_sorted = false;
+    batch_destroy(s->rest);
+    s->rest = NULL;
+    s->batch_rows = 0;
 }
 
 static void close_sort(struct op *op)
@@ -161,6 +248,18 @@ static void close_sort(struct op *op)
 }
 
 static const struct op_vtable sort_vtable = {next_sort, rewind_sort, close_sort};
+static const struct op_vtable incremental_vtable = {next_incremental, rewind_sort, close_sort};
+
+void sort_incrementally(struct op *op, uint32_t key_count)
+{
+    struct sort_op *s = (struct sort_op *)op;
+    assert(op->vt == &sort_vtable && key_count < s->sorter.keys.count);
+    s->presorted = ((const struct plan_sort *)op->plan)->keys;
+    s->presorted.n = key_count;
+    op->vt = &incremental_vtable;
+    op->pure = op->child[0]->pure;
+    op->child[0]->drained = false;
+}
 
 int sort_feeds_window(struct op *op, const struct plan_window *window, struct err *err)
 {

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "planner/plan/plan_op.h"
+#include "planner/plan/plan_write.h"
 
 enum { DEPTH_MAX = 64 };
 
@@ -16,6 +17,7 @@ struct walk {
 
 /* What the operators above have done to an operator. */
 struct demand {
+    bool is_incremental; /* The operator is a sort that reads only as far as it is read. */
     uint32_t depth;
     bool is_drained;
     uint64_t filtered;
@@ -82,7 +84,10 @@ static bool visit(const struct walk *w, const struct plan_op *op, struct demand 
         return false;
     for (int i = 0; i < op->n_children; i++) {
         struct demand below = demand;
-        below.is_drained = drains_child(w, op, i, demand.is_drained);
+        below.is_drained =
+            demand.is_incremental ? demand.is_drained : drains_child(w, op, i, demand.is_drained);
+        below.is_incremental =
+            op->kind == PLAN_OP_LOCK_ROWS && ((const struct plan_lock_rows *)op)->presorted_keys;
         below.filtered |= i == 0 ? w->relations[op->id].filtered : 0;
         if (!is_repeated(op, i))
             is_replicated &= visit(w, child_of(w, op, i), below);

@@ -469,6 +469,69 @@ static void count_padded(struct planner *p, const struct unit *l, struct unit r,
         filter->rows = fmax(filter->rows, l->node->rows * share * semi_join_selectivity(p, l, &r));
 }
 
+/* Returns whether `e` is a column, or the merged column of a FULL JOIN with USING. */
+static bool is_join_column(const struct expr *e)
+{
+    e = expr_bare(e);
+    if (e->op == EXPR_COALESCE && e->n_args == 2)
+        return is_join_column(e->args[0]) && is_join_column(e->args[1]);
+    return e->op == EXPR_COLUMN;
+}
+
+/* Returns the COALESCE that `term` compares with values in its first argument, or NULL. */
+static const struct expr *find_merged_key(const struct expr *term)
+{
+    bool compares = (term->op == EXPR_FUNC || term->op == EXPR_ANY_ARRAY) && term->oper &&
+                    oper_strategy(term->oper) != STRATEGY_NONE;
+    if (!(compares || term->op == EXPR_IN) || term->sub || (expr_traits(term) & EXPR_FALLIBLE))
+        return NULL;
+    for (uint32_t i = 1; i < term->n_args; i++)
+        if (!is_for_all(term->args[i]))
+            return NULL;
+    const struct expr *key = expr_bare(term->args[0]);
+    return key->op == EXPR_COALESCE && is_join_column(key) ? key : NULL;
+}
+
+/* Returns the input `side` of a FULL JOIN with the filter that follows from `term` above the join.
+ * If the join has a = b, a row can pass COALESCE(a, b) < 5 only if its a and its b each pass or are
+ * padding. A row that the filter drops could only have matched rows that `term` rejects anyway. */
+static struct join_node *filter_full_input(struct planner *p, struct join_node *side,
+                                           const struct expr *equality, const struct expr *term)
+{
+    const struct expr *key = find_merged_key(term);
+    struct relset rels = {0};
+    if (!key || equality->op != EXPR_FUNC || !equality->oper ||
+        oper_strategy(equality->oper) != STRATEGY_EQ || equality->collation != term->collation)
+        return side;
+    for (int i = 0; i < 2; i++)
+        if (equality->args[i]->type != term->args[0]->type ||
+            !expr_equal(expr_bare(equality->args[i]), expr_bare(key->args[i])))
+            return side;
+    relset_add_join(&rels, side);
+    int own = reads_only(key->args[1], &rels);
+    struct relset other = relset_of(key->args[!own]);
+    if (!reads_only(key->args[own], &rels) || relset_overlap(&other, &rels))
+        return side;
+    struct join_node filtered = {
+        .type = PLAN_JOIN_INNER, .left = side, .on = expr_clone(p->arena, term)};
+    filtered.on->args[0] = equality->args[own];
+    return arena_memdup(p->arena, &filtered, sizeof filtered);
+}
+
+static void filter_full_inputs(struct planner *p, struct join_node *j, struct expr **terms,
+                               uint32_t n_terms)
+{
+    struct expr **on = NULL;
+    uint32_t n_on = 0, capacity = 0;
+    split_terms(p->arena, j->on, &on, &n_on, &capacity);
+    for (uint32_t i = 0; i < n_on; i++) {
+        for (uint32_t t = 0; t < n_terms && t < SEARCH_MAX; t++) {
+            j->left = filter_full_input(p, j->left, on[i], terms[t]);
+            j->right = filter_full_input(p, j->right, on[i], terms[t]);
+        }
+    }
+}
+
 static int plan_outer(struct planner *p, struct join_node *j, struct expr **terms, uint32_t n_terms,
                       const struct expr_order *order, uint32_t n_order, struct unit *out,
                       struct err *err)
@@ -490,12 +553,15 @@ static int plan_outer(struct planner *p, struct join_node *j, struct expr **term
     }
     struct unit l = {0}, r = {0};
     struct join_request ask;
-    int rc = plan_side(p, j->left, down, n_down, order, n_order, &l, err);
+    struct join_node filtered = *j; /* The tree may be planned again with other terms. */
+    if (!keeps_left && OPTIMIZATION(constant_propagation))
+        filter_full_inputs(p, &filtered, terms, n_terms);
+    int rc = plan_side(p, filtered.left, down, n_down, order, n_order, &l, err);
     struct group one_time = {0};
     if (rc == 0 && keeps_left)
         lift_one_time_filter(p, j->left, &l, &one_time);
     if (rc == 0)
-        rc = plan_right(p, j, &ask, &r, err);
+        rc = plan_right(p, &filtered, &ask, &r, err);
     if (rc == 0)
         rc = join_units(p, &l, &r, &ask, out, err);
     if (rc == 0)

@@ -12,6 +12,7 @@
 
 enum { PREFIX_MAX = 3 };
 enum { FUNC_ROW_NUMBER = 3100, FUNC_RANK = 3101, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
+enum { FUNC_LEAD = 3109, FUNC_LEAD_WITH_DEFAULT = 3111 };
 
 /* The minimum cost in microseconds of processing one row in the operators above FROM. */
 #define ROW_ABOVE 0.01
@@ -447,8 +448,23 @@ static bool is_distinct_on(const struct query *q, uint32_t target)
 struct window_sight {
     const struct query *q;
     uint32_t window;
-    bool looks_ahead;
+    bool looks_ahead;   /* A call reads an unknown number of later rows. */
+    int64_t rows_ahead; /* The most later rows that any other call reads. */
 };
+
+static void note_shift(struct window_sight *s, const struct expr *call)
+{
+    const struct expr *offset = call->n_args > 1 ? call->args[1] : NULL;
+    if (offset && (offset->op != EXPR_CONST || offset->value.null)) {
+        s->looks_ahead = true;
+        return;
+    }
+    int64_t rows = offset ? offset->value.u.i32 : 1;
+    rows = call->func < FUNC_LEAD ? -rows : rows;
+    if (rows > s->rows_ahead)
+        s->rows_ahead = rows;
+    s->looks_ahead |= rows > 0 && s->q->windows[s->window].n_partition;
+}
 
 static bool find_look_ahead(const struct expr *e, void *arg, bool *stop)
 {
@@ -458,14 +474,25 @@ static bool find_look_ahead(const struct expr *e, void *arg, bool *stop)
         return true;
     if (func_info(e->func)->kind == 'a')
         s->looks_ahead |= s->q->windows[s->window].end_kind > CURRENT_ROW;
+    else if (e->func >= FUNC_LAG && e->func <= FUNC_LEAD_WITH_DEFAULT)
+        note_shift(s, e);
     else
-        s->looks_ahead |=
-            (e->func < FUNC_ROW_NUMBER || e->func > FUNC_DENSE_RANK) && e->func != FUNC_LAG;
+        s->looks_ahead |= e->func < FUNC_ROW_NUMBER || e->func > FUNC_DENSE_RANK;
     return true;
 }
 
-/* Returns whether the functions over `window` never depend on rows that sort later by ORDER BY key
- * number `at`. */
+/* Returns how many rows lead() and lag() read beyond the last row of the result. */
+static int64_t count_rows_ahead(const struct query *q)
+{
+    struct window_sight sight = {.q = q};
+    for (; sight.window < q->n_windows; sight.window++)
+        for (uint32_t i = 0; !q->windows[sight.window].n_partition && i < q->n_targets; i++)
+            expr_walk(q->targets[i].expr, find_look_ahead, &sight);
+    return sight.rows_ahead;
+}
+
+/* Returns whether the functions over `window` depend on no rows that sort later by ORDER BY key
+ * number `at`, apart from those that count_rows_ahead counts. */
 static bool window_ends_with(const struct limited *l, uint32_t window, uint32_t at)
 {
     const struct window_spec *w = &l->q->windows[window];
@@ -506,9 +533,12 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     struct pnode *rows;
     for (uint32_t i = 0; i < n_keys; i++)
         keys[i] = l->order[i].expr;
-    bool by_runs = l->q->has_agg || l->q->distinct;
+    /* Each further run has at least one of the rows ahead, whatever the order within the runs. */
+    int64_t ahead = count_rows_ahead(l->q);
+    bool by_runs = l->q->has_agg || l->q->distinct || ahead;
     double run = all_rows / exprs_distinct(p, keys, n_keys, all_rows);
-    double taken = limit_value(l->taken, NULL), needed = by_runs ? taken * run : taken + run;
+    double taken = limit_value(l->taken, NULL) + (double)ahead;
+    double needed = by_runs ? taken * run : taken + run;
     if (!OPTIMIZATION_CHOOSES(limit_prefix, needed <= all_rows / 2))
         return 0;
     int rc = plan_under(l, from, int8_const(p, (int64_t)needed + 1), NULL, n_keys, &rows, err);
@@ -517,6 +547,10 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     struct pnode *n = node_limit(l, node_with(p, rows, keys, n_keys), needed);
     n->with_ties = true;
     n->by_runs = by_runs;
+    if (ahead && (resolve_oper_name(p->b, "+", capped(p, l->taken), int8_const(p, ahead), NULL,
+                                    &n->limit, err) ||
+                  expr_fold(p->arena, n->limit, p->opt->env, false, &n->limit, err)))
+        return err->code;
     n->sort = arena_memdup(p->arena, l->order, n_keys * sizeof *l->order);
     n->n_sort = n_keys;
     if (OPTIMIZATION_CHOOSES(limit_prefix, n->cost + n->rows * ROW_ABOVE <
@@ -659,6 +693,53 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
     for (uint32_t n = 0; !rc && n < most && n < PREFIX_MAX && may_cut_by(l, n); n++)
         rc = try_prefix(l, from, n + 1, all_rows, rows, err);
     return rc;
+}
+
+static bool may_sort_incrementally(const struct limited *l, const struct pnode *all)
+{
+    const struct query *q = l->q;
+    uint32_t n_tables = 0;
+    if (!q->locks)
+        return false;
+    struct query unlocked = *q;
+    unlocked.locks = false; /* The locks themselves count as volatile. */
+    return q->n_sort > 1 && !all->n_order && q->command == PLAN_SELECT && is_plain(q) &&
+           limit_value(q->limit, q->offset) > 0 &&
+           OPTIMIZATION_CHOOSES(incremental_sort, all->cost + all->rows * ROW_ABOVE >=
+                                                      OPTIMIZATION(limit_prefix_cost)) &&
+           has_tables_only(l->p, q->from, &n_tables) &&
+           !(query_traits(l->p->b, &unlocked) & EXPR_HAS_VOLATILE);
+}
+
+/* Locking can skip any number of rows, so the input cannot be cut off. Tries to read it in the
+ * order of the first sort keys, and to sort only as much of it as is asked for. */
+static int try_incremental_sort(struct limited *l, struct pnode **best, struct err *err)
+{
+    struct planner *p = l->p;
+    const struct query *q = l->q;
+    struct expr *keys[PREFIX_MAX];
+    double all_rows = (*best)->rows, taken = limit_value(q->limit, q->offset);
+    double least = cost_of_part(node_sort(p, *best, l->order, q->n_sort, NULL, NULL), taken);
+    for (uint32_t n = 1; n < q->n_sort && n <= PREFIX_MAX && may_cut_by(l, n - 1); n++) {
+        struct pnode *rows;
+        keys[n - 1] = l->order[n - 1].expr;
+        double needed = fmin(taken + all_rows / exprs_distinct(p, keys, n, all_rows), INT32_MAX);
+        if (!OPTIMIZATION_CHOOSES(incremental_sort, needed <= all_rows / 2))
+            continue;
+        if (plan_under(l, q->from, int8_const(p, (int64_t)needed + 1), NULL, n, &rows, err))
+            return err->code;
+        double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
+        if (!node_ordered_by(rows, l->order, n) ||
+            !OPTIMIZATION_CHOOSES(incremental_sort, cost < least))
+            continue;
+        least = cost;
+        *best = node_sort(p, rows, l->order, q->n_sort, NULL, NULL);
+        if (*best == rows)
+            break;
+        (*best)->n_partition = n;
+        (*best)->startup = fmin(cost, (*best)->startup);
+    }
+    return 0;
 }
 
 /* Gives a query without ORDER BY the sort keys `keys`, if that lets its LIMIT end a scan. */
@@ -813,6 +894,8 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
     const struct pnode *all = *out;
     if (l.taken)
         rc = q->n_sort ? try_prefixes(&l, from, out, err) : try_free_orders(&l, out, err);
+    else if (may_sort_incrementally(&l, all))
+        rc = try_incremental_sort(&l, out, err);
     if (!rc && from != q->from)
         return join_first_rows(&l, from, out, err);
     return rc || *out != all ? rc : plan_kept(p, q, l.terms, l.n_terms, out, err);

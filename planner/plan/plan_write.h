@@ -220,6 +220,8 @@ struct plan_lock_rows {
     /* MERGE: an int4 program, the number of the WHEN that a row takes, which is one more output
      * column. Rows with 0 are dropped and not locked; rels is the target, recheck the join's ON. */
     plan_off choice;
+    /* If not 0, the child is a SORT whose input is ordered by this many of its keys. */
+    uint32_t presorted_keys;
 };
 
 #endif

@@ -11,7 +11,7 @@ static void probe_size(struct planner *p, struct expr *e)
         param_probe_size(p->opt->probes, e, p->arena);
 }
 
-/* Replaces what is known of the arms of an OR, or of the conditions of a CASE. */
+/* Replaces what is known of the arms of an AND or OR, or of the conditions of a CASE. */
 static struct expr *decide_switches(struct planner *p, struct expr *e)
 {
     struct expr *out = e;
@@ -46,6 +46,10 @@ static struct expr *probe_node(struct expr *e, void *planner, struct err *err)
 {
     if (e->op == EXPR_ANY_ARRAY)
         probe_size(planner, e->args[1]);
+    if (e->op == EXPR_NOT && e->args[0]->op == EXPR_AND && !param_probe_accepts(e)) {
+        e = expr_clone(((struct planner *)planner)->arena, e);
+        e->args[0] = decide_switches(planner, e->args[0]);
+    }
     if (e->op == EXPR_COALESCE && !param_probe_accepts(e))
         return decide_coalesce(planner, e);
     if ((e->op == EXPR_OR || (e->op == EXPR_CASE && !e->sub)) && !param_probe_accepts(e))

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/runtime/compute.h"
 #include "types/index/index_class.h"
@@ -114,7 +115,7 @@ static struct item_search *search_steps(struct path_scope scope, const struct pa
                                         const struct jsonb *value)
 {
     struct item_search *all = item_search_every(scope.arena);
-    if (node->kind != PATH_ROOT && node->kind != PATH_CURRENT)
+    if ((node->kind != PATH_ROOT && node->kind != PATH_CURRENT) || !OPTIMIZATION(jsonpath_index))
         return all;
     scope.current = node->kind == PATH_ROOT ? 0 : scope.current;
     for (node = node->next; node; node = node->next) {

@@ -533,6 +533,8 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     }
     if (n->kind == PLAN_OP_SORT || n->kind == PLAN_OP_MERGE_APPEND)
         add_order(p, details, "Sort Key", n->sort, n->n_sort);
+    if (n->kind == PLAN_OP_SORT && n->n_partition)
+        add_order(p, details, "Presorted Key", n->sort, n->n_partition);
     if (n->kind == PLAN_OP_LIMIT && n->with_ties)
         add_order(p, details, n->by_runs ? "Values Counted" : "With Ties", n->sort, n->n_sort);
     if (n->kind == PLAN_OP_WINDOW && n->limit)

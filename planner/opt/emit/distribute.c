@@ -291,7 +291,7 @@ static void add_distributed(struct planner *p, struct pnode *n, struct ways *con
 static bool drains_child(const struct pnode *n, int child)
 {
     if (n->kind == PLAN_OP_SORT || n->kind == PLAN_OP_KEPT)
-        return true;
+        return !n->n_partition;
     if (n->kind == PLAN_OP_AGGREGATE)
         return !n->n_sort;
     return child == 1 && (is_join(n) || n->kind == PLAN_OP_SETOP);

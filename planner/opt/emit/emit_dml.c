@@ -709,6 +709,7 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
     struct plan_lock_rows x = {{0}, {0}, 0};
     struct lock_rels l = {.p = p, .child = n->child[0], .err = err};
     emit_base(p, n, kids, &x.op);
+    x.presorted_keys = n->child[0]->kind == PLAN_OP_SORT ? n->child[0]->n_partition : 0;
     struct merge *merge = n->locks->merge;
     struct expr **terms = NULL;
     uint32_t n_terms = 0, cap = 0;

@@ -175,7 +175,8 @@ bool portable_node(const struct planner *p, const struct pnode *n, bool with_gat
         break;
     case PLAN_OP_SORT:
     case PLAN_OP_LIMIT:
-        return !portable_needs_session(n->limit) && !portable_needs_session(n->offset);
+        return !n->n_partition && !portable_needs_session(n->limit) &&
+               !portable_needs_session(n->offset);
     case PLAN_OP_FILTER:
     case PLAN_OP_HASH_JOIN:
     case PLAN_OP_NESTED_JOIN:

@@ -19,6 +19,7 @@
 enum {
     ROW_PARTS_MAX = 8,
     QUERIES_MAX = 8,
+    FUNC_BOOLEQ = 60,
     FUNC_TEXTLIKE = 850,
     FUNC_TIDEQ = 1292,
     FUNC_STARTS_WITH = 3696
@@ -197,15 +198,46 @@ static bool read_truth(const struct reader *r, const struct expr *e, bool truth,
     return true;
 }
 
-/* Reads NOT (a < b) as a >= b, and likewise for the other inequalities. */
-static bool read_negated(const struct reader *r, const struct expr *e, struct bound *out)
+struct expr *unwrap_comparison(struct planner *p, const struct expr *term)
 {
-    if (e->op != EXPR_FUNC || !e->oper || e->n_args != 2 || oper_strategy(e->oper) == STRATEGY_NONE)
+    bool compares = term->op == EXPR_FUNC && term->func == FUNC_BOOLEQ &&
+                    term->args[1]->op == EXPR_CONST && !term->args[1]->value.null;
+    if (!(compares || term->op == EXPR_NOT) || !OPTIMIZATION(boolean_bounds))
+        return NULL;
+    struct expr *e = term->args[0];
+    const struct oper_info *oper = e->op == EXPR_FUNC && e->oper ? oper_info(e->oper) : NULL;
+    if (!oper || e->n_args != 2 || e->func != oper->func)
+        return NULL;
+    if (compares && term->args[1]->value.u.b)
+        return oper_strategy(e->oper) != STRATEGY_NONE ? e : NULL;
+    if (oper_strategy(oper->negator) == STRATEGY_NONE)
+        return NULL;
+    e = expr_clone(p->arena, e);
+    e->oper = oper->negator;
+    e->func = oper_info(e->oper)->func;
+    return e;
+}
+
+static bool is_indexed(const struct rel *rel, const struct rel_column *column)
+{
+    const struct cat_relation *table = rel->object->relation;
+    for (uint32_t i = 0; column && i < table->n_indexes; i++)
+        for (uint32_t k = 0; k < table->indexes[i].n_keys; k++)
+            if (table->indexes[i].keys[k].attnum == column->attnum)
+                return true;
+    return false;
+}
+
+/* In (a = 1) = true, the comparison can itself be the key of an expression index. */
+static bool read_wrapped(const struct reader *r, const struct expr *term, struct bound *out)
+{
+    const struct expr *e = unwrap_comparison(r->p, term);
+    if (!e)
         return false;
-    const struct oper_info *oper = oper_info(e->oper);
-    enum opclass_strategy op = oper && oper->negator ? oper_strategy(oper->negator) : STRATEGY_NONE;
-    return read_pair(r, e->args[0], op, e->args[1], out) ||
-           read_pair(r, e->args[1], flip_strategy(op), e->args[0], out);
+    enum opclass_strategy op = oper_strategy(e->oper);
+    return (read_pair(r, e->args[0], op, e->args[1], out) ||
+            read_pair(r, e->args[1], flip_strategy(op), e->args[0], out)) &&
+           (term->op == EXPR_NOT || !r->has_expressions || is_indexed(r->s->rel, out->column));
 }
 
 static bool read_bound(const struct reader *r, const struct expr *term, struct bound *out)
@@ -221,7 +253,7 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
     case EXPR_COLUMN:
         return read_truth(r, term, true, out);
     case EXPR_NOT:
-        return read_truth(r, term->args[0], false, out) || read_negated(r, term->args[0], out);
+        return read_truth(r, term->args[0], false, out) || read_wrapped(r, term, out);
     case EXPR_IS_NULL: /* Records are excluded because a row of NULLs also satisfies IS NULL. */
         return !term->sub && !r->left && read_subject(r, term->args[0], out) &&
                !type_is_record(out->subject->type);
@@ -232,7 +264,7 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
     case EXPR_FUNC:
         op = term->oper && term->n_args == 2 ? oper_strategy(term->oper) : STRATEGY_NONE;
         return op != STRATEGY_NONE &&
-               (read_pair(r, term->args[0], op, term->args[1], out) ||
+               (read_wrapped(r, term, out) || read_pair(r, term->args[0], op, term->args[1], out) ||
                 read_pair(r, term->args[1], flip_strategy(op), term->args[0], out));
     default:
         return false;

@@ -74,5 +74,8 @@ struct expr *fit_exactly(struct planner *p, struct expr *value, const struct exp
  * `subject`. The bound may admit more rows than the original comparison. */
 struct expr *fit_loosely(struct planner *p, struct expr *value, const struct expr *subject,
                          bool is_high);
+/* Returns a >= b for NOT (a < b), a = b for (a = b) = true, and so on. Returns NULL if `term` has
+ * another form, or if the comparison could not bound an index. */
+struct expr *unwrap_comparison(struct planner *p, const struct expr *term);
 
 #endif

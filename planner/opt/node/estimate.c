@@ -480,6 +480,8 @@ static double function_share(struct planner *p, struct expr *e)
 double term_selectivity(struct planner *p, struct expr *e)
 {
     double share;
+    struct expr *comparison = unwrap_comparison(p, e);
+    e = comparison ? comparison : e;
     switch (e->op) {
     case EXPR_CONST:
         return !e->value.null && e->value.u.b ? 1 : 0;

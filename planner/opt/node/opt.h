@@ -106,7 +106,7 @@ struct pnode {
     struct plan_list_u32 *sets;
     struct expr *grouping; /* pseudo column of the grouping bitmap */
     struct window_spec *window;
-    uint32_t n_partition;
+    uint32_t n_partition; /* For an incremental SORT, the keys by which its input is ordered. */
 
     uint8_t setop;
     uint32_t slot;
