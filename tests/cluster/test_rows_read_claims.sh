@@ -1,6 +1,6 @@
 #!/bin/sh
 # Checks the number of rows read by locking queries and pages whose order is only partly indexed,
-# by wrapped comparisons, and by filters on the merged key of a FULL JOIN.
+# by wrapped comparisons, by filters on the merged key of a FULL JOIN, and by skip scans.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/rows_read.sh"
 
@@ -64,4 +64,12 @@ reads 500 '2|1|1' "$both USING (id, due) WHERE id = ANY ('{15000}')"
 reads 500 '1|1|1' "$both USING (id) FULL JOIN job third USING (id) WHERE id = 15000"
 reads $ALL '4|4|0' "$both USING (due) WHERE due IS NULL"
 reads $ALL '1|1|1' "$both ON job.id + 1 = run.id WHERE coalesce(job.id, run.id) = 15000"
+
+# ---- Skip scans ----
+
+skip_scan='WITH RECURSIVE t (d) AS (SELECT 0 UNION ALL SELECT (SELECT min(due) FROM job WHERE due > d) FROM t WHERE d < 300)
+    SELECT count(*), sum(d) FROM t'
+reads 400 '300|45141' "$skip_scan"
+reads $ALL '300|45130' 'UPDATE job SET due = 9 WHERE due = 20' "$skip_scan"
+reads 500 '7 13' 'SELECT min(id) FROM job WHERE id > 4 AND id % 7 = 0' 'SELECT min(due) FROM job WHERE due >= 8 AND due % 13 = 0'
 end_rounds

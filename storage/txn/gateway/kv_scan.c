@@ -217,7 +217,7 @@ static int prefetch_streams(struct task *task, struct kv_scan *scan, uint32_t ne
         int code = kv_stream_open(task, s, err);
         if (code)
             return code;
-        tablets[n] = txn_scan_tablet(s->local);
+        tablets[n] = s->given || s->done ? NULL : txn_scan_tablet(s->local);
         spans += s->local ? s->spec.n_spans : 1;
     }
     scan->prefetched_streams = next + lsm_prefetch_scans(task, tablets, n);
@@ -419,16 +419,61 @@ static int choose_stream(struct task *task, struct kv_scan *scan, struct kv_stre
     return 0;
 }
 
+/* Returns the stream that has the start key of a forward range, if it is read without a request. */
+static struct kv_stream *find_start_stream(struct kv_scan *scan)
+{
+    const struct kv_scan_spec *spec = scan->spec;
+    if (scan->n_streams < 2 || spec->n_spans != 1 || !spec->spans->start_len || spec->reverse ||
+        spec->lock || scan->read.isolation == KV_SERIALIZABLE || !OPTIMIZATION(first_row_shard))
+        return NULL;
+    struct kv_span start = *spec->spans;
+    start.end = start.start;
+    start.end_len = start.start_len;
+    int shard = kv_schema_shard_of_span(spec->schema, &start);
+    struct kv_stream *found = NULL;
+    for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
+        if (s->opened || s->is_combined)
+            return NULL;
+        if (s->spec.shard == shard)
+            found = s;
+    }
+    const struct txn_group *group = found ? txn_local_group(scan->kv, found->group) : NULL;
+    return group && (group->leading || kv_stream_prefers_follower(found)) ? found : NULL;
+}
+
+/* Sets *first to the stream with the first row if no other shard can have an earlier key, as when
+ * the search for the least a > 7 finds an 8. Otherwise the merge starts with what was read here. */
+static int try_start_stream(struct task *task, struct kv_scan *scan, struct kv_stream **first,
+                            struct err *err)
+{
+    struct kv_stream *s = find_start_stream(scan);
+    if (!s)
+        return 0;
+    s->merge_rows = 1;
+    int code = fill_stream(task, s, err);
+    if (code || !s->batch)
+        return code;
+    struct kv_span earlier = *scan->spec->spans;
+    earlier.end = view_data(stream_key(scan, s));
+    earlier.end_len = stream_key(scan, s)->len;
+    if (kv_schema_shard_of_span(scan->spec->schema, &earlier) == s->spec.shard)
+        *first = s;
+    return 0;
+}
+
 static int next_merged(struct task *task, struct kv_scan *scan, uint32_t rows_max,
                        struct batch **out, struct err *err)
 {
     uint32_t rows = rows_max && rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS, n = 0;
-    int code = scan->heap ? 0 : begin_merge(task, scan, rows, err);
+    struct kv_stream *first = NULL;
+    int code = scan->heap || rows > 1 ? 0 : try_start_stream(task, scan, &first, err);
+    if (!code && !first && !scan->heap)
+        code = begin_merge(task, scan, rows, err);
     struct batch *batch = make_output(scan, rows);
     size_t bytes_max = batch->arena->total_bytes + (size_t)OPTIMIZATION(batch_value_bytes);
     while (!code && n < rows && batch->arena->total_bytes < bytes_max) {
-        struct kv_stream *s;
-        code = choose_stream(task, scan, &s, err);
+        struct kv_stream *s = first;
+        code = first ? 0 : choose_stream(task, scan, &s, err);
         if (code || !s)
             break;
         uint32_t row = batch_row(s->batch, s->at_row++);
