@@ -19,6 +19,12 @@ void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files)
     lsm_post_freeze(lsm);
 }
 
+void lsm_purge_start_flush(struct lsm *lsm)
+{
+    if (lsm->mem->count >= (uint64_t)OPTIMIZATION(vacuum_flush_rows) && !lsm_is_damaged(lsm))
+        lsm_post_freeze(lsm);
+}
+
 enum lsm_purge_state lsm_purge_state(const struct lsm *lsm)
 {
     if (lsm->n_frozen && lsm_node_is_full(lsm->node))

@@ -16,6 +16,9 @@ enum { LSM_PURGE_BYTES_MIN = 4096 }; /* A tablet below one disk page has no spac
 hlc_time lsm_purge_horizon(const struct lsm *lsm);
 /* Starts a purge, unless the tablet has a corrupt file. */
 void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files);
+/* Starts a flush for a VACUUM that needs no purge, unless the memtable is small. Otherwise the work
+ * that a load has left behind would be done later, beside the first queries. */
+void lsm_purge_start_flush(struct lsm *lsm);
 /* Starts the flush, compaction or purge that pays for a tablet without recent writes. Each replica
  * calls it every few seconds, because the files of replicas differ. */
 void lsm_purge_if_idle(struct lsm *lsm);

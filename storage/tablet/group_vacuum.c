@@ -61,8 +61,10 @@ int group_vacuum_tablet(struct task *task, struct group *group, struct tablet_id
     if (work == KV_MAINTAIN_COUNT || !(lsm = find_lsm(group, id)))
         return 0;
     hlc_time horizon = lsm_purge_horizon(lsm);
-    if (!horizon && work == KV_MAINTAIN_PURGE)
+    if (!horizon && work == KV_MAINTAIN_PURGE) {
+        lsm_purge_start_flush(lsm);
         return 0;
+    }
     /* Recent versions are kept for a few seconds even without a reader. */
     if (horizon <= began &&
         wait_for_group(task, group, 0, horizon, deadline_after(group, began, HORIZON_MS), err))

@@ -19,4 +19,12 @@ check 'VACUUM right after a large DELETE' '10|0' "$(run -c 'DELETE FROM post WHE
     -c 'VACUUM post' -c "SELECT n_live_tup, n_dead_tup FROM pg_stat_user_tables WHERE relname = 'post'")"
 check 'ANALYZE right after a large INSERT' 30000 "$(run -c "INSERT INTO post SELECT g, 'new' FROM generate_series(11, 30000) g" \
     -c 'ANALYZE post' -c "SELECT reltuples FROM pg_class WHERE relname = 'post'")"
+
+run -c 'CREATE TABLE recent (id int PRIMARY KEY)' -c 'INSERT INTO recent SELECT generate_series(1, 1000)' || exit 1
+is_in_file() { run -c 'EXPLAIN ANALYZE SELECT sum(id) FROM recent' | grep -q 'blocks read=[1-9]'; }
+is_in_file
+check 'a small INSERT stays in memory' 1 $?
+run -c 'VACUUM recent'
+eventually is_in_file
+check 'VACUUM flushes it' 0 $?
 end_rounds
