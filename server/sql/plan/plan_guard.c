@@ -204,6 +204,17 @@ static int predict_formulas(struct task *task, struct guarded_planning *g,
     return rc;
 }
 
+/* Returns how long a proposal may run before the formulas' plan has been timed, or 0 if it should
+ * not run yet. Predictions can be ten times too high, so only a large gain justifies a long run. */
+static float limit_unmeasured(float us, float formulas_us)
+{
+    enum { LARGE_GAIN_FACTOR = 4 };
+    if (formulas_us > LARGE_GAIN_FACTOR * us)
+        return formulas_us;
+    float limit_us = fminf(formulas_us, (float)OPTIMIZATION(unmeasured_plan_us));
+    return us < limit_us ? limit_us : 0;
+}
+
 /* Sets *is_better to whether the proposal is worth running in place of the formulas' plan. */
 static int weigh_proposal(struct task *task, struct guarded_planning *g,
                           const struct plan_trial *trial, const struct planned *formulas,
@@ -232,8 +243,10 @@ static int weigh_proposal(struct task *task, struct guarded_planning *g,
         formulas_us = all ? plan_trial_us(trial, CANDIDATE_FORMULAS) : predict_us(&formulas->plan);
     float gain = (float)OPTIMIZATION(learned_plan_gain_percent) / 100;
     *is_better = formulas_us > us * (1 + (all ? gain : UNMEASURED_GAIN_FACTOR * gain));
-    if (*is_better && !all)
-        g->result.limit_us = formulas_us;
+    if (*is_better && !all) {
+        g->result.limit_us = limit_unmeasured(us, formulas_us);
+        *is_better = g->result.limit_us > 0;
+    }
     return 0;
 }
 
