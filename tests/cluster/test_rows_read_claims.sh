@@ -1,6 +1,7 @@
 #!/bin/sh
 # Checks the number of rows read by locking queries and pages whose order is only partly indexed,
 # by wrapped comparisons, by filters on the merged key of a FULL JOIN, and by skip scans.
+# shellcheck disable=SC2154 # rows_read.sh sets url and sharded.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/rows_read.sh"
 

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Checks the number of rows read by statements that need only their first rows, and by conditions
 # that reach an index in another form than they are written.
+# shellcheck disable=SC2154 # rows_read.sh sets url and sharded.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/rows_read.sh"
 
