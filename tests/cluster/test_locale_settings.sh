@@ -1,7 +1,7 @@
 #!/bin/sh
 # A session may select any locale. Only an operation that needs its formats fails, on every node.
 . "$(dirname "$0")/common.sh"
-SETTINGS="lc_time = 'de_DE.UTF-8'"
+export SETTINGS="lc_time = 'de_DE.UTF-8'"
 start_cluster "$1"
 wait_healthy
 sql "$(node_url 1)" <<'EOF' || exit 1
