@@ -6,6 +6,7 @@
 
 #include "base/encoding/backup_wire.h"
 #include "server/sql/backup/backup_view.h"
+#include "server/sql/backup/restore_call.h"
 #include "server/sql/ddl/ddl_restore.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/status/backup_status.h"
@@ -29,11 +30,9 @@ struct call {
      * it is empty unless the backup is partial. */
     struct buf unavailable;
     struct backup_view view;
-    struct ddl_restore *restore; /* The restore in progress, or NULL before the PLAN request. */
-    bool has_begun, has_ended;
+    struct restore_call *restore; /* It is NULL before the first request of a restore. */
+    bool has_ended;
     bool is_audited; /* True once this backup has been written to the audit log. */
-    /* The name of the restored table for the audit log, or "" if the whole cluster is restored. */
-    char restored_table[260];
 };
 
 static int refuse_request(struct err *err)
@@ -199,57 +198,6 @@ static int serve_note(struct call *c, struct buf_reader *in, struct err *err)
     return 0;
 }
 
-/* ---- restoring ---- */
-
-static int serve_plan(struct call *c, struct buf_reader *in, struct err *err)
-{
-    char names[4][64] = {{0}}; /* The source schema and table, then the target schema and table. */
-    struct ddl_restore_request wish = {
-        .objects = &c->view.objects, .schema = names[2], .name = names[3]};
-    for (int i = 0; i < 4; i++) {
-        size_t len;
-        const uint8_t *name = buf_take_sized(in, &len);
-        if (!name || len >= sizeof names[i] || c->restore || c->keeper)
-            return refuse_request(err);
-        memcpy(names[i], name, len);
-    }
-    if (*names[1] &&
-        !(wish.table = backup_view_table(&c->view, c->s->database, names[0], names[1]))) {
-        err_set(err, ERR_UNDEFINED_TABLE,
-                "the backup has no table \"%s.%s\" in database \"%s\" at that point in time",
-                names[0], names[1], c->s->database);
-        return err_hint(
-            err, "Specify its database with --database, or another point in time with --as-of.");
-    }
-    if (wish.table)
-        snprintf(c->restored_table, sizeof c->restored_table, "%s.%s", names[2], names[3]);
-    if (wish.table)
-        put_table(&c->answer, wish.table->relation->schema, wish.name);
-    else
-        put_tables(c);
-    return ddl_restore_open(c->task, c->s, &wish, &c->restore, err);
-}
-
-static int serve_restore(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
-{
-    if (!c->restore || c->has_begun == (request == BACKUP_ASK_BEGIN))
-        return refuse_request(err);
-    switch (request) {
-    case BACKUP_ASK_BEGIN:
-        c->has_begun = true;
-        return ddl_restore_begin(c->restore, err);
-    case BACKUP_ASK_ROWS:
-        return ddl_restore_rows(c->restore, buf_take_le64(in), in, err);
-    case BACKUP_ASK_INDEX:
-        return ddl_restore_index(c->restore, buf_take_le64(in), err);
-    case BACKUP_ASK_COMMIT:
-        c->has_ended = true;
-        return ddl_restore_check_whole(c->restore, err);
-    default:
-        return refuse_request(err);
-    }
-}
-
 /* ---- the request loop ---- */
 
 static int serve(struct call *c, struct err *err)
@@ -269,24 +217,19 @@ static int serve(struct call *c, struct err *err)
     case BACKUP_ASK_END:
         c->has_ended = true;
         return c->restore ? refuse_request(err) : 0;
-    case BACKUP_ASK_OBJECTS:
-        return c->restore || c->keeper ? refuse_request(err)
-                                       : backup_view_add(c->task, &c->view, &in, err);
-    case BACKUP_ASK_PLAN:
-        return serve_plan(c, &in, err);
     default:
-        return serve_restore(c, request, &in, err);
+        if (c->keeper)
+            return refuse_request(err);
+        if (!c->restore)
+            c->restore = restore_call_create(c->task, c->s, &c->answer);
+        return restore_call_serve(c->restore, request, &in, &c->has_ended, err);
     }
 }
 
-static void audit_call(struct call *c, bool is_restore, const struct err *failure)
+static void audit_call(struct call *c)
 {
-    struct audit_statement line = {.class = is_restore ? AUDIT_ROLE | AUDIT_DDL | AUDIT_WRITE
-                                                       : AUDIT_ROLE | AUDIT_READ,
-                                   .command = is_restore ? "RESTORE" : "BACKUP",
-                                   .text = "",
-                                   .object_name = *c->restored_table ? c->restored_table : NULL,
-                                   .failure = failure};
+    struct audit_statement line = {
+        .class = AUDIT_ROLE | AUDIT_READ, .command = "BACKUP", .text = ""};
     audit_statement(c->s, &line);
     c->is_audited = true;
 }
@@ -305,7 +248,7 @@ static int serve_one_request(struct call *c, struct err *err)
         return err->code;
     /* The audit record is written before any data leaves the node. */
     if (c->keeper && !c->is_audited)
-        audit_call(c, false, NULL);
+        audit_call(c);
     client->ops->copy_out_begin(client, COPY_BINARY, 0);
     rc = client->ops->copy_out(c->task, client, c->answer.data, c->answer.len, err);
     if (!rc)
@@ -330,10 +273,8 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     backup_view_init(&c.view);
     while (!rc && !c.has_ended)
         rc = serve_one_request(&c, err);
-    if (c.has_begun)
-        audit_call(&c, true, rc ? err : NULL);
     if (c.restore)
-        ddl_restore_close(c.restore);
+        restore_call_destroy(c.restore, rc ? err : NULL);
     if (c.keeper)
         kv_abort(task, c.keeper);
     backup_view_clear(task, &c.view);
