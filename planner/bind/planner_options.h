@@ -65,6 +65,9 @@ struct planner_options {
     bool has_older_nodes;
     /* If not 0, seeds random changes to the costs, so that plans other than the best are chosen. */
     uint32_t seed;
+    /* The partitions that are being detached but that the transaction still sees. The list ends
+     * with 0, and may be NULL. */
+    const uint32_t *kept_partitions;
     /* Chooses between plans (cost/choice.h). If NULL, only the analytic cost model is used. */
     struct cost_judge *judge;
     struct plan_machine machine;

@@ -103,6 +103,7 @@ struct cat_index {
     storage_id storage;
     bool primary, unique, nulls_not_distinct, valid;
     bool clustered, identifies; /* CLUSTER ON, REPLICA IDENTITY USING INDEX */
+    bool retired;    /* Writers skip this invalid index, which is about to be dropped. */
     uint8_t form;    /* enum index_form */
     uint32_t method; /* pg_am; 0: btree */
     uint32_t n_options;

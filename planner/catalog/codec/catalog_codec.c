@@ -105,6 +105,7 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
     out->unique = x->unique;
     out->nulls_not_distinct = x->nulls_not_distinct;
     out->valid = x->valid;
+    out->retired = x->retired && !x->valid;
     out->clustered = x->clustered;
     out->identifies = x->identifies;
     out->n_keys = x->n_keys;
@@ -146,6 +147,7 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
         .unique = x->unique,
         .nulls_not_distinct = x->nulls_not_distinct,
         .valid = x->valid,
+        .retired = x->retired,
         .clustered = x->clustered,
         .identifies = x->identifies,
         .n_keys = (uint32_t)x->n_keys,

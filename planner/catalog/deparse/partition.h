@@ -10,6 +10,9 @@
  *             h           followed by the modulus and the remainder
  *             d           the default partition
  *
+ * From cluster version 13 on, a "-" after a bound's letter means that the partition is being
+ * detached concurrently. Queries on its parent omit it, but schema changes still reach it.
+ *
  * Each value starts with its enum partition_tag. The rest is a literal whose meaning does not
  * depend on session settings.
  *
@@ -51,6 +54,10 @@ static inline bool is_partitioned(const struct cat_object *obj)
 static inline bool is_partition(const struct cat_object *obj)
 {
     return obj && obj->relation && obj->relation->partition_bound.n;
+}
+static inline bool partition_is_detaching(const struct cat_object *obj)
+{
+    return is_partition(obj) && obj->relation->partition_bound.items[0][1] == '-';
 }
 /* Accessors for a partition key or bound: its kind, and the number and text of the items after the
  * kind. */

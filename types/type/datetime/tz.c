@@ -30,6 +30,14 @@ struct tz {
     bool rule_before; /* and the first ones did (a POSIX rule alone) */
 };
 
+bool tz_is_utc(const struct tz *zone)
+{
+    for (uint32_t i = 0; zone && i < zone->n_types; i++)
+        if (zone->types[i].seconds)
+            return false;
+    return true;
+}
+
 const char *tz_name(const struct tz *zone)
 {
     return zone ? zone->name : "UTC";

@@ -35,6 +35,8 @@ const struct tz *tz_fixed(int32_t seconds_east, struct arena *arena);
 /* A POSIX zone specification ("EST5EDT", "<+03>-3"). NULL: none. */
 const struct tz *tz_posix(const char *spec, size_t len, struct arena *arena);
 const char *tz_name(const struct tz *zone);
+/* Returns whether the zone's offset is zero at all times. */
+bool tz_is_utc(const struct tz *zone);
 
 /* us since 2000-01-01 UTC. */
 struct tz_offset tz_at(const struct tz *zone, int64_t instant_us);
