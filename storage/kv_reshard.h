@@ -18,7 +18,7 @@
 #define CAIRN_STORAGE_KV_RESHARD_H
 
 #include "base/cluster_version.h"
-#include "storage/kv.h"
+#include "storage/kv_stage.h"
 
 /* New tablets may be placed in kv_data_group_count() consecutive Raft groups, starting with
  * KV_GROUP_FIRST. */
@@ -65,6 +65,30 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
 /* Follows the last round. The commit of `txn` then creates the target. */
 int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *copy,
                    struct err *err) MUST_CHECK;
+
+/* The share of one source tablet in a round of a copy into staged tablets. */
+struct kv_copy_part {
+    const struct kv_stage *stage;
+    uint16_t shard;
+    hlc_time ts;
+    struct buf after; /* The last key that has been copied, or empty. */
+    bool is_done;
+    uint64_t key_count; /* It rises with each key that is read. */
+    /* The callback runs after each page, in place of the copy's. It may change the two flags. */
+    int (*pace)(struct task *task, struct kv_copy_part *part, struct err *err);
+    bool should_stop;
+    bool is_urgent; /* Writers wait for the copy, so it ignores write pressure. */
+};
+
+/* Copies the versions in (copy->known, part->ts] until the tablet ends or should_stop is set. All
+ * keys up to part->after are then durable. Fibers of one core may share `txn` and `copy`. It fails
+ * as kv_copy_round does. */
+int kv_copy_run_part(struct task *task, struct kv_txn *txn, struct kv_copy *copy,
+                     struct kv_copy_part *part, struct err *err) MUST_CHECK;
+/* Acts as kv_copy_finish and kv_stage_adopt for `count` copies into staged tablets. */
+int kv_copy_adopt(struct task *task, const struct kv_stage *stage, struct kv_txn *txn,
+                  const struct kv_copy *copies, uint32_t count, struct err *err) MUST_CHECK;
+
 /* Declares that `txn` has loaded the latest rows of `from` into `to`, without their versions.
  * If `from` has changed since the transaction's snapshot, later statements of the transaction that
  * use `to` fail with serialization_failure (40001). `from` must be locked against writers. */

@@ -6,9 +6,11 @@
 #include "storage/tablet/place.h"
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_copy.h"
+#include "storage/txn/entry/txn_expire.h"
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/entry/txn_stage.h"
 
 struct applying {
     struct group_apply *apply;
@@ -884,52 +886,6 @@ static void apply_alloc(struct applying *a)
     a->answer->first = first;
 }
 
-/* Ages: what was written before c->stamp. */
-static bool is_expired(char letter, const struct group_state_item *item, hlc_time before)
-{
-    struct txn_record record;
-    struct txn_forbid forbid;
-    struct txn_slot slot;
-    struct txn_marker marker;
-    struct txn_bulk bulk;
-    switch (letter) {
-    case 'R':
-        return txn_record_decode(item->value, item->value_len, &record) &&
-               record.status == TXN_ABORTED && record.stamp < before;
-    case 'M':
-        return txn_marker_decode(item->value, item->value_len, &marker) &&
-               marker.outcome == TXN_ABORTED && marker.stamp < before;
-    case 'B':
-        return txn_bulk_decode(item->value, item->value_len, &bulk) &&
-               bulk.filling == TXN_BULK_DROPPED && bulk.stamp < before;
-    case 'V':
-    case 'Y':
-        return item->value_len >= 9 && load_le64(item->value) < before;
-    case 'F':
-        return txn_forbid_decode(item->value, item->value_len, &forbid) && forbid.stamp < before;
-    default:
-        return txn_slot_decode(item->value, item->value_len, &slot) && slot.ts < before;
-    }
-}
-
-static void expire_letter(struct applying *a, char letter, hlc_time before)
-{
-    struct group_state_iter it;
-    struct group_state_item item;
-    struct buf keys = {0};
-    group_state_seek(a->group, &it, &letter, 1, NULL, 0);
-    while (group_state_next(&it, &item))
-        if (is_expired(letter, &item, before))
-            buf_put_sized(&keys, item.key, item.key_len);
-    struct buf_reader in = buf_reader_of(keys.data, keys.len);
-    while (buf_reader_left(&in)) {
-        size_t len;
-        const uint8_t *key = buf_take_sized(&in, &len);
-        group_state_del(a->apply, key, len);
-    }
-    buf_done(&keys);
-}
-
 uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_command *command,
                    const uint8_t *bytes, size_t size, struct txn_answer *answer,
                    txn_apply_seen *seen, void *arg)
@@ -980,19 +936,15 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
     case TXN_LEASE:
         apply_lease(&a);
         break;
+    case TXN_STAGE:
+        return txn_stage_apply(apply, command, answer);
     case TXN_ALLOC:
         apply_alloc(&a);
         break;
     case TXN_GC:
         assert(command->ts >= group_gc_threshold(a.group) || !is_judged(&a)); /* R5 */
         group_gc_threshold_set(apply, command->ts);
-        expire_letter(&a, 'R', command->stamp);
-        expire_letter(&a, 'F', command->stamp);
-        expire_letter(&a, 'M', command->stamp);
-        expire_letter(&a, 'S', command->stamp);
-        expire_letter(&a, 'B', command->stamp);
-        expire_letter(&a, 'Y', command->ts);
-        expire_letter(&a, 'V', command->ts);
+        txn_expire(apply, command);
         answer->verdict = TXN_DONE;
         break;
     }

@@ -32,6 +32,7 @@
  *     'L' + table: read leases may exist (no value)
  *     'Y' + storage: since when it is there (u64) and how it came (u8 enum txn_made)
  *     'V' + storage: the table from which resharding copied it (txn_copy.h)
+ *     'J' + job: its fence and its garbage collection hold (txn_stage.h)
  *
  * Table locks (gates) are kept locks with TXN_GATES. All that a transaction has in a group lie in
  * its one 'K' value, each item with the sequence number (u32) it was closed under. An entry
@@ -62,7 +63,8 @@ enum txn_kind {
     TXN_SETTLE,     /* after its commit: spilled rows into their tablets */
     TXN_KEEP,       /* locks that stay when the leader changes */
     TXN_LEASE,      /* Writes or removes the 'L' key of a table (read_leases.h). Level 10. */
-    TXN_KIND_LAST = TXN_LEASE,
+    TXN_STAGE,      /* Acts on the staged tablets of a job (txn_stage.h). Level 13. */
+    TXN_KIND_LAST = TXN_STAGE,
 };
 
 enum { LOCK_SHARD_CHANGES = 0xffff };

@@ -45,7 +45,7 @@ void txn_copy_put_end(struct buf *out, storage_id target, hlc_time complete_from
     buf_end_sized(out, begun);
 }
 
-static void create_tablets(struct group_apply *apply, const struct txn_item *item)
+void txn_copy_create_tablets(struct group_apply *apply, const struct txn_item *item)
 {
     struct arena arena;
     struct kv_schema *schema;
@@ -57,8 +57,8 @@ static void create_tablets(struct group_apply *apply, const struct txn_item *ite
     arena_done(&arena);
 }
 
-static void apply_end(struct group_apply *apply, const struct txn_item *item,
-                      struct txn_answer *answer)
+void txn_copy_apply_end(struct group_apply *apply, const struct txn_item *item,
+                        struct txn_answer *answer)
 {
     uint8_t key[TXN_KEY_MAX];
     uint8_t age[TS_BYTES + 1];
@@ -81,7 +81,7 @@ void txn_copy_apply(struct group_apply *apply, const struct txn_command *command
             continue;
         hlc_time ts = load_le64(item.data);
         if (item.op == LOCK_OP_CREATE)
-            create_tablets(apply, &item);
+            txn_copy_create_tablets(apply, &item);
         else if (item.op == LOCK_OP_PUT)
             (void)group_tablet_put(apply, item.storage, item.shard, item.key, item.key_len, ts,
                                    item.data + TS_BYTES, item.data_len - TS_BYTES);
@@ -89,7 +89,7 @@ void txn_copy_apply(struct group_apply *apply, const struct txn_command *command
             (void)group_tablet_delete(apply, item.storage, item.shard, item.key, item.key_len, ts,
                                       NULL, 0);
         else if (item.op == LOCK_OP_NONE)
-            apply_end(apply, &item, answer);
+            txn_copy_apply_end(apply, &item, answer);
     }
 }
 

@@ -37,6 +37,10 @@ void txn_copy_put_end(struct buf *out, storage_id target, hlc_time complete_from
 
 void txn_copy_apply(struct group_apply *apply, const struct txn_command *command,
                     struct txn_answer *answer);
+/* These apply the first and the last item of a copy. */
+void txn_copy_create_tablets(struct group_apply *apply, const struct txn_item *item);
+void txn_copy_apply_end(struct group_apply *apply, const struct txn_item *item,
+                        struct txn_answer *answer);
 
 /* Returns whether the physical table is an uncommitted copy whose rows have commit timestamps. */
 bool txn_copy_is_filling(const struct group *group, storage_id storage);

@@ -11,6 +11,7 @@
 #include "storage/kv_reshard.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_copy.h"
+#include "storage/txn/gateway/kv_stage_int.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 static_assert((int)KV_GROUP_FIRST == (int)PLACE_DATA_GROUP_FIRST, "one numbering of groups");
@@ -48,7 +49,8 @@ enum {
 struct round {
     struct kv_txn *txn;
     struct kv_copy *copy;
-    struct kv_private *target;
+    struct kv_private *target; /* It is NULL for staged tablets. */
+    bool has_versions;
     struct kv_schema sharding; /* That of the target, which may hash other key parts (H5). */
     hlc_time ts;
     uint32_t next; /* The next shard of the source that no worker has taken. */
@@ -62,6 +64,10 @@ struct worker {
     /* The rows buffered for each target group, indexed by group ID minus KV_GROUP_FIRST. */
     struct kv_bulk *bulks;
     uint32_t n_bulks;
+    /* A copy into staged tablets has these in place of the buffers. */
+    struct kv_copy_part *part;
+    struct kv_stage_writer *writer;
+    bool has_stopped;
     struct buf page, after; /* `after` is the key of the last row version that was read. */
     struct history_range range;
     /* The size of that key's versions so far, and the timestamp of the oldest that was copied. */
@@ -98,7 +104,7 @@ static int send_entry(struct task *task, struct kv_txn *txn, uint32_t group,
 static int send_rows(struct worker *w, struct kv_bulk *bulk, struct err *err)
 {
     const struct round *r = w->round;
-    if (!r->target->has_versions)
+    if (!r->has_versions)
         return kv_bulk_send(w->task, r->txn, TXN_OP_COPY, r->target, bulk, NULL, err);
     if (store_stall_wait(w->task, r->txn->kv->store, bulk->group, bulk->body.len, err))
         return err->code;
@@ -115,6 +121,12 @@ static int buffer_version(struct worker *w, const struct history_version *v, boo
 {
     const struct round *r = w->round;
     uint32_t shard = kv_schema_shard_of(&r->sharding, v->key, (uint32_t)v->key_len);
+    if (!v->row_len && r->has_versions && r->txn->kv->faults & TXN_FAULT_COPY_KEEPS_DELETED)
+        return 0;
+    if (w->part) {
+        w->part->key_count += is_new_key;
+        return kv_stage_writer_put(w->task, w->writer, shard, v, err);
+    }
     uint32_t group = r->copy->to->groups[shard];
     assert(group - KV_GROUP_FIRST < w->n_bulks && (v->kind == HISTORY_PUT) == (v->row_len != 0));
     struct kv_bulk *bulk = &w->bulks[group - KV_GROUP_FIRST];
@@ -123,16 +135,14 @@ static int buffer_version(struct worker *w, const struct history_version *v, boo
     if (is_new_key && bulk->body.len >= (size_t)OPTIMIZATION(reshard_entry_bytes) &&
         send_rows(w, bulk, err))
         return err->code;
-    if (!r->target->has_versions) {
+    if (!r->has_versions) {
         buf_put_varint(&bulk->body, shard);
         buf_put_sized(&bulk->body, v->key, v->key_len);
         buf_put_sized(&bulk->body, v->row, v->row_len);
-    } else if (v->row_len || !(r->txn->kv->faults & TXN_FAULT_COPY_KEEPS_DELETED)) {
+    } else {
         if (!bulk->n)
             txn_copy_begin(&bulk->body, &r->txn->id, r->target->filling, r->target->schema);
         txn_copy_put_version(&bulk->body, r->target->id, (uint16_t)shard, v);
-    } else {
-        return 0;
     }
     bulk->n++;
     return 0;
@@ -150,7 +160,7 @@ static void raise_age(struct kv_copy *copy, hlc_time complete_from, uint8_t made
 static bool keeps_older_version(struct worker *w)
 {
     const struct round *r = w->round;
-    if (!r->target->has_versions || r->txn->kv->faults & TXN_FAULT_COPY_NEWEST_ONLY)
+    if (!r->has_versions || r->txn->kv->faults & TXN_FAULT_COPY_NEWEST_ONLY)
         return false;
     if (w->key_bytes > KEY_VERSIONS_BYTES_MAX)
         raise_age(r->copy, w->key_oldest_ts, TXN_MADE_REWRITTEN);
@@ -167,6 +177,9 @@ static int copy_page(struct worker *w, struct buf_reader in, struct err *err)
         task_tick(w->task, 1 + TASK_BYTES(v.row_len));
         w->range.after_ts = v.ts;
         bool is_new_key = key_compare(v.key, v.key_len, w->after.data, w->after.len) != 0;
+        w->has_stopped = is_new_key && w->part && w->part->should_stop;
+        if (w->has_stopped)
+            break;
         w->key_bytes = (is_new_key ? 0 : w->key_bytes) + ITEM_BYTES + v.key_len + v.row_len;
         if (!is_new_key && !keeps_older_version(w))
             continue;
@@ -196,17 +209,30 @@ static int check_flags(const struct round *r, uint8_t flags, struct err *err)
     return err_hint(err, "REINDEX the table first.");
 }
 
+static int pace(struct worker *w, struct err *err)
+{
+    const struct kv_copy *copy = w->round->copy;
+    if (!w->part)
+        return copy->pace ? copy->pace(w->task, copy->arg, err) : 0;
+    int code = w->part->pace(w->task, w->part, err);
+    kv_stage_writer_set_urgent(w->writer, w->part->is_urgent);
+    return code;
+}
+
+/* Copies the keys that follow w->after. */
 static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
 {
     const struct round *r = w->round;
     struct kv_copy *copy = r->copy;
-    uint8_t op = r->target->has_versions ? TXN_OP_COPY_READ : TXN_OP_HISTORY;
+    uint8_t op = r->has_versions ? TXN_OP_COPY_READ : TXN_OP_HISTORY;
     uint8_t flags = 0;
     int code = 0;
-    buf_reset(&w->after);
-    w->range = (struct history_range){
-        .known = copy->known, .floor = copy->known ? copy->known : r->ts, .ts = r->ts};
-    while (!code && !(flags & HISTORY_LAST)) {
+    w->range = (struct history_range){.known = copy->known,
+                                      .floor = copy->known ? copy->known : r->ts,
+                                      .ts = r->ts,
+                                      .after = w->after.data,
+                                      .after_len = w->after.len};
+    while (!code && !(flags & HISTORY_LAST) && !w->has_stopped) {
         if (kv_history_request(w->task, r->txn, op, NULL, copy->from, shard, &w->range, &w->page,
                                err))
             return err->code;
@@ -221,8 +247,8 @@ static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
             code = copy_page(w, in, err);
         if (!code)
             code = task_check(w->task, err);
-        if (!code && copy->pace)
-            code = copy->pace(w->task, copy->arg, err);
+        if (!code)
+            code = pace(w, err);
     }
     return code;
 }
@@ -232,8 +258,10 @@ static int copy_shards(struct task *task, struct round *r, struct err *err)
     struct worker w = {.task = task, .round = r, .n_bulks = kv_data_group_count(r->txn->kv)};
     int code = 0;
     w.bulks = mem_zalloc(w.n_bulks, sizeof *w.bulks);
-    while (!code && r->next < r->copy->from->n_shards)
+    while (!code && r->next < r->copy->from->n_shards) {
+        buf_reset(&w.after);
         code = copy_shard(&w, (uint16_t)r->next++, err);
+    }
     for (uint32_t i = 0; i < w.n_bulks; i++) {
         if (!code && w.bulks[i].n)
             code = send_rows(&w, &w.bulks[i], err);
@@ -273,7 +301,7 @@ static uint32_t count_workers(const struct round *r)
     uint32_t n_groups = kv_data_group_count(r->txn->kv);
     uint32_t n_buffers = r->copy->to->n_shards < n_groups ? r->copy->to->n_shards : n_groups;
     uint32_t n = (uint32_t)OPTIMIZATION(reshard_parallel_tablets);
-    if (r->copy->pace || !r->target->has_versions)
+    if (r->copy->pace || !r->has_versions)
         return 1;
     while (n > 1 && (n > r->copy->from->n_shards || n * n_buffers > BUFFERS_MAX))
         n--;
@@ -308,18 +336,50 @@ bool kv_copy_has_versions(const struct kv_txn *txn, storage_id storage)
     return p && p->has_versions;
 }
 
+static struct kv_schema choose_sharding(const struct kv_txn *txn, const struct kv_copy *copy)
+{
+    struct kv_schema sharding = *copy->to;
+    if (txn->kv->faults & TXN_FAULT_COPY_KEEPS_HASH && sharding.n_hash_parts)
+        sharding.hash_method = copy->from->hash_method;
+    return sharding;
+}
+
+int kv_copy_run_part(struct task *task, struct kv_txn *txn, struct kv_copy *copy,
+                     struct kv_copy_part *part, struct err *err)
+{
+    struct round r = {.txn = txn,
+                      .copy = copy,
+                      .has_versions = true,
+                      .sharding = choose_sharding(txn, copy),
+                      .ts = part->ts};
+    struct worker w = {.task = task,
+                       .round = &r,
+                       .part = part,
+                       .writer = kv_stage_writer_create(part->stage, copy->to),
+                       .after = part->after};
+    part->should_stop = false;
+    kv_stage_writer_set_urgent(w.writer, part->is_urgent);
+    int code = copy_shard(&w, part->shard, err);
+    if (!code)
+        code = kv_stage_writer_flush(task, w.writer, err);
+    part->after = w.after;
+    part->is_done = !code && !w.has_stopped;
+    kv_stage_writer_destroy(w.writer);
+    buf_done(&w.page);
+    return code;
+}
+
 int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, hlc_time ts,
                   struct err *err)
 {
     struct round r = {.txn = txn,
                       .copy = copy,
                       .target = kv_txn_private(txn, copy->to->id),
-                      .sharding = *copy->to,
+                      .has_versions = kv_copy_has_versions(txn, copy->to->id),
+                      .sharding = choose_sharding(txn, copy),
                       .ts = ts > copy->known ? ts : copy->known};
     assert(r.target && !r.target->filling == !copy->known);
     assert(kv_copy_is_possible(txn, copy->from));
-    if (txn->kv->faults & TXN_FAULT_COPY_KEEPS_HASH && copy->to->n_hash_parts)
-        r.sharding.hash_method = copy->from->hash_method;
     txn->retry = KV_RETRY_NONE;
     /* Each copy round writes its rows under a new sequence number of the transaction
      * (resharding.md, T3 and T7). */
@@ -356,6 +416,32 @@ static void run_sender(struct task *task, void *arg)
         task_group_fail(&e->senders, &err);
 }
 
+static void put_end(struct buf *out, const struct kv_copy *copy)
+{
+    struct buf sources = {0};
+    struct txn_copy_origin origin = {.until = copy->known, .source = copy->from->id};
+    origin.n_groups = list_groups(copy->from, &sources);
+    origin.groups = sources.data;
+    txn_copy_put_end(out, copy->to->id, copy->complete_from, copy->made, &origin);
+    buf_done(&sources);
+}
+
+int kv_copy_adopt(struct task *task, const struct kv_stage *stage, struct kv_txn *txn,
+                  const struct kv_copy *copies, uint32_t count, struct err *err)
+{
+    const struct kv_schema **targets = arena_array(&txn->arena, const struct kv_schema *, count);
+    struct buf *ends = arena_array(&txn->arena, struct buf, count);
+    for (uint32_t i = 0; i < count; i++) {
+        targets[i] = copies[i].to;
+        put_end(&ends[i], &copies[i]);
+    }
+    int code =
+        kv_stage_adopt_copies(task, stage, txn, (struct kv_tables){targets, count}, ends, err);
+    for (uint32_t i = 0; i < count; i++)
+        buf_done(&ends[i]);
+    return code;
+}
+
 int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *copy,
                    struct err *err)
 {
@@ -364,18 +450,13 @@ int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *
     if (!target->has_versions)
         return 0;
     struct ending e = {.txn = txn};
-    struct buf sources = {0};
-    struct txn_copy_origin origin = {.until = copy->known, .source = copy->from->id};
-    origin.n_groups = list_groups(copy->from, &sources);
-    origin.groups = sources.data;
     txn_copy_begin(&e.entry, &txn->id, target->filling, target->schema);
-    txn_copy_put_end(&e.entry, target->id, copy->complete_from, copy->made, &origin);
+    put_end(&e.entry, copy);
     txn_command_set_items(&e.entry, 2);
     task_group_init(&e.senders, task_core(task));
     for (uint32_t n = list_groups(copy->to, &e.groups); n; n--)
         task_group_spawn(&e.senders, task->cls, "kv_copy_end", run_sender, &e);
     int code = task_group_wait(task, &e.senders, err);
-    buf_done(&sources);
     buf_done(&e.entry);
     buf_done(&e.groups);
     return code ? code : kv_storage_announce(task, txn, target->schema, true, err);

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_copy_conflicts.h"
@@ -32,7 +33,8 @@ static int eval_propose(struct task *task, struct txn_group *g, const struct txn
         return err_set(err, ERR_PROTOCOL_VIOLATION, "transaction command is malformed");
     if (parsed.kind == TXN_FINISH)
         note_dropping(g, &parsed);
-    bool has_rows = parsed.kind == TXN_BULK;
+    bool has_rows = parsed.kind == TXN_BULK ||
+                    (parsed.kind == TXN_STAGE && parsed.session == TXN_STAGE_WRITE);
     command.task = has_rows ? task : NULL;
     buf_put(&command, call->body, call->body_len);
     txn_command_set_stamp(&command, hlc_now(g->kv->hlc));

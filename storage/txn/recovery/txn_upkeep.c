@@ -18,6 +18,7 @@
 #include "base/runtime/periodic.h"
 #include "storage/kv_availability.h"
 #include "storage/tablet/store_sparse.h"
+#include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/read_leases.h"
@@ -332,7 +333,7 @@ static bool find_orphan(struct txn_group *g, struct kv_txn_id *owner, uint32_t *
     while (group_state_next(&it, &item)) {
         struct txn_bulk bulk;
         if (item.key_len != 9 || !txn_bulk_decode(item.value, item.value_len, &bulk) ||
-            bulk.filling == TXN_BULK_DROPPED)
+            bulk.filling == TXN_BULK_DROPPED || !bulk.txn.gateway) /* The latter is staged. */
             continue;
         *owner = bulk.txn;
         *filling = bulk.filling;
@@ -519,6 +520,8 @@ static void tend_threshold(struct task *task, struct txn_group *g)
     struct txn_answer answer;
     struct err err;
     uint8_t status;
+    hlc_time hold = txn_stage_oldest_hold(g->group, hlc_now(g->kv->hlc));
+    threshold = hold < threshold ? hold : threshold;
     if (!needs_new_threshold(g, threshold))
         return;
     txn_command_begin(&command,

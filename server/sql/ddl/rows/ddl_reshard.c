@@ -25,6 +25,7 @@
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/index_hash.h"
+#include "server/sql/ddl/rows/online_copy.h"
 #include "server/sql/monitor/progress.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_cluster_version.h"
@@ -38,15 +39,6 @@
 #include "storage/tablet/store.h"
 
 enum {
-    /* If one pass of copying changes takes less than this, the next pass will be short too, so it
-     * is time to lock the table for the final pass. */
-    SHORT_ROUND_MS = 100,
-    /* After this many passes of copying changes, the table's writers are evidently as fast as the
-     * copy and must be blocked. */
-    ROUNDS_MAX = 8,
-    LOCK_TIMEOUT_MS = 100, /* The lock timeout of the first attempt. It doubles with each retry. */
-    BACKGROUND_LOCK_TIMEOUT_MS = 400, /* The largest lock timeout for background resharding. */
-    PAUSE_FACTOR = 4, /* The pause between attempts, as a multiple of the lock timeout. */
     BACKGROUND_TRIES = 20,
     /* The longest pause that background resharding makes after copying a page of rows. A session
      * that needs to lock the table may have to wait that much longer. */
@@ -325,7 +317,7 @@ struct resharding {
     const struct cat_object *table;
     struct kv_copy *copies; /* The copy of the table, followed by those of its secondary indexes. */
     uint32_t n_copies;
-    bool is_locked;
+    struct online_copy driver;
     /* The time at which the last throttling pause ended. Background resharding is throttled only in
      * its first pass over the table, so this is 0 in later passes. */
     mono_ns rested_at;
@@ -358,7 +350,7 @@ static int pace_background_work(struct task *task, void *arg, struct err *err)
     struct kv_txn_id self = kv_txn_id_of(p->d->txn);
     struct object_mark met;
     mono_ns now = env_mono_ns(task->env);
-    if (p->is_locked)
+    if (p->driver.is_locked)
         return 0;
     if (object_marks_find_conflict(marks, &self, p->table->oid, KV_SHARE_UPDATE_EXCLUSIVE, 0, now,
                                    &met))
@@ -375,8 +367,9 @@ static int pace_background_work(struct task *task, void *arg, struct err *err)
 
 /* Locks the table's catalog row again if the leader of the system group has changed, provided that
  * the transaction can have no other lock there. ddl_put notices if the row changed meanwhile. */
-static int renew_catalog_lock(struct resharding *p, struct err *err)
+static int renew_catalog_lock(struct online_copy *driver, struct err *err)
 {
+    struct resharding *p = driver->arg;
     struct ddl *d = p->d;
     struct ddl_txn *own = ddl_txn_need(d->s);
     bool is_alone = d->s->txn.block == TXN_NONE && !d->s->txn.pipelined && !d->s->routine_depth;
@@ -390,72 +383,28 @@ static int renew_catalog_lock(struct resharding *p, struct err *err)
     return ddl_own(d, p->table->oid, err);
 }
 
-static int copy_round(struct resharding *p, struct err *err)
+static int copy_round(struct online_copy *driver, struct err *err)
 {
+    struct resharding *p = driver->arg;
     struct ddl *d = p->d;
-    struct kv_read read;
+    int rc = 0;
     progress_set_phase(d->s, PHASE_COPYING, p->table->oid, 0, NULL);
-    int rc = renew_catalog_lock(p, err);
-    if (!rc)
-        rc = kv_read_latest(d->task, d->txn, &p->copies[0].from, 1, &read, err);
     for (uint32_t i = 0; i < p->n_copies && !rc; i++)
-        rc = kv_copy_round(d->task, d->txn, &p->copies[i], read.read_ts, err);
+        rc = kv_copy_round(d->task, d->txn, &p->copies[i], driver->round.ts, err);
     p->rested_at = 0;
-    return rc;
-}
-
-static int catch_up(struct resharding *p, struct err *err)
-{
-    struct env *env = p->d->task->env;
-    for (uint32_t round = 0; round < ROUNDS_MAX; round++) {
-        mono_ns began = env_mono_ns(env);
-        int rc = copy_round(p, err);
-        if (rc || env_mono_ns(env) - began < SHORT_ROUND_MS * MS)
-            return rc;
-    }
-    return 0;
-}
-
-/* Tries once to get ACCESS EXCLUSIVE within `patience_ms`. On a timeout, it releases the partial
- * locks, pauses, and returns 0 with p->is_locked false. If the session has set lock_timeout, that
- * applies instead, and a timeout fails the statement. */
-static int try_lock(struct resharding *p, uint64_t patience_ms, struct err *err)
-{
-    struct ddl *d = p->d;
-    struct object_locks *locks = object_locks_need(d->s);
-    uint32_t n_locks = locks->n, seq = kv_savepoint(d->txn);
-    bool is_patient = !d->s->settings->s.lock_timeout;
-    locks->patience_ms = is_patient ? patience_ms : 0;
-    int rc = ddl_lock_object(d, p->table->oid, KV_ACCESS_EXCLUSIVE, err);
-    locks->patience_ms = 0;
-    (void)session_kv(d->s); /* This restores the storage transaction's lock timeout. */
-    p->is_locked = !rc;
-    if (rc != ERR_LOCK_NOT_AVAILABLE || !is_patient)
-        return rc;
-    err_clear(err);
-    if (kv_rollback_to(d->task, d->txn, seq, err))
-        return err->code;
-    kv_unlock_since(d->task, d->txn, seq);
-    object_unlock_to(d->task, d->s, n_locks);
-    return task_sleep(d->task, PAUSE_FACTOR * patience_ms * MS, err);
+    return rc ? rc : renew_catalog_lock(driver, err);
 }
 
 static int copy_all(struct resharding *p, struct err *err)
 {
-    bool is_own = p->d->s->is_background;
-    uint64_t patience_ms = LOCK_TIMEOUT_MS;
-    int rc = 0;
-    for (uint32_t tries = 0; !rc && !p->is_locked; tries++) {
-        rc = is_own && tries == BACKGROUND_TRIES ? fail_table_needed(p, err) : catch_up(p, err);
-        if (!rc)
-            rc = renew_catalog_lock(p, err);
-        if (!rc)
-            rc = try_lock(p, patience_ms, err);
-        if (!is_own || patience_ms < BACKGROUND_LOCK_TIMEOUT_MS)
-            patience_ms *= 2;
-    }
-    if (!rc)
-        rc = copy_round(p, err);
+    p->driver = (struct online_copy){.d = p->d,
+                                     .oids = &p->table->oid,
+                                     .oid_count = 1,
+                                     .sources = {&p->copies[0].from, 1},
+                                     .run_round = copy_round,
+                                     .arg = p,
+                                     .attempts_max = p->d->s->is_background ? BACKGROUND_TRIES : 0};
+    int rc = online_copy_run(&p->driver, err);
     for (uint32_t i = 0; i < p->n_copies && !rc; i++)
         rc = kv_copy_finish(p->d->task, p->d->txn, &p->copies[i], err);
     return rc;

@@ -33,7 +33,7 @@ static int create_temp_storage(struct ddl *d, struct cat_object *table,
 }
 
 /* How a new physical table gets its first rows. */
-enum filling { FILLED_ANEW, FILLED_BY_REWRITE, FILLED_BY_RESHARDING };
+enum filling { FILLED_ANEW, FILLED_BY_REWRITE, FILLED_BY_RESHARDING, FILLED_BY_JOB };
 
 static int create_storage(struct ddl *d, struct cat_object *table, const struct cat_index *index,
                           storage_id home, uint16_t n_shards, enum filling how, storage_id *id,
@@ -51,6 +51,8 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
     index_hash_inherit(d->s->node, table->relation, index, fresh);
     *schema = fresh;
     ddl_assign_groups(d, table, placed, *schema);
+    if (how == FILLED_BY_JOB)
+        return 0;
     if (how == FILLED_BY_RESHARDING)
         return kv_copy_create_target(d->task, d->txn, *schema, table->arena, err);
     return kv_storage_create(d->task, d->txn, *schema, how == FILLED_BY_REWRITE, table->arena, err);
@@ -117,6 +119,17 @@ int ddl_create_storages(struct ddl *d, struct cat_object *table, bool rewritten,
 int ddl_create_copy_targets(struct ddl *d, struct cat_object *table, struct err *err)
 {
     return create_storages(d, table, FILLED_BY_RESHARDING, err);
+}
+
+int ddl_plan_storages(struct ddl *d, struct cat_object *table, struct err *err)
+{
+    return create_storages(d, table, FILLED_BY_JOB, err);
+}
+
+int ddl_plan_index_storage(struct ddl *d, struct cat_object *table, struct cat_index *index,
+                           struct err *err)
+{
+    return create_index_storage(d, table, index, FILLED_BY_JOB, err);
 }
 
 int ddl_drop_storages(struct ddl *d, const struct cat_object *table, struct err *err)

@@ -1,0 +1,50 @@
+/* txn_stage.h: the log entries and the replicated state of staged tablets (storage/kv_stage.h).
+ *
+ * A TXN_STAGE entry needs KV_LEVEL_LIVE_DATA. Its transaction ID has the gateway 0, the runner's
+ * epoch as the boot epoch, and the job as the number. `epoch` is the round, and `session` is an
+ * enum txn_stage_op. Each item names a physical table. The one item of a write is followed by row
+ * versions up to the end of the entry:
+ *
+ *     version := varint (2 * shard + has_ts), [u64 timestamp], key (sized), row (sized)
+ *
+ * A version without a timestamp has that of its predecessor, and an empty row is a deletion.
+ *
+ * In the state store, a staged table has a 'B' key whose transaction has the gateway 0 and the job
+ * as the number. The commit that creates the table removes that key. The key 'J' + job has:
+ *
+ *     0  u32 epoch    4  u32 round    8  u64 hold    16  u64 held table    24  u64 stamp
+ *    32  u8 sealed   33  u8 closed
+ */
+#ifndef CAIRN_STORAGE_TXN_TXN_STAGE_H
+#define CAIRN_STORAGE_TXN_TXN_STAGE_H
+
+#include "storage/kv_stage.h"
+#include "storage/tablet/group.h"
+#include "storage/txn/entry/txn_command.h"
+
+enum txn_stage_op {
+    TXN_STAGE_CREATE = 1, /* The data of an item is the schema. */
+    TXN_STAGE_RESUME,
+    TXN_STAGE_WRITE,
+    TXN_STAGE_SEAL, /* It precedes the adoption. An item with data ends a copy (txn_copy.h). */
+    TXN_STAGE_DROP,
+    TXN_STAGE_CLOSE,
+    TXN_STAGE_HOLD, /* The entry's `ts` is the hold. */
+};
+
+/* Begins an entry with one item. */
+void txn_stage_begin(struct buf *out, const struct kv_stage *stage, enum txn_stage_op op);
+/* Appends a version. Returns the offset of its key in `out`. */
+size_t txn_stage_put_version(struct buf *out, uint32_t shard, const struct history_version *version,
+                             hlc_time previous_ts);
+/* The verdict is TXN_DONE, TXN_STALE for a fenced entry, TXN_GONE if a table is not staged, or
+ * TXN_PREPARED if a drop has to wait for the outcome of a transaction. Returns the number of
+ * versions written. */
+uint64_t txn_stage_apply(struct group_apply *apply, const struct txn_command *command,
+                         struct txn_answer *answer);
+/* Returns whether the value of a 'J' key belongs to a job that was closed before `before`. */
+bool txn_stage_is_expired(const struct group_state_item *item, hlc_time before);
+/* Returns the lowest hold that is in force at `now`, or HLC_MAX. */
+hlc_time txn_stage_oldest_hold(struct group *group, hlc_time now);
+
+#endif

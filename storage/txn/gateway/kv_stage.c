@@ -1,0 +1,276 @@
+/* kv_stage.c: sends the log entries of staged tablets to their groups. See storage/kv_stage.h. */
+#include "storage/txn/gateway/kv_stage_int.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/mem.h"
+#include "base/runtime/fan_out.h"
+#include "storage/tablet/store_stall.h"
+#include "storage/txn/entry/txn_stage.h"
+#include "storage/txn/gateway/kv_txn.h"
+
+#define OUTCOME_POLL_NS (20 * TXN_MS)
+enum { WRITER_BYTES_MAX = 4 << 20 }; /* The entries of a writer shrink to fit into this size. */
+
+/* The next log entry for one group. */
+struct entry {
+    uint32_t group;
+    struct buf bytes;
+    uint32_t item_count;
+    storage_id last_table;
+    /* The timestamp of the last version, and the place of its key in `bytes`. */
+    hlc_time last_ts;
+    size_t key_at, key_len;
+};
+
+struct kv_stage_writer {
+    struct kv_stage stage;
+    const struct kv_schema *table; /* It is NULL for entries without rows. */
+    bool is_urgent;
+    size_t entry_bytes;
+    uint32_t entry_count;
+    struct entry *entries;
+    uint16_t places[TXN_GROUP_ID_MAX + 1]; /* For each group, 1 + its index in `entries`, or 0. */
+};
+
+static struct entry *find_entry(struct kv_stage_writer *w, uint32_t group)
+{
+    assert(group <= TXN_GROUP_ID_MAX);
+    if (!w->places[group]) {
+        w->entries = mem_resize(w->entries, (w->entry_count + 1) * sizeof *w->entries);
+        w->entries[w->entry_count++] = (struct entry){.group = group};
+        w->places[group] = (uint16_t)w->entry_count;
+    }
+    return &w->entries[w->places[group] - 1];
+}
+
+/* Proposes the entry until its outcome is known. */
+static int propose(struct task *task, struct kv *kv, const struct entry *e, uint8_t *verdict,
+                   struct err *err)
+{
+    struct txn_result result = {0};
+    struct txn_answer answer;
+    struct txn_call call = {
+        .op = TXN_OP_PROPOSE, .group = e->group, .body = e->bytes.data, .body_len = e->bytes.len};
+    int code;
+    do
+        code = txn_send(task, kv, &call, true, &result, err);
+    while (!code && result.status == TXN_UNSURE && !(code = task_check(task, err)));
+    if (!code && txn_answer_decode(result.body.data, result.body.len, &answer))
+        *verdict = answer.verdict;
+    else if (!code)
+        code = err_set(err, ERR_PROTOCOL_VIOLATION, "response about staged tablets is malformed");
+    buf_done(&result.body);
+    return code;
+}
+
+static int send_entry(struct task *task, void *writer, uint32_t index, struct err *err)
+{
+    struct kv_stage_writer *w = writer;
+    struct entry *e = &w->entries[index];
+    unsigned long long job = w->stage.job;
+    uint8_t verdict = TXN_NONE;
+    if (!e->bytes.len)
+        return 0;
+    if (w->table && !w->is_urgent &&
+        store_stall_wait(task, w->stage.kv->store, e->group, e->bytes.len, err))
+        return err->code;
+    do {
+        if (propose(task, w->stage.kv, e, &verdict, err) ||
+            (verdict == TXN_PREPARED && task_sleep(task, OUTCOME_POLL_NS, err)))
+            return err->code;
+    } while (verdict == TXN_PREPARED);
+    buf_reset(&e->bytes);
+    if (verdict == TXN_STALE)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "job %llu has ended or was resumed elsewhere", job);
+    if (verdict != TXN_DONE)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "group %u has lost the new tablets of job %llu", e->group, job);
+    return 0;
+}
+
+/* ---- writing rows ---- */
+
+struct kv_stage_writer *kv_stage_writer_create(const struct kv_stage *stage,
+                                               const struct kv_schema *table)
+{
+    struct kv_stage_writer *w = mem_zalloc(1, sizeof *w);
+    w->stage = *stage;
+    w->table = table;
+    for (uint32_t shard = 0; table && shard < table->n_shards; shard++)
+        (void)find_entry(w, table->groups[shard]);
+    w->entry_bytes = (size_t)OPTIMIZATION(reshard_entry_bytes);
+    while (w->entry_bytes * w->entry_count > WRITER_BYTES_MAX)
+        w->entry_bytes /= 2;
+    return w;
+}
+
+void kv_stage_writer_set_urgent(struct kv_stage_writer *writer, bool is_urgent)
+{
+    writer->is_urgent = is_urgent;
+}
+
+int kv_stage_writer_put(struct task *task, struct kv_stage_writer *writer, uint32_t shard,
+                        const struct history_version *version, struct err *err)
+{
+    assert(shard < writer->table->n_shards && version->ts);
+    assert((version->kind == HISTORY_PUT) == (version->row_len != 0));
+    struct entry *e = find_entry(writer, writer->table->groups[shard]);
+    /* The versions of a key stay in one entry (resharding.md, T7). Keys are spread evenly, so the
+     * other entries are nearly full too, and share the round trip. */
+    if (e->bytes.len >= writer->entry_bytes &&
+        key_compare(version->key, version->key_len, e->bytes.data + e->key_at, e->key_len) != 0 &&
+        kv_stage_writer_flush(task, writer, err))
+        return err->code;
+    e->bytes.task = task;
+    if (!e->bytes.len) {
+        txn_stage_begin(&e->bytes, &writer->stage, TXN_STAGE_WRITE);
+        txn_item_put(&e->bytes, &(struct txn_item){.storage = writer->table->id});
+        e->last_ts = 0;
+    }
+    e->key_at = txn_stage_put_version(&e->bytes, shard, version, e->last_ts);
+    e->key_len = version->key_len;
+    e->last_ts = version->ts;
+    e->bytes.task = NULL;
+    return 0;
+}
+
+int kv_stage_writer_flush(struct task *task, struct kv_stage_writer *writer, struct err *err)
+{
+    return fan_out(task, "kv_stage", writer->entry_count, send_entry, writer, err);
+}
+
+void kv_stage_writer_destroy(struct kv_stage_writer *writer)
+{
+    if (!writer)
+        return;
+    for (uint32_t i = 0; i < writer->entry_count; i++)
+        buf_done(&writer->entries[i].bytes);
+    free(writer->entries);
+    free(writer);
+}
+
+/* ---- operations on whole tables ---- */
+
+struct operation {
+    enum txn_stage_op op;
+    struct kv_tables tables;
+    hlc_time ts;
+    const struct buf *items; /* If not NULL, it has the encoded item of each table. */
+};
+
+static struct entry *begin_entry(struct kv_stage_writer *w, const struct operation *o,
+                                 uint32_t group)
+{
+    struct entry *e = find_entry(w, group);
+    if (!e->bytes.len) {
+        txn_stage_begin(&e->bytes, &w->stage, o->op);
+        if (o->ts)
+            txn_command_set_ts(&e->bytes, o->ts);
+        txn_command_set_items(&e->bytes, 0);
+    }
+    return e;
+}
+
+static void add_table(struct kv_stage_writer *w, const struct operation *o, uint32_t index)
+{
+    const struct kv_schema *table = o->tables.schemas[index];
+    struct buf schema = {0};
+    if (o->op == TXN_STAGE_CREATE)
+        kv_schema_encode(table, &schema);
+    struct txn_item item = {
+        .storage = table->id, .data = schema.data, .data_len = (uint32_t)schema.len};
+    for (uint32_t shard = 0; shard < table->n_shards; shard++) {
+        struct entry *e = begin_entry(w, o, kv_group_of(w->stage.kv, table, shard));
+        if (e->last_table == table->id || o->op == TXN_STAGE_CLOSE)
+            continue;
+        e->last_table = table->id;
+        if (o->items)
+            buf_put(&e->bytes, o->items[index].data, o->items[index].len);
+        else
+            txn_item_put(&e->bytes, &item);
+        txn_command_set_items(&e->bytes, ++e->item_count);
+    }
+    buf_done(&schema);
+}
+
+static int run(struct task *task, const struct kv_stage *stage, struct operation o, struct err *err)
+{
+    struct kv_stage_writer *w = kv_stage_writer_create(stage, NULL);
+    for (uint32_t i = 0; i < o.tables.count; i++) {
+        add_table(w, &o, i);
+        task_tick(task, o.tables.schemas[i]->n_shards);
+    }
+    if (o.op == TXN_STAGE_CLOSE && !o.tables.count)
+        for (uint32_t i = 0; i < store_data_group_count(stage->kv->store); i++)
+            (void)begin_entry(w, &o, PLACE_DATA_GROUP_FIRST + i);
+    int code = kv_stage_writer_flush(task, w, err);
+    kv_stage_writer_destroy(w);
+    return code;
+}
+
+int kv_stage_create(struct task *task, const struct kv_stage *stage, struct kv_tables tables,
+                    struct err *err)
+{
+    return run(task, stage, (struct operation){.op = TXN_STAGE_CREATE, .tables = tables}, err);
+}
+
+int kv_stage_resume(struct task *task, const struct kv_stage *stage, struct kv_tables tables,
+                    struct err *err)
+{
+    return run(task, stage, (struct operation){.op = TXN_STAGE_RESUME, .tables = tables}, err);
+}
+
+int kv_stage_drop(struct task *task, const struct kv_stage *stage, struct kv_tables tables,
+                  struct err *err)
+{
+    return run(task, stage, (struct operation){.op = TXN_STAGE_DROP, .tables = tables}, err);
+}
+
+int kv_stage_close(struct task *task, struct kv *kv, uint64_t job, struct kv_tables tables,
+                   struct err *err)
+{
+    struct kv_stage stage = {.kv = kv, .job = job};
+    return run(task, &stage, (struct operation){.op = TXN_STAGE_CLOSE, .tables = tables}, err);
+}
+
+int kv_stage_hold(struct task *task, const struct kv_stage *stage, struct kv_tables sources,
+                  hlc_time ts, struct err *err)
+{
+    struct operation hold = {.op = TXN_STAGE_HOLD, .tables = sources, .ts = ts};
+    return run(task, stage, hold, err);
+}
+
+static int adopt(struct task *task, const struct kv_stage *stage, struct kv_txn *txn,
+                 struct operation seal, bool is_rewritten, struct err *err)
+{
+    if (run(task, stage, seal, err))
+        return err->code;
+    for (uint32_t i = 0; i < seal.tables.count; i++) {
+        const struct kv_schema *table = seal.tables.schemas[i];
+        /* A snapshot that is too old for an index can still do without it. */
+        if (kv_storage_announce(task, txn, table, is_rewritten && table->home == table->id, err))
+            return err->code;
+        struct kv_private *adopted = kv_txn_add_private(txn, table);
+        adopted->plain_rows = true; /* This forbids a bulk load. */
+        adopted->has_versions = seal.items != NULL;
+    }
+    return 0;
+}
+
+int kv_stage_adopt(struct task *task, const struct kv_stage *stage, struct kv_txn *txn,
+                   struct kv_tables tables, bool is_rewritten, struct err *err)
+{
+    struct operation seal = {.op = TXN_STAGE_SEAL, .tables = tables};
+    return adopt(task, stage, txn, seal, is_rewritten, err);
+}
+
+int kv_stage_adopt_copies(struct task *task, const struct kv_stage *stage, struct kv_txn *txn,
+                          struct kv_tables tables, const struct buf *ends, struct err *err)
+{
+    struct operation seal = {.op = TXN_STAGE_SEAL, .tables = tables, .items = ends};
+    return adopt(task, stage, txn, seal, true, err);
+}
