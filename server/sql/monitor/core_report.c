@@ -79,7 +79,7 @@ static void add_session(struct record_set *set, const struct session *s)
     values[JOB_COMMAND] = progress->command;
     values[JOB_PHASE] = progress->phase;
     values[JOB_TABLE] = progress->table_oid;
-    values[JOB_INDEX] = progress->index_oid;
+    values[JOB_INDEX_OID] = progress->index_oid;
     values[JOB_ROWS_DONE] = (double)progress->rows_done;
     values[JOB_ROWS_TOTAL] = (double)progress->rows_total;
     values[JOB_BYTES_DONE] = (double)progress->bytes_done;

@@ -112,7 +112,7 @@ enum job_value {
     JOB_COMMAND,
     JOB_PHASE,
     JOB_TABLE,
-    JOB_INDEX,
+    JOB_INDEX_OID,
     JOB_ROWS_DONE,
     JOB_ROWS_TOTAL,
     JOB_BYTES_DONE,

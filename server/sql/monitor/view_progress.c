@@ -23,7 +23,7 @@ static const char *const phase_names[PHASE_COUNT] = {
 };
 
 static const struct view_column columns[] = {
-    {"relid", JOB_TABLE},           {"index_relid", JOB_INDEX},
+    {"relid", JOB_TABLE},           {"index_relid", JOB_INDEX_OID},
     {"tuples_done", JOB_ROWS_DONE}, {"tuples_processed", JOB_ROWS_DONE},
     {"bytes_done", JOB_BYTES_DONE}, {"bytes_processed", JOB_BYTES_DONE},
     {"bytes_total", VIEW_ZERO},     {NULL, 0},

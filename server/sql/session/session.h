@@ -112,6 +112,7 @@ struct sql_node {
     _Atomic bool reload_asked; /* the settings file is to be read again */
     char sql_address[120];     /* inet_server_addr, /status */
     const char *store_path;
+    struct job_node *jobs; /* job/job_node.h */
 };
 
 /* What a core's sessions share: in core->local[CORE_LOCAL_SERVER]. */

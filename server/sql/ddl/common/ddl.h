@@ -45,6 +45,7 @@ void ddl_step_back(struct index_build *b);
 struct command_result {
     char tag[96]; /* "CREATE TABLE" */
     struct index_build build;
+    uint64_t job_id; /* The job that continues the statement after its commit (job/job.h), or 0. */
 };
 
 /* Runs CREATE, ALTER, DROP, TRUNCATE, COMMENT, GRANT, REVOKE, REINDEX, LOCK TABLE ... `text` is the
