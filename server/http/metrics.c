@@ -4,6 +4,7 @@
 
 #include "base/metric.h"
 #include "raft/raft.h"
+#include "server/http/http_int.h"
 #include "server/sql/login/login.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/storage_status.h"
@@ -203,7 +204,8 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
     bool ready = atomic_load(&node->accepting);
     struct env_memory memory;
     env_memory(node->env, &memory);
-    put_gauge(out, "ready", "Whether the node serves statements", ready);
+    put_gauge(out, "ready", "Whether the node serves statements, as /ready reports",
+              http_is_ready(task, node));
     put_gauge(out, "process_resident_bytes", "Resident memory of the process",
               memory.resident_bytes);
     put_gauge(out, "sql_sessions", "Open SQL sessions", atomic_load(&node->n_sessions));

@@ -131,7 +131,7 @@ static void put_head(const struct http_request *r, const struct http_answer *a, 
     if (a->status == 401)
         buf_printf(out, "WWW-Authenticate: %s realm=\"Cairn\"\r\n", choose_challenge(r, a));
     else if (a->status == 426)
-        buf_put_text(out, "Upgrade: TLS/1.2, HTTP/1.1\r\n");
+        buf_put_text(out, "Upgrade: TLS/1.2, HTTP/1.1\r\nConnection: upgrade\r\n");
     else if (a->status == 429)
         buf_put_text(out, "Retry-After: 1\r\n");
     buf_put_text(out, r->conn->is_closing ? "Connection: close\r\n\r\n" : "\r\n");

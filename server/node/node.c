@@ -496,6 +496,7 @@ static void init_shared(struct node *node)
     node_settings_set_files(node->settings, file_settings_add_rows, node->config.command_line);
     sql->catalog = node_catalog_create(node->settings);
     sql->boot_us = env_wall_us(node->env);
+    atomic_store(&sql->loaded_us, sql->boot_us);
     sql->store_path = node->config.store;
     snprintf(sql->sql_address, sizeof sql->sql_address, "%s", node->config.sql);
 }
@@ -592,6 +593,7 @@ static void reload_settings(struct task *task, struct node *node)
     keep_fixed(node, fresh);
     node_settings_set_local(node->settings, fresh);
     node_apply_settings(node);
+    atomic_store(&node->sql.loaded_us, env_wall_us(node->env));
     const char *file = node->config.options ? node->config.options->settings : NULL;
     log_event(node->sql.log, LOG_INFO, "settings_loaded", LOG_TEXT("file", file ? file : ""));
 }

@@ -20,7 +20,9 @@
 #include "server/sql/session/session_random.h"
 #include "server/sql/session/session_snapshot.h"
 #include "server/sql/session/session_txid.h"
+#include "storage/tablet/store.h"
 #include "types/type/array.h"
+#include "types/type/record.h"
 
 /* ---- session ---- */
 
@@ -235,6 +237,27 @@ static int answer_role(struct host_answer *a, uint32_t role, struct err *err)
     return 0;
 }
 
+static void add_field(struct buf *row, uint32_t type, const char *name, struct datum value)
+{
+    record_add(row, type, name, (uint32_t)strlen(name), &value);
+}
+
+/* The two versions are those of PostgreSQL 15. The system identifier comes from the cluster ID. */
+static void answer_control_system(struct host_answer *a, const struct sql_node *node)
+{
+    struct buf row = {0};
+    uint64_t identifier = load_le64(store_cluster_id(node->store)) >> 1;
+    record_begin(&row, 4);
+    add_field(&row, TYPE_INT4, "pg_control_version",
+              (struct datum){.kind = PHYS_INT32, .u.i32 = 1300});
+    add_field(&row, TYPE_INT4, "catalog_version_no",
+              (struct datum){.kind = PHYS_INT32, .u.i32 = 202209061});
+    add_field(&row, TYPE_INT8, "system_identifier", datum_i64((int64_t)identifier));
+    add_field(&row, TYPE_TIMESTAMPTZ, "pg_control_last_modified",
+              datum_i64((int64_t)(node->boot_us - SQL_EPOCH_US)));
+    answer_buf(a, &row);
+}
+
 static int session_call(struct host_answer *a, enum host_func func, struct err *err)
 {
     struct session *s = a->host->session;
@@ -265,6 +288,12 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         return 0;
     case HOST_PG_POSTMASTER_START_TIME:
         answer_int(a, (int64_t)(s->node->boot_us - SQL_EPOCH_US));
+        return 0;
+    case HOST_PG_CONF_LOAD_TIME:
+        answer_int(a, (int64_t)(atomic_load(&s->node->loaded_us) - SQL_EPOCH_US));
+        return 0;
+    case HOST_PG_CONTROL_SYSTEM:
+        answer_control_system(a, s->node);
         return 0;
     case HOST_PG_RELOAD_CONF:
         atomic_store(&s->node->reload_asked, true);

@@ -104,6 +104,8 @@ struct sql_node {
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;
     uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */
+    /* The wall clock when the settings file was last read. */
+    _Atomic uint64_t loaded_us;
     _Atomic bool accepting, stopping;
     /* While either is set, the node serves but does not report itself as ready. While it is
      * initializing, it accepts only its own operating system user, whom `local` identifies. */
