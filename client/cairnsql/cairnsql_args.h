@@ -32,6 +32,7 @@ enum cairnsql_meta cairnsql_meta_include(struct cairnsql *shell, struct cairnsql
 enum cairnsql_meta cairnsql_meta_include_here(struct cairnsql *shell, struct cairnsql_args *args);
 enum cairnsql_meta cairnsql_meta_output(struct cairnsql *shell, struct cairnsql_args *args);
 enum cairnsql_meta cairnsql_meta_copy(struct cairnsql *shell, struct cairnsql_args *args);
+enum cairnsql_meta cairnsql_meta_password(struct cairnsql *shell, struct cairnsql_args *args);
 enum cairnsql_meta cairnsql_meta_pset(struct cairnsql *shell, struct cairnsql_args *args);
 enum cairnsql_meta cairnsql_meta_show_definition(struct cairnsql *shell,
                                                  struct cairnsql_args *args);

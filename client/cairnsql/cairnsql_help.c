@@ -20,6 +20,7 @@ const struct cairnsql_command_help cairnsql_command_help[] = {
     {"\\watch", "[SECONDS]", "Run the query repeatedly until Ctrl-C."},
     {"\\c", "[DB [USER [HOST [PORT]]]]", "Open a new connection.", "database"},
     {"\\conninfo", "", "Show the current connection."},
+    {"\\password", "[ROLE]", "Change a password without showing or sending it."},
     {"\\encoding", "[NAME]", "Show or set the client encoding."},
     {.text = "Catalog (a pattern can contain * and ?, and + shows more detail)"},
     {"\\d", "[PATTERN]", "List the relations, or describe some.",

@@ -525,6 +525,7 @@ static const struct {
                 {"c", meta_connect},
                 {"connect", meta_connect},
                 {"conninfo", meta_conninfo},
+                {"password", cairnsql_meta_password},
                 {"encoding", meta_encoding},
                 {"g", meta_go},
                 {"gx", meta_go_expanded},

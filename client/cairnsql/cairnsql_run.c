@@ -90,7 +90,7 @@ PGresult *cairnsql_ask(struct cairnsql *shell, const char *sql)
     PGresult *result = run_without_timeouts(shell->conn, buf_text(&marked));
     buf_done(&marked);
     cairnsql_busy(false);
-    if (PQresultStatus(result) == PGRES_TUPLES_OK)
+    if (PQresultStatus(result) == PGRES_TUPLES_OK || PQresultStatus(result) == PGRES_COMMAND_OK)
         return result;
     tell_failure(shell, result);
     PQclear(result);
