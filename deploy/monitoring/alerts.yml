@@ -104,6 +104,14 @@ groups:
         annotations:
           summary: "The last backup is older than two intervals of the schedule."
           description: "Run cairnctl backup status."
+      - alert: CairnNoBackups
+        expr: max by (namespace, job) (cairn_backup_interval_seconds) == 0 unless max by (namespace, job) (cairn_backup_age_seconds >= 0 < 604800)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster has no backup schedule, and no backup from the last week."
+          description: "Declare one with cairnctl backup schedule."
       - alert: CairnBackupFailing
         expr: max by (namespace, job) (cairn_backup_failing) > 0
         for: 15m

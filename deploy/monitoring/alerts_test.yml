@@ -182,6 +182,21 @@ tests:
               description: "Run cairnctl backup status."
   - interval: 1m
     input_series:
+      - series: 'cairn_backup_interval_seconds{job="cairn",instance="n1"}'
+        values: 0x90
+      - series: 'cairn_backup_age_seconds{job="cairn",instance="n1"}'
+        values: -1x70 60x20
+    alert_rule_test:
+      - {alertname: CairnNoBackups, eval_time: 75m, exp_alerts: []}
+      - alertname: CairnNoBackups
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {job: cairn, severity: warning}
+            exp_annotations:
+              summary: "The cluster has no backup schedule, and no backup from the last week."
+              description: "Declare one with cairnctl backup schedule."
+  - interval: 1m
+    input_series:
       - series: 'cairn_backup_failing{job="cairn",instance="n1"}'
         values: 0x29 1x60
     alert_rule_test:
