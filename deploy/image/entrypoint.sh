@@ -1,6 +1,7 @@
 #!/bin/bash
 # The entry point of the image. Without arguments, or with options only, it starts a node on all
-# interfaces. A command of cairnd is passed on as it is, and any other command is executed.
+# interfaces, and so does "postgres". A command of cairnd is passed on as it is, and any other command is
+# executed.
 set -euo pipefail
 
 fail() {
@@ -48,6 +49,30 @@ has_first_start_work() {
     compgen -G '/docker-entrypoint-initdb.d/*' >/dev/null
 }
 
+# Sets `options` to the arguments of "postgres" in the form that cairnd takes.
+translate_postgres_options() {
+    local name
+    options=()
+    while [ $# -gt 0 ]; do
+        [[ $1 != -[cpN]?* ]] || set -- "${1:0:2}" "${1:2}" "${@:2}"
+        [[ $1 != --*=* ]] || set -- -c "${1#--}" "${@:2}"
+        [[ $1 == -[cpN] && $# -gt 1 ]] || fail "\"postgres $1\" is not supported. Use -c NAME=VALUE, -p PORT or -N COUNT."
+        name=${2%%=*}
+        case "$1 $2" in
+        '-p '* | '-c port='*) export CAIRN_SQL=0.0.0.0:${2#*=} ;;
+        '-N '*) options+=(-c "max_connections=$2") ;;
+        '-c listen_addresses=*' | '-c listen_addresses=0.0.0.0') ;; # The image listens on all interfaces.
+        '-c config'[-_]'file='*) options+=(--settings "${2#*=}") ;;
+        *) options+=(-c "${name//-/_}${2#"$name"}") ;;
+        esac
+        shift 2
+    done
+}
+
+if [ "${1:-}" = postgres ]; then
+    translate_postgres_options "${@:2}"
+    set -- "${options[@]}"
+fi
 case ${1:-} in
 start) shift ;;
 demo | config | version | help | --help | -h | --version) exec cairnd "$@" ;;
