@@ -1,4 +1,4 @@
-/* kv_table_lock.h: acquires strong locks on many tables at once. */
+/* kv_table_lock.h: locks many tables at once, and drops an index under a weaker lock. */
 #ifndef CAIRN_STORAGE_KV_TABLE_LOCK_H
 #define CAIRN_STORAGE_KV_TABLE_LOCK_H
 
@@ -10,6 +10,11 @@
  * would write n * n / 2 items. */
 int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
                            const struct kv_schema *const *schemas, uint32_t n_schemas, uint8_t mode,
+                           struct err *err) MUST_CHECK;
+
+/* Drops an index's physical table under SHARE UPDATE EXCLUSIVE instead of ACCESS EXCLUSIVE. No
+ * transaction may have written it or be able to (transactions.md, S29). */
+int kv_storage_drop_unused(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                            struct err *err) MUST_CHECK;
 
 #endif

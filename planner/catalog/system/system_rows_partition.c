@@ -27,8 +27,10 @@ void make_pg_inherits(struct system_rows *rows)
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_RELATION, &at));) {
         const struct cat_object *parent = partition_parent(rows->view, obj);
-        if (parent)
+        if (parent) {
             add_child(rows, obj->oid, parent->oid, 0);
+            system_row_bool(rows, "inhdetachpending", partition_is_detaching(obj));
+        }
         for (uint32_t i = 0; i < obj->relation->n_parents; i++)
             add_child(rows, obj->oid, obj->relation->parents[i], i);
         for (uint32_t i = 0; parent && i < obj->relation->n_indexes; i++) {

@@ -352,8 +352,8 @@ static void add_indexes(struct system_rows *rows, const struct cat_object *obj)
         system_row_bool(rows, "indisclustered", x->clustered);
         system_row_bool(rows, "indisreplident", x->identifies);
         system_row_bool(rows, "indisvalid", partition_index_is_whole(rows->view, obj, x));
-        system_row_bool(rows, "indisready", true);
-        system_row_bool(rows, "indislive", true);
+        system_row_bool(rows, "indisready", !x->retired);
+        system_row_bool(rows, "indislive", !x->retired);
         add_index_vectors(rows, obj, x);
         add_index_expressions(rows, x);
     }

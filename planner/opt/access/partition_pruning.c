@@ -307,11 +307,20 @@ static int hash_bound_may_match(const struct level *l, const struct cat_object *
 
 /* ---- finding the candidate partitions ---- */
 
+static bool is_hidden(const struct level *l, const struct cat_object *partition)
+{
+    for (const uint32_t *kept = l->p->opt->kept_partitions; kept && *kept; kept++)
+        if (*kept == partition->oid)
+            return false;
+    return partition_is_detaching(partition);
+}
+
 static void add_candidate(struct level *l, uint32_t oid)
 {
     const struct cat_object *partition = oid ? catalog_view_object(l->p->b->view, oid) : NULL;
     /* The current transaction may have dropped or detached the partition. */
-    if (!is_partition(partition) || partition->parent_oid != l->table->oid)
+    if (!is_partition(partition) || partition->parent_oid != l->table->oid ||
+        is_hidden(l, partition))
         return;
     l->candidates = bind_grow(l->p->b, l->candidates, l->n_candidates, &l->cap_candidates,
                               sizeof(const struct cat_object *));

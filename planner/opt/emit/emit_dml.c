@@ -292,8 +292,8 @@ static int add_keys_to(struct planner *p, const struct rel *rel, const struct ca
             const struct cat_constraint *c = &other->relation->constraints[k];
             struct plan_foreign_key f;
             if (c->kind != 'f' || c->ref_table != above->oid ||
-                (is_partition(other) && inherit_count_constraint(p->opt->view, other, c)) !=
-                    of_partitions)
+                (is_partition(other) && !partition_is_detaching(other) &&
+                 inherit_count_constraint(p->opt->view, other, c)) != of_partitions)
                 continue;
             c = key_into(p, c, above, self);
             if (command != PLAN_DELETE &&

@@ -120,7 +120,7 @@ static int emit_computed(struct planner *p, const struct rel *rel, const struct 
     int rc = bind_index(p->b, rel, x, &trees, err);
     if (rc)
         return rc;
-    if (x->form == INDEX_EMPTY)
+    if (x->form == INDEX_EMPTY || (x->retired && !x->valid))
         trees.predicate = expr_const_bool(p->arena, false);
     for (uint32_t k = 0; !rc && k < x->n_keys; k++)
         if (!x->keys[k].attnum || x->form == INDEX_INVERTED || x->keys->oper)
@@ -154,7 +154,7 @@ static int emit_index(struct planner *p, const struct rel *rel, const struct pno
     t.n_unique = (uint16_t)(x ? x->n_keys : 1);
     t.values = emit_values_of(p, r, schema);
     bool computed = !table && (x->form != INDEX_ORDERED || x->predicate || x->keys->oper ||
-                               index_has_expressions(x));
+                               x->retired || index_has_expressions(x));
     int rc = computed ? emit_computed(p, rel, row, x, &t, err) : 0;
     if (rc == 0)
         *out = plan_put(&p->pb, &t, sizeof t);

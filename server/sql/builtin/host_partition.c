@@ -72,7 +72,8 @@ static bool add_level(struct host_answer *a, struct member m, int32_t depth, int
     const struct cat_object *below;
     bool any = false;
     for (uint64_t at = 0; m.table && depth && (below = partition_next(a->view, m.table, &at));)
-        any |= add_level(a, member_in(m, below), depth - 1, level, rows);
+        if (!partition_is_detaching(below))
+            any |= add_level(a, member_in(m, below), depth - 1, level, rows);
     if (depth || !m.table)
         return any;
     const struct datum values[WIDTH] = {

@@ -7,10 +7,12 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/deparse/partition.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session.h"
+#include "server/sql/session/session_locks.h"
 #include "server/sql/session/session_role.h"
 
 /* Each array is larger than the one before. All stay until the session ends, because a copy of the
@@ -127,6 +129,34 @@ static int follow_role(struct session *s, struct err *err)
                    "the role of this session was dropped");
 }
 
+static void keep_partition(struct session *s, uint32_t oid)
+{
+    const uint32_t *old = s->txn.locks->kept_partitions;
+    uint32_t count = 0;
+    while (old && old[count])
+        count++;
+    uint32_t *list = arena_array(&s->txn.arena, uint32_t, count + 2);
+    for (uint32_t i = 0; i < count; i++)
+        list[i] = old[i];
+    list[count] = oid;
+    s->txn.locks->kept_partitions = list;
+}
+
+/* Keeps the partitions below `table` that the session's view includes but that are being detached
+ * in the catalog `newer`, so that the transaction's reads stay repeatable. */
+static void keep_partitions(struct session *s, const struct cat_object *table,
+                            const struct catalog *newer)
+{
+    const struct catalog_view older = {.catalog = s->view.catalog, .db_oid = s->db_oid};
+    const struct cat_object *below;
+    for (uint64_t at = 0; (below = partition_next(&older, table, &at));) {
+        if (!partition_is_detaching(below) &&
+            partition_is_detaching(catalog_find(newer, below->oid)))
+            keep_partition(s, below->oid);
+        keep_partitions(s, below, newer);
+    }
+}
+
 int session_view_take(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
@@ -144,6 +174,9 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     struct catalog *c = session_catalog_get(s, &number);
     if (!c)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the catalog is not loaded yet");
+    if (t->locks && t->isolation != KV_READ_COMMITTED && s->view.catalog && s->view.catalog != c)
+        for (uint32_t i = 0; i < t->locks->n; i++)
+            keep_partitions(s, catalog_find(s->view.catalog, t->locks->held[i].oid), c);
     leave_catalog(s);
     s->view = (struct catalog_view){
         .catalog = c, .overlay = t->overlay, .db_oid = s->db_oid, .role_oid = s->role_oid};
@@ -205,6 +238,7 @@ uint64_t session_view_key(const struct session *s)
                               s->role_oid,
                               s->view.refuses_policies,
                               s->view.temp_oid,
+                              object_locks_kept(s->txn.locks) ? (uint64_t)s->txn.start_us : 0,
                               s->txn.tables_only};
     uint64_t key = hash_bytes(parts, sizeof parts, 0);
     return hash_bytes(s->view.search_path, s->view.n_search_path * sizeof(uint32_t), key) | 1;

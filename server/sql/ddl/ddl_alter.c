@@ -11,6 +11,7 @@
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/partition/ddl_typed.h"
@@ -67,8 +68,8 @@ static int keep_first(void *ctx, struct batch *batch, struct err *err)
 }
 
 /* Evaluates the default once, as PostgreSQL does for stable ones. */
-static int evaluate_default(struct ddl *d, const struct cat_column *c, struct datum *value,
-                            struct err *err)
+static int evaluate_default(struct ddl *d, const struct cat_column *c, const char *bound,
+                            struct datum *value, struct err *err)
 {
     struct {
         struct arena *arena;
@@ -78,7 +79,7 @@ static int evaluate_default(struct ddl *d, const struct cat_column *c, struct da
     struct buf sql = {0}, type = {0};
     type_format(c->type_oid, c->typmod, &type);
     buf_put_text(&sql, "SELECT CAST(");
-    int rc = system_def_expr(d->view, c->default_expr, 0, &sql, err);
+    int rc = system_def_expr(d->view, bound, 0, &sql, err);
     buf_printf(&sql, " AS %s)", buf_text(&type));
     struct parse_result parsed;
     uint64_t affected;
@@ -117,15 +118,20 @@ static int has_rows(struct ddl *d, const struct cat_object *table, bool *any, st
     return rc;
 }
 
+/* The column's own default, or else its domain's. */
+static const char *default_of(const struct ddl *d, const struct cat_column *c)
+{
+    const struct cat_object *domain = catalog_domain(d->view, c->domain_oid);
+    bool inherits = !c->default_expr && domain && domain->oid == c->domain_oid;
+    return inherits ? domain->type->base.default_expr : c->default_expr;
+}
+
 /* As an assignment to the column it is checked too. */
 static int spell_domain_default(struct ddl *d, const struct cat_column *c, const char **sql,
                                 struct err *err)
 {
     struct ast_node *tree;
-    const struct cat_object *domain = catalog_domain(d->view, c->domain_oid);
-    const char *bound = c->default_expr;
-    if (!bound && domain && domain->oid == c->domain_oid)
-        bound = domain->type->base.default_expr;
+    const char *bound = default_of(d, c);
     if (bound_read_again(d->view, bound ? bound : "NULL", !c->default_expr, d->arena, &tree, err))
         return err->code;
     *sql = ast_print(d->arena, tree);
@@ -145,16 +151,21 @@ static int find_row_value(struct ddl *d, const struct cat_column *c, const char 
     if (c->identity)
         *sql =
             arena_printf(d->arena, "pg_catalog.nextval(%u::pg_catalog.regclass)", c->sequence_oid);
-    if (!*sql && c->domain_oid)
+    bool is_free;
+    bool is_null_array = !c->default_expr && catalog_domain(d->view, c->domain_oid) &&
+                         catalog_domain(d->view, c->domain_oid)->oid != c->domain_oid;
+    if (ddl_relabel_check_domain(d, is_null_array ? 0 : c->domain_oid, &is_free, err))
+        return err->code;
+    if (!*sql && !is_free)
         return spell_domain_default(d, c, sql, err);
-    if (*sql || !c->default_expr)
+    if (*sql || !default_of(d, c))
         return 0;
-    int rc = bound_read_again(d->view, c->default_expr, false, d->arena, &parsed, err);
+    int rc = bound_read_again(d->view, default_of(d, c), !c->default_expr, d->arena, &parsed, err);
     if (!rc)
         rc = bind_default(&d->po, parsed, c, d->arena, &bound, &tree, err);
     if (rc || !(expr_traits(tree) & EXPR_HAS_VOLATILE))
         return rc;
-    rc = system_def_expr(d->view, c->default_expr, 0, &text, err);
+    rc = system_def_expr(d->view, default_of(d, c), 0, &text, err);
     *sql = arena_strdup(d->arena, buf_text(&text));
     buf_done(&text);
     return rc;
@@ -165,8 +176,9 @@ static int set_one_value(struct ddl *d, struct cat_object *table, struct cat_col
                          struct err *err)
 {
     struct datum value;
-    int rc = c->default_expr ? evaluate_default(d, c, &value, err) : 0;
-    if (!rc && c->default_expr && !value.null)
+    const char *bound = default_of(d, c);
+    int rc = bound ? evaluate_default(d, c, bound, &value, err) : 0;
+    if (!rc && bound && !value.null)
         return set_absent(d, table, c, &value, err);
     if (rc || !c->not_null)
         return rc;
@@ -202,7 +214,7 @@ static int put_new_column(struct ddl *d, const struct cat_object *old, struct ca
 }
 
 static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_constraint *c,
-                              struct err *err);
+                              bool is_all_null, struct err *err);
 
 static int add_column(struct ddl *d, const struct cat_object *old,
                       const struct ast_alter_table_cmd *cmd, struct err *err)
@@ -226,10 +238,11 @@ static int add_column(struct ddl *d, const struct cat_object *old,
         return rc;
     }
     uint32_t oid = old->oid;
+    bool is_all_null = !default_of(d, c) && !c->identity && !c->generated_expr;
     rc = put_new_column(d, old, copy, c, err);
     for (uint32_t i = 0; i < ast_count(later) && !rc; i++)
         if (ast_to(constraint, later->items[i])->kind != AST_CONSTR_GENERATED)
-            rc = add_constraint_now(d, oid, ast_to(constraint, later->items[i]), err);
+            rc = add_constraint_now(d, oid, ast_to(constraint, later->items[i]), is_all_null, err);
     return rc;
 }
 
@@ -472,7 +485,7 @@ static int rebuild_deferrable(struct ddl *d, const struct cat_object *old, struc
 }
 
 static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_constraint *c,
-                              struct err *err)
+                              bool is_all_null, struct err *err)
 {
     const struct cat_object *old = catalog_view_object(d->view, oid);
     bool merged;
@@ -491,7 +504,7 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
         rc = build_key(d, old, copy, err);
     else if (!rc && con->kind == 'c' && con->validated)
         rc = ddl_validate_check(d, old, con, err);
-    else if (!rc && con->kind == 'f' && con->validated)
+    else if (!rc && con->kind == 'f' && con->validated && !is_all_null)
         rc = ddl_validate_foreign_key(d, old, con, err);
     if (!rc && (con->kind == 'c' || con->kind == 'f'))
         rc = ddl_oblige_writers(d, old, copy, err);
@@ -881,7 +894,7 @@ static int change_table(struct ddl *d, const struct cat_object *old,
     case AST_AT_DROP_NOT_NULL:
         return set_not_null(d, old, cmd, err);
     case AST_AT_ADD_CONSTRAINT:
-        return add_constraint_now(d, old->oid, ast_to(constraint, cmd->def), err);
+        return add_constraint_now(d, old->oid, ast_to(constraint, cmd->def), false, err);
     case AST_AT_DROP_CONSTRAINT:
         return drop_constraint(d, old, cmd, err);
     case AST_AT_ALTER_CONSTRAINT:
@@ -922,6 +935,8 @@ static enum kv_table_lock lock_of(const struct ast_alter_table_stmt *stmt)
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
         switch (cmd->kind) {
         case AST_AT_SET_STATISTICS:
+        case AST_AT_SET_COLUMN_OPTIONS:
+        case AST_AT_RESET_COLUMN_OPTIONS:
         case AST_AT_CLUSTER_ON:
         case AST_AT_SET_WITHOUT_CLUSTER:
         case AST_AT_VALIDATE_CONSTRAINT:

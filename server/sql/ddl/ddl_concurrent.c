@@ -13,6 +13,8 @@
  */
 #include "base/encoding/key.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/index/ddl_index_drop.h"
+#include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "storage/kv_scan_fill.h"
 
@@ -250,6 +252,10 @@ static int take_step(struct ddl *d, struct err *err)
         return ddl_analyze_next(d, err);
     case BUILD_TABLES:
         return ddl_reindex_next(d, err);
+    case BUILD_DROP_INDEX:
+        return ddl_index_drop_next(d, err);
+    case BUILD_DETACH:
+        return ddl_partition_detach_next(d, err);
     case BUILD_FAMILY:
         return ddl_reshard_next_member(d, err);
     case BUILD_DRAIN:

@@ -10,8 +10,11 @@
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/index/ddl_index_drop.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
+#include "server/sql/lock/object_users.h"
 #include "server/sql/sequence/sequence.h"
+#include "storage/kv_temp.h"
 #include "types/stored/stored_text.h"
 
 struct oid_list {
@@ -467,12 +470,15 @@ static int hint_at_kind(const struct cat_object *obj, struct err *err)
     return err_hint(err, "Use DROP %s to remove a %s.", upper, is);
 }
 
-static int drop_index(struct ddl *d, const struct ast_range_var *rv, bool missing_ok, bool cascade,
-                      struct err *err)
+static int drop_index(struct ddl *d, const struct ast_range_var *rv,
+                      const struct ast_drop_stmt *stmt, struct err *err)
 {
     uint32_t at;
     const struct cat_object *table;
-    int rc = ddl_find_index(d, rv, KV_ACCESS_EXCLUSIVE, &table, &at, err);
+    bool missing_ok = stmt->missing_ok, cascade = stmt->behavior == AST_DROP_CASCADE;
+    bool in_steps = stmt->concurrent && object_users_are_known(d->s->node);
+    int rc = ddl_find_index(d, rv, in_steps ? KV_SHARE_UPDATE_EXCLUSIVE : KV_ACCESS_EXCLUSIVE,
+                            &table, &at, err);
     if (rc)
         return rc;
     if (!table && missing_ok) {
@@ -503,15 +509,9 @@ static int drop_index(struct ddl *d, const struct ast_range_var *rv, bool missin
     table = catalog_view_index_by_oid(d->view, index_oid, &at);
     if (bug_if(!table, err))
         return err->code;
-    x = &table->relation->indexes[at];
-    rc = kv_storage_drop(d->task, d->txn, x->schema, err);
-    if (rc)
-        return rc;
-    struct cat_object *copy = cat_object_copy(table);
-    struct cat_relation *r = copy->relation;
-    memmove(&r->indexes[at], &r->indexes[at + 1], (r->n_indexes - at - 1) * sizeof *r->indexes);
-    r->n_indexes--;
-    return ddl_put(d, table, copy, err);
+    if (in_steps && !kv_is_temp(table->relation->storage))
+        return ddl_index_drop_begin(d, table, at, err);
+    return ddl_index_drop_now(d, table, at, err);
 }
 
 static struct ast_range_var *name_of(struct ddl *d, const struct ast_node *object)
@@ -613,7 +613,6 @@ static int plan_object(struct ddl *d, struct drop_plan *p, const struct ast_drop
     return 0;
 }
 
-/* It waits for readers and writers as every DROP INDEX does. */
 static int check_concurrent(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
 {
     int rc = session_forbid_block(d->s, "DROP INDEX CONCURRENTLY", err);
@@ -647,7 +646,7 @@ int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
             rc = plan_relation(d, &p, rv, 'S', stmt->missing_ok, err);
             break;
         case AST_OBJ_INDEX:
-            rc = drop_index(d, rv, stmt->missing_ok, p.cascade, err);
+            rc = drop_index(d, rv, stmt, err);
             break;
         case AST_OBJ_SCHEMA:
             rc = plan_schema(d, &p, rv->name, stmt->missing_ok, err);

@@ -14,6 +14,7 @@
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/constraint/foreign.h"
+#include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/ddl/table/ddl_policy.h"
@@ -22,7 +23,6 @@
 #include "server/sql/portal/portal.h"
 #include "server/sql/session/run_as_owner.h"
 #include "types/func/func.h"
-#include "types/type/collator.h"
 #include "types/type/type.h"
 
 /* ---- the twin ---- */
@@ -233,14 +233,16 @@ static int check_pointing(struct ddl *d, uint32_t child_oid, uint32_t oid, int32
     return rc;
 }
 
-int ddl_check_retyped(struct ddl *d, uint32_t oid, int32_t attnum, struct err *err)
+static int check_constraints(struct ddl *d, uint32_t oid, int32_t attnum, bool with_checks,
+                             struct err *err)
 {
     const struct cat_object *table = catalog_view_object(d->view, oid);
     const struct cat_relation *r = table->relation;
     int rc = 0;
     for (uint32_t i = 0; i < r->n_constraints && !rc; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        if (c->kind == 'c' && c->validated && has_column(c->columns, c->n_columns, attnum))
+        if (with_checks && c->kind == 'c' && c->validated &&
+            has_column(c->columns, c->n_columns, attnum))
             rc = ddl_validate_check(d, table, c, err);
         else if (c->kind == 'f' && has_column(c->columns, c->n_columns, attnum))
             rc = ddl_recheck_foreign_key(d, table, c, err);
@@ -248,6 +250,11 @@ int ddl_check_retyped(struct ddl *d, uint32_t oid, int32_t attnum, struct err *e
     for (uint32_t i = 0; i < r->n_referenced_by && !rc; i++)
         rc = check_pointing(d, r->referenced_by[i], oid, attnum, err);
     return rc;
+}
+
+int ddl_check_retyped(struct ddl *d, uint32_t oid, int32_t attnum, struct err *err)
+{
+    return check_constraints(d, oid, attnum, true, err);
 }
 
 int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
@@ -279,15 +286,6 @@ int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *
 }
 
 /* ---- ALTER COLUMN ... TYPE ---- */
-
-/* Is every value of the old type, as stored, one of the new? */
-static bool is_same_stored(const struct cat_column *c, uint32_t type, int32_t typmod)
-{
-    bool text = (c->type_oid == TYPE_VARCHAR || c->type_oid == TYPE_TEXT) &&
-                (type == TYPE_VARCHAR || type == TYPE_TEXT);
-    return text &&
-           (typmod < 0 || (c->type_oid == TYPE_VARCHAR && c->typmod >= 0 && typmod >= c->typmod));
-}
 
 /* The default must still be one. */
 static int retype_default(struct ddl *d, struct cat_object *table, struct cat_column *c,
@@ -401,8 +399,11 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     }
     if (!rc)
         rc = lock_other_ends(d, old, c->attnum, err);
-    bool rewrites = cmd->expr || to.domain_oid || !is_same_stored(c, type, typmod) ||
-                    collation_is_icu(c->collation | collation); /* keys and checks may differ */
+    bool keeps_rows = false;
+    to.collation = collation;
+    if (!rc)
+        rc = ddl_relabel_check(d, old, c, &to, cmd->expr, &keeps_rows, err);
+    bool rewrites = !keeps_rows;
     if (!rc && rewrites && (cmd->expr || !foreign_keeps_values(c, type, typmod)))
         rc = foreign_check_rewrite(d->task, d->s, old, c->attnum, err);
     if (rc)
@@ -441,6 +442,20 @@ static int retype_checks(struct ddl *d, struct cat_object *table, int32_t attnum
     return 0;
 }
 
+static int relabel(struct ddl *d, const struct cat_object *old, const struct retyping *t,
+                   struct err *err)
+{
+    int rc = ddl_relabel(d, old, t->copy, err);
+    for (uint32_t i = 0; i < t->n && !rc; i++) {
+        int32_t attnum = t->values[i].attnum;
+        const struct cat_relation *now = catalog_view_object(d->view, old->oid)->relation;
+        if (!ddl_relabel_compares_alike(cat_column_at(old->relation, attnum),
+                                        cat_column_at(now, attnum)))
+            rc = check_constraints(d, old->oid, attnum, false, err);
+    }
+    return rc;
+}
+
 int ddl_alter_types(struct ddl *d, const struct cat_object *old,
                     const struct ast_alter_table_stmt *stmt, struct err *err)
 {
@@ -458,8 +473,7 @@ int ddl_alter_types(struct ddl *d, const struct cat_object *old,
     }
     for (uint32_t i = 0; i < t.n && !rc; i++) {
         rc = ddl_index_retype(d, t.copy, t.values[i].attnum, err);
-        /* Without a rewrite, the rows would not be validated against another function. */
-        if (!rc && t.rewrites)
+        if (!rc)
             rc = retype_checks(d, t.copy, t.values[i].attnum, err);
     }
     if (rc || !t.n) {
@@ -467,7 +481,6 @@ int ddl_alter_types(struct ddl *d, const struct cat_object *old,
         return rc;
     }
     uint32_t oid = old->oid;
-    rc =
-        t.rewrites ? ddl_rewrite(d, old, t.copy, t.values, t.n, err) : ddl_put(d, old, t.copy, err);
+    rc = t.rewrites ? ddl_rewrite(d, old, t.copy, t.values, t.n, err) : relabel(d, old, &t, err);
     return rc ? rc : ddl_check_rules(d, oid, NULL, false, err);
 }

@@ -24,6 +24,7 @@
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/lock/object_mark.h"
+#include "server/sql/lock/object_users.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
 
@@ -173,6 +174,7 @@ void object_locks_open(struct sql_node *node)
     node->locks = n;
     if (!node->rpc)
         return;
+    object_users_open(node);
     rpc_handle(node->rpc, METHOD_MARK, "object_mark", serve, node);
     rpc_handle(node->rpc, METHOD_CONFIRM, "object_confirm", serve, node);
     rpc_handle(node->rpc, METHOD_RENEW, "object_renew", serve, node);
@@ -588,5 +590,6 @@ void object_unlock_all(struct task *task, struct session *s)
 {
     if (s->txn.locks && s->txn.locks->id.number)
         forget(task, s, 0, 0);
+    s->view_stamp += object_locks_kept(s->txn.locks) != NULL; /* Plans must omit them now. */
     s->txn.locks = NULL;
 }

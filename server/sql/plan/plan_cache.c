@@ -24,6 +24,7 @@
 #include "server/sql/plan/plan_shape.h"
 #include "server/sql/plan/plan_sharing.h"
 #include "server/sql/plan/plan_variant.h"
+#include "server/sql/session/session_locks.h"
 #include "storage/kv_unflushed.h"
 
 enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
@@ -170,11 +171,17 @@ static struct cached_plan *look_up(struct session *s, const struct buf *key)
     return p;
 }
 
+/* Returns whether the transaction's old snapshot needs other plans than the shared ones. */
+static bool has_own_plans(const struct session *s)
+{
+    return s->txn.tables_only || object_locks_kept(s->txn.locks);
+}
+
 static bool plan_is_cached(struct session *s, const char *text, size_t len, const uint32_t *types,
                            uint32_t n_types)
 {
     if (!is_text_cacheable(text, len) || !catalog_overlay_empty(s->txn.overlay) ||
-        s->txn.tables_only)
+        has_own_plans(s))
         return false;
     struct buf key = {0};
     make_key(s, NULL, text, len, types, n_types, &key);
@@ -353,7 +360,7 @@ static bool may_share(const struct session *s, size_t len)
 {
     return OPTIMIZATION(shared_plan_statements) != OPTIMIZATION_NEVER && OPTIMIZATION(plan_cache) &&
            len <= PLAN_TEXT_MAX && s->settings->s.standard_conforming_strings &&
-           catalog_overlay_empty(s->txn.overlay) && !s->txn.tables_only &&
+           catalog_overlay_empty(s->txn.overlay) && !has_own_plans(s) &&
            (s->who.is_superuser || acl_is_enforced(&s->view));
 }
 
@@ -485,7 +492,7 @@ static bool is_repeated(struct session *s, const struct buf *key)
 static int find_or_make(struct task *task, struct session *s, struct prepared *pr,
                         struct cached_plan **out, struct err *err)
 {
-    if (!catalog_overlay_empty(s->txn.overlay) || s->txn.tables_only || pr->composed ||
+    if (!catalog_overlay_empty(s->txn.overlay) || has_own_plans(s) || pr->composed ||
         !is_text_cacheable(pr->text, pr->len))
         return make_plan(task, s, pr, out, err);
     struct buf key = {0};

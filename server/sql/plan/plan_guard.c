@@ -369,7 +369,7 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
         if (plan_guard_find_pin(s, g->result.query_id, pin))
             return plan_pinned(task, g, &pin->trials->candidates->guide, out, err);
     }
-    if (g->options->for_cursor || g->options->tables_only ||
+    if (g->options->for_cursor || g->options->tables_only || g->options->kept_partitions ||
         OPTIMIZATION(plan_trial_rows) == OPTIMIZATION_NEVER)
         return run_planner(task, g, out, err);
     struct cpu_clock clock = {0};

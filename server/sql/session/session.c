@@ -12,6 +12,7 @@
 #include "server/sql/session/row_id.h"
 #include "server/sql/session/session_admission.h"
 #include "server/sql/session/session_forward.h"
+#include "server/sql/session/session_locks.h"
 #include "server/sql/session/statement_log.h"
 #include "server/sql/session/transaction_timeout.h"
 #include "storage/kv_cluster_version.h"
@@ -60,6 +61,7 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .node_count = exec_remote_node_count(s->node->remote),
                                     .is_replica = session_triggers(s)->is_replica,
                                     .tables_only = s->txn.tables_only,
+                                    .kept_partitions = object_locks_kept(s->txn.locks),
                                     .serializable = s->txn.isolation == KV_SERIALIZABLE,
                                     .has_older_nodes =
                                         s->node->store &&

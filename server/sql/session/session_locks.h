@@ -33,6 +33,15 @@ struct object_locks {
     uint64_t place;
     /* If not 0, replaces lock_timeout when waiting for the transactions that use an object. */
     uint64_t patience_ms;
+    /* The partitions whose concurrent detach waits for this transaction, and which its snapshot
+     * still includes (transactions.md, S30). The list ends with 0, and may be NULL. */
+    const uint32_t *kept_partitions;
 };
+
+/* Returns the kept partitions of `locks`, which may be NULL. */
+static inline const uint32_t *object_locks_kept(const struct object_locks *locks)
+{
+    return locks ? locks->kept_partitions : NULL;
+}
 
 #endif

@@ -7,6 +7,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_row.h"
+#include "storage/kv_table_lock.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
@@ -681,6 +682,15 @@ int kv_storage_drop(struct task *task, struct kv_txn *txn, const struct kv_schem
     }
     txn->drops = true;
     int code = kv_table_lock_acquire(task, txn, schema, KV_ACCESS_EXCLUSIVE, KV_WAIT, err);
+    return code ? code : change_storage(task, txn, LOCK_OP_DROP, false, schema, err);
+}
+
+int kv_storage_drop_unused(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                           struct err *err)
+{
+    assert(schema->id != schema->home && !kv_is_temp(schema->id));
+    txn->drops = true;
+    int code = kv_table_lock_acquire(task, txn, schema, KV_SHARE_UPDATE_EXCLUSIVE, KV_WAIT, err);
     return code ? code : change_storage(task, txn, LOCK_OP_DROP, false, schema, err);
 }
 

@@ -23,6 +23,8 @@ struct index_build {
         BUILD_ANALYZE,
         BUILD_TABLES,
         BUILD_FAMILY, /* The tables behind `table` that are co-located with `root` are resharded. */
+        BUILD_DROP_INDEX, /* `index` is dropped concurrently. */
+        BUILD_DETACH,     /* `table` is detached concurrently from `root`. */
         BUILD_DRAIN,
         BUILD_FILL,
         BUILD_READY,

@@ -143,6 +143,18 @@ static int check_row_type(struct ddl *d, const struct cat_object *old, const str
                : check_row_change(d, old, new, err);
 }
 
+/* Fails if a concurrent build would complete an index that writers have stopped maintaining. */
+static int check_retired(const struct cat_relation *old, const struct cat_relation *new,
+                         struct err *err)
+{
+    for (uint32_t i = 0; old && new &&new->storage == old->storage &&i < new->n_indexes; i++)
+        if (new->indexes[i].valid &&new->indexes[i].retired)
+            return err_set(err, ERR_UNDEFINED_OBJECT,
+                           "index \"%s\" was dropped while it was being built",
+                           new->indexes[i].name);
+    return 0;
+}
+
 int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
               struct err *err)
 {
@@ -154,6 +166,8 @@ int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_obje
         rc = ddl_check_collations(d, new, err);
     if (!rc)
         rc = check_row_type(d, old, new, err);
+    if (!rc && old)
+        rc = check_retired(old->relation, new->relation, err);
     uint32_t n_has = d->restores_all ? 0 : cat_uses_list(new, d->arena, &has);
     uint32_t n_had = old && n_has ? cat_uses_list(old, d->arena, &had) : 0;
     for (uint32_t i = 0; i < n_has && !rc; i++) {

@@ -232,15 +232,21 @@ static int read_again(struct ddl *d, const struct cat_object *table, const char 
 static int retype_index(struct ddl *d, struct cat_object *table, struct cat_index *x,
                         int32_t attnum, struct err *err)
 {
+    const struct cat_column *was =
+        cat_column_at(catalog_view_object(d->view, table->oid)->relation, attnum);
     struct ast_node *node = NULL;
     int rc = 0;
     for (uint32_t k = 0; k < x->n_keys && !rc; k++) {
         struct cat_key_part *key = &x->keys[k];
+        uint32_t collation = key->collation;
+        bool has_own_collation = key->attnum == attnum && collation != was->collation;
         if (key->attnum == attnum)
             take_column(key, cat_column_at(table->relation, attnum));
         else if (bound_uses(key->expr, attnum) &&
                  !(rc = read_again(d, table, key->expr, &node, err)))
             rc = take_expression(d, table, key, node, err);
+        if (has_own_collation && key->collation)
+            key->collation = collation;
         if (!rc)
             rc = ddl_index_check_key(d, x, key, err);
     }

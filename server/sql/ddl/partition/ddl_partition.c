@@ -293,6 +293,20 @@ static int change_table(struct ddl *d, ddl_command *command, const struct ast_no
     return rc ? rc : finish_alter(d, command, old, rv->only, stmt, err);
 }
 
+/* Fails if the parent of `table` requires the index at position `at`. */
+static int check_index_is_own(struct ddl *d, const struct cat_object *table, uint32_t at,
+                              struct err *err)
+{
+    const struct cat_object *parent = partition_parent(d->view, table);
+    const struct cat_index *own = &table->relation->indexes[at],
+                           *above = parent ? partition_match_index(table, own, parent) : NULL;
+    if (!above)
+        return 0;
+    err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+            "cannot drop index %s because index %s requires it", own->name, above->name);
+    return err_hint(err, "You can drop index %s instead.", above->name);
+}
+
 static int drop_indexes(struct ddl *d, ddl_command *command, const struct ast_drop_stmt *stmt,
                         struct err *err)
 {
@@ -309,6 +323,8 @@ static int drop_indexes(struct ddl *d, ddl_command *command, const struct ast_dr
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "cannot drop partitioned index \"%s\" concurrently",
                            ast_string_at(parts, k - 1));
+        if (stmt->concurrent && tables[i] && check_index_is_own(d, tables[i], at, err))
+            return err->code;
     }
     int rc = command(d, &stmt->node, err);
     for (uint32_t i = 0; !rc && i < n; i++)

@@ -7,7 +7,8 @@
  * requires.
  *
  *     ddl_partition.c                      selects the affected statements; CREATE TABLE
- *     ddl_partition_attach.c               ATTACH and DETACH
+ *     ddl_partition_attach.c               ATTACH
+ *     ddl_partition_detach.c               DETACH
  *     ddl_partition_bound.c                reads partition keys and bounds; detects overlaps
  *     ddl_partition_propagate.c            propagates columns, indexes and constraints
  *     ddl_partition_trigger.c              propagates triggers
@@ -24,6 +25,9 @@
  * tables. */
 int ddl_partition_run(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
                       struct err *err) MUST_CHECK;
+/* Takes the step BUILD_DETACH. Sets BUILD_NONE if the partition has been detached. */
+int ddl_partition_detach_next(struct ddl *d, struct err *err) MUST_CHECK;
+
 /* ---- internal to the partitioning files ---- */
 
 /* Returns a name that refers to `table` in a generated statement. */
@@ -48,6 +52,17 @@ int ddl_partition_read_bound(struct ddl *d, const struct cat_object *parent, con
 int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oid, uint32_t oid,
                          const struct ast_partition_bound *spec, bool is_new,
                          struct err *err) MUST_CHECK;
+/* Executes any form of DETACH PARTITION on the locked table `parent`. */
+int ddl_partition_detach(struct ddl *d, const struct cat_object *parent,
+                         const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;
+/* Stores the partition and a new version of its parent. The new version invalidates cached plans
+ * that list the parent's partitions. */
+int ddl_partition_put_both(struct ddl *d, const struct cat_object *parent,
+                           struct cat_object *take_table, struct err *err) MUST_CHECK;
+/* Sets *sql to the condition that the rows within `bound`, a bound of `parent`, satisfy. */
+int ddl_partition_spell_bound(struct ddl *d, const struct cat_object *parent,
+                              const struct cat_texts *bound, const char **sql,
+                              struct err *err) MUST_CHECK;
 /* Executes ALTER TABLE or ALTER INDEX with ATTACH PARTITION or DETACH PARTITION. */
 int ddl_partition_alter(struct ddl *d, ddl_command *command,
                         const struct ast_alter_table_stmt *stmt, struct err *err) MUST_CHECK;

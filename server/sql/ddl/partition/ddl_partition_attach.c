@@ -1,8 +1,8 @@
-/* ddl_partition_attach.c: ATTACH PARTITION and DETACH PARTITION. They change only the catalog and
- * move no rows. */
+/* ddl_partition_attach.c: ATTACH PARTITION. It changes only the catalog and moves no rows. */
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
+#include "server/sql/ddl/rows/ddl_proof.h"
 
 /* ---- checks for becoming a partition ---- */
 
@@ -93,23 +93,52 @@ static int note_row(void *found, struct batch *batch, struct err *err)
     return 0;
 }
 
+int ddl_partition_spell_bound(struct ddl *d, const struct cat_object *parent,
+                              const struct cat_texts *bound, const char **sql, struct err *err)
+{
+    struct buf condition = {0}, text = {0};
+    partition_put_condition(d->view, parent, bound, &condition);
+    int rc = system_def_expr(d->view, buf_text(&condition), parent->oid, &text, err);
+    if (!rc)
+        *sql = arena_strdup(d->arena, buf_text(&text));
+    buf_done(&condition);
+    buf_done(&text);
+    return rc;
+}
+
+/* Sets *found if a row of `table` or its partitions violates `condition`. Reads only the tables
+ * whose constraints do not imply the condition. */
+static int find_violation(struct ddl *d, const struct cat_object *table, const char *condition,
+                          bool *found, struct err *err)
+{
+    const struct cat_object *below;
+    if (ddl_proof_holds(d, table, condition))
+        return 0;
+    for (uint64_t at = 0; !*found && (below = partition_next(d->view, table, &at));)
+        if (task_check(d->task, err) || find_violation(d, below, condition, found, err))
+            return err->code;
+    if (is_partitioned(table))
+        return 0;
+    struct buf sql = {0};
+    buf_put_text(&sql, "SELECT 1 FROM ");
+    system_def_name(&sql, ddl_bound_name(d, table));
+    buf_printf(&sql, " WHERE NOT (%s) LIMIT 1", condition);
+    int rc = ddl_run_latest(d, buf_text(&sql), note_row, found, err);
+    buf_done(&sql);
+    return rc;
+}
+
 /* Sets *found if the table `rows`, including its partitions, has a row inside `bound`, or a row
  * outside it if `within` is false. `bound` is a partition bound of `parent`. */
 static int find_row(struct ddl *d, const struct cat_object *rows, const struct cat_object *parent,
                     const struct cat_texts *bound, bool within, bool *found, struct err *err)
 {
-    struct buf condition = {0}, sql = {0};
-    partition_put_condition(d->view, parent, bound, &condition);
-    buf_put_text(&sql, "SELECT 1 FROM ");
-    system_def_name(&sql, ddl_bound_name(d, rows));
-    buf_put_text(&sql, within ? " WHERE (" : " WHERE NOT (");
-    int rc = system_def_expr(d->view, buf_text(&condition), parent->oid, &sql, err);
-    buf_put_text(&sql, ") LIMIT 1");
-    if (!rc)
-        rc = ddl_run_latest(d, buf_text(&sql), note_row, found, err);
-    buf_done(&condition);
-    buf_done(&sql);
-    return rc;
+    const char *sql;
+    int rc = ddl_partition_spell_bound(d, parent, bound, &sql, err);
+    if (rc)
+        return rc;
+    return find_violation(d, rows, within ? arena_printf(d->arena, "NOT (%s)", sql) : sql, found,
+                          err);
 }
 
 static int check_rows(struct ddl *d, const struct cat_object *table,
@@ -167,10 +196,8 @@ static int check_default_partition(struct ddl *d, const struct cat_object *paren
 
 /* ---- ATTACH and DETACH ---- */
 
-/* Stores the partition and a new version of its parent. The new version invalidates cached plans
- * that list the parent's partitions. */
-static int put_both(struct ddl *d, const struct cat_object *parent, struct cat_object *take_table,
-                    struct err *err)
+int ddl_partition_put_both(struct ddl *d, const struct cat_object *parent,
+                           struct cat_object *take_table, struct err *err)
 {
     int rc = ddl_put(d, catalog_view_object(d->view, take_table->oid), take_table, err);
     parent = catalog_view_object(d->view, parent->oid);
@@ -198,25 +225,10 @@ int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oi
     copy->relation->partition_bound = bound;
     copy->relation->had_heirs = false;
     copy->parent_oid = parent_oid;
-    if (put_both(d, parent, copy, err) || ddl_partition_complete(d, command, oid, err))
+    if (ddl_partition_put_both(d, parent, copy, err) ||
+        ddl_partition_complete(d, command, oid, err))
         return err->code;
     return ddl_partition_pass_triggers(d, parent_oid, oid, true, err);
-}
-
-static int detach(struct ddl *d, const struct cat_object *parent, const struct cat_object *table,
-                  struct err *err)
-{
-    if (!is_partition(table) || table->parent_oid != parent->oid)
-        return err_set(err, ERR_UNDEFINED_TABLE,
-                       "relation \"%s\" is not a partition of relation \"%s\"", table->name,
-                       parent->name);
-    if (ddl_partition_check_unreferenced(d, table, err) ||
-        ddl_partition_pass_triggers(d, parent->oid, table->oid, false, err))
-        return err->code;
-    struct cat_object *copy = cat_object_copy(catalog_view_object(d->view, table->oid));
-    copy->relation->partition_bound = (struct cat_texts){0};
-    copy->parent_oid = 0;
-    return put_both(d, parent, copy, err);
 }
 
 /* Handles ALTER INDEX ... ATTACH PARTITION. A partition's index corresponds to its parent's index
@@ -256,18 +268,17 @@ int ddl_partition_alter(struct ddl *d, ddl_command *command,
         return attach_index(d, stmt->relation, what->relation, err);
     if (what->concurrent && session_forbid_block(d->s, "ALTER TABLE ... DETACH CONCURRENTLY", err))
         return err->code;
-    int rc = ddl_find(d, stmt->relation, "r", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &parent, err);
+    bool is_exclusive = cmd->kind == AST_AT_DETACH_PARTITION && !what->concurrent;
+    enum kv_table_lock mode = is_exclusive ? KV_ACCESS_EXCLUSIVE : KV_SHARE_UPDATE_EXCLUSIVE;
+    int rc = ddl_find(d, stmt->relation, "r", mode, stmt->missing_ok, &parent, err);
     if (rc || !parent)
         return rc;
     if (!is_partitioned(parent))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "table \"%s\" is not partitioned",
                        parent->name);
+    if (cmd->kind != AST_AT_ATTACH_PARTITION)
+        return ddl_partition_detach(d, parent, cmd, err);
     if (ddl_find(d, what->relation, "r", KV_ACCESS_EXCLUSIVE, false, &table, err))
         return err->code;
-    if (cmd->kind == AST_AT_DETACH_FINALIZE)
-        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "cannot complete detaching partition \"%s\"", table->name);
-    if (cmd->kind == AST_AT_DETACH_PARTITION)
-        return detach(d, parent, table, err);
     return ddl_partition_attach(d, command, parent->oid, table->oid, what->bound, false, err);
 }

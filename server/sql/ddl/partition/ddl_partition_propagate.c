@@ -364,9 +364,11 @@ static bool looks_at_children(const struct ast_node *stmt)
         ast_is(alter_table_stmt, stmt) ? ast_to(alter_table_stmt, stmt)->cmds : NULL;
     for (uint32_t i = 0; i < ast_count(cmds); i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, cmds->items[i]);
+        const struct ast_constraint *added =
+            cmd->kind == AST_AT_ADD_CONSTRAINT ? ast_to(constraint, cmd->def) : NULL;
         if (is_about_column(cmd) || cmd->kind == AST_AT_DROP_CONSTRAINT ||
-            (cmd->kind == AST_AT_ADD_CONSTRAINT &&
-             ast_to(constraint, cmd->def)->kind != AST_CONSTR_FOREIGN))
+            (added && (added->kind == AST_CONSTR_PRIMARY ||
+                       (added->kind == AST_CONSTR_CHECK && !added->no_inherit))))
             return true;
     }
     return ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->sub_name;

@@ -93,7 +93,7 @@ static int put_copy(struct ddl *d, const struct cat_object *was, const struct ca
 static int propagate_triggers(struct ddl *d, uint32_t oid, struct triggers before,
                               struct triggers now, struct err *err)
 {
-    if (task_check(d->task, err) || ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err))
+    if (task_check(d->task, err) || ddl_lock_object(d, oid, KV_SHARE_ROW_EXCLUSIVE, err))
         return err->code;
     const struct cat_object *table = catalog_view_object(d->view, oid), *below;
     struct triggers had = triggers_of(d, oid);
@@ -103,7 +103,8 @@ static int propagate_triggers(struct ddl *d, uint32_t oid, struct triggers befor
         const struct cat_object *own = named(d, table, before.all[i]->name);
         for (uint32_t k = 0; k < now.n; k++)
             own = now.all[k]->oid == before.all[i]->oid ? NULL : own;
-        rc = own ? ddl_put(d, own, NULL, err) : 0;
+        if (own && !(rc = ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err)))
+            rc = ddl_put(d, own, NULL, err);
     }
     for (uint32_t k = 0; table && !rc && k < now.n; k++) {
         const struct cat_object *was = NULL;

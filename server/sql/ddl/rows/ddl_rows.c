@@ -70,6 +70,7 @@ static int create_index_storage(struct ddl *d, struct cat_object *table, struct 
 int ddl_create_index_storage(struct ddl *d, struct cat_object *table, struct cat_index *index,
                              struct err *err)
 {
+    index->retired = false;
     return create_index_storage(d, table, index, FILLED_ANEW, err);
 }
 

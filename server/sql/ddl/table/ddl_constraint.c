@@ -10,6 +10,7 @@
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/index/ddl_index.h"
+#include "server/sql/ddl/rows/ddl_proof.h"
 #include "server/sql/portal/portal.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/func.h"
@@ -698,6 +699,9 @@ int ddl_validate_check(struct ddl *d, const struct cat_object *table,
 int ddl_validate_not_null(struct ddl *d, const struct cat_object *table, const struct cat_column *c,
                           struct err *err)
 {
+    const char *name = ast_print_name(d->arena, c->name);
+    if (ddl_proof_holds(d, table, arena_printf(d->arena, "%s IS NOT NULL", name)))
+        return 0;
     struct buf sql = {0};
     buf_put_text(&sql, "SELECT 1 FROM ONLY ");
     put_table(d, table, &sql);
