@@ -83,8 +83,30 @@ static int follow_index(struct target *t, uint32_t index, const struct bytes_vie
     return rc;
 }
 
-int target_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
-                       bool **own, struct arena *arena, struct err *err)
+static int lock_entries(struct target *t, uint32_t index, const struct bytes_view *entries,
+                        uint32_t n, struct arena *arena, struct err *err)
+{
+    struct bytes_view *keys = arena_array(arena, struct bytes_view, n + 1);
+    struct kv_lock_request request = {.schema = t->indexes[index].schema,
+                                      .read = &t->x->read,
+                                      .mode = KV_LOCK_UPDATE,
+                                      .without_row = true,
+                                      .keys = keys};
+    struct batch *changed = NULL;
+    for (uint32_t i = 0; i < n; i++)
+        if (entries[i].len)
+            keys[request.n_rows++] = entries[i];
+    int rc = kv_lock(t->x->env.task, t->x->env.txn, &request, arena_alloc(arena, n + 1), &changed,
+                     err);
+    batch_destroy(changed);
+    return rc;
+}
+
+/* Acts as target_own_entries. With `writes`, the keys are locked first, and a key without an entry
+ * counts as the row's own. Its tombstone then keeps the build from adding an entry for the old row
+ * (index-builds.md, N5). */
+static int find_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                            bool writes, bool **own, struct arena *arena, struct err *err)
 {
     uint32_t n = rows->n_rows;
     *own = NULL;
@@ -96,16 +118,24 @@ int target_own_entries(struct target *t, uint32_t index, struct batch *rows, con
     int rc = target_keys(t, index, rows, pick, entries, arena, err);
     if (rc == 0)
         rc = target_keys(t, 0, rows, pick, keys, arena, err);
+    if (rc == 0 && writes)
+        rc = lock_entries(t, index, entries, n, arena, err);
     for (uint32_t i = 0; rc == 0 && i < n; i++) {
         struct buf key = {0};
         bool found = false;
         if (entries[i].len)
             rc = follow_index(t, index, &entries[i], &key, &found, err);
-        (*own)[i] =
-            found && key.len == keys[i].len && memcmp(key.data, view_data(&keys[i]), key.len) == 0;
+        (*own)[i] = found ? !key_compare(key.data, key.len, view_data(&keys[i]), keys[i].len)
+                          : writes && entries[i].len;
         buf_done(&key);
     }
     return rc;
+}
+
+int target_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                       bool **own, struct arena *arena, struct err *err)
+{
+    return find_own_entries(t, index, rows, pick, false, own, arena, err);
 }
 
 /* ---- replacing and removing ---- */
@@ -166,8 +196,12 @@ static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct 
         if (x == 0 && !c->moves[i])
             c->puts[i] = true;
     }
-    bool *own;
-    rc = target_own_entries(t, x, old, old_pick, &own, arena, err);
+    if (!ix->partial)
+        return 0;
+    bool *own, *written = arena_array(arena, bool, n + 1);
+    for (uint32_t i = 0; i < n; i++)
+        written[i] = c->was[i] || c->puts[i];
+    rc = find_own_entries(t, x, old, written, true, &own, arena, err);
     for (uint32_t i = 0; rc == 0 && own && i < n; i++) {
         c->was[i] &= own[i];
         c->is[i] |= c->puts[i] && !own[i]; /* as if it were new there */
@@ -308,7 +342,7 @@ static int delete_entries(struct target *t, uint32_t first, uint32_t end, struct
         bool *own = NULL;
         rc = target_pick_indexable(t, x, old, &pick, &arena, err);
         if (rc == 0)
-            rc = target_own_entries(t, x, old, pick, &own, &arena, err);
+            rc = find_own_entries(t, x, old, pick, true, &own, &arena, err);
         writes[x - first] = (struct index_write){.index = x,
                                                  .op = KV_DELETE,
                                                  .is_locked = true,

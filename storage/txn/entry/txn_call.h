@@ -99,6 +99,7 @@ enum txn_op {
     TXN_OP_COUNTER = 29,
     TXN_OP_FIRST_SCAN = 40,
     TXN_OP_BATCH = 45,
+    TXN_OP_BACKFILL = 50,   /* txn_backfill.h */
     TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
     TXN_OP_CLOCK = 70,      /* clock_service.h */
     TXN_OP_HISTORY_WITHOUT = 75,

@@ -78,6 +78,7 @@ struct txn_group {
     uint64_t traces_mark_ns; /* local monotonic; 0 = no mark yet */
     struct intmap leased_tables; /* The read leases that the leader has granted (read_leases.c). */
     struct closed_timestamps closed; /* Every replica has these, and any core may use them. */
+    struct txn_backfill *backfills;  /* The latched key ranges (leader/txn_backfill.h). */
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
+#include "storage/txn/leader/txn_backfill.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_copy_conflicts.h"
 #include "storage/txn/leader/txn_prepared.h"
@@ -197,6 +198,16 @@ static int eval_lock(struct task *task, struct txn_group *g, const struct txn_ca
                                             : txn_eval_lock(task, g, call, result, err);
 }
 
+/* Serves the requests that write rows without row locks. */
+static int eval_unlocked_rows(struct task *task, struct txn_group *g, const struct txn_call *call,
+                              struct txn_result *result, struct err *err)
+{
+    if (call->op == TXN_OP_BACKFILL)
+        return txn_eval_backfill(task, g, call, result, err);
+    return call->op == TXN_OP_VOID ? txn_eval_void(task, g, call, result, err)
+                                   : txn_eval_bulk(task, g, call, result, err);
+}
+
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,
                          struct txn_result *result, struct err *err)
 {
@@ -218,9 +229,9 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return eval_propose(task, g, call, result, err);
     case TXN_OP_BULK:
     case TXN_OP_COPY:
-        return txn_eval_bulk(task, g, call, result, err);
     case TXN_OP_VOID:
-        return txn_eval_void(task, g, call, result, err);
+    case TXN_OP_BACKFILL:
+        return eval_unlocked_rows(task, g, call, result, err);
     case TXN_OP_READ_INDEX:
         return txn_eval_read_index(task, g, call, result, err);
     case TXN_OP_CLOCK:

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/txn/leader/txn_backfill.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_inherit.h"
 #include "storage/txn/leader/txn_prefetch.h"
@@ -100,6 +101,17 @@ static int meet_spilled(struct serving *s, uint16_t shard, const uint8_t *key, u
     return code;
 }
 
+/* Waits until a latch of an index build may have ended (index-builds.md, N3). */
+static int await_backfill(struct serving *s, uint16_t shard, struct err *err)
+{
+    uint64_t incarnation = s->txn->incarnation;
+    raft_term term = s->g->term;
+    wait_queue_wait_always(s->task, &s->g->claim_news);
+    s->lsm_known = false;
+    check_still_there(s, term, incarnation);
+    return s->result->status == TXN_OK ? need_tablet(s, shard, err) : 0;
+}
+
 /* Locks the row; waits as the request says. *row NULL: not locked (skipped, or result->status is
  * set). */
 static int lock_row(struct serving *s, uint16_t shard, const uint8_t *key, uint32_t key_len,
@@ -111,6 +123,10 @@ static int lock_row(struct serving *s, uint16_t shard, const uint8_t *key, uint3
     struct txn_spill_lock spilled;
     *row = NULL;
     int met = meet_spilled(s, shard, key, key_len, &spilled, err);
+    while (s->g->backfills && !met && s->result->status == TXN_OK &&
+           txn_backfill_is_latched(s->g, s->storage, shard, key, key_len))
+        if (!(met = await_backfill(s, shard, err)) && s->result->status == TXN_OK)
+            met = meet_spilled(s, shard, key, key_len, &spilled, err);
     if (met || s->result->status != TXN_OK)
         return met;
     uint64_t held = s->txn->lock_count;
@@ -165,7 +181,8 @@ static int claim_next(struct serving *s, struct buf_reader in, uint64_t left, st
     int code = need_tablet(s, (uint16_t)buf_take_varint(&first), err); /* its table's lock */
     if (code || s->result->status != TXN_OK)
         return code;
-    if (txn_claim_begin(c, s->txn, in, left)) {
+    if (!txn_backfill_is_latched(s->g, s->storage, 0, NULL, 0) &&
+        txn_claim_begin(c, s->txn, in, left)) {
         s->claimed = c->rows;
         s->txn->lasting_seq = s->call->seq;
     } else {
