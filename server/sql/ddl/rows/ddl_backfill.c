@@ -2,12 +2,15 @@
  * table.
  *
  * The rows are read by a plain scan and passed to the executor, which builds their index entries as
- * it does for an INSERT. A physical table that only this transaction can see is written in bulk,
- * without row locks.
+ * it does for an INSERT. The entries are sorted once. A physical table that only this transaction
+ * can see is written in bulk, without row locks.
  */
 #include "server/sql/ddl/rows/ddl_backfill.h"
 
+#include "base/config/optimization.h"
+#include "base/runtime/fan_out.h"
 #include "executor/exec_run.h"
+#include "executor/write/entry_build.h"
 #include "executor/write/key_sample.h"
 #include "planner/backfill_plan.h"
 #include "planner/catalog/codec/catalog_renumber.h"
@@ -36,6 +39,13 @@ struct row_source {
      * otherwise NULL. */
     const struct err *refusal;
     struct kv_skew *skew; /* If not NULL, index keys are sampled into it instead of written. */
+    const struct entry_scan *part; /* NULL stands for the whole table. */
+    bool has_ended;
+    struct bytes_view *row_keys; /* The keys of the last batch's rows, if entries are tagged. */
+    bool has_tags;
+    /* The destination of the entries. Without `sorters`, they are written with row locks. */
+    struct entry_sink sink;
+    struct entry_sorter *const *sorters;
 };
 
 /* Raises the pending permission error, if any, when the first rows arrive. As in PostgreSQL,
@@ -64,14 +74,37 @@ static int renumber_column(const struct row_source *source, uint32_t type, struc
     return 0;
 }
 
+/* Handles the last column of a partial scan, which has the keys of the rows. */
+static int visit_keys(struct row_source *source, struct batch *b, struct err *err)
+{
+    const struct entry_scan *part = source->part;
+    struct vec *keys = &b->cols[b->n_cols - 1];
+    uint32_t n = batch_count(b);
+    if (source->has_tags) {
+        vec_flatten(keys, b->sel, b->n_sel, b->arena);
+        source->row_keys = arena_alloc(b->arena, n * sizeof *source->row_keys);
+        for (uint32_t i = 0; i < n; i++)
+            source->row_keys[i] = ((const struct bytes_view *)keys->data)[batch_row(b, i)];
+    }
+    struct datum last = vec_datum(keys, batch_row(b, n - 1));
+    return part->visit ? part->visit(part->arg, n, &last.u.bytes, &source->has_ended, err) : 0;
+}
+
 static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
                      struct err *err)
 {
     struct row_source *source = ctx;
-    int rc = kv_scan_next(task, source->scan, rows_max, out, err);
+    *out = NULL;
+    int rc = source->has_ended ? 0 : kv_scan_next(task, source->scan, rows_max, out, err);
     struct batch *b = rc ? NULL : *out;
     if (!b)
         return rc;
+    if (raise_pending_denial(source, err) ||
+        (source->part && batch_count(b) && visit_keys(source, b, err))) {
+        batch_destroy(b);
+        *out = NULL;
+        return err->code;
+    }
     source->d->s->monitor.progress.rows_done += batch_count(b);
     struct vec *columns = arena_array(b->arena, struct vec, source->n_columns + 1);
     const struct datum null = datum_null(PHYS_BOOL);
@@ -89,7 +122,7 @@ static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     }
     b->cols = columns;
     b->n_cols = source->n_columns;
-    return raise_pending_denial(source, err);
+    return 0;
 }
 
 static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
@@ -99,6 +132,13 @@ static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     *out = source->rows ? batch_compact(source->rows, &source->d->s->account) : NULL;
     source->rows = NULL;
     return *out ? raise_pending_denial(source, err) : 0;
+}
+
+static int sort_entries(void *ctx, uint32_t index, const struct kv_write *entries, struct err *err)
+{
+    const struct row_source *source = ctx;
+    return entry_sorter_add(source->d->task, source->sorters[index], entries, source->row_keys,
+                            err);
 }
 
 static int run_fill(struct ddl *d, const struct fill_request *wish, const struct kv_read *read,
@@ -124,7 +164,11 @@ static int run_fill(struct ddl *d, const struct fill_request *wish, const struct
     d->host.read = read;
     struct run_as_owner loan;
     run_as_owner_begin(s, wish->table->owner, &loan);
-    if (!rc && !source->skew)
+    source->sink.ctx = source;
+    source->sink.add = sort_entries;
+    if (!rc && source->sorters)
+        rc = exec_build_entries(&plan, &env, &source->sink, err);
+    else if (!rc && !source->skew)
         rc = exec_run(&plan, &env, err);
     else if (!rc && !source->refusal)
         rc = exec_sample_keys(&plan, &env,
@@ -141,37 +185,183 @@ static bool is_needed(const struct fill_request *wish, uint32_t id)
            (primary && index_uses(primary, (int32_t)id));
 }
 
-static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_request *wish,
-                   const struct kv_read *read, const struct intmap *numbers, struct kv_skew *skew,
-                   struct err *err)
+static int scan_table(const struct cat_relation *from, struct fill_request *wish,
+                      const struct kv_read *read, struct row_source *source, struct err *err)
 {
+    struct ddl *d = source->d;
     const uint32_t *all;
-    struct row_source source = {.d = d,
-                                .numbers = numbers,
-                                .skew = skew,
-                                .n_columns = ddl_column_ids(d, wish->table->relation, &all)};
+    source->n_columns = ddl_column_ids(d, wish->table->relation, &all);
     wish->has_row_ids = wish->table->relation->hidden_rowid && from->hidden_rowid &&
                         !ddl_needs_new_row_ids(from, wish->table->relation);
-    source.n_columns -= wish->table->relation->hidden_rowid && !wish->has_row_ids;
-    source.places = arena_array(d->arena, int32_t, source.n_columns + 1);
-    source.types = arena_array(d->arena, uint32_t, source.n_columns + 1);
-    uint32_t *ids = arena_array(d->arena, uint32_t, source.n_columns + 1);
+    source->n_columns -= wish->table->relation->hidden_rowid && !wish->has_row_ids;
+    source->places = arena_array(d->arena, int32_t, source->n_columns + 1);
+    source->types = arena_array(d->arena, uint32_t, source->n_columns + 1);
+    uint32_t *ids = arena_array(d->arena, uint32_t, source->n_columns + 1);
     struct kv_scan_spec spec = {.schema = from->schema, .column_ids = ids};
-    for (uint32_t c = 0; c < source.n_columns; c++) {
-        source.places[c] = is_needed(wish, all[c]) ? spec.n_columns : -1;
-        if (source.places[c] >= 0)
+    for (uint32_t c = 0; c < source->n_columns; c++) {
+        source->places[c] = is_needed(wish, all[c]) ? spec.n_columns : -1;
+        if (source->places[c] >= 0)
             ids[spec.n_columns++] = all[c];
-        const struct cat_column *column = numbers ? cat_column_at(from, (int32_t)all[c]) : NULL;
+        const struct cat_column *column =
+            source->numbers ? cat_column_at(from, (int32_t)all[c]) : NULL;
         if (column && cat_type_has_oids(column->type_oid))
-            source.types[c] = column->type_oid;
+            source->types[c] = column->type_oid;
     }
-    int rc = kv_scan_open(d->task, d->s->node->kv, d->txn, read, &spec, &source.scan, err);
+    if (source->part) {
+        spec.spans = source->part->spans;
+        spec.n_spans = source->part->n_spans;
+        spec.shards = source->part->shard;
+        spec.n_shards = spec.ordered = spec.shards != NULL;
+        spec.with_key = true;
+    }
+    int rc = kv_scan_open(d->task, d->s->node->kv, d->txn, read, &spec, &source->scan, err);
     if (rc)
         return rc;
     progress_set_phase(d->s, wish->index ? PHASE_BUILDING_INDEX : PHASE_COPYING, wish->table->oid,
                        wish->index ? wish->index->oid : 0, from->schema);
-    rc = run_fill(d, wish, read, &source, err);
-    kv_scan_close(d->task, source.scan);
+    rc = run_fill(d, wish, read, source, err);
+    kv_scan_close(d->task, source->scan);
+    return rc;
+}
+
+int ddl_scan_entries(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
+                     const struct entry_scan *part, struct err *err)
+{
+    struct row_source source = {
+        .d = d,
+        .part = part,
+        .has_tags = index->unique && index->form == INDEX_ORDERED,
+        .sink = {.is_wanted = (const bool[]){false, true}, .duplicate = part->duplicate},
+        .sorters = (struct entry_sorter *[]){NULL, part->sorter}};
+    return scan_table(table->relation, &(struct fill_request){.table = table, .index = index},
+                      part->read, &source, err);
+}
+
+static uint32_t count_storages(const struct cat_relation *r)
+{
+    return r->n_indexes + !phys_primary(r);
+}
+
+int ddl_sort_rows(struct ddl *d, const struct cat_object *table, const struct batch *rows,
+                  struct entry_sorter *const *sorters, struct err *err)
+{
+    struct fill_request wish = {.table = table, .has_row_ids = table->relation->hidden_rowid};
+    struct arena *outer = d->arena, arena;
+    struct kv_read no_read = {0};
+    arena_init(d->arena = &arena, &d->s->account);
+    bool *is_wanted = arena_array(&arena, bool, count_storages(table->relation));
+    for (uint32_t i = 0; i < count_storages(table->relation); i++)
+        is_wanted[i] = sorters[i] != NULL;
+    struct row_source source = {
+        .d = d, .rows = rows, .sink = {.is_wanted = is_wanted}, .sorters = sorters};
+    int rc = run_fill(d, &wish, d->host.read ? d->host.read : &no_read, &source, err);
+    d->arena = outer;
+    arena_done(&arena);
+    return rc;
+}
+
+/* ---- bulk loads ---- */
+
+struct bulk_load {
+    struct row_source source;
+    const struct kv_schema **schemas; /* These are numbered as in struct entry_sink. */
+    uint32_t count, index;
+    struct entry_batch *batch;
+    struct buf duplicate;
+};
+
+static int load_lane(struct task *task, void *arg, uint32_t number, struct err *err)
+{
+    struct bulk_load *load = arg;
+    struct entry_lane *lane = &load->batch->lanes[number];
+    if (!lane->entries.count)
+        return 0;
+    if (kv_entries_load(task, load->source.d->txn, load->schemas[load->index], &lane->entries,
+                        lane->results.data, err))
+        return err->code;
+    const uint8_t *refused = memchr(lane->results.data, KV_ROW_EXISTS, lane->entries.count);
+    if (!refused)
+        return 0;
+    struct buf_reader in = buf_reader_of(lane->entries.bytes.data, lane->entries.bytes.len);
+    struct kv_entry entry = kv_entry_take(&in);
+    for (; refused > lane->results.data; refused--)
+        entry = kv_entry_take(&in);
+    struct buf *smallest = &load->duplicate;
+    if (!smallest->len ||
+        key_compare(entry.key, entry.key_len, smallest->data, smallest->len) < 0) {
+        buf_reset(smallest);
+        buf_put(smallest, entry.key, entry.key_len);
+    }
+    return 0;
+}
+
+static int load_batch(struct bulk_load *load, struct err *err)
+{
+    struct ddl *d = load->source.d;
+    const struct kv_schema *schema = load->schemas[load->index];
+    if (schema->n_shards > 1 && kv_storage_is_private(d->txn, schema))
+        return fan_out(d->task, "index load", ENTRY_LANES, load_lane, load, err);
+    for (uint32_t i = 0; i < ENTRY_LANES; i++)
+        if (load_lane(d->task, load, i, err))
+            return err->code;
+    return 0;
+}
+
+static int load_sorted(void *ctx, struct err *err)
+{
+    struct bulk_load *load = container_of(ctx, struct bulk_load, source);
+    while (load->index < load->count) {
+        if (entry_sorter_read(load->source.d->task, load->source.sorters[load->index],
+                              (size_t)OPTIMIZATION(bulk_request_bytes), &load->batch, err) ||
+            (load->batch->count && load_batch(load, err)))
+            return err->code;
+        if (load->duplicate.len)
+            return err_set(err, ERR_UNIQUE_VIOLATION, "could not create unique index");
+        load->index += !load->batch->count;
+    }
+    return 0;
+}
+
+/* Entries do not keep the values of their rows, so the table is read again for the message. */
+static int report_duplicate(struct bulk_load *load, const struct cat_relation *from,
+                            struct fill_request *wish, const struct kv_read *read, struct err *err)
+{
+    bool *is_wanted = arena_array(load->source.d->arena, bool, load->count);
+    is_wanted[load->index] = true;
+    load->source.sink = (struct entry_sink){.is_wanted = is_wanted, .duplicate = &load->duplicate};
+    if (scan_table(from, wish, read, &load->source, err))
+        return err->code;
+    err_set(err, ERR_UNIQUE_VIOLATION, "could not create unique index on table \"%s\"",
+            wish->table->name);
+    return err_detail(err, "Duplicate keys exist.");
+}
+
+static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_request *wish,
+                   const struct kv_read *read, const struct intmap *numbers, struct err *err)
+{
+    const struct cat_relation *r = wish->table->relation;
+    uint32_t first = wish->index ? 1 : 0, count = wish->index ? 2 : count_storages(r);
+    const struct cat_index *secondary = wish->index       ? wish->index
+                                        : phys_primary(r) ? r->indexes + 1
+                                                          : r->indexes;
+    struct entry_sorter **sorters = arena_array(d->arena, struct entry_sorter *, count);
+    bool *is_wanted = arena_array(d->arena, bool, count);
+    struct bulk_load load = {.source = {.d = d, .numbers = numbers, .sorters = sorters},
+                             .schemas = arena_array(d->arena, const struct kv_schema *, count),
+                             .count = count,
+                             .index = first};
+    load.source.sink = (struct entry_sink){.is_wanted = is_wanted, .store = load_sorted};
+    for (uint32_t i = first; i < count; i++) {
+        load.schemas[i] = i ? secondary[i - 1].schema : r->schema;
+        sorters[i] = entry_sorter_create(d->s, load.schemas[i], count - first);
+        is_wanted[i] = true;
+    }
+    int rc = scan_table(from, wish, read, &load.source, err);
+    for (uint32_t i = first; i < count; i++)
+        entry_sorter_destroy(d->task, sorters[i]);
+    if (rc == ERR_UNIQUE_VIOLATION && load.duplicate.len)
+        rc = report_duplicate(&load, from, wish, read, err);
+    buf_done(&load.duplicate);
     return rc;
 }
 
@@ -180,7 +370,7 @@ static int fill_from(struct ddl *d, const struct cat_relation *from, struct fill
 {
     struct kv_read read;
     int rc = ddl_read_latest(d, from->schema, &read, err);
-    return rc ? rc : fill_at(d, from, wish, &read, NULL, NULL, err);
+    return rc ? rc : fill_at(d, from, wish, &read, NULL, err);
 }
 
 int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err)
@@ -197,7 +387,7 @@ int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err)
 int ddl_copy_rows(struct ddl *d, const struct cat_relation *from, const struct cat_object *to,
                   const struct kv_read *read, const struct intmap *numbers, struct err *err)
 {
-    return fill_at(d, from, &(struct fill_request){.table = to}, read, numbers, NULL, err);
+    return fill_at(d, from, &(struct fill_request){.table = to}, read, numbers, err);
 }
 
 int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
@@ -222,7 +412,9 @@ int ddl_sample_index(struct ddl *d, const struct cat_object *table, const struct
     struct fill_request wish = {.table = table, .index = index};
     struct kv_read read;
     int rc = ddl_read_latest(d, table->relation->schema, &read, err);
-    rc = rc ? rc : fill_at(d, table->relation, &wish, &read, NULL, skew, err);
+    rc = rc ? rc
+            : scan_table(table->relation, &wish, &read, &(struct row_source){.d = d, .skew = skew},
+                         err);
     d->s->monitor.progress.rows_done = 0;
     return rc;
 }
