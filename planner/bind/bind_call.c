@@ -29,6 +29,7 @@ static const char *clause_name(enum clause c)
         [CLAUSE_GENERATED] = "column generation expressions",
         [CLAUSE_CALL] = "CALL arguments",
         [CLAUSE_WHEN] = "trigger WHEN conditions",
+        [CLAUSE_TRANSFORM] = "transform expressions",
         [CLAUSE_HAVING] = "HAVING",
         [CLAUSE_WINDOW] = "window definitions",
     };

@@ -111,6 +111,7 @@ enum clause {
     CLAUSE_GENERATED,
     CLAUSE_CALL,
     CLAUSE_WHEN,
+    CLAUSE_TRANSFORM,
 };
 
 struct scope {

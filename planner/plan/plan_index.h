@@ -68,6 +68,8 @@ enum plan_fill_mode {
     /* Write nothing. The child outputs the keys of rows whose deferred constraint check is now due.
      */
     PLAN_FILL_NOTHING,
+    /* Only exec_convert runs this plan. Its target also has checks and generated columns. */
+    PLAN_FILL_CONVERTED,
 };
 
 /* Writes the full rows that the child outputs into physical tables that do not have them yet.

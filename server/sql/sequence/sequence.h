@@ -56,6 +56,8 @@ int sequence_restart(struct task *task, struct session *s, const struct cat_obje
                      int64_t next, struct err *err) MUST_CHECK;
 int sequence_remove(struct task *task, struct session *s, const struct cat_object *obj,
                     struct err *err) MUST_CHECK;
+/* Returns whether the transaction has called one of these for the sequence. */
+bool sequence_is_held(const struct session *s, uint32_t oid);
 /* It has committed: what these did to temporary sequences, whose rows are in memory, stays. */
 void sequence_commit_own(struct session *s);
 void sequence_session_done(struct session *s);

@@ -57,6 +57,7 @@ struct ddl {
     struct ddl_reshaped *reshaped; /* row types it has changed (ddl_reshape.c) */
     bool restores_all; /* objects come in any order, before those they use too */
     struct command_result *result;
+    struct ddl_deferral *deferral; /* It is NULL except in a rewrite (ddl_deferral.h). */
 };
 
 /* ---- a transaction's locks and pending work (session.txn.ddl) -------------------------------- */
@@ -176,6 +177,8 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
                         struct err *err) MUST_CHECK;
 int ddl_reindex_next(struct ddl *d, struct err *err) MUST_CHECK; /* BUILD_TABLES */
 typedef int ddl_command(struct ddl *d, const struct ast_node *stmt, struct err *err);
+/* Runs a statement, which it may modify, and propagates it to partitions and child tables. */
+int ddl_run_command(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
 int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt,
                       ddl_command *run_element, struct err *err) MUST_CHECK;
 int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt,
@@ -281,6 +284,9 @@ struct ddl_value {
 };
 int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
                 const struct ddl_value *values, uint32_t n, struct err *err) MUST_CHECK;
+/* Gives `table` the physical tables of `twin`, which has the same columns and indexes. */
+int ddl_take_storages(struct cat_object *table, const struct cat_object *twin,
+                      struct err *err) MUST_CHECK;
 /* All ALTER COLUMN ... TYPE of a statement: one rewriting, whose expressions see the old values. */
 int ddl_alter_types(struct ddl *d, const struct cat_object *old,
                     const struct ast_alter_table_stmt *stmt, struct err *err) MUST_CHECK;
