@@ -51,7 +51,8 @@ static int run_round(struct online_copy *copy, struct err *err)
     return copy->run_round(copy, err);
 }
 
-static int run_next_round(struct online_copy *copy, struct err *err)
+/* Takes the snapshot of the next round. */
+static int advance(struct online_copy *copy, struct err *err)
 {
     struct ddl *d = copy->d;
     struct copy_round *round = &copy->round;
@@ -61,7 +62,7 @@ static int run_next_round(struct online_copy *copy, struct err *err)
     round->number++;
     round->known = round->ts;
     round->ts = read.read_ts > round->known ? read.read_ts : round->known;
-    return run_round(copy, err);
+    return 0;
 }
 
 static int catch_up(struct online_copy *copy, struct err *err)
@@ -69,7 +70,7 @@ static int catch_up(struct online_copy *copy, struct err *err)
     uint64_t shortest_ns = UINT64_MAX;
     for (uint32_t stalled_count = 0; stalled_count < STALLED_ROUNDS_MAX;) {
         mono_ns began = now_ns(copy);
-        if (run_next_round(copy, err))
+        if (advance(copy, err) || run_round(copy, err))
             return err->code;
         uint64_t took_ns = now_ns(copy) - began;
         if (took_ns < SHORT_ROUND_MS * MS)
@@ -92,6 +93,11 @@ static int unlock(struct task *task, struct online_copy *copy, struct err *err)
     return 0;
 }
 
+int online_copy_unlock(struct task *task, struct online_copy *copy, struct err *err)
+{
+    return copy->is_locked ? unlock(task, copy, err) : 0;
+}
+
 /* Tries to lock all relations within `timeout_ms`. If that time is too short, it releases the locks
  * that it got, pauses, and returns 0 with copy->is_locked false. */
 static int try_lock(struct online_copy *copy, uint64_t timeout_ms, struct err *err)
@@ -108,7 +114,13 @@ static int try_lock(struct online_copy *copy, uint64_t timeout_ms, struct err *e
         uint64_t spent_ms = (now_ns(copy) - began) / MS;
         if (retries)
             locks->patience_ms = spent_ms < timeout_ms ? timeout_ms - spent_ms : 1;
-        rc = ddl_lock_object(d, copy->oids[i], KV_ACCESS_EXCLUSIVE, err);
+        uint32_t oid = copy->order[i];
+        rc = ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err);
+        /* Its users may be waiting for an earlier relation, so it comes first next time. */
+        if (rc) {
+            memmove(copy->order + 1, copy->order, i * sizeof oid);
+            copy->order[0] = oid;
+        }
     }
     locks->patience_ms = 0;
     (void)session_kv(d->s); /* This restores the storage transaction's lock timeout. */
@@ -134,9 +146,47 @@ int online_copy_tick(struct task *task, struct online_copy *copy, struct err *er
     return unlock(task, copy, err);
 }
 
+struct watchdog {
+    struct online_copy *copy;
+    struct err failure;
+};
+
+static void watch(struct task *task, void *arg)
+{
+    struct watchdog *w = arg;
+    struct err canceled;
+    for (mono_ns now; (now = now_ns(w->copy)) < w->copy->unlock_at;)
+        if (task_sleep(task, w->copy->unlock_at - now, &canceled))
+            return;
+    task_mask(task);
+    if (w->copy->is_locked && !online_copy_tick(task, w->copy, &w->failure))
+        err_clear(&w->failure);
+    task_unmask(task);
+}
+
+/* A round can wait for long between two ticks, for example for a large commit in its group. */
+static int run_last_round(struct online_copy *copy, struct err *err)
+{
+    struct task *task = copy->d->task;
+    struct watchdog w = {.copy = copy};
+    if (advance(copy, err))
+        return err->code;
+    if (!copy->may_unlock_any_time)
+        return run_round(copy, err);
+    struct task *fiber = task_spawn_joinable(task_core(task), task->cls, "copy_watch", watch, &w);
+    int rc = run_round(copy, err);
+    task_cancel(fiber, ERR_QUERY_CANCELED, "the round has ended");
+    task_join(task, fiber);
+    if (rc || !w.failure.code)
+        return rc;
+    *err = w.failure;
+    return err->code;
+}
+
 int online_copy_run(struct online_copy *copy, struct err *err)
 {
     uint64_t timeout_ms = LOCK_TIMEOUT_MS;
+    copy->order = arena_memdup(copy->d->arena, copy->oids, copy->oid_count * sizeof *copy->oids);
     if (copy->stage)
         copy->stage->round = copy->round.number;
     if (copy->round.ts && run_round(copy, err))
@@ -148,7 +198,7 @@ int online_copy_run(struct online_copy *copy, struct err *err)
                            table ? table->name : "");
         }
         if (catch_up(copy, err) || try_lock(copy, timeout_ms, err) ||
-            (copy->is_locked && run_next_round(copy, err)))
+            (copy->is_locked && run_last_round(copy, err)))
             return err->code;
         if (timeout_ms < LOCK_TIMEOUT_MS_MAX)
             timeout_ms *= 2;

@@ -21,7 +21,7 @@ struct copy_round {
 
 struct online_copy {
     struct ddl *d;        /* The statement that makes the switch. Its transaction gets the locks. */
-    const uint32_t *oids; /* The relations to lock for the switch, in this order. */
+    const uint32_t *oids; /* The relations to lock for the switch. */
     uint32_t oid_count;
     struct kv_tables sources;
     /* The job's stage, or NULL for a copy within one transaction. The driver sets its round, and
@@ -35,6 +35,9 @@ struct online_copy {
     void *arg;
     /* After this many attempts the copy fails with lock_not_available (55P03). 0 sets no limit. */
     uint32_t attempts_max;
+    /* Whether the locks may also be released between ticks. The rounds must then not rely on them,
+     * and must do nothing in the transaction that a rollback would affect. */
+    bool may_unlock_any_time;
 
     bool is_locked; /* While this is set, a round must not pause or pace itself. */
 
@@ -42,6 +45,7 @@ struct online_copy {
     uint32_t lock_count, own_count, savepoint, overrun_count;
     mono_ns unlock_at, held_at;
     hlc_time hold;
+    uint32_t *order;
 };
 
 /* Returns 0 when the relations are locked and a round has copied all their changes. If the session
@@ -51,5 +55,7 @@ MUST_CHECK int online_copy_run(struct online_copy *copy, struct err *err);
  * hold. If the last round has taken too long, it releases the locks by a rollback to a savepoint,
  * and the round goes on as an ordinary one. */
 MUST_CHECK int online_copy_tick(struct task *task, struct online_copy *copy, struct err *err);
+/* Releases the locks if they are held, so that the current round is not the last. */
+MUST_CHECK int online_copy_unlock(struct task *task, struct online_copy *copy, struct err *err);
 
 #endif
