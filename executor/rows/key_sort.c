@@ -102,7 +102,8 @@ static void sort_words(struct sorting *s, struct key_ref *refs, struct key_ref *
     s->ended |= compute_over(SMALL);
     if (ordered >= n || s->ended || !digits)
         return;
-    if (n <= (size_t)OPTIMIZATION(insertion_sort_rows)) {
+    size_t small = (size_t)OPTIMIZATION(insertion_sort_rows);
+    if (n <= small) {
         insert_by_word(refs, n);
         return;
     }
@@ -117,9 +118,13 @@ static void sort_words(struct sorting *s, struct key_ref *refs, struct key_ref *
         spare[ends[refs[i].word >> shift & 0xff]++] = refs[i];
     for (size_t i = 0; i < n && !is_ended(s, i); i++)
         refs[i] = spare[i];
-    for (size_t d = 0, from = 0; d < DIGITS && !s->ended; from = ends[d++])
-        if (ends[d] - from > 1)
+    for (size_t d = 0, from = 0; d < DIGITS && !s->ended; from = ends[d++]) {
+        if (ends[d] - from > small)
             sort_words(s, refs + from, spare + from, ends[d] - from, digits - 1);
+        else
+            insert_by_word(refs + from, ends[d] - from);
+    }
+    s->ended |= compute_over(n < STRIDE ? (uint32_t)n / 4 : STRIDE / 4);
 }
 
 int key_sort(struct key_ref *refs, struct key_ref *spare, size_t n, struct bytes_view *const *keys,

@@ -4,15 +4,17 @@
 #   index_build.sh CAIRN_URL CAIRN_PID POSTGRESQL_URL POSTMASTER_PID
 #
 # The time of a statement is that of all processes of the server, until the server is idle again. It
-# therefore includes flushes and compactions. PostgreSQL's checkpoint is not included. The script
+# therefore includes the flushes and compactions that the build causes. It includes neither a later
+# flush of what still fits into the memtables, nor PostgreSQL's next checkpoint. The script
 # prints one line for each build, and fails if Cairn needs more time for any of them.
 #
 #   SIZES     the numbers of rows (default "500000 5000000")
 #   KEYS      some of "integer text unique pair" (default: all)
+#   FORMS     some of "plain CONCURRENTLY" (default: both)
 #   TABLETS   the tablets of Cairn's table (default 1)
 #   REUSE     1 keeps the tables, and uses those of an earlier run
 set -eu
-[ $# = 4 ] || { sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 2; }
+[ $# = 4 ] || { sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 2; }
 sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
 
 cpu_ms() { # PID: includes its running and ended children
@@ -66,11 +68,11 @@ for rows in ${SIZES:-500000 5000000}; do
         pair) columns='shop, at' ;;
         *) echo "unknown key: $key" >&2 && exit 2 ;;
         esac
-        for form in '' CONCURRENTLY; do
-            statement="CREATE $unique INDEX $form built ON $table ($columns)"
+        for form in ${FORMS:-plain CONCURRENTLY}; do
+            statement="CREATE $unique INDEX ${form#plain} built ON $table ($columns)"
             ours=$(measure "$1" "$2" "$statement")
             theirs=$(measure "$3" "$4" "$statement")
-            echo "$rows $key ${form:-plain} $ours $theirs" |
+            echo "$rows $key $form $ours $theirs" |
                 awk '{ printf "%9d %-8s %-13s %9d %14d %6.2f\n", $1, $2, $3, $4, $5, $4 / ($5 + !$5) }'
             [ "$ours" -le "$theirs" ] || status=1
         done

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/kv_entries.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_prefetch.h"
 
@@ -18,28 +19,17 @@ struct bulk_serving {
 /* As a sorted filling sends them: of one shard, ascending, and among no others. */
 static bool are_all_new(const struct bulk_serving *s, struct buf_reader in, uint64_t n)
 {
-    const uint8_t *first = NULL, *last = NULL;
-    size_t first_len = 0, last_len = 0;
-    uint64_t first_shard = 0;
-    for (uint64_t i = 0; i < n; i++) {
-        size_t key_len, data_len;
-        uint64_t shard = buf_take_varint(&in);
-        const uint8_t *key = buf_take_sized(&in, &key_len);
-        (void)buf_take_sized(&in, &data_len);
-        if (in.bad ||
-            (i && (shard != first_shard || key_compare(last, last_len, key, key_len) >= 0)))
+    struct kv_entry first = kv_entry_take(&in), last = first;
+    for (uint64_t i = 1; i < n; i++) {
+        struct kv_entry entry = kv_entry_take(&in);
+        if (in.bad || entry.shard != first.shard ||
+            key_compare(last.key, last.key_len, entry.key, entry.key_len) >= 0)
             return false;
-        if (!i) {
-            first = key;
-            first_len = key_len;
-            first_shard = shard;
-        }
-        last = key;
-        last_len = key_len;
+        last = entry;
     }
-    struct lsm *lsm = group_tablet(s->g->group, s->storage, (uint16_t)first_shard);
-    return n &&
-           (!lsm || !lsm_may_hold(lsm, first, (uint32_t)first_len, last, (uint32_t)last_len, 0));
+    struct lsm *lsm = group_tablet(s->g->group, s->storage, first.shard);
+    return n && !in.bad &&
+           (!lsm || !lsm_may_hold(lsm, first.key, first.key_len, last.key, last.key_len, 0));
 }
 
 /* Keys met in this request; the tablet knows those of earlier ones. */
@@ -115,24 +105,21 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
                                               .data = schema,
                                               .data_len = (uint32_t)schema_len});
     for (uint64_t i = 0; i < n && !code && !in.bad; i++) {
-        size_t key_len, data_len;
         uint8_t row = KV_ROW_OK;
-        uint16_t shard = (uint16_t)buf_take_varint(&in);
-        const uint8_t *key = buf_take_sized(&in, &key_len);
-        const uint8_t *data = buf_take_sized(&in, &data_len);
+        struct kv_entry e = kv_entry_take(&in);
         if (!in.bad && call->op == TXN_OP_COPY) {
-            struct txn_item item = {.shard = shard,
-                                    .key = key,
-                                    .key_len = (uint32_t)key_len,
-                                    .data = data,
-                                    .data_len = (uint32_t)data_len};
+            struct txn_item item = {.shard = e.shard,
+                                    .key = e.key,
+                                    .key_len = e.key_len,
+                                    .data = e.row,
+                                    .data_len = e.row_len};
             put_copied_row(&s, &command, item, &n_items);
             continue;
         }
         s.prefetch.rows_left = n - i - 1;
         if (!in.bad)
-            code = put_bulk_row(&s, &seen, &command, shard, key, (uint32_t)key_len, data,
-                                (uint32_t)data_len, &n_items, &row, err);
+            code = put_bulk_row(&s, &seen, &command, e.shard, e.key, e.key_len, e.row, e.row_len,
+                                &n_items, &row, err);
         buf_put_u8(&result->body, row);
     }
     hashmap_done(&seen);

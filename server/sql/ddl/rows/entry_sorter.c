@@ -172,13 +172,15 @@ static int sort_records(struct task *task, struct entry_sorter *s, struct err *e
 /* Reaching a record costs two CPU cache misses, so both are prefetched. */
 static inline struct record take_sorted(struct entry_sorter *s)
 {
-    enum { VIEWS_AHEAD = 24, BYTES_AHEAD = 12 };
+    enum { VIEWS_AHEAD = 48, BYTES_AHEAD = 24 };
     if (s->position == s->record_count)
         return (struct record){0};
     const struct key_ref *ref = &s->order[s->position++];
     if (s->position + VIEWS_AHEAD < s->record_count) {
         __builtin_prefetch(&s->views[ref[VIEWS_AHEAD].row]);
-        __builtin_prefetch(view_data(&s->views[ref[BYTES_AHEAD].row]));
+        const struct bytes_view *ahead = &s->views[ref[BYTES_AHEAD].row];
+        __builtin_prefetch(view_data(ahead));
+        __builtin_prefetch(view_data(ahead) + ahead->len - 1);
     }
     return (struct record){view_data(&s->views[ref->row]), s->views[ref->row].len};
 }
