@@ -740,7 +740,12 @@ static int emit_fill(struct planner *p, struct pnode *n, const plan_off *kids, p
     struct plan_fill f = {.mode = n->fill};
     struct plan_target t;
     emit_base(p, n, kids, &f.op);
-    int rc = emit_storages(p, n->rel, row_input(p, n->rel), &t, err);
+    struct pnode *row = row_input(p, n->rel);
+    int rc = emit_storages(p, n->rel, row, &t, err);
+    if (rc == 0 && n->fill == PLAN_FILL_CONVERTED)
+        rc = emit_generated(p, n->rel, row, &t.generated, err);
+    if (rc == 0 && n->fill == PLAN_FILL_CONVERTED)
+        rc = emit_checks(p, n->rel, row, &t.checks, err);
     if (rc)
         return rc;
     f.target = plan_put(&p->pb, &t, sizeof t);

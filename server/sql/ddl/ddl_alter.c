@@ -11,6 +11,7 @@
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
@@ -180,7 +181,7 @@ static int set_one_value(struct ddl *d, struct cat_object *table, struct cat_col
     int rc = bound ? evaluate_default(d, c, bound, &value, err) : 0;
     if (!rc && bound && !value.null)
         return set_absent(d, table, c, &value, err);
-    if (rc || !c->not_null)
+    if (rc || !c->not_null || ddl_defer_scan(d, table))
         return rc;
     err_set(err, ERR_NOT_NULL_VIOLATION, "column \"%s\" of relation \"%s\" contains null values",
             c->name, table->name);
@@ -193,9 +194,9 @@ static int set_one_value(struct ddl *d, struct cat_object *table, struct cat_col
 static int put_new_column(struct ddl *d, const struct cat_object *old, struct cat_object *table,
                           struct cat_column *c, struct err *err)
 {
-    bool rows = false;
+    bool rows = true;
     const char *sql = NULL;
-    int rc = has_rows(d, old, &rows, err);
+    int rc = ddl_defers_storage(d, old) ? 0 : has_rows(d, old, &rows, err);
     if (!rc && rows)
         rc = find_row_value(d, c, &sql, err);
     if (!rc && sql) {
@@ -275,7 +276,7 @@ static int remove_parts(struct ddl *d, struct cat_object *table, int32_t attnum,
         bool gone = attnum ? index_uses(&r->indexes[i], attnum)
                            : r->indexes[i].constraint_oid == constraint_oid;
         if (gone && !r->indexes[i].primary) {
-            int rc = kv_storage_drop(d->task, d->txn, r->indexes[i].schema, err);
+            int rc = ddl_drop_index_storage(d, table, &r->indexes[i], err);
             if (rc)
                 return rc;
         }
@@ -480,7 +481,7 @@ static int rebuild_deferrable(struct ddl *d, const struct cat_object *old, struc
         x++;
     if (find_pointing(d, old, x->oid, &child))
         return session_unsupported(err, "deferring an index that a foreign key references");
-    int rc = kv_storage_drop(d->task, d->txn, x->schema, err);
+    int rc = ddl_drop_index_storage(d, old, x, err);
     return rc ? rc : ddl_build_index(d, old, copy, x, err);
 }
 

@@ -8,6 +8,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
+#include "server/sql/ddl/common/ddl_deferral.h"
 #include "types/func/func.h"
 #include "types/stored/stored_text.h"
 #include "types/type/datetime/tz.h"
@@ -200,7 +201,7 @@ static int rebuild_index(struct ddl *d, uint32_t oid, uint32_t at, struct err *e
     const struct cat_object *table = catalog_view_object(d->view, oid);
     struct cat_object *copy = cat_object_copy(table);
     struct cat_index *x = &copy->relation->indexes[at];
-    int rc = bug_if(x->primary, err) ? err->code : kv_storage_drop(d->task, d->txn, x->schema, err);
+    int rc = bug_if(x->primary, err) ? err->code : ddl_drop_index_storage(d, table, x, err);
     x->valid = true; /* A concurrent build that is under way would lack the dropped entries. */
     if (!rc)
         rc = ddl_build_index(d, table, copy, x, err);

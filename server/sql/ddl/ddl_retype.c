@@ -14,6 +14,7 @@
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/constraint/foreign.h"
+#include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
@@ -188,7 +189,7 @@ static int take_schema(struct cat_object *table, const struct kv_schema *from,
     return kv_schema_decode(copy, len, table->arena, out, err);
 }
 
-static int take_storages(struct cat_object *table, const struct cat_object *twin, struct err *err)
+int ddl_take_storages(struct cat_object *table, const struct cat_object *twin, struct err *err)
 {
     struct cat_relation *to = table->relation;
     const struct cat_relation *from = twin->relation;
@@ -257,23 +258,29 @@ int ddl_check_retyped(struct ddl *d, uint32_t oid, int32_t attnum, struct err *e
     return check_constraints(d, oid, attnum, true, err);
 }
 
-int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
-                const struct ddl_value *values, uint32_t n, struct err *err)
+static int replace_rows(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                        const struct ddl_value *values, uint32_t n, struct err *err)
 {
     struct cat_object *twin;
-    uint32_t oid = old->oid;
-    int rc = make_twin(d, take_new, &twin, err);
+    int rc = make_twin(d, new, &twin, err);
     if (!rc) {
         rc = copy_rows(d, old, twin, values, n, err);
         if (rc)
-            rc = explain_failure(d, take_new, values, n, err);
+            rc = explain_failure(d, new, values, n, err);
     }
     if (!rc)
-        rc = take_storages(take_new, twin, err);
+        rc = ddl_take_storages(new, twin, err);
     if (!rc)
         rc = ddl_drop_storages(d, old, err);
-    if (!rc)
-        rc = ddl_put(d, twin, NULL, err);
+    return rc ? rc : ddl_put(d, twin, NULL, err);
+}
+
+int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
+                const struct ddl_value *values, uint32_t n, struct err *err)
+{
+    uint32_t oid = old->oid;
+    bool is_deferred = ddl_defer_rewrite(d, old, values, n);
+    int rc = is_deferred ? 0 : replace_rows(d, old, take_new, values, n, err);
     if (rc) {
         cat_object_unref(take_new);
         return rc;

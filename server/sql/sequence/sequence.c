@@ -205,7 +205,7 @@ static void init_row(struct sequence_row *row, struct session *s, const struct c
         row->update.memory = find_values(s, obj->oid);
 }
 
-static bool is_held(const struct session *s, uint32_t oid)
+bool sequence_is_held(const struct session *s, uint32_t oid)
 {
     const struct sequence_held *held = s->txn.sequences;
     while (held && held->oid != oid)
@@ -222,7 +222,7 @@ static void hold_row(struct task *task, struct sequence_row *row, struct session
     if (m && m->is_cached)
         m->n_ahead = 0;
     init_row(row, s, obj, session_kv(s));
-    if (is_held(s, obj->oid) && !row->update.memory)
+    if (sequence_is_held(s, obj->oid) && !row->update.memory)
         return;
     struct sequence_held *held = arena_new(&s->txn.arena, struct sequence_held);
     *held = (struct sequence_held){.older = s->txn.sequences, .oid = obj->oid};
@@ -246,7 +246,8 @@ void sequence_commit_own(struct session *s)
 static struct kv_txn *changer_of(struct session *s, const struct catalog_view *view,
                                  const struct cat_object *obj)
 {
-    return !catalog_find(view->catalog, obj->oid) || is_held(s, obj->oid) ? session_kv(s) : NULL;
+    return !catalog_find(view->catalog, obj->oid) || sequence_is_held(s, obj->oid) ? session_kv(s)
+                                                                                   : NULL;
 }
 
 static struct datum called_of(bool called)
@@ -565,7 +566,7 @@ int sequence_lock(struct task *task, struct session *s, const struct cat_object 
                   bool *called, struct err *err)
 {
     struct sequence_row row;
-    bool was_held = is_held(s, obj->oid);
+    bool was_held = sequence_is_held(s, obj->oid);
     hold_row(task, &row, s, obj);
     for (;;) {
         struct datum values[2];

@@ -47,6 +47,7 @@ void ddl_step_back(struct index_build *b);
 struct command_result {
     char tag[96]; /* "CREATE TABLE" */
     struct index_build build;
+    bool is_alone;   /* The caller sets it if the statement is all of its transaction. */
     uint64_t job_id; /* The job that continues the statement after its commit (job/job.h), or 0. */
 };
 

@@ -18,6 +18,7 @@
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
+#include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/sequence/sequence.h"
 #include "storage/placement/placement.h"
@@ -65,6 +66,8 @@ int ddl_lock_object(struct ddl *d, uint32_t oid, enum kv_table_lock mode, struct
         return 0;
     if (mode <= KV_ROW_EXCLUSIVE)
         return use_object(d, oid, (uint8_t)mode, err);
+    if (ddl_defer_lock(d, oid))
+        return use_object(d, oid, KV_ACCESS_SHARE, err);
     /* Whom it waited for may have given the table another storage. Objects that this transaction
      * made are known to nobody else. */
     while (!held && (known = catalog_find(d->view->catalog, oid))) {

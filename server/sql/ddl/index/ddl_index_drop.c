@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/lock/object_users.h"
 #include "storage/kv_table_lock.h"
 
@@ -18,7 +19,7 @@ static int remove_from_catalog(struct ddl *d, const struct cat_object *table, ui
 
 int ddl_index_drop_now(struct ddl *d, const struct cat_object *table, uint32_t at, struct err *err)
 {
-    int rc = kv_storage_drop(d->task, d->txn, table->relation->indexes[at].schema, err);
+    int rc = ddl_drop_index_storage(d, table, &table->relation->indexes[at], err);
     return rc ? rc : remove_from_catalog(d, table, at, err);
 }
 

@@ -4,6 +4,7 @@
 
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
+#include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/ddl/rows/index_hash.h"
@@ -135,6 +136,8 @@ int ddl_plan_index_storage(struct ddl *d, struct cat_object *table, struct cat_i
 
 int ddl_drop_storages(struct ddl *d, const struct cat_object *table, struct err *err)
 {
+    if (ddl_defers_storage(d, table))
+        return 0;
     const struct cat_relation *r = table->relation;
     int rc = 0;
     for (uint32_t i = phys_primary(r) ? 1 : 0; i < r->n_indexes && !rc; i++)
@@ -158,7 +161,7 @@ static int raise_version(struct ddl *d, const struct cat_object *old, struct cat
     r->schema = schema;
     if (phys_primary(r))
         r->indexes[0].schema = schema;
-    return kv_storage_alter(d->task, d->txn, schema, err);
+    return ddl_defers_storage(d, old) ? 0 : kv_storage_alter(d->task, d->txn, schema, err);
 }
 
 int ddl_raise_form(struct ddl *d, const struct cat_object *old, struct cat_object *new,
@@ -182,6 +185,8 @@ int ddl_alter_storage(struct ddl *d, const struct cat_object *old, struct cat_ob
 int ddl_build_index(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                     struct cat_index *index, struct err *err)
 {
+    if (ddl_defer_scan(d, old))
+        return 0;
     /* REINDEX CONCURRENTLY blocks writers at this point, so it keeps the hash without a scan. */
     int rc = index->valid || !index->schema ? index_hash_measure_rows(d, new, index, err) : 0;
     if (!rc)

@@ -9,6 +9,7 @@
 #include "planner/catalog/physical.h"
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/rows/ddl_proof.h"
 #include "server/sql/portal/portal.h"
@@ -676,6 +677,8 @@ static void put_table(struct ddl *d, const struct cat_object *table, struct buf 
 int ddl_validate_check(struct ddl *d, const struct cat_object *table,
                        const struct cat_constraint *c, struct err *err)
 {
+    if (ddl_defer_scan(d, table))
+        return 0;
     struct buf sql = {0};
     buf_put_text(&sql, "SELECT 1 FROM ONLY ");
     put_table(d, table, &sql);
@@ -699,6 +702,8 @@ int ddl_validate_check(struct ddl *d, const struct cat_object *table,
 int ddl_validate_not_null(struct ddl *d, const struct cat_object *table, const struct cat_column *c,
                           struct err *err)
 {
+    if (ddl_defer_scan(d, table))
+        return 0;
     const char *name = ast_print_name(d->arena, c->name);
     if (ddl_proof_holds(d, table, arena_printf(d->arena, "%s IS NOT NULL", name)))
         return 0;
@@ -736,6 +741,8 @@ static void put_asked(const struct cat_object *table, const struct cat_constrain
 int ddl_validate_foreign_key(struct ddl *d, const struct cat_object *table,
                              const struct cat_constraint *c, struct err *err)
 {
+    if (ddl_defer_foreign_key(d, c))
+        return 0;
     int rc = ddl_lock_object(d, c->ref_table, KV_ROW_SHARE, err); /* its columns keep their names */
     if (rc)
         return rc;

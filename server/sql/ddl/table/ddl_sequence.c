@@ -1,6 +1,7 @@
 /* ddl_sequence.c: CREATE SEQUENCE, ALTER SEQUENCE, sequences that columns own. */
 #include <string.h>
 
+#include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/sequence/sequence.h"
 #include "types/type/type.h"
@@ -286,6 +287,7 @@ int ddl_make_sequence(struct ddl *d, const struct cat_object *table, struct cat_
     int rc = ddl_oid_in(d, table->namespace_oid, oid, err);
     if (rc)
         return rc;
+    *oid = ddl_deferral_sequence_oid(d, *oid);
     const char *name = named_in(options);
     if (name && ddl_name_taken(d, table->namespace_oid, name))
         return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", name);

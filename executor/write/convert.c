@@ -1,0 +1,102 @@
+/* convert.c: applies one batch of rows to the new table of an online rewrite. See convert.h. */
+#include "executor/write/convert.h"
+
+#include <string.h>
+
+#include "base/runtime/compute.h"
+#include "executor/write/exclusion.h"
+
+/* Rewords the violation of a constraint of the table by a new row as one by an existing row. */
+static int report_existing_row(struct target *t, struct err *err)
+{
+    const struct err was = *err;
+    if (strcmp(was.table_name, plan_str(&t->x->plan->plan, t->plan->table_name)) != 0)
+        return err->code;
+    if (was.code == ERR_NOT_NULL_VIOLATION)
+        err_set(err, was.code, "column \"%s\" of relation \"%s\" contains null values",
+                was.column_name, was.table_name);
+    else if (was.code == ERR_CHECK_VIOLATION)
+        err_set(err, was.code, "check constraint \"%s\" of relation \"%s\" is violated by some row",
+                was.constraint_name, was.table_name);
+    target_name(t, err);
+    memcpy(err->column_name, was.column_name, sizeof was.column_name);
+    memcpy(err->constraint_name, was.constraint_name, sizeof was.constraint_name);
+    return err->code;
+}
+
+static int write_rows(struct target *t, struct batch *rows, bool removes, struct err *err)
+{
+    uint8_t *results = arena_array(rows->arena, uint8_t, rows->n_rows + 1);
+    for (uint32_t i = 0; i < t->n_indexes; i++) {
+        uint8_t op = removes ? KV_DELETE : !i || t->indexes[i].plan->unique ? KV_INSERT : KV_PUT;
+        if (target_write(t, i, op, rows, NULL, results, false, NULL, rows->arena, err))
+            return err->code;
+        const uint8_t *duplicate = memchr(results, KV_ROW_EXISTS, rows->n_rows);
+        if (duplicate)
+            return target_duplicated(t, i, rows, (uint32_t)(duplicate - results), err);
+        if (!removes && t->indexes[i].exclusion && target_note_rows(t, i, rows, NULL, err))
+            return err->code;
+    }
+    return exclusion_check_written(t, EXCLUSION_BUILD, err);
+}
+
+static int apply(struct target *t, enum convert_action action, struct batch *rows, struct buf *keys,
+                 struct err *err)
+{
+    if (action == CONVERT_INSERT && target_propose(t, rows, err))
+        return report_existing_row(t, err);
+    if (keys) {
+        struct bytes_view *views = arena_array(rows->arena, struct bytes_view, rows->n_rows + 1);
+        if (target_keys(t, 0, rows, NULL, views, rows->arena, err))
+            return err->code;
+        for (uint32_t i = 0; i < rows->n_rows; i++)
+            buf_put_sized(keys, view_data(&views[i]), views[i].len);
+    }
+    return action == CONVERT_LOCATE ? 0 : write_rows(t, rows, action == CONVERT_REMOVE, err);
+}
+
+static int give_once(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
+                     struct err *err)
+{
+    struct batch **pending = ctx;
+    *out = *pending;
+    *pending = NULL;
+    return 0;
+}
+
+static int run(struct exec *x, enum convert_action action, struct buf *keys, struct err *err)
+{
+    struct target target = {0};
+    int rc = target_open(x, ((const struct plan_fill *)x->root->plan)->target, &target, err);
+    while (!rc) {
+        struct batch *in = NULL;
+        rc = action == CONVERT_REMOVE
+                 ? give_once(x->env.source_ctx, x->env.task, BATCH_ROWS, &in, err)
+                 : op_next(x->root->child[0], BATCH_ROWS, &in, err);
+        if (rc || !in)
+            break;
+        struct batch *rows = target_full_rows(&target, in);
+        batch_destroy(in);
+        rc = apply(&target, action, rows, keys, err);
+        batch_destroy(rows);
+    }
+    return rc;
+}
+
+int exec_convert(struct exec_plan *plan, const struct exec_env *env, enum convert_action action,
+                 struct batch *take_rows, struct buf *keys, struct err *err)
+{
+    struct exec_env own = *env;
+    struct exec *x;
+    own.source = give_once;
+    own.source_ctx = &take_rows;
+    int rc = exec_open(plan, &own, &x, err);
+    if (!rc) {
+        bool computes = compute_open(env->task);
+        rc = run(x, action, keys, err);
+        compute_close(env->task, computes);
+        exec_close(x);
+    }
+    batch_destroy(take_rows);
+    return rc;
+}
