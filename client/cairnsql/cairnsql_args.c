@@ -26,6 +26,8 @@ static void take_quoted(struct cairnsql_args *args, struct buf *out)
         char c = args->line[args->at++];
         if (c == quote && args->line[args->at] == quote) {
             args->at++;
+            if (quote == '"')
+                buf_put(out, &quote, 1);
         } else if (c == quote) {
             if (quote == '"')
                 buf_put(out, &quote, 1);
@@ -117,17 +119,34 @@ char *cairnsql_take_rest(struct cairnsql_args *args)
     return text;
 }
 
+static char *unquote(char *text, bool folds_case)
+{
+    bool is_quoted = false;
+    char *to = text;
+    for (const char *at = text; *at; at++) {
+        if (*at == '"' && is_quoted && at[1] == '"')
+            *to++ = *at++;
+        else if (*at == '"')
+            is_quoted = !is_quoted;
+        else
+            *to++ = (char)(is_quoted || !folds_case ? *at : tolower((unsigned char)*at));
+    }
+    *to = 0;
+    return text;
+}
+
 /* A name without the double quotes that mark it as one. */
 char *cairnsql_unquoted(char *text)
 {
     size_t len = text ? strlen(text) : 0;
-    if (len >= 2 && text[0] == '"' && text[len - 1] == '"') {
-        memmove(text, text + 1, len - 2);
-        text[len - 2] = 0;
-    }
-    return text;
+    return len >= 2 && text[0] == '"' && text[len - 1] == '"' ? unquote(text, false) : text;
 }
 
+char *cairnsql_take_identifier(struct cairnsql_args *args)
+{
+    char *name = cairnsql_take_name(args);
+    return name ? unquote(name, true) : NULL;
+}
 char *cairnsql_expand_home(char *text)
 {
     if (!text || *text != '~')

@@ -16,6 +16,8 @@ struct cairnsql_args {
 char *cairnsql_take_arg(struct cairnsql_args *args);
 /* The same for names, paths and switches: without the semicolons behind it. */
 char *cairnsql_take_name(struct cairnsql_args *args);
+/* The same for a SQL identifier, which is unquoted and folded to lower case as in a statement. */
+char *cairnsql_take_identifier(struct cairnsql_args *args);
 /* Everything to the end of the line, malloc'ed; nothing in it stands for something else. */
 char *cairnsql_take_rest(struct cairnsql_args *args);
 /* A name without the double quotes that mark it as one, in place. */

@@ -11,7 +11,7 @@
 /* Returns the named role or else the current one, or NULL after reporting an error. */
 static char *take_role(struct cairnsql *shell, struct cairnsql_args *args)
 {
-    char *role = cairnsql_take_name(args);
+    char *role = cairnsql_take_identifier(args);
     if (role)
         return role;
     PGresult *result = cairnsql_ask(shell, "SELECT CURRENT_USER");
