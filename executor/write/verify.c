@@ -14,6 +14,7 @@ struct verifier {
     struct table_verification *result;
     struct arena arena; /* Scratch memory for one batch and one index. */
     uint32_t index;     /* The index that is being verified. */
+    bool only_counts;   /* The current rows are known to be sound. */
 };
 
 /* The entries that an index must have for a set of rows. */
@@ -72,8 +73,10 @@ static int look_up(struct verifier *v, const struct expected *e, struct err *err
             ids[spec.n_columns++] = schema->columns[c].id;
     struct kv_scan *scan;
     struct batch *found;
-    if (!e->count)
+    if (!e->count || v->only_counts) {
+        v->result->indexes[v->index].matched += e->count;
         return 0;
+    }
     int rc = open_scan(v, &spec, &scan, err);
     if (rc)
         return rc;
@@ -148,7 +151,7 @@ static int verify_exclusion(struct verifier *v, struct batch *rows, struct err *
 {
     struct exclusion *e = v->target.indexes[v->index].exclusion;
     struct index_verification *result = &v->result->indexes[v->index];
-    if (!e || result->has_conflict)
+    if (!e || result->has_conflict || v->only_counts)
         return 0;
     e->written = (struct item_list){.arena = &v->arena};
     int rc = target_note_rows(&v->target, v->index, rows, NULL, err);
@@ -176,6 +179,22 @@ static int verify_own_keys(struct verifier *v, struct batch *rows, const struct 
     return 0;
 }
 
+static void note_sound_rows(struct verifier *v, const struct vec *keys, uint32_t count)
+{
+    struct table_verification *result = v->result;
+    struct datum last = vec_datum(keys, count - 1);
+    for (uint32_t i = 0; i < v->target.n_indexes; i++)
+        if (result->indexes[i].missing || result->indexes[i].has_conflict)
+            return;
+    for (uint32_t c = 0; c < v->target.n_row; c++)
+        if (result->null_counts[c] && result->is_not_null[c])
+            return;
+    buf_reset(result->sound_below);
+    buf_put(result->sound_below, view_data(&last.u.bytes), last.u.bytes.len);
+    buf_put_u8(result->sound_below, 0);
+    result->sound_count = result->row_count;
+}
+
 /* Verifies one dense batch against all indexes. `rows` has all columns of the table, followed by
  * the key under which each row is stored. */
 static int verify_rows(struct verifier *v, struct batch *rows, struct err *err)
@@ -195,17 +214,22 @@ static int verify_rows(struct verifier *v, struct batch *rows, struct err *err)
     }
     arena_reset(&v->arena);
     v->result->row_count += rows->n_rows;
-    if (v->result->progress)
-        v->result->progress(v->result->progress_ctx, v->result->row_count);
+    if (!rc && v->result->sound_below && !v->only_counts)
+        note_sound_rows(v, &rows->cols[t->n_row], rows->n_rows);
+    if (!rc && v->result->progress && !v->only_counts)
+        rc = v->result->progress(v->result->progress_ctx, v->result, err);
     return rc ? rc : compute_check(rows->n_rows, err);
 }
 
-static int scan_table(struct verifier *v, struct err *err)
+static int scan_table(struct verifier *v, const struct kv_span *span, struct err *err)
 {
     struct exec *x = v->target.x;
     struct kv_scan_spec spec = {.schema = v->target.indexes[0].schema,
                                 .column_ids = target_ids(&v->target),
                                 .n_columns = (uint16_t)v->target.n_row,
+                                .spans = span,
+                                .n_spans = span != NULL,
+                                .ordered = v->result->sound_below && !v->only_counts,
                                 .with_key = true};
     struct kv_scan *scan;
     struct batch *found;
@@ -222,25 +246,65 @@ static int scan_table(struct verifier *v, struct err *err)
     return rc;
 }
 
-static int count_surplus(struct verifier *v, uint32_t index, struct err *err)
+static int count_entries(struct verifier *v, uint32_t index, const struct kv_span *span,
+                         uint64_t *count, struct err *err)
 {
     struct task *task = v->target.x->env.task;
-    struct kv_scan_spec spec = {.schema = v->target.indexes[index].schema};
-    struct index_verification *result = &v->result->indexes[index];
+    struct kv_scan_spec spec = {
+        .schema = v->target.indexes[index].schema, .spans = span, .n_spans = span != NULL};
     struct kv_scan *scan;
     struct batch *found;
-    uint64_t count = 0;
     int rc = open_scan(v, &spec, &scan, err);
     if (rc)
         return rc;
     while (!rc && !(rc = kv_scan_next(task, scan, BATCH_ROWS, &found, err)) && found) {
-        count += batch_count(found);
+        *count += batch_count(found);
         batch_destroy(found);
         rc = compute_check(100, err);
     }
     kv_scan_close(task, scan);
+    return rc;
+}
+
+static int count_surplus(struct verifier *v, uint32_t index, struct err *err)
+{
+    struct index_verification *result = &v->result->indexes[index];
+    uint64_t count = 0;
+    int rc = count_entries(v, index, NULL, &count, err);
     /* Two rows that are stored with the same primary key can match one entry. */
     result->surplus = count > result->matched ? count - result->matched : 0;
+    return rc;
+}
+
+static int count_sound_rows(struct verifier *v, const struct kv_span *span, struct err *err)
+{
+    struct table_verification *result = v->result;
+    bool has_entry_per_row = !result->has_partial_index;
+    for (uint32_t i = 1; i < v->target.n_indexes; i++)
+        has_entry_per_row &= !v->target.indexes[i].plan->items.n;
+    v->only_counts = true;
+    int rc = has_entry_per_row ? count_entries(v, 0, span, &result->row_count, err)
+                               : scan_table(v, span, err);
+    v->only_counts = false;
+    for (uint32_t i = 0; has_entry_per_row && i < v->target.n_indexes; i++)
+        result->indexes[i].matched = result->row_count;
+    result->sound_count = result->row_count;
+    return rc;
+}
+
+static int scan_rest(struct verifier *v, struct err *err)
+{
+    const struct buf *sound_below = v->result->sound_below;
+    struct buf key = {0};
+    if (!sound_below || !sound_below->len)
+        return scan_table(v, NULL, err);
+    buf_put(&key, sound_below->data, sound_below->len);
+    struct kv_span sound = {.start = key.data, .end = key.data, .end_len = (uint32_t)key.len};
+    struct kv_span rest = {.start = key.data, .start_len = (uint32_t)key.len};
+    int rc = count_sound_rows(v, &sound, err);
+    if (!rc)
+        rc = scan_table(v, &rest, err);
+    buf_done(&key);
     return rc;
 }
 
@@ -252,7 +316,7 @@ static int verify_table(struct exec *x, struct table_verification *result, struc
     arena_init(&v.arena, x->env.account);
     int rc = target_open(x, fill->target, &v.target, err);
     if (!rc)
-        rc = scan_table(&v, err);
+        rc = scan_rest(&v, err);
     for (uint32_t i = 1; !rc && i < v.target.n_indexes; i++)
         rc = count_surplus(&v, i, err);
     arena_done(&v.arena);

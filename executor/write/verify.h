@@ -25,9 +25,17 @@ struct table_verification {
      * follow in the order of the plan. */
     struct index_verification *indexes;
     uint64_t *null_counts; /* The number of nulls in each column that has not been dropped. */
-    /* Called after each batch with the number of rows checked so far. May be NULL. */
-    void (*progress)(void *ctx, uint64_t row_count);
+    /* Called after each batch. May be NULL. */
+    int (*progress)(void *ctx, const struct table_verification *so_far, struct err *err);
     void *progress_ctx;
+    /* If not NULL, the rows below this key are sound, and the key follows the scan up to
+     * the first fault. The entries of those rows are not looked up. They are only counted, because
+     * surplus entries are found by counts at one snapshot. */
+    struct buf *sound_below;
+    uint64_t sound_count; /* The number of those rows. */
+    /* These two must be set with `sound_below`. The array is indexed like `null_counts`. */
+    const bool *is_not_null;
+    bool has_partial_index;
 };
 
 /* Verifies the indexes of a table. `plan` must come from plan_fill and cover the whole table. All

@@ -5,6 +5,7 @@
 #include "base/metric.h"
 #include "raft/raft.h"
 #include "server/http/http_int.h"
+#include "server/sql/job/job_node.h"
 #include "server/sql/login/login.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/storage_status.h"
@@ -217,6 +218,8 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
     put_troubles(task, node, out);
     if (ready)
         backup_status_put_metrics(node, out);
+    if (ready)
+        job_node_put_metrics(node, out);
     metrics_print(node->runtime->metrics, out);
     if (ready)
         put_store(task, node, out);

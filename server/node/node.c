@@ -26,6 +26,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/common/ddl.h"
 #include "server/sql/dispatch/forward.h"
+#include "server/sql/dispatch/job_host.h"
 #include "server/sql/history/history_fetch.h"
 #include "server/sql/history/monitor_history.h"
 #include "server/sql/learn/learned_sync.h"
@@ -319,6 +320,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     encryption_serve(node->encryption);
     http_serve_nodes(&node->sql);
     notify_open(&node->sql);
+    job_node_open(&node->sql, &job_host);
     if (node->config.local)
         node->backups = backup_scheduler_create(
             &node->sql, *node->local_path ? node->local_path : node->config.sql);
@@ -658,6 +660,8 @@ static void drain_core(struct task *task, void *arg)
     struct drain *d = arg;
     if (sql_core_of(task->core) && !pgwire_stop_core(task->core))
         d->empty = false;
+    if (sql_core_of(task->core) && !job_node_stop_core(sql_core_of(task->core)->node, task->core))
+        d->empty = false;
     if (sql_core_of(task->core) && sql_core_of(task->core)->lock_waits)
         d->empty = false;
     if (sql_core_of(task->core) && !forward_core_stop(task, sql_core_of(task->core)->forward))
@@ -727,6 +731,7 @@ static void stop_all(struct task *task, struct node *node)
     if (node->ddl_ready)
         ddl_node_done(&node->sql);
     notify_close(&node->sql);
+    job_node_close(&node->sql);
     session_txids_close(&node->sql);
     free(node->sql.row_ids);
     controller_destroy(node->sql.placement_controller);
@@ -807,6 +812,7 @@ static void serve(struct task *task, struct node *node)
         backup_scheduler_tick(task, node->backups);
         calibration_tick(task, &node->sql, &idle);
         learning_tick(task, &node->sql);
+        job_node_tick(task, &node->sql);
     }
 }
 

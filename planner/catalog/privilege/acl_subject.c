@@ -41,8 +41,9 @@ static bool is_closed_table(const char *name)
                                          "pg_replication_origin_status",
                                          "cairn_",
                                          NULL};
-    static const char *const statistics[] = {"cairn_stat_", "cairn_node_stat_", "cairn_lock_waits",
-                                             "cairn_row_locks", NULL};
+    static const char *const statistics[] = {"cairn_stat_",      "cairn_node_stat_",
+                                             "cairn_lock_waits", "cairn_row_locks",
+                                             "cairn_jobs",       NULL};
     static const char *const history[] = {"cairn_history_", "cairn_statement_history",
                                           "cairn_insights", NULL};
     if (begins_with(name, history))
@@ -66,6 +67,8 @@ static bool is_closed_function(const struct func_info *func)
         return true;
     if (strncmp(func->name, "cairn_check", strlen("cairn_check")) == 0)
         return false; /* These functions check only objects that the caller owns. */
+    if (strncmp(func->name, "cairn_job_", strlen("cairn_job_")) == 0)
+        return false; /* These functions check that the caller owns the job. */
     return begins_with(func->name, closed) && (func->flags & FUNC_HOST) && func->volatility == 'v';
 }
 

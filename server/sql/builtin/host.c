@@ -14,6 +14,7 @@
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/builtin/host_size.h"
 #include "server/sql/builtin/host_stat.h"
+#include "server/sql/job/job_sql.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/activity.h"
@@ -469,6 +470,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_PG_TABLESPACE_SIZE_ID:
     case HOST_PG_TABLESPACE_SIZE_NAME:
         return host_size_call(task, &a, func, err);
+    case HOST_PG_STAT_GET_PROGRESS_INFO: /* A function that returns a set is given no task. */
+        return host_stat_call(task_running(), &a, func, err);
     case HOST_PG_BLOCKING_PIDS ... HOST_PG_STAT_STATEMENTS_RESET:
         return host_stat_call(task, &a, func, err);
     case HOST_TXID_STATUS:
@@ -478,6 +481,9 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
         return export_snapshot(task, &a, err);
     case HOST_LO_CREAT ... HOST_LO_PUT:
         return s->above->large_call(task, s, func, args, arena, out, err);
+    case HOST_JOB_RESULT ... HOST_JOB_END:
+        return job_sql_call(task, s, func, args, arena, out, err);
+    case HOST_CHECK_SELECTION:
     case HOST_CHECK ... HOST_REPAIR_REPLICA:
         return s->above->check_call(task, s, func, args, arena, out, err);
     case HOST_NODE_DRAIN ... HOST_STATUS:

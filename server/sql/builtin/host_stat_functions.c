@@ -146,6 +146,9 @@ int host_stat_call(struct task *task, struct host_answer *a, enum host_func func
     for (size_t i = 0; i < sizeof getters / sizeof *getters; i++)
         if (getters[i].func == func)
             return answer_column(task, a, &getters[i], err);
+    if (func == HOST_PG_STAT_GET_PROGRESS_INFO)
+        return view_progress_info(&(struct view){task, a->host->session}, arg_text(a, 0), a->arena,
+                                  a->out, err);
     if (func == HOST_PG_BLOCKING_PIDS)
         return answer_blockers(task, a, err);
     if (func == HOST_CAIRN_BACKEND_NODE) {

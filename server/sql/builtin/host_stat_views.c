@@ -1,5 +1,6 @@
 /* host_stat_views.c: finds the function that makes the rows of a statistics view. */
 #include "server/sql/builtin/host_stat.h"
+#include "server/sql/job/job_sql.h"
 #include "server/sql/learn/view_plan_changes.h"
 #include "server/sql/monitor/view_rows.h"
 
@@ -46,6 +47,7 @@ static const struct {
     {"pg_stat_progress_create_index", view_progress, 0,
      1 << PROGRESS_CREATE_INDEX | 1 << PROGRESS_CREATE_INDEX_CONCURRENTLY | 1 << PROGRESS_REINDEX},
     {"cairn_stat_progress", view_progress, 0, UINT32_MAX},
+    {"cairn_jobs", job_sql_view},
 };
 
 int host_stat_rows(struct session *s, uint32_t table_oid, struct system_rows *rows, struct err *err)

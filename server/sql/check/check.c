@@ -11,6 +11,7 @@
 #include "server/sql/ddl/type/ddl_type_repair.h"
 #include "storage/kv_replica.h"
 #include "storage/kv_temp.h"
+#include "types/type/array.h"
 
 /* ---- tables ---- */
 
@@ -35,6 +36,15 @@ static int check_all_replicas(struct check *c, struct err *err)
     return rc;
 }
 
+static int check_rows(struct check *c, struct err *err)
+{
+    if (check_job_begin_step(c) && (check_indexes(c, err) || check_job_end_step(c, err)))
+        return err->code;
+    if (check_job_begin_step(c) && (check_arrays(c, err) || check_job_end_step(c, err)))
+        return err->code;
+    return check_constraints(c, err);
+}
+
 /* Checks one table. Findings are listed in the order in which they must be repaired. Replicas come
  * first, because later steps read rows from the leaders. Indexes come next, because a row cannot be
  * deleted while an index is unusable. */
@@ -51,11 +61,11 @@ static int check_table(struct check *c, uint32_t oid, struct err *err)
     d->arena = &arena;
     c->table = table;
     c->table_name = check_qualify(c, table->namespace_oid, table->name);
-    c->table_count++;
+    check_job_resume_table(c);
     rc = check_all_replicas(c, err);
-    if (!rc && !is_partitioned(table) && !(rc = check_indexes(c, err)) &&
-        !(rc = check_arrays(c, err)))
-        rc = check_constraints(c, err);
+    if (!rc && !is_partitioned(table))
+        rc = check_rows(c, err);
+    c->table_count++;
     c->table = NULL;
     c->table_name = "";
     d->arena = outer;
@@ -67,7 +77,7 @@ static int check_table(struct check *c, uint32_t oid, struct err *err)
 static int check_tree(struct check *c, uint32_t oid, struct err *err)
 {
     const struct cat_object *table, *below;
-    int rc = check_table(c, oid, err);
+    int rc = check_run_unit(c, oid, err);
     for (uint64_t at = 0; !rc && is_partitioned(table = catalog_view_object(c->d.view, oid)) &&
                           (below = partition_next(c->d.view, table, &at));) {
         if (check_is_permitted(c, below))
@@ -111,11 +121,11 @@ static int check_tables(struct check *c, bool of_catalog, struct err *err)
     for (uint64_t at = 0; !rc && (table = catalog_view_next(c->d.view, CLASS_RELATION, &at));)
         if (is_stored(table) && (table->namespace_oid == OID_PG_CATALOG) == of_catalog &&
             check_is_permitted(c, table) && !temp_is_others(c->d.view, table->namespace_oid))
-            rc = check_table(c, table->oid, err);
+            rc = check_run_unit(c, table->oid, err);
     return rc;
 }
 
-static int check_catalog(struct check *c, struct err *err)
+static int check_catalog_itself(struct check *c, struct err *err)
 {
     static const char *const names[] = {[CATALOG_OBJECT] = "catalog_objects",
                                         [CATALOG_NAME] = "catalog_names",
@@ -127,6 +137,20 @@ static int check_catalog(struct check *c, struct err *err)
             rc = check_replicas(c, catalog_storage_schema(id), names[id], err);
     if (!rc)
         check_types(c);
+    return rc;
+}
+
+int check_run_unit(struct check *c, uint32_t oid, struct err *err)
+{
+    if (!c->listed)
+        return oid ? check_table(c, oid, err) : check_catalog_itself(c, err);
+    buf_put_le32(c->listed, oid);
+    return 0;
+}
+
+static int check_catalog(struct check *c, struct err *err)
+{
+    int rc = check_run_unit(c, 0, err);
     return rc ? rc : check_tables(c, true, err);
 }
 
@@ -136,16 +160,64 @@ static int check_database(struct check *c, struct err *err)
     return rc ? rc : check_tables(c, false, err);
 }
 
-static int run_check(struct check *c, enum host_func func, const struct datum *args,
-                     struct buf *json, struct err *err)
+/* Checks the catalog and those tables of an array that still exist. */
+static int check_selection(struct check *c, const struct datum *oids, struct err *err)
+{
+    struct array array;
+    struct datum oid;
+    int rc = bug_if(!array_open(&oids->u.bytes, &array), err) ? err->code : check_catalog(c, err);
+    while (!rc && array_next(&array, &oid))
+        if (!oid.null && catalog_view_object(c->d.view, (uint32_t)oid.u.i64))
+            rc = check_named_table(c, (uint32_t)oid.u.i64, err);
+    return rc;
+}
+
+static int visit_units(struct check *c, enum host_func func, const struct datum *args,
+                       struct err *err)
 {
     struct session *s = c->d.s;
     bool was_read_only = s->txn.read_only;
     s->txn.read_only = true;
-    int rc = func == HOST_CHECK_TABLE     ? check_named_table(c, (uint32_t)args[0].u.i64, err)
-             : func == HOST_CHECK_CATALOG ? check_catalog(c, err)
-                                          : check_database(c, err);
+    int rc = func == HOST_CHECK_TABLE       ? check_named_table(c, (uint32_t)args[0].u.i64, err)
+             : func == HOST_CHECK_SELECTION ? check_selection(c, &args[0], err)
+             : func == HOST_CHECK_CATALOG   ? check_catalog(c, err)
+                                            : check_database(c, err);
     s->txn.read_only = was_read_only;
+    return rc;
+}
+
+static int run_as_job(struct check *c, enum host_func func, const struct datum *args,
+                      struct buf *json, struct err *err)
+{
+    struct buf units = {0};
+    uint64_t id = 0;
+    c->listed = &units;
+    int rc = visit_units(c, func, args, err);
+    if (!rc)
+        rc = check_job_submit(c, func == HOST_CHECK_TABLE ? (uint32_t)args[0].u.i64 : 0, &id, err);
+    c->listed = NULL;
+    buf_reset(&c->skipped);
+    buf_done(&units);
+    if (rc || !c->d.s->settings->s.detach_jobs)
+        return rc ? rc : job_follow(c->d.task, c->d.s, id, json, err);
+    json_printf(json, "{\"job\":%llu}", (unsigned long long)id);
+    return 0;
+}
+
+static int run_check(struct check *c, enum host_func func, const struct datum *args,
+                     struct buf *json, struct err *err)
+{
+    if (check_job_is_possible(c->d.s)) {
+        int rc = run_as_job(c, func, args, json, err);
+        if (rc != ERR_DISK_FULL)
+            return rc;
+        session_notice(c->d.s, "NOTICE", ERR_OK,
+                       "the check runs without a job, because a disk is full");
+    } else if (c->d.s->settings->s.detach_jobs) {
+        session_notice(c->d.s, "NOTICE", ERR_OK,
+                       "this check cannot run as a job, so it is not detached");
+    }
+    int rc = visit_units(c, func, args, err);
     check_put_result(c, json);
     return rc;
 }

@@ -2,7 +2,9 @@
 #ifndef CAIRN_SERVER_SQL_CHECK_CHECK_H
 #define CAIRN_SERVER_SQL_CHECK_CHECK_H
 
-#include "server/sql/session/session.h"
+#include "server/sql/job/job.h"
+
+extern const struct job_ops check_job_ops;
 
 /* Runs one of the functions from HOST_CHECK to HOST_REPAIR_REPLICA. The result is JSON text in
  * `arena`. Findings are part of the result and do not make the call fail. */

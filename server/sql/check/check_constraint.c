@@ -201,10 +201,13 @@ int check_constraints(struct check *c, struct err *err)
     int rc = 0;
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *constraint = &r->constraints[i];
-        if ((constraint->kind == 'c' || constraint->kind == 'f') && constraint->validated)
-            rc = check_run_step(
-                c, (struct check_step){constraint->name, constraint->oid, check_one, constraint},
-                err);
+        if ((constraint->kind != 'c' && constraint->kind != 'f') || !constraint->validated ||
+            !check_job_begin_step(c))
+            continue;
+        rc = check_run_step(
+            c, (struct check_step){constraint->name, constraint->oid, check_one, constraint}, err);
+        if (!rc)
+            rc = check_job_end_step(c, err);
     }
     if (!rc && is_partition(c->table))
         rc = check_run_step(c, (struct check_step){"partition bounds", 0, check_bounds, c->table},

@@ -172,9 +172,10 @@ static bool admit_index(struct check *c, const struct cat_index *x)
     return false;
 }
 
-static void report_progress(void *c, uint64_t row_count)
+static int report_progress(void *c, const struct table_verification *so_far, struct err *err)
 {
-    check_progress(c, "%llu rows compared with the indexes", (unsigned long long)row_count);
+    check_progress(c, "%llu rows compared with the indexes", (unsigned long long)so_far->row_count);
+    return check_job_note_scan(c, so_far, err);
 }
 
 /* Scans the table once and reports on each index i for which wanted[i] is set. `is_first` is set
@@ -184,6 +185,8 @@ static int verify(struct check *c, const bool *wanted, bool is_first, struct err
 {
     const struct cat_relation *r = c->table->relation;
     struct table_verification found = {.progress = report_progress, .progress_ctx = c};
+    if (is_first)
+        check_job_resume_scan(c, wanted, &found);
     int rc = ddl_verify_indexes(&c->d, c->table, wanted, &found, err);
     for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
         if (r->indexes[i].primary ? is_first : wanted[i])

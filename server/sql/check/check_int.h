@@ -5,6 +5,7 @@
 
 #include "planner/catalog/role.h"
 #include "server/sql/ddl/rows/ddl_verify.h"
+#include "server/sql/job/job.h"
 
 /* The state of one call of a check function. */
 struct check {
@@ -19,6 +20,10 @@ struct check {
     /* The settings of the current step, which its repair commands need too, or NULL. */
     const struct writer_settings *settings;
     uint32_t settings_path;
+    /* If not NULL, nothing is checked, and the OIDs of the units are appended as u32. */
+    struct buf *listed;
+    struct job *job; /* These two are NULL unless a job runs the check. */
+    struct check_unit *unit;
 };
 
 /* Returns true if the current user has the privileges of the object's owner. */
@@ -26,6 +31,27 @@ static inline bool check_is_permitted(const struct check *c, const struct cat_ob
 {
     return c->d.s->who.is_superuser || role_acts_as(c->d.view, c->d.s->role_oid, obj->owner);
 }
+
+/* ---- check.c ---- */
+
+/* Checks one table, or the catalog itself if `oid` is 0. */
+int check_run_unit(struct check *c, uint32_t oid, struct err *err) MUST_CHECK;
+
+/* ---- check_job.c ---- */
+
+/* Returns true if a job would see what the session sees, and could not wait for the session. */
+bool check_job_is_possible(struct session *s);
+/* Starts a job for the listed units. */
+int check_job_submit(struct check *c, uint32_t table_oid, uint64_t *id, struct err *err) MUST_CHECK;
+/* The next functions do nothing outside a job. This one restores the checkpoint of c->table. */
+void check_job_resume_table(struct check *c);
+/* Counts a step of the unit, and returns false if the checkpoint includes it. */
+bool check_job_begin_step(struct check *c);
+int check_job_end_step(struct check *c, struct err *err) MUST_CHECK;
+/* Makes the unit's first scan resumable, and restores its checkpoint. */
+void check_job_resume_scan(struct check *c, const bool *wanted, struct table_verification *scan);
+int check_job_note_scan(struct check *c, const struct table_verification *scan,
+                        struct err *err) MUST_CHECK;
 
 /* ---- check_report.c ---- */
 

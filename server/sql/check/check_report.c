@@ -51,16 +51,20 @@ int check_skip_on_error(struct check *c, const char *object, int rc, struct err 
 void check_progress(struct check *c, const char *format, ...)
 {
     mono_ns now = env_mono_ns(c->d.task->env);
-    char text[300];
+    char text[300], line[600];
     va_list args;
-    if (now - c->progress_at < PROGRESS_NS)
+    if (!c->job && now - c->progress_at < PROGRESS_NS)
         return;
     c->progress_at = now;
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    session_notice(c->d.s, "NOTICE", ERR_OK, "checking %s: %s",
-                   c->table ? c->table_name : "the catalog", text);
+    (void)snprintf(line, sizeof line, "checking %s: %s", c->table ? c->table_name : "the catalog",
+                   text);
+    if (c->job)
+        job_set_phase(c->job, line);
+    else
+        session_notice(c->d.s, "NOTICE", ERR_OK, "%s", line);
 }
 
 void check_put_result(const struct check *c, struct buf *json)

@@ -16,6 +16,7 @@
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/statement.h"
+#include "server/sql/job/job_node.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
@@ -361,9 +362,8 @@ static int run_call(struct task *task, struct utility_run *u, const struct ast_c
 
 /* ---- the door ---- */
 
-/* Takes back what a try of the statement did; a table lock it met is waited for. */
-static int undo_ddl(struct task *task, struct session *s, enum kv_retry retry, uint32_t seq,
-                    uint32_t locks, struct err *err)
+int utility_undo_ddl(struct task *task, struct session *s, enum kv_retry retry, uint32_t seq,
+                     uint32_t locks, struct err *err)
 {
     bool gate = retry == KV_RETRY_GATE;
     int rc = kv_rollback_to(task, s->txn.kv, seq, err);
@@ -380,6 +380,20 @@ static int undo_ddl(struct task *task, struct session *s, enum kv_retry retry, u
     return object_table_lock_wait(task, s, locks, err);
 }
 
+/* Commits the transaction that has created a job, and then runs the job. */
+static int attend_job(struct task *task, struct session *s, uint64_t id, bool *begun,
+                      struct err *err)
+{
+    int rc = txn_commit(task, s, err);
+    *begun |= !rc;
+    if (rc == ERR_STATEMENT_COMPLETION_UNKNOWN)
+        job_node_start(s->node, id);
+    if (!rc)
+        rc = job_attend(task, s, id, err);
+    txn_enter(s, false);
+    return rc;
+}
+
 static int run_ddl_once(struct task *task, struct utility_run *u, struct command_result *result,
                         struct err *err)
 {
@@ -393,6 +407,7 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
     struct notify_step *notify = s->txn.notify;
     for (int attempt = 0;; attempt++) {
         uint32_t seq = kv_savepoint(session_kv(s));
+        result->job_id = 0;
         int rc = session_view_refresh(task, s, err);
         if (!rc)
             rc = result->build.step ? ddl_go_on(task, s, result, err)
@@ -410,7 +425,7 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
         struct err trouble;
         advisory_undo(task, s, advisory);
         s->txn.notify = notify;
-        if (undo_ddl(task, s, retry, seq, locks, &trouble)) {
+        if (utility_undo_ddl(task, s, retry, seq, locks, &trouble)) {
             if (retry == KV_RETRY_GATE)
                 *err = trouble;
             return err->code;
@@ -427,6 +442,8 @@ static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, 
     struct session *s = u->s;
     struct command_result result = {0};
     int rc = run_ddl_once(task, u, &result, err);
+    if (!rc && result.job_id)
+        rc = attend_job(task, s, result.job_id, begun, err);
     for (int lost = 0; !rc && result.build.step;) {
         rc = txn_commit(task, s, err);
         txn_enter(s, false);
@@ -434,6 +451,10 @@ static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, 
         *begun |= !rc;
         if (!rc)
             rc = run_ddl_once(task, u, &result, err);
+        if (!rc && result.job_id) {
+            rc = attend_job(task, s, result.job_id, begun, err);
+            continue;
+        }
         bool again = rc == ERR_SERIALIZATION_FAILURE ||
                      (rc == ERR_DEADLOCK_DETECTED && result.build.step >= BUILD_FILL);
         if (!again || !*begun || ++lost > LOST_MAX)

@@ -1,8 +1,11 @@
 /* view_progress.c: cairn_stat_progress and the pg_stat_progress views. */
 #include <math.h>
+#include <strings.h>
 
 #include "server/sql/monitor/view_rows.h"
 #include "server/sql/session/activity.h"
+#include "types/type/array.h"
+#include "types/type/record.h"
 
 static const char *const command_names[PROGRESS_COMMAND_COUNT] = {
     [PROGRESS_COPY_FROM] = "COPY FROM",
@@ -61,5 +64,84 @@ int view_progress(struct view *v, struct err *err)
             job->values[JOB_PHASE] < PHASE_COUNT && v->commands >> (int)command & 1)
             add_job(v, job);
     }
+    return 0;
+}
+
+/* ---- pg_stat_get_progress_info ---- */
+
+enum { PARAMETER_COUNT = 20 };
+
+/* Sets the parameters that Cairn counts, as PostgreSQL's views read them, and returns the type of
+ * the command. param[1] is the first. */
+static const char *fill_parameters(const double *values, double *param)
+{
+    enum { INDEX_PHASE_BUILDING = 2, COPY_TYPE_PIPE = 3 };
+    int command = (int)values[JOB_COMMAND];
+    switch (command) {
+    case PROGRESS_COPY_FROM:
+    case PROGRESS_COPY_TO:
+        param[1] = values[JOB_BYTES_DONE];
+        param[3] = values[JOB_ROWS_DONE];
+        param[5] = command - PROGRESS_COPY_FROM + 1;
+        param[6] = COPY_TYPE_PIPE;
+        return "COPY";
+    case PROGRESS_CREATE_INDEX ... PROGRESS_REINDEX:
+        param[1] = command - PROGRESS_CREATE_INDEX + 1;
+        param[7] = values[JOB_INDEX_OID];
+        param[10] = values[JOB_PHASE] > 0 ? INDEX_PHASE_BUILDING : 0;
+        param[12] = fmax(values[JOB_ROWS_TOTAL], values[JOB_ROWS_DONE]);
+        param[13] = values[JOB_ROWS_DONE];
+        return "CREATE INDEX";
+    case PROGRESS_ANALYZE:
+        param[1] = values[JOB_PHASE] > 0;
+        return "ANALYZE";
+    default:
+        return command == PROGRESS_VACUUM ? "VACUUM" : "";
+    }
+}
+
+static void add_info(struct view *v, const struct stat_record *job, const char *type,
+                     struct array_builder *rows)
+{
+    double param[PARAMETER_COUNT + 1] = {job->values[JOB_TABLE]};
+    struct datum pid = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)job->key.id};
+    struct datum database = datum_i64(job->key.db_oid);
+    struct buf row = {0};
+    if (strcasecmp(fill_parameters(job->values, param), type) != 0)
+        return;
+    bool is_hidden = !view_may_watch(v, (uint32_t)job->key.role_oid);
+    record_begin(&row, 3 + PARAMETER_COUNT);
+    record_add(&row, TYPE_INT4, "", 0, &pid);
+    record_add(&row, TYPE_OID, "", 0, &database);
+    for (int i = 0; i <= PARAMETER_COUNT; i++) {
+        struct datum value = datum_i64((int64_t)param[i]);
+        value.null = is_hidden;
+        record_add(&row, i ? TYPE_INT8 : TYPE_OID, "", 0, &value);
+    }
+    struct datum record = datum_bytes(row.data, (uint32_t)row.len);
+    array_add(rows, &record);
+    buf_done(&row);
+}
+
+int view_progress_info(struct view *v, const char *type, struct arena *arena, struct datum *out,
+                       struct err *err)
+{
+    static const char *const types[] = {"VACUUM",     "ANALYZE", "CLUSTER", "CREATE INDEX",
+                                        "BASEBACKUP", "COPY",    NULL};
+    const struct record_set *sessions;
+    struct array_builder rows;
+    const char *const *known = types;
+    while (*known && strcasecmp(*known, type) != 0)
+        known++;
+    if (!*known)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid command name: \"%s\"", type);
+    if (view_gather(v, GATHER(RECORD_SESSION), &sessions, err))
+        return err->code;
+    array_begin(&rows, TYPE_RECORD);
+    list_each(struct stat_record, job, &sessions->records, link)
+    {
+        add_info(v, job, type, &rows);
+    }
+    *out = array_end(&rows, arena);
     return 0;
 }

@@ -13,6 +13,9 @@ int view_wal(struct view *v, struct err *err) MUST_CHECK;
 int view_bgwriter(struct view *v, struct err *err) MUST_CHECK;
 int view_archiver(struct view *v, struct err *err) MUST_CHECK;
 int view_progress(struct view *v, struct err *err) MUST_CHECK;
+/* Returns the rows of pg_stat_get_progress_info(type) as an array of records. */
+int view_progress_info(struct view *v, const char *type, struct arena *arena, struct datum *out,
+                       struct err *err) MUST_CHECK;
 int view_lock_waits(struct view *v, struct err *err) MUST_CHECK;
 int view_row_locks(struct view *v, struct err *err) MUST_CHECK;
 /* Adds the rows of pg_locks that stand for row locks. */

@@ -5,6 +5,7 @@
 #include "base/json_writer.h"
 #include "raft/raft.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/job/job_store.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/group_tables.h"
@@ -115,10 +116,10 @@ static const char *object_name(const struct catalog *catalog, uint32_t oid)
  * table and, for an index, the index. */
 static void put_owner(const struct owners *owners, uint64_t storage, struct buf *out)
 {
-    static const char *const fixed[] = {"", "catalog objects", "catalog names", "catalog counters",
-                                        "sequences"};
+    static const char *const fixed[] = {
+        "", "catalog objects", "catalog names", "catalog counters", "sequences", "jobs"};
     const struct owner *owner = find_owner(owners, storage);
-    if (storage >= CATALOG_OBJECT && storage <= CATALOG_SEQUENCE) {
+    if (storage >= CATALOG_OBJECT && storage <= JOB_STORAGE) {
         json_put_member(out, "table", fixed[storage]);
     } else if (owner) {
         json_put_member(out, "database", object_name(owners->catalog, owner->table->db_oid));
