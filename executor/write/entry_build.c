@@ -153,6 +153,8 @@ static int build_entries(struct exec *x, const struct entry_sink *sink, struct e
     if (target_open(x, ((const struct plan_fill *)x->root->plan)->target, &b.target, err))
         return err->code;
     uint32_t n = b.target.n_indexes;
+    if (!n) /* A partitioned table has no rows of its own. */
+        return 0;
     uint64_t room = mem_room(x->env.account) / 8 / n;
     uint64_t run_bytes = (uint64_t)OPTIMIZATION(index_build_run_bytes);
     b.postings_bytes_max = room < run_bytes ? room : run_bytes;
