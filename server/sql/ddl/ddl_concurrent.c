@@ -1,5 +1,6 @@
 /* ddl_concurrent.c: the steps of CREATE INDEX CONCURRENTLY and REINDEX CONCURRENTLY that follow the
- * transaction that created the empty index.
+ * transaction that created the empty index. They serve temporary tables and cluster versions below
+ * 13, which have no jobs (index/index_job.h).
  *
  * - DRAIN waits for all transactions that wrote the table without knowing about the index.
  * - FILL locks one batch of rows per transaction and adds their index entries with ordinary writes.

@@ -126,12 +126,13 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
 }
 
 /* Returns whether the response can depend on the newest committed rows. Scans wait by themselves
- * for the rows at their snapshot, but a first scan can also lock rows (L10). */
+ * for the rows at their snapshot, but a first scan can also lock rows (L10). After a DRAIN, an
+ * index build must see the rows of the writers that it has waited for. */
 static bool reads_newest_rows(const struct txn_call *call)
 {
     return call->op == TXN_OP_WRITE || call->op == TXN_OP_LOCK || call->op == TXN_OP_CHANGE ||
            call->op == TXN_OP_BATCH || call->op == TXN_OP_FIRST_SCAN ||
-           call->op == TXN_OP_READ_INDEX;
+           call->op == TXN_OP_READ_INDEX || call->op == TXN_OP_DRAIN;
 }
 
 int txn_serve_covered(struct task *task, struct txn_group *g, const struct txn_call *call,

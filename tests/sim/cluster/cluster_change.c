@@ -336,6 +336,12 @@ static void make_thing(struct client *cl, enum change_kind kind)
         thing->made = client_fate(cl, sql_run(cl->task, &cl->c, "%s", text), text);
         if (thing->made == FATE_NOT)
             thing->made = FATE_UNKNOWN;
+        if (thing->made == FATE_DONE && i % 2) { /* No other client drops it meanwhile. */
+            thing->made = FATE_UNKNOWN;
+            snprintf(text, sizeof text, "REINDEX INDEX CONCURRENTLY %s", name);
+            (void)client_fate(cl, sql_run(cl->task, &cl->c, "%s", text), text);
+            thing->made = FATE_DONE;
+        }
     } else {
         thing->made = run_change(cl, also, text);
     }

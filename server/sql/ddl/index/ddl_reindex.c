@@ -13,7 +13,7 @@
  * The repair is a transaction like any other, which every replica gets through the Raft log.
  *
  * Whatever it finds, REINDEX waits for others and keeps them out as PostgreSQL's does. CONCURRENTLY
- * waits for transactions that alter the table, and for writers only if an index has to be built.
+ * leaves most secondary indexes to a job (index_job.h), which rebuilds them without a comparison.
  */
 #include <string.h>
 
@@ -24,6 +24,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/index/index_job.h"
 #include "server/sql/ddl/rows/ddl_verify.h"
 #include "server/sql/ddl/rows/index_hash.h"
 #include "server/sql/ddl/rows/tablet_fit.h"
@@ -122,6 +123,13 @@ struct rebuilding {
     bool any;
 };
 
+/* Whether REINDEX CONCURRENTLY leaves the index to a job. */
+static bool is_for_job(const struct ddl *d, const struct cat_object *table,
+                       const struct cat_index *x)
+{
+    return index_job_is_possible(d, table) && !x->primary && !x->keys->oper;
+}
+
 /* Whether the index is rebuilt without a look at its entries. Functions that computed them may have
  * been replaced. CONCURRENTLY keeps writers out only for an index that is known to be wrong, and
  * leaves invalid indexes to rebuild_beside. */
@@ -173,7 +181,8 @@ static int choose_indexes(struct ddl *d, const struct cat_object *table, struct 
         bool is_needed = x->primary && ddl_compare_stamps(d->view, x) == KEY_STAMP_OTHER;
         is_needed |= is_named && !b->concurrently && index_hash_is_doubtful(d, r, x);
         b->any |= b->chosen[i] = is_needed || (is_named && is_doubtful(d, x, b->concurrently));
-        verifies |= wanted[i] = is_named && !b->chosen[i] && can_differ(d, r, x);
+        verifies |= wanted[i] = is_named && !b->chosen[i] && can_differ(d, r, x) &&
+                                !(b->concurrently && is_for_job(d, table, x));
     }
     if (!verifies || (phys_primary(r) && b->chosen[0]))
         return 0;
@@ -256,12 +265,20 @@ static int begin_build(struct ddl *d, uint32_t table_oid, uint32_t index, struct
     return rc;
 }
 
-static int rebuild_beside(struct ddl *d, const struct cat_object *table, uint32_t only,
+/* Appends the OIDs of the indexes for the job to d->result->build.end. */
+static int rebuild_beside(struct ddl *d, const struct cat_object *table, const struct rebuilding *b,
                           struct err *err)
 {
+    uint32_t only = b->only;
     for (uint32_t i = 0; i < table->relation->n_indexes; i++) {
         const struct cat_index *x = &table->relation->indexes[i];
-        if (x->valid || (only && x->oid != only))
+        if ((only && x->oid != only) || (b->any && b->chosen[i]))
+            continue;
+        if ((x->valid || only) && is_for_job(d, table, x) && !d->s->is_background) {
+            buf_put_le32(&d->result->build.end, x->oid);
+            continue;
+        }
+        if (x->valid)
             continue;
         if (only)
             return begin_build(d, table->oid, only, err);
@@ -303,7 +320,7 @@ static int reindex_locked(struct ddl *d, uint32_t oid, uint32_t only, bool concu
     if (rc || !concurrently)
         return rc;
     table = catalog_view_object(d->view, oid);
-    return table ? rebuild_beside(d, table, only, err) : 0;
+    return table ? rebuild_beside(d, table, &b, err) : 0;
 }
 
 /* ---- many, each in a transaction of its own ---- */
@@ -370,6 +387,8 @@ int ddl_reindex_next(struct ddl *d, struct err *err)
     const struct cat_object *obj;
     const struct cat_index *index = NULL;
     uint64_t at = 0;
+    if (!b->table)
+        buf_reset(&b->end);
     do
         obj = catalog_view_next(d->view, CLASS_RELATION, &at);
     while (obj && (obj->oid <= b->table || obj->relation->kind != 'r' || obj->relation->system ||
@@ -377,11 +396,14 @@ int ddl_reindex_next(struct ddl *d, struct err *err)
                    (b->schema && obj->namespace_oid != b->schema) ||
                    (b->root && (is_partitioned(obj) || !is_under_root(d, obj, &index)))));
     if (!obj) {
+        if (index_job_create_rebuild(d, b->root, &b->end, err))
+            return err->code;
         b->step = BUILD_NONE;
         return 0;
     }
-    /* Beside writers an invalid index is built only when it is named itself. */
-    uint32_t oid = obj->oid, only = index && !b->concurrently ? index->oid : 0;
+    /* Without a job, an invalid index is built beside writers only when it is named itself. */
+    bool is_named = index && (!b->concurrently || index->valid || is_for_job(d, obj, index));
+    uint32_t oid = obj->oid, only = is_named ? index->oid : 0;
     d->changes_nothing = true;
     int rc = ddl_lock_object(d, oid, first_lock(b->concurrently), err);
     if (!rc)
@@ -412,5 +434,12 @@ int ddl_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *
     }
     if (!rc && is_partitioned(table))
         return begin_partitions(d, table, index, concurrently, err);
-    return rc ? rc : reindex_locked(d, table->oid, index, concurrently, err);
+    if (rc)
+        return rc;
+    uint32_t oid = table->oid;
+    rc = reindex_locked(d, oid, index, concurrently, err);
+    if (!rc)
+        rc = index_job_create_rebuild(d, oid, &d->result->build.end, err);
+    buf_done(&d->result->build.end);
+    return rc;
 }
