@@ -100,7 +100,7 @@ struct group_machine_ops {
      * with it; unless it goes `anyway`, only while that promises a lull. True: nothing of the kind
      * is under way. May be NULL. */
     bool (*lull)(void *machine, bool on, bool anyway);
-    /* Its apply will call group_tablet_adopt: it runs as that of a large one. May be NULL. */
+    /* Its apply calls group_tablet_adopt or is slow, so it runs like a large one. May be NULL. */
     bool (*adopts)(const uint8_t *bytes, size_t size_bytes);
     /* Whether this or a later command may adopt files from a tablet of this storage, as far as the
      * state store tells. Required if `adopts` is set. */

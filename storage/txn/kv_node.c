@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/gateway/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/kv_size.h"
@@ -112,6 +113,11 @@ static bool may_adopt_from(void *machine, uint64_t storage)
     return false;
 }
 
+static bool needs_fiber(const uint8_t *bytes, size_t size)
+{
+    return txn_command_adopts(bytes, size) || txn_stage_is_compressed(bytes, size);
+}
+
 const struct group_machine_ops kv_machine_ops = {
     .create = create_machine,
     .destroy = destroy_machine,
@@ -120,7 +126,7 @@ const struct group_machine_ops kv_machine_ops = {
     .leader_started = leader_started,
     .leader_stopped = leader_stopped,
     .lull = lull,
-    .adopts = txn_command_adopts,
+    .adopts = needs_fiber,
     .may_adopt_from = may_adopt_from,
 };
 

@@ -1,6 +1,10 @@
 /* txn_stage.c: encodes and applies the log entries of staged tablets. See txn_stage.h. */
 #include "storage/txn/entry/txn_stage.h"
 
+#include <stdlib.h>
+
+#include "storage/sst/sst_compress.h"
+#include "storage/tablet/recovery_record.h"
 #include "storage/txn/entry/txn_copy.h"
 
 #define HOLD_US (KV_STAGE_HOLD_HOURS * UINT64_C(3600000000))
@@ -15,6 +19,8 @@ struct job_state {
      * that created them must not stage them again. */
     bool is_sealed;
     bool is_closed;
+    /* The first log entry of the job. A group that was recovered since may have lost rows. */
+    uint64_t first_index;
 };
 
 void txn_stage_begin(struct buf *out, const struct kv_stage *stage, enum txn_stage_op op)
@@ -41,6 +47,37 @@ size_t txn_stage_put_version(struct buf *out, uint32_t shard, const struct histo
     return key_at;
 }
 
+/* Afterwards command->items points to the versions. */
+static bool decode_write(const uint8_t *bytes, size_t size, struct txn_command *command,
+                         struct txn_item *item)
+{
+    /* The kind is tested first, because every log entry comes here. */
+    return size > 1 && bytes[1] == TXN_STAGE && txn_command_decode(bytes, size, command) &&
+           command->session == TXN_STAGE_WRITE && txn_item_take(&command->items, item);
+}
+
+bool txn_stage_compress(const struct buf *entry, struct buf *out)
+{
+    enum { BYTES_MAX = 1 << 20 }; /* The codec does not yield. */
+    struct txn_command command;
+    struct txn_item item;
+    if (entry->len > BYTES_MAX || !decode_write(entry->data, entry->len, &command, &item))
+        return false;
+    struct sst_piece all = {.size_bytes = (uint32_t)buf_reader_left(&command.items)};
+    item.mode = 1;
+    buf_put(out, entry->data, TXN_COMMAND_HEADER);
+    txn_item_put(out, &item);
+    return sst_compress(&(struct sst_compressor){.codec = SST_CODEC_LZ4}, command.items.at,
+                        all.size_bytes, &all, 1, out);
+}
+
+bool txn_stage_is_compressed(const uint8_t *bytes, size_t size)
+{
+    struct txn_command command;
+    struct txn_item item;
+    return decode_write(bytes, size, &command, &item) && item.mode;
+}
+
 /* ---- the state store ---- */
 
 static struct job_state decode_job(const uint8_t *value, size_t len)
@@ -53,6 +90,7 @@ static struct job_state decode_job(const uint8_t *value, size_t len)
     job.stamp = buf_take_le64(&in);
     job.is_sealed = buf_take_u8(&in);
     job.is_closed = buf_take_u8(&in);
+    job.first_index = buf_take_le64(&in);
     return job;
 }
 
@@ -77,6 +115,7 @@ static void store_job(struct group_apply *apply, uint64_t id, const struct job_s
     buf_put_le64(&value, job->stamp);
     buf_put_u8(&value, job->is_sealed);
     buf_put_u8(&value, job->is_closed);
+    buf_put_le64(&value, job->first_index);
     group_state_put(apply, key, txn_key_storage(key, 'J', id), value.data, value.len);
     buf_done(&value);
 }
@@ -179,6 +218,22 @@ static uint64_t write_versions(struct group_apply *apply, storage_id table, stru
     return count;
 }
 
+static uint64_t apply_write(struct group_apply *apply, const struct txn_item *item,
+                            struct buf_reader in)
+{
+    size_t len;
+    if (!item->mode)
+        return write_versions(apply, item->storage, in);
+    uint8_t *versions = sst_decompress(in.at, buf_reader_left(&in), NULL, 0, &len);
+    if (!versions) {
+        group_apply_refuse(apply, "its compression");
+        return 0;
+    }
+    uint64_t count = write_versions(apply, item->storage, buf_reader_of(versions, len));
+    free(versions);
+    return count;
+}
+
 /* Returns false if the item's table should be staged and is not. */
 static bool apply_item(struct group_apply *apply, const struct txn_command *command,
                        const struct txn_item *item, struct job_state *job,
@@ -248,9 +303,12 @@ uint64_t txn_stage_apply(struct group_apply *apply, const struct txn_command *co
     for (uint32_t i = 0; i < command->n_items && txn_item_take(&in, &item); i++)
         if (!apply_item(apply, command, &item, &job, answer))
             answer->verdict = TXN_GONE;
+    job.first_index = job.first_index ? job.first_index : command->index;
+    if (job.first_index >> RECOVERY_INDEX_SHIFT != command->index >> RECOVERY_INDEX_SHIFT)
+        answer->verdict = TXN_GONE;
     store_job(apply, command->txn.number, &job);
     bool writes = command->session == TXN_STAGE_WRITE && answer->verdict == TXN_DONE;
-    return writes ? write_versions(apply, item.storage, in) : 0;
+    return writes ? apply_write(apply, &item, in) : 0;
 }
 
 bool txn_stage_is_expired(const struct group_state_item *item, hlc_time before)

@@ -7,13 +7,14 @@
  *
  *     version := varint (2 * shard + has_ts), [u64 timestamp], key (sized), row (sized)
  *
- * A version without a timestamp has that of its predecessor, and an empty row is a deletion.
+ * A version without a timestamp has that of its predecessor, and an empty row is a deletion. If the
+ * mode of the item is 1, the versions are compressed like a block (sst_compress.h).
  *
  * In the state store, a staged table has a 'B' key whose transaction has the gateway 0 and the job
  * as the number. The commit that creates the table removes that key. The key 'J' + job has:
  *
  *     0  u32 epoch    4  u32 round    8  u64 hold    16  u64 held table    24  u64 stamp
- *    32  u8 sealed   33  u8 closed
+ *    32  u8 sealed   33  u8 closed   34  u64 index of its first log entry
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_STAGE_H
 #define CAIRN_STORAGE_TXN_TXN_STAGE_H
@@ -37,6 +38,10 @@ void txn_stage_begin(struct buf *out, const struct kv_stage *stage, enum txn_sta
 /* Appends a version. Returns the offset of its key in `out`. */
 size_t txn_stage_put_version(struct buf *out, uint32_t shard, const struct history_version *version,
                              hlc_time previous_ts);
+/* Sets `out` to the compressed form of a write. Returns false if that would save little. */
+bool txn_stage_compress(const struct buf *entry, struct buf *out);
+/* Returns whether a log entry is a compressed write, which takes longer than its size suggests. */
+bool txn_stage_is_compressed(const uint8_t *bytes, size_t size);
 /* The verdict is TXN_DONE, TXN_STALE for a fenced entry, TXN_GONE if a table is not staged, or
  * TXN_PREPARED if a drop has to wait for the outcome of a transaction. Returns the number of
  * versions written. */

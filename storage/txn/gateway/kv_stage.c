@@ -52,8 +52,10 @@ static int propose(struct task *task, struct kv *kv, const struct entry *e, uint
 {
     struct txn_result result = {0};
     struct txn_answer answer;
+    struct buf compressed = {0};
+    const struct buf *body = txn_stage_compress(&e->bytes, &compressed) ? &compressed : &e->bytes;
     struct txn_call call = {
-        .op = TXN_OP_PROPOSE, .group = e->group, .body = e->bytes.data, .body_len = e->bytes.len};
+        .op = TXN_OP_PROPOSE, .group = e->group, .body = body->data, .body_len = body->len};
     int code;
     do
         code = txn_send(task, kv, &call, true, &result, err);
@@ -63,6 +65,7 @@ static int propose(struct task *task, struct kv *kv, const struct entry *e, uint
     else if (!code)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "response about staged tablets is malformed");
     buf_done(&result.body);
+    buf_done(&compressed);
     return code;
 }
 
