@@ -25,6 +25,7 @@
 #include "server/sql/ddl/table/ddl_rule.h"
 #include "server/sql/ddl/table/ddl_table_option.h"
 #include "server/sql/ddl/table/ddl_view_option.h"
+#include "server/sql/ddl/table/reshard_job.h"
 #include "types/expr/tree.h"
 #include "types/type/type.h"
 
@@ -974,6 +975,8 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
         return rc;
     uint32_t oid = obj->oid;
     rc = d->s->above->check_unused(d->s, obj, "ALTER TABLE", err);
+    if (!rc && reshard_job_handles(d, obj, stmt))
+        return reshard_job_submit(d, obj, stmt, err);
     if (!rc)
         rc = ddl_retype_identities(d, oid, stmt, err);
     for (enum pass pass = PASS_DROP; pass <= PASS_MISC && !rc; pass++)

@@ -4,6 +4,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/check/check.h"
 #include "server/sql/ddl/index/index_job.h"
+#include "server/sql/ddl/table/reshard_job.h"
 #include "server/sql/dispatch/statement.h"
 
 enum { STEP_ATTEMPTS_MAX = 50, TRANSACTION_ATTEMPTS_MAX = 5, RETRY_NS = 100000000 };
@@ -66,6 +67,7 @@ static int transact(struct task *task, struct job *job, job_step_fn *step, void 
 
 const struct job_host job_host = {
     .kinds[JOB_INDEX] = &index_job_ops,
+    .kinds[JOB_RESHARD] = &reshard_job_ops,
     .kinds[JOB_CHECK] = &check_job_ops,
     .open_session = open_session,
     .close_session = session_destroy,

@@ -113,10 +113,12 @@ static int join_family(struct ddl *d, struct cat_object *table, const struct ast
                        "option \"colocate_with\" requires the option \"distribute_by\"");
     other = catalog_view_relation(d->view, name->schema, name->name);
     if (is_restoring_dump(d) && !(other && distribution_is_declared(other->relation))) {
-        session_notice(d->s, "WARNING", ERR_WARNING,
-                       "table \"%s\" is not co-located with \"%s\", which does not exist or has no "
-                       "option \"distribute_by\"",
-                       table->name, name->name);
+        if (!d->quiet)
+            session_notice(
+                d->s, "WARNING", ERR_WARNING,
+                "table \"%s\" is not co-located with \"%s\", which does not exist or has no "
+                "option \"distribute_by\"",
+                table->name, name->name);
         return 0;
     }
     if (ddl_find(d, name, "r", KV_ACCESS_SHARE, false, &other, err))

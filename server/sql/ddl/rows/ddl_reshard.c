@@ -7,7 +7,8 @@
  *    request.
  * 3. With that lock, it copies the last round. The old physical tables are dropped at commit.
  *
- * Indexes of every kind are copied entry by entry, like the table.
+ * Indexes of every kind are copied entry by entry, like the table. This file copies within one
+ * transaction, and reshard_copy.c does so for a job.
  */
 #include "server/sql/ddl/rows/ddl_reshard.h"
 
@@ -25,7 +26,7 @@
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/index_hash.h"
-#include "server/sql/ddl/rows/online_copy.h"
+#include "server/sql/ddl/rows/reshard_copy.h"
 #include "server/sql/monitor/progress.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_cluster_version.h"
@@ -39,7 +40,6 @@
 #include "storage/tablet/store.h"
 
 enum {
-    BACKGROUND_TRIES = 20,
     /* The longest pause that background resharding makes after copying a page of rows. A session
      * that needs to lock the table may have to wait that much longer. */
     REST_MS_MAX = 500,
@@ -323,39 +323,46 @@ struct resharding {
     mono_ns rested_at;
 };
 
-static int fail_table_needed(const struct resharding *p, struct err *err)
+uint32_t ddl_draining_node(const struct sql_node *node)
 {
-    return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is in use by other sessions",
-                   p->table->name);
+    for (uint32_t n = 0; (n = node_set_next(store_nodes(node->store), n));)
+        if (store_node_drains(node->store, n) && store_node_alive(node->store, n))
+            return n;
+    return 0;
 }
 
-/* Fails if a live node is being drained. That node could not transfer the leadership of the table's
- * groups until this transaction ends. */
-static int check_no_draining_node(const struct store *store, struct err *err)
+int ddl_reshard_give_way(struct ddl *d, const struct cat_object *table, struct err *err)
 {
-    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
-        if (store_node_drains(store, node) && store_node_alive(store, node))
-            return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                           "node %u is transferring its leaderships to other nodes", node);
+    struct sql_node *node = d->s->node;
+    struct kv_txn_id self = kv_txn_id_of(d->txn);
+    struct object_mark met;
+    if (!d->s->is_background)
+        return 0;
+    /* All statements on the table would queue behind a transaction that waits for its lock. */
+    if (object_marks_find_conflict(&node->locks->marks, &self, table->oid,
+                                   KV_SHARE_UPDATE_EXCLUSIVE, 0, env_mono_ns(node->env), &met))
+        return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is in use by other sessions",
+                       table->name);
+    /* The node could not hand over the table's groups until this transaction ends. A job continues
+     * after serialization_failure. */
+    uint32_t draining = ddl_draining_node(node);
+    if (draining)
+        return err_set(err,
+                       job_is_available(node) ? ERR_SERIALIZATION_FAILURE
+                                              : ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "node %u is transferring its leaderships to other nodes", draining);
     return 0;
 }
 
 /* Throttles background resharding so that it works only half of the time during its first pass over
- * the table. It also aborts the resharding if another transaction waits for a conflicting table
- * lock, because all statements on the table would queue behind that waiter. */
+ * the table. */
 static int pace_background_work(struct task *task, void *arg, struct err *err)
 {
     struct resharding *p = arg;
-    struct object_marks *marks = &p->d->s->node->locks->marks;
-    struct kv_txn_id self = kv_txn_id_of(p->d->txn);
-    struct object_mark met;
     mono_ns now = env_mono_ns(task->env);
     if (p->driver.is_locked)
         return 0;
-    if (object_marks_find_conflict(marks, &self, p->table->oid, KV_SHARE_UPDATE_EXCLUSIVE, 0, now,
-                                   &met))
-        return fail_table_needed(p, err);
-    if (check_no_draining_node(p->d->s->node->store, err))
+    if (ddl_reshard_give_way(p->d, p->table, err))
         return err->code;
     if (!p->rested_at)
         return 0;
@@ -397,13 +404,14 @@ static int copy_round(struct online_copy *driver, struct err *err)
 
 static int copy_all(struct resharding *p, struct err *err)
 {
-    p->driver = (struct online_copy){.d = p->d,
-                                     .oids = &p->table->oid,
-                                     .oid_count = 1,
-                                     .sources = {&p->copies[0].from, 1},
-                                     .run_round = copy_round,
-                                     .arg = p,
-                                     .attempts_max = p->d->s->is_background ? BACKGROUND_TRIES : 0};
+    p->driver =
+        (struct online_copy){.d = p->d,
+                             .oids = &p->table->oid,
+                             .oid_count = 1,
+                             .sources = {&p->copies[0].from, 1},
+                             .run_round = copy_round,
+                             .arg = p,
+                             .attempts_max = p->d->s->is_background ? DDL_RESHARD_TRIES : 0};
     int rc = online_copy_run(&p->driver, err);
     for (uint32_t i = 0; i < p->n_copies && !rc; i++)
         rc = kv_copy_finish(p->d->task, p->d->txn, &p->copies[i], err);
@@ -463,7 +471,7 @@ static bool is_hashed_as_defined(struct ddl *d, const struct cat_relation *r)
 
 /* Sets the shard count and the groups in the schema of `table` to those that it should have. They
  * are all that ddl_create_storages reads from that schema. Returns whether rows must move. */
-static bool choose_tablets(struct ddl *d, struct cat_object *table)
+static bool choose_tablets(struct ddl *d, struct cat_object *table, uint16_t due)
 {
     struct kv_schema *schema = table->relation->schema;
     const struct cat_object *root = distribution_model(d->view, table);
@@ -474,28 +482,75 @@ static bool choose_tablets(struct ddl *d, struct cat_object *table)
             arena_memdup(table->arena, shared->groups, shared->n_shards * sizeof *shared->groups);
         return true;
     }
-    uint16_t n =
-        root == table ? ddl_family_tablets_due(d->s->node, d->view, table, d->s->is_background) : 0;
-    if (!n)
+    if (!due || root != table)
         return !is_hashed_as_defined(d, table->relation);
-    schema->n_shards = n;
+    schema->n_shards = due;
     schema->groups = NULL;
     return true;
 }
 
-static int reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
-                   struct err *err)
+bool ddl_reshards_members(const struct ddl *d, const struct cat_object *table)
+{
+    return !d->s->is_background && distribution_is_declared(table->relation) &&
+           distribution_root(d->view, table) == table;
+}
+
+static const struct cat_object *find_unaligned(struct ddl *d, const struct cat_object *root,
+                                               uint32_t after)
+{
+    const struct cat_object *member;
+    if (!root || !ddl_reshards_members(d, root))
+        return NULL;
+    for (uint64_t at = 0; (member = distribution_next_member(d->view, root, &at));)
+        if (member->oid > after &&
+            !distribution_is_aligned(member->relation->schema, root->relation->schema))
+            return member;
+    return NULL;
+}
+
+static uint16_t find_tablets_due(struct ddl *d, const struct cat_object *table)
+{
+    if (distribution_model(d->view, table) != table)
+        return 0;
+    return ddl_family_tablets_due(d->s->node, d->view, table, d->s->is_background);
+}
+
+int ddl_reshard_check_automatic(struct ddl *d, const struct cat_object *old,
+                                const struct cat_object *new, struct err *err)
+{
+    const struct cat_relation *from = old->relation, *to = new->relation;
+    bool is_root = distribution_root(d->view, new) == new;
+    if (d->s->is_background &&
+        (!may_copy(d, old) || ddl_needs_new_row_ids(from, to) ||
+         (is_root && ddl_tablets_requested(to) != ddl_tablets_requested(from))))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "table \"%s\" was changed concurrently or needs a REINDEX", old->name);
+    return 0;
+}
+
+bool ddl_reshard_may_move(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                          uint16_t *tablets_due)
+{
+    *tablets_due = find_tablets_due(d, new);
+    return choose_tablets(d, new, *tablets_due) ||
+           ddl_needs_new_row_ids(old->relation, new->relation) ||
+           index_hash_is_due(d->s->node, old->relation) || find_unaligned(d, new, 0);
+}
+
+int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                      struct reshard_copy *job_copy, struct err *err)
 {
     struct cat_relation *r = new->relation;
     bool is_renumbered = ddl_needs_new_row_ids(old->relation, r);
     bool is_copied = may_copy(d, old) && !is_renumbered;
-    bool is_root = distribution_root(d->view, new) == new;
-    if (d->s->is_background &&
-        (!is_copied ||
-         (is_root && ddl_tablets_requested(r) != ddl_tablets_requested(old->relation))))
-        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "table \"%s\" was changed concurrently or needs a REINDEX", old->name);
-    bool must_move = choose_tablets(d, new) || is_renumbered;
+    if (ddl_reshard_check_automatic(d, old, new, err))
+        return err->code;
+    if (job_copy && is_copied && reshard_copy_can_resume(job_copy, old, new))
+        return reshard_copy_run(d, job_copy, old, new, err);
+    /* Only the node that created an automatic job knows the load of the table. */
+    uint16_t due =
+        job_copy && d->s->is_background ? job_copy->tablets_due : find_tablets_due(d, new);
+    bool must_move = choose_tablets(d, new, due) || is_renumbered;
     struct kv_copy pacing = {.pace = d->s->is_background ? pace_background_work : NULL,
                              .arg = &(struct resharding){.d = d, .table = old}};
     if ((must_move || index_hash_is_due(d->s->node, old->relation)) &&
@@ -506,7 +561,8 @@ static int reshard(struct ddl *d, const struct cat_object *old, struct cat_objec
     if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "reshard a table", err))
         return err->code;
     if (is_copied)
-        return move_rows(d, old, new, err);
+        return job_copy ? reshard_copy_run(d, job_copy, old, new, err)
+                        : move_rows(d, old, new, err);
     int rc = ddl_lock_object(d, old->oid, KV_ACCESS_EXCLUSIVE, err);
     return rc ? rc : ddl_rekey(d, old, new, err);
 }
@@ -517,29 +573,35 @@ static bool names_placement(const struct ast_list *options)
            ddl_find_option(options, "colocate_with");
 }
 
+bool ddl_sets_placement(const struct ast_alter_table_stmt *stmt)
+{
+    bool is_named = false;
+    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
+        is_named |= (cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS) &&
+                    names_placement(cmd->options);
+    }
+    return is_named;
+}
+
 int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                 const struct ast_list *options, struct err *err)
 {
     /* A temporary table always has one tablet, on this node. */
     if (!names_placement(options) || kv_is_temp(old->relation->storage))
         return 0;
-    return reshard(d, old, new, err);
+    return ddl_reshard_table(d, old, new, NULL, err);
 }
 
 /* ---- families ---- */
 
-/* Returns the first member after the OID `after` whose tablets differ from those of the root. */
-static const struct cat_object *find_unaligned(struct ddl *d, uint32_t root_oid, uint32_t after)
+const struct cat_object *ddl_unaligned_member(struct ddl *d, uint32_t root_oid, uint32_t after)
 {
-    const struct cat_object *root = catalog_view_object(d->view, root_oid), *member;
-    for (uint64_t at = 0; root && (member = distribution_next_member(d->view, root, &at));)
-        if (member->oid > after &&
-            !distribution_is_aligned(member->relation->schema, root->relation->schema))
-            return member;
-    return NULL;
+    return find_unaligned(d, catalog_view_object(d->view, root_oid), after);
 }
 
-static int align_member(struct ddl *d, const struct cat_object *member, struct err *err)
+int ddl_align_member(struct ddl *d, const struct cat_object *member, struct reshard_copy *job_copy,
+                     struct err *err)
 {
     uint32_t oid = member->oid;
     if (!session_acts_as(d->s, member->owner)) {
@@ -556,19 +618,19 @@ static int align_member(struct ddl *d, const struct cat_object *member, struct e
     if (d->s->above->check_unused(d->s, member, "ALTER TABLE", err))
         return err->code;
     struct cat_object *copy = cat_object_copy(member);
-    return ddl_put_unless(reshard(d, member, copy, err), d, member, copy, err);
+    return ddl_put_unless(ddl_reshard_table(d, member, copy, job_copy, err), d, member, copy, err);
 }
 
 int ddl_reshard_next_member(struct ddl *d, struct err *err)
 {
     struct index_build *b = &d->result->build;
-    const struct cat_object *member = find_unaligned(d, b->root, b->table);
+    const struct cat_object *member = ddl_unaligned_member(d, b->root, b->table);
     if (!member) {
         b->step = BUILD_NONE;
         return 0;
     }
     uint32_t oid = member->oid;
-    if (align_member(d, member, err))
+    if (ddl_align_member(d, member, NULL, err))
         return err->code;
     b->table = oid;
     return 0;
@@ -577,16 +639,8 @@ int ddl_reshard_next_member(struct ddl *d, struct err *err)
 int ddl_reshard_family(struct ddl *d, uint32_t oid, const struct ast_alter_table_stmt *stmt,
                        struct err *err)
 {
-    const struct cat_object *table = catalog_view_object(d->view, oid), *member;
-    bool is_named = false;
-    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
-        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
-        is_named |= (cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS) &&
-                    names_placement(cmd->options);
-    }
-    /* Automatic resharding treats the members itself. */
-    if (!is_named || d->s->is_background || !table || !distribution_is_declared(table->relation) ||
-        distribution_root(d->view, table) != table || !find_unaligned(d, oid, 0))
+    const struct cat_object *member;
+    if (!ddl_sets_placement(stmt) || !ddl_unaligned_member(d, oid, 0))
         return 0;
     /* With a transaction for each member, no table stays locked while the next one is copied. */
     struct err in_block;
@@ -594,9 +648,9 @@ int ddl_reshard_family(struct ddl *d, uint32_t oid, const struct ast_alter_table
         d->result->build = (struct index_build){.step = BUILD_FAMILY, .root = oid};
         return 0;
     }
-    for (uint32_t after = 0; (member = find_unaligned(d, oid, after));) {
+    for (uint32_t after = 0; (member = ddl_unaligned_member(d, oid, after));) {
         after = member->oid;
-        if (align_member(d, member, err))
+        if (ddl_align_member(d, member, NULL, err))
             return err->code;
     }
     return 0;

@@ -9,9 +9,13 @@
 struct ast_alter_table_stmt;
 struct ast_list;
 struct ddl;
+struct reshard_copy;
 struct sql_node;
 
-enum { DDL_TABLETS_MAX = 1024 };
+enum {
+    DDL_TABLETS_MAX = 1024,
+    DDL_RESHARD_TRIES = 20, /* Automatic resharding tries this often to lock the table. */
+};
 
 /* Returns whether `obj` is an ordinary table with its own rows, which ALTER TABLE can reshard. */
 bool ddl_may_reshard(const struct cat_object *obj);
@@ -46,6 +50,34 @@ int ddl_reshard_family(struct ddl *d, uint32_t oid, const struct ast_alter_table
                        struct err *err) MUST_CHECK;
 /* Performs one step of BUILD_FAMILY. */
 int ddl_reshard_next_member(struct ddl *d, struct err *err) MUST_CHECK;
+
+/* ---- the parts of resharding that a job uses too; `job_copy` is NULL outside a job ---- */
+
+/* Returns whether the statement sets or resets an option that can make rows move. */
+bool ddl_sets_placement(const struct ast_alter_table_stmt *stmt);
+/* Fails if this is automatic resharding, and it would undo a user's option or block writers. */
+int ddl_reshard_check_automatic(struct ddl *d, const struct cat_object *old,
+                                const struct cat_object *new, struct err *err) MUST_CHECK;
+/* Returns whether the change to `new` may move rows of the table or its family. If so, `new` must
+ * be discarded. Sets *tablets_due to the result of ddl_family_tablets_due. */
+bool ddl_reshard_may_move(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                          uint16_t *tablets_due);
+/* Acts as ddl_reshard, whichever options have changed. */
+int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                      struct reshard_copy *job_copy, struct err *err) MUST_CHECK;
+/* Returns whether a statement that reshards `table` also reshards the rest of its family. Automatic
+ * resharding runs a statement for each member instead. */
+bool ddl_reshards_members(const struct ddl *d, const struct cat_object *table);
+/* Returns the first such member after the OID `after` whose tablets differ from the root's. */
+const struct cat_object *ddl_unaligned_member(struct ddl *d, uint32_t root_oid, uint32_t after);
+int ddl_align_member(struct ddl *d, const struct cat_object *member, struct reshard_copy *job_copy,
+                     struct err *err) MUST_CHECK;
+/* Returns a live node that is being drained, or 0. */
+uint32_t ddl_draining_node(const struct sql_node *node);
+/* Fails if this is automatic resharding, and it holds up DDL on the table or a drain. */
+int ddl_reshard_give_way(struct ddl *d, const struct cat_object *table, struct err *err) MUST_CHECK;
+
+/* ---- creating physical tables ---- */
 
 /* Makes ddl_create_storages give the new `table` the tablets of its family's root. */
 void ddl_place_with_family(struct ddl *d, struct cat_object *table);
