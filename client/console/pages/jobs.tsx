@@ -1,4 +1,4 @@
-// Long-running work: commands with their progress, replica moves, and backups.
+// Long-running work: jobs, commands with their progress, replica moves, and backups.
 import { query } from "../base/api";
 import { type Child, h } from "../base/dom";
 import { capitalize, compact, dateTime, duration } from "../base/format";
@@ -8,12 +8,13 @@ import { live } from "../ui/live";
 import { Card, Empty, Facts, Meter, Notice, Page } from "../ui/parts";
 import { type Column, numberColumn, Table } from "../ui/table";
 import type { Context } from "./context";
+import { finishedJobs, loadJobs, unfinishedJobs } from "./job_list";
 import { groupTable } from "./nodes";
 import { StopButton } from "./stop_session";
 
 const REFRESH_MS = 2_000;
 
-interface Job {
+interface Command {
   pid: number;
   node_id: number;
   datname: string;
@@ -25,16 +26,17 @@ interface Job {
   elapsed_ms: number | null;
 }
 
-function loadJobs(signal: AbortSignal): Promise<Job[]> {
+function loadCommands(signal: AbortSignal): Promise<Command[]> {
   return query(
     `SELECT pid, node_id, datname, command, relname, phase, tuples_done, tuples_total,
             date_part('epoch', clock_timestamp() - started) * 1000 AS elapsed_ms
-     FROM cairn_stat_progress ORDER BY started, pid`,
+     FROM cairn_stat_progress p WHERE NOT EXISTS (SELECT FROM cairn_jobs j WHERE j.pid = p.pid)
+     ORDER BY started, pid`,
     { signal },
   );
 }
 
-function progress({ tuples_done: done, tuples_total: total }: Job): Child {
+function progress({ tuples_done: done, tuples_total: total }: Command): Child {
   return total ? (
     <Meter share={(done ?? 0) / total}>
       {compact(done)} of {compact(total)} rows
@@ -44,38 +46,38 @@ function progress({ tuples_done: done, tuples_total: total }: Job): Child {
   );
 }
 
-function jobTable(jobs: Job[], reload: () => void): Child {
-  if (!jobs.length)
+function commandTable(commands: Command[], reload: () => void): Child {
+  if (!commands.length)
     return (
-      <Empty icon="jobs" title="No job is running">
+      <Empty icon="jobs" title="No other command is running">
         Commands such as CREATE INDEX, COPY and ANALYZE show their progress here.
       </Empty>
     );
-  const nameOf = ({ command, relname }: Job): string =>
-    [command ?? "Another role's job", relname].filter(Boolean).join(" on ");
-  const columns: Column<Job>[] = [
+  const nameOf = ({ command, relname }: Command): string =>
+    [command ?? "Another role's command", relname].filter(Boolean).join(" on ");
+  const columns: Column<Command>[] = [
     {
-      title: "Job",
+      title: "Command",
       style: "fill",
-      cell: (job) => [
-        <strong>{nameOf(job)}</strong>,
+      cell: (row) => [
+        <strong>{nameOf(row)}</strong>,
         <small>
-          Session {job.pid} in {job.datname} · node {job.node_id}
+          Session {row.pid} in {row.datname} · node {row.node_id}
         </small>,
       ],
     },
-    { title: "Phase", style: "wide", cell: (job) => job.phase },
+    { title: "Phase", style: "wide", cell: (row) => row.phase },
     { title: "Progress", style: "number", cell: progress },
     numberColumn("Elapsed", "elapsed_ms", duration, "wide"),
     {
       title: "Actions",
       style: "number",
-      cell: (job) => (
-        <StopButton action="cancel" pid={job.pid} text={nameOf(job)} onDone={reload} />
+      cell: (row) => (
+        <StopButton action="cancel" pid={row.pid} text={nameOf(row)} onDone={reload} />
       ),
     },
   ];
-  return <Table columns={columns} rows={jobs} />;
+  return <Table columns={columns} rows={commands} />;
 }
 
 function moves({ groups }: Cluster): Child {
@@ -112,10 +114,15 @@ function backups({ local: { backup } }: Cluster): Child {
 
 export function jobsPage({ signal, cluster }: Context): JSX.Element {
   const jobs = new Source(signal, REFRESH_MS, loadJobs);
+  const commands = new Source(signal, REFRESH_MS, loadCommands);
   return (
     <Page title="Jobs">
-      <Card title="Running commands">
-        {live(signal, jobs, (rows) => jobTable(rows, () => jobs.refresh()))}
+      {live(signal, jobs, (rows) => [
+        <Card title="Unfinished jobs">{unfinishedJobs(rows, () => jobs.refresh())}</Card>,
+        finishedJobs(rows),
+      ])}
+      <Card title="Other commands">
+        {live(signal, commands, (rows) => commandTable(rows, () => commands.refresh()))}
       </Card>
       {live(signal, cluster, (value) => [
         <Card title="Replica moves">{moves(value)}</Card>,

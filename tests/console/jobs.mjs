@@ -1,0 +1,65 @@
+// Tests the Jobs page. If SCREENSHOTS names a folder, a picture of the page is saved there.
+// Usage: node jobs.mjs SCRATCH_DIR CONSOLE_URL SQL_URL
+import assert from "node:assert/strict";
+import { Browser } from "./browser.mjs";
+import { runSteps, sql } from "./support.mjs";
+
+const [directory, site, database] = process.argv.slice(2);
+sql(
+  database,
+  `CREATE ROLE ada LOGIN SUPERUSER PASSWORD 'secret';
+   CREATE FUNCTION is_fine() RETURNS bool LANGUAGE sql RETURN true;
+   CREATE TABLE "<u>orders" (id int PRIMARY KEY CHECK (id > 1 OR is_fine()));
+   INSERT INTO "<u>orders" SELECT generate_series(1, 10000);
+   CREATE OR REPLACE FUNCTION is_fine() RETURNS bool LANGUAGE sql RETURN false;
+   SET detach_jobs = on;
+   SET debug_job_hold_percent = 40;
+   SELECT cairn_check('"<u>orders"') FROM generate_series(1, 3);
+   SELECT cairn_job_report(id, cairn_job_claim(id), 'reading tables', 3e9::bigint, 4e9::bigint)
+   FROM cairn_job_begin('backup', 'backup to /var/backups/cairn', '') id;`,
+);
+const browser = await new Browser().start(`${directory}/profile`);
+
+async function control(verb, id, state) {
+  await browser.click(`${verb} job ${id}`);
+  await browser.click(`${verb} the job`);
+  await browser.until(() => !document.querySelector("dialog"));
+  await browser.see(state, "main .badge");
+}
+
+await runSteps(
+  {
+    async "running jobs show their progress"() {
+      await browser.open(`${site}/#/jobs`);
+      await browser.run(() => document.querySelector("input").select());
+      await browser.type("ada");
+      await browser.press("Tab");
+      await browser.type("secret");
+      await browser.press("Enter");
+      await browser.see('check of table public."<u>orders"');
+      await browser.see("75% of", ".meter");
+      assert.equal(await browser.count("u"), 0);
+    },
+
+    async "a job is paused and resumed, and its findings are counted"() {
+      await control("Pause", 1, "Paused");
+      await control("Resume", 1, "Findings");
+      await browser.see("1 finding. See cairnctl job show 1.");
+    },
+
+    async "a job is canceled"() {
+      await control("Cancel", 2, "Canceled");
+      await browser.see('Job 2 was canceled by role "ada"');
+    },
+
+    async "the page fits wide and narrow windows"() {
+      for (const width of [1280, 400]) {
+        await browser.resize(width);
+        await browser.until(() => document.documentElement.scrollWidth <= innerWidth);
+        if (process.env.SCREENSHOTS)
+          await browser.screenshot(`${process.env.SCREENSHOTS}/jobs-${width}.png`);
+      }
+    },
+  },
+  browser,
+);
