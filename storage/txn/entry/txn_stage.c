@@ -156,7 +156,7 @@ static bool has_prepared_user(struct group *group, uint64_t job)
         if (!txn_command_decode(state.value, state.value_len, &prepared))
             continue;
         for (uint32_t i = 0; i < prepared.n_items && txn_item_take(&prepared.items, &item); i++)
-            if (is_staged(group, job, item.storage))
+            if (item.storage && is_staged(group, job, item.storage))
                 return true;
     }
     return false;
