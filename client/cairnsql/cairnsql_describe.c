@@ -35,7 +35,9 @@ static char *fold_part(const char *text, size_t len, bool *wild)
     *wild = false;
     for (size_t i = 0; i < len; i++) {
         char c = text[i];
-        if (c == '"') {
+        if (c == '"' && inside && i + 1 < len && text[i + 1] == '"') {
+            i++;
+        } else if (c == '"') {
             inside = !inside;
             continue;
         }

@@ -30,6 +30,8 @@ has 'two different passwords are refused' "didn't match" "$(change_password '"sh
 has 'an unknown role is reported' 'does not exist' "$(change_password nobody one one)"
 check 'the new password works' 200 "$(log_in "it's")"
 check 'another one does not' 401 "$(log_in one)"
+ask 1 'CREATE TABLE "a""b" (found int)' >/dev/null
+has 'a pattern can contain a quote too' found "$("$BUILD/cairnsql" -X -h 127.0.0.1 -p "$PORT" -U cairn -d cairn -c '\d "a""b"')"
 
 check 'the metric says that the node is ready' 'cairn_ready 1' "$(get /metrics | grep '^cairn_ready')"
 kill -KILL "$(cat "$DIR/n2.pid")" "$(cat "$DIR/n3.pid")"
